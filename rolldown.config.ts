@@ -1,10 +1,10 @@
 // Builds all of dist/ that the package has. The other modules that tsc writes there are for the project's own scripts.
 //
-// Each program is one file: the command, the broker that it starts, and what its threads run. Node finds, reads and compiles
-// one file much faster than two hundred, and each thread does so for itself.
+// Each program is one file: the command, the broker that it starts, and what its threads run. Node finds, reads and
+// compiles one file much faster than two hundred, and each thread does so for itself.
 //
-// A program that imports the package gets dist/esm/. One that can only require it, as a test in Jest does, gets dist/cjs/.
-// Node itself takes the ES modules in both cases.
+// A program that imports the package gets dist/esm/. One that can only require it, as a test in Jest does, gets
+// dist/cjs/. Node itself takes the ES modules in both cases.
 //
 // Every bundle lies one folder below dist/, because src/base/lib/package-folder.ts finds the package's root from there.
 import { readFileSync } from 'node:fs'
@@ -70,7 +70,8 @@ const programs = PROGRAMS.map((program) =>
   defineConfig({
     input: `src/${program}.ts`,
     platform: 'node',
-    // piscina finds its own worker beside itself. jose is loaded only for OAUTHBEARER, and yaml only for `millrace apply`.
+    // piscina finds its own worker beside itself. jose is loaded only for OAUTHBEARER, and yaml only for
+    // `millrace apply`.
     external: ['piscina', 'jose', 'yaml'],
     // A test's node starts sooner with its shard in the same file.
     plugins: program === 'apps/testing/node-worker' ? [ascii] : [loadedApart, ascii],

@@ -22,7 +22,10 @@ const TOGETHER = [
 /** What a test allocates is measured in a process of its own. */
 const together = TOGETHER.map((folder) => `test/${folder}/**/!(allocation).test.ts`)
 
-/** The quick tier leaves out what starts many nodes or other programs, or waits for real timeouts. A new file is in both tiers. */
+/**
+ * The quick tier leaves out what starts many nodes or other programs, or waits for real timeouts. A new file is in both
+ * tiers.
+ */
 const SLOW = [
   '{bench,examples,outage,verify}/*',
   '**/allocation',

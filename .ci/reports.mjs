@@ -1,4 +1,5 @@
-// Prints the failures, the skips and the totals of vitest's JSON reports. A skip that is not expected here counts as a failure.
+// Prints the failures, the skips and the totals of vitest's JSON reports. A skip that is not expected here counts as a
+// failure.
 //
 //   node .ci/reports.mjs EXIT_CODE_OF_THE_TESTS FOLDER
 import { readdirSync, readFileSync } from 'node:fs'

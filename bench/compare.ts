@@ -14,7 +14,8 @@
 //   --cap-mb     the MB that it may write in a second
 //   --cap-writes the write operations that it may do in a second
 //   --output     where results go; by default bench/results, and nowhere with --small
-//   --again      repeats the kept result's load on new brokers, checks the prediction, and adds the pairs to that result
+//   --again      repeats the kept result's load on new brokers, checks the prediction, and adds the pairs to that
+//                result
 //   --bytes      how much row 13 writes
 //   --small      runs everything once and briefly, to see that it works
 //
@@ -97,7 +98,8 @@ async function compareWith(settings: string): Promise<void> {
       .filter((peer) => group.some((row) => canRun(peer, row)))
       .map((peer) => ({ peer, settings: group[0]!.settings ?? known(peer) })),
   ]
-  // Rows with the same nodes and settings share their servers, since a warm-up is long. A row that fills them has its own.
+  // Rows with the same nodes and settings share their servers, since a warm-up is long. A row that fills them has its
+  // own.
   const groups = new Map<string | Row, Row[]>()
   for (const row of rows) {
     const key = row.fill === undefined ? `${row.nodes ?? 1} ${row.settings}` : row

@@ -2,10 +2,11 @@
 // kafka-producer-perf-test, kafka-consumer-perf-test and kafka-e2e-latency. They run against both brokers in turn, and
 // CPU is charged as in compare.ts.
 //
-//   npm run bench:confirm -- [--pairs 3] [--settings tuned] [--tools rdkafka,java] [--only TEXT] [--directory=PATH] [--small]
+//   npm run bench:confirm -- [--pairs 3] [--settings tuned] [--tools rdkafka,java] [--only TEXT] [--directory=PATH]
+//     [--small]
 //
-// rdkafka_performance needs a C compiler and librdkafka's build dependencies; `--tools java` does not. `--only` selects the runs
-// whose program or load contains the text. `--output=FOLDER` keeps the page.
+// rdkafka_performance needs a C compiler and librdkafka's build dependencies; `--tools java` does not. `--only` selects
+// the runs whose program or load contains the text. `--output=FOLDER` keeps the page.
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'

@@ -1,11 +1,12 @@
 // Measures the rate and latency of durable appends to 100 partitions: through the engine, where one fsync covers all
 // partitions; with an fsync for each partition; and in a bare loop.
 //
-//    node --import ./scripts/typescript.mjs bench/durable-appends.ts [--rounds 5] [--seconds 3] [--directory PATH] [--small] [--keep]
+//    node --import ./scripts/typescript.mjs bench/durable-appends.ts [--rounds 5] [--seconds 3] [--directory PATH]
+//      [--small] [--keep]
 //
 //   engine         100 appenders, each with its own partition and one batch of one record in flight
-//   an fsync each  the same bytes appended to 100 files with write and fdatasync, by 100 C++ threads or by four; also with
-//                  prewritten files, which a growing log does not have
+//   an fsync each  the same bytes appended to 100 files with write and fdatasync, by 100 C++ threads or by four; also
+//                  with prewritten files, which a growing log does not have
 //   bare loop      one thread that writes 4 KiB and calls fdatasync, in a prewritten file
 
 import { execFileSync } from 'node:child_process'

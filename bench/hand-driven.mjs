@@ -258,7 +258,9 @@ function nullQueue(progress) {
   }
 }
 
-/** Replaces journal files with stubs that already have their full size. `onOpened` is called once the first is in use. */
+/**
+ * Replaces journal files with stubs that already have their full size. `onOpened` is called once the first is in use.
+ */
 function withoutJournal(env, onOpened) {
   const file = (path) => ({
     path,

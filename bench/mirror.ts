@@ -1,4 +1,5 @@
-// Measures a mirror beside MirrorMaker 2. Both copy the same topics of one Apache Kafka broker, which are in the page cache.
+// Measures a mirror beside MirrorMaker 2. Both copy the same topics of one Apache Kafka broker, which are in the page
+// cache.
 //
 //    node --import ./scripts/typescript.mjs bench/mirror.ts [--pairs 3] [--mirror-maker <release>] [--small] [--keep]
 //

@@ -1,6 +1,7 @@
 // How does millrace's Node client compare with the others, on the same broker?
 //
-//   node --import ./scripts/typescript.mjs bench/node-clients.ts [--samples 3] [--seconds 2] [--clients A,B] [--before DIR] [--keep]
+//   node --import ./scripts/typescript.mjs bench/node-clients.ts [--samples 3] [--seconds 2] [--clients A,B]
+//     [--before DIR] [--keep]
 //
 // With --before, a second table compares the client with that of another built checkout.
 // The broker's directory is in memory, so that the clients are the limit and not the disk. All run on Node 24.
@@ -20,8 +21,8 @@ import { ClientProcess } from './node-clients/client-process.ts'
 const PEERS = { kafkajs: '2.2.4', '@platformatic/kafka': '2.15.0', '@confluentinc/kafka-javascript': '1.11.1' }
 const PARTITIONS = 6
 /**
- * A shared machine drifts by a fifth within seconds, and two builds differ by a few per cent. So both stay alive and take
- * short turns, and each pair of turns gives a ratio.
+ * A shared machine drifts by a fifth within seconds, and two builds differ by a few per cent. So both stay alive and
+ * take short turns, and each pair of turns gives a ratio.
  */
 const TURN_SECONDS = 0.2
 const TURNS = 8
@@ -107,7 +108,10 @@ async function compareBuilds(): Promise<void> {
   }
 }
 
-/** Resolves to our figures divided by theirs, for each pair of turns. The order is A B B A, so that neither always goes first. */
+/**
+ * Resolves to our figures divided by theirs, for each pair of turns. The order is A B B A, so that neither always goes
+ * first.
+ */
 async function takeTurns(ours: ClientProcess, theirs: ClientProcess): Promise<number[][]> {
   const pairs: number[][] = []
   for (let turn = 0; turn < WARM_UP_TURNS + TURNS; turn++) {

@@ -4,8 +4,9 @@
 //   node --import ./scripts/typescript.mjs bench/profile.ts --row 1 [--variant warm] [--settings tuned]
 //     [--shape '{"connections":4,"inflight":4}'] [--top 25] [--keep] [--directory=PATH] [--small]
 //
-// The profile covers the time that the row charges, or the whole sample if it charges none. `--keep` writes it to bench/results.
-// It needs `perf` (Debian's linux-perf) and the permission to use it. Profiling adds about a tenth, so compare shares, not seconds.
+// The profile covers the time that the row charges, or the whole sample if it charges none. `--keep` writes it to
+// bench/results. It needs `perf` (Debian's linux-perf) and the permission to use it. Profiling adds about a tenth, so
+// compare shares, not seconds.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, mkdtempSync, rmSync, statSync } from 'node:fs'

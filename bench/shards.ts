@@ -117,7 +117,9 @@ async function warmUpRound(run: Run): Promise<number> {
   return requests / seconds
 }
 
-/** A broker may have gathered its partitions while the others had their turns, and needs seconds to spread them again. */
+/**
+ * A broker may have gathered its partitions while the others had their turns, and needs seconds to spread them again.
+ */
 async function measure(run: Run) {
   const { values, cpu, load: sent } = await EVERYDAY.java.sample(run, { ...load, warmUpSeconds: 6 })
   return { cpu, values: { ...values, cores: cpu.charged / cpu.seconds, generator: sent.cpuSeconds! / sent.seconds } }

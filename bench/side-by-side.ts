@@ -1,9 +1,12 @@
-// Measures a difference of a few per cent in CPU between builds or settings, which samples in turn cannot show on a machine whose speed
-// drifts. All brokers run at the same time, each under the same open loop, so that the drift reaches them alike.
+// Measures a difference of a few per cent in CPU between builds or settings, which samples in turn cannot show on a
+// machine whose speed drifts. All brokers run at the same time, each under the same open loop, so that the drift
+// reaches them alike.
 //
-//    node --import ./scripts/typescript.mjs bench/side-by-side.ts [--before ../before] [--settings acls] [--samples 5] [--small] [--keep]
+//    node --import ./scripts/typescript.mjs bench/side-by-side.ts [--before ../before] [--settings acls] [--samples 5]
+//      [--small] [--keep]
 //
-// The first column is this build with its defaults, and the ratios are to it. `--settings` names settings of peers/millrace.ts.
+// The first column is this build with its defaults, and the ratios are to it. `--settings` names settings of
+// peers/millrace.ts.
 
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'

@@ -2,8 +2,8 @@
 //
 //    node --import ./scripts/typescript.mjs bench/tiering.ts [--pairs 3] [--small] [--keep]
 //
-// kafka-consumer-perf-test reads the topic with its defaults. It needs most of two cores, so the load generator, which decodes
-// nothing, reads it too. millrace's cache is a fraction of the topic, so every pass loads all.
+// kafka-consumer-perf-test reads the topic with its defaults. It needs most of two cores, so the load generator, which
+// decodes nothing, reads it too. millrace's cache is a fraction of the topic, so every pass loads all.
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'

@@ -2,10 +2,12 @@
 //
 //    node --import ./scripts/typescript.mjs bench/tls.ts [--pairs 3] [--rate 30000] [--small] [--keep]
 //
-// Each broker has a plaintext and a TLS listener. Kafka's Java producer and a group of two consumers, with their defaults, use them in
-// turn. The result is the broker's CPU for a GB that comes in and goes out again. A sample leaves out the start of the clients.
+// Each broker has a plaintext and a TLS listener. Kafka's Java producer and a group of two consumers, with their
+// defaults, use them in turn. The result is the broker's CPU for a GB that comes in and goes out again. A sample leaves
+// out the start of the clients.
 //
-// The clients are slower with TLS and then send fewer requests, so the difference of the columns is not its cost: see tls-cipher.ts.
+// The clients are slower with TLS and then send fewer requests, so the difference of the columns is not its cost: see
+// tls-cipher.ts.
 
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'

@@ -22,7 +22,10 @@ inline std::string text_of(Napi::Value value) { return value.IsString() ? value.
 
 inline bool is_true(Napi::Value value) { return value.IsBoolean() && value.As<Napi::Boolean>().Value(); }
 
-/** Every constructor asks this first: an object that could not be wrapped must start nothing, since nothing would end it. */
+/**
+ * Every constructor asks this first: an object that could not be wrapped must start nothing, since nothing would end
+ * it.
+ */
 inline bool is_terminating(const Napi::Reference<Napi::Object>& wrapped) { return wrapped.IsEmpty(); }
 
 struct Constant {
@@ -30,7 +33,10 @@ struct Constant {
   int32_t value;
 };
 
-/** Sets each constant on `exports.constants`, where src/base/native/load.ts compares it with src/base/native/contract.ts. */
+/**
+ * Sets each constant on `exports.constants`, where src/base/native/load.ts compares it with
+ * src/base/native/contract.ts.
+ */
 inline void export_constants(Napi::Object exports, std::initializer_list<Constant> constants) {
   Napi::Object table = exports.Get("constants").As<Napi::Object>();
   if (table.IsEmpty()) return;

@@ -1,4 +1,5 @@
-// io_uring, as far as the add-on uses it: for small fsynced writes (disk_ring.cc) and for the sends of a tick (send_ring.cc).
+// io_uring, as far as the add-on uses it: for small fsynced writes (disk_ring.cc) and for the sends of a tick
+// (send_ring.cc).
 #pragma once
 
 #include <linux/io_uring.h>

@@ -1,7 +1,7 @@
 // A count that one thread raises and one other waits for.
 //
-// The wait of std::atomic gives the CPU up several times before it sleeps. With a producer of 100 MB/s that took a twentieth of the
-// broker's CPU.
+// The wait of std::atomic gives the CPU up several times before it sleeps. With a producer of 100 MB/s that took a
+// twentieth of the broker's CPU.
 #pragma once
 
 #include <linux/futex.h>
@@ -34,7 +34,9 @@ class RaisedCount {
     if (is_asleep_.load()) futex(FUTEX_WAKE_PRIVATE, 1);
   }
 
-  /** Waits until the count is no longer `known`. Each side writes before it reads, so that one of them sees the other. */
+  /**
+   * Waits until the count is no longer `known`. Each side writes before it reads, so that one of them sees the other.
+   */
   void wait_beyond(uint32_t known) {
     if (count_.load(std::memory_order_acquire) != known) return;
     is_asleep_.store(true);

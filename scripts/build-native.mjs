@@ -1,7 +1,8 @@
 // Builds the native add-on with node-gyp against the headers of the running Node, without any download.
 //
-// Package managers call it at each install. It does nothing if the package has an add-on for this machine, or one was built since
-// the sources changed, or MILLRACE_NATIVE=off wants none; --force builds all the same. Other systems than Linux have no add-on.
+// Package managers call it at each install. It does nothing if the package has an add-on for this machine, or one was
+// built since the sources changed, or MILLRACE_NATIVE=off wants none; --force builds all the same. Other systems than
+// Linux have no add-on.
 import { spawnSync } from 'node:child_process'
 import { existsSync, readdirSync, statSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'

@@ -1,4 +1,5 @@
-// Generates src/base/wire/generated from src/base/wire/schema. With --check it writes nothing and exits 1 if they differ.
+// Generates src/base/wire/generated from src/base/wire/schema. With --check it writes nothing and exits 1 if they
+// differ.
 
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'

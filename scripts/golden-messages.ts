@@ -1,5 +1,5 @@
-// Adds the messages and versions that test/base/wire/golden lacks. Apache Kafka's classes encode each of them with random values.
-// Needs a JDK, and Maven once.
+// Adds the messages and versions that test/base/wire/golden lacks. Apache Kafka's classes encode each of them with
+// random values. Needs a JDK, and Maven once.
 //
 //   node --import ./scripts/typescript.mjs scripts/golden-messages.ts
 

@@ -1,4 +1,5 @@
-// Installs what the full tier runs beside millrace into the cache outside git. It needs a JDK, Maven, Go, micromamba and the clone's history.
+// Installs what the full tier runs beside millrace into the cache outside git. It needs a JDK, Maven, Go, micromamba
+// and the clone's history.
 import { kafkaClassPath, PREVIOUS_KAFKA_VERSION, prepareKafka } from '../test/kit/kafka.ts'
 import { installMinio } from '../test/kit/object-store.ts'
 import { earlierRelease } from '../test/verify/hosts/cluster.ts'

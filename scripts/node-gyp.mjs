@@ -3,8 +3,8 @@ import { createRequire } from 'node:module'
 import { join, resolve } from 'node:path'
 
 /**
- * The program of node-gyp: a clone's own, the one that npm or pnpm brings and names to the scripts it runs, that of the npm
- * beside the running Node (yarn names none), or one that the user's project has. Null: there is none.
+ * The program of node-gyp: a clone's own, the one that npm or pnpm brings and names to the scripts it runs, that of the
+ * npm beside the running Node (yarn names none), or one that the user's project has. Null: there is none.
  */
 export function nodeGypProgram(root, environment = process.env, node = process.execPath) {
   const program = ['node-gyp', 'bin', 'node-gyp.js']

@@ -2,7 +2,8 @@
 //
 //   npm run build:prebuilt -- [linux-x64-glibc …]     needs make, Python 3 with pip, and some minutes the first time
 //
-// Zig cross-compiles against the C library of each platform, in a chosen version. With Node-API one binary serves every version of Node.js.
+// Zig cross-compiles against the C library of each platform, in a chosen version. With Node-API one binary serves every
+// version of Node.js.
 import { spawnSync } from 'node:child_process'
 import { copyFileSync, cpSync, mkdirSync, rmSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'

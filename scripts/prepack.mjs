@@ -1,5 +1,6 @@
-// Runs before `npm pack`: puts this machine's add-on into prebuilds/, so that the package installs here without a compiler. An add-on of
-// scripts/prebuild.mjs is kept, since it runs on older systems too. Those of older sources are removed.
+// Runs before `npm pack`: puts this machine's add-on into prebuilds/, so that the package installs here without a
+// compiler. An add-on of scripts/prebuild.mjs is kept, since it runs on older systems too. Those of older sources are
+// removed.
 //
 // Everything goes to stderr, because `npm pack --json` owns stdout.
 import { execFileSync } from 'node:child_process'

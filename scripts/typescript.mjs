@@ -1,4 +1,5 @@
-// Has Node run TypeScript as it stands: `node --import ./scripts/typescript.mjs file.ts`. Types are taken off, not checked.
+// Has Node run TypeScript as it stands: `node --import ./scripts/typescript.mjs file.ts`. Types are taken off, not
+// checked.
 import { readFile } from 'node:fs/promises'
 import { register } from 'node:module'
 import { fileURLToPath } from 'node:url'

@@ -1,5 +1,5 @@
-// For full-memory.test.ts: two brokers, one of them with a data directory, have records when the file system becomes full.
-// Prints what a third one's start says, which of the two close, and what is left.
+// For full-memory.test.ts: two brokers, one of them with a data directory, have records when the file system becomes
+// full. Prints what a third one's start says, which of the two close, and what is left.
 import { rmSync, writeFileSync } from 'node:fs'
 import { apis, Client, fetchRecords, produceRecords } from '../dist/esm/client.js'
 import { Broker } from '../dist/esm/index.js'

@@ -1,5 +1,5 @@
-// The package where Jest and vitest's vm pools load it: in a realm of its own, whose Error and Uint8Array are not those of Node's
-// modules, and by a `require` that knows no ES modules.
+// The package where Jest and vitest's vm pools load it: in a realm of its own, whose Error and Uint8Array are not those
+// of Node's modules, and by a `require` that knows no ES modules.
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'

@@ -1,4 +1,5 @@
-// The disk that a comparison runs on: the one under a directory, or a new file system in a loop device, which may be capped.
+// The disk that a comparison runs on: the one under a directory, or a new file system in a loop device, which may be
+// capped.
 import { execFileSync } from 'node:child_process'
 import { rmSync, statfsSync } from 'node:fs'
 import { temporaryDirectory } from '../../test/kit/directories.ts'
@@ -17,7 +18,10 @@ export interface DiskChoice extends Cap {
 
 export interface BenchDisk {
   directory: string
-  /** It tells results on different disks apart, as in `xfs-in-memory-125-MB`. It is empty for the parent's own file system. */
+  /**
+   * It tells results on different disks apart, as in `xfs-in-memory-125-MB`. It is empty for the parent's own file
+   * system.
+   */
   name: string
 }
 

@@ -16,7 +16,9 @@ const wordsOf = (path: string): string[] => readFileSync(path, 'latin1').match(/
 /** It creates no file, so a folder that is no cgroup is an error. */
 const set = (group: string, file: string, value: string) => writeFileSync(join(group, file), value, { flag: 'r+' })
 
-/** Caps the device under `directory` for this process and those that it starts. Returns the function that lifts the cap. */
+/**
+ * Caps the device under `directory` for this process and those that it starts. Returns the function that lifts the cap.
+ */
 export function capDisk(directory: string, { megabytesPerSecond, writesPerSecond }: Cap): () => void {
   const device = wordsOf(join(deviceOf(directory), 'dev'))[0]!
   const bytesPerSecond = megabytesPerSecond && megabytesPerSecond * 1e6
@@ -36,7 +38,9 @@ export function capDisk(directory: string, { megabytesPerSecond, writesPerSecond
   return () => limit()
 }
 
-/** In version 2, only a cgroup without processes can pass a controller down, so this process must be alone in its own. */
+/**
+ * In version 2, only a cgroup without processes can pass a controller down, so this process must be alone in its own.
+ */
 function capInOwnGroup(own: string, limit: string): () => void {
   const group = join(own, `millrace-${process.pid}`)
   mkdirSync(group)

@@ -31,7 +31,10 @@ export function deviceBytes(directories: string[]) {
   return { read: bytesAt(2), written: bytesAt(6) }
 }
 
-/** Resolves to the MB/s of each loop, in all directories at once. A file gets whole blocks, so few bytes reach fewer files. */
+/**
+ * Resolves to the MB/s of each loop, in all directories at once. A file gets whole blocks, so few bytes reach fewer
+ * files.
+ */
 export async function bareLoops(directories: string[], partitions: number, bytesInFlight: number, isSmall: boolean) {
   const blocks = Math.ceil(bytesInFlight / directories.length / BLOCK_BYTES)
   const files = Math.min(Math.ceil(partitions / directories.length), blocks)

@@ -55,7 +55,8 @@ export interface Cpu {
 }
 
 /**
- * Starts to charge CPU time. The returned function ends that once all writes are on the disk, so write-back is included.
+ * Starts to charge CPU time. The returned function ends that once all writes are on the disk, so write-back is
+ * included.
  *
  * It sums the scheduler's figures for each process. /proc/stat is sampled by ticks, and so misses threads that run for
  * microseconds. Interrupts on an idle core are not charged.
@@ -85,7 +86,10 @@ export function charge(pids: readonly number[], directory: string, secondsOf = c
   }
 }
 
-/** Returns the median microseconds of a 4 KiB write and fdatasync in a prewritten file. It drifts, so each sample has a probe. */
+/**
+ * Returns the median microseconds of a 4 KiB write and fdatasync in a prewritten file. It drifts, so each sample has a
+ * probe.
+ */
 export function probeSync(directory: string, count: number): number {
   const path = join(directory, 'probe')
   const file = openSync(path, 'w')
@@ -104,7 +108,10 @@ export function probeSync(directory: string, count: number): number {
   return median(times)
 }
 
-/** Returns a function that gives the share of steal time from now on, 0 to 1. It is sampled by ticks, and 0 on bare metal. */
+/**
+ * Returns a function that gives the share of steal time from now on, 0 to 1. It is sampled by ticks, and 0 on bare
+ * metal.
+ */
 export function watchHost(): () => number {
   const before = cpuTicks()
   return () => {
@@ -121,8 +128,8 @@ function cpuTicks() {
 }
 
 /**
- * Fills free memory with page cache, as on a machine that has served for a while. A virtual machine may return free memory to its
- * host, and touching such a page costs many times more than reusing a cached one.
+ * Fills free memory with page cache, as on a machine that has served for a while. A virtual machine may return free
+ * memory to its host, and touching such a page costs many times more than reusing a cached one.
  */
 export function fillPageCache(directory: string): void {
   if (IS_UNFILLED) return

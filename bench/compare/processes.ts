@@ -31,7 +31,10 @@ export const memoryMaps = (pids: Pids) => sum(pids, (pid) => read(pid, 'maps').s
 let threadSeconds = new Map<number, number>()
 let exitedSeconds = 0
 
-/** Returns the CPU seconds of all kernel threads, which do write-back. The sum never falls, although workers come and go. */
+/**
+ * Returns the CPU seconds of all kernel threads, which do write-back. The sum never falls, although workers come and
+ * go.
+ */
 export function kernelThreadsCpu(all: ReturnType<typeof processes>): number {
   const now = new Map(all.filter((each) => each.isKernelThread).map((each) => [each.pid, each.cpuSeconds]))
   for (const [pid, seconds] of threadSeconds) if ((now.get(pid) ?? -1) < seconds) exitedSeconds += seconds

@@ -1,5 +1,5 @@
-// A closed loop of producers for a peer that does not speak Kafka's protocol, through the `producer` of its module. It runs in a
-// child process, which takes the peer's name and the load as arguments and prints one line of JSON.
+// A closed loop of producers for a peer that does not speak Kafka's protocol, through the `producer` of its module. It
+// runs in a child process, which takes the peer's name and the load as arguments and prints one line of JSON.
 import { fileURLToPath } from 'node:url'
 import { runToEnd } from '../../test/kit/run.ts'
 import type { LoadSummary } from './load.ts'

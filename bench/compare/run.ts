@@ -149,8 +149,8 @@ export class Run {
   }
 
   /**
-   * Runs a load and charges its CPU. Produced records are then read back, which is not charged. For `warmUpSeconds` the same load
-   * runs first, so that the topic's files exist and the broker's memory is in use.
+   * Runs a load and charges its CPU. Produced records are then read back, which is not charged. For `warmUpSeconds` the
+   * same load runs first, so that the topic's files exist and the broker's memory is in use.
    */
   async charged(mode: string, { warmUpSeconds, ...options }: Load) {
     const isProduced = options.acks !== undefined && mode !== 'end-to-end'
@@ -169,7 +169,10 @@ export class Run {
     return { load, cpu, device: { written: perByte('written'), read: perByte('read') } }
   }
 
-  /** Rejects unless every acknowledged record is in the topic, once and in order. Copies of a `batch` file are only counted. */
+  /**
+   * Rejects unless every acknowledged record is in the topic, once and in order. Copies of a `batch` file are only
+   * counted.
+   */
   async readBack({ topic, partitions, batch }: Load, { records, checksum }: Written): Promise<void> {
     const { peer } = this.options.side
     if (peer.forgets || peer.load) return

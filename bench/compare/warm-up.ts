@@ -12,7 +12,10 @@ export function isFlat(paces: number[], rounds = ROUNDS): boolean {
   return Math.abs(median(paces.slice(-rounds)) / median(paces.slice(-2 * rounds, -rounds)) - 1) <= CHANGE_MAX
 }
 
-/** `round` resolves to its pace, and runs at least once. The compilers of several nodes share the cores, and so get longer. */
+/**
+ * `round` resolves to its pace, and runs at least once. The compilers of several nodes share the cores, and so get
+ * longer.
+ */
 export async function untilFlat(run: Run, round: () => Promise<number>) {
   const { side, row } = run.options
   const { nodes = 1 } = row

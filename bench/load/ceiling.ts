@@ -1,8 +1,10 @@
-// Measures the limit and the cost of the load generator, in each mode against the null broker. A figure for a real broker is the
-// broker's only if it stays well below this one. It also measures the floor of a row: a null broker that validates batches and
-// writes as many as the row does to new pages, or sends them from the page cache. Write-back is charged.
+// Measures the limit and the cost of the load generator, in each mode against the null broker. A figure for a real
+// broker is the broker's only if it stays well below this one. It also measures the floor of a row: a null broker that
+// validates batches and writes as many as the row does to new pages, or sends them from the page cache. Write-back is
+// charged.
 //
-// --small runs briefly. --json prints one object in place of lines. --keep writes it to bench/results, for the pages of the rows.
+// --small runs briefly. --json prints one object in place of lines. --keep writes it to bench/results, for the pages of
+// the rows.
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { temporaryDirectory } from '../../test/kit/directories.ts'

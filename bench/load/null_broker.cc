@@ -4,7 +4,8 @@
 //   null-broker partitions=4 [port=0] [records=1 recordBytes=100]      the prebuilt batch
 //     sendfile=1                         a floor: the prebuilt batch leaves the page cache by sendfile
 //     keep=1 [keepBytes=N]               fetches get the produced batches, from memory
-//     store=FILE [fileBytes=N]           a floor: validates batches and writes them to a circular file in the page cache
+//     store=FILE [fileBytes=N]           a floor: validates batches and writes them to a circular file in the page
+//                                        cache
 //     store=FILE durable=1               a floor for a durable log: an fsynced journal first, then a file that grows
 //     pause=MS pauseAt=N                 stalls once, at produce request N
 //     leads=even|odd [peer=PORT]         the other partitions are led by the broker at that port

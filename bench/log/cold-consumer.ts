@@ -1,6 +1,7 @@
 // Measures how consumers that read from the disk affect the other clients of their shard.
 //
-//    node --import ./scripts/typescript.mjs bench/log/cold-consumer.ts [--gigabytes 4] [--consumers 2] [--directory DIR]
+//    node --import ./scripts/typescript.mjs bench/log/cold-consumer.ts [--gigabytes 4] [--consumers 2]
+//      [--directory DIR]
 //
 // A topic on one shard is filled. The broker then restarts, and the segments are dropped from the page cache; the
 // indexes stay. Two other clients send a request every 2 ms, first alone and then while the consumers read the topic:

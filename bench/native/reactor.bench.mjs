@@ -5,8 +5,8 @@
 //             requests share a tick
 //   file      CPU-seconds per GB sent from a cached file in responses of 1 MiB
 //
-// The reactor under test runs in a worker, and is charged by its thread's clock (/proc/thread-self/schedstat). The client is a
-// reactor too, in the main thread, so that it can keep up. Its CPU is printed as well.
+// The reactor under test runs in a worker, and is charged by its thread's clock (/proc/thread-self/schedstat). The
+// client is a reactor too, in the main thread, so that it can keep up. Its CPU is printed as well.
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs'
 import { connect } from 'node:net'
 import { tmpdir } from 'node:os'

@@ -1,4 +1,5 @@
-// One client in a process of its own. Its argument is JSON. It takes a sample for each message of its parent, and sends the figures.
+// One client in a process of its own. Its argument is JSON. It takes a sample for each message of its parent, and sends
+// the figures.
 import { createRequire } from 'node:module'
 import { timed } from '../timed.mjs'
 import { clients } from './clients.mjs'

@@ -1,7 +1,9 @@
 // An earlier millrace as a peer. `--peers before` is another clone, built, in the folder that MILLRACE_BEFORE names.
-// `--peers 30f03356` is a commit of this repository, which is built into the cache. The ratios show what a change costs.
+// `--peers 30f03356` is a commit of this repository, which is built into the cache. The ratios show what a change
+// costs.
 //
-//   MILLRACE_BEFORE=../before npm run bench:compare -- --peers before --settings default,os --rows 1,3 --pairs 3 --output=/tmp/before
+//   MILLRACE_BEFORE=../before npm run bench:compare -- --peers before --settings default,os --rows 1,3 --pairs 3
+//   --output=/tmp/before
 import { execFileSync } from 'node:child_process'
 import { resolve } from 'node:path'
 import { installRelease } from '../../test/verify/lib/releases.ts'

@@ -6,11 +6,12 @@
 // resolves when all records are. Each store batches as its documentation recommends:
 //
 //   millrace         one partition; durable: each record awaited; not durable: flushed, so that the kernel has it
-//   lmdb             keys count up; writes of a turn of the event loop are one transaction; durable: `put` resolves when
-//                    that is synced; not durable: noSync
+//   lmdb             keys count up; writes of a turn of the event loop are one transaction; durable: `put` resolves
+//                    when that is synced; not durable: noSync
 //   better-sqlite3   WAL, a transaction for as many appends as a turn brings; durable: synchronous=FULL, else OFF
 //   classic-level    a batch for as many appends as a turn brings; durable: sync
-//   pino, sonic-boom a line each, written before `append` returns: not durable 4 KiB at a time, durable each with an fsync
+//   pino, sonic-boom a line each, written before `append` returns: not durable 4 KiB at a time, durable each with an
+//   fsync
 //
 // The packages come from bench/packages; better-sqlite3 is compiled once, the others ship their add-ons.
 import { join } from 'node:path'

@@ -1,4 +1,5 @@
-// Writes each record of the topic `orders` to PostgreSQL exactly once. Any number of these may run, and may be killed at any time.
+// Writes each record of the topic `orders` to PostgreSQL exactly once. Any number of these may run, and may be killed
+// at any time.
 //
 //   psql -f tables.sql && MILLRACE_BOOTSTRAP=127.0.0.1:9092 node sink.mjs      # PGHOST and PGUSER choose the database
 import { connect } from 'millrace/client'
@@ -17,7 +18,8 @@ async function load(topic, partition) {
   return Number(rows[0].next)
 }
 
-// One statement is one transaction. It inserts nothing unless the stored offset is still `from`, which fences a former owner.
+// One statement is one transaction. It inserts nothing unless the stored offset is still `from`, which fences a former
+// owner.
 async function store({ topic, partition, from, next, records }) {
   const { rowCount } = await database.query(
     `WITH moved AS (UPDATE offsets SET next = $4 WHERE topic = $1 AND partition = $2 AND next = $3 RETURNING 1)

@@ -56,9 +56,9 @@ struct Task {
 };
 
 /**
- * The rounds of one owner's queues take turns at the disk, and only fill the page cache until then. A flush also waits for the
- * bytes of a later round. So overlapping rounds would end together, and leave the disk idle while their producers respond.
- * Shards do not share turns: that is slower than the kernel's own merging of their flushes.
+ * The rounds of one owner's queues take turns at the disk, and only fill the page cache until then. A flush also waits
+ * for the bytes of a later round. So overlapping rounds would end together, and leave the disk idle while their
+ * producers respond. Shards do not share turns: that is slower than the kernel's own merging of their flushes.
  */
 static std::shared_ptr<std::mutex> turns_of_owner() {
   thread_local const auto turns = std::make_shared<std::mutex>();

@@ -31,7 +31,8 @@ static Napi::Value is_abandoned(const Napi::CallbackInfo& info) {
   if (napi_get_value_int32(env, info[0], &descriptor) != napi_ok) return throw_range_error(env, "isAbandoned: a descriptor");
   struct stat file;
   const bool is_unlinked = sysconf(_SC_PAGESIZE) == 4096 && fstat(descriptor, &file) == 0 && file.st_nlink == 0;
-  // Only the sole user of a file gets a write lease. Breaking it sends a signal, which must be one that ends no process.
+  // Only the sole user of a file gets a write lease. Breaking it sends a signal, which must be one that ends no
+  // process.
   const bool is_leased = is_unlinked && fcntl(descriptor, F_SETSIG, SIGURG) == 0 && fcntl(descriptor, F_SETLEASE, F_WRLCK) == 0;
   if (is_leased) fcntl(descriptor, F_SETLEASE, F_UNLCK);
   return Napi::Boolean::New(env, is_leased);

@@ -135,7 +135,8 @@ void Acceptor::hand_over(int descriptor, int32_t listener, const std::string& ad
       napi_make_callback(env, nullptr, env.Global(), on_accepted_.Value(), 3, arguments, &ignored);
   if (status == napi_ok) return;
   napi_value thrown;
-  // Node returns napi_pending_exception for an ending thread too, so the status does not tell whether the callback has run.
+  // Node returns napi_pending_exception for an ending thread too, so the status does not tell whether the callback has
+  // run.
   if (env.IsExceptionPending() && napi_get_and_clear_last_exception(env, &thrown) == napi_ok) {
     napi_fatal_exception(env, thrown);
   } else {

@@ -46,9 +46,9 @@ bool parse_address(const std::string& text, int32_t port, sockaddr_in6& address)
 }
 
 /**
- * Keepalives make a connection to an unreachable broker fail within seconds, so that it is reopened. TCP's own backoff keeps
- * growing: when the path is back after 15 seconds, the connection resumes after 25. The remote kernel acknowledges
- * keepalives however busy its process is.
+ * Keepalives make a connection to an unreachable broker fail within seconds, so that it is reopened. TCP's own backoff
+ * keeps growing: when the path is back after 15 seconds, the connection resumes after 25. The remote kernel
+ * acknowledges keepalives however busy its process is.
  */
 int open_outbound_socket(const sockaddr_in6& peer) {
   const int descriptor = socket(peer.sin6_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);

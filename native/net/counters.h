@@ -1,5 +1,5 @@
-// A reactor's counters: COUNTER_… of src/base/native/contract.ts. They are published at the end of each poll and flush, into
-// memory that other threads may read. Each word is atomic, but the two halves of a pair may be torn.
+// A reactor's counters: COUNTER_… of src/base/native/contract.ts. They are published at the end of each poll and flush,
+// into memory that other threads may read. Each word is atomic, but the two halves of a pair may be torn.
 #pragma once
 
 #include <cstdint>

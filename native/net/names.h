@@ -1,7 +1,7 @@
 // Host names and their addresses, for all threads of the process.
 //
-// Node's own look-ups share two threads of libuv's pool, so two names whose name server is silent hold up all others, and the exit of the
-// process. Here each look-up has a thread to itself.
+// Node's own look-ups share two threads of libuv's pool, so two names whose name server is silent hold up all others,
+// and the exit of the process. Here each look-up has a thread to itself.
 #pragma once
 
 #include <napi.h>

@@ -1,5 +1,6 @@
-// An output queue's sends on a TLS connection. Segments are encrypted in order, and leave the queue then: their tokens return, and
-// what the socket does not take waits in the stream. Files go by pread, after the same look into the page cache as for sendfile.
+// An output queue's sends on a TLS connection. Segments are encrypted in order, and leave the queue then: their tokens
+// return, and what the socket does not take waits in the stream. Files go by pread, after the same look into the page
+// cache as for sendfile.
 #include <unistd.h>
 
 #include <algorithm>

@@ -1,4 +1,5 @@
-// The reactor's sends: those of a flush in one system call where the kernel allows it, and what is left one socket at a time.
+// The reactor's sends: those of a flush in one system call where the kernel allows it, and what is left one socket at a
+// time.
 #include "net/reactor.h"
 
 namespace millrace {

@@ -1,7 +1,8 @@
 // Keeps a replay of old records from evicting recent ones from the page cache.
 //
 // Pages read from the disk stay cached while memory is free. After that they stay within an allowance, so that a small
-// topic that many consumers replay is still read once. Beyond the allowance, a file's pages are dropped behind its reader.
+// topic that many consumers replay is still read once. Beyond the allowance, a file's pages are dropped behind its
+// reader.
 //
 // Thread: the read threads of all reactors share one instance.
 #pragma once
@@ -31,7 +32,9 @@ class ReplayCache {
  private:
   /** The range may be a read-ahead, and the bytes just before it may not be sent yet. */
   static constexpr int64_t BEHIND_BYTES = 2 << 20;
-  /** One part in this many of the memory is the allowance for each period. With less than that free, memory is short. */
+  /**
+   * One part in this many of the memory is the allowance for each period. With less than that free, memory is short.
+   */
   static constexpr uint64_t MEMORY_PARTS = 16;
   static constexpr uint64_t PERIOD_NS = 600'000'000'000;
   static constexpr uint64_t MEASURED_EVERY_BYTES = 16 << 20;

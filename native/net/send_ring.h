@@ -1,6 +1,7 @@
 // Sends to many sockets in one system call, by io_uring.
 //
-// Owned by one reactor. No send waits for its socket, so all of them have their results when `send_all` returns, as with sendmsg.
+// Owned by one reactor. No send waits for its socket, so all of them have their results when `send_all` returns, as
+// with sendmsg.
 #pragma once
 
 #include <array>

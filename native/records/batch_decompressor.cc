@@ -32,8 +32,9 @@ struct BatchPlace {
 
 // The thread, which the first batch starts, and the state that it shares with its owner.
 //
-// Ownership: `places_[n % DECOMPRESSOR_SLOTS]` and the same rows of both tables belong to the thread from when `submitted_`
-//            has passed n until DECOMPRESSOR_DONE has, and otherwise to the owner. At most DECOMPRESSOR_SLOTS are in flight.
+// Ownership: `places_[n % DECOMPRESSOR_SLOTS]` and the same rows of both tables belong to the thread from when
+//            `submitted_` has passed n until DECOMPRESSOR_DONE has, and otherwise to the owner. At most
+//            DECOMPRESSOR_SLOTS are in flight.
 // Doorbell:  it rings at most once for each poll of the owner, which clears DECOMPRESSOR_RUNG before it polls.
 class DecompressorThread {
  public:
@@ -110,7 +111,8 @@ class DecompressorThread {
   alignas(64) RaisedCount submitted_;
 };
 
-// new BatchDecompressor(arenas: readonly Uint8Array[], tables: DecompressorTables, doorbell: number, decompressedBytesMax: number)
+// new BatchDecompressor(arenas: readonly Uint8Array[], tables: DecompressorTables, doorbell: number,
+// decompressedBytesMax: number)
 //
 // It holds a reference to itself until it is closed, so that memory that the thread reads is never collected. If the
 // environment ends first (worker.terminate, process.exit), the thread ends after its current batch.

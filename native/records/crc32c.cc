@@ -65,9 +65,10 @@ uint32_t crc32c_software(uint32_t seed, const uint8_t* data, size_t length) {
 }
 
 // ---------------------------------------------------------------------------------------------------------------
-// By the CPU: four lanes of 16 bytes, each folded onto the 16 bytes that lie 64 further on by carry-less multiplication.
-// The CRC-32C instruction sums the rest. (That instruction alone, over three stripes at once, was slower: 5.7 against
-// 9.6 GB/s on a Zen core that issues it only every third cycle. Where it issues each cycle, both take 8 bytes a cycle.)
+// By the CPU: four lanes of 16 bytes, each folded onto the 16 bytes that lie 64 further on by carry-less
+// multiplication. The CRC-32C instruction sums the rest. (That instruction alone, over three stripes at once, was
+// slower: 5.7 against 9.6 GB/s on a Zen core that issues it only every third cycle. Where it issues each cycle, both
+// take 8 bytes a cycle.)
 
 #if defined(__x86_64__)
 

@@ -23,7 +23,10 @@ constexpr int NICENESS = 5;
 
 static uint64_t now_ms() { return now_ns() / 1'000'000; }
 
-/** OpenSSL frees its state when the process exits, and `process.exit` joins no thread. So the exit waits for those that are at work. */
+/**
+ * OpenSSL frees its state when the process exits, and `process.exit` joins no thread. So the exit waits for those that
+ * are at work.
+ */
 static std::atomic<bool> is_exiting{false};
 static std::atomic<int> working_count{0};
 

@@ -1,7 +1,7 @@
 // A thread that carries out TLS handshakes, each of which costs milliseconds of CPU that no shard can spare.
 //
-// Memory: a socket has TLS state only from its first bytes on, and at most HANDSHAKES_MAX have it at a time. The others wait their
-//         turn. While some wait, a handshake that began more than PATIENCE_MS ago loses its place.
+// Memory: a socket has TLS state only from its first bytes on, and at most HANDSHAKES_MAX have it at a time. The others
+//         wait their turn. While some wait, a handshake that began more than PATIENCE_MS ago loses its place.
 // Time:   every handshake ends by its deadline.
 #pragma once
 

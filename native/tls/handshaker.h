@@ -1,4 +1,5 @@
-// The border to JavaScript of TLS handshakes, and of the notes that travel with connections. See src/base/native/tls-contract.ts.
+// The border to JavaScript of TLS handshakes, and of the notes that travel with connections. See
+// src/base/native/tls-contract.ts.
 #pragma once
 
 #include <napi.h>

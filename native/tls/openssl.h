@@ -1,5 +1,6 @@
-// The OpenSSL inside Node, which exports it. Its functions are looked up on first use, so that the add-on needs no OpenSSL to be
-// built or loaded, and one binary runs on every version of Node. The few parts of version 3's stable interface are declared here.
+// The OpenSSL inside Node, which exports it. Its functions are looked up on first use, so that the add-on needs no
+// OpenSSL to be built or loaded, and one binary runs on every version of Node. The few parts of version 3's stable
+// interface are declared here.
 #pragma once
 
 #include <cstddef>
@@ -92,7 +93,10 @@ struct OpenSsl {
   /** The first function that this Node lacks, or null. Nothing else may be used unless it is null. */
   const char* missing = nullptr;
 
-  /** Returns the reason of this thread's last error, and clears its errors: Node shares the queue, and would report them as its own. */
+  /**
+   * Returns the reason of this thread's last error, and clears its errors: Node shares the queue, and would report them
+   * as its own.
+   */
   std::string take_error() const;
 };
 

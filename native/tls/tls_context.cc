@@ -70,8 +70,8 @@ static bool use_identity(SslContext* context, const std::string& chain, const st
 }
 
 /**
- * A request for a client's certificate names the issuers that are accepted, because Java chooses its key by them. If they do not all
- * fit, it names none, which lets a client offer any key.
+ * A request for a client's certificate names the issuers that are accepted, because Java chooses its key by them. If
+ * they do not all fit, it names none, which lets a client offer any key.
  */
 static void name_authorities(SslContext* context, const std::string& trusted) {
   const OpenSsl& library = openssl();

@@ -1,4 +1,5 @@
-// The certificates and rules of one side of TLS connections: `TlsOptions` of src/base/native/tls-contract.ts as OpenSSL needs it.
+// The certificates and rules of one side of TLS connections: `TlsOptions` of src/base/native/tls-contract.ts as OpenSSL
+// needs it.
 #pragma once
 
 #include <napi.h>

@@ -1,7 +1,8 @@
 // The TLS state of one socket. It does not own the file descriptor.
 //
-// One thread at a time uses it: a handshake thread first, then the reactors that the connection moves between. OpenSSL reads the
-// socket through this class, and its encrypted records collect here, so that one send takes many of them and no write ever blocks.
+// One thread at a time uses it: a handshake thread first, then the reactors that the connection moves between. OpenSSL
+// reads the socket through this class, and its encrypted records collect here, so that one send takes many of them and
+// no write ever blocks.
 #pragma once
 
 #include <sys/types.h>
@@ -31,7 +32,10 @@ class TlsStream {
   TlsStream& operator=(const TlsStream&) = delete;
   ~TlsStream();
 
-  /** Takes the handshake as far as the socket allows. After `Failed`, `error` is the reason, or empty if the peer never spoke. */
+  /**
+   * Takes the handshake as far as the socket allows. After `Failed`, `error` is the reason, or empty if the peer never
+   * spoke.
+   */
   Handshake shake_hands(std::string& error);
   /** The peer's verified certificate in DER, or nothing. */
   std::vector<uint8_t> peer_certificate() const;

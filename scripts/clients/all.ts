@@ -1,11 +1,13 @@
-// Runs the common clients against a broker. Each produces and consumes a corpus with every codec that it supports, and three of its
-// consumers share a topic while they join, leave and are killed.
+// Runs the common clients against a broker. Each produces and consumes a corpus with every codec that it supports, and
+// three of its consumers share a topic while they join, leave and are killed.
 //
-//   npm run clients -- [--broker=millrace|kafka|127.0.0.1:PORT] [--only=kcat,aiokafka,…] [--small] [--checks=corpus,group]
+//   npm run clients -- [--broker=millrace|kafka|127.0.0.1:PORT] [--only=kcat,aiokafka,…] [--small]
+//     [--checks=corpus,group]
 //                      [--strategy=consumer] [--json=FILE] [--markdown=docs/clients.md]
 //
-// The clients are installed in a cache outside git, in exact versions. That needs kcat, a JDK and Maven, Python, Go, a C++ compiler with the
-// headers of OpenSSL, zlib and zstd, and apt's package lists for the corpus. `--markdown` replaces the table of that page.
+// The clients are installed in a cache outside git, in exact versions. That needs kcat, a JDK and Maven, Python, Go, a
+// C++ compiler with the headers of OpenSSL, zlib and zstd, and apt's package lists for the corpus. `--markdown`
+// replaces the table of that page.
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,14 +1,17 @@
-// Runs librdkafka's test suite against a broker: each test that needs one, in its own process with a timeout. The library and its tests are
-// built in the cache, from the source in Confluent's npm package.
+// Runs librdkafka's test suite against a broker: each test that needs one, in its own process with a timeout. The
+// library and its tests are built in the cache, from the source in Confluent's npm package.
 //
-//   node --import ./scripts/typescript.mjs scripts/clients/librdkafka-suite.ts [--broker=millrace|kafka] [--tests=0001,0012,…]
-//     [--seconds=90] [--json=FILE] [--baseline=FILE] [--markdown=FILE] [--logs=FOLDER] [--thorough] [--nodes=3] [--patience=1]
+//   node --import ./scripts/typescript.mjs scripts/clients/librdkafka-suite.ts [--broker=millrace|kafka]
+//     [--tests=0001,0012,…]
+//     [--seconds=90] [--json=FILE] [--baseline=FILE] [--markdown=FILE] [--logs=FOLDER] [--thorough] [--nodes=3]
+//       [--patience=1]
 //     [--protocol=classic|consumer] [--parallel=1]
 //
-// Needs a C++ compiler, make, and the headers of OpenSSL, zlib, zstd and RapidJSON. `--json` saves the results. `--baseline` names the
-// results of a run against Apache Kafka, to show which tests fail there too. `--logs` keeps each test's output. `--thorough` turns off the
-// suite's quick mode. Tests with a replication factor of 3 need `--nodes=3`. `--patience=4` multiplies the suite's timeouts by four.
-// `--protocol` is the consumers' `group.protocol`. Most tests wait most of the time, so `--parallel` runs several against the one broker.
+// Needs a C++ compiler, make, and the headers of OpenSSL, zlib, zstd and RapidJSON. `--json` saves the results.
+// `--baseline` names the results of a run against Apache Kafka, to show which tests fail there too. `--logs` keeps each
+// test's output. `--thorough` turns off the suite's quick mode. Tests with a replication factor of 3 need `--nodes=3`.
+// `--patience=4` multiplies the suite's timeouts by four. `--protocol` is the consumers' `group.protocol`. Most tests
+// wait most of the time, so `--parallel` runs several against the one broker.
 
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,9 +1,12 @@
-// Runs the common clients and Apache Kafka's tools against a broker with TLS, SASL and ACLs. Each client produces and consumes in a group
-// with each way to authenticate, outlives its SASL session, and reports a wrong password and a missing right in its usual words.
+// Runs the common clients and Apache Kafka's tools against a broker with TLS, SASL and ACLs. Each client produces and
+// consumes in a group with each way to authenticate, outlives its SASL session, and reports a wrong password and a
+// missing right in its usual words.
 //
-//   npm run clients:secure -- [--broker=millrace|kafka] [--only=tools,kcat,aiokafka,…] [--small] [--markdown=docs/clients.md]
+//   npm run clients:secure -- [--broker=millrace|kafka] [--only=tools,kcat,aiokafka,…] [--small]
+//     [--markdown=docs/clients.md]
 //
-// It needs what all.ts needs, and openssl. `--small` tries one way to authenticate. `--markdown` replaces the table of that page.
+// It needs what all.ts needs, and openssl. `--small` tries one way to authenticate. `--markdown` replaces the table of
+// that page.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { LOGIN_MODULES } from '../../src/base/config/security/classes.ts'
@@ -18,8 +21,8 @@ const TABLE = /^\| Client \| TLS .*\n(?:\|.*\n)+/m
 const MECHANISMS = Object.keys(LOGIN_MODULES) as (keyof typeof LOGIN_MODULES)[]
 
 /**
- * The words in which each client reports a failed login and a denied write. They are the same with Apache Kafka. Some clients take
- * the challenge that rejects an OAUTHBEARER token for a success, and fail at their next request.
+ * The words in which each client reports a failed login and a denied write. They are the same with Apache Kafka. Some
+ * clients take the challenge that rejects an OAUTHBEARER token for a success, and fail at their next request.
  */
 const ERRORS: Readonly<Record<string, readonly [login: RegExp, right: RegExp]>> = {
   'apache-kafka': [/SaslAuthenticationException|Authentication failed/, /TopicAuthorizationException/],

@@ -7,7 +7,8 @@
 //     topics: [FetchTopic]                             an array of structs, whose fields follow, indented
 //       topic: string             4-12  interned       only in versions 4 to 12
 //     clusterId: string?          12+   tag 0  = null  nullable, tagged, with a default
-//     keys: bytes                 tag 9 optional       undefined without its tag, so that older callers need not know it
+//     keys: bytes                 tag 9 optional       undefined without its tag, so that older callers need not know
+//                                                      it
 //     name: string?10+                                 nullable from version 10 on
 //   response
 //     …

@@ -1,4 +1,5 @@
-// Writes the generated tables of the manual: `npm run docs:pages`. test/docs/generated.test.ts fails when a page is stale.
+// Writes the generated tables of the manual: `npm run docs:pages`. test/docs/generated.test.ts fails when a page is
+// stale.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { apiTables } from './apis.ts'

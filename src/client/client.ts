@@ -1,5 +1,5 @@
-// A small Kafka client for the command and for tests. It has one connection to one broker and negotiates versions. It neither retries nor
-// joins groups.
+// A small Kafka client for the command and for tests. It has one connection to one broker and negotiates versions. It
+// neither retries nor joins groups.
 import { formatAddress } from '../base/config/listeners.ts'
 import { checkOptions, type OptionKinds } from '../base/config/options.ts'
 import { realClock } from '../base/lib/real-env.ts'
@@ -106,7 +106,10 @@ export class Client {
   readonly address: Address
   /** @internal */
   readonly servesConditionalAppend: boolean
-  /** @internal The broker releases jobs without counting a delivery, begins a share group at a given place, and lists jobs. */
+  /**
+   * @internal The broker releases jobs without counting a delivery, begins a share group at a given place, and lists
+   * jobs.
+   */
   readonly servesShareExtensions: boolean
   readonly #connection: Connection
   readonly #security: ClientSecurity
@@ -116,7 +119,10 @@ export class Client {
   readonly #served: ReadonlyMap<number, { minVersion: number; maxVersion: number }>
   readonly #features: ApiVersionsResponse['supportedFeatures']
 
-  /** Resolves when the client has negotiated versions and logged in. Rejects with a `ConnectionError` or an `AuthenticationError`. */
+  /**
+   * Resolves when the client has negotiated versions and logged in. Rejects with a `ConnectionError` or an
+   * `AuthenticationError`.
+   */
   static async connect(address: Address, options: ClientOptions = {}): Promise<Client> {
     if (address?.port === undefined)
       throw new TypeError('Client.connect takes an address: an object with host and port')
@@ -194,8 +200,8 @@ export class Client {
   }
 
   /**
-   * Sends a request in the highest version that both sides support. The caller must check the error codes of the response.
-   * Rejects with a `ConnectionError` on a timeout, and so does every later request.
+   * Sends a request in the highest version that both sides support. The caller must check the error codes of the
+   * response. Rejects with a `ConnectionError` on a timeout, and so does every later request.
    */
   request<Request, Response>(api: ClientApi<Request, Response>, request: Request): Promise<Response> {
     const session = this.#session
@@ -220,7 +226,10 @@ export class Client {
   }
 }
 
-/** A broker that does not support our version of ApiVersions responds in version 0, and lists the versions that it supports. */
+/**
+ * A broker that does not support our version of ApiVersions responds in version 0, and lists the versions that it
+ * supports.
+ */
 async function negotiate(connection: Connection): Promise<ApiVersionsResponse> {
   // Version 5 adds nothing that this client uses, and would cost a second round trip to older brokers.
   let version = 4

@@ -1,7 +1,7 @@
 // One connection to a broker. Responses arrive in the order of their requests.
 //
-// Nothing is retried. A request that times out closes the connection, because later responses could no longer be matched with their
-// requests. A broker's responses are bounded and validated like a client's requests.
+// Nothing is retried. A request that times out closes the connection, because later responses could no longer be
+// matched with their requests. A broker's responses are bounded and validated like a client's requests.
 import { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { realClock } from '../base/lib/real-env.ts'
@@ -17,7 +17,9 @@ export class ConnectionError extends Error {
   override name = 'ConnectionError'
   /** The host refused the connection (ECONNREFUSED): no process listens on the port. */
   readonly isRefused: boolean
-  /** @internal The request has waited behind a quota's pause, so the broker was serving. A session may expire meanwhile. */
+  /**
+   * @internal The request has waited behind a quota's pause, so the broker was serving. A session may expire meanwhile.
+   */
   wasThrottled = false
 
   /** @internal */
@@ -27,7 +29,10 @@ export class ConnectionError extends Error {
   }
 }
 
-/** The broker has rejected the client's login or certificate, or the client has rejected the broker's. Another attempt would fail too. */
+/**
+ * The broker has rejected the client's login or certificate, or the client has rejected the broker's. Another attempt
+ * would fail too.
+ */
 export class AuthenticationError extends ConnectionError {
   /** The name of the class. */
   override name = 'AuthenticationError'
@@ -160,8 +165,8 @@ export class Connection {
   readonly request: Send = (apiKey, apiVersion, writeBody) => this.#send(apiKey, apiVersion, writeBody, true)
 
   /**
-   * Until `steps` settles, only its own requests are sent. The others are held, and follow in their order. If `steps` rejects, the
-   * connection ends with that error.
+   * Until `steps` settles, only its own requests are sent. The others are held, and follow in their order. If `steps`
+   * rejects, the connection ends with that error.
    */
   async exclusively(steps: (send: Send) => Promise<void>): Promise<void> {
     this.#held = []
@@ -198,7 +203,10 @@ export class Connection {
     this.#socket.uncork()
   }
 
-  /** In TLS 1.3 the client's handshake is over before the broker has judged its certificate, so a rejection arrives here. */
+  /**
+   * In TLS 1.3 the client's handshake is over before the broker has judged its certificate, so a rejection arrives
+   * here.
+   */
   #onError(error: NodeJS.ErrnoException): void {
     const rejection = rejectionOf(error)
     const cause = error.code === 'ECONNRESET' || error.code === 'EPIPE' ? this.#likelyCause() : ''
@@ -206,7 +214,10 @@ export class Connection {
     else this.#end(new ConnectionError(`the connection broke: ${reasonOf(error)}${cause}`))
   }
 
-  /** A listener closes without a word when a client lacks TLS or a login. Only the moment tells which: ApiVersions needs no login. */
+  /**
+   * A listener closes without a word when a client lacks TLS or a login. Only the moment tells which: ApiVersions needs
+   * no login.
+   */
   #likelyCause(): string {
     const { tls, login } = this.#security
     if (this.#inFlight.length === 0 || this.#responseCount > 1) return ''

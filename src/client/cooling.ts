@@ -1,5 +1,5 @@
-// Slows a consumer down while all of its handlers fail, as when their database is away. Otherwise each failure would free a
-// place for the next record, and the whole backlog would fail within moments.
+// Slows a consumer down while all of its handlers fail, as when their database is away. Otherwise each failure would
+// free a place for the next record, and the whole backlog would fail within moments.
 //
 // A failed handler's place stays empty for a time that doubles with each round of failures. One success ends that.
 

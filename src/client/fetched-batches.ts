@@ -32,8 +32,8 @@ export interface FetchedBatches extends BatchesEnd {
 }
 
 /**
- * Passes each batch with a consumer's records to `take`. Returns null if no batch is complete. It stops before a batch that is
- * corrupt or for which `take` throws, and throws if that is the first.
+ * Passes each batch with a consumer's records to `take`. Returns null if no batch is complete. It stops before a batch
+ * that is corrupt or for which `take` throws, and throws if that is the first.
  */
 export function scanBatches(
   bytes: Uint8Array,

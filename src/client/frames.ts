@@ -83,7 +83,10 @@ export class Frames {
     this.bytesMax = bytesMax
   }
 
-  /** Calls `onFrame` for every complete frame, without its length prefix. Throws on an invalid length. It may free `bytes`. */
+  /**
+   * Calls `onFrame` for every complete frame, without its length prefix. Throws on an invalid length. It may free
+   * `bytes`.
+   */
   take(bytes: Buffer, onFrame: (frame: Buffer) => void): void {
     this.#chunks.push(bytes)
     this.#byteLength += bytes.length

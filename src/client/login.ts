@@ -1,6 +1,7 @@
 // A connection's SASL session: the login, and the re-authentication before the session ends (KIP-368).
 //
-// There is no timer. A broker keeps an idle connection whose session has ended, so the first request that is due re-authenticates.
+// There is no timer. A broker keeps an idle connection whose session has ended, so the first request that is due
+// re-authenticates.
 
 import { realClock } from '../base/lib/real-env.ts'
 import { setTimeout } from '../base/lib/timers.ts'
@@ -41,7 +42,10 @@ export class Session {
     return Math.max(realClock.nowMs(), pausedUntilMs) >= this.#renewAtMs
   }
 
-  /** No other request may be sent until it settles. Rejects with an `AuthenticationError` if another attempt would fail too. */
+  /**
+   * No other request may be sent until it settles. Rejects with an `AuthenticationError` if another attempt would fail
+   * too.
+   */
   async logIn(call: Call): Promise<void> {
     this.#renewAtMs = Number.POSITIVE_INFINITY
     const waitMs = this.#loggedInMs + INTERVAL_MS_MIN - realClock.nowMs()

@@ -1,6 +1,7 @@
 // Resolves a socket's host through the add-on's name cache, which never waits for a name that has resolved before.
 //
-// Node's own look-ups share two threads, and the process does not exit before they return. A dead node's name would hold up the others.
+// Node's own look-ups share two threads, and the process does not exit before they return. A dead node's name would
+// hold up the others.
 import { isIP, type LookupFunction, type Socket } from 'node:net'
 import { setTimeout } from '../base/lib/timers.ts'
 import type { ResolvedName, ResolveName } from '../base/native/contract.ts'

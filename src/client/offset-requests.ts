@@ -40,7 +40,10 @@ export async function fetchOffsets(coordinator: Client, groupIds: readonly strin
   }))
 }
 
-/** Resolves to committed offsets by partition name, with -1 for none. One that an open transaction may replace is left out (KIP-447). */
+/**
+ * Resolves to committed offsets by partition name, with -1 for none. One that an open transaction may replace is left
+ * out (KIP-447).
+ */
 export async function stableOffsetsOf(coordinator: Client, groupId: string, wanted: readonly TopicPartition[]) {
   const topics = byTopic(wanted).map(({ topic, partitions }) => ({
     name: topic,

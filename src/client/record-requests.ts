@@ -1,4 +1,5 @@
-// Builds Produce and Fetch requests for partitions of one topic. A caller may change other fields of the returned request.
+// Builds Produce and Fetch requests for partitions of one topic. A caller may change other fields of the returned
+// request.
 import { ProduceRequest } from '../base/wire/generated/00-produce.ts'
 import { FetchRequest } from '../base/wire/generated/01-fetch.ts'
 

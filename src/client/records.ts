@@ -68,8 +68,8 @@ export interface FetchedRecord {
 }
 
 /**
- * Appends the records as one batch, with acks=all. Resolves to the offset of the first; rejects with a `RefusedError` if the
- * broker rejects them.
+ * Appends the records as one batch, with acks=all. Resolves to the offset of the first; rejects with a `RefusedError`
+ * if the broker rejects them.
  */
 export async function produceRecords(
   client: Client,
@@ -105,8 +105,9 @@ export async function produceBatch(
 }
 
 /**
- * Fetches the records from `offset` up to the high watermark, 16 MiB at most. At the high watermark it resolves to none if none arrive within `maxWaitMs`. Rejects
- * with a `RefusedError` if the offset is out of range or the partition does not exist.
+ * Fetches the records from `offset` up to the high watermark, 16 MiB at most. At the high watermark it resolves to none
+ * if none arrive within `maxWaitMs`. Rejects with a `RefusedError` if the offset is out of range or the partition does
+ * not exist.
  */
 export async function fetchRecords(
   client: Client,
@@ -118,7 +119,8 @@ export async function fetchRecords(
   const first = await fetchOnce(client, topic, partition, offset, { maxWaitMs })
   const pieces = [first.records]
   let bytesLeft = FETCH_BYTES_MAX - first.byteLength
-  // A response ends where its segment ends, or where the records in memory begin. The next call reports what fails from here on.
+  // A response ends where its segment ends, or where the records in memory begin. The next call reports what fails from
+  // here on.
   for (let nextOffset = Math.max(offset, first.nextOffset); nextOffset < first.highWatermark && bytesLeft > 0; ) {
     const more = await fetchOnce(client, topic, partition, nextOffset, {
       maxBytes: bytesLeft,
@@ -141,7 +143,10 @@ export async function fetchOnce(client: Client, topic: string, partition: number
   return { records: records.filter((record) => record.offset >= offset), nextOffset, byteLength, highWatermark }
 }
 
-/** @internal Decodes the complete batches in the range. It also returns the next offset, because the last batch may have no records. */
+/**
+ * @internal Decodes the complete batches in the range. It also returns the next offset, because the last batch may have
+ * no records.
+ */
 export function recordsIn(
   bytes: Uint8Array,
   from: number,
@@ -156,7 +161,10 @@ export function recordsIn(
   return { records, nextOffset }
 }
 
-/** @internal Yields the complete batches among fetched bytes. The last batch may be truncated: the next fetch returns it in full. */
+/**
+ * @internal Yields the complete batches among fetched bytes. The last batch may be truncated: the next fetch returns it
+ * in full.
+ */
 export function* batchesIn(bytes: Uint8Array): Generator<{ batch: Uint8Array; view: DataView }> {
   const view = viewOf(bytes)
   for (let at = 0; at + BATCH_HEADER_BYTES <= bytes.length; at += batchBytes(view, at)) {

@@ -1,4 +1,5 @@
-// How a client secures its connections: its certificates and its login, from settings or from the options of `Client.connect`.
+// How a client secures its connections: its certificates and its login, from settings or from the options of
+// `Client.connect`.
 import type { ConnectionOptions, PeerCertificate } from 'node:tls'
 import { checkOptions } from '../base/config/options.ts'
 import type { ConnectionSecurity, StoreSettings, TlsSettings } from '../base/config/security/security-settings.ts'

@@ -76,7 +76,9 @@ export interface ShareFetched extends SharePartitionResult {
   readonly batches: Uint8Array
 }
 
-/** A count of -1 is unknown. Redeliveries, dead letters and losses are those that this broker has seen since its start. */
+/**
+ * A count of -1 is unknown. Redeliveries, dead letters and losses are those that this broker has seen since its start.
+ */
 export interface ShareCounts {
   readonly inFlightCount: number
   readonly waitingCount: number
@@ -156,7 +158,10 @@ export const shareAcknowledge: ClientApi<
   },
 }
 
-/** Returns the records that the member holds. An acquired offset without one is a gap. Throws if the first batch is corrupt. */
+/**
+ * Returns the records that the member holds. An acquired offset without one is a gap. Throws if the first batch is
+ * corrupt.
+ */
 export function acquiredRecords({ acquired, batches }: ShareFetched): (FetchedRecord & { deliveryCount: number })[] {
   let next = 0
   return (readBatches(batches, [])?.records ?? []).flatMap((record) => {

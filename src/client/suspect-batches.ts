@@ -1,7 +1,7 @@
 // Notices fetched batches whose base offsets may be wrong, and has the broker check them.
 //
-// No CRC covers a base offset, and a broker sends its files unread. A flipped bit there makes a batch overlap a neighbour
-// in the response, or leaves a gap. Compaction leaves gaps too, so only the broker can tell which it is.
+// No CRC covers a base offset, and a broker sends its files unread. A flipped bit there makes a batch overlap a
+// neighbour in the response, or leaves a gap. Compaction leaves gaps too, so only the broker can tell which it is.
 import { ErrorCode } from '../base/model/error-codes.ts'
 import { verifyMark } from '../base/model/offset-marks.ts'
 import { BATCH_HEADER_BYTES, batchBaseOffset, batchBytes, batchLastOffset } from '../base/wire/record-batch.ts'
@@ -17,8 +17,8 @@ export interface PlausiblePart {
 }
 
 /**
- * Judges the records of a response to a fetch at `fetchOffset`. With `isChecked`, the broker has found its batch at that
- * offset intact. What is no whole batch counts as plausible, and is left to the caller.
+ * Judges the records of a response to a fetch at `fetchOffset`. With `isChecked`, the broker has found its batch at
+ * that offset intact. What is no whole batch counts as plausible, and is left to the caller.
  */
 export function plausiblePartOf(records: Uint8Array, fetchOffset: number, isChecked: boolean): PlausiblePart {
   const view = new DataView(records.buffer, records.byteOffset, records.length)
@@ -50,8 +50,8 @@ export function plausiblePartOf(records: Uint8Array, fetchOffset: number, isChec
 }
 
 /**
- * Resolves to true if the broker has found damage at the offset. It then repairs that, or hands the partition to another
- * broker. One that cannot check its files, such as Apache Kafka, finds none.
+ * Resolves to true if the broker has found damage at the offset. It then repairs that, or hands the partition to
+ * another broker. One that cannot check its files, such as Apache Kafka, finds none.
  */
 export async function isDamagedAt(
   leader: Client,

@@ -1,6 +1,8 @@
-// The pauses that a broker's quotas impose on one connection (KIP-219). A timeout begins only when the last pause has ended.
+// The pauses that a broker's quotas impose on one connection (KIP-219). A timeout begins only when the last pause has
+// ended.
 //
-// Requests are not held back. The broker reads none during a pause, and so it can end the pause early when its quota is raised.
+// Requests are not held back. The broker reads none during a pause, and so it can end the pause early when its quota is
+// raised.
 import { realClock } from '../base/lib/real-env.ts'
 import { TIMER_MS_MAX } from '../base/lib/timers.ts'
 
@@ -44,7 +46,8 @@ export class Throttle {
 /**
  * Returns the function that cancels the timeout. `throttle` returns nothing while the connection is being opened.
  *
- * Timers run before sockets are read. So after the event loop was blocked, the response gets some more time to be noticed.
+ * Timers run before sockets are read. So after the event loop was blocked, the response gets some more time to be
+ * noticed.
  */
 export function startTimeout(
   timeoutMs: number,

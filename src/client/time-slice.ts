@@ -1,4 +1,5 @@
-// Handlers that never wait for I/O would keep heartbeats and lock renewals from running. So they take turns with the event loop.
+// Handlers that never wait for I/O would keep heartbeats and lock renewals from running. So they take turns with the
+// event loop.
 import { Queue } from '../base/lib/queue.ts'
 import { realClock } from '../base/lib/real-env.ts'
 import { nextTurn } from '../base/lib/timers.ts'
@@ -7,8 +8,8 @@ import type { Router } from './routing/router.ts'
 
 const SLICE_MS = 5
 /**
- * A heartbeat or a commit takes several turns of the event loop, which is too long if a handler blocks in each. So after such a
- * handler they get up to this share of its time for themselves.
+ * A heartbeat or a commit takes several turns of the event loop, which is too long if a handler blocks in each. So
+ * after such a handler they get up to this share of its time for themselves.
  */
 const URGENT_SHARE = 0.1
 const URGENT_POLL_MS = 2

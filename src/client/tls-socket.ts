@@ -34,7 +34,10 @@ const REJECTIONS: readonly (readonly [RegExp, string])[] = [
   ],
 ]
 
-/** `socket` is connected. The returned socket owns it, and emits `secureConnect` when the broker's certificate has been verified. */
+/**
+ * `socket` is connected. The returned socket owns it, and emits `secureConnect` when the broker's certificate has been
+ * verified.
+ */
 export function startTls(socket: Socket, host: string, tls: NonNullable<ClientSecurity['tls']>): TLSSocket {
   return nodeTls().connect({
     socket,

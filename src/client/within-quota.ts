@@ -13,8 +13,8 @@ const MUTATION_WAIT_MS_MIN = 10
 const MUTATION_WAIT_MS_MAX = 2000
 
 /**
- * `request` has one partition and no session. Resolves to that partition's part of the response, whose error code the caller checks. The
- * broker itself delays each repetition.
+ * `request` has one partition and no session. Resolves to that partition's part of the response, whose error code the
+ * caller checks. The broker itself delays each repetition.
  */
 export async function fetchWithinQuota(client: Pick<Client, 'request'>, request: FetchRequest) {
   for (let unexplained = 0; unexplained < UNEXPLAINED_FETCHES_MAX; ) {
@@ -27,7 +27,10 @@ export async function fetchWithinQuota(client: Pick<Client, 'request'>, request:
   throw new ConnectionError("the broker's Fetch response has no partition")
 }
 
-/** Resolves to the result of each topic. The quota is the controller's (KIP-599), so a broker that forwards imposes no pause itself. */
+/**
+ * Resolves to the result of each topic. The quota is the controller's (KIP-599), so a broker that forwards imposes no
+ * pause itself.
+ */
 export async function mutateWithinQuota<Result extends { readonly name: string | null; readonly errorCode: number }>(
   names: readonly string[],
   send: (names: readonly string[]) => Promise<{ throttleTimeMs: number; results: readonly Result[] }>,

@@ -1,7 +1,10 @@
 import { expect, test } from 'vitest'
 import { runSmall } from './run-small.ts'
 
-/** One row for each kind of load and of server lifetime. The peer is the null broker, since a fresh machine has no Kafka. */
+/**
+ * One row for each kind of load and of server lifetime. The peer is the null broker, since a fresh machine has no
+ * Kafka.
+ */
 test('bench/compare.ts', async () => {
   const rows = [1, 6, 8, 10, 17]
   const output = await runSmall('compare.ts', '--rows', rows.join(), '--peers', 'null', '--pairs', '1')

@@ -1,4 +1,5 @@
-// Starts a broker with each example of docs/authentication.md, and connects the command with the example's client.properties.
+// Starts a broker with each example of docs/authentication.md, and connects the command with the example's
+// client.properties.
 import { generateKeyPairSync } from 'node:crypto'
 import { once } from 'node:events'
 import { copyFileSync } from 'node:fs'

@@ -43,7 +43,10 @@ afterAll(async () => {
   await removeDirectory(terminal.directory)
 })
 
-/** Resolves to the stdout of the line. A line that needs neither a shell nor a process of its own runs in this one, which is faster. */
+/**
+ * Resolves to the stdout of the line. A line that needs neither a shell nor a process of its own runs in this one,
+ * which is faster.
+ */
 async function run(line: string, onOutput: (text: string) => void = () => undefined): Promise<string> {
   if (isServer(line) || /[<>|']|^cp /.test(line)) return terminal.type(line)
   // `group watch` runs until Ctrl-C, which follows its first output.

@@ -1,5 +1,5 @@
-// A terminal for tests, which share the machine. Lines run word for word, except that fixed ports become free ones and /var/lib becomes
-// the terminal's directory.
+// A terminal for tests, which share the machine. Lines run word for word, except that fixed ports become free ones and
+// /var/lib becomes the terminal's directory.
 import { expect } from 'vitest'
 import { temporaryDirectory } from '../kit/directories.ts'
 import { freePort } from '../kit/ports.ts'
@@ -27,7 +27,9 @@ const VOLATILE: readonly (readonly [pattern: RegExp, placeholder: string])[] = [
 export class LocalTerminal extends Terminal {
   readonly port: number
 
-  /** `millrace cluster try` needs the ports after the first for its other brokers, their consoles and its controllers. */
+  /**
+   * `millrace cluster try` needs the ports after the first for its other brokers, their consoles and its controllers.
+   */
   static async open(): Promise<LocalTerminal> {
     return new LocalTerminal(await freePort([1, 2, 10, 11, 12, 20, 500, 1000, 1001, 1002]))
   }

@@ -1,4 +1,5 @@
-// The code blocks of the manual, and the test or script that runs each. Scripts use this file too, so it does not import vitest.
+// The code blocks of the manual, and the test or script that runs each. Scripts use this file too, so it does not
+// import vitest.
 import { readdirSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 
@@ -23,7 +24,10 @@ export interface Block {
   output?: string
 }
 
-/** The first rule that matches names the runner of a block. Scripts take what needs Java, root, several hosts or minutes. */
+/**
+ * The first rule that matches names the runner of a block. Scripts take what needs Java, root, several hosts or
+ * minutes.
+ */
 const RUNNERS: readonly (readonly [runner: string, matches: (block: Block) => boolean])[] = [
   ['test/docs/programs.test.ts', ({ language }) => language === 'ts'],
   ['test/verify/clone.ts', ({ lines }) => lines[0]!.startsWith('npm ')],
@@ -76,7 +80,9 @@ export function patternOf(expected: string): RegExp {
   return new RegExp(`^${expected.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&').replaceAll('…', '[^]*')}$`)
 }
 
-/** A page whose blocks a script takes one by one. coverage.test.ts finds the calls of `lines` in the script's source. */
+/**
+ * A page whose blocks a script takes one by one. coverage.test.ts finds the calls of `lines` in the script's source.
+ */
 export class Page {
   readonly #path: string
   readonly #blocks: readonly Block[]

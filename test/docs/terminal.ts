@@ -43,7 +43,10 @@ export class Terminal {
     writeFileSync(join(this.directory, name), content)
   }
 
-  /** Runs lines of a page, and resolves to the stdout of the last. It waits until a server is ready, and after `kill` until it has exited. */
+  /**
+   * Runs lines of a page, and resolves to the stdout of the last. It waits until a server is ready, and after `kill`
+   * until it has exited.
+   */
   async type(...lines: readonly string[]): Promise<string> {
     let output = ''
     for (const line of lines) {

@@ -1,4 +1,5 @@
-// Admin requests over the project's own client, which negotiates versions and so also serves Apache Kafka and earlier releases.
+// Admin requests over the project's own client, which negotiates versions and so also serves Apache Kafka and earlier
+// releases.
 
 import { ZERO_UUID } from '../../src/base/model/uuid.ts'
 import { electLeadersApi } from '../../src/base/wire/generated/43-elect-leaders.ts'

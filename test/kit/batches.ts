@@ -59,7 +59,10 @@ export function forEachBatch(bytes: Buffer, visit: (view: DataView, at: number, 
   return at
 }
 
-/** Visits every record of the whole batches, and returns where they end. Throws on a corrupt batch. The cursor is reused. */
+/**
+ * Visits every record of the whole batches, and returns where they end. Throws on a corrupt batch. The cursor is
+ * reused.
+ */
 export function forEachRecord(
   bytes: Buffer,
   visit: (cursor: RecordCursor, baseOffset: number, baseTimestampMs: number) => void,

@@ -11,8 +11,8 @@ const INSTALL_TIMEOUT_SECONDS = 1500
 export const CACHE = join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'millrace')
 
 /**
- * Returns the folder of this name, which should include a version, and fills it if it is missing. A stamp marks it as complete: it
- * cannot be filled aside and renamed, because virtual environments and build trees know their path.
+ * Returns the folder of this name, which should include a version, and fills it if it is missing. A stamp marks it as
+ * complete: it cannot be filled aside and renamed, because virtual environments and build trees know their path.
  */
 export function cached(name: string, fill: (folder: string) => void): string {
   const folder = join(CACHE, 'clients', name)

@@ -11,7 +11,10 @@ import type { NodeSettings } from './settings.ts'
 /** The users of PLAIN, with their passwords. */
 export const PASSWORDS = { admin: 'admin-secret', alice: 'alice-secret', bob: 'bob-secret' } as const
 
-/** Adds ACLs to a broker's settings. `admin` is a super user by password and by certificate, and so is the certificate of the nodes. */
+/**
+ * Adds ACLs to a broker's settings. `admin` is a super user by password and by certificate, and so is the certificate
+ * of the nodes.
+ */
 export const AUTHORIZER_SETTINGS: NodeSettings = {
   'authorizer.class.name': STANDARD_AUTHORIZER,
   'super.users': 'User:admin;User:CN=admin;User:CN=node',
@@ -60,8 +63,8 @@ export class TestAuthority {
   }
 
   /**
-   * Returns the settings of a broker with one listener, which has the protocol's name. Its certificate is `CN=node`. SASL has PLAIN
-   * with `PASSWORDS`, and both SCRAMs. Add `ssl.client.auth` for client certificates.
+   * Returns the settings of a broker with one listener, which has the protocol's name. Its certificate is `CN=node`.
+   * SASL has PLAIN with `PASSWORDS`, and both SCRAMs. Add `ssl.client.auth` for client certificates.
    */
   brokerSettings(protocol: SecurityProtocol): NodeSettings {
     return {
@@ -71,7 +74,10 @@ export class TestAuthority {
     }
   }
 
-  /** Returns a client.properties for such a broker. With SSL, `user` is the subject of a certificate; with SASL it logs in by PLAIN. */
+  /**
+   * Returns a client.properties for such a broker. With SSL, `user` is the subject of a certificate; with SASL it logs
+   * in by PLAIN.
+   */
   clientSettings(protocol: SecurityProtocol, user?: keyof typeof PASSWORDS): NodeSettings {
     return {
       'security.protocol': protocol,

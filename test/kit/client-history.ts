@@ -1,5 +1,5 @@
-// Records what clients sent, were told and read, and checks it against the final contents of the partitions (after Jepsen's Kafka
-// workload). It knows no cluster, so simulated and real clients share it.
+// Records what clients sent, were told and read, and checks it against the final contents of the partitions (after
+// Jepsen's Kafka workload). It knows no cluster, so simulated and real clients share it.
 //
 // A client sends each value once, to one partition. Without a response, the value may or may not have been appended.
 
@@ -41,7 +41,10 @@ export class ClientHistory {
     this.#sent.get(partition)!.get(value)!.fate = 'rejected'
   }
 
-  /** The record was lost as the settings of its partition allow: it is no anomaly that it was acknowledged there, or read. */
+  /**
+   * The record was lost as the settings of its partition allow: it is no anomaly that it was acknowledged there, or
+   * read.
+   */
   lost(partition: string, offset: number, value: Value): void {
     const lost = this.#lost.get(partition) ?? new Set()
     this.#lost.set(partition, lost)

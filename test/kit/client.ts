@@ -1,5 +1,5 @@
-// A client on a raw socket, with the broker's own codecs. The caller chooses versions, may have many requests in flight, and sees every
-// error: nothing is negotiated or retried.
+// A client on a raw socket, with the broker's own codecs. The caller chooses versions, may have many requests in
+// flight, and sees every error: nothing is negotiated or retried.
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { type ConnectionOptions, connect as connectTls } from 'node:tls'
@@ -130,7 +130,8 @@ export function rows<Row>(of: { count: number; at(i: number): Row }): Row[] {
   return Array.from({ length: of.count }, (_, i) => of.at(i))
 }
 
-// --- topics -----------------------------------------------------------------------------------------------------------
+// --- topics
+// -----------------------------------------------------------------------------------------------------------
 
 export async function createTopic(
   client: Client,
@@ -198,7 +199,8 @@ export async function metadata(client: Client, names: string[], allowAutoTopicCr
   )
 }
 
-// --- produce ----------------------------------------------------------------------------------------------------------
+// --- produce
+// ----------------------------------------------------------------------------------------------------------
 
 export interface ProduceOptions {
   acks?: number
@@ -267,7 +269,8 @@ export function produceSilently(client: Client, topic: string, partition: number
   client.send(produceApi.key, PRODUCE_BY_NAME, writeProduce(topic, [[partition, batch]], { acks: 0 }))
 }
 
-// --- fetch ------------------------------------------------------------------------------------------------------------
+// --- fetch
+// ------------------------------------------------------------------------------------------------------------
 
 export interface FetchOptions extends FetchBounds {
   sessionId?: number
@@ -390,7 +393,8 @@ export async function readAll(
   }
 }
 
-// --- offsets -----------------------------------------------------------------------------------------------------------
+// --- offsets
+// -----------------------------------------------------------------------------------------------------------
 
 export async function offsetAt(
   client: Client,

@@ -1,4 +1,5 @@
-// A cluster with static voters, each node in a child process. Any of the nodes may be Apache Kafka's. All timeouts are the defaults.
+// A cluster with static voters, each node in a child process. Any of the nodes may be Apache Kafka's. All timeouts are
+// the defaults.
 import { join } from 'node:path'
 import type { Client, ClientOptions } from '../../src/client/client.ts'
 import { connect, describeQuorum, withClient } from './admin.ts'

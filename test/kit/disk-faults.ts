@@ -1,5 +1,5 @@
-// Injects disk faults into a broker that is started with `environment`, by preloading disk-faults.c. At the n-th system call that changes
-// its files, the call fails, the broker is killed or suspended, or its file system has a power cut.
+// Injects disk faults into a broker that is started with `environment`, by preloading disk-faults.c. At the n-th system
+// call that changes its files, the call fails, the broker is killed or suspended, or its file system has a power cut.
 import { execFileSync } from 'node:child_process'
 import { openSync, readSync, writeFileSync, writeSync } from 'node:fs'
 import { constants } from 'node:os'

@@ -1,5 +1,6 @@
-// A relay on loopback in front of a node's port. It can hold back the traffic of one node to a controller, as a network does that has
-// silently lost a link. That node is recognized by its client id, which ends with its node id. It can also make connections distant.
+// A relay on loopback in front of a node's port. It can hold back the traffic of one node to a controller, as a network
+// does that has silently lost a link. That node is recognized by its client id, which ends with its node id. It can
+// also make connections distant.
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 

@@ -1,4 +1,5 @@
-// Sends an HTTP or HTTPS request, by default to loopback. Unlike `fetch`, it lets a test set the Host header and trust an authority.
+// Sends an HTTP or HTTPS request, by default to loopback. Unlike `fetch`, it lets a test set the Host header and trust
+// an authority.
 import { type IncomingHttpHeaders, request as plainRequest } from 'node:http'
 import { type RequestOptions as NodeOptions, request as tlsRequest } from 'node:https'
 

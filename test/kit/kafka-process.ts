@@ -104,7 +104,10 @@ export async function startKafkaController(directory: string, settings: NodeSett
   return startKafkaNode({ directory, settings: { ...controller, ...settings } })
 }
 
-/** Returns the settings with which Kafka tiers into a directory and evicts promptly. The plugin is that of its own tests. */
+/**
+ * Returns the settings with which Kafka tiers into a directory and evicts promptly. The plugin is that of its own
+ * tests.
+ */
 export function kafkaTiering(directory: string): NodeSettings {
   const jars = cached(`kafka-tiering-${KAFKA_VERSION}`, (folder) => {
     for (const name of ['kafka-storage', 'kafka-clients'])

@@ -18,7 +18,9 @@ export class Names {
     this.environment = { LD_PRELOAD: library, MILLRACE_NAMES: this.#folder }
   }
 
-  /** `address` is an IP address, 'silent' for a name server that never responds, or null for a name that does not exist. */
+  /**
+   * `address` is an IP address, 'silent' for a name server that never responds, or null for a name that does not exist.
+   */
   set(name: string, address: string | null): void {
     if (address === null) rmSync(join(this.#folder, name), { force: true })
     else writeFileSync(join(this.#folder, name), address)

@@ -1,4 +1,5 @@
-// A server in a child process, to be stopped, killed, suspended or traced. It is signalled by its pid only, and ends with this process.
+// A server in a child process, to be stopped, killed, suspended or traced. It is signalled by its pid only, and ends
+// with this process.
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, openSync, readdirSync, readFileSync } from 'node:fs'
@@ -81,7 +82,9 @@ export class NodeProcess {
     return readFileSync(this.#stderrPath, 'utf8')
   }
 
-  /** Resolves when stdout matches. Rejects with the log if the process exits first; after three minutes it is killed. */
+  /**
+   * Resolves when stdout matches. Rejects with the log if the process exits first; after three minutes it is killed.
+   */
   async waitForOutput(pattern: RegExp): Promise<RegExpExecArray> {
     const deadline = setTimeout(() => this.signal('SIGKILL'), OUTPUT_TIMEOUT_MS)
     try {

@@ -1,4 +1,5 @@
-// MinIO on loopback with dummy keys, behind a proxy that can delay, drop and damage its responses. A bucket in memory stands in for other stores.
+// MinIO on loopback with dummy keys, behind a proxy that can delay, drop and damage its responses. A bucket in memory
+// stands in for other stores.
 import { once } from 'node:events'
 import { mkdirSync } from 'node:fs'
 import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http'

@@ -1,5 +1,6 @@
-// A preload that makes a process look like macOS or Windows to millrace: OTHER_SYSTEM becomes `process.platform`, and /proc, /sys and
-// /dev/shm do not exist. It passes itself on to worker threads. It is only a likeness: the kernel is still Linux.
+// A preload that makes a process look like macOS or Windows to millrace: OTHER_SYSTEM becomes `process.platform`, and
+// /proc, /sys and /dev/shm do not exist. It passes itself on to worker threads. It is only a likeness: the kernel is
+// still Linux.
 import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import net from 'node:net'

@@ -25,8 +25,8 @@ export function freePorts(count: number): Promise<number[]> {
 }
 
 /**
- * Nothing listens on the port of a node that is stopped or has yet to start, so another test would find it free. The UDP
- * port of the same number serves as its lock, which the kernel releases when this process ends.
+ * Nothing listens on the port of a node that is stopped or has yet to start, so another test would find it free. The
+ * UDP port of the same number serves as its lock, which the kernel releases when this process ends.
  */
 async function reserve(port: number): Promise<boolean> {
   const lock = createSocket('udp4').bind(port, '127.0.0.1').unref()

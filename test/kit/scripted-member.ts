@@ -1,4 +1,5 @@
-// A member of a consumer group or a streams group without a client library. It obeys each heartbeat interval, and applies an assignment at once.
+// A member of a consumer group or a streams group without a client library. It obeys each heartbeat interval, and
+// applies an assignment at once.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ErrorCode, errorName } from '../../src/base/model/error-codes.ts'
 import {

@@ -17,7 +17,10 @@ export const QUICK_SETTINGS: NodeSettings = {
   'share.coordinator.state.topic.min.isr': 1,
 }
 
-/** Segments roll and journals wrap within seconds, so that a fault meets a checkpoint, a new segment or a request between shards. */
+/**
+ * Segments roll and journals wrap within seconds, so that a fault meets a checkpoint, a new segment or a request
+ * between shards.
+ */
 export const STRESS_SETTINGS: NodeSettings = {
   'millrace.shards': 3,
   'millrace.shards.gather.ms': -1,
@@ -36,7 +39,9 @@ export function isFormatted(settings: NodeSettings): boolean {
   return `${settings['log.dirs']}`.split(',').every((directory) => existsSync(join(directory, 'meta.properties')))
 }
 
-/** Returns the quick settings of a node whose cluster is put together by hand. `voters` is `controller.quorum.voters`. */
+/**
+ * Returns the quick settings of a node whose cluster is put together by hand. `voters` is `controller.quorum.voters`.
+ */
 export function nodeSettings(base: string, id: number, voters: string, settings: NodeSettings = {}): NodeSettings {
   return {
     'node.id': id,

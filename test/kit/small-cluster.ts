@@ -1,5 +1,5 @@
-// Three millrace nodes with quick settings in a temporary directory, and a connection to each. The requests here are for the first
-// partition of a topic, and find its leader as a client does.
+// Three millrace nodes with quick settings in a temporary directory, and a connection to each. The requests here are
+// for the first partition of a topic, and find its leader as a client does.
 import type { Client } from '../../src/client/client.ts'
 import { fetchRecords, produceRecords } from '../../src/client/records.ts'
 import { createTopics, partitionsOf } from './admin.ts'
@@ -83,7 +83,9 @@ export class SmallCluster extends Cluster {
     })
   }
 
-  /** Reads from the beginning until there are `count` distinct values. A retry of `write` may have appended one twice. */
+  /**
+   * Reads from the beginning until there are `count` distinct values. A retry of `write` may have appended one twice.
+   */
   async valuesIn(topic: string, count: number): Promise<string[]> {
     const values = new Set<string>()
     let offset = 0

@@ -1,4 +1,5 @@
-// A whole broker in the test's process, in a temporary directory. It is loaded from dist/, since its threads need JavaScript.
+// A whole broker in the test's process, in a temporary directory. It is loaded from dist/, since its threads need
+// JavaScript.
 
 import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -19,7 +19,10 @@ export interface TokenIssuer {
   close(): void
 }
 
-/** A client with another secret than `clientSecret` gets a token with a forged signature, so that the broker has to reject it. */
+/**
+ * A client with another secret than `clientSecret` gets a token with a forged signature, so that the broker has to
+ * reject it.
+ */
 export async function startTokenIssuer(clientSecret: string, tls?: ServerOptions): Promise<TokenIssuer> {
   const { publicKey, privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 })
   const issue = (sub: string, isForged = false) => {

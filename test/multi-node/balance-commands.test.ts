@@ -1,4 +1,5 @@
-// The operator's commands on four real nodes with two shards and two log directories each. `verify balance` has the faults under load.
+// The operator's commands on four real nodes with two shards and two log directories each. `verify balance` has the
+// faults under load.
 
 import { readFileSync } from 'node:fs'
 import { afterAll, expect, test } from 'vitest'

@@ -1,4 +1,5 @@
-// A controller with a plaintext and a TLS listener, as while a cluster is being secured. Each broker must stay on the one that it uses.
+// A controller with a plaintext and a TLS listener, as while a cluster is being secured. Each broker must stay on the
+// one that it uses.
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { millrace } from '../apps/cli/millrace.ts'

@@ -1,5 +1,5 @@
-// Idempotent producers that send on while the nodes of their cluster go, as Apache Kafka's Java client would. The full form, with all other
-// faults, is test/verify/failover.ts.
+// Idempotent producers that send on while the nodes of their cluster go, as Apache Kafka's Java client would. The full
+// form, with all other faults, is test/verify/failover.ts.
 
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'

@@ -113,7 +113,8 @@ test('a leader that was paused beyond its session acknowledges none', async () =
   await cluster.processOf(3).suspend()
   await until(async () => (await leaderOf('paused')) === 2, PATIENCE_MS)
 
-  // What it had acknowledged before is lost as in any failure with acks=1, and so is a response that it was just sending.
+  // What it had acknowledged before is lost as in any failure with acks=1, and so is a response that it was just
+  // sending.
   const before = writers.acknowledged.length
   cluster.processOf(3).signal('SIGCONT')
   await writers.ended

@@ -1,4 +1,5 @@
-// Rebalances reach the history topic, whichever broker and shard has the coordinator and whichever has the topic's partition.
+// Rebalances reach the history topic, whichever broker and shard has the coordinator and whichever has the topic's
+// partition.
 import { afterAll, expect, test } from 'vitest'
 import { createTopics, valuesIn } from '../kit/admin.ts'
 import { Client } from '../kit/client.ts'

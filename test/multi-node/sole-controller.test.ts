@@ -1,4 +1,5 @@
-// A broker that is also the only controller, as in the server.properties that Apache Kafka ships: it starts unformatted, and brokers join.
+// A broker that is also the only controller, as in the server.properties that Apache Kafka ships: it starts
+// unformatted, and brokers join.
 
 import { cpSync, rmSync } from 'node:fs'
 import { join } from 'node:path'

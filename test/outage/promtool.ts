@@ -16,7 +16,9 @@ const MINUTES = 7
 /** The text of /metrics by instance; null if the scrape has failed. */
 export type Scrapes = Readonly<Record<string, string | null>>
 
-/** Resolves to `name: summary` of each alert that fires if `before` is scraped once, and then `after` for some minutes. */
+/**
+ * Resolves to `name: summary` of each alert that fires if `before` is scraped once, and then `after` for some minutes.
+ */
 export async function firingAlerts(before: Scrapes, after: Scrapes): Promise<string[]> {
   const first = samplesOf(before)
   const later = samplesOf(after)

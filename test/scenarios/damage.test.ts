@@ -1,4 +1,5 @@
-// The disk of a single node loses records. The node serves the rest, names what is lost, and goes on when it is told to.
+// The disk of a single node loses records. The node serves the rest, names what is lost, and goes on when it is told
+// to.
 import { readdirSync, readFileSync, rmSync, statSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, expect, test } from 'vitest'

@@ -10,7 +10,9 @@ const WORLDS = [
   { world: 'the stand-in', shards: 1, native: 'off', where: 'workers' },
 ] as const
 
-/** Declares the scenarios once for each world, or for three shards in the quick tier. `broker()` is running during them. */
+/**
+ * Declares the scenarios once for each world, or for three shards in the quick tier. `broker()` is running during them.
+ */
 export function inEveryWorld(
   options: Record<string, string | number>,
   declare: (broker: () => TestBroker, shards: number) => void,

@@ -1,10 +1,13 @@
-// A canary is a bug that is planted on purpose, to show that a simulation would find it. It counts as found only if a history breaks
-// the invariant that the canary names, and the same history is clean without the bug.
+// A canary is a bug that is planted on purpose, to show that a simulation would find it. It counts as found only if a
+// history breaks the invariant that the canary names, and the same history is clean without the bug.
 
 export interface Canary<Climate = never, Bug = never> {
   /** Matches the violation of the invariant that the bug must break. */
   readonly breaks: RegExp
-  /** This seed is known to find the bug; the default is 1. A change of the product changes the histories, so the search goes on from it. */
+  /**
+   * This seed is known to find the bug; the default is 1. A change of the product changes the histories, so the search
+   * goes on from it.
+   */
   readonly seed?: number
   /** The bug shows soon in this climate. By default the seed chooses one. */
   readonly climate?: Partial<Climate>

@@ -1,8 +1,9 @@
-// Consumer groups (KIP-848), with classic members among them, and streams groups under faults. No partition has two owners, a group settles
-// when the faults stop, its log holds its state also after compaction, and Apache Kafka would load that log. A share group assigns
-// only partitions with state, never resets one in use, and leaves no state behind.
+// Consumer groups (KIP-848), with classic members among them, and streams groups under faults. No partition has two
+// owners, a group settles when the faults stop, its log holds its state also after compaction, and Apache Kafka would
+// load that log. A share group assigns only partitions with state, never resets one in use, and leaves no state behind.
 //
-//   GROUP_SEEDS=20000 npx vitest run test/simulation/consumer-groups.test.ts -t faults       as many runs, and a fifth of share groups
+//   GROUP_SEEDS=20000 npx vitest run test/simulation/consumer-groups.test.ts -t faults       as many runs, and a fifth
+//   of share groups
 //   GROUP_SEED=4711 GROUP_SEEDS=1 …                                                          one of them again
 import { expect, test } from 'vitest'
 import { isFullTier } from '../kit/tier.ts'

@@ -1,4 +1,5 @@
-// Members of the consumer protocol come and go between any two requests of classic ones. No message is lost, so nobody may be fenced.
+// Members of the consumer protocol come and go between any two requests of classic ones. No message is lost, so nobody
+// may be fenced.
 import { expect, test } from 'vitest'
 import { errorName } from '../../src/base/model/error-codes.ts'
 import { benchWith } from '../groups/coordinator/consumer/members.ts'

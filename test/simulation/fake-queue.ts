@@ -30,7 +30,10 @@ interface Task {
   flags: number
 }
 
-/** An uncached write is three: up to the first whole block, the whole blocks, and the rest. A crash may come between them. */
+/**
+ * An uncached write is three: up to the first whole block, the whole blocks, and the rest. A crash may come between
+ * them.
+ */
 function piecesOf({ position, bytes: { length }, flags }: Task): [from: number, to: number][] {
   const head = Math.min(-position & (UNCACHED_BLOCK_BYTES - 1), length)
   const tail = length - ((length - head) % UNCACHED_BLOCK_BYTES)
@@ -38,7 +41,10 @@ function piecesOf({ position, bytes: { length }, flags }: Task): [from: number, 
   return ends.map((end, i): [number, number] => [ends[i - 1] ?? 0, end]).filter(([from, to]) => from < to)
 }
 
-/** A disk queue that does one step each time `step` is called: a write, or the fsyncs of a group. Groups form as in the add-on. */
+/**
+ * A disk queue that does one step each time `step` is called: a write, or the fsyncs of a group. Groups form as in the
+ * add-on.
+ */
 export class FakeQueue implements DiskQueue {
   readonly #disk: FakeDisk
   readonly #arenas: readonly Uint8Array[]

@@ -1,10 +1,13 @@
-// Plays histories under faults, on every core, of a quorum, of replicated partitions, of transactions or of share groups:
+// Plays histories under faults, on every core, of a quorum, of replicated partitions, of transactions or of share
+// groups:
 //
 //   npm run sim -- --seeds 100000                  this many, from seed 1 on
 //   npm run sim -- --seed 4711                     that one again, exactly
 //   npm run sim -- --seed 4711 --seeds 100         this many, from that one on
-//   npm run sim -- --replication --seeds 1000      brokers that replicate partitions: the classes that decide, without disks
-//   npm run sim -- --transactions --seeds 1000     coordinators, partitions and clients: the classes that decide, without disks
+//   npm run sim -- --replication --seeds 1000      brokers that replicate partitions: the classes that decide, without
+//                                                  disks
+//   npm run sim -- --transactions --seeds 1000     coordinators, partitions and clients: the classes that decide,
+//                                                  without disks
 //   npm run sim -- --share --seeds 1000            share partitions, their coordinator and their workers
 //   npm run sim -- --balance --seeds 1000          the balancer and its controller, with models of brokers
 //   npm run sim -- --mirror --seeds 1000           a mirror partition until it is writable, with models of brokers

@@ -316,8 +316,8 @@ export class SmallNode {
   }
 
   /**
-   * Recovers, writes the first checkpoints and opens the journals, in the control thread's order. A crash takes only what
-   * was not fsynced, so it rejects if recovery finds damage that the test has not caused.
+   * Recovers, writes the first checkpoints and opens the journals, in the control thread's order. A crash takes only
+   * what was not fsynced, so it rejects if recovery finds damage that the test has not caused.
    */
   async start({ mayBeDamaged = false, fence = async (_marks: readonly DamageMark[]) => {} } = {}): Promise<void> {
     const reports = await this.settle(Promise.all(this.shards.map((shard) => shard.recover())))

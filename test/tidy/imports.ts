@@ -45,7 +45,10 @@ const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
   broker: ['directories', 'security', 'control', 'threads', 'lifecycle', 'tier', 'mirror', 'http'],
 }
 
-/** These folders hold machines, which step from an event to effects. Their drivers, which carry effects out, are named `…driver.ts`. */
+/**
+ * These folders hold machines, which step from an event to effects. Their drivers, which carry effects out, are named
+ * `…driver.ts`.
+ */
 const PURE_FOLDERS = new Set(['balance', 'metadata', 'raft', 'controller', 'coordinator', 'replication', 'share'])
 const PURE_MAY_IMPORT = new Set([...PURE_FOLDERS, 'lib', 'model', 'config', 'wire'])
 

@@ -1,4 +1,5 @@
-// Checks the imports of programs that no compiler reads. Otherwise a rename in `src/` would show only at their next run.
+// Checks the imports of programs that no compiler reads. Otherwise a rename in `src/` would show only at their next
+// run.
 import { dirname, join } from 'node:path/posix'
 import ts from 'typescript'
 import type { Files } from './source-files.ts'

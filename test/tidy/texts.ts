@@ -1,4 +1,5 @@
-// Checks the project's texts: sizes of files and folders, comments, paths of a machine, dependencies, references and figures.
+// Checks the project's texts: sizes of files and folders, comments, paths of a machine, dependencies, references and
+// figures.
 import { dirname, join } from 'node:path/posix'
 import { type Files, isGenerated, isSource } from './source-files.ts'
 
@@ -10,6 +11,28 @@ export function longFiles(files: Files): string[] {
     .map(([path, text]) => ({ path, lineCount: text.split('\n').length - 1 }))
     .filter(({ lineCount }) => lineCount > LINES_MAX)
     .map(({ path, lineCount }) => `${path} has ${lineCount} lines: ${LINES_MAX} is two nouns`)
+}
+
+/** The formatter wraps code at this width, but leaves comments alone. */
+const COLUMNS_MAX = 120
+
+function codeLines(files: Files): { place: string; line: string }[] {
+  return [...files]
+    .filter(([path]) => /\.(ts|mjs|cc|h)$/.test(path) && !isGenerated(path))
+    .flatMap(([path, text]) => text.split('\n').map((line, index) => ({ place: `${path}:${index + 1}`, line })))
+}
+
+export function longComments(files: Files): string[] {
+  return codeLines(files)
+    .filter(({ line }) => line.length > COLUMNS_MAX && /^\s*(\/\/|\/\*\*|\*) (?!biome-ignore)/.test(line))
+    .map(({ place }) => `${place} has a comment of more than ${COLUMNS_MAX} columns: wrap it`)
+}
+
+/** A tuple of declarations, or the spread of an object literal, only saves lines. */
+export function packedLines(files: Files): string[] {
+  return codeLines(files)
+    .filter(({ line }) => /^\s*(export )?(const|let) \[[^.\]]*\] = \[(?!\.\.\.)(?!.*\]\.)|^\s*\.\.\.\{ /.test(line))
+    .map(({ place }) => `${place} packs several names into one line: give each its own`)
 }
 
 const FILES_MAX = 32
@@ -71,7 +94,10 @@ export function deadReferences(files: Files): string[] {
 /** Pages for people with a clone: they may link to files that the npm package leaves out. */
 const PAGES_FOR_CLONES = new Set(['docs/contributing.md', 'docs/performance.md'])
 
-/** Relative links of README.md, the pages in docs/ and those of the source that lead nowhere, in a clone or in the npm package. */
+/**
+ * Relative links of README.md, the pages in docs/ and those of the source that lead nowhere, in a clone or in the npm
+ * package.
+ */
 export function deadLinks(files: Files): string[] {
   const { files: packed = [] } = JSON.parse(files.get('package.json') ?? '{}') as { files?: readonly string[] }
   const isBelow = (path: string, folder: string) => path === folder || path.startsWith(`${folder}/`)
@@ -101,8 +127,8 @@ function anchorsOf(text: string): Set<string> {
 }
 
 /**
- * Figures that no measurement has: each row of a table in docs/performance.md must agree with the result that it, or the row above it,
- * links to, also in the commit that it names; README.md must agree with docs/performance.md.
+ * Figures that no measurement has: each row of a table in docs/performance.md must agree with the result that it, or
+ * the row above it, links to, also in the commit that it names; README.md must agree with docs/performance.md.
  */
 export function unmeasuredFigures(files: Files): string[] {
   const performance = files.get('docs/performance.md') ?? ''

@@ -7,8 +7,10 @@ import {
   crowdedFolders,
   deadLinks,
   deadReferences,
+  longComments,
   longFiles,
   looseDependencies,
+  packedLines,
   traces,
   unmeasuredFigures,
 } from './texts.ts'
@@ -48,6 +50,8 @@ describe('the project', () => {
     expect(askers.sort()).toEqual(['src/client/admin/topics.ts', 'src/client/routing/metadata.ts'])
   })
   test('no file is two nouns', () => expect(longFiles(files)).toEqual([]))
+  test('comments wrap as code does', () => expect(longComments(files)).toEqual([]))
+  test('each declaration has its own line', () => expect(packedLines(files)).toEqual([]))
   test('no folder is crowded', () => expect(crowdedFolders(files)).toEqual([]))
   test('no trace of a machine, nothing left for later', () => expect(traces(files)).toEqual([]))
   test('dependencies are pinned and explained', () => expect(looseDependencies(files)).toEqual([]))
@@ -167,6 +171,20 @@ describe('each rule bites', () => {
         pieces({ 'native/a.cc': text, 'src/a.ts': text, 'src/base/wire/generated/a.ts': text, 'test/a.ts': text }),
       ),
     ).toEqual(['native/a.cc has 601 lines: 600 is two nouns', 'src/a.ts has 601 lines: 600 is two nouns'])
+  })
+
+  test('long comments, but not long strings', () => {
+    const long = 'word '.repeat(24)
+    const text = [`  // ${long}`, ` * ${long}`, `/** ${long}*/`, `const text = '${long}'`, '// short'].join('\n')
+    expect(longComments(pieces({ 'src/a.ts': text }))).toHaveLength(3)
+  })
+
+  test('packed declarations and spreads, but not the parts of a result', () => {
+    const packed = (text: string) => packedLines(pieces({ 'src/a.ts': text })).length
+    expect(['const [a, b] = [1, 2]', '  ...{ a, b },'].map(packed)).toEqual([1, 1])
+    expect(['const [a] = [...all]', 'const [a, b] = [1, 2].map(f)', '  ...(a && { b }),'].map(packed)).toEqual([
+      0, 0, 0,
+    ])
   })
 
   test('traces of a machine', () => {

@@ -2,9 +2,9 @@
 //
 //   npm run verify [-- --quick] [--resume] [NAME …] [other flags, which are passed on]
 //
-// `--quick` passes `--small` to every script and runs three at a time; the full sizes run one after another, and take hours. If scripts are
-// named, only those run. `--resume` leaves out scripts that have passed with the same flags and the same sources of the product. It does
-// not notice that a script has changed.
+// `--quick` passes `--small` to every script and runs three at a time; the full sizes run one after another, and take
+// hours. If scripts are named, only those run. `--resume` leaves out scripts that have passed with the same flags and
+// the same sources of the product. It does not notice that a script has changed.
 import { spawn, spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'

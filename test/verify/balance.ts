@@ -1,4 +1,5 @@
-// Does a cluster route around a slow broker, and balance and heal itself? Its hosts are network namespaces. Only its waits are shortened.
+// Does a cluster route around a slow broker, and balance and heal itself? Its hosts are network namespaces. Only its
+// waits are shortened.
 //
 //   npm run verify -- balance [--only PART,…] [--small] [--keep]     needs root, iproute2, nft and Java
 import { busy } from './balance/busy.ts'

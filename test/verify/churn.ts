@@ -1,6 +1,6 @@
-// Does a cluster survive leaders that change all the time? It has three nodes with three shards, small segments and small journals,
-// and retention and compaction run. Elections and faults follow each other at random. No node may exit by itself, no acknowledged
-// record may be lost, and no data directory may be corrupt in the end.
+// Does a cluster survive leaders that change all the time? It has three nodes with three shards, small segments and
+// small journals, and retention and compaction run. Elections and faults follow each other at random. No node may exit
+// by itself, no acknowledged record may be lost, and no data directory may be corrupt in the end.
 //
 //   npm run verify -- churn [--minutes 15] [--seed N] [--small] [--keep]
 import { setTimeout as sleep } from 'node:timers/promises'

@@ -1,6 +1,7 @@
 // Runs the install commands of README.md and docs/install.md word for word, in a fresh clone of HEAD.
 //
-//   npm run verify -- clone [--small] [--keep]     needs the npm registry, a compiler, and what scripts/prebuild.mjs needs
+//   npm run verify -- clone [--small] [--keep]     needs the npm registry, a compiler, and what scripts/prebuild.mjs
+//                                                  needs
 //
 // `--small` runs only the README's first line, and installs without the add-on.
 import { existsSync } from 'node:fs'

@@ -1,6 +1,7 @@
 // Do clients and tools work with a cluster of three, through each of its nodes, also through one with stale metadata?
 //
-//   npm run verify -- cluster-clients [--only trips,stale,…] [--clients kcat,kafkajs,…] [--maker kafka] [--small] [--keep]
+//   npm run verify -- cluster-clients [--only trips,stale,…] [--clients kcat,kafkajs,…] [--maker kafka] [--small]
+//     [--keep]
 //
 //   trips     records that a client produces through any node come back intact, from partitions on all nodes
 //   stale     clients continue while topics are recreated, and nodes change ports, are suspended or are isolated

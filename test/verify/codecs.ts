@@ -1,6 +1,6 @@
-// Checks that Apache Kafka and millrace decompress each other's batches. Batches of a text corpus, from one record to a megabyte, are
-// compressed with each codec, also at its lowest and highest levels. Kafka's classes decompress them and compress them again with each
-// codec. millrace must get the original bytes from all of these.
+// Checks that Apache Kafka and millrace decompress each other's batches. Batches of a text corpus, from one record to a
+// megabyte, are compressed with each codec, also at its lowest and highest levels. Kafka's classes decompress them and
+// compress them again with each codec. millrace must get the original bytes from all of these.
 //
 //   npm run verify -- codecs     needs a JDK, Maven once, and apt's package lists for the corpus
 

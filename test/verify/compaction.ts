@@ -1,6 +1,6 @@
-// Checks that compaction retains what Apache Kafka's cleaner retains. Both clean the same random logs, in several passes at increasing
-// times, some with a small offset map. The remaining segments, batches and records must be equal. Then both clean one large log, and the
-// times are printed.
+// Checks that compaction retains what Apache Kafka's cleaner retains. Both clean the same random logs, in several
+// passes at increasing times, some with a small offset map. The remaining segments, batches and records must be equal.
+// Then both clean one large log, and the times are printed.
 //
 //   npm run verify -- compaction [--seed 1] [--logs 400]     needs a JDK, and Maven once
 //

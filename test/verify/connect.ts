@@ -1,5 +1,6 @@
-// Checks exactly-once source connectors (KIP-618). Two distributed workers of Kafka Connect run its file source while lines are appended, and
-// the worker with the task is killed repeatedly. In the end a read_committed consumer gets exactly the file.
+// Checks exactly-once source connectors (KIP-618). Two distributed workers of Kafka Connect run its file source while
+// lines are appended, and the worker with the task is killed repeatedly. In the end a read_committed consumer gets
+// exactly the file.
 //
 //   npm run verify -- connect [--lines 200000] [--kills 6] [--nodes 1] [--maker kafka]
 //

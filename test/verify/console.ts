@@ -1,4 +1,5 @@
-// Does the console show a broker with 2,000 topics in a real browser, keep the text of clients as text, and leave the broker undisturbed?
+// Does the console show a broker with 2,000 topics in a real browser, keep the text of clients as text, and leave the
+// broker undisturbed?
 //
 //   npm run verify -- console [--images] [--only PART,…]     needs apt-get install chromium libreoffice-calc-nogui
 //

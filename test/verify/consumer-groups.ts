@@ -1,10 +1,15 @@
-// Checks consumer groups (KIP-848) and streams groups (KIP-1071) beside Apache Kafka. `npm run clients` has the real clients on one node.
+// Checks consumer groups (KIP-848) and streams groups (KIP-1071) beside Apache Kafka. `npm run clients` has the real
+// clients on one node.
 //
-//   npm run verify -- consumer-groups [--only responses,settling,…] [--clients franz-go,…] [--seed N] [--small]     needs a JDK, and Maven once
+//   npm run verify -- consumer-groups [--only responses,settling,…] [--clients franz-go,…] [--seed N] [--small]
+//     needs a JDK, and Maven once
 //
-//   responses  both brokers get the same random heartbeats, commits and describes, and respond alike but for assignments and times
-//   settling   500 members over 1,000 partitions settle at least twice as soon, when they start together and after one join
-//   moves      in a mixed cluster the coordinator moves 20 times between the makes, and no member is fenced; streams-moves does so too
+//   responses  both brokers get the same random heartbeats, commits and describes, and respond alike but for
+//              assignments and times
+//   settling   500 members over 1,000 partitions settle at least twice as soon, when they start together and after one
+//              join
+//   moves      in a mixed cluster the coordinator moves 20 times between the makes, and no member is fenced;
+//              streams-moves does so too
 //   failover   real clients lose no record and share no partition while members and the coordinator are killed
 //   directory  Kafka's directory moves to millrace and back under live classic, consumer and streams groups
 //   conversions  Java consumers of both protocols convert groups at every moment of a rebalance, and none is fenced

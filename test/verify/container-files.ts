@@ -1,5 +1,5 @@
-// Do the Dockerfile and the compose file of examples/container work? Their steps run without a container engine: each node is process 1 of
-// its own namespaces, with the user, variables, limits and host names that it would have.
+// Do the Dockerfile and the compose file of examples/container work? Their steps run without a container engine: each
+// node is process 1 of its own namespaces, with the user, variables, limits and host names that it would have.
 //
 //   npm run verify -- container-files     needs root
 import { chmodSync, chownSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'

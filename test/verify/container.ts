@@ -1,10 +1,11 @@
-// Does a broker run in a small container on a large host? It has one CPU and 512 MB, and the host has 2 cores, then 32. 100 MB are produced
-// and consumed, and it must stop cleanly.
+// Does a broker run in a small container on a large host? It has one CPU and 512 MB, and the host has 2 cores, then 32.
+// 100 MB are produced and consumed, and it must stop cleanly.
 //
 //   npm run verify -- container [--cgroup DIRECTORY,…] [--memory 512] [--small]
 //
-// With `--cgroup` the broker runs in a new cgroup below that directory (version 2), or below one directory for each controller (version 1).
-// That needs root. Without it Node.js only reports that much memory, and the script measures what the process takes.
+// With `--cgroup` the broker runs in a new cgroup below that directory (version 2), or below one directory for each
+// controller (version 1). That needs root. Without it Node.js only reports that much memory, and the script measures
+// what the process takes.
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'

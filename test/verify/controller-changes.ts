@@ -1,5 +1,5 @@
-// Are controllers added and removed as docs/command.md says (KIP-853)? The page's commands for Apache Kafka's tools run in order on a
-// cluster that began with a static quorum.
+// Are controllers added and removed as docs/command.md says (KIP-853)? The page's commands for Apache Kafka's tools run
+// in order on a cluster that began with a static quorum.
 //
 //   npm run verify -- controller-changes [--keep]     needs a JDK, and Maven once
 import { readFileSync } from 'node:fs'

@@ -1,5 +1,6 @@
-// Checks that millrace's controller decides as Apache Kafka's does. Both get the same random histories, in which brokers register and are
-// fenced, ISRs change, partitions are reassigned and features are upgraded. They must write the same records and return the same responses.
+// Checks that millrace's controller decides as Apache Kafka's does. Both get the same random histories, in which
+// brokers register and are fenced, ISRs change, partitions are reassigned and features are upgraded. They must write
+// the same records and return the same responses.
 //
 //   npm run verify -- controller [--seed N] [--histories 200] [--steps 150]     needs a JDK, and Maven once
 

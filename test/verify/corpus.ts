@@ -1,5 +1,6 @@
-// Does a broker return what it was given? A text corpus of 50 MB, one record for each line, goes through six partitions with kcat. Every
-// line must come back once, byte for byte and in its partition's order: with every codec, on one and three shards, and after kill -9.
+// Does a broker return what it was given? A text corpus of 50 MB, one record for each line, goes through six partitions
+// with kcat. Every line must come back once, byte for byte and in its partition's order: with every codec, on one and
+// three shards, and after kill -9.
 //
 //   npm run verify -- corpus [--small]     needs kcat, and apt's package lists for the corpus
 import { join } from 'node:path'
@@ -69,7 +70,10 @@ await verify('corpus', {}, async ({ small }, { directory, check, say }) => {
   }
 })
 
-/** Every connection writes to every partition. With one kcat for each partition, it would be chance whether a batch crosses shards. */
+/**
+ * Every connection writes to every partition. With one kcat for each partition, it would be chance whether a batch
+ * crosses shards.
+ */
 async function produceAcrossShards(port: number, topic: string, lines: readonly Buffer[]): Promise<void> {
   const clients = await Promise.all(Array.from({ length: PARTITIONS }, () => Client.connect(port)))
   await createTopic(clients[0]!, topic, PARTITIONS)

@@ -6,7 +6,8 @@
 // stopped or is killed. Afterwards that node must serve every acknowledged record, and the group must have its offset.
 // In the end every node must serve everything, and `log check` must find nothing.
 //
-// With --alone there is a single node. It may lack the records that `topic accept-loss` names, and uses no offset twice.
+// With --alone there is a single node. It may lack the records that `topic accept-loss` names, and uses no offset
+// twice.
 import { randomInt } from 'node:crypto'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,8 +1,9 @@
-// Checks that a data directory moves between Apache Kafka and millrace, in both directions, after a clean shutdown. One broker writes topics
-// of several kinds. The other must find every record, config and committed offset, and writes more. After each round kafka-dump-log and
-// `millrace log check` validate the files.
+// Checks that a data directory moves between Apache Kafka and millrace, in both directions, after a clean shutdown. One
+// broker writes topics of several kinds. The other must find every record, config and committed offset, and writes
+// more. After each round kafka-dump-log and `millrace log check` validate the files.
 //
-//   npm run verify -- data-directory [--from kafka,millrace]     the broker that creates the directory; needs a JDK, and Maven once
+//   npm run verify -- data-directory [--from kafka,millrace]     the broker that creates the directory; needs a JDK,
+//     and Maven once
 
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'

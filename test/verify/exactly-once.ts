@@ -1,8 +1,10 @@
-// Checks exactly-once processing with clients of several languages. Each consumes numbers in a group, and produces their squares and commits
-// its offsets in one transaction, while clients and nodes are killed. In the end a read_committed consumer gets each square once and in
-// order, and a read_uncommitted consumer also sees the aborted attempts.
+// Checks exactly-once processing with clients of several languages. Each consumes numbers in a group, and produces
+// their squares and commits its offsets in one transaction, while clients and nodes are killed. In the end a
+// read_committed consumer gets each square once and in order, and a read_uncommitted consumer also sees the aborted
+// attempts.
 //
-//   npm run verify -- exactly-once [--clients apache-kafka,…] [--nodes 1,3] [--records 100000] [--client-kills 20] [--node-kills 20]
+//   npm run verify -- exactly-once [--clients apache-kafka,…] [--nodes 1,3] [--records 100000] [--client-kills 20]
+//     [--node-kills 20]
 //                                  [--seed 1] [--maker kafka]
 //
 // Needs kcat, and what scripts/clients/all.ts needs.
@@ -124,7 +126,8 @@ await verify('exactly-once', options, async (flags, { directory, check, say }) =
     let within = 0
     try {
       for (let kill = 0; kill < clientKills; kill++) {
-        // Each kill waits for its share of the remaining work. Kills in quick succession would hit processes that are still starting.
+        // Each kill waits for its share of the remaining work. Kills in quick succession would hit processes that are
+        // still starting.
         await progress.poll()
         const share = (count - progress.committed) / (clientKills - kill + 1)
         await progress.reaches(progress.committed + share * (0.5 + random()))
@@ -194,8 +197,9 @@ await verify('exactly-once', options, async (flags, { directory, check, say }) =
 })
 
 /**
- * Kills a process in its next transaction, and resolves to whether a kill hit such a moment. That process may wait for its partitions
- * while the others work. So the others are killed in the same way once they have committed `recordsMax`, and later kills find work left.
+ * Kills a process in its next transaction, and resolves to whether a kill hit such a moment. That process may wait for
+ * its partitions while the others work. So the others are killed in the same way once they have committed `recordsMax`,
+ * and later kills find work left.
  */
 async function aimAt(transformers: Transformers, index: number, progress: Progress, recordsMax: number) {
   let hasEnded = false
@@ -208,8 +212,9 @@ async function aimAt(transformers: Transformers, index: number, progress: Progre
 }
 
 /**
- * Resolves to the transactional ids that stay open. A new franz-go process fences the killed one only when it has a record to work on.
- * So the killed process's transaction may stay open until its timeout. A `read_committed` consumer waits behind that transaction.
+ * Resolves to the transactional ids that stay open. A new franz-go process fences the killed one only when it has a
+ * record to work on. So the killed process's transaction may stay open until its timeout. A `read_committed` consumer
+ * waits behind that transaction.
  */
 async function openAfterTimeouts(cluster: Cluster) {
   const deadlineMs = performance.now() + OPEN_TIMEOUT_MS

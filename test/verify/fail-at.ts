@@ -1,8 +1,11 @@
-// What does a broker do when its disk fails or is full? A fault hits every system call that changes the disk, one in each replay.
+// What does a broker do when its disk fails or is full? A fault hits every system call that changes the disk, one in
+// each replay.
 //
-//   EIO      The broker exits and logs why. It does not retry a failed fsync. The next start has all that was acknowledged.
-//   ENOSPC   All later calls that need space fail too. The broker stays readable, and completes its work without a restart once there is
-//            space. A start exits and logs why, unless only journal files are missing. A stop exits with code 0.
+//   EIO      The broker exits and logs why. It does not retry a failed fsync. The next start has all that was
+//            acknowledged.
+//   ENOSPC   All later calls that need space fail too. The broker stays readable, and completes its work without a
+//            restart once there is space. A start exits and logs why, unless only journal files are missing. A stop
+//            exits with code 0.
 //
 //   npm run verify -- fail-at [--error EIO|ENOSPC] [--history WORDS] [--from N] [--small]
 import { join } from 'node:path'

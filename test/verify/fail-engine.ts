@@ -1,10 +1,10 @@
-// What does an embedded engine do when its disk fails or is full? A fault hits every system call that changes the disk, one for each
-// engine, all in one process.
+// What does an embedded engine do when its disk fails or is full? A fault hits every system call that changes the disk,
+// one for each engine, all in one process.
 //
-//   EIO      Calls in flight and later calls reject with a typed error, and there is one `error` event. The program is otherwise
-//            unaffected. The next engine has all that was acknowledged.
-//   ENOSPC   An open engine waits for space or rejects records, and then continues. One that is opening or closing does not wait but
-//            fails, and the next engine has all that was acknowledged.
+//   EIO      Calls in flight and later calls reject with a typed error, and there is one `error` event. The program is
+//            otherwise unaffected. The next engine has all that was acknowledged.
+//   ENOSPC   An open engine waits for space or rejects records, and then continues. One that is opening or closing does
+//            not wait but fails, and the next engine has all that was acknowledged.
 //
 //   npm run verify -- fail-engine [--error EIO|ENOSPC] [--small]
 import { mkdirSync } from 'node:fs'

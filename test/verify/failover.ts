@@ -1,13 +1,16 @@
-// Does a cluster keep every acknowledged record and metadata change when nodes fail, and do clients hardly notice? It has three nodes
-// with Kafka's default timeouts, three shards, small segments and small journals. Topics have replication factor 3 and
-// min.insync.replicas=2. Idempotent producers with acks=all behave as Kafka's Java client, and admin clients change other topics.
+// Does a cluster keep every acknowledged record and metadata change when nodes fail, and do clients hardly notice? It
+// has three nodes with Kafka's default timeouts, three shards, small segments and small journals. Topics have
+// replication factor 3 and min.insync.replicas=2. Idempotent producers with acks=all behave as Kafka's Java client, and
+// admin clients change other topics.
 //
-//   npm run verify -- failover [--only PART,…] [--kills 100] [--rounds 10] [--cuts 50] [--minutes 20] [--seed N] [--small] [--keep]
+//   npm run verify -- failover [--only PART,…] [--kills 100] [--rounds 10] [--cuts 50] [--minutes 20] [--seed N]
+//     [--small] [--keep]
 //
 //   kill     kill -9 of a leader; every third one is also the active controller
 //   restart  a rolling restart with controlled shutdowns
 //   pause    a node is suspended for longer than its session timeout
-//   divide   network partitions between nodes, in both directions and in one, while clients reach all nodes (needs root)
+//   divide   network partitions between nodes, in both directions and in one, while clients reach all nodes (needs
+//            root)
 //   slow     a node is suspended every other second
 //   full     the disk of a node is full (needs root)
 //   power    all nodes have a power cut within 10 ms, on separate file systems (needs root)

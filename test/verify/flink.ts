@@ -1,5 +1,6 @@
-// Checks that Flink's Kafka sink writes each record once. A local job copies a topic with `DeliveryGuarantee.EXACTLY_ONCE` and frequent
-// checkpoints, and fails repeatedly. In the end a read_committed consumer gets each number once.
+// Checks that Flink's Kafka sink writes each record once. A local job copies a topic with
+// `DeliveryGuarantee.EXACTLY_ONCE` and frequent checkpoints, and fails repeatedly. In the end a read_committed consumer
+// gets each number once.
 //
 //   npm run verify -- flink [--records 500000] [--failures 5] [--nodes 1] [--maker kafka]
 //

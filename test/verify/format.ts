@@ -1,5 +1,5 @@
-// Checks that each product starts on directories that the other has formatted. Nodes are formatted with voters, features and a SCRAM user,
-// and Kafka's tools must find all of these.
+// Checks that each product starts on directories that the other has formatted. Nodes are formatted with voters,
+// features and a SCRAM user, and Kafka's tools must find all of these.
 //
 //   npm run verify -- format [--only one,three] [--small]     needs a JDK, and Maven once
 //

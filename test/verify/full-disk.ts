@@ -1,6 +1,6 @@
-// What does a broker do on a disk that is really full? Producers fill a small file system until they are rejected, and another program
-// takes the rest. The broker must stay readable, and must accept records again without a restart once space is freed: by deleting the
-// other program's file, records, or a topic.
+// What does a broker do on a disk that is really full? Producers fill a small file system until they are rejected, and
+// another program takes the rest. The broker must stay readable, and must accept records again without a restart once
+// space is freed: by deleting the other program's file, records, or a topic.
 //
 //   npm run verify -- full-disk [--filesystem ext4|xfs]     needs root
 import { rmSync, writeFileSync } from 'node:fs'

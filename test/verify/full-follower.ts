@@ -1,5 +1,6 @@
-// Does a follower recover whose disk is the smallest, and is filled by the cluster's records? It must stop fetching while it still has
-// room for its journals, restart on that disk, and rejoin the ISR once retention has deleted the records.
+// Does a follower recover whose disk is the smallest, and is filled by the cluster's records? It must stop fetching
+// while it still has room for its journals, restart on that disk, and rejoin the ISR once retention has deleted the
+// records.
 //
 //   npm run verify -- full-follower [--small] [--keep]     needs root
 import { statfsSync } from 'node:fs'

@@ -1,6 +1,6 @@
-// Does one node of the first release become a cluster of three while it serves, and does that cluster survive the loss and the
-// replacement of its nodes? Every step uses the command alone. A producer and a consumer group run throughout: they must get no error,
-// and consume every acknowledged record.
+// Does one node of the first release become a cluster of three while it serves, and does that cluster survive the loss
+// and the replacement of its nodes? Every step uses the command alone. A producer and a consumer group run throughout:
+// they must get no error, and consume every acknowledged record.
 //
 //   npm run verify -- grow [--small] [--keep]     needs a clone with its history, a JDK, and Maven once
 import { rmSync } from 'node:fs'

@@ -1,14 +1,15 @@
-// Does the broker allocate for each record or each frame? Under steady loads V8 reports, at every garbage collection of a thread, how many
-// bytes were allocated since the last one.
+// Does the broker allocate for each record or each frame? Under steady loads V8 reports, at every garbage collection of
+// a thread, how many bytes were allocated since the last one.
 //
 //   npm run verify -- heap [--small] [--sites]
 //
-// The new space is limited to 1 MB, so at most that much goes unreported at the end, and the bounds include it. The smallest heap object
-// takes 16 bytes, so less than 16 bytes for each record or frame means that not even one object is created for each.
+// The new space is limited to 1 MB, so at most that much goes unreported at the end, and the bounds include it. The
+// smallest heap object takes 16 bytes, so less than 16 bytes for each record or frame means that not even one object is
+// created for each.
 //
-// Ticks and drains allocate too. A waiting fetch has one or two ticks to itself on each shard, and a drain creates a few promises for each
-// megabyte. Small produce requests, many in a tick, therefore prove the claim for frames, and large ones for records. Waiting fetches are
-// held to a bound above what was measured.
+// Ticks and drains allocate too. A waiting fetch has one or two ticks to itself on each shard, and a drain creates a
+// few promises for each megabyte. Small produce requests, many in a tick, therefore prove the claim for frames, and
+// large ones for records. Waiting fetches are held to a bound above what was measured.
 //
 // `--sites` does not count, but lists the functions that allocate most, by V8's sampling profiler.
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs'

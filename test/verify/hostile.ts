@@ -1,13 +1,14 @@
-// Does the broker withstand bad clients? It gets the malformed frames of hostile/frames.ts beside a healthy client, then thousands of idle
-// connections, and then connections that never complete a request.
+// Does the broker withstand bad clients? It gets the malformed frames of hostile/frames.ts beside a healthy client,
+// then thousands of idle connections, and then connections that never complete a request.
 //
 //   npm run verify -- hostile [--small] [--seed 1]
 //
-// The healthy client produces a record with acks=all and fetches it, every few milliseconds. Its p99 beside malformed frames is compared
-// with its p99 beside as many harmless ones. The rate is low enough to leave a small machine to the broker, and the two loads take turns,
-// because the speed of a shared machine changes from minute to minute.
+// The healthy client produces a record with acks=all and fetches it, every few milliseconds. Its p99 beside malformed
+// frames is compared with its p99 beside as many harmless ones. The rate is low enough to leave a small machine to the
+// broker, and the two loads take turns, because the speed of a shared machine changes from minute to minute.
 //
-// The resident memory after the first part of the frames is compared with that after all. The arena is small, so it is all in use by then.
+// The resident memory after the first part of the frames is compared with that after all. The arena is small, so it is
+// all in use by then.
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'

@@ -1,7 +1,9 @@
-// Runs the pages of the manual that need several hosts, word for word. Each host is a network namespace with its own name and address,
-// and all use the same ports. The name server never responds, so a name that /etc/hosts lacks takes ten seconds to fail.
+// Runs the pages of the manual that need several hosts, word for word. Each host is a network namespace with its own
+// name and address, and all use the same ports. The name server never responds, so a name that /etc/hosts lacks takes
+// ten seconds to fail.
 //
-//   npm run verify -- hosts [--small] [--keep] [--part NAME]     needs root, iproute2, nft, kcat, a JDK and a clone with its history
+//   npm run verify -- hosts [--small] [--keep] [--part NAME]     needs root, iproute2, nft, kcat, a JDK and a clone
+//     with its history
 import { createSocket } from 'node:dgram'
 import { prepareKafka } from '../kit/kafka.ts'
 import { killNodes } from '../kit/node-process.ts'

@@ -1,11 +1,13 @@
-// Does the packed package install in seconds without a compiler, and work afterwards? Some of the package managers run no install scripts.
+// Does the packed package install in seconds without a compiler, and work afterwards? Some of the package managers run
+// no install scripts.
 //
 //   npm run verify -- install [--only plain,npm,pnpm,yarn,arm64,musl] [--packed FILE.tgz] [--small]
 //
-// `plain`, which is all that `--small` runs, packs a copy of this clone with nothing but `npm pack`. It installs that with npm, and once more
-// on a likeness of macOS. Without `--packed` the others pack this clone, and need what scripts/prebuild.mjs needs.
-// arm64 is emulated and takes minutes: apt-get install qemu-user-static libstdc++6-arm64-cross. musl needs the package of
-// that name from Debian 13 or later.
+// `plain`, which is all that `--small` runs, packs a copy of this clone with nothing but `npm pack`. It installs that
+// with npm, and once more on a likeness of macOS. Without `--packed` the others pack this clone, and need what
+// scripts/prebuild.mjs needs.
+// arm64 is emulated and takes minutes: apt-get install qemu-user-static libstdc++6-arm64-cross. musl needs the package
+// of that name from Debian 13 or later.
 
 import { cpSync, existsSync, mkdirSync, readdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
@@ -93,7 +95,10 @@ async function packPlainly(npm: string, clone: string): Promise<string> {
   return join(clone, readdirSync(clone).find((name) => name.endsWith('.tgz'))!)
 }
 
-/** Packs the current dist/, after building those prebuilt add-ons that are missing or older than their sources. Resolves to the tarball's path. */
+/**
+ * Packs the current dist/, after building those prebuilt add-ons that are missing or older than their sources. Resolves
+ * to the tarball's path.
+ */
 async function pack(npm: string, directory: string, only: string[]): Promise<string> {
   const needed = ['linux-x64-glibc', ...only.flatMap((name) => PREBUILDS[name] ?? [])]
   const changedMs = (...path: string[]) => statSync(join(ROOT, ...path), { throwIfNoEntry: false })?.mtimeMs ?? 0

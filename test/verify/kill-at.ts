@@ -1,6 +1,7 @@
-// Is there a moment at which kill -9 loses something? A broker plays short histories, and is suspended at every system call that changes
-// its disk, and in the middle of every write. A copy of its directory at that moment is what a kill would leave. A start on each copy must
-// have exactly what was acknowledged by then, accept more, and survive a kill itself.
+// Is there a moment at which kill -9 loses something? A broker plays short histories, and is suspended at every system
+// call that changes its disk, and in the middle of every write. A copy of its directory at that moment is what a kill
+// would leave. A start on each copy must have exactly what was acknowledged by then, accept more, and survive a kill
+// itself.
 //
 //   npm run verify -- kill-at [--history WORDS] [--from N] [--small]
 import { cpSync, mkdtempSync } from 'node:fs'

@@ -1,5 +1,6 @@
-// Do acknowledged records and committed offsets survive kill -9? A loaded broker is killed at random moments, again and again on the same
-// data directory, and everything is read back after each kill. crashes/producers.ts and crashes/committers.ts list what must hold.
+// Do acknowledged records and committed offsets survive kill -9? A loaded broker is killed at random moments, again and
+// again on the same data directory, and everything is read back after each kill. crashes/producers.ts and
+// crashes/committers.ts list what must hold.
 //
 //   npm run verify -- kill [--kills 50] [--seed N] [--small]
 //

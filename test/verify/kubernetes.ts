@@ -1,7 +1,9 @@
-// Checks the Helm chart without Kubernetes: `helm lint`, Kubernetes' schemas, the messages for invalid values, and then the rendered pods
-// themselves, each in a network namespace with its command, variables, mounts and probes. It follows docs/kubernetes.md.
+// Checks the Helm chart without Kubernetes: `helm lint`, Kubernetes' schemas, the messages for invalid values, and then
+// the rendered pods themselves, each in a network namespace with its command, variables, mounts and probes. It follows
+// docs/kubernetes.md.
 //
-//   npm run verify -- kubernetes [--small] [--keep] [--part NAME]     needs root, iproute2, nft, micromamba, go and python3
+//   npm run verify -- kubernetes [--small] [--keep] [--part NAME]     needs root, iproute2, nft, micromamba, go and
+//     python3
 import { killNodes } from '../kit/node-process.ts'
 import { chart } from './kubernetes/chart.ts'
 import { HOST_COUNT, Kubernetes } from './kubernetes/control-plane.ts'

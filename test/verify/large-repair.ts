@@ -2,8 +2,8 @@
 //
 //   npm run verify -- large-repair [--small]
 //
-// Three nodes with default settings get a segment of 1 GiB, or of 64 MiB with --small. One sector of the leader's file is
-// zeroed, and a consumer reads there. A producer with acks=all goes on meanwhile.
+// Three nodes with default settings get a segment of 1 GiB, or of 64 MiB with --small. One sector of the leader's file
+// is zeroed, and a consumer reads there. A producer with acks=all goes on meanwhile.
 import { createHash } from 'node:crypto'
 import { createReadStream, statSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,5 +1,5 @@
-// What do 100,000 partitions cost a cluster in time, in memory, and in stalls of the control threads? A stalled control thread neither
-// sends heartbeats nor responds to them.
+// What do 100,000 partitions cost a cluster in time, in memory, and in stalls of the control threads? A stalled control
+// thread neither sends heartbeats nor responds to them.
 //
 //   npm run verify -- many-partitions [--only controller,one,three] [--topics 200] [--partitions 500] [--restarts 20]
 //       [--node-restarts 2] [--small]
@@ -8,8 +8,8 @@
 //   one          a node that is broker and controller
 //   three        three such nodes
 //
-// No control thread may stall for 50 ms while its node takes part. Rolling restarts must not double the memory of the metadata: there
-// are `--restarts` of the controller's brokers, and `--node-restarts` of real nodes, which take longer.
+// No control thread may stall for 50 ms while its node takes part. Rolling restarts must not double the memory of the
+// metadata: there are `--restarts` of the controller's brokers, and `--node-restarts` of real nodes, which take longer.
 import { runParts } from './lib/parts.ts'
 import { type Report, verify } from './lib/verify.ts'
 import { measureController } from './many-partitions/controller.ts'

@@ -1,5 +1,6 @@
-// Can a cluster of Apache Kafka with its default settings and features be replaced while it serves? Each of three nodes comes back as
-// millrace on the same directory, and then as Kafka again. Java clients run a classic, a consumer, a share and a streams group meanwhile.
+// Can a cluster of Apache Kafka with its default settings and features be replaced while it serves? Each of three nodes
+// comes back as millrace on the same directory, and then as Kafka again. Java clients run a classic, a consumer, a
+// share and a streams group meanwhile.
 //
 //   npm run verify -- migration [--keep]     needs a JDK, and Maven once
 import { writeFileSync } from 'node:fs'

@@ -1,7 +1,8 @@
-// Does a mirror of Apache Kafka have every batch at its offset after kills on both sides, and does a Java group resume there exactly?
-// The sources are the Kafka of the tests, and the first release with record batches.
+// Does a mirror of Apache Kafka have every batch at its offset after kills on both sides, and does a Java group resume
+// there exactly? The sources are the Kafka of the tests, and the first release with record batches.
 //
-//   npm run verify -- mirror [--small] [--only newest|oldest] [--seed N] [--keep]     needs a JDK, and Maven and micromamba once
+//   npm run verify -- mirror [--small] [--only newest|oldest] [--seed N] [--keep]     needs a JDK, and Maven and
+//     micromamba once
 
 import { KAFKA_VERSION } from '../kit/kafka.ts'
 import { runParts } from './lib/parts.ts'

@@ -1,5 +1,5 @@
-// Do brokers of Apache Kafka and of millrace form one cluster? Each partition has one replica on a Kafka broker and two on millrace's.
-// Each of them leads and follows, is killed, and restarts.
+// Do brokers of Apache Kafka and of millrace form one cluster? Each partition has one replica on a Kafka broker and two
+// on millrace's. Each of them leads and follows, is killed, and restarts.
 //
 //   npm run verify -- mixed [--controllers kafka,millrace] [--only kills,transactions,upkeep] [--small] [--keep]
 //

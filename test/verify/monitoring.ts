@@ -1,5 +1,5 @@
-// Do the metrics, the alert rules and the Grafana dashboard of examples/ fit together? Prometheus scrapes a broker that has had work, and
-// every query of the dashboard must return a series.
+// Do the metrics, the alert rules and the Grafana dashboard of examples/ fit together? Prometheus scrapes a broker that
+// has had work, and every query of the dashboard must return a series.
 //
 //   npm run verify -- monitoring     needs Prometheus: apt-get install prometheus
 import { readFileSync, writeFileSync } from 'node:fs'

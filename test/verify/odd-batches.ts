@@ -1,10 +1,11 @@
-// Checks that millrace accepts and rejects the same compressed batches as Apache Kafka. The same random batches, most of them corrupt or odd
-// in one way, go to both brokers. An accepted batch must also be stored with the same header.
+// Checks that millrace accepts and rejects the same compressed batches as Apache Kafka. The same random batches, most
+// of them corrupt or odd in one way, go to both brokers. An accepted batch must also be stored with the same header.
 //
-// One difference is intended. Apache Kafka does not validate the fields that it skips, and accepts some batches that its own consumer or
-// librdkafka cannot read. millrace rejects those.
+// One difference is intended. Apache Kafka does not validate the fields that it skips, and accepts some batches that
+// its own consumer or librdkafka cannot read. millrace rejects those.
 //
-//   npm run verify -- odd-batches [--seed N] [--batches N]     the number is for each codec; needs a JDK, kcat, and Maven once
+//   npm run verify -- odd-batches [--seed N] [--batches N]     the number is for each codec; needs a JDK, kcat, and
+//     Maven once
 
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'

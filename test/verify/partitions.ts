@@ -2,9 +2,9 @@
 //
 //   npm run verify -- partitions [--topics 1000] [--small]
 //
-// Topics of 100 partitions are created, left idle, and recovered after kill -9. Then each partition gets one record while another topic
-// takes 50 MB/s, enough to wrap the journal three times. Each partition must have its record after another kill -9, and after a clean stop,
-// which must end before a service manager would time out.
+// Topics of 100 partitions are created, left idle, and recovered after kill -9. Then each partition gets one record
+// while another topic takes 50 MB/s, enough to wrap the journal three times. Each partition must have its record after
+// another kill -9, and after a clean stop, which must end before a service manager would time out.
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { runLoad } from '../../bench/load/generator.ts'

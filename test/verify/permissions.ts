@@ -1,6 +1,6 @@
-// Checks that millrace authorizes as Apache Kafka does. Every API of both kinds of listener is sent to both brokers by callers with
-// different ACLs. Compared are the error codes, the authorized operations, whether the caller's own resource is named, and whether the
-// connection is closed.
+// Checks that millrace authorizes as Apache Kafka does. Every API of both kinds of listener is sent to both brokers by
+// callers with different ACLs. Compared are the error codes, the authorized operations, whether the caller's own
+// resource is named, and whether the connection is closed.
 //
 //   npm run verify -- permissions [--api NAME] [--show]     needs a JDK, and Maven once
 

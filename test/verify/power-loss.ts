@@ -1,14 +1,15 @@
-// Do acknowledged records survive a power cut on a real file system? The file system of a loaded broker drops every byte that was not
-// fsynced (FS_IOC_SHUTDOWN). It is mounted again, and the next start must read everything back without a manual repair.
+// Do acknowledged records survive a power cut on a real file system? The file system of a loaded broker drops every
+// byte that was not fsynced (FS_IOC_SHUTDOWN). It is mounted again, and the next start must read everything back
+// without a manual repair.
 //
 //   npm run verify -- power-loss [--filesystem ext4|xfs] [--cycles 100] [--seed N] [--ring] [--small]     needs root
 //
-// The cuts aim at every kind of disk work in turn: each hits the n-th matching system call, or comes up to two milliseconds after that
-// call has begun. Some hit a start, and some no call. With `--ring` the journal uses io_uring, as it does by default. Those writes are
-// not system calls, so cuts hit them only by chance.
+// The cuts aim at every kind of disk work in turn: each hits the n-th matching system call, or comes up to two
+// milliseconds after that call has begun. Some hit a start, and some no call. With `--ring` the journal uses io_uring,
+// as it does by default. Those writes are not system calls, so cuts hit them only by chance.
 //
-// crashes/producers.ts lists what must hold. With millrace.durability=os a cut may lose acknowledged records, but none that were read
-// after a restart, because recovery fsyncs what it finds before the broker serves it.
+// crashes/producers.ts lists what must hold. With millrace.durability=os a cut may lose acknowledged records, but none
+// that were read after a restart, because recovery fsyncs what it finds before the broker serves it.
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type BrokerOptions, BrokerProcess } from '../kit/broker-process.ts'

@@ -1,8 +1,9 @@
 // Checks that millrace honours or rejects the features that protect data in Apache Kafka.
 //
-// First, millrace must know every setting that Kafka has. Then a Kafka node gets a `metadata.log.dir`, an ACL and a KIP-848 consumer group.
-// millrace must refuse to start without the authorizer and change no file, serve with it, and preserve all three for Kafka.
-// Last, a broker joins a Kafka controller that has all its default features.
+// First, millrace must know every setting that Kafka has. Then a Kafka node gets a `metadata.log.dir`, an ACL and a
+// KIP-848 consumer group.
+// millrace must refuse to start without the authorizer and change no file, serve with it, and preserve all three for
+// Kafka. Last, a broker joins a Kafka controller that has all its default features.
 //
 //   npm run verify -- protections [--small]     needs a JDK, and Maven once
 

@@ -3,7 +3,8 @@
 //   npm run verify -- quorum [--only follow,vote] [--keep]     needs a JDK, and Maven once
 //
 //   follow   an observer of Kafka's controller has the same log byte for byte, also after it has fetched a snapshot
-//   vote     a voter beside two of Kafka's leads when they are killed, and Kafka's tool upgrades that quorum to kraft.version=1
+//   vote     a voter beside two of Kafka's leads when they are killed, and Kafka's tool upgrades that quorum to
+//            kraft.version=1
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { realEnv } from '../../src/base/lib/real-env.ts'

@@ -1,5 +1,6 @@
-// Does a quota hold over all shards of a node, without slowing others? A user with 5 MB/s produces, and then consumes, as fast as it can
-// on one connection for each of three shards. It ignores the pauses that the responses ask for. Another user keeps a steady pace meanwhile.
+// Does a quota hold over all shards of a node, without slowing others? A user with 5 MB/s produces, and then consumes,
+// as fast as it can on one connection for each of three shards. It ignores the pauses that the responses ask for.
+// Another user keeps a steady pace meanwhile.
 //
 //   npm run verify -- quotas [--small]
 import { join } from 'node:path'

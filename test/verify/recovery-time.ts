@@ -1,5 +1,5 @@
-// Does recovery time depend on how much was written? A broker is killed after two, four and eight gigabytes with acks=all. Each restart
-// must serve within a second of a start without data, and everything is read back.
+// Does recovery time depend on how much was written? A broker is killed after two, four and eight gigabytes with
+// acks=all. Each restart must serve within a second of a start without data, and everything is read back.
 //
 //   npm run verify -- recovery-time [--bytes 8000000000] [--small]     needs that much disk space
 import { rmSync } from 'node:fs'

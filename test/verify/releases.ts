@@ -1,7 +1,7 @@
-// Is this build compatible with earlier releases? Each listed release writes data and ends by a clean stop or by kill -9. This build must
-// find all of it, and write more. Then the release's tests of the engine, the embedded broker and the examples run against this package,
-// its command runs against this broker, and the command lines of its tests run against this command.
-// A release without tiered storage must refuse a directory with evicted segments.
+// Is this build compatible with earlier releases? Each listed release writes data and ends by a clean stop or by kill
+// -9. This build must find all of it, and write more. Then the release's tests of the engine, the embedded broker and
+// the examples run against this package, its command runs against this broker, and the command lines of its tests run
+// against this command. A release without tiered storage must refuse a directory with evicted segments.
 //
 //   npm run verify -- releases [--small]     needs a clone with its history, a JDK, and Maven once
 //

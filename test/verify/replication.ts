@@ -2,8 +2,9 @@
 //
 //   npm run verify -- replication [--times 10] [--small] [--keep]
 //
-// Producers with acks=1 send each node many times what its arena holds. Another producer for each node sends a record with acks=all
-// now and then. Its acknowledgements show the progress of replication, which must never stall for a second.
+// Producers with acks=1 send each node many times what its arena holds. Another producer for each node sends a record
+// with acks=all now and then. Its acknowledgements show the progress of replication, which must never stall for a
+// second.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Client } from '../kit/client.ts'
 import { startCluster } from '../kit/cluster.ts'

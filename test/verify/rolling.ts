@@ -1,6 +1,6 @@
-// Does a rolling upgrade work while the cluster serves, and a rollback too? Three nodes of the last release are upgraded one by one,
-// rolled back, and upgraded again. Then eligible leader replicas (KIP-966) are enabled. Every partition has three replicas. A producer
-// and a consumer group must get no error.
+// Does a rolling upgrade work while the cluster serves, and a rollback too? Three nodes of the last release are
+// upgraded one by one, rolled back, and upgraded again. Then eligible leader replicas (KIP-966) are enabled. Every
+// partition has three replicas. A producer and a consumer group must get no error.
 //
 //   npm run verify -- rolling [--small] [--keep]     needs a clone with its history, a JDK, and Maven once
 

@@ -1,6 +1,6 @@
-// Checks that millrace responds as Apache Kafka does. Both get the same random requests: ListOffsets, OffsetForLeaderEpoch, DeleteRecords,
-// CreateTopics, CreatePartitions and DeleteTopics with and without a timeout, and Fetch in sessions (KIP-227) whose topics are deleted and
-// recreated. Ids and error messages are not compared.
+// Checks that millrace responds as Apache Kafka does. Both get the same random requests: ListOffsets,
+// OffsetForLeaderEpoch, DeleteRecords, CreateTopics, CreatePartitions and DeleteTopics with and without a timeout, and
+// Fetch in sessions (KIP-227) whose topics are deleted and recreated. Ids and error messages are not compared.
 //
 //   npm run verify -- same-responses [--seed N] [--requests 2000] [--theirs kafka|127.0.0.1:PORT]
 

@@ -4,7 +4,8 @@
 //
 //   clients  four clients register each format with a reference, evolve it, and read what the others wrote
 //   avro     4,000 generated pairs get the verdicts and the printed form of Apache Avro's Java library
-//   protos   the .proto files of googleapis and OpenTelemetry are registered, and found in the forms that serializers send
+//   protos   the .proto files of googleapis and OpenTelemetry are registered, and found in the forms that serializers
+//            send
 //   race     300 registrations at once on three hosts, with a kill; then compaction, a restart, and a dead majority
 //   scale    50,000 schemas: the time and the memory of a start, lookups by id, and the latency of producers meanwhile
 //   ready    a test's broker with a registry starts promptly, and leaves nothing behind

@@ -1,5 +1,6 @@
-// Does a secured broker withstand clients that do not belong? Each kind of bad certificate gets a clear line. Handshakes that never end and
-// wrong passwords leave memory and the log bounded, and a healthy client's p99 within twice what it is beside good logins at the same pace.
+// Does a secured broker withstand clients that do not belong? Each kind of bad certificate gets a clear line.
+// Handshakes that never end and wrong passwords leave memory and the log bounded, and a healthy client's p99 within
+// twice what it is beside good logins at the same pace.
 //
 //   npm run verify -- secure-hostile [--small]
 import { fork } from 'node:child_process'

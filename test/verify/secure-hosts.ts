@@ -1,5 +1,6 @@
-// Do the commands of docs/security.md, word for word, give a cluster that keeps strangers out and survives a killed leader? Each host is
-// a network namespace with its own name, the same ports and three shards. Java's clients use the file that the commands write.
+// Do the commands of docs/security.md, word for word, give a cluster that keeps strangers out and survives a killed
+// leader? Each host is a network namespace with its own name, the same ports and three shards. Java's clients use the
+// file that the commands write.
 //
 //   npm run verify -- secure-hosts [--small] [--keep]     needs root, iproute2, nft, a JDK, and Maven once
 import { Page } from '../docs/manual.ts'

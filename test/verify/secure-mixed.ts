@@ -1,5 +1,6 @@
-// Do brokers of Apache Kafka and of millrace form one secured cluster? Every listener has SASL_SSL. Users, ACLs, tokens and quotas that are
-// created through a broker of one make hold at the other. Each broker leads, is killed, and returns to the ISR.
+// Do brokers of Apache Kafka and of millrace form one secured cluster? Every listener has SASL_SSL. Users, ACLs, tokens
+// and quotas that are created through a broker of one make hold at the other. Each broker leads, is killed, and returns
+// to the ISR.
 //
 //   npm run verify -- secure-mixed [--controllers kafka,millrace] [--small]     needs a JDK, and Maven once
 

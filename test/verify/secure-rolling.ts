@@ -1,5 +1,6 @@
-// Can a plaintext cluster be secured while it serves, by the steps of docs/securing.md, and its certificates then be renewed? Java's
-// producer and consumer group run throughout, first in plaintext and then as alice. They must get no error and lose no record.
+// Can a plaintext cluster be secured while it serves, by the steps of docs/securing.md, and its certificates then be
+// renewed? Java's producer and consumer group run throughout, first in plaintext and then as alice. They must get no
+// error and lose no record.
 //
 //   npm run verify -- secure-rolling [--small] [--keep]     needs root, iproute2, nft, a JDK, and Maven once
 import { Page } from '../docs/manual.ts'

@@ -2,12 +2,14 @@
 //
 //   npm run verify -- sendfile [--small]     needs kcat, strace, and apt's package lists for the corpus
 //
-// Zero-copy: a corpus is produced, the broker restarts so that its memory is empty, and everything is consumed. At least 95 % of the bytes
-// must leave by sendfile, according to the broker's counters and to a trace of its system calls, which must agree to the byte.
+// Zero-copy: a corpus is produced, the broker restarts so that its memory is empty, and everything is consumed. At
+// least 95 % of the bytes must leave by sendfile, according to the broker's counters and to a trace of its system
+// calls, which must agree to the byte.
 //
-// Waiting: one fetch waits 30 seconds at the end of all partitions, on three shards. No thread of the broker may run meanwhile, by the
-// kernel's count of context switches, and the shards must need no more ticks than for a short wait. The switches are counted without V8's
-// memory reducer, which collects garbage up to three times in a thread that has become quiet. The ticks are counted with it.
+// Waiting: one fetch waits 30 seconds at the end of all partitions, on three shards. No thread of the broker may run
+// meanwhile, by the kernel's count of context switches, and the shards must need no more ticks than for a short wait.
+// The switches are counted without V8's memory reducer, which collects garbage up to three times in a thread that has
+// become quiet. The ticks are counted with it.
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -28,7 +30,10 @@ const QUIET_MS = 200
 const SHORT_WAIT_MS = 500
 const LATE_MS_MAX = 100
 const EXTRA_TICKS_MAX = 2
-/** These timers would wake threads whether or not a fetch waits: the gathering of partitions, and the first retention check. */
+/**
+ * These timers would wake threads whether or not a fetch waits: the gathering of partitions, and the first retention
+ * check.
+ */
 const WITHOUT_TIMERS = { 'millrace.shards.gather.ms': -1, 'log.initial.task.delay.ms': 600_000 }
 
 await verify('sendfile', {}, async ({ small }, report) => {

@@ -2,16 +2,19 @@
 //
 //   npm run verify -- share-groups [--only kills,order,…] [--broker kafka] [--small]     needs a JDK, and Maven once
 //
-//   kills         three nodes, 200,000 records, 8 workers, 10 kills of workers and 10 of brokers: each record is settled, no confirmed
-//                 accept returns, and no record has two holders
+//   kills         three nodes, 200,000 records, 8 workers, 10 kills of workers and 10 of brokers: each record is
+//                 settled, no confirmed accept returns, and no record has two holders
 //   order         the same with 1,000 keys and 16 workers that release a tenth: no key is out of order
-//   dead-letters  with kills, every rejected record and every one at the delivery count limit is in the dead-letter topic
+//   dead-letters  with kills, every rejected record and every one at the delivery count limit is in the dead-letter
+//                 topic
 //   delay         100,000 delayed records: none is early, p99 is at most 100 ms late, and the others are not held up
-//   passing       two million records in one partition, every tenth delayed by a day or behind one key: the others arrive at half the
-//                 usual rate or more, and once each though the leader is killed. `--records` sets another number
+//   passing       two million records in one partition, every tenth delayed by a day or behind one key: the others
+//                 arrive at half the usual rate or more, and once each though the leader is killed. `--records` sets
+//                 another number
 //   pruning       after a million acknowledgements the state's log is pruned, and the heaps have not grown
 //   clients       Java's share consumer and Kafka's share tools; `--broker kafka` holds Apache Kafka to the same
-//   mixed         the group coordinator, the share coordinator and the leader are Java's or ours, in all eight combinations
+//   mixed         the group coordinator, the share coordinator and the leader are Java's or ours, in all eight
+//                 combinations
 //   replace       a Kafka cluster with its default features becomes millrace node by node, under groups of every kind
 import { runParts } from './lib/parts.ts'
 import { type Report, verify } from './lib/verify.ts'

@@ -1,6 +1,7 @@
 // Sends the same random requests of share groups (KIP-932) to Apache Kafka and to millrace, and compares the responses.
 //
-//   npm run verify -- share-responses [--only members,records] [--seed N] [--count N] [--small]     needs a JDK, and Maven once
+//   npm run verify -- share-responses [--only members,records] [--seed N] [--count N] [--small]     needs a JDK, and
+//     Maven once
 //
 //   members  heartbeats, describes, the three APIs of offsets, and what other kinds of groups ask under the same id
 //   records  ShareFetch and ShareAcknowledge, of three members on one partition

@@ -1,10 +1,11 @@
-// Checks that Kafka Streams counts each record once. Three instances of a word count with `exactly_once_v2`, a repartition topic and a state
-// store are killed and restarted. In the end the output has each word's counts from one to its total, once and in order.
+// Checks that Kafka Streams counts each record once. Three instances of a word count with `exactly_once_v2`, a
+// repartition topic and a state store are killed and restarted. In the end the output has each word's counts from one
+// to its total, once and in order.
 //
 //   npm run verify -- streams [--records 1000000] [--kills 10] [--nodes 1] [--maker kafka] [--protocol classic,streams]
 //
-// With `streams` the coordinator assigns the tasks (KIP-1071), each with a standby. `--small` runs only that, with two instances.
-// Needs a JDK, kcat, and Maven once.
+// With `streams` the coordinator assigns the tasks (KIP-1071), each with a standby. `--small` runs only that, with two
+// instances. Needs a JDK, kcat, and Maven once.
 
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'

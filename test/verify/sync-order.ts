@@ -1,15 +1,16 @@
-// Is a response to acks=all ever sent before the fsync that covers its records has returned? It checks every response in a trace of the
-// broker's system calls. Whether the disk honours an fsync is beyond what a trace can show.
+// Is a response to acks=all ever sent before the fsync that covers its records has returned? It checks every response
+// in a trace of the broker's system calls. Whether the disk honours an fsync is beyond what a trace can show.
 //
 //   npm run verify -- sync-order [--small]     needs strace
 //
-// A response names a partition and a base offset. The journal write with that batch has both in its table of entries, at the start of
-// its pwritev, so each response depends on exactly one write. The batch is durable once an fdatasync of the same file, begun after that
-// write returned, has returned 0. strace records the begin of a call before the kernel acts on it, and the end before the thread
-// continues. For acks=all the batch must therefore be durable in the trace before the sendmsg begins.
+// A response names a partition and a base offset. The journal write with that batch has both in its table of entries,
+// at the start of its pwritev, so each response depends on exactly one write. The batch is durable once an fdatasync of
+// the same file, begun after that write returned, has returned 0. strace records the begin of a call before the kernel
+// acts on it, and the end before the thread continues. For acks=all the batch must therefore be durable in the trace
+// before the sendmsg begins.
 //
-// Two controls show that the check can fail. The same trace must not pass with late or failing fsyncs, and responses to acks=1, which wait
-// only for the write, must appear before their fsyncs.
+// Two controls show that the check can fail. The same trace must not pass with late or failing fsyncs, and responses to
+// acks=1, which wait only for the write, must appear before their fsyncs.
 import { join } from 'node:path'
 import { ProduceResponse, produceApi, readProduceResponse } from '../../src/base/wire/generated/00-produce.ts'
 import { throwIfError } from '../../src/client/client.ts'

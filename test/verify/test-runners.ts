@@ -1,6 +1,7 @@
-// Does an in-memory broker work in every common test runner? In each, a consumer group of kafkajs must get its first message promptly, and
-// a test that throws before closing its broker must not keep the runner from exiting. In Jest and vitest, kafkajs and librdkafka must
-// survive a killed leader of a `Cluster`. Fifty clusters in one process must start promptly, and not make it grow.
+// Does an in-memory broker work in every common test runner? In each, a consumer group of kafkajs must get its first
+// message promptly, and a test that throws before closing its broker must not keep the runner from exiting. In Jest and
+// vitest, kafkajs and librdkafka must survive a killed leader of a `Cluster`. Fifty clusters in one process must start
+// promptly, and not make it grow.
 //
 //   npm run verify -- test-runners [--small]
 //

@@ -1,9 +1,11 @@
-// What do a million transactional ids cost a node, each used for one transaction, and are they gone when they have expired?
+// What do a million transactional ids cost a node, each used for one transaction, and are they gone when they have
+// expired?
 //
 //   npm run verify -- transactional-ids [--ids 1000000] [--small]
 //
-// Producers use a few ids. The records of all others are appended to the segments of the stopped broker, as its coordinators would write
-// them. An id's memory is measured as the amount by which the shards' heaps shrink when all have expired.
+// Producers use a few ids. The records of all others are appended to the segments of the stopped broker, as its
+// coordinators would write them. An id's memory is measured as the amount by which the shards' heaps shrink when all
+// have expired.
 import { appendFileSync, existsSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -88,7 +90,8 @@ await verify(
     const deadlineMs = performance.now() + TIMEOUT_MS
     let left = STATE_PARTITIONS
     for (let round = 0; left.length > 0 && performance.now() < deadlineMs; round++) {
-      // Only a new record rolls a segment. Partitions that are done get none, since the cleaner would prefer them to the others.
+      // Only a new record rolls a segment. Partitions that are done get none, since the cleaner would prefer them to
+      // the others.
       const ids = idOfEachPartition(`late-${round}`)
       for (const partition of left) throwIfError((await initProducer(client, ids[partition]!)).errorCode)
       await sleep(1000)
@@ -125,7 +128,10 @@ function segmentsOf(data: string, partition: number): string[] {
   return readdirSync(folder).flatMap((name) => (name.endsWith('.log') ? [join(folder, name)] : []))
 }
 
-/** Appends the four states of a committed transaction for each id of this partition, one batch for each. Returns the bytes. */
+/**
+ * Appends the four states of a committed transaction for each id of this partition, one batch for each. Returns the
+ * bytes.
+ */
 function appendIds(data: string, partition: number, count: number): number {
   const path = segmentsOf(data, partition).at(-1)!
   let baseOffset = 0

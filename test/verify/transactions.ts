@@ -1,7 +1,8 @@
-// Checks that millrace serves the transactions in Apache Kafka's files as Kafka does. 50 producers write to Kafka, which is then stopped.
-// Java, franz-go and kcat read from thousands of offsets: from Kafka, from millrace after the takeover, after a kill, without transaction
-// indexes and producer snapshots, and from Kafka again. On both, `kafka-transactions` aborts the open transactions, and the markers are
-// compared. A compacted topic goes through millrace's cleaner on the way.
+// Checks that millrace serves the transactions in Apache Kafka's files as Kafka does. 50 producers write to Kafka,
+// which is then stopped. Java, franz-go and kcat read from thousands of offsets: from Kafka, from millrace after the
+// takeover, after a kill, without transaction indexes and producer snapshots, and from Kafka again. On both,
+// `kafka-transactions` aborts the open transactions, and the markers are compared. A compacted topic goes through
+// millrace's cleaner on the way.
 //
 //   npm run verify -- transactions [--seed 1]     needs a JDK, kcat, Go, and Maven once
 
@@ -202,7 +203,10 @@ function newestOf(texts: string[]) {
   return [...new Map(texts.map((text) => [text.split(' ')[1], text])).values()].sort()
 }
 
-/** Read.java also prints producer states and end offsets. This adds those lines to the expected results, and returns their keys. */
+/**
+ * Read.java also prints producer states and end offsets. This adds those lines to the expected results, and returns
+ * their keys.
+ */
 function adoptExtras(byJava: Results, right: Results) {
   const extras = [...byJava.keys()].filter((read) => !right.has(read))
   for (const read of extras) right.set(read, byJava.get(read)!)

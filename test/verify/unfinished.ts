@@ -1,9 +1,10 @@
 // Checks that one broker completes the transactions that the other has left in PrepareCommit or PrepareAbort.
 //
-// Apache Kafka ends transactions whose markers one partition rejects, so they stay prepared, even after a restart. It is then stopped or
-// killed, and millrace takes over: each transaction must complete as it was decided, and its id must serve the next producer. In the other
-// direction millrace shuts down while many transactions end. None may stay prepared, because Apache Kafka 4.3.1 drops the markers for
-// partitions without a leader, and after a start no partition has one.
+// Apache Kafka ends transactions whose markers one partition rejects, so they stay prepared, even after a restart. It
+// is then stopped or killed, and millrace takes over: each transaction must complete as it was decided, and its id must
+// serve the next producer. In the other direction millrace shuts down while many transactions end. None may stay
+// prepared, because Apache Kafka 4.3.1 drops the markers for partitions without a leader, and after a start no
+// partition has one.
 //
 //   npm run verify -- unfinished     needs a JDK, kcat, and Maven once
 
@@ -20,7 +21,10 @@ import { describeLoaded, Transaction } from './unfinished/transaction.ts'
 
 const TOPIC = 'orders'
 const PARTITIONS = Array.from({ length: 20 }, (_, partition) => partition)
-/** This partition gets a marker with a coordinator epoch from the future. Apache Kafka then fences the real coordinator's markers. */
+/**
+ * This partition gets a marker with a coordinator epoch from the future. Apache Kafka then fences the real
+ * coordinator's markers.
+ */
 const REJECTING = 1
 const FUTURE_EPOCH = 1000
 const CONCURRENT = 100
@@ -63,7 +67,10 @@ await verify('unfinished', {}, async ({ small }, { directory, check, say }) => {
     transactions.map(({ id }) => id),
   )
 
-  /** Each transaction must complete as its id says, and only committed records may be visible. Then the ids must serve new producers. */
+  /**
+   * Each transaction must complete as its id says, and only committed records may be visible. Then the ids must serve
+   * new producers.
+   */
   async function checkCompleted(who: string, port: number, ids: string[]) {
     const client = await Client.connect(port)
     const describeAll = () => Promise.all(ids.map((id) => describeLoaded(client, id)))

@@ -1,4 +1,5 @@
-// Apache Kafka's Java client, through its console producer and its verifiable consumer, which reports assignments and commits.
+// Apache Kafka's Java client, through its console producer and its verifiable consumer, which reports assignments and
+// commits.
 
 import { readFileSync } from 'node:fs'
 import { KAFKA_VERSION, kafkaClassPath, kafkaCommand } from '../../../test/kit/kafka.ts'

@@ -116,8 +116,8 @@ async function consume() {
 }
 
 /**
- * kafkajs commits offsets without its member id, and fetches them without waiting for pending transactions (KIP-447). So there is only one
- * process, which starts where its predecessor has ended and tracks its own progress.
+ * kafkajs commits offsets without its member id, and fetches them without waiting for pending transactions (KIP-447).
+ * So there is only one process, which starts where its predecessor has ended and tracks its own progress.
  */
 async function transform() {
   const { transactionalId, recordsMax, abortEach } = parameters

@@ -59,7 +59,8 @@ function kcat({ bootstrap, security }: Omit<TopicParameters, 'topic'>): string[]
 }
 
 /**
- * kcat reports on stderr: "% Group NAME rebalanced (memberid …): assigned: TOPIC [0], TOPIC [1]", or "% Group NAME rebalanced:
+ * kcat reports on stderr: "% Group NAME rebalanced (memberid …): assigned: TOPIC [0], TOPIC [1]", or "% Group NAME
+ * rebalanced:
  * incremental assignment of 2 partition(s) (memberid …): TOPIC [0], TOPIC [1]".
  */
 function translate(line: Buffer, stream: string): Buffer | ClientEvent | null {

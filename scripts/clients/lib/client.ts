@@ -23,7 +23,9 @@ export interface ClientEvent {
 export interface Program {
   readonly command: readonly string[]
   readonly env?: Environment | undefined
-  /** Turns a line of output into a record or an event, for a program that does not speak the protocol of protocol.mjs. */
+  /**
+   * Turns a line of output into a record or an event, for a program that does not speak the protocol of protocol.mjs.
+   */
   readonly translate?: (line: Buffer, stream: 'stdout' | 'stderr') => Buffer | ClientEvent | null
 }
 
@@ -89,9 +91,10 @@ export interface ClientDriver {
   /** The program produces the lines of its stdin, each a key, a space and a value. Not every client supports this. */
   feed(installation: Installation, parameters: TopicParameters): Program
   /**
-   * The program consumes numbers and produces their squares to the same partitions of `output`, keyed by the number, in transactions that
-   * also commit the offsets. It runs until SIGTERM, and exits with an error if its producer fails. After SIGHUP it kills itself in its next
-   * transaction, between TxnOffsetCommit and EndTxn. Only clients with `transformers` support this.
+   * The program consumes numbers and produces their squares to the same partitions of `output`, keyed by the number, in
+   * transactions that also commit the offsets. It runs until SIGTERM, and exits with an error if its producer fails.
+   * After SIGHUP it kills itself in its next transaction, between TxnOffsetCommit and EndTxn. Only clients with
+   * `transformers` support this.
    */
   transform?(installation: Installation, parameters: TransformParameters): Program
 }

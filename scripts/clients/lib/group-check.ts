@@ -1,5 +1,6 @@
-// A consumer group of three: the members join one by one, one leaves, and one is killed with SIGKILL. After each rebalance every partition
-// has one owner. Every record is consumed at least once and in order. In the end kafka-consumer-groups shows no lag.
+// A consumer group of three: the members join one by one, one leaves, and one is killed with SIGKILL. After each
+// rebalance every partition has one owner. Every record is consumed at least once and in order. In the end
+// kafka-consumer-groups shows no lag.
 
 import { createTopics, withClient } from '../../../test/kit/admin.ts'
 import { kafkaCommand } from '../../../test/kit/kafka.ts'

@@ -7,7 +7,9 @@ import { fileURLToPath } from 'node:url'
 import { cached, install, versionOf } from '../../../test/kit/cache.ts'
 import { KAFKA_VERSION, kafkaClassPath, kafkaCommand } from '../../../test/kit/kafka.ts'
 
-/** Returns the class path of the packages (`group:artifact:version`) and their dependencies, which are downloaded once. */
+/**
+ * Returns the class path of the packages (`group:artifact:version`) and their dependencies, which are downloaded once.
+ */
 export function jarsOf(packages: readonly string[]): string {
   const named = packages.map((each) => each.split(':'))
   const [, artifact, version] = named[0]!
@@ -37,7 +39,10 @@ export function compiled(source: URL, classPath = kafkaClassPath()): string {
   })
 }
 
-/** Returns the command line that runs a single-file program with Apache Kafka's jars. Its class has the name of the file. */
+/**
+ * Returns the command line that runs a single-file program with Apache Kafka's jars. Its class has the name of the
+ * file.
+ */
 export function javaCommand(source: URL, ...parameters: (string | number)[]): string[] {
   return kafkaCommand(basename(source.pathname, '.java'), parameters.map(String), { classes: compiled(source) })
 }

@@ -1,7 +1,7 @@
 // Checks every record that a consumer reports against the line that was produced.
 //
-// Invariants: an offset of a partition always has the same line. Lines are in the order in which they were sent. A consumer's offsets in a
-// partition are consecutive, unless the partition was assigned to it again.
+// Invariants: an offset of a partition always has the same line. Lines are in the order in which they were sent. A
+// consumer's offsets in a partition are consecutive, unless the partition was assigned to it again.
 
 export class Ledger {
   #lines
@@ -13,7 +13,9 @@ export class Ledger {
   records = 0
   distinct = 0
 
-  /** Each line begins with its number and a space, and has no newline. The caller may append lines, up to `countMax`. */
+  /**
+   * Each line begins with its number and a space, and has no newline. The caller may append lines, up to `countMax`.
+   */
   constructor(lines: readonly Buffer[], countMax = lines.length) {
     this.#lines = lines
     this.#seen = new Uint32Array(countMax)

@@ -15,12 +15,16 @@ export function confluentPackage(version = CONFLUENT_VERSION) {
   })
 }
 
-/** Returns the build tree: `src` and `src-cpp` have the libraries, `installed` also has the headers, and `tests` has the suite. */
+/**
+ * Returns the build tree: `src` and `src-cpp` have the libraries, `installed` also has the headers, and `tests` has the
+ * suite.
+ */
 export function buildLibrdkafka({ tests = false, version = CONFLUENT_VERSION } = {}) {
   const tree = cached(`librdkafka-of-${version}`, (folder) => {
     if (!existsSync('/usr/include/zstd.h')) throw new Error('librdkafka needs the headers of zstd: libzstd-dev')
     install(['cp', '-r', `${confluentPackage(version)}/deps/librdkafka/.`, '.'], { cwd: folder })
-    // librdkafka uses the lz4 in its own sources. So programs link the same libraries, whether liblz4-dev is there or not.
+    // librdkafka uses the lz4 in its own sources. So programs link the same libraries, whether liblz4-dev is there or
+    // not.
     const without = ['gssapi', 'curl', 'syslog', 'lz4-ext'].map((name) => `--disable-${name}`)
     install(['./configure', `--prefix=${join(folder, 'installed')}`, ...without], { cwd: folder })
     install(['make', '-j2', 'libs'], { cwd: folder })
@@ -32,7 +36,10 @@ export function buildLibrdkafka({ tests = false, version = CONFLUENT_VERSION } =
   return tree
 }
 
-/** With these variables Confluent's package links the cached librdkafka, which its own build would compile again from the same source. */
+/**
+ * With these variables Confluent's package links the cached librdkafka, which its own build would compile again from
+ * the same source.
+ */
 export function linkingLibrdkafka(version = CONFLUENT_VERSION) {
   const library = join(buildLibrdkafka({ version }), 'installed')
   return {

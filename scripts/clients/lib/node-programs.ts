@@ -33,7 +33,9 @@ export function npmPackages(
   })
 }
 
-/** Copies a client's program and protocol.mjs to where Node.js resolves its packages, and returns the path of the copy. */
+/**
+ * Copies a client's program and protocol.mjs to where Node.js resolves its packages, and returns the path of the copy.
+ */
 export function placeProgram(packages: string, program: URL): string {
   const shared = new URL('./protocol.mjs', import.meta.url)
   const folder = join(packages, versionOf([shared, program]))

@@ -1,5 +1,5 @@
-// A client's program in JavaScript writes lines to stdout. A line is a record (partition, offset, key if it has one, and value,
-// with a space between) or an event, as JSON:
+// A client's program in JavaScript writes lines to stdout. A line is a record (partition, offset, key if it has one,
+// and value, with a space between) or an event, as JSON:
 //
 //   assigned, revoked, lost { partitions }   the change, not the whole assignment
 //   error { message }                        an error that the client has reported and survived
@@ -45,7 +45,9 @@ export function untilStopped() {
   })
 }
 
-/** Returns a function to call between TxnOffsetCommit and EndTxn. It kills the process once the driver has sent SIGHUP. */
+/**
+ * Returns a function to call between TxnOffsetCommit and EndTxn. It kills the process once the driver has sent SIGHUP.
+ */
 export function killsWithin() {
   let isDoomed = false
   process.once('SIGHUP', () => {
@@ -85,8 +87,8 @@ export async function* keyedLines() {
 }
 
 /**
- * Groups records by partition, for clients that lose or reject records when one `send` spans several partitions and a leader changes.
- * The keys are numbers. There is one group if the number of partitions is unknown.
+ * Groups records by partition, for clients that lose or reject records when one `send` spans several partitions and a
+ * leader changes. The keys are numbers. There is one group if the number of partitions is unknown.
  */
 export function recordsByPartition(records, { partitions }) {
   if (partitions === undefined) return [records]

@@ -15,7 +15,9 @@ export function virtualPython(name: string, packages: Record<string, string>): s
   return join(folder, 'bin/python')
 }
 
-/** Unpacks Debian packages without installing them. Returns the folders of their Python modules and shared libraries. */
+/**
+ * Unpacks Debian packages without installing them. Returns the folders of their Python modules and shared libraries.
+ */
 export function debianModules(name: string, packages: readonly string[]) {
   const folder = cached(name, (empty) => {
     install(['apt-get', 'download', ...packages], { cwd: empty })

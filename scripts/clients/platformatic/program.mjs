@@ -18,8 +18,8 @@ const BATCH_LINES = 2000
 /** The client retries as long as others do. Its default of three retries is used up after three seconds. */
 const PATIENT = { retries: 60, retryDelay: 500 }
 /**
- * If the client retries a fetch until a killed node is back, its stream returns to the fetch's old position. So the consumer gives up soon,
- * and `drain` begins again.
+ * If the client retries a fetch until a killed node is back, its stream returns to the fetch's old position. So the
+ * consumer gives up soon, and `drain` begins again.
  */
 const BRIEF = { retries: 2, retryDelay: 250 }
 const { bootstrap, topic, codec, group, strategy, commit, sessionMs, security } = parameters

@@ -30,7 +30,10 @@ export async function checkTrip(client: InstalledClient, trip: Trip): Promise<st
   return 'yes'
 }
 
-/** A consumer waits through two SASL sessions for its records. One that authenticates again logs in more often than it connects. */
+/**
+ * A consumer waits through two SASL sessions for its records. One that authenticates again logs in more often than it
+ * connects.
+ */
 export async function checkReauthentication(
   client: InstalledClient,
   trip: Trip,

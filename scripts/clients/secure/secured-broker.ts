@@ -29,7 +29,10 @@ export interface Way {
 
 export type SecuredBroker = Awaited<ReturnType<typeof startSecuredBroker>>
 
-/** `admin` and the broker are super users. `alice` has a certificate, a PLAIN password and OAuth credentials, but no rights yet. */
+/**
+ * `admin` and the broker are super users. `alice` has a certificate, a PLAIN password and OAuth credentials, but no
+ * rights yet.
+ */
 export async function startSecuredBroker(isKafka: boolean, directory: string) {
   const stores = new Stores(directory)
   await stores.createAuthority()

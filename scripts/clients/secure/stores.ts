@@ -1,4 +1,5 @@
-// An authority and its certificates, made with openssl and keytool as Kafka's users make them: RSA keys in PEM, PKCS#12 and JKS.
+// An authority and its certificates, made with openssl and keytool as Kafka's users make them: RSA keys in PEM, PKCS#12
+// and JKS.
 import { X509Certificate } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,8 +1,9 @@
 // Chooses a command's bootstrap brokers, and how it connects to them.
 //
-// The first brokers that are set win: --bootstrap, the file of --command-config or --profile, MILLRACE_BOOTSTRAP, the current profile (a
-// client.properties as Kafka's tools take it), and the default address of `millrace start`. The security of --command-config applies to
-// any brokers. A profile's applies only to its own, so that its login never goes to another cluster.
+// The first brokers that are set win: --bootstrap, the file of --command-config or --profile, MILLRACE_BOOTSTRAP, the
+// current profile (a client.properties as Kafka's tools take it), and the default address of `millrace start`. The
+// security of --command-config applies to any brokers. A profile's applies only to its own, so that its login never
+// goes to another cluster.
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { formatAddress } from '../../base/config/listeners.ts'
 import type { Address } from '../../client/connection.ts'
@@ -57,7 +58,9 @@ export function bootstrapped(command: Command): Command {
     })
 }
 
-/** As with Kafka's clients, an address may begin with a protocol such as `SSL://`, and the list may end with a comma. */
+/**
+ * As with Kafka's clients, an address may begin with a protocol such as `SSL://`, and the list may end with a comma.
+ */
 export function parseServers(text: string): Servers {
   const schemes = new Set<string>()
   const addresses = text

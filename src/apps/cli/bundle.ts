@@ -1,5 +1,5 @@
-// `millrace bundle`: writes a support bundle, one file with the output of other commands. It has no secrets, because those commands never
-// print secret settings.
+// `millrace bundle`: writes a support bundle, one file with the output of other commands. It has no secrets, because
+// those commands never print secret settings.
 import { closeSync, fstatSync, openSync, readSync, writeFileSync } from 'node:fs'
 import { release } from 'node:os'
 import { gzipSync } from 'node:zlib'

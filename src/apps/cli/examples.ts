@@ -1,4 +1,5 @@
-// The examples at the end of each command's `--help`. `orders` is a topic, `readers` a group, and `checkout-7` a transactional id.
+// The examples at the end of each command's `--help`. `orders` is a topic, `readers` a group, and `checkout-7` a
+// transactional id.
 import type { Command } from 'commander'
 
 /** The key is the command's path below `millrace`. */

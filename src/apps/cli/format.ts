@@ -1,5 +1,5 @@
-// `millrace format`: prepares the log directories of a cluster's node before its first start, with the options of Apache Kafka's
-// `kafka-storage format`. A single node needs no formatting.
+// `millrace format`: prepares the log directories of a cluster's node before its first start, with the options of
+// Apache Kafka's `kafka-storage format`. A single node needs no formatting.
 //
 // Exit code 0: all directories are formatted. 1: nothing was written, and the reason is on stderr.
 import { type Command, InvalidArgumentError, Option } from 'commander'

@@ -100,8 +100,8 @@ async function ask(prompt: string): Promise<string> {
 }
 
 async function runStart(file: string | undefined, { override = [] }: { override?: string[] }): Promise<void> {
-  // To save memory, V8 runs full collections on threads that make little garbage. Records wait for each of them. The flag counts for
-  // threads that start after it is set.
+  // To save memory, V8 runs full collections on threads that make little garbage. Records wait for each of them. The
+  // flag counts for threads that start after it is set.
   setFlagsFromString('--no-memory-reducer')
   // These are loaded lazily, because the other commands do not need them.
   const [{ startWorkers }, { createLog }, { start }] = await Promise.all([

@@ -1,5 +1,5 @@
-// Shows the progress of long work in the last line of a terminal: the amount done, the rate and the time left. The line is overwritten
-// in place, and cleared when the work ends. Short work never shows one.
+// Shows the progress of long work in the last line of a terminal: the amount done, the rate and the time left. The line
+// is overwritten in place, and cleared when the work ends. Short work never shows one.
 import { durationText } from '../../base/lib/duration-text.ts'
 
 const INTERVAL_MS = 500
@@ -38,7 +38,10 @@ export class ProgressLine {
   }
 }
 
-/** Runs the work, and shows its progress on a terminal. `sample` is called periodically, and returns null while nothing is known. */
+/**
+ * Runs the work, and shows its progress on a terminal. `sample` is called periodically, and returns null while nothing
+ * is known.
+ */
 export async function showingProgress<Found>(
   { progress }: { readonly progress?: ProgressLine },
   sample: () => Amount | null,

@@ -77,7 +77,10 @@ export function printResult(result: Result, asJson: boolean, terminal: Terminal)
   if (result.errors?.length) terminal.setExitCode(1)
 }
 
-/** Reports error responses, connection failures, unreadable topics and invalid input as a line on stderr. Any other error is a bug, and is rethrown. */
+/**
+ * Reports error responses, connection failures, unreadable topics and invalid input as a line on stderr. Any other
+ * error is a bug, and is rethrown.
+ */
 export async function reportingErrors(terminal: Terminal, action: () => Promise<void>): Promise<void> {
   try {
     await action()

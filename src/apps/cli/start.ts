@@ -1,7 +1,7 @@
 // `millrace start`: loads the settings, starts the broker, and shuts it down at a signal.
 //
-// This file owns the process's signals and exit code: 0 after a requested shutdown, 1 otherwise. Stdout gets one line, when clients can
-// connect. Everything else goes to stderr.
+// This file owns the process's signals and exit code: 0 after a requested shutdown, 1 otherwise. Stdout gets one line,
+// when clients can connect. Everything else goes to stderr.
 
 import { formatEndpoint } from '../../base/config/listeners.ts'
 import { loadSettings, type Settings, SettingsError, type SettingsSources } from '../../base/config/settings.ts'

@@ -1,4 +1,5 @@
-// Formats text tables. A column is as wide as its widest cell, numbers are right-aligned, and lines have no trailing blanks.
+// Formats text tables. A column is as wide as its widest cell, numbers are right-aligned, and lines have no trailing
+// blanks.
 export type Cell = string | number
 
 export function table(titles: readonly string[], rows: readonly (readonly Cell[])[]): string {

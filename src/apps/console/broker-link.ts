@@ -1,4 +1,5 @@
-// The console's connections to the cluster, all with one identity: a client of the local broker, through which it finds the others.
+// The console's connections to the cluster, all with one identity: a client of the local broker, through which it finds
+// the others.
 //
 // Each request finds out anew which brokers exist, and which of them respond.
 import { Cluster } from '../../client/admin/cluster.ts'

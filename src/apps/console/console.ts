@@ -2,7 +2,8 @@
 //
 //   /console/            the page                     open to anyone who can connect
 //   /console/api/login   the ways to log in           open too
-//   /console/api/…       its data, as JSON            needs a session or the token, except directly on loopback of a plaintext node
+//   /console/api/…       its data, as JSON            needs a session or the token, except directly on loopback of a
+//                                                     plaintext node
 //   POST …               changes                      needs a session or the token
 //
 // A session acts as its user, and the token as the node. The brokers decide what either may do.

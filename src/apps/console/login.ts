@@ -21,7 +21,9 @@ export function methodsOf(route: LoginRoute | null): LoginMethod[] {
   return [...new Set(route?.mechanisms.map((name) => (name === 'OAUTHBEARER' ? 'jwt' : 'password')))]
 }
 
-/** Resolves to null if the broker rejects the credentials. Each mechanism is tried, because a user may have only one. */
+/**
+ * Resolves to null if the broker rejects the credentials. Each mechanism is tried, because a user may have only one.
+ */
 export async function logIn(route: LoginRoute, body: Body): Promise<{ user: string; credentials: Credentials } | null> {
   for (const credentials of candidatesOf(route, body)) {
     try {
@@ -44,7 +46,8 @@ export function authorizationOf(credentials: Credentials): string {
 
 function candidatesOf({ mechanisms, plainUsers }: LoginRoute, body: Body): Credentials[] {
   const token = body.textOrNull('jwt')
-  // Each failed attempt is a warning in the audit log, so the likely mechanism comes first. A wrong password tries all, and so tells no names.
+  // Each failed attempt is a warning in the audit log, so the likely mechanism comes first. A wrong password tries all,
+  // and so tells no names.
   const isPlain = plainUsers.includes(body.textOrNull('user') ?? '')
   const withPassword = isPlain ? (['PLAIN', ...SCRAMS] as const) : ([...SCRAMS, 'PLAIN'] as const)
   const all: Credentials[] =

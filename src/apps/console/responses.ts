@@ -104,7 +104,10 @@ export interface QuotaRow {
 export interface TopicResponse {
   readonly topic: string
   readonly partitions: number
-  /** The sum of the end offsets less the start offsets, or null if one is unknown. The topic has at most so many records. */
+  /**
+   * The sum of the end offsets less the start offsets, or null if one is unknown. The topic has at most so many
+   * records.
+   */
   readonly offsets: number | null
   readonly problems: readonly string[]
 }
@@ -188,7 +191,9 @@ export interface GroupResponse {
   readonly atMs: number
   /** It is null if a partition's end offset is unknown, and `problems` says why. */
   readonly lag: number | null
-  /** The sums of the committed offsets and of the end offsets. Two responses give rates. They are null when the lag is. */
+  /**
+   * The sums of the committed offsets and of the end offsets. Two responses give rates. They are null when the lag is.
+   */
   readonly committed: number | null
   readonly written: number | null
   readonly problems: readonly string[]

@@ -1,7 +1,10 @@
-// The sessions of logged-in users. A session's token is its user's credentials, sealed with AES-GCM, so the node stores no password.
+// The sessions of logged-in users. A session's token is its user's credentials, sealed with AES-GCM, so the node stores
+// no password.
 //
-// Thread: console. The key and the slots belong to the control thread, which never reads them, and so outlive this thread.
-// Invariant: a token is valid only while its slot holds its expiry. Logging out negates the slot, and a slot's expiries only grow.
+// Thread: console. The key and the slots belong to the control thread, which never reads them, and so outlive this
+// thread.
+// Invariant: a token is valid only while its slot holds its expiry. Logging out negates the slot, and a slot's expiries
+// only grow.
 import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto'
 import type { ConsoleNode } from '../../server/broker/http/console-node.ts'
 import type { Credentials } from './login.ts'

@@ -1,4 +1,5 @@
-// Caches the metadata of all topics that one identity may describe, for a few seconds. Several views need it, and a search needs it at every keystroke.
+// Caches the metadata of all topics that one identity may describe, for a few seconds. Several views need it, and a
+// search needs it at every keystroke.
 
 import { Operation } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'

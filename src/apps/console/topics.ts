@@ -157,7 +157,10 @@ export function configRowsOf(result: DescribeConfigsResult): ConfigRow[] {
   })
 }
 
-/** Resolves to each partition's size on its leader, for `topic` or for all if it is null. An unreachable broker is left out. */
+/**
+ * Resolves to each partition's size on its leader, for `topic` or for all if it is null. An unreachable broker is left
+ * out.
+ */
 async function sizesOf(
   { client, cluster }: Link,
   topics: readonly MetadataResponseTopic[],

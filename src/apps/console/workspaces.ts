@@ -1,7 +1,7 @@
 // The connections and caches of each identity. Nothing that one identity has fetched is shown to another.
 //
-// A broker keeps the connections of a deleted user. So a workspace with credentials is replaced after half a minute, and the next one
-// must log in again.
+// A broker keeps the connections of a deleted user. So a workspace with credentials is replaced after half a minute,
+// and the next one must log in again.
 import type { Route } from '../../server/broker/http/console-node.ts'
 import { BrokerLink } from './broker-link.ts'
 import { TopicCatalogue } from './topic-catalogue.ts'

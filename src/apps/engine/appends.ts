@@ -1,8 +1,8 @@
-// The write side of the engine. It places closed batches in the arena, lends each to the partition's shard by one message,
-// and handles the response.
+// The write side of the engine. It places closed batches in the arena, lends each to the partition's shard by one
+// message, and handles the response.
 //
-// Owner: the calling thread. If the arena is full, batches wait in order until the shards release memory. They count against
-// the accumulator's budget: that is the back-pressure, which `append` reports.
+// Owner: the calling thread. If the arena is full, batches wait in order until the shards release memory. They count
+// against the accumulator's budget: that is the back-pressure, which `append` reports.
 
 import type { Crc32c } from '../../base/lib/crc32c.ts'
 import { Pool } from '../../base/lib/pool.ts'

@@ -98,8 +98,9 @@ export interface LostRecords {
  * await engine.close()
  * ```
  *
- * It emits one `error` event, a `LogDirectoryError`, when its directory fails (if someone listens; the host is never ended);
- * every call rejects with it from then on, and what was pending does. It keeps the process alive until it is closed.
+ * It emits one `error` event, a `LogDirectoryError`, when its directory fails (if someone listens; the host is never
+ * ended); every call rejects with it from then on, and what was pending does. It keeps the process alive until it is
+ * closed.
  */
 export class Engine extends EventEmitter<EngineEvents> implements Log {
   readonly #setup: EngineSetup
@@ -208,8 +209,8 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
 
   /**
    * Copies a topic's records to a cluster, at least once, and resumes after outages and restarts. Given the options of
-   * `connect`, it also begins while the cluster is down. A record that the cluster refuses for what it is gets passed, and
-   * counted as given up.
+   * `connect`, it also begins while the cluster is down. A record that the cluster refuses for what it is gets passed,
+   * and counted as given up.
    */
   forward(topic: string, remote: Log | ConnectOptions, options: ForwardOptions = {}): Consumer {
     if (remote === this && (options?.to ?? topic) === topic)
@@ -238,9 +239,9 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
   }
 
   /**
-   * Gives up the records that the disk has lost, so that reads go on after them. Resolves to what was given up, and with
-   * `dryRun` to what would be. It waits for the repairs that are under way. It rejects with a `LogReadError` if a partition
-   * stays damaged, after it has given up the losses of the others.
+   * Gives up the records that the disk has lost, so that reads go on after them. Resolves to what was given up, and
+   * with `dryRun` to what would be. It waits for the repairs that are under way. It rejects with a `LogReadError` if a
+   * partition stays damaged, after it has given up the losses of the others.
    */
   async acceptLoss({ dryRun = false }: { readonly dryRun?: boolean } = {}): Promise<LostRecords[]> {
     this.#check()
@@ -277,10 +278,11 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
   }
 
   /**
-   * Closes the consumers, writes and fsyncs all appended records, and then releases the directory. Later calls reject with an
-   * `EngineClosedError`. It is safe to call this twice, and after a failure. Rejects with a `LogDirectoryError` if the
-   * directory fails meanwhile; the next opening then recovers all acknowledged records. It also rejects if an `append` has failed
-   * that no `flush` has reported. A time limit applies to consumers and transactions, and not to the writing.
+   * Closes the consumers, writes and fsyncs all appended records, and then releases the directory. Later calls reject
+   * with an `EngineClosedError`. It is safe to call this twice, and after a failure. Rejects with a `LogDirectoryError`
+   * if the directory fails meanwhile; the next opening then recovers all acknowledged records. It also rejects if an
+   * `append` has failed that no `flush` has reported. A time limit applies to consumers and transactions, and not to
+   * the writing.
    */
   close(options?: CloseOptions): Promise<void> {
     closeTimeoutOf(options)

@@ -16,7 +16,9 @@ import type { Log } from '../node-api/log.ts'
 export interface ForwardOptions {
   /** The remote topic. The default is the local one's name. */
   readonly to?: string | undefined
-  /** The local group that has the position. The default is `millrace-forward.TOPIC.TO`. Each destination needs its own. */
+  /**
+   * The local group that has the position. The default is `millrace-forward.TOPIC.TO`. Each destination needs its own.
+   */
   readonly group?: string | undefined
 }
 
@@ -87,7 +89,8 @@ async function copy(
     sending.push(send(record))
   }
 
-  // A refusal fails a whole batch. From there on the records go again one by one, which finds the culprits and keeps the order.
+  // A refusal fails a whole batch. From there on the records go again one by one, which finds the culprits and keeps
+  // the order.
   const errors = await Promise.all(sending)
   let isAlone = false
   for (const [i, record] of batch.records.entries()) {

@@ -1,4 +1,5 @@
-// The client through which the engine has groups and transactions. Its connections are socket pairs, which need no port.
+// The client through which the engine has groups and transactions. Its connections are socket pairs, which need no
+// port.
 import type { Duplex } from 'node:stream'
 import { realRandom } from '../../base/lib/real-env.ts'
 import { ENGINE_LISTENER } from '../../base/model/caller.ts'

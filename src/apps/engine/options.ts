@@ -42,11 +42,13 @@ export interface EngineOptions extends Pick<ConnectOptions, 'registry' | 'onNoti
   readonly dir?: string
   /** Keeps all data in memory, and removes it on `close`. */
   readonly memory?: boolean
-  /** Also serves Kafka clients, as the setting of this name does: `PLAINTEXT://127.0.0.1:9092`. Port 0 picks a free one. */
+  /**
+   * Also serves Kafka clients, as the setting of this name does: `PLAINTEXT://127.0.0.1:9092`. Port 0 picks a free one.
+   */
   readonly listeners?: string
   /**
-   * The number of worker threads that share the partitions; 1 by default, and 0 in memory. With 0 everything runs on the caller's
-   * thread, for tests and small tools. The number may change from one opening to the next.
+   * The number of worker threads that share the partitions; 1 by default, and 0 in memory. With 0 everything runs on
+   * the caller's thread, for tests and small tools. The number may change from one opening to the next.
    */
   readonly shards?: number
   /**

@@ -72,8 +72,8 @@ const OPTIONS: Record<keyof PinoTransportOptions, readonly OptionKind[] | null> 
  * logger.info('a record of the topic')
  * ```
  *
- * A line that is too long for a record is replaced by a short notice. The stream ends when all its lines are as durable as the
- * topic promises, and the engine is closed.
+ * A line that is too long for a record is replaced by a short notice. The stream ends when all its lines are as durable
+ * as the topic promises, and the engine is closed.
  */
 export default async function pinoTransport(options: PinoTransportOptions): Promise<Writable> {
   // Pino adds options of its own, so unknown ones are allowed.
@@ -127,7 +127,9 @@ class LineStream extends Writable {
     await this.#forwarding.open()
   }
 
-  /** Pino calls this for `logger.flush`. The callback comes when all earlier lines are as durable as the topic promises. */
+  /**
+   * Pino calls this for `logger.flush`. The callback comes when all earlier lines are as durable as the topic promises.
+   */
   flush(callback: (error?: Error | null) => void): void {
     // The empty chunk waits behind those that the stream has buffered.
     this.write('', (error) => {

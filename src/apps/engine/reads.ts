@@ -95,8 +95,8 @@ export class Reads {
   }
 
   /**
-   * Reads the intact batches before the damage one by one. At the damage it has the shard check its files, and waits for
-   * their repair. It rejects if the records are lost, or if the shard finds them intact.
+   * Reads the intact batches before the damage one by one. At the damage it has the shard check its files, and waits
+   * for their repair. It rejects if the records are lost, or if the shard finds them intact.
    */
   async #readAtDamage(first: Error, target: ReadTarget, offset: number, signal: AbortSignal | undefined) {
     const untilMs = realClock.nowMs() + REPAIR_MS_MAX

@@ -1,4 +1,5 @@
-// Lets several processes write to one directory. The first opens the engine, and serves Kafka's protocol on a Unix socket there.
+// Lets several processes write to one directory. The first opens the engine, and serves Kafka's protocol on a Unix
+// socket there.
 //
 // The others are idempotent producers. When the host ends, however it ends, the next that has to write takes its place.
 import { once } from 'node:events'
@@ -20,8 +21,8 @@ import type { EngineOptions } from './options.ts'
 /** A killed host gives up its two locks one after the other. */
 const RELEASE_MS = 1000
 /**
- * A host that ends serves its guests until none has left for this long. Processes that are stopped together end within moments
- * of each other, and each would otherwise have to open the whole engine for its last lines.
+ * A host that ends serves its guests until none has left for this long. Processes that are stopped together end within
+ * moments of each other, and each would otherwise have to open the whole engine for its last lines.
  */
 const LINGER_MS = 1500
 const LINGER_POLL_MS = 10
@@ -49,7 +50,9 @@ export class SharedDirectory {
     this.#socketPath = isLinux ? `/proc/self/fd/${this.#descriptor}/.writers.sock` : localSocketPath(dir, '.socket')
   }
 
-  /** Resolves to whether this process has got the lock of that name. It keeps it until it closes the directory, or ends. */
+  /**
+   * Resolves to whether this process has got the lock of that name. It keeps it until it closes the directory, or ends.
+   */
   async tryToLock(purpose: string): Promise<boolean> {
     try {
       const unlock = await lockDirectory(this.#options.dir, loadNative().lockFile, purpose)

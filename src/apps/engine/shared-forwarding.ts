@@ -1,6 +1,8 @@
-// Lets exactly one of the processes that share a directory forward a topic. The others watch its lock, and take over when it ends.
+// Lets exactly one of the processes that share a directory forward a topic. The others watch its lock, and take over
+// when it ends.
 //
-// A group with a member in each process would wait for a killed one until its session ends, and repeat records at each rebalance.
+// A group with a member in each process would wait for a killed one until its session ends, and repeat records at each
+// rebalance.
 import { createHash } from 'node:crypto'
 import { pause } from '../../client/routing/retries.ts'
 import type { ConnectOptions } from '../node-api/connect.ts'

@@ -23,7 +23,9 @@ export interface ConnectOptions {
   readonly sasl?: PasswordLogin | TokenLogin
   /** The codec of the batches that are sent; `none` by default. Consumers read all of them. */
   readonly compression?: 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd'
-  /** The URLs of a schema registry. It gets the same TLS settings and login, unless a URL has its own user and password. */
+  /**
+   * The URLs of a schema registry. It gets the same TLS settings and login, unless a URL has its own user and password.
+   */
   readonly registry?: string | readonly string[]
   /** The memory for unacknowledged and for fetched records, half each. The default is 128 MiB. */
   readonly memoryBytes?: number
@@ -51,8 +53,8 @@ export const SEND_TIMEOUT_MS = 120_000
 /**
  * Connects to a cluster of millrace or Apache Kafka.
  *
- * Rejects with a `ConnectionError` if no bootstrap broker responds, or with an `AuthenticationError`. From then on it reconnects
- * by itself.
+ * Rejects with a `ConnectionError` if no bootstrap broker responds, or with an `AuthenticationError`. From then on it
+ * reconnects by itself.
  */
 export async function connect(options: ConnectOptions): Promise<RemoteLog> {
   const log = remoteLogOf(options)

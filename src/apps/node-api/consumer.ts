@@ -1,4 +1,5 @@
-// The object that `consume`, `consumeBatches` and `work` return: its start, its end, and the calls that watch and steer it.
+// The object that `consume`, `consumeBatches` and `work` return: its start, its end, and the calls that watch and steer
+// it.
 import { EventEmitter } from 'node:events'
 import { checkChoice, checkWholeNumber } from '../../base/config/options.ts'
 import { asyncDispose } from '../../base/lib/async-dispose.ts'
@@ -37,7 +38,10 @@ export interface ConsumerStats {
 export interface PartitionLag extends PartitionName {
   /** Everything before this offset is finished. It is null before the first fetch. */
   readonly offset: number | null
-  /** The records that are not finished, with transaction markers and what compaction has removed. It is null without an offset. */
+  /**
+   * The records that are not finished, with transaction markers and what compaction has removed. It is null without an
+   * offset.
+   */
   readonly lag: number | null
 }
 
@@ -83,7 +87,10 @@ export interface Launch {
   afterStart?(): void
 }
 
-/** After its handlers are aborted, a consumer has this long for its last commit. That is many round trips to a healthy broker. */
+/**
+ * After its handlers are aborted, a consumer has this long for its last commit. That is many round trips to a healthy
+ * broker.
+ */
 const LAST_COMMIT_MS = 2000
 const CLOSE_TIMEOUT_MS = 10_000
 const READY_POLL_MS = 50
@@ -91,8 +98,8 @@ const READY_POLL_MS = 50
 /** A member of a consumer group or a share group. It outlasts any outage of the brokers. */
 export class Consumer extends EventEmitter<ConsumerEvents> {
   /**
-   * Resolves after `close`, and rejects with any error that ends the consumer. If nothing handles that rejection, Node ends
-   * the process.
+   * Resolves after `close`, and rejects with any error that ends the consumer. If nothing handles that rejection, Node
+   * ends the process.
    */
   readonly closed: Promise<void>
   /** @internal It is called before `closed` settles, and leaves its rejection unhandled. */
@@ -147,8 +154,8 @@ export class Consumer extends EventEmitter<ConsumerEvents> {
   }
 
   /**
-   * Resolves when it has joined its group and knows where it begins, so that each later record is handled. It may have no
-   * partitions, if others have them all. Rejects if the consumer ends first.
+   * Resolves when it has joined its group and knows where it begins, so that each later record is handled. It may have
+   * no partitions, if others have them all. Rejects if the consumer ends first.
    */
   async ready(): Promise<void> {
     const { signal } = this.#closing
@@ -167,7 +174,10 @@ export class Consumer extends EventEmitter<ConsumerEvents> {
     return { handled: handledCount, failed: failedCount, givenUp: givenUpCount, running: runningCount }
   }
 
-  /** Asks the brokers for the lag of a consumer's own partitions, or of all of a worker's group. Rejects after an outage of 30 s. */
+  /**
+   * Asks the brokers for the lag of a consumer's own partitions, or of all of a worker's group. Rejects after an outage
+   * of 30 s.
+   */
   async lag(): Promise<PartitionLag[]> {
     const driver = this.#driver
     if (driver === null || this.#hasEnded) return []
@@ -203,8 +213,8 @@ export class Consumer extends EventEmitter<ConsumerEvents> {
   }
 
   /**
-   * Has a partition go on at another place, once its running handlers have ended. The place is then committed. Throws unless the
-   * partition is assigned to this consumer.
+   * Has a partition go on at another place, once its running handlers have ended. The place is then committed. Throws
+   * unless the partition is assigned to this consumer.
    */
   seek(partition: PartitionName, to: ReadFrom | 'beginning' | 'end'): void {
     const name = this.#nameOf('seek', partition)

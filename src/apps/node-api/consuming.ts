@@ -18,11 +18,17 @@ export interface ConsumedBatch<Value = Buffer> {
   readonly partition: number
   /** At least one record, in the order of their offsets. */
   readonly records: readonly ConsumedRecord<Value>[]
-  /** With `offsets`, what must be stored now: the result of `load`, or the last batch's `next`. Otherwise the first record's offset. */
+  /**
+   * With `offsets`, what must be stored now: the result of `load`, or the last batch's `next`. Otherwise the first
+   * record's offset.
+   */
   readonly from: number
   /** The offset to resume at after this batch. */
   readonly next: number
-  /** Counts this record and all before it as finished, even if the handler throws later. They are committed while it runs. */
+  /**
+   * Counts this record and all before it as finished, even if the handler throws later. They are committed while it
+   * runs.
+   */
   finish(record: ConsumedRecord<Value>): void
 }
 

@@ -1,4 +1,5 @@
-// The records that a consumer group delivers. Each remembers its assignment, so that a transaction can commit its offset.
+// The records that a consumer group delivers. Each remembers its assignment, so that a transaction can commit its
+// offset.
 import type { AssignedPartition } from '../../client/consumer/assigned-partition.ts'
 import type { GroupReading } from '../../client/consumer/group-reading.ts'
 import type { Mark } from '../../client/consumer/partition-work.ts'

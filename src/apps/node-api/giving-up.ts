@@ -42,7 +42,10 @@ export function givingUpOf(
   }
 }
 
-/** Resolves to false if the record does not fit into the topic. The letter then has only the facts, as a share group's has. */
+/**
+ * Resolves to false if the record does not fit into the topic. The letter then has only the facts, as a share group's
+ * has.
+ */
 async function sendLetter(context: ConsumerContext, name: string, record: Delivered, facts: Fact[]): Promise<boolean> {
   const { key, value } = record
   const headers = record.headers.filter((header) => !header.key.startsWith(DEAD_LETTER_HEADER))

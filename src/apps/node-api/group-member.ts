@@ -33,17 +33,29 @@ export interface GroupOptions extends MemberOptions {
   readonly isolation?: 'read_committed' | 'read_uncommitted'
   /** By default `classic` is used only where the broker or the group refuses `consumer` (KIP-848). */
   readonly protocol?: 'consumer' | 'classic'
-  /** Makes it a static member: it keeps its partitions across a restart that is shorter than its session. Each process needs its own. */
+  /**
+   * Makes it a static member: it keeps its partitions across a restart that is shorter than its session. Each process
+   * needs its own.
+   */
   readonly instanceId?: string
-  /** A record is given up after this many failures. By default it is retried for ever, or five times with `deadLetterTopic`. */
+  /**
+   * A record is given up after this many failures. By default it is retried for ever, or five times with
+   * `deadLetterTopic`.
+   */
   readonly maxAttempts?: number
-  /** A record that is given up is copied to this topic, with its error in the headers. Without it, the record is skipped. */
+  /**
+   * A record that is given up is copied to this topic, with its error in the headers. Without it, the record is
+   * skipped.
+   */
   readonly deadLetterTopic?: string
 }
 
 /** Offsets that a program stores with its results. */
 export interface StoredOffsets {
-  /** Returns the offset to resume at, and 0 for a new partition. It is called at each assignment, and after a handler has failed. */
+  /**
+   * Returns the offset to resume at, and 0 for a new partition. It is called at each assignment, and after a handler
+   * has failed.
+   */
   load(topic: string, partition: number): number | Promise<number>
 }
 

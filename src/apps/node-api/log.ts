@@ -14,8 +14,8 @@ import type { WorkOptions } from './working.ts'
 /** The options of `Log.close`. */
 export interface CloseOptions {
   /**
-   * After this time it waits no longer, and rejects if anything was left undone. Handlers are aborted two seconds earlier, or at
-   * half of a shorter limit, so that what they have finished can be committed.
+   * After this time it waits no longer, and rejects if anything was left undone. Handlers are aborted two seconds
+   * earlier, or at half of a shorter limit, so that what they have finished can be committed.
    */
   readonly timeoutMs?: number
 }
@@ -59,7 +59,10 @@ export interface Log {
   consumeBatches<Value = Buffer>(options: BatchOptions, handler: Handler<ConsumedBatch<Value>>): Consumer
   /** Joins a share group. A handler that returns accepts its job, and one that throws releases it. */
   work<Value = Buffer>(options: WorkOptions, handler: Handler<Job<Value>>): Consumer
-  /** Commits what the body sends when it returns, and aborts that if it throws. Transactions of one id run one at a time. */
+  /**
+   * Commits what the body sends when it returns, and aborts that if it throws. Transactions of one id run one at a
+   * time.
+   */
   transaction<Result>(
     id: string,
     body: (tx: Transaction) => Result | Promise<Result>,

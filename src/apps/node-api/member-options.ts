@@ -27,7 +27,10 @@ export interface MemberOptions {
   readonly concurrency?: number
   /** A handler that runs longer is aborted, its member leaves, and `closed` rejects. The default is five minutes. */
   readonly handlerTimeoutMs?: number
-  /** `close` waits this long for running handlers, and then aborts them. The default is ten seconds, or the time limit of the log's `close`. */
+  /**
+   * `close` waits this long for running handlers, and then aborts them. The default is ten seconds, or the time limit
+   * of the log's `close`.
+   */
   readonly closeTimeoutMs?: number
   /** Decodes each value by the schema that it names. */
   readonly schema?: boolean

@@ -1,4 +1,5 @@
-// Turns the tracing channels into OpenTelemetry spans. The program passes the API in, so the package does not depend on it.
+// Turns the tracing channels into OpenTelemetry spans. The program passes the API in, so the package does not depend on
+// it.
 import { type HandleTrace, handleChannel, type SendTrace, sendChannel } from './tracing.ts'
 
 /** The module `@opentelemetry/api`, as far as it is used. */
@@ -43,8 +44,8 @@ const ERROR = 2
 const LINKS_MAX = 128
 
 /**
- * Gives each `send` and each handler a span, and carries the context from one to the other in the record's headers. Returns the
- * function that ends this.
+ * Gives each `send` and each handler a span, and carries the context from one to the other in the record's headers.
+ * Returns the function that ends this.
  *
  * `given` is the module `@opentelemetry/api`. The SDK's default propagator writes W3C trace context.
  */

@@ -1,5 +1,5 @@
-// Lets a new share group begin with the jobs that were sent since `work` was called. By itself it would begin wherever the topic
-// ends at its first fetch, which comes some hundred milliseconds later.
+// Lets a new share group begin with the jobs that were sent since `work` was called. By itself it would begin wherever
+// the topic ends at its first fetch, which comes some hundred milliseconds later.
 
 import { groupBy } from '../../base/lib/group-by.ts'
 import { realClock } from '../../base/lib/real-env.ts'
@@ -17,12 +17,15 @@ import type { MemberSettings } from './member-options.ts'
 
 type StartOffset = TopicPartition & { readonly newOffset: number }
 
-/** A healthy broker acknowledges a send many times faster. One that takes longer must not keep the worker from starting. */
+/**
+ * A healthy broker acknowledges a send many times faster. One that takes longer must not keep the worker from starting.
+ */
 const SENDS_WAIT_MS = 2000
 const SENDS_POLL_MS = 5
 /**
- * Replicas of a service that start together all find their group new, and the earliest call must win. Nothing orders them, so each
- * leaves the others this long to look at the group, and then to correct its offsets. Their starts differ by some round trips.
+ * Replicas of a service that start together all find their group new, and the earliest call must win. Nothing orders
+ * them, so each leaves the others this long to look at the group, and then to correct its offsets. Their starts differ
+ * by some round trips.
  */
 const SIBLINGS_LOOK_MS = 500
 const SIBLINGS_STORE_MS = 1000
@@ -60,7 +63,10 @@ export class QueueStart {
     return unstored === undefined ? 0 : unstored.get(partition)
   }
 
-  /** Makes one attempt to find the start offsets, and with `isStored` to store them. A topic in which the group has some is left alone. */
+  /**
+   * Makes one attempt to find the start offsets, and with `isStored` to store them. A topic in which the group has some
+   * is left alone.
+   */
   async prepare(topics: Topics, isStored: boolean): Promise<void> {
     const connection = new CoordinatorConnection(this.#group, this.#context.router)
     const topicIds = new Map(Array.from(topics.values(), ({ topic, topicId }) => [topic, topicId]))

@@ -39,7 +39,10 @@ import { Topic, type TopicParts } from './topic.ts'
 import { type Transaction, TransactionalProducer, type TransactionOptions } from './transaction.ts'
 import { type WorkOptions, work } from './working.ts'
 
-/** The options of a topic in a cluster. With none of `partitions`, `replicas` and `config`, the brokers decide whether to create it. */
+/**
+ * The options of a topic in a cluster. With none of `partitions`, `replicas` and `config`, the brokers decide whether
+ * to create it.
+ */
 export interface RemoteTopicOptions extends LogTopicOptions {
   /** The replication factor of a new topic. The default is the brokers'. */
   readonly replicas?: number
@@ -65,7 +68,10 @@ export const TOPIC_OPTIONS = { partitions: null, config: ['object'], schema: ['b
 const TRANSACTIONAL_IDS_MAX = 1000
 const CLOSED = 'the log is closed'
 
-/** A connection to a cluster of millrace or Apache Kafka; `connect` makes it. It keeps the process alive until it is closed. */
+/**
+ * A connection to a cluster of millrace or Apache Kafka; `connect` makes it. It keeps the process alive until it is
+ * closed.
+ */
 export class RemoteLog implements Log {
   /** Manages the cluster's topics, configs, groups and offsets. */
   readonly admin: Admin
@@ -166,8 +172,8 @@ export class RemoteLog implements Log {
   }
 
   /**
-   * Closes the consumers, and waits for transactions and unacknowledged records. Rejects if a consumer could not commit, or if
-   * an `append` has failed that no `flush` has reported. It is safe to call this twice.
+   * Closes the consumers, and waits for transactions and unacknowledged records. Rejects if a consumer could not
+   * commit, or if an `append` has failed that no `flush` has reported. It is safe to call this twice.
    */
   close(options?: CloseOptions): Promise<void> {
     const timeoutMs = closeTimeoutOf(options)

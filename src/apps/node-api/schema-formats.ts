@@ -1,4 +1,5 @@
-// Imports the formats together with their libraries, so that a program's bundler includes those. schemas.ts loads it on first use.
+// Imports the formats together with their libraries, so that a program's bundler includes those. schemas.ts loads it on
+// first use.
 import * as protobuf from '@bufbuild/protobuf'
 import * as textFormat from '@bufbuild/protobuf/txtpb'
 import * as wellKnown from '@bufbuild/protobuf/wkt'

@@ -39,7 +39,9 @@ export interface ReadOptions {
   readonly from?: ReadFrom | undefined
   /** About how many bytes are read and held at a time; 1 MiB by default. A single batch may be longer. */
   readonly bytesMax?: number | undefined
-  /** `read_committed` leaves out aborted transactions, and stops before open ones. The default is `read_uncommitted`. */
+  /**
+   * `read_committed` leaves out aborted transactions, and stops before open ones. The default is `read_uncommitted`.
+   */
   readonly isolation?: 'read_committed' | 'read_uncommitted' | undefined
 }
 
@@ -53,7 +55,9 @@ export interface TailOptions extends ReadOptions {
 
 /** The options of an awaited append. */
 export interface AppendOptions {
-  /** Stores the records only if the partition ends at this offset, and otherwise rejects with an `OffsetConflictError`. */
+  /**
+   * Stores the records only if the partition ends at this offset, and otherwise rejects with an `OffsetConflictError`.
+   */
   readonly expectedOffset?: number | undefined
 }
 
@@ -102,8 +106,9 @@ export class Topic<Value = Uint8Array | string> {
   }
 
   /**
-   * Sends a record, and resolves when it is acknowledged. It is then stored exactly once. The sends of one turn of the event
-   * loop share a request. A caller that does not await its sends awaits `ready()` between them, or gets a `BufferFullError`.
+   * Sends a record, and resolves when it is acknowledged. It is then stored exactly once. The sends of one turn of the
+   * event loop share a request. A caller that does not await its sends awaits `ready()` between them, or gets a
+   * `BufferFullError`.
    */
   send(record: RecordInput<Value>, options?: SendOptions): Promise<SentRecord> {
     return sendChannel.hasSubscribers ? this.#sendTraced(record, options) : this.#send(record, options)
@@ -134,8 +139,9 @@ export class Topic<Value = Uint8Array | string> {
   /**
    * Appends a record, without a promise: its bytes are copied into a batch. `flush` reports whether it is stored.
    *
-   * Returns false when there is no room: the record was not taken. Then await `ready()` and append it again; the call itself
-   * never waits. Throws a `RecordTooLargeError`, a `TypeError` for an invalid record, or the error that ended the log.
+   * Returns false when there is no room: the record was not taken. Then await `ready()` and append it again; the call
+   * itself never waits. Throws a `RecordTooLargeError`, a `TypeError` for an invalid record, or the error that ended
+   * the log.
    */
   append(partition: number, record: RecordInput<Value>): boolean {
     const accumulator = this.#accumulator
@@ -145,16 +151,19 @@ export class Topic<Value = Uint8Array | string> {
     return true
   }
 
-  /** Resolves when every earlier record is acknowledged. Rejects if one of them has failed. Each failure is reported once. */
+  /**
+   * Resolves when every earlier record is acknowledged. Rejects if one of them has failed. Each failure is reported
+   * once.
+   */
   async flush(): Promise<void> {
     this.#accumulator.check()
     await this.#targets.flush()
   }
 
   /**
-   * Appends records in order, waiting for room if needed. Resolves to the offset of the last, or -1 for no records, when all
-   * are acknowledged. Other appends may come in between only while it waits for room. With `expectedOffset` the records
-   * are one batch, which is stored whole or not at all.
+   * Appends records in order, waiting for room if needed. Resolves to the offset of the last, or -1 for no records,
+   * when all are acknowledged. Other appends may come in between only while it waits for room. With `expectedOffset`
+   * the records are one batch, which is stored whole or not at all.
    */
   async appendMany(partition: number, records: Iterable<RecordInput<Value>>, options?: AppendOptions): Promise<number> {
     const accumulator = this.#accumulator
@@ -190,8 +199,8 @@ export class Topic<Value = Uint8Array | string> {
   }
 
   /**
-   * The partition's records, batch by batch, up to its end as it was when the iteration began: all that was acknowledged by
-   * then is there. About `bytesMax` bytes are held at a time, and nothing is read ahead.
+   * The partition's records, batch by batch, up to its end as it was when the iteration began: all that was
+   * acknowledged by then is there. About `bytesMax` bytes are held at a time, and nothing is read ahead.
    *
    * ```ts
    * for await (const batch of log.read(0)) for (const { offset, value } of batch) console.log(offset, `${value}`)

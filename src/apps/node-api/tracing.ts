@@ -1,4 +1,5 @@
-// Publishes sends and handlers on `diagnostics_channel`. Callers ask `hasSubscribers` first, so nothing is built while nobody listens.
+// Publishes sends and handlers on `diagnostics_channel`. Callers ask `hasSubscribers` first, so nothing is built while
+// nobody listens.
 import { type TracingChannel, tracingChannel } from 'node:diagnostics_channel'
 import type { LogHeader, RecordInput, SentRecord } from '../../client/log/records.ts'
 

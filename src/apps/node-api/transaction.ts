@@ -1,4 +1,5 @@
-// `transaction`: records in several partitions, and the offsets of what they were made from, that are committed together.
+// `transaction`: records in several partitions, and the offsets of what they were made from, that are committed
+// together.
 
 import { groupBy } from '../../base/lib/group-by.ts'
 import { Limited } from '../../base/lib/limited.ts'
@@ -32,7 +33,10 @@ export interface Transaction {
     record: RecordInput<Value>,
     options?: SendOptions,
   ): Promise<SentRecord>
-  /** Commits the group's offset after this record or batch with the transaction. That fails if the partition has another owner by then. */
+  /**
+   * Commits the group's offset after this record or batch with the transaction. That fails if the partition has another
+   * owner by then.
+   */
   consumed(delivered: ConsumedRecord<unknown> | ConsumedBatch<unknown>): void
 }
 

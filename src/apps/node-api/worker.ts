@@ -1,7 +1,7 @@
 // Runs a program's handler for the jobs of a share group.
 //
-// Invariant: only a handler uses up a job's deliveries. A job that none has tried goes back uncounted. Apache Kafka counts
-// every release, so there such a job stays locked during a pause, and is worked off at the end.
+// Invariant: only a handler uses up a job's deliveries. A job that none has tried goes back uncounted. Apache Kafka
+// counts every release, so there such a job stays locked during a pause, and is worked off at the end.
 
 import { Queue } from '../../base/lib/queue.ts'
 import { realClock } from '../../base/lib/real-env.ts'

@@ -19,7 +19,10 @@ import { Worker } from './worker.ts'
 export interface WorkOptions extends MemberOptions {
   /** Jobs that are acquired before a handler is free; 0 by default. Short jobs go much faster with some hundreds. */
   readonly prefetch?: number
-  /** A job whose handler has thrown waits this long, and four times as long after each further failure. The default is a second. */
+  /**
+   * A job whose handler has thrown waits this long, and four times as long after each further failure. The default is a
+   * second.
+   */
   readonly backoffMs?: number
   /** Group configs that are set before the worker joins, such as `share.auto.offset.reset`. */
   readonly config?: Readonly<Record<string, string | number | boolean>>
@@ -55,7 +58,8 @@ export function work<Value>(context: ConsumerContext, options: WorkOptions, hand
       if (config !== undefined) await opening.configureGroup(group, config, [...topics.values()])
       const readConfigs = () => opening.groupConfigs(group).catch((error) => void refusalOf(error))
       const configs = await readConfigs()
-      // The broker that has responded may not have the worker's own configs yet, and `latest` would then skip the backlog.
+      // The broker that has responded may not have the worker's own configs yet, and `latest` would then skip the
+      // backlog.
       for (const { name, value } of namedValues(config ?? {})) configs?.set(name, value)
       const start = await beginWithCall(configs?.get(SHARE_OFFSET_RESET), topics, opening, reports)
       const deliveryLimit = new DeliveryLimit(limitIn(configs), async () => limitIn(await readConfigs()))

@@ -110,7 +110,10 @@ export class Cluster {
     this.failed = new Promise((resolve) => (this.#fail = resolve))
   }
 
-  /** Resolves when clients can use every node and every topic. Rejects with a `SettingsError` that names every setting that is wrong. */
+  /**
+   * Resolves when clients can use every node and every topic. Rejects with a `SettingsError` that names every setting
+   * that is wrong.
+   */
   static async start(options: ClusterOptions = {}): Promise<Cluster> {
     checkOptions('Cluster.start', options, OPTIONS)
     const { nodes = 3, topics = [] } = options
@@ -179,8 +182,8 @@ export class Cluster {
   }
 
   /**
-   * Starts a node again with its data and its address, after a `stop` if it still runs. Resolves when clients are directed to it. That takes
-   * a majority of the nodes, so start several with `Promise.all`.
+   * Starts a node again with its data and its address, after a `stop` if it still runs. Resolves when clients are
+   * directed to it. That takes a majority of the nodes, so start several with `Promise.all`.
    */
   async restart(node: number): Promise<void> {
     await this.stop(node)
@@ -208,12 +211,18 @@ export class Cluster {
     return this.moveLeader(...(await this.#partitionOf(id)), to)
   }
 
-  /** The next request of an API gets this error and has no effect. `error` is Kafka's name or code, such as `NOT_ENOUGH_REPLICAS`. */
+  /**
+   * The next request of an API gets this error and has no effect. `error` is Kafka's name or code, such as
+   * `NOT_ENOUGH_REPLICAS`.
+   */
   async failNext(api: FailingApi, error: string | number, options: FaultOptions = {}): Promise<Fault> {
     return this.#inject(faultOrder('failNext', api, { errorCode: errorCodeOf(error) }, options))
   }
 
-  /** The next request of an API takes effect at once, but its response takes at least `ms`. So do those behind it on its connection. */
+  /**
+   * The next request of an API takes effect at once, but its response takes at least `ms`. So do those behind it on its
+   * connection.
+   */
   async delayNext(api: string, ms: number, options: FaultOptions = {}): Promise<Fault> {
     if (!(ms >= 0 && ms < 2 ** 31)) throw new RangeError(`delayNext: ${ms} is not a number of milliseconds`)
     return this.#inject(faultOrder('delayNext', api, { delayMs: ms }, options))

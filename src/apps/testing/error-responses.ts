@@ -1,5 +1,5 @@
-// Responds to a request with an error and carries nothing out. The error stands where a client of that version looks for it: in each
-// partition if the response has partitions.
+// Responds to a request with an error and carries nothing out. The error stands where a client of that version looks
+// for it: in each partition if the response has partitions.
 
 import { OPERATIONS_OMITTED } from '../../base/model/acl.ts'
 import type { ErrorCode } from '../../base/model/error-codes.ts'

@@ -32,7 +32,10 @@ export type FailingApi = (typeof FAILING_APIS)[number]
 
 /** Selects the requests that a fault hits. */
 export interface FaultOptions {
-  /** The number of requests, on all nodes together. The default is 1. With `Infinity` the fault lasts until it is cancelled. */
+  /**
+   * The number of requests, on all nodes together. The default is 1. With `Infinity` the fault lasts until it is
+   * cancelled.
+   */
   readonly times?: number
   /** Only requests to this node. */
   readonly node?: number

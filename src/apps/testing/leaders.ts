@@ -1,4 +1,5 @@
-// Creates the topics of a `Cluster`, and finds and moves its leaders. A change is done when every node that can respond shows it.
+// Creates the topics of a `Cluster`, and finds and moves its leaders. A change is done when every node that can respond
+// shows it.
 
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { LATEST } from '../../base/model/offset-marks.ts'

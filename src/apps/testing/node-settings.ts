@@ -1,4 +1,5 @@
-// The settings of the nodes of a `Cluster`. A node has the test's listeners, one for the other nodes and one for its controller.
+// The settings of the nodes of a `Cluster`. A node has the test's listeners, one for the other nodes and one for its
+// controller.
 
 import { randomInt, randomUUID } from 'node:crypto'
 import { once } from 'node:events'
@@ -12,7 +13,9 @@ export const NODES_LISTENER = 'NODES'
 const CONTROLLER = 'CONTROLLER'
 const NODE_USER = 'millrace-node'
 export const HOST = '127.0.0.1'
-/** A stopped node gets its ports back, so they lie below the ephemeral ones, which any connection could take meanwhile. */
+/**
+ * A stopped node gets its ports back, so they lie below the ephemeral ones, which any connection could take meanwhile.
+ */
 const PORT_MIN = 10_000
 const PORT_MAX = 32_000
 /** The cluster gives each node its own value of these settings. */

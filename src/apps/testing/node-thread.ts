@@ -1,4 +1,5 @@
-// One run of a node of a `Cluster`, from its start to its stop or its kill. The thread keeps the process alive only while a call waits for it.
+// One run of a node of a `Cluster`, from its start to its stop or its kill. The thread keeps the process alive only
+// while a call waits for it.
 import { Worker } from 'node:worker_threads'
 import { threadProgram } from '../../base/lib/package-folder.ts'
 import { ThreadCalls } from '../../base/lib/thread-calls.ts'
@@ -78,7 +79,10 @@ export class NodeThread {
     await this.#holding(this.#calls.call.stop()).finally(() => this.#holding(this.#worker.terminate()))
   }
 
-  /** Node closes the thread's sockets and files, and so does the add-on. The pause makes sure that each socket has one of these owners. */
+  /**
+   * Node closes the thread's sockets and files, and so does the add-on. The pause makes sure that each socket has one
+   * of these owners.
+   */
   async kill(): Promise<void> {
     await this.pause()
     await this.#holding(this.#worker.terminate())

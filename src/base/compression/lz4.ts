@@ -4,9 +4,9 @@
 //   magic, flags, block size, [content size], header checksum; blocks, each with its length before it and perhaps a
 //   checksum after it; 0 for the end, perhaps a checksum of the content. Integers are little-endian.
 //
-// A frame that Kafka's Java client cannot read is rejected, as in native/records/unpack_lz4.cc: one with dependent blocks, a
-// dictionary, or a wrong checksum of its header or of a block. Bytes after its end are ignored, and so is the content
-// checksum.
+// A frame that Kafka's Java client cannot read is rejected, as in native/records/unpack_lz4.cc: one with dependent
+// blocks, a dictionary, or a wrong checksum of its header or of a block. Bytes after its end are ignored, and so is the
+// content checksum.
 
 import { joinAndFree } from '../lib/free-now.ts'
 import { optionalLibrary } from '../lib/libraries.ts'

@@ -12,7 +12,10 @@ interface Node {
   readonly 'log.dirs': readonly string[]
 }
 
-/** Returns the text that follows "key=value" if the node could not honour the value, or null. A new cluster has no level yet. */
+/**
+ * Returns the text that follows "key=value" if the node could not honour the value, or null. A new cluster has no level
+ * yet.
+ */
 export function validateCordoned(
   text: string,
   node: Node,

@@ -1,6 +1,7 @@
 // Defines the settings that millrace acts on: Kafka's by Kafka's names, and its own, which begin with `millrace.`.
 //
-// Pure data. Kafka's facts (type, bounds, default) come from kafka-keys.ts; a default stands here only where ours differs.
+// Pure data. Kafka's facts (type, bounds, default) come from kafka-keys.ts; a default stands here only where ours
+// differs.
 
 import { BALANCE_DEFINITIONS } from './balance-definitions.ts'
 import { OWN_SHARE_DEFINITIONS, SHARE_DEFINITIONS } from './groups/share-definitions.ts'

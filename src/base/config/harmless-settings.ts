@@ -1,6 +1,8 @@
-// Apache Kafka's settings that millrace does not act on and may ignore: no record, committed offset or access depends on them.
+// Apache Kafka's settings that millrace does not act on and may ignore: no record, committed offset or access depends
+// on them.
 //
-// Pure data. Each of Kafka's settings is in exactly one of definitions.ts, protective-settings.ts and this file; a test checks that.
+// Pure data. Each of Kafka's settings is in exactly one of definitions.ts, protective-settings.ts and this file; a test
+// checks that.
 // docs/settings.md shows this list.
 
 export interface HarmlessSettings {

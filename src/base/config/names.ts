@@ -1,6 +1,7 @@
 // Suggests the nearest known name for an unknown key.
 //
-// Pure. A settings file may have thousands of keys that are not known, so most names are ruled out without a comparison.
+// Pure. A settings file may have thousands of keys that are not known, so most names are ruled out without a
+// comparison.
 
 interface KnownName {
   readonly name: string

@@ -35,7 +35,10 @@ interface LogicalLine {
   readonly line: number
 }
 
-/** Joins continued lines; drops blank lines and comments. A comment is never continued; a lone backslash at the end is nothing. */
+/**
+ * Joins continued lines; drops blank lines and comments. A comment is never continued; a lone backslash at the end is
+ * nothing.
+ */
 function logicalLines(text: string): LogicalLine[] {
   const naturalLines = text.split(/\r\n|\r|\n/)
   const lines: LogicalLine[] = []
@@ -62,7 +65,10 @@ function endsInOddBackslashes(text: string): boolean {
   return count % 2 === 1
 }
 
-/** The key ends at the first `=`, `:` or blank that no backslash precedes; blanks around the separator belong to neither. */
+/**
+ * The key ends at the first `=`, `:` or blank that no backslash precedes; blanks around the separator belong to
+ * neither.
+ */
 function splitPair(content: string): { key: string; value: string } {
   const key = /^(?:\\.|[^\\=: \t\f])*/s.exec(content)![0]
   const value = content.slice(key.length).replace(/^[ \t\f]*[=:]?[ \t\f]*/, '')

@@ -1,5 +1,5 @@
-// Lists Apache Kafka's settings that protect data in a way that millrace cannot, or that need a Java plugin. A node refuses to
-// run with them, unless they are off.
+// Lists Apache Kafka's settings that protect data in a way that millrace cannot, or that need a Java plugin. A node
+// refuses to run with them, unless they are off.
 //
 // Pure. Each function returns the error text that follows "key=value", or null if the value may be ignored.
 import { changeableDefaults } from './changeable-defaults.ts'

@@ -1,4 +1,5 @@
-// Defines the topic configs that limit the size of a record and the delay of an upload. Pure data, a part of topic-configs.ts.
+// Defines the topic configs that limit the size of a record and the delay of an upload. Pure data, a part of
+// topic-configs.ts.
 import { atLeast, between } from './config-value.ts'
 import { KAFKA_KEYS } from './kafka-keys.ts'
 

@@ -1,7 +1,7 @@
 // Bounds the connections of an HTTP server so that strangers cannot keep anybody out.
 //
-// Beyond the limit, the address with the most connections loses the one whose last request is the oldest. A connection that is
-// silent, sends slowly or reads slowly goes before one whose request the server is working on.
+// Beyond the limit, the address with the most connections loses the one whose last request is the oldest. A connection
+// that is silent, sends slowly or reads slowly goes before one whose request the server is working on.
 import type { Server, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 

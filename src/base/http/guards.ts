@@ -1,4 +1,5 @@
-// The access checks of the console and the schema registry: the Host header, proxies, cross-site requests and certificates. Pure.
+// The access checks of the console and the schema registry: the Host header, proxies, cross-site requests and
+// certificates. Pure.
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
@@ -14,7 +15,10 @@ export const SAFE_HEADERS: Readonly<Record<string, string>> = {
   'cross-origin-opener-policy': 'same-origin',
 }
 
-/** Guards against DNS rebinding: a page of another name that resolves here is rejected by its Host header. Null `hosts` allows any. */
+/**
+ * Guards against DNS rebinding: a page of another name that resolves here is rejected by its Host header. Null `hosts`
+ * allows any.
+ */
 export function isForHost({ host = '' }: IncomingHttpHeaders, hosts: readonly string[] | null): boolean {
   return hosts === null || hosts.includes(host.toLowerCase().replace(/:\d+$/, ''))
 }
@@ -26,7 +30,10 @@ export function loopbackHosts(host: string): string[] {
 
 const PROXY_HEADER = /^(?:forwarded|via|x-forwarded-.+|x-real-ip)$/
 
-/** A local proxy connects from loopback, for a client that may be anywhere. By default nginx adds no header, but it uses HTTP/1.0. */
+/**
+ * A local proxy connects from loopback, for a client that may be anywhere. By default nginx adds no header, but it uses
+ * HTTP/1.0.
+ */
 export function isProxied({ headers, httpVersion }: Pick<IncomingMessage, 'headers' | 'httpVersion'>): boolean {
   return httpVersion === '1.0' || Object.keys(headers).some((name) => PROXY_HEADER.test(name))
 }

@@ -1,4 +1,5 @@
-// The operator's HTTP port: `/metrics` for Prometheus, `/livez`, `/healthz` and `/readyz` for probes, and `/console/` for browsers.
+// The operator's HTTP port: `/metrics` for Prometheus, `/livez`, `/healthz` and `/readyz` for probes, and `/console/`
+// for browsers.
 //
 // Thread: control. It never looks at records: requests for the console go to the console's thread.
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http'

@@ -1,4 +1,5 @@
-// The HTTP or HTTPS server behind the operator's port and the schema registry's. Each port brings its own limits and responses.
+// The HTTP or HTTPS server behind the operator's port and the schema registry's. Each port brings its own limits and
+// responses.
 import type { IncomingMessage, RequestListener, Server } from 'node:http'
 import type { Server as HttpsServer, ServerOptions } from 'node:https'
 import type { AddressInfo } from 'node:net'
@@ -49,7 +50,10 @@ export async function serveHttp(
   }
 }
 
-/** Resolves to null if the body is too long, and leaves its rest unread. `hold` sees the size of each piece, and may throw. */
+/**
+ * Resolves to null if the body is too long, and leaves its rest unread. `hold` sees the size of each piece, and may
+ * throw.
+ */
 export async function bodyOf(
   request: IncomingMessage,
   bytesMax: number,

@@ -1,6 +1,8 @@
 // Exponential backoff: each wait is twice the one before it, up to a limit. Pure.
 
-/** Returns the wait after a failure that `earlierFailures` others have preceded in a row. The first wait is `firstMs`. */
+/**
+ * Returns the wait after a failure that `earlierFailures` others have preceded in a row. The first wait is `firstMs`.
+ */
 export function backoffMsAfter(earlierFailures: number, firstMs: number, msMax = Number.POSITIVE_INFINITY): number {
   // After a thousand failures the power is infinite, and zero times that is not a number.
   return firstMs === 0 ? 0 : Math.min(firstMs * 2 ** earlierFailures, msMax)

@@ -6,7 +6,10 @@ export function checkedJson(value: object): string {
   return JSON.stringify({ ...value, crc: crc32(JSON.stringify(value)) })
 }
 
-/** Returns null if the text is missing, is no JSON object, or differs from its checksum. The caller validates the members. */
+/**
+ * Returns null if the text is missing, is no JSON object, or differs from its checksum. The caller validates the
+ * members.
+ */
 export function parseCheckedJson<Value>(text: string | null): Partial<Value> | null {
   try {
     const parsed = JSON.parse(text ?? '')

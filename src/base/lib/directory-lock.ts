@@ -22,7 +22,10 @@ const NOT_POSSIBLE = ['ENOSYS', 'EINVAL', 'ENOLCK', 'ENOTSUP']
 /** Errors from a directory that this process cannot write to. */
 const NOT_WRITABLE = ['EROFS', 'EACCES']
 
-/** Resolves to a function that releases the lock. Rejects with a DirectoryInUseError or a DiskError. A `purpose` names an independent lock. */
+/**
+ * Resolves to a function that releases the lock. Rejects with a DirectoryInUseError or a DiskError. A `purpose` names
+ * an independent lock.
+ */
 export async function lockDirectory(path: string, lockFile: LockFile, purpose = ''): Promise<() => void> {
   const server = await lockName(path, purpose)
   try {

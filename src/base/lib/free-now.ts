@@ -1,7 +1,8 @@
 // Frees a large buffer without waiting for the garbage collector.
 //
-// V8 counts dead buffers against a thread's heap, and starts a full collection for every few dozen megabytes of them. Its helper
-// threads then take the cores from the shards for milliseconds, whatever the priority of the thread that made the garbage.
+// V8 counts dead buffers against a thread's heap, and starts a full collection for every few dozen megabytes of them.
+// Its helper threads then take the cores from the shards for milliseconds, whatever the priority of the thread that
+// made the garbage.
 import { MessageChannel, type MessagePort } from 'node:worker_threads'
 
 let closedPort: MessagePort | undefined

@@ -12,8 +12,8 @@ export function getInt64(view: DataView, at: number): number {
 }
 
 /**
- * Java's largest long is not a double and reads as 2^63. That and more is written with the largest high word there is: a
- * little less than it was, but never negative. (The low word is taken modulo 2^32 by `setUint32` itself.)
+ * Java's largest long is not a double and reads as 2^63. That and more is written with the largest high word there is:
+ * a little less than it was, but never negative. (The low word is taken modulo 2^32 by `setUint32` itself.)
  */
 export function setInt64(view: DataView, at: number, value: number): void {
   view.setInt32(at, Math.min(Math.floor(value / TWO_32), 0x7fffffff))

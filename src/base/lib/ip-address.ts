@@ -29,7 +29,10 @@ export function addressFromBytes(bytes: Uint8Array): string | null {
   return Array.from({ length: GROUPS }, (_, i) => ((bytes[2 * i]! << 8) | bytes[2 * i + 1]!).toString(16)).join(':')
 }
 
-/** Writes an address as Java does, which is how ACLs and quotas name it. An IPv4-mapped address is unwrapped, and any other text stays. */
+/**
+ * Writes an address as Java does, which is how ACLs and quotas name it. An IPv4-mapped address is unwrapped, and any
+ * other text stays.
+ */
 export function javaAddress(text: string): string {
   const plain = text.replace(/^::ffff:(?=\d+\.)/i, '')
   const bytes = plain.includes(':') ? addressToBytes(plain) : null
@@ -42,8 +45,8 @@ export interface AddressRange {
 }
 
 /**
- * Parses CIDR notation as leniently as Apache Kafka: bits after the prefix do not count, and leading zeros are decimal. Returns null for
- * any other text, and for an IPv4-mapped address, which no client is known by.
+ * Parses CIDR notation as leniently as Apache Kafka: bits after the prefix do not count, and leading zeros are decimal.
+ * Returns null for any other text, and for an IPv4-mapped address, which no client is known by.
  */
 export function parseRange(text: string): AddressRange | null {
   const [, address = '', bits] =

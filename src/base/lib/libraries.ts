@@ -1,5 +1,5 @@
-// Loads a library on its first use, without waiting. A program's bundler cannot follow such a load, so a library that must
-// work in a bundle is either provided by a module that imports it, or has a substitute in plain JavaScript.
+// Loads a library on its first use, without waiting. A program's bundler cannot follow such a load, so a library that
+// must work in a bundle is either provided by a module that imports it, or has a substitute in plain JavaScript.
 
 const provided = new Map<string, unknown>()
 

@@ -10,7 +10,9 @@ export interface LinearPattern {
   /** The size of the compiled program, which bounds the cost of one character. */
   readonly size: number
   readonly groupCount: number
-  /** Replaces every match by what `replace` makes of its groups. Group 0 is the match, and an unmatched group is empty. */
+  /**
+   * Replaces every match by what `replace` makes of its groups. Group 0 is the match, and an unmatched group is empty.
+   */
   replaceAll(text: string, replace: (group: (numberOrName: number | string) => string) => string): string
 }
 

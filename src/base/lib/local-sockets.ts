@@ -7,7 +7,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { isLinux, isWindows } from './platform.ts'
 
-/** Every path to the directory gives the same name. On Linux it is in the abstract namespace, which has no permissions. */
+/**
+ * Every path to the directory gives the same name. On Linux it is in the abstract namespace, which has no permissions.
+ */
 export function localSocketPath(directory: string, purpose: string): string {
   // As numbers, two inodes above 2^53 may look the same.
   const { dev, ino } = statSync(directory, { bigint: true })

@@ -1,7 +1,7 @@
 // Wraps Node's file calls in promises.
 //
-// A host may terminate any thread of ours. Node 20 aborts the whole process if the thread is in a call of `node:fs/promises`.
-// Node's calls with callbacks are safe.
+// A host may terminate any thread of ours. Node 20 aborts the whole process if the thread is in a call of
+// `node:fs/promises`. Node's calls with callbacks are safe.
 import * as fs from 'node:fs'
 import { promisify } from 'node:util'
 

@@ -1,4 +1,5 @@
-// Promises that resolve when an offset is reached. One thread. There are at most as many as requests in flight, since each waits once.
+// Promises that resolve when an offset is reached. One thread. There are at most as many as requests in flight, since
+// each waits once.
 
 export class OffsetPromises {
   #waiting: { offset: number; resolve: () => void }[] = []

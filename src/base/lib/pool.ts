@@ -1,7 +1,10 @@
 // Reuses objects that live for one batch or one request, on paths that must not allocate.
 
 export class Pool<Item> {
-  /** The first `#count` are free. The list never gets shorter: V8 would shrink it, and allocate it again for the next burst. */
+  /**
+   * The first `#count` are free. The list never gets shorter: V8 would shrink it, and allocate it again for the next
+   * burst.
+   */
   readonly #free: (Item | null)[] = []
   #count = 0
   readonly #make: () => Item

@@ -1,5 +1,5 @@
-// Reads a file as if it ended before its first unreadable block. After a failed write, ext4 answers EIO for those blocks
-// until it is mounted again, and recovery may need only what comes before them.
+// Reads a file as if it ended before its first unreadable block. After a failed write, ext4 answers EIO for those
+// blocks until it is mounted again, and recovery may need only what comes before them.
 import type { DiskError, DiskFile } from './env.ts'
 import { isBadBlock } from './read-around.ts'
 

@@ -1,8 +1,9 @@
-// Typed calls between two threads, over a message port. Each side serves the methods of one interface, and calls those of the
-// other side. Arguments and results are structured clones. It is not for the hot path, which uses the rings of ring/.
+// Typed calls between two threads, over a message port. Each side serves the methods of one interface, and calls those
+// of the other side. Arguments and results are structured clones. It is not for the hot path, which uses the rings of
+// ring/.
 //
-// Order: methods start in the order in which they were called or notified. A method that returns no promise sends its result before
-//        the next method starts.
+// Order: methods start in the order in which they were called or notified. A method that returns no promise sends its
+//        result before the next method starts.
 // Death: a call stays pending when the other thread ends, until its owner calls `rejectAll`.
 // Refs:  this class adds a 'message' listener, and leaves `ref`, `unref` and `close` to the owner of the port.
 import { isPromise } from 'node:util/types'
@@ -26,9 +27,14 @@ export type Notifications<Api> = {
 type WithoutArguments<Api> = { [Name in keyof Api as Api[Name] extends () => unknown ? Name : never]: Api[Name] }
 
 export interface ErrorHandling<Local> {
-  /** The methods that are expected to fail. Their errors reject the caller's promise, and lose their class on the way. */
+  /**
+   * The methods that are expected to fail. Their errors reject the caller's promise, and lose their class on the way.
+   */
   readonly rejecting?: readonly (keyof Local)[]
-  /** Receives every other error that a local method throws; that call stays pending. By default the error is left uncaught. */
+  /**
+   * Receives every other error that a local method throws; that call stays pending. By default the error is left
+   * uncaught.
+   */
   readonly onError?: (error: Error) => void
 }
 
@@ -48,7 +54,10 @@ export class ThreadCalls<Remote, Local = object> {
   readonly notify = proxy<Notifications<Remote>>((method, args) =>
     this.#port.postMessage({ id: NO_ID, method, args }, []),
   )
-  /** Like `call`, but shares the result of a call of the method that is in flight, so that a stuck thread collects no backlog. */
+  /**
+   * Like `call`, but shares the result of a call of the method that is in flight, so that a stuck thread collects no
+   * backlog.
+   */
   readonly shared = proxy<Calls<WithoutArguments<Remote>>>((method) => this.#share(method))
   readonly #port: ThreadPort
   readonly #local: Local

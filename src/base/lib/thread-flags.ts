@@ -1,4 +1,5 @@
-// Chooses Node's flags for worker threads that load a program from a file. By default a worker inherits those of its process.
+// Chooses Node's flags for worker threads that load a program from a file. By default a worker inherits those of its
+// process.
 import { isMainThread } from 'node:worker_threads'
 import { ownUrl } from './package-folder.ts'
 
@@ -6,7 +7,9 @@ const PRELOAD = /(?:^|\s)(?:--require|--import|-r)(?:=|\s+)(?:"[^"]*"|\S+)/g
 /** Without Yarn's preload a thread would find no dependency. */
 const RESOLVER = /\.pnp\.c?js/
 
-/** The preloads of the millrace command are meant for the broker. Those of another program are meant for that program. */
+/**
+ * The preloads of the millrace command are meant for the broker. Those of another program are meant for that program.
+ */
 const isGuest = isMainThread && /\/dist\/(esm|cjs)\/[^/]+$/.test(ownUrl)
 
 /** This is spread into a worker's options. */

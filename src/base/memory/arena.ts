@@ -1,8 +1,9 @@
-// A shard's memory for bytes that arrive from sockets and wait for the disk: one SharedArrayBuffer, divided into equal blocks.
+// A shard's memory for bytes that arrive from sockets and wait for the disk: one SharedArrayBuffer, divided into equal
+// blocks.
 //
 // Thread:     every thread maps every arena, only the owner allocates. Holders are counted per block.
-// Holders:    the owner and its reactor count their holds in the plain words of `holders`. Any other thread that was lent
-//             a hold releases it, or lends it on, in `lent` with Atomics.
+// Holders:    the owner and its reactor count their holds in the plain words of `holders`. Any other thread that was
+//             lent a hold releases it, or lends it on, in `lent` with Atomics.
 // Invariants: a block is free when holders + lent = 0. An allocation longer than a block is a run of adjacent blocks,
 //             held through its first block; its other blocks have no holders of their own.
 import { assert } from '../lib/assert.ts'
@@ -10,7 +11,10 @@ import { assert } from '../lib/assert.ts'
 /** The shared part of an arena, as it is posted to every thread. */
 export interface ArenaMemory {
   bytes: SharedArrayBuffer
-  /** One word for each block: the holds that other threads have released (-) or added (+), until the owner folds them into `holders`. */
+  /**
+   * One word for each block: the holds that other threads have released (-) or added (+), until the owner folds them
+   * into `holders`.
+   */
   lent: SharedArrayBuffer
   blockBytes: number
 }
@@ -81,8 +85,8 @@ export class Arena extends ArenaView {
   }
 
   /**
-   * Returns the offset of a run of at least `bytes` bytes with one hold, or -1 if no such run is free. It takes the lowest run,
-   * so that a lightly loaded shard reuses a few warm blocks.
+   * Returns the offset of a run of at least `bytes` bytes with one hold, or -1 if no such run is free. It takes the
+   * lowest run, so that a lightly loaded shard reuses a few warm blocks.
    */
   allocate(bytes: number): number {
     return this.#find(bytes, 0, this.#keptFrom)

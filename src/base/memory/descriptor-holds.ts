@@ -1,5 +1,5 @@
-// Counts, over all shards, the responses in flight that still read from each open file. A file is closed only when its slot has
-// no hold, so that a reused file descriptor never serves the wrong file.
+// Counts, over all shards, the responses in flight that still read from each open file. A file is closed only when its
+// slot has no hold, so that a reused file descriptor never serves the wrong file.
 //
 // Thread: any. Each slot is one shared word, and `holder` is shard * slotsPerShard + slot.
 import { MINUTE_MS } from '../lib/units.ts'

@@ -1,7 +1,7 @@
 // Allocates small pieces of the local arena, back to back in a block. Each piece has its own hold on the block.
 //
-// Owner: the shard. The receiver of a piece holds `arena.blockOf(offset)`, and releases that hold on any thread. The pieces of
-// one `Pieces` should have similar lifetimes, because the last one pins the whole block.
+// Owner: the shard. The receiver of a piece holds `arena.blockOf(offset)`, and releases that hold on any thread. The
+// pieces of one `Pieces` should have similar lifetimes, because the last one pins the whole block.
 import type { Arena } from './arena.ts'
 
 /** A copy to an unaligned address of shared memory goes byte by byte, and is ten times slower. */

@@ -1,6 +1,6 @@
-// A slice table says, in shared memory, where the bytes of a response lie. Each row points into an arena or a file, and has a
-// hold that keeps those bytes in place. The shard that owns the partition writes the table, and the shard that owns the
-// connection reads it. So a response crosses threads without a copy and without an object.
+// A slice table says, in shared memory, where the bytes of a response lie. Each row points into an arena or a file, and
+// has a hold that keeps those bytes in place. The shard that owns the partition writes the table, and the shard that
+// owns the connection reads it. So a response crosses threads without a copy and without an object.
 //
 // Ownership: the holder of (table arena, table offset, row count) holds every row and the table itself, until it calls
 // `releaseSlices` on any thread.
@@ -10,7 +10,10 @@ import type { DescriptorHolds } from './descriptor-holds.ts'
 
 /** `[MEMORY, arena, offset, length, block, 0]` or `[FILE, descriptor, positionLow, positionHigh, length, holder]`. */
 export const SLICE_ROW_WORDS = 6
-/** A count and the aborted transactions may follow the rows: `[producerLow, producerHigh, firstOffsetLow, firstOffsetHigh]`. */
+/**
+ * A count and the aborted transactions may follow the rows: `[producerLow, producerHigh, firstOffsetLow,
+ * firstOffsetHigh]`.
+ */
 export const ABORTED_ROW_WORDS = 4
 export const SLICE_MEMORY = 1
 export const SLICE_FILE = 2
@@ -74,7 +77,10 @@ export class SliceTables {
     this.#descriptors = descriptors
   }
 
-  /** Opens a table of up to `rowsMax` rows and `abortedMax` transactions. Returns false if the arena has no block for it now. */
+  /**
+   * Opens a table of up to `rowsMax` rows and `abortedMax` transactions. Returns false if the arena has no block for it
+   * now.
+   */
   begin(rowsMax: number, abortedMax = 0): boolean {
     const bytes = rowsMax * ROW_BYTES + (abortedMax > 0 ? 4 + abortedMax * ABORTED_ROW_BYTES : 0)
     if (this.#position + bytes > this.#end && !this.#takeBlock(bytes)) return false

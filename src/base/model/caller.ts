@@ -3,7 +3,10 @@
 /** The principal of a client that has not authenticated. */
 export const ANONYMOUS = 'User:ANONYMOUS'
 
-/** The engine's own connections belong to this listener. No configured one has a lower-case name, and nobody dials its address. */
+/**
+ * The engine's own connections belong to this listener. No configured one has a lower-case name, and nobody dials its
+ * address.
+ */
 export const ENGINE_LISTENER = { name: 'engine', host: 'engine', port: 0 } as const
 /** The program that owns the engine may do everything. No login gives a principal of this type. */
 export const ENGINE_PRINCIPAL = 'Engine:owner'

@@ -50,7 +50,10 @@ export interface DamagedReplica {
   readonly problem: string | null
 }
 
-/** Puts lost records first. A lost journal concerns a hundred internal partitions, which must not hide the users' topics. */
+/**
+ * Puts lost records first. A lost journal concerns a hundred internal partitions, which must not hide the users'
+ * topics.
+ */
 export function byUrgency(a: DamagedReplica, b: DamagedReplica): number {
   const rankOf = ({ state, topic }: DamagedReplica) => (state === 'lost' ? 0 : 2) + Number(isInternalTopic(topic))
   return rankOf(a) - rankOf(b)

@@ -1,7 +1,7 @@
 // The id and the epoch of an incremental fetch session (KIP-227), as a follower or a consumer keeps them. Pure.
 //
-// The leader remembers what is fetched, so a request lists only the partitions that have changed. A full request, with epoch 0,
-// lists them all, opens a new session, and closes the one whose id it has.
+// The leader remembers what is fetched, so a request lists only the partitions that have changed. A full request, with
+// epoch 0, lists them all, opens a new session, and closes the one whose id it has.
 import { ErrorCode } from './error-codes.ts'
 import { NO_SESSION } from './protocol-values.ts'
 

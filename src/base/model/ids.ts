@@ -13,7 +13,10 @@ export const brokerId = (value: number): BrokerId => value as BrokerId
 
 /** Kafka writes this where there is no broker, such as for a partition without a leader. */
 export const NO_BROKER = -1
-/** Kafka writes this where a leader epoch or a broker epoch is unknown. A request with it is not checked against any epoch. */
+/**
+ * Kafka writes this where a leader epoch or a broker epoch is unknown. A request with it is not checked against any
+ * epoch.
+ */
 export const NO_EPOCH = -1
 
 /** The metadata log's partition: always topic `__cluster_metadata`, partition 0. */

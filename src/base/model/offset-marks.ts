@@ -26,7 +26,10 @@ export const ARRIVED_PARTLY = -1006
 const ARRIVED = -1_000_000
 const ARRIVED_MINUTES_MAX = 1_000_000
 
-/** Returns the mark that asks for the first offset that came within these minutes, even if it is deleted, or else for the end offset. */
+/**
+ * Returns the mark that asks for the first offset that came within these minutes, even if it is deleted, or else for
+ * the end offset.
+ */
 export function arrivedWithin(minutes: number): number {
   return ARRIVED - minutes
 }
@@ -51,8 +54,8 @@ export function lossOfTimestamp(timestamp: number): number {
 }
 
 /**
- * The timestamp of a response to `REPLICA_SYNCED`. `ageMs`: how long ago the broker started after such a power cut; Infinity if there was
- * none. It is an age because the clocks of two nodes need not agree.
+ * The timestamp of a response to `REPLICA_SYNCED`. `ageMs`: how long ago the broker started after such a power cut;
+ * Infinity if there was none. It is an age because the clocks of two nodes need not agree.
  */
 export function timestampOfLossAge(ageMs: number): number {
   return ageMs === Number.POSITIVE_INFINITY ? REPLICA_SYNCED : REPLICA_SYNCED - 1 - Math.floor(ageMs)

@@ -1,5 +1,5 @@
-// Keeps a value for each partition, by topic id and number. A look-up allocates nothing, because a start looks up every partition
-// several times.
+// Keeps a value for each partition, by topic id and number. A look-up allocates nothing, because a start looks up every
+// partition several times.
 import type { Uuid } from './uuid.ts'
 
 export class PartitionMap<Value> {

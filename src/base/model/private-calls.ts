@@ -1,5 +1,5 @@
-// Defines the calls that millrace's tools make to one broker, beyond Kafka's protocol. Each travels as JSON in one tagged
-// field of a DescribeProducers request without topics, to which any other broker responds with no result.
+// Defines the calls that millrace's tools make to one broker, beyond Kafka's protocol. Each travels as JSON in one
+// tagged field of a DescribeProducers request without topics, to which any other broker responds with no result.
 import type { DamageReport, LossAcceptance, LossRefusal } from './damage.ts'
 
 export interface PrivateCalls {

@@ -18,7 +18,9 @@ export const NO_SESSION = 0
 export const OPENING_EPOCH = 0
 export const CLOSING_EPOCH = -1
 
-/** A member of a consumer group or of a share group joins with the first of these epochs, and leaves with the second. */
+/**
+ * A member of a consumer group or of a share group joins with the first of these epochs, and leaves with the second.
+ */
 export const JOINING_EPOCH = 0
 export const LEAVING_EPOCH = -1
 /** A static member leaves with this epoch, and the group keeps its partitions until its session would end. */

@@ -36,8 +36,8 @@ export function uuidFromWords(words: Int32Array): Uuid {
 }
 
 /**
- * A version 4 UUID (so never one of Kafka's reserved ids, whose first bytes are zero), and none that begins with a dash,
- * which command lines take for an option.
+ * A version 4 UUID (so never one of Kafka's reserved ids, whose first bytes are zero), and none that begins with a
+ * dash, which command lines take for an option.
  */
 export function randomUuid(randomBytes: (count: number) => Uint8Array): Uuid {
   for (;;) {

@@ -64,7 +64,10 @@ export const SEND_WORDS = 8
  * bytes are free after the flush.
  */
 export const SEND_BYTES = 1
-/** `[LEASED, connection, arena, offset, length, 0, 0, token]`: from any arena, never copied; EVENT_SENT returns the token. */
+/**
+ * `[LEASED, connection, arena, offset, length, 0, 0, token]`: from any arena, never copied; EVENT_SENT returns the
+ * token.
+ */
 export const SEND_LEASED = 2
 /**
  * `[FILE, connection, fd, positionLow, positionHigh, length, 0, token]`: by sendfile; EVENT_SENT returns the token. A
@@ -167,7 +170,10 @@ export interface ReactorTables {
   counters: Int32Array
   /** Frames longer than this close the connection (CLOSED_BAD_FRAME_LENGTH), as do frames shorter than 8 bytes. */
   frameBytesMax: number
-  /** Output queued for a connection beyond this closes it (CLOSED_OUTPUT_OVERFLOW): copied bytes only, leases don't count. */
+  /**
+   * Output queued for a connection beyond this closes it (CLOSED_OUTPUT_OVERFLOW): copied bytes only, leases don't
+   * count.
+   */
   outputBytesMax: number
   /** Above this the connection is not read until its queue is empty again. */
   outputBytesHigh: number
@@ -188,12 +194,16 @@ export interface ReactorTables {
    */
   progressMs: number
   idleMs: number
-  /** A flush sends to several connections in one system call, where the kernel allows io_uring. (The stand-in never does.) */
+  /**
+   * A flush sends to several connections in one system call, where the kernel allows io_uring. (The stand-in never
+   * does.)
+   */
   isRingWanted?: boolean
 }
 
 /**
- * One shard's sockets: receives into the arena, splits length-prefixed frames, calls back once a tick, sends at its end.
+ * One shard's sockets: receives into the arena, splits length-prefixed frames, calls back once a tick, sends at its
+ * end.
  *
  * Thread:  the one that created it, which it does not keep alive. Call `close` before that thread's environment ends.
  * Memory:  input is bump-allocated in the window's blocks, shared by all connections, so that small frames are dense.
@@ -220,8 +230,8 @@ export interface Reactor {
    */
   connect(address: string, port: number): number
   /**
-   * Carries out the first `sendCount` rows of `sends`, then arms the deadline: `tick` is called `waitMs` from now at the
-   * latest (or WAIT_UNCHANGED, WAIT_NONE). Returns how many rows it wrote to `events` from the start (EVENT_SENT,
+   * Carries out the first `sendCount` rows of `sends`, then arms the deadline: `tick` is called `waitMs` from now at
+   * the latest (or WAIT_UNCHANGED, WAIT_NONE). Returns how many rows it wrote to `events` from the start (EVENT_SENT,
    * EVENT_CLOSED), for the caller to handle now: they are not repeated in a tick.
    */
   flush(sendCount: number, waitMs: number): number
@@ -254,7 +264,10 @@ export type OnTick = (eventCount: number) => void
  * waits in the backlog.
  */
 export interface Acceptor {
-  /** Binds a numeric address (IPv4 or IPv6) with SO_REUSEADDR; port 0 picks one. Returns the bound port. Throws `{ code, errno }`. */
+  /**
+   * Binds a numeric address (IPv4 or IPv6) with SO_REUSEADDR; port 0 picks one. Returns the bound port. Throws
+   * `{ code, errno }`.
+   */
   listen(listener: number, address: string, port: number, backlog: number): number
   /** Accepts nothing for `ms`. New connections wait in the backlog meanwhile. */
   pause(ms: number): void
@@ -343,8 +356,9 @@ export const BATCH_HAS_LATER_RECORD = 2
  */
 export const BATCH_IS_UNCHECKED = 4
 /**
- * Validates runs of record batches (format v2) in place, record by record. With RUN_DECOMPRESS it decompresses compressed
- * ones, up to `decompressedBytesMax` of records. Words that hold an offset or a length are unsigned (`>>> 0`).
+ * Validates runs of record batches (format v2) in place, record by record. With RUN_DECOMPRESS it decompresses
+ * compressed ones, up to `decompressedBytesMax` of records. Words that hold an offset or a length are unsigned
+ * (`>>> 0`).
  *
  * Order:  a batch is checked for 61 bytes, length, magic, CRC, codec, counts and client rules, and records, in this
  *         order. The first error is the run's status. Runs are independent, except for the room in `batches`.
@@ -357,15 +371,16 @@ export interface BatchValidator {
 /** The number of batches that a decompressor holds at a time. */
 export const DECOMPRESSOR_SLOTS = 256
 /**
- * Words of `DecompressorTables.progress`: the number of completed batches, which wraps, and whether the doorbell has rung.
+ * Words of `DecompressorTables.progress`: the number of completed batches, which wraps, and whether the doorbell has
+ * rung.
  */
 export const DECOMPRESSOR_DONE = 0
 export const DECOMPRESSOR_RUNG = 1
 export const DECOMPRESSOR_WORDS = 2
 
 /**
- * The tables are in shared memory. The n-th batch has row `n % DECOMPRESSOR_SLOTS` of both, as `BatchValidator.validate`
- * fills them.
+ * The tables are in shared memory. The n-th batch has row `n % DECOMPRESSOR_SLOTS` of both, as
+ * `BatchValidator.validate` fills them.
  */
 export interface DecompressorTables {
   readonly progress: Int32Array
@@ -376,8 +391,8 @@ export interface DecompressorTables {
 /**
  * One thread that decompresses and validates clients' batches, in the order of submission. The first batch starts it.
  *
- * Thread:   submit from the one that created it. Clear DECOMPRESSOR_RUNG before reading DECOMPRESSOR_DONE: the doorbell rings
- *           once after each clearing.
+ * Thread:   submit from the one that created it. Clear DECOMPRESSOR_RUNG before reading DECOMPRESSOR_DONE: the doorbell
+ *           rings once after each clearing.
  * Memory:   from `submit` to DECOMPRESSOR_DONE, the batch's bytes and its rows belong to the thread.
  * Errors:   `submit` throws RangeError for a batch outside of its arena. At most DECOMPRESSOR_SLOTS may be in flight.
  */
@@ -455,11 +470,13 @@ export interface Native {
   /** Makes a connection within the process. Throws `{ code, errno, syscall }`. */
   socketPair(): SocketPair
   /**
-   * Whether the file has no name, and is open nowhere else. False if that is unknown, as in the stand-in. Also false with
-   * pages above 4 KiB, where a socket may share a folio of more than 2 MiB with the file.
+   * Whether the file has no name, and is open nowhere else. False if that is unknown, as in the stand-in. Also false
+   * with pages above 4 KiB, where a socket may share a folio of more than 2 MiB with the file.
    */
   isAbandoned(descriptor: number): boolean
-  /** Reads a range of batches on another thread, up to the file's end. `headers` has the first 61 bytes of each batch. */
+  /**
+   * Reads a range of batches on another thread, up to the file's end. `headers` has the first 61 bytes of each batch.
+   */
   scanFile(
     descriptor: number,
     position: number,

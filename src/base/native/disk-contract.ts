@@ -3,7 +3,9 @@
 // ---------------------------------------------------------------------------------------------------------------
 // DiskQueue: writes and fsyncs off the event loop.
 
-/** Words of a queue's `progress` (shared memory, read with Atomics). Tickets count from 1; after 2^31 - 1 comes 1 again. */
+/**
+ * Words of a queue's `progress` (shared memory, read with Atomics). Tickets count from 1; after 2^31 - 1 comes 1 again.
+ */
 export const PROGRESS_WRITTEN = 0
 /** The last ticket that is done: written, and fsynced if that was requested. */
 export const PROGRESS_DONE = 1
@@ -45,23 +47,26 @@ export const DISK_INLINE = 8
 export const DISK_UNCACHED = 32
 /** No client waits for this ticket. Its doorbell may be merged with that of the next background one. */
 export const DISK_BACKGROUND = 64
-/** The ticket is written once the disk has taken the file's dirty pages. They stay cached. The stand-in ignores this. */
+/**
+ * The ticket is written once the disk has taken the file's dirty pages. They stay cached. The stand-in ignores this.
+ */
 export const DISK_WRITE_BACK = 256
 /**
- * With DISK_SYNC: the written bytes leave the page cache soon after the fsync. Without slices, those before `position` do.
- * The stand-in ignores this.
+ * With DISK_SYNC: the written bytes leave the page cache soon after the fsync. Without slices, those before `position`
+ * do. The stand-in ignores this.
  */
 export const DISK_EVICT = 512
 /**
  * With DISK_SYNC: the task belongs to a round, and may wait until `uncork`. A thread that woke for the first one could
- * preempt its owner, and fsync that one alone. The rounds of one owner take turns at the disk. The stand-in ignores this.
+ * preempt its owner, and fsync that one alone. The rounds of one owner take turns at the disk. The stand-in ignores
+ * this.
  */
 export const DISK_CORKED = 1024
 
 /**
  * One thread that carries out writes in the order of submission. The first write starts the thread. Consecutive
- * tickets with DISK_SYNC may form a group: all are written, then their files are fsynced at once. If one of these fsyncs
- * fails, the whole group has failed.
+ * tickets with DISK_SYNC may form a group: all are written, then their files are fsynced at once. If one of these
+ * fsyncs fails, the whole group has failed.
  *
  * Thread:  submit from the one that created it. Completion is published in `progress` and by the reactor's doorbell.
  * Memory:  the slices' bytes must not change until the ticket is written. The table itself is copied. Arenas and

@@ -1,4 +1,5 @@
-// Picks the native implementation: the C++ add-on, or the pure-Node stand-in with MILLRACE_NATIVE=off and where the add-on cannot run.
+// Picks the native implementation: the C++ add-on, or the pure-Node stand-in with MILLRACE_NATIVE=off and where the
+// add-on cannot run.
 //
 // Each thread calls it once. A missing add-on is an error, never a silent fallback to the slow implementation. An
 // add-on built from other sources than this JavaScript is detected by its constants.

@@ -1,8 +1,11 @@
-// The part of the native interface (contract.ts) that carries out TLS handshakes. The reactor takes a connection over afterwards.
+// The part of the native interface (contract.ts) that carries out TLS handshakes. The reactor takes a connection over
+// afterwards.
 
 /** The certificates and rules of one side of a connection. Plain data. */
 export interface TlsOptions {
-  /** The unencrypted private key and its certificate chain, in PEM. Both are empty for a client without a certificate. */
+  /**
+   * The unencrypted private key and its certificate chain, in PEM. Both are empty for a client without a certificate.
+   */
   readonly key: string
   readonly cert: string
   /** The trusted certificates, in PEM. */
@@ -18,8 +21,8 @@ export interface TlsOptions {
 
 /**
  * Ends a handshake. After a success the callee owns `descriptor`, and passes it to `Reactor.add` with ADD_TLS or to
- * `Handshaker.discard`. `certificate` is the peer's, verified and in DER, if it has shown one. After a failure the socket is
- * closed, `descriptor` is -1, and `error` is the reason, or empty if the peer left without a word.
+ * `Handshaker.discard`. `certificate` is the peer's, verified and in DER, if it has shown one. After a failure the
+ * socket is closed, `descriptor` is -1, and `error` is the reason, or empty if the peer left without a word.
  */
 export type OnHandshake = (ticket: number, descriptor: number, certificate: Uint8Array | null, error: string) => void
 
@@ -33,7 +36,10 @@ export interface Handshaker {
   configure(slot: number, options: TlsOptions): void
   /** Takes ownership of an accepted socket, and plays the server. */
   accept(ticket: number, slot: number, descriptor: number): void
-  /** Connects to a numeric address, and plays the client. With `checksHost` the certificate must name `host`. Throws `{ code, errno }`. */
+  /**
+   * Connects to a numeric address, and plays the client. With `checksHost` the certificate must name `host`. Throws
+   * `{ code, errno }`.
+   */
   connect(ticket: number, slot: number, address: string, port: number, host: string, checksHost: boolean): void
   /** Closes a socket whose handshake has succeeded. */
   discard(descriptor: number): void

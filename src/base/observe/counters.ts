@@ -1,7 +1,8 @@
-// The counters of all threads, in shared memory, so that any thread can read them without a call. Each thread has one row of
-// doubles, and the control thread's row is last.
+// The counters of all threads, in shared memory, so that any thread can read them without a call. Each thread has one
+// row of doubles, and the control thread's row is last.
 //
-// Each row has one writer. Readers see each number whole (an aligned 8-byte store), but a row is not a consistent snapshot.
+// Each row has one writer. Readers see each number whole (an aligned 8-byte store), but a row is not a consistent
+// snapshot.
 import { REBALANCE_CAUSES } from '../model/rebalance-causes.ts'
 
 /** They are in the order of their numbers in the protocol. */
@@ -35,12 +36,18 @@ export const COUNTER_NAMES = [
   /** The responses that waited for a disk read, and the bytes read for lagging consumers. */
   'coldReads',
   'coldReadBytes',
-  /** The bytes of partial frames copied to where the whole frame fits, and those of responses that the socket did not take at once. */
+  /**
+   * The bytes of partial frames copied to where the whole frame fits, and those of responses that the socket did not
+   * take at once.
+   */
   'movedInputBytes',
   'copiedOutputBytes',
   'peerProduces',
   'peerFetches',
-  /** The bytes appended here for connections of other shards, and the part of them that stayed in the receiving shard's arena. */
+  /**
+   * The bytes appended here for connections of other shards, and the part of them that stayed in the receiving shard's
+   * arena.
+   */
   'peerAppendedBytes',
   'peerBorrowedBytes',
   'journalGroups',
@@ -50,7 +57,10 @@ export const COUNTER_NAMES = [
   'drainedBytes',
   /** The bytes written to segments bypassing the page cache. */
   'uncachedBytes',
-  /** The bytes written straight to segments, without a copy in the journal, and how often a durable log was written once. */
+  /**
+   * The bytes written straight to segments, without a copy in the journal, and how often a durable log was written
+   * once.
+   */
   'directBytes',
   'streamSyncs',
   'carriedBatches',
@@ -71,7 +81,9 @@ export const COUNTER_NAMES = [
   'cleanedLogs',
   'cleanerReadBytes',
   'cleanerWrittenBytes',
-  /** The bytes of the requests that shards passed to the control thread, which sees nothing else of what clients send. */
+  /**
+   * The bytes of the requests that shards passed to the control thread, which sees nothing else of what clients send.
+   */
   'controlRequestBytes',
   'tlsHandshakes',
   'tlsHandshakeFailures',
@@ -99,7 +111,9 @@ export const COUNTER_NAMES = [
 export type CounterName = (typeof COUNTER_NAMES)[number]
 export type CounterSnapshot = Record<CounterName, number>
 
-/** The index of each counter in a row. Hot code adds by index, because a lookup by name costs more than the addition. */
+/**
+ * The index of each counter in a row. Hot code adds by index, because a lookup by name costs more than the addition.
+ */
 export const COUNTER = Object.fromEntries(COUNTER_NAMES.map((name, i) => [name, i])) as Readonly<
   Record<CounterName, number>
 >

@@ -1,9 +1,12 @@
-// Counts the error codes in the responses of each API, in shared memory. Each thread has a table, and the control thread's is last.
+// Counts the error codes in the responses of each API, in shared memory. Each thread has a table, and the control
+// thread's is last.
 //
-// Each table has one writer, and readers see each number whole. Hot: an error costs one addition, and a response without errors
-// costs nothing. A response for many partitions counts the error of each.
+// Each table has one writer, and readers see each number whole. Hot: an error costs one addition, and a response
+// without errors costs nothing. A response for many partitions counts the error of each.
 
-/** The numbers of API keys and of error codes, from -1 on. Values beyond them are not counted, and millrace uses none. */
+/**
+ * The numbers of API keys and of error codes, from -1 on. Values beyond them are not counted, and millrace uses none.
+ */
 const API_KEYS = 128
 const CODES = 192
 

@@ -1,10 +1,12 @@
 // Latency histograms in shared memory. Each thread has a table, with one row of counts for each histogram.
 //
-// Each table has one writer. Readers see each number whole, but a table is not a consistent snapshot. Times are microseconds,
-// as 32-bit integers that wrap, from one reading of the clock for each tick (TickClock). So a duration is exact to a tick, and
-// work that begins and ends within one tick takes 0. Hot: an observation is two additions to a typed array.
+// Each table has one writer. Readers see each number whole, but a table is not a consistent snapshot. Times are
+// microseconds, as 32-bit integers that wrap, from one reading of the clock for each tick (TickClock). So a duration is
+// exact to a tick, and work that begins and ends within one tick takes 0. Hot: an observation is two additions to a
+// typed array.
 //
-// Bucket bounds double, with one step in between: 64 µs, 96, 128, 192 … up to 17 s, and one bucket for everything above.
+// Bucket bounds double, with one step in between: 64 µs, 96, 128, 192 … up to 17 s, and one bucket for everything
+// above.
 
 const FIRST_EXPONENT = 6
 const LAST_EXPONENT = 24

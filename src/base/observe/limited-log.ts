@@ -1,8 +1,8 @@
-// A rate-limited log, for events that clients cause. It writes a limited number of lines a second, and reports how many it
-// dropped. A flood of bad requests must not become a flood of lines.
+// A rate-limited log, for events that clients cause. It writes a limited number of lines a second, and reports how many
+// it dropped. A flood of bad requests must not become a flood of lines.
 //
-// Each thread has one. Each level has its own limit, so that a flood of info lines hides no warning. The number of dropped
-// lines is logged at their level once the second is over, with the next line or by `logLeftOut`.
+// Each thread has one. Each level has its own limit, so that a flood of info lines hides no warning. The number of
+// dropped lines is logged at their level once the second is over, with the next line or by `logLeftOut`.
 
 import { SECOND_MS } from '../lib/units.ts'
 import type { Log } from './log.ts'
@@ -67,8 +67,8 @@ export class LimitedLog {
   }
 
   /**
-   * For errors that clients keep retrying. Logs one line of a `kind` a minute, whichever client it concerns, with the number of
-   * lines dropped since the last. Kinds must be few, and never come from a client.
+   * For errors that clients keep retrying. Logs one line of a `kind` a minute, whichever client it concerns, with the
+   * number of lines dropped since the last. Kinds must be few, and never come from a client.
    */
   writeSeldom(kind: string, level: Level, fields: () => Fields, message: string): void {
     const nowMs = this.#nowMs()

@@ -1,7 +1,7 @@
 // The structured log, on stderr. stdout carries only the line that says that the broker is ready.
 //
-// Each thread creates its own log, which writes synchronously to file descriptor 2, so that the last lines of a dying process
-// are not lost. Nothing may log a line for each record or each request.
+// Each thread creates its own log, which writes synchronously to file descriptor 2, so that the last lines of a dying
+// process are not lost. Nothing may log a line for each record or each request.
 import { isatty } from 'node:tty'
 import type * as Pino from 'pino'
 import type { DestinationStream, Logger } from 'pino'

@@ -1,5 +1,5 @@
-// The process metrics of Prometheus' client libraries, under the same names, so that generic dashboards and alerts work. Also
-// the build info.
+// The process metrics of Prometheus' client libraries, under the same names, so that generic dashboards and alerts
+// work. Also the build info.
 //
 // They are read from /proc at each scrape. A value that is not available is omitted.
 

@@ -4,11 +4,13 @@
 //           | head   | tail   | slot 0 | slot 1 | …             |
 //           reader's writer's  64 bytes each: one cache line
 //
-// Each word has one writer: only the reader writes `head` (the messages it has taken), and only the writer writes `tail` (the
-// messages it has published). Each has its own cache line. The counts wrap at 2^32, and the capacity is a power of two.
+// Each word has one writer: only the reader writes `head` (the messages it has taken), and only the writer writes
+// `tail` (the messages it has published). Each has its own cache line. The counts wrap at 2^32, and the capacity is a
+// power of two.
 //
-// A ring never fills: a sender holds a credit for every request it may send (`SharedMemory.ringCredits`), and a request's credit
-// also reserves its response's slot in the ring of the other direction. Messages that hold no credit leave room for both.
+// A ring never fills: a sender holds a credit for every request it may send (`SharedMemory.ringCredits`), and a
+// request's credit also reserves its response's slot in the ring of the other direction. Messages that hold no credit
+// leave room for both.
 import { assert } from '../lib/assert.ts'
 
 export const HEAD_WORD = 0

@@ -17,7 +17,10 @@ export class RingReader {
     this.#taken = Atomics.load(this.#words, HEAD_WORD)
   }
 
-  /** Handles only the messages published before this call, so that a busy sender cannot stall the tick. Returns their number. */
+  /**
+   * Handles only the messages published before this call, so that a busy sender cannot stall the tick. Returns their
+   * number.
+   */
   poll(): number {
     // Acquires the words of every slot before the writer's `tail`.
     const published = Atomics.load(this.#words, TAIL_WORD)

@@ -1,9 +1,9 @@
-// Flags that say which threads sleep, and which have new messages in a ring. A thread is woken only if it has set its sleep
-// flag, so that a message to a busy thread costs no system call. A thread polls its rings only if it has news, so that a tick
-// costs the same with any number of shards.
+// Flags that say which threads sleep, and which have new messages in a ring. A thread is woken only if it has set its
+// sleep flag, so that a message to a busy thread costs no system call. A thread polls its rings only if it has news, so
+// that a tick costs the same with any number of shards.
 //
-// No wake-up is lost: the sleeper stores its flag, then checks for news once more; the sender publishes, stores the news, then
-// takes the flag. Both steps are sequentially consistent, so at least one thread sees the other's store.
+// No wake-up is lost: the sleeper stores its flag, then checks for news once more; the sender publishes, stores the
+// news, then takes the flag. Both steps are sequentially consistent, so at least one thread sees the other's store.
 // No message is lost: the receiver takes the news before it reads its rings.
 const WORDS_PER_THREAD = 16 // a cache line each
 const SLEEPS = 0

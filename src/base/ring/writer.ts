@@ -44,7 +44,10 @@ export class RingWriter {
     return this.#claimed !== this.#published
   }
 
-  /** Publishes all claimed messages at once, and returns true if there were any. Called for each tick, not for each message. */
+  /**
+   * Publishes all claimed messages at once, and returns true if there were any. Called for each tick, not for each
+   * message.
+   */
   publish(): boolean {
     if (this.#claimed === this.#published) return false
     this.#published = this.#claimed

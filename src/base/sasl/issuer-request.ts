@@ -1,4 +1,5 @@
-// Sends one HTTP request to the issuer of bearer tokens. It follows no redirect, so a secret goes to the configured URL only.
+// Sends one HTTP request to the issuer of bearer tokens. It follows no redirect, so a secret goes to the configured URL
+// only.
 import { once } from 'node:events'
 import type { IncomingMessage } from 'node:http'
 import type { RequestOptions } from 'node:https'

@@ -1,4 +1,5 @@
-// The computations of SCRAM (RFC 5802) that clients and servers share. Passwords are plain UTF-8 without SASLprep, as in Kafka.
+// The computations of SCRAM (RFC 5802) that clients and servers share. Passwords are plain UTF-8 without SASLprep, as
+// in Kafka.
 import { createHash, createHmac, pbkdf2 } from 'node:crypto'
 import { promisify } from 'node:util'
 import type { ScramKeys, ScramMechanism } from '../model/scram.ts'

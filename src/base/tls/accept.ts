@@ -11,7 +11,10 @@ export interface AcceptedTls {
   readonly certificate: Uint8Array | null
 }
 
-/** Resolves to the reason if the handshake fails, which is empty for a peer that left without a word. The caller closes `raw` then. */
+/**
+ * Resolves to the reason if the handshake fails, which is empty for a peer that left without a word. The caller closes
+ * `raw` then.
+ */
 export function acceptTls(raw: Socket, options: TlsOptions, timeoutMs: number): Promise<AcceptedTls | string> {
   const { peerCertificate } = options
   const socket = new (nodeTls().TLSSocket)(raw, {

@@ -1,4 +1,5 @@
-// Reads and writes ASN.1 with node-forge, which is loaded on first use. Bytes are binary strings there, and buffers here.
+// Reads and writes ASN.1 with node-forge, which is loaded on first use. Bytes are binary strings there, and buffers
+// here.
 
 import type * as Forge from 'node-forge'
 import { requireLibrary } from '../lib/libraries.ts'

@@ -1,4 +1,5 @@
-// Issues certificates (RFC 5280) with P-256 keys: an authority, and certificates that serve both as server and as client.
+// Issues certificates (RFC 5280) with P-256 keys: an authority, and certificates that serve both as server and as
+// client.
 import { createHash, createPrivateKey, generateKeyPairSync, type KeyObject, sign, X509Certificate } from 'node:crypto'
 import { isIPv4, isIPv6 } from 'node:net'
 import { domainToASCII } from 'node:url'
@@ -19,7 +20,10 @@ export interface CertificateRequest {
   /** Host names and addresses. A client needs none. */
   readonly hosts: readonly string[]
   readonly days: number
-  /** When the days begin. Without it they begin now, and the certificate is valid an hour earlier, for clocks that are behind. */
+  /**
+   * When the days begin. Without it they begin now, and the certificate is valid an hour earlier, for clocks that are
+   * behind.
+   */
   readonly notBefore?: Date | number
 }
 

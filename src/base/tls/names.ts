@@ -1,4 +1,5 @@
-// Converts between X.500 names and their text in RFC 2253, as Java writes it. ACLs name users by that text, to the letter.
+// Converts between X.500 names and their text in RFC 2253, as Java writes it. ACLs name users by that text, to the
+// letter.
 import { isUtf8 } from 'node:buffer'
 import {
   type Asn1,

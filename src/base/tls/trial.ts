@@ -1,4 +1,5 @@
-// Tries a certificate in a handshake in memory, so that OpenSSL judges it as a peer would: its chain, uses, key and host names.
+// Tries a certificate in a handshake in memory, so that OpenSSL judges it as a peer would: its chain, uses, key and
+// host names.
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import type { TlsOptions } from '../native/tls-contract.ts'

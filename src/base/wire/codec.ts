@@ -1,7 +1,8 @@
 // The two objects that are generated for each API off the hot path.
 //
-// `heartbeatApi` is the client's half, which `Client.request` takes. `heartbeatCodec` encodes and decodes in both directions. They are
-// separate because a bundler keeps all of an object or none of it, and the command line tool should not load the server's half.
+// `heartbeatApi` is the client's half, which `Client.request` takes. `heartbeatCodec` encodes and decodes in both
+// directions. They are separate because a bundler keeps all of an object or none of it, and the command line tool
+// should not load the server's half.
 import type { Api } from './generated/apis.ts'
 import type { Reader } from './reader.ts'
 import type { Writer } from './writer.ts'
@@ -9,7 +10,9 @@ import type { Writer } from './writer.ts'
 type Read<Message> = (reader: Reader, version: number) => Message
 type Write<Message> = (writer: Writer, version: number, message: Message) => void
 
-/** A response as a handler returns it. The gate (server/api/gate.ts) adds throttle_time_ms; without one, 0 is encoded. */
+/**
+ * A response as a handler returns it. The gate (server/api/gate.ts) adds throttle_time_ms; without one, 0 is encoded.
+ */
 export type Unthrottled<Response> = Omit<Response, 'throttleTimeMs'>
 
 export interface Codec<Request, Response> extends Api {

@@ -1,4 +1,5 @@
-// Decodes and encodes what consumers put into JoinGroup and SyncGroup. Brokers pass these bytes on unchecked, so they may be anything.
+// Decodes and encodes what consumers put into JoinGroup and SyncGroup. Brokers pass these bytes on unchecked, so they
+// may be anything.
 import { DecodeError } from './errors.ts'
 import {
   type ConsumerProtocolAssignment,
@@ -24,7 +25,9 @@ export function readSubscription(bytes: Uint8Array): ConsumerProtocolSubscriptio
   return readVersioned(bytes, readConsumerProtocolSubscription)
 }
 
-/** Returns null if the bytes are not a subscription, or name too many topics. Whatever follows the topics is not read. */
+/**
+ * Returns null if the bytes are not a subscription, or name too many topics. Whatever follows the topics is not read.
+ */
 export function subscribedTopicsOf(metadata: Uint8Array): readonly string[] | null {
   return readVersioned(metadata, (reader) => {
     const count = reader.readArrayCount(false, 2, 16)

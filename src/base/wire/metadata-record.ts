@@ -12,14 +12,20 @@ import type { Writer } from './writer.ts'
 const FRAME_VERSION = 1
 
 /**
- * No broker can have this id, so no request describes or alters its configs. It must be an integer: a controller of Apache Kafka exits
- * when it replays a broker config with any other name.
+ * No broker can have this id, so no request describes or alters its configs. It must be an integer: a controller of
+ * Apache Kafka exits when it replays a broker config with any other name.
  */
 export const HIDDEN_BROKER = '-1'
-/** Earlier builds stored the hidden configs under this resource. They are read as those of `HIDDEN_BROKER`, so no new snapshot has it. */
+/**
+ * Earlier builds stored the hidden configs under this resource. They are read as those of `HIDDEN_BROKER`, so no new
+ * snapshot has it.
+ */
 const FORMER_HIDDEN = { type: 4, name: 'millrace' }
 
-/** The records that Apache Kafka may have written and millrace only keeps, by key. Kafka 4 itself ignores the migration state. */
+/**
+ * The records that Apache Kafka may have written and millrace only keeps, by key. Kafka 4 itself ignores the migration
+ * state.
+ */
 const keptKinds: ReadonlyMap<number, string> = new Map([[21, 'the state of a migration']])
 
 /** Such a record, undecoded. It is preserved, so that a node which acts on it finds it again. */

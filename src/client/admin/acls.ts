@@ -60,7 +60,10 @@ export async function allAcls(client: Client): Promise<Acl[]> {
   return resources.flatMap(({ acls, ...resource }) => acls.map((entry) => ({ ...resource, ...entry })))
 }
 
-/** Rejects before any of the ACLs is created: an older controller would store a range without effect, and a newer one the allows alone. */
+/**
+ * Rejects before any of the ACLs is created: an older controller would store a range without effect, and a newer one
+ * the allows alone.
+ */
 export async function requireHostRanges(client: Client, acls: readonly Acl[]): Promise<void> {
   if (!acls.some(({ host }) => host.includes('/'))) return
   const { finalizedFeatures } = await client.request(apiVersionsApi, SOFTWARE)

@@ -1,4 +1,5 @@
-// The admin requests that go to the leaders of partitions: offsets, record deletions, producer states and transaction markers.
+// The admin requests that go to the leaders of partitions: offsets, record deletions, producer states and transaction
+// markers.
 
 import { chunksOf } from '../../base/lib/chunks.ts'
 import { ErrorCode, errorName } from '../../base/model/error-codes.ts'
@@ -57,7 +58,10 @@ export class Cluster extends Brokers {
     return this.callLeaders<FoundOffset>(wanted, { offset: -1 }, send, timestamp < 0 ? this.timeoutMs : NO_TIMEOUT)
   }
 
-  /** Resolves to a look-up of replica lag in records. It gives null if the lag is unknown, and undefined if the leader is Apache Kafka. */
+  /**
+   * Resolves to a look-up of replica lag in records. It gives null if the lag is unknown, and undefined if the leader
+   * is Apache Kafka.
+   */
   async replicaLags(
     wanted: readonly (TopicPartition & { readonly leader: number | null; readonly replicas: readonly number[] })[],
   ): Promise<(partition: TopicPartition, replica: number) => number | null | undefined> {

@@ -1,8 +1,8 @@
 // Tracks which dead letters of a share group have been returned, and finds the record that a letter stands for. Both
 // `millrace group redrive` and the console's retry use this.
 //
-// The consumer group GROUP.redrive has an offset for each partition of the dead-letter topic, before which all letters are
-// returned. The offset's metadata lists the later ones that were returned singly.
+// The consumer group GROUP.redrive has an offset for each partition of the dead-letter topic, before which all letters
+// are returned. The offset's metadata lists the later ones that were returned singly.
 import { DEAD_LETTER_HEADER, DEAD_LETTERS_TOPIC } from '../../base/config/groups/dead-letter-topics.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { type Client, throwIfError } from '../client.ts'

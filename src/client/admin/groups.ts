@@ -59,7 +59,10 @@ export interface GroupOffset extends TopicPartition {
   /** The topic's retention keeps the records that the group has not consumed (millrace.retention.hold.groups). */
   readonly isWaitedFor: boolean
   readonly member: GroupMember | null
-  /** The time until retention may delete unread records, at the group's pace. It is absent for never, and null if it is unknown. */
+  /**
+   * The time until retention may delete unread records, at the group's pace. It is absent for never, and null if it is
+   * unknown.
+   */
   readonly secondsToDataLoss?: number | null
   /** Only a share group has these. */
   readonly records?: ShareRecordCounts
@@ -77,13 +80,19 @@ export interface GroupDescription {
   readonly unknown: readonly FoundOffset[]
 }
 
-/** Returns a number that grows by one for each record that the group is done with. A share group settles records out of order. */
+/**
+ * Returns a number that grows by one for each record that the group is done with. A share group settles records out of
+ * order.
+ */
 export function progressOf({ currentOffset, logEndOffset, lag, records }: GroupOffset): number | null {
   if (records === undefined) return currentOffset
   return logEndOffset === null || lag === null ? null : logEndOffset - lag
 }
 
-/** Resolves to the groups of all coordinators, and a line for each reason why some may be missing. Empty filters match all groups. */
+/**
+ * Resolves to the groups of all coordinators, and a line for each reason why some may be missing. Empty filters match
+ * all groups.
+ */
 export async function listAllGroups(cluster: Cluster, statesFilter: string[] = [], typesFilter: string[] = []) {
   const listed: (ListedGroup & { readonly coordinator: number })[] = []
   const gaps = await cluster.eachCoordinator(OFFSETS_TOPIC, async (broker, coordinator) => {
@@ -215,7 +224,10 @@ export type DescribedMembers = Omit<GroupDescription, 'offsets' | 'unknown'> & {
   readonly errorCode: number
 }
 
-/** Describes groups of one coordinator. DescribeGroups calls a group of another kind dead, so such groups are asked for again. */
+/**
+ * Describes groups of one coordinator. DescribeGroups calls a group of another kind dead, so such groups are asked for
+ * again.
+ */
 export async function describeAt(coordinator: Client, groupIds: string[]): Promise<DescribedMembers[]> {
   const { groups } = await coordinator.request(describeGroups, { groups: groupIds, includeAuthorizedOperations: false })
   const found = new Map<string, DescribedMembers>()
@@ -243,7 +255,10 @@ export async function describeAt(coordinator: Client, groupIds: string[]): Promi
   return groups.map((group) => found.get(group.groupId) ?? ofClassicGroup(group))
 }
 
-/** Resolves to the group's last rebalances, oldest first. Throws a `RefusedError`, also if the coordinator keeps no history. */
+/**
+ * Resolves to the group's last rebalances, oldest first. Throws a `RefusedError`, also if the coordinator keeps no
+ * history.
+ */
 export function historyOf(cluster: Cluster, groupId: string): Promise<Rebalance[]> {
   return cluster.callGroupCoordinator(groupId, async (coordinator) => {
     const request = { groupIds: [groupId], includeAuthorizedOperations: false, onlyHistory: true, onlyForecasts: false }

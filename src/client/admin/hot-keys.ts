@@ -1,7 +1,7 @@
 // Finds the partitions and the keys that take most of a topic's recent records.
 //
-// The log already holds every key, so it is sampled when somebody asks. Producers pay nothing, the leaders may be Apache Kafka's, and
-// the broker's ACLs decide who sees the keys.
+// The log already holds every key, so it is sampled when somebody asks. Producers pay nothing, the leaders may be
+// Apache Kafka's, and the broker's ACLs decide who sees the keys.
 import { createHash } from 'node:crypto'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { ShownBytes } from '../../base/model/shown-bytes.ts'
@@ -19,7 +19,10 @@ const PLACES_MIN = 4
 const RECORDS_PER_PLACE = 100
 /** A fetch waits only for records that come from the tier. */
 const FETCH = { maxBytes: 128 << 10, maxWaitMs: 1000 }
-/** A key is hot if it has this multiple of the median key's share, and is neither rare in the sample nor small in the topic. */
+/**
+ * A key is hot if it has this multiple of the median key's share, and is neither rare in the sample nor small in the
+ * topic.
+ */
 const HOT_FACTOR = 2
 const SAMPLED_MIN = 30
 const SHARE_MIN = 0.01

@@ -77,7 +77,10 @@ export async function viewMirrors(cluster: Cluster, stored: StoredMirrors): Prom
   return { ...stored, topics, brokers, passes: responded.flatMap(({ passes }) => passes) }
 }
 
-/** Each change stands or falls by itself. `isStale` says that one was decided on an older state, and must be decided again. */
+/**
+ * Each change stands or falls by itself. `isStale` says that one was decided on an older state, and must be decided
+ * again.
+ */
 export async function changeMirrors(cluster: Cluster, changes: Partial<MirrorChanges>) {
   const { links = [], topics = [], removedLinks = [], forgottenTopics = [] } = changes
   const outcome = { isStale: false, errors: [] as string[] }

@@ -1,4 +1,5 @@
-// Finds the open transactions of partitions, and matches each with its transactional id, which only the coordinators know (KIP-664).
+// Finds the open transactions of partitions, and matches each with its transactional id, which only the coordinators
+// know (KIP-664).
 import { coordinatorPartition } from '../../base/model/coordinator-partition.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { TRANSACTIONS_TOPIC } from '../../base/model/ids.ts'
@@ -23,7 +24,10 @@ export interface OpenTransaction extends TopicPartition {
   readonly owner: TransactionState | null
 }
 
-/** Lists the partitions' open transactions by offset, and the partitions that failed. Throws a `RefusedError` if a coordinator is missing. */
+/**
+ * Lists the partitions' open transactions by offset, and the partitions that failed. Throws a `RefusedError` if a
+ * coordinator is missing.
+ */
 export async function openTransactionsIn(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
@@ -32,7 +36,8 @@ export async function openTransactionsIn(
   const unowned = openIn(found)
   const owners = await ownersOf(cluster, new Set(unowned.map(({ producer }) => producer.producerId)))
   const open = unowned.map((each) => ({ ...each, owner: owners.find((owner) => isOwnerOf(each, owner)) ?? null }))
-  // A transaction that ended after the partition was queried is unknown to the coordinators too, so suspects are checked again.
+  // A transaction that ended after the partition was queried is unknown to the coordinators too, so suspects are
+  // checked again.
   const suspects = open.filter(({ owner }) => owner === null).map(({ topic, partition }) => ({ topic, partition }))
   const again = suspects.length === 0 ? [] : await cluster.producers(suspects)
   const stillOpen = new Set(openIn(again).map(keyOf))
@@ -75,7 +80,10 @@ function isOwnerOf(
   )
 }
 
-/** Resolves to the producers' open transactions. Throws a `RefusedError` unless every coordinator responds: a missing one may own any. */
+/**
+ * Resolves to the producers' open transactions. Throws a `RefusedError` unless every coordinator responds: a missing
+ * one may own any.
+ */
 async function ownersOf(cluster: Cluster, producerIds: ReadonlySet<number>): Promise<TransactionState[]> {
   if (producerIds.size === 0) return []
   const { listed, gaps } = await listedTransactions(cluster, { states: OPEN_TRANSACTION_STATES, producerIds })
@@ -112,7 +120,10 @@ export async function listedTransactions(
   return { listed: lists.flat(), gaps }
 }
 
-/** Returns the epoch that fences the transaction's marker in the partition, or null. `epochs` are the leader epochs of the coordinators. */
+/**
+ * Returns the epoch that fences the transaction's marker in the partition, or null. `epochs` are the leader epochs of
+ * the coordinators.
+ */
 export function fencingEpochOf(
   { producer }: OpenTransaction,
   { transactionalId, transactionState, producerEpoch }: TransactionState,

@@ -1,6 +1,7 @@
 // Counts the records that came to each partition in the last minutes.
 //
-// A millrace leader knows when records came. For the time before it started or caught up, and at Apache Kafka, the records' timestamps stand in.
+// A millrace leader knows when records came. For the time before it started or caught up, and at Apache Kafka, the
+// records' timestamps stand in.
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { ARRIVED_PARTLY, arrivedWithin, EARLIEST, LATEST } from '../../base/model/offset-marks.ts'
 import type { TopicPartition } from '../partitions.ts'

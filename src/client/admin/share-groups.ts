@@ -1,4 +1,5 @@
-// Reads and changes the start offsets of share groups (KIP-932), and gets the counts of their records from the partitions' leaders.
+// Reads and changes the start offsets of share groups (KIP-932), and gets the counts of their records from the
+// partitions' leaders.
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { OPENING_EPOCH } from '../../base/model/protocol-values.ts'
 import { type Uuid, ZERO_UUID } from '../../base/model/uuid.ts'
@@ -113,7 +114,10 @@ export async function shareCountsOf(
   return new Map(found.map((each, i) => [nameOf(each), countsOf(each, offsets[i]!)]))
 }
 
-/** Creates the group if it does not exist. Resolves to the result of each partition, and throws a `RefusedError` for the group. */
+/**
+ * Creates the group if it does not exist. Resolves to the result of each partition, and throws a `RefusedError` for the
+ * group.
+ */
 export async function alterShareOffsets(
   coordinator: Client,
   groupId: string,

@@ -19,7 +19,9 @@ export interface NewTopic {
   readonly config?: readonly NamedValue[]
 }
 
-/** Resolves to the named topics, or to all if `names` is null. Topics are sorted by name, and their partitions by index. */
+/**
+ * Resolves to the named topics, or to all if `names` is null. Topics are sorted by name, and their partitions by index.
+ */
 export async function topicsOf(client: Client, names: readonly string[] | null): Promise<MetadataResponseTopic[]> {
   const { topics } = await metadataOf(client, names)
   for (const { partitions } of topics) partitions.sort((a, b) => a.partitionIndex - b.partitionIndex)

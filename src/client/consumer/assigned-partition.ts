@@ -22,7 +22,9 @@ export class AssignedPartition<Each extends Item> implements TopicPartition {
   committed = -1
   /** The offset that the program has stored, if it stores them. */
   stored: number | null = null
-  /** The group is to go on here, after a seek or a record that is given up. It is set only while the partition stops. */
+  /**
+   * The group is to go on here, after a seek or a record that is given up. It is set only while the partition stops.
+   */
   resumeMark: Mark | null = null
   /** Transactions commit its offsets, so a commit of the member could only set them back. */
   isTransactional = false

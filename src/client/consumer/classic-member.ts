@@ -1,4 +1,5 @@
-// A member in the classic protocol, with the `range` assignor, which all clients support. A rebalance stops all of its partitions.
+// A member in the classic protocol, with the `range` assignor, which all clients support. A rebalance stops all of its
+// partitions.
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { readAssignment, subscribedTopicsOf } from '../../base/wire/consumer-protocol.ts'
 import type { JoinGroupResponseMember } from '../../base/wire/generated/11-join-group.ts'

@@ -1,4 +1,5 @@
-// A member in the consumer protocol (KIP-848). The coordinator assigns, and a rebalance stops only the partitions that move.
+// A member in the consumer protocol (KIP-848). The coordinator assigns, and a rebalance stops only the partitions that
+// move.
 import { groupBy } from '../../base/lib/group-by.ts'
 import { realRandom } from '../../base/lib/real-env.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
@@ -82,7 +83,9 @@ export class ConsumerMember implements Member {
     })
   }
 
-  /** The first assignments may lack partitions that other members still have, or that the coordinator has yet to assign. */
+  /**
+   * The first assignments may lack partitions that other members still have, or that the coordinator has yet to assign.
+   */
   async isSettled(): Promise<boolean> {
     const { coordinator, groupId } = this.#options
     if (this.target === null) return false

@@ -124,7 +124,8 @@ export class Fetcher<Each extends Item> {
   /** Sends the requests that are due. */
   run(): void {
     const { bytesMax, usedBytes } = this.#options.budget
-    // A consumer that has nothing to handle may always fetch, so that neither a stuck one nor a paused partition stops it.
+    // A consumer that has nothing to handle may always fetch, so that neither a stuck one nor a paused partition stops
+    // it.
     if (usedBytes < bytesMax || !this.#holdsWork()) this.#loop.run()
   }
 

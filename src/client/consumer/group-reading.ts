@@ -1,7 +1,8 @@
 // Keeps a reading's partitions equal to what its group assigns, and commits their offsets. It runs beside the handlers.
 //
 // Invariants: An offset is committed only after the records before it are finished.
-//             A partition is given up only after its handlers have ended and its offset is committed, unless the member is fenced.
+//             A partition is given up only after its handlers have ended and its offset is committed, unless the member
+//             is fenced.
 import { realClock } from '../../base/lib/real-env.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { NO_EPOCH } from '../../base/model/ids.ts'
@@ -53,13 +54,18 @@ export class GroupReading<Each extends Item> {
   member: Member
   readonly #reading: Reading<Each>
   readonly #options: GroupOptions<Each>
-  /** By topic id. Partitions from this number on were added since the reading began, as are all of a topic that is not here. */
+  /**
+   * By topic id. Partitions from this number on were added since the reading began, as are all of a topic that is not
+   * here.
+   */
   readonly #firstAdded: ReadonlyMap<string, number>
   /** By name, the partitions that the program knows as its own. One that begins again stays among them. */
   readonly #announced = new Map<string, TopicPartition>()
   /** By name, where the program wants a partition to go on. */
   readonly #sought = new Map<string, Start>()
-  /** By name, how far a former partition had come. It counts if the partition returns with the same committed offset. */
+  /**
+   * By name, how far a former partition had come. It counts if the partition returns with the same committed offset.
+   */
   readonly #carried = new Map<string, { readonly topicId: string; readonly committed: number; readonly mark: Mark }>()
   #committing: Promise<unknown> = Promise.resolve()
   #commitAtMs = 0
@@ -104,7 +110,9 @@ export class GroupReading<Each extends Item> {
     reading.end()
   }
 
-  /** Resolves to whether the member has all that the group has in store for it, and knows where each partition begins. */
+  /**
+   * Resolves to whether the member has all that the group has in store for it, and knows where each partition begins.
+   */
   async isReady(): Promise<boolean> {
     if (this.#options.topics.size === 0) return true
     const isLocated = () =>
@@ -122,7 +130,9 @@ export class GroupReading<Each extends Item> {
     return (await this.member.isSettled()) && isLocated()
   }
 
-  /** The partition goes on at `start` once its running handlers have ended. Returns false if it is not this member's. */
+  /**
+   * The partition goes on at `start` once its running handlers have ended. Returns false if it is not this member's.
+   */
   seek(name: string, start: Start): boolean {
     const partition = this.#reading.partitions.get(name)
     if (partition === undefined) return false
@@ -198,14 +208,20 @@ export class GroupReading<Each extends Item> {
     this.#reconcile()
   }
 
-  /** Returns the place that the program has sought, if the partition has not begun there, and it is not committed either. */
+  /**
+   * Returns the place that the program has sought, if the partition has not begun there, and it is not committed
+   * either.
+   */
   #pendingSeekOf({ name, position, resumeMark, committed }: AssignedPartition<Each>): Start | undefined {
     if (this.#sought.has(name)) return this.#sought.get(name)
     if (resumeMark !== null) return resumeMark.offset === committed ? undefined : { offset: resumeMark.offset }
     return position?.offset === null ? position.sought : undefined
   }
 
-  /** The next owner learns of a seek only by the commit. One that cannot be looked up stays pending, and is reported as dropped. */
+  /**
+   * The next owner learns of a seek only by the commit. One that cannot be looked up stays pending, and is reported as
+   * dropped.
+   */
   async #markSeeks(leaving: readonly AssignedPartition<Each>[]): Promise<void> {
     const marking = leaving.map(async (partition) => {
       const start = this.#pendingSeekOf(partition)

@@ -1,4 +1,5 @@
-// Decides what follows when a handler throws: another attempt after a backoff, a new start of its partition, or giving its record up.
+// Decides what follows when a handler throws: another attempt after a backoff, a new start of its partition, or giving
+// its record up.
 
 import { backoffMsAfter } from '../../base/lib/backoff.ts'
 import { NO_EPOCH } from '../../base/model/ids.ts'

@@ -48,7 +48,10 @@ export async function commitAsMember(
   )
 }
 
-/** An older coordinator goes by names. Asking it for the ids first leaves only one round trip in which a topic can be replaced. */
+/**
+ * An older coordinator goes by names. Asking it for the ids first leaves only one round trip in which a topic can be
+ * replaced.
+ */
 async function ofPresentTopics(coordinator: Client, offsets: readonly OffsetToCommit[]): Promise<OffsetToCommit[]> {
   const { topics } = await metadataOf(coordinator, new Set(offsets.map(({ topic }) => topic)))
   const presentIds = new Set(topics.map(({ topicId }) => topicId))

@@ -9,8 +9,8 @@ import type { Notify } from '../routing/retries.ts'
 import type { Bounds, Start } from './positions.ts'
 
 /**
- * The reader begins at the start of its range, at the start of a partition that was added since, at a place that the program has
- * sought, or at a group's committed offset.
+ * The reader begins at the start of its range, at the start of a partition that was added since, at a place that the
+ * program has sought, or at a group's committed offset.
  */
 export type Origin =
   | 'from'
@@ -35,7 +35,10 @@ export class PartitionPosition {
   #end = Number.POSITIVE_INFINITY
   /** The next offset to fetch; null before the first `locate`. */
   offset: number | null = null
-  /** The leader epoch of the batch before `offset`. With it the leader detects that records which were read are lost (KIP-320). */
+  /**
+   * The leader epoch of the batch before `offset`. With it the leader detects that records which were read are lost
+   * (KIP-320).
+   */
   lastEpoch = NO_EPOCH
   /** It is true at first, and after the leader has found `offset` out of range. */
   needsBounds = true

@@ -1,7 +1,8 @@
 // The fetched records of one partition, until their handlers have finished. Pure.
 //
 // Batches are decoded only when a handler is free for them.
-// Invariants: Every record before `mark` is finished. Tasks of one key, or without keys all tasks, run one after the other.
+// Invariants: Every record before `mark` is finished. Tasks of one key, or without keys all tasks, run one after the
+// other.
 import { Queue } from '../../base/lib/queue.ts'
 import { batchBaseOffset, batchLastOffset, batchLeaderEpoch } from '../../base/wire/record-batch.ts'
 import { plainBatch, viewOf } from '../records.ts'
@@ -156,7 +157,10 @@ export class PartitionWork<Each extends Item> {
     if (records.length === 0) this.finish(last)
   }
 
-  /** Returns the bytes that decompression has taken. The records before a malformed batch are handled first: then it returns -1. */
+  /**
+   * Returns the bytes that decompression has taken. The records before a malformed batch are handled first: then it
+   * returns -1.
+   */
   #decodeBatch(records: Each[], batch: Uint8Array, { from, to }: Chunk): number {
     const first = records.length
     try {

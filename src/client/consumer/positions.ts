@@ -51,7 +51,8 @@ export async function boundsOf(
     const found = new Map(listed.map((each) => [each.partition, each]))
     return partitions.map((each) => found.get(each) ?? { errorCode: ErrorCode.UnknownTopicOrPartition, offset: -1 })
   }
-  // In this order, an end below the high watermark proves an open transaction, and no record of the time lies before the end unseen.
+  // In this order, an end below the high watermark proves an open transaction, and no record of the time lies before
+  // the end unseen.
   const logStarts = await list(EARLIEST)
   const highWatermarks = await list(LATEST, 'read_uncommitted')
   const ends = isolation === 'read_uncommitted' ? highWatermarks : await list(LATEST)

@@ -1,4 +1,5 @@
-// Runs the handlers of a set of partitions: the driver of their `PartitionWork`. A group, or the caller, chooses the set.
+// Runs the handlers of a set of partitions: the driver of their `PartitionWork`. A group, or the caller, chooses the
+// set.
 import { Alarm } from '../../base/lib/alarm.ts'
 import { Queue } from '../../base/lib/queue.ts'
 import { realClock } from '../../base/lib/real-env.ts'
@@ -27,7 +28,10 @@ export interface ReadingOptions<Each extends Item> extends Range {
   /** `handle` takes all of a task's records, and resolves to how many it has finished. */
   readonly isBulk: boolean
   decoderOf(partition: AssignedPartition<Each>): Decode<Each>
-  /** Each call of `handle` gets a signal of its own, which costs more than a short handler. Otherwise it gets its partition's. */
+  /**
+   * Each call of `handle` gets a signal of its own, which costs more than a short handler. Otherwise it gets its
+   * partition's.
+   */
   readonly hasOwnSignals?: boolean
   /** Without it, a record that fails is retried for ever. */
   readonly givingUp?: GivingUp<Each> | undefined

@@ -1,4 +1,5 @@
-// The fetch loop of consumers and mirrors. Each leader has one round in flight and a fetch session, and none waits for another.
+// The fetch loop of consumers and mirrors. Each leader has one round in flight and a fetch session, and none waits for
+// another.
 //
 // The reader says which partitions are due, and what a round does before and after its Fetch request.
 import { groupBy } from '../../base/lib/group-by.ts'
@@ -76,7 +77,9 @@ export class FetchLoop<Source> {
     return this.#lanes.keys()
   }
 
-  /** Begins the rounds that are due. Returns whether a leader has none in flight, so that the reader has to call again. */
+  /**
+   * Begins the rounds that are due. Returns whether a leader has none in flight, so that the reader has to call again.
+   */
   run(): boolean {
     const reader = this.#reader
     const nowMs = realClock.nowMs()

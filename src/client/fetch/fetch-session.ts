@@ -1,5 +1,5 @@
-// Turns what a reader wants of one leader into incremental Fetch requests (KIP-227), and their responses back into one result
-// for each partition. Pure.
+// Turns what a reader wants of one leader into incremental Fetch requests (KIP-227), and their responses back into one
+// result for each partition. Pure.
 //
 // Invariant: `#entries` is what the leader's session has, unless the next request is a full one.
 import { groupBy } from '../../base/lib/group-by.ts'
@@ -9,7 +9,10 @@ import { listOf } from '../../base/wire/rows.ts'
 import type { TopicPartition } from '../partitions.ts'
 import { type FetchBounds, fetchRequest } from '../record-requests.ts'
 
-/** A session saves some 70 bytes for each idle partition. For fewer than these, that is not worth one of a broker's 1,000 slots. */
+/**
+ * A session saves some 70 bytes for each idle partition. For fewer than these, that is not worth one of a broker's
+ * 1,000 slots.
+ */
 const SESSION_PARTITIONS_MIN = 4
 
 /** This is one partition's part of a Fetch request. `source` is the reader's own object for it. */
@@ -48,7 +51,10 @@ interface Entry<Source> {
 
 export class FetchSession<Source> {
   readonly #epoch = new FetchSessionEpoch()
-  /** By the topic's id or name, and then by partition. Entries outlast requests, because an idle reader's round trip waits for this work. */
+  /**
+   * By the topic's id or name, and then by partition. Entries outlast requests, because an idle reader's round trip
+   * waits for this work.
+   */
   readonly #entries = new Map<string, Map<number, Entry<Source>>>()
   /** The entries of the last request, in its order. */
   #lastWanted: Entry<Source>[] = []

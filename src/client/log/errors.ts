@@ -1,5 +1,5 @@
-// Defines the errors of the Node API. All extend `EngineError`. `name` and `code` tell them apart, also across two copies of
-// this package.
+// Defines the errors of the Node API. All extend `EngineError`. `name` and `code` tell them apart, also across two
+// copies of this package.
 import { ErrorCode } from '../../base/model/error-codes.ts'
 
 /** The base class of the errors of the engine, and of a connected log. */

@@ -95,8 +95,8 @@ export function forEachRecord(
 }
 
 /**
- * @internal Returns the batches in `bytes` that have records from `offset` on, and the next offset to read. `bytes` must hold
- * whole batches. Transaction markers are left out. Throws a LogReadError for a corrupt batch.
+ * @internal Returns the batches in `bytes` that have records from `offset` on, and the next offset to read. `bytes`
+ * must hold whole batches. Transaction markers are left out. Throws a LogReadError for a corrupt batch.
  */
 export function batchesOf(
   bytes: Uint8Array,

@@ -1,7 +1,9 @@
-// Gathers records into batches, for the engine and for the network. Hot: a record that nobody awaits costs no allocation.
+// Gathers records into batches, for the engine and for the network. Hot: a record that nobody awaits costs no
+// allocation.
 //
-// Owner: the calling thread. A partition has at most one open batch. It closes when it is full, by a flush, when memory is
-// short, or at the end of the event loop's turn. While its partition has many batches in flight it keeps gathering instead.
+// Owner: the calling thread. A partition has at most one open batch. It closes when it is full, by a flush, when memory
+// is short, or at the end of the event loop's turn. While its partition has many batches in flight it keeps gathering
+// instead.
 import { Pool } from '../../base/lib/pool.ts'
 import { realClock } from '../../base/lib/real-env.ts'
 import { clearTimeout, setImmediate, setTimeout } from '../../base/lib/timers.ts'

@@ -9,7 +9,9 @@ import type { AwaitedAppend } from './awaited-append.ts'
 type Resolve = (result: number | SentRecord) => void
 type Reject = (reason: EngineError) => void
 
-/** Each record has three entries: its index in the batch (inverted if it wants only its offset), and the two functions. */
+/**
+ * Each record has three entries: its index in the batch (inverted if it wants only its offset), and the two functions.
+ */
 const ENTRIES = 3
 
 export class AwaitedRecords {

@@ -1,5 +1,5 @@
-// Says on standard error how many records a process leaves behind when it exits without closing its log. No I/O but that is
-// possible any more by then.
+// Says on standard error how many records a process leaves behind when it exits without closing its log. No I/O but
+// that is possible any more by then.
 import { writeSync } from 'node:fs'
 import { unstoredInWords } from '../log/errors.ts'
 import type { Accumulator } from './accumulator.ts'

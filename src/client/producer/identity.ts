@@ -43,7 +43,10 @@ export class IdempotentIdentity implements Identity {
   }
 }
 
-/** With a transactional id it goes to the coordinator. It fences the id's producer, or with `current` only raises its own epoch. */
+/**
+ * With a transactional id it goes to the coordinator. It fences the id's producer, or with `current` only raises its
+ * own epoch.
+ */
 export async function initProducer(
   broker: Client,
   transactionalId: string | null = null,

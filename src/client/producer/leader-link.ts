@@ -13,7 +13,9 @@ import type { OutgoingBatch } from './outgoing-batch.ts'
 import { IN_FLIGHT_MAX } from './partition-queue.ts'
 import type { PartitionWriter } from './partition-writer.ts'
 
-/** From version 12 on a transactional batch means the second transaction protocol (KIP-890), which older brokers lack. */
+/**
+ * From version 12 on a transactional batch means the second transaction protocol (KIP-890), which older brokers lack.
+ */
 const PRODUCE = { ...produce, maxVersion: 11 }
 const REQUEST_BYTES = 1 << 20
 /** The leader responds before the connection times out. */

@@ -1,4 +1,5 @@
-// The closed batches of one partition, their sequence numbers and their retries. Pure: responses and times in, results out.
+// The closed batches of one partition, their sequence numbers and their retries. Pure: responses and times in, results
+// out.
 //
 // Invariants: An acknowledged batch is stored once, and after all earlier ones that are stored.
 //             A batch that may be stored keeps its stamp. If that cannot go on, it fails, and a new epoch fences it.
@@ -8,8 +9,8 @@ import { mayPass } from '../routing/retries.ts'
 /** A leader recognizes the retries of this many batches. */
 export const IN_FLIGHT_MAX = 5
 /**
- * A leader that does not know the producer accepts any sequence, so the second batch could pass a rejected first. Batches
- * therefore go one by one, unless one was acknowledged this recently.
+ * A leader that does not know the producer accepts any sequence, so the second batch could pass a rejected first.
+ * Batches therefore go one by one, unless one was acknowledged this recently.
  */
 const KNOWN_MS = 10_000
 const BACKOFF_MS = 100

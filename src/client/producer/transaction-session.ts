@@ -1,6 +1,8 @@
-// The requests of one transactional id to its coordinator. It uses the first transaction protocol, which all brokers serve.
+// The requests of one transactional id to its coordinator. It uses the first transaction protocol, which all brokers
+// serve.
 //
-// Invariant: after an abort or a lost response the next transaction has a new epoch, so no late request can become part of it.
+// Invariant: after an abort or a lost response the next transaction has a new epoch, so no late request can become part
+// of it.
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { ZERO_UUID } from '../../base/model/uuid.ts'
 import { addPartitionsToTxnApi } from '../../base/wire/generated/24-add-partitions-to-txn.ts'
@@ -122,8 +124,9 @@ export class TransactionSession implements Identity {
   }
 
   /**
-   * A new coordinator does not recognize the retry of a request that has raised the epoch. Only after such a doubt, and only by
-   * one epoch, does the producer take a higher epoch for its own. At worst it then fences a successor, as a restart would.
+   * A new coordinator does not recognize the retry of a request that has raised the epoch. Only after such a doubt, and
+   * only by one epoch, does the producer take a higher epoch for its own. At worst it then fences a successor, as a
+   * restart would.
    */
   async #nextEpoch(coordinator: Client): Promise<Producer> {
     const wasInDoubt = this.#isEpochInDoubt

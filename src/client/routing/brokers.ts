@@ -1,8 +1,8 @@
-// Routes the requests of one operation, by the metadata of its bootstrap broker: to a broker by its node id, to a coordinator, or to the
-// leaders of partitions. Nothing is retried.
+// Routes the requests of one operation, by the metadata of its bootstrap broker: to a broker by its node id, to a
+// coordinator, or to the leaders of partitions. Nothing is retried.
 //
-// An operation that changes something waits for brokers, and fails if one does not respond. A view only reads: it has a short timeout,
-// waits once for an unresponsive broker, and reports that broker's part as unknown, with the cause.
+// An operation that changes something waits for brokers, and fails if one does not respond. A view only reads: it has a
+// short timeout, waits once for an unresponsive broker, and reports that broker's part as unknown, with the cause.
 import { chunksOf } from '../../base/lib/chunks.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { BROKER_ENDPOINTS } from '../../base/model/protocol-values.ts'
@@ -57,7 +57,10 @@ export class Brokers {
     return [...this.addresses.keys()]
   }
 
-  /** Rejects with a `ConnectionError` if the broker does not respond. `address` is needed for one that is not among `brokerIds`. */
+  /**
+   * Rejects with a `ConnectionError` if the broker does not respond. `address` is needed for one that is not among
+   * `brokerIds`.
+   */
   async call<Response>(
     nodeId: number,
     send: (broker: Client) => Promise<Response>,
@@ -75,12 +78,18 @@ export class Brokers {
     }
   }
 
-  /** Sends requests that the bootstrap broker forwards. It holds them while there is no active controller, so they get a separate connection. */
+  /**
+   * Sends requests that the bootstrap broker forwards. It holds them while there is no active controller, so they get a
+   * separate connection.
+   */
   callController<Response>(send: (broker: Client) => Promise<Response>): Promise<Response> {
     return this.#connections.call(this.client.address, send, this.timeoutMs, 'forwarded')
   }
 
-  /** Calls every broker, without waiting for one that hangs. Resolves to why some did not respond or returned an error, by node id. */
+  /**
+   * Calls every broker, without waiting for one that hangs. Resolves to why some did not respond or returned an error,
+   * by node id.
+   */
   async eachBroker(send: (broker: Client, nodeId: number) => Promise<void>): Promise<Map<number, string>> {
     const failures = new Map<number, string>()
     const timeoutMs = this.timeoutMs === NO_TIMEOUT ? VIEW_TIMEOUT_MS : this.timeoutMs
@@ -97,7 +106,10 @@ export class Brokers {
     return failures
   }
 
-  /** Calls every broker as a coordinator of the internal topic. Resolves to a line for each reason why a coordinator was missed. */
+  /**
+   * Calls every broker as a coordinator of the internal topic. Resolves to a line for each reason why a coordinator was
+   * missed.
+   */
   async eachCoordinator(topic: string, send: (broker: Client, nodeId: number) => Promise<void>): Promise<string[]> {
     const failures = await this.eachBroker(send)
     // Leaders are looked up afterwards, so that a broker that became a coordinator in the meantime counts.
@@ -119,7 +131,9 @@ export class Brokers {
     return this.#callCoordinator(transactionalId, KeyType.Transaction, itself)
   }
 
-  /** Rejects with a `RefusedError` if the group has no coordinator, or in a view if the coordinator does not respond. */
+  /**
+   * Rejects with a `RefusedError` if the group has no coordinator, or in a view if the coordinator does not respond.
+   */
   callGroupCoordinator<Response>(groupId: string, send: (coordinator: Client) => Promise<Response>): Promise<Response> {
     return this.#callCoordinator(groupId, KeyType.Group, send)
   }
@@ -139,7 +153,10 @@ export class Brokers {
     return partitionsOf(this.client, topics)
   }
 
-  /** Resolves to a client of each partition's leader (null if it is offline or unreachable). Rejects if there is no such topic. */
+  /**
+   * Resolves to a client of each partition's leader (null if it is offline or unreachable). Rejects if there is no such
+   * topic.
+   */
   async connectToLeaders(topic: string): Promise<ReadonlyMap<number, Client | null>> {
     const leaders = (await this.#leadersOf([topic])).get(topic)
     if (leaders === undefined) throw new RefusedError(ErrorCode.UnknownTopicOrPartition, `there is no topic ${topic}`)
@@ -164,7 +181,10 @@ export class Brokers {
     return new Map(Array.from(await this.statesOf(topic), ([partition, { leaderEpoch }]) => [partition, leaderEpoch]))
   }
 
-  /** Sends each partition to its leader once. A partition without a reachable leader gets an error code and the values of `nothing`. */
+  /**
+   * Sends each partition to its leader once. A partition without a reachable leader gets an error code and the values
+   * of `nothing`.
+   */
   async callLeaders<Found extends PartitionResult>(
     wanted: readonly TopicPartition[],
     nothing: Omit<Found, keyof PartitionResult>,
@@ -204,7 +224,10 @@ export class Brokers {
     return wanted.map((each) => found.get(nameOf(each))!)
   }
 
-  /** Resolves to the leaders by topic and partition. A topic that does not exist is left out. So is one that the user may not describe, which is added to `denied`. */
+  /**
+   * Resolves to the leaders by topic and partition. A topic that does not exist is left out. So is one that the user
+   * may not describe, which is added to `denied`.
+   */
   async #leadersOf(names: Iterable<string>, denied = new Set<string>()) {
     const { topics } = await metadataOf(this.client, names)
     for (const { name, errorCode } of topics)

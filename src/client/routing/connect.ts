@@ -1,4 +1,5 @@
-// Opens an admin connection to a broker whose name may be slow to resolve. It falls back to Node's resolver without the add-on.
+// Opens an admin connection to a broker whose name may be slow to resolve. It falls back to Node's resolver without the
+// add-on.
 import { isIP } from 'node:net'
 import type { ResolveName } from '../../base/native/contract.ts'
 import { Client, type ClientOptions, DEFAULT_OPTIONS } from '../client.ts'

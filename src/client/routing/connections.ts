@@ -6,7 +6,10 @@ import { PLAINTEXT } from '../security.ts'
 import { startTimeout, type Throttle } from '../throttle.ts'
 import { connectTo, type SecuredAddress } from './connect.ts'
 
-/** Brokers describe their state in milliseconds. A view reports one that takes longer than this as unreachable, and continues without it. */
+/**
+ * Brokers describe their state in milliseconds. A view reports one that takes longer than this as unreachable, and
+ * continues without it.
+ */
 export const VIEW_TIMEOUT_MS = 2000
 
 /** The next bootstrap address is tried when the previous one has failed, or has not responded for this long. */
@@ -35,8 +38,8 @@ export class Connections {
   }
 
   /**
-   * Rejects with a `ConnectionError`, and closes the connection, if connecting and `send` together take longer than `timeoutMs`. Responses
-   * come in the order of their requests, so requests that may block take a separate `lane`.
+   * Rejects with a `ConnectionError`, and closes the connection, if connecting and `send` together take longer than
+   * `timeoutMs`. Responses come in the order of their requests, so requests that may block take a separate `lane`.
    */
   call<Response>(
     address: Address,
@@ -111,7 +114,10 @@ export async function connectToAny(
   return chosen
 }
 
-/** Tries the next address after each failure, and after `headStartMs`. Rejects when all have failed, or with a final error. */
+/**
+ * Tries the next address after each failure, and after `headStartMs`. Rejects when all have failed, or with a final
+ * error.
+ */
 export function firstToRespond<Response>(
   addresses: readonly SecuredAddress[],
   headStartMs: number,

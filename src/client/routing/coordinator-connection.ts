@@ -4,7 +4,10 @@ import type { Address } from '../connection.ts'
 import { KeyType, lookUpCoordinator } from './metadata.ts'
 import type { Router } from './router.ts'
 
-/** A coordinator responds to a commit within five seconds. One that hangs is abandoned long before the session times out. */
+/**
+ * A coordinator responds to a commit within five seconds. One that hangs is abandoned long before the session times
+ * out.
+ */
 const REQUEST_MS = 6000
 
 export class CoordinatorConnection {

@@ -1,4 +1,5 @@
-// The connections of a service inside a node. It finds the other brokers through that node, and needs no other bootstrap broker.
+// The connections of a service inside a node. It finds the other brokers through that node, and needs no other
+// bootstrap broker.
 //
 // Connections stay open between uses, because each new client is a line in a broker's log. Nothing is retried.
 import { isDeepStrictEqual } from 'node:util'
@@ -30,7 +31,10 @@ export class NodeLink {
     this.connections = new Connections({ ...options, security: { tls: route.tls, login: route.login } })
   }
 
-  /** Returns this link if the route is the same. Otherwise, as after new certificates, it closes and returns its successor. */
+  /**
+   * Returns this link if the route is the same. Otherwise, as after new certificates, it closes and returns its
+   * successor.
+   */
   renewed(route: NodeRoute): NodeLink {
     if (isDeepStrictEqual(route, this.route)) return this
     this.close()

@@ -16,8 +16,8 @@ const BACKOFF_MS_MAX = 1000
 export type Notify = (message: string) => void
 
 /**
- * The protocol does not call these retriable. But a broker's own fault says nothing about the next attempt, and a group is full only
- * until a member leaves, as in a rolling deployment.
+ * The protocol does not call these retriable. But a broker's own fault says nothing about the next attempt, and a group
+ * is full only until a member leaves, as in a rolling deployment.
  */
 const PASSING: ReadonlySet<number> = new Set([
   ErrorCode.UnknownServerError,

@@ -116,9 +116,9 @@ export class Router {
   }
 
   /**
-   * Resolves to the first response of any broker. Several may get the request. Rejects when every broker has failed, or with the first
-   * error that is not retriable. Each caller counts its own `turn`, which chooses the broker to begin with, so that one that has lost
-   * the controllers cannot keep it on stale metadata.
+   * Resolves to the first response of any broker. Several may get the request. Rejects when every broker has failed, or
+   * with the first error that is not retriable. Each caller counts its own `turn`, which chooses the broker to begin
+   * with, so that one that has lost the controllers cannot keep it on stale metadata.
    */
   atAny<Response>(turn: number, send: (broker: Client, address: Address) => Promise<Response>): Promise<Response> {
     const known = [...this.#bootstrap, ...this.#addresses.values()]

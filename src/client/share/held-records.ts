@@ -35,7 +35,10 @@ export class Lock {
     this.lockedMs = lockedMs
   }
 
-  /** The broker gets the error, which may be empty, with the acknowledgement. If that waits, a renewal tells it so at once. */
+  /**
+   * The broker gets the error, which may be empty, with the acknowledgement. If that waits, a renewal tells it so at
+   * once.
+   */
   report(failure: string): void {
     this.failure = failure
     this.lockedMs = Number.NEGATIVE_INFINITY

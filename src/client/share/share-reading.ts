@@ -17,7 +17,10 @@ import { type Acquired, ShareSession } from './share-session.ts'
 
 const RECORDS_MAX = 500
 const RESPONSE_BYTES = 1 << 20
-/** A fetch waits this long when nothing else is to do, when acknowledgements may queue behind it, and when leaders take turns. */
+/**
+ * A fetch waits this long when nothing else is to do, when acknowledgements may queue behind it, and when leaders take
+ * turns.
+ */
 const WAIT_MS = 500
 const HOLDING_WAIT_MS = 200
 const TURN_MS = 50
@@ -150,7 +153,10 @@ export class ShareReading {
     for (const each of this.#topics.values()) each.refreshSoon()
   }
 
-  /** Repeats the step until the reading ends. An error that is not retriable stops it, and so does one that lasts with `untilEnd`. */
+  /**
+   * Repeats the step until the reading ends. An error that is not retriable stops it, and so does one that lasts with
+   * `untilEnd`.
+   */
   async #repeat(subject: string, step: () => Promise<void>): Promise<void> {
     const ended = this.#ending.signal
     const failures = new Failures(

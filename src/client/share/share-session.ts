@@ -37,7 +37,9 @@ export class ShareSession {
   readonly #member: { readonly groupId: string; readonly memberId: string }
   readonly #router: Router
   readonly #leaderId: number
-  /** A connection of its own outlasts the move of one partition's leader, which would release the records of the others. */
+  /**
+   * A connection of its own outlasts the move of one partition's leader, which would release the records of the others.
+   */
   readonly #lane: string
   readonly #onUnacknowledged: (error: Error) => void
   #epoch = OPENING

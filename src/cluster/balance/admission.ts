@@ -27,7 +27,10 @@ export class Admission {
     for (const move of plan.advancing) this.#count(move)
   }
 
-  /** A move that evens out waits for the earlier ones that it counts on. Without them it could make things worse, and be undone. */
+  /**
+   * A move that evens out waits for the earlier ones that it counts on. Without them it could make things worse, and be
+   * undone.
+   */
   admit(move: Move): boolean {
     if (move.goal !== 'traffic' && move.goal !== 'counts') return this.#take(move)
     if (!this.#unfilled.has(move.from[0]!) && !this.#unrelieved.has(move.to[0]!) && this.#take(move)) return true

@@ -1,6 +1,7 @@
 // Evens out the numbers of replicas and of leaders: within each topic, and then over all topics. Pure.
 //
-// Invariant: a move makes its topic more even, or leaves that as it is and makes the totals more even. So the moves come to an end.
+// Invariant: a move makes its topic more even, or leaves that as it is and makes the totals more even. So the moves
+// come to an end.
 import { type Broker, type Layout, type Partition, type Steps, UNFIT } from './layout.ts'
 
 export type Counted = 'replicaCount' | 'leaderCount'

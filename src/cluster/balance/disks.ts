@@ -5,7 +5,10 @@ import type { Durations } from './durations.ts'
 import { type Broker, type Disk, percentOf, type Steps, UNFIT } from './layout.ts'
 import type { Plan } from './plan.ts'
 
-/** These shares of a disk count down from `millrace.balance.disk.percent`: for a relief's target, for its end, and for all evening out. */
+/**
+ * These shares of a disk count down from `millrace.balance.disk.percent`: for a relief's target, for its end, and for
+ * all evening out.
+ */
 export const TARGET_MARGIN = 0.05
 export const RELIEVED_MARGIN = 0.1
 export const LOAD_MOVE_MARGIN = 0.15

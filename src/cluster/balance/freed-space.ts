@@ -1,6 +1,7 @@
 // Estimates the bytes of a disk that deleted logs still take. Pure.
 //
-// Their files go after a delay, and in steps. Without this estimate a relieved disk would look as full as before, and lose further replicas.
+// Their files go after a delay, and in steps. Without this estimate a relieved disk would look as full as before, and
+// lose further replicas.
 const DELETION_MS_MAX = 300_000
 
 export class FreedSpace {

@@ -1,6 +1,8 @@
-// The cluster as it will be when all reassignments, begun or planned, are complete. The goals change it one after the other. Pure.
+// The cluster as it will be when all reassignments, begun or planned, are complete. The goals change it one after the
+// other. Pure.
 //
-// A broker's load is the sum over its partitions here, and never its own reported total. So a move counts at once, however late the reports are.
+// A broker's load is the sum over its partitions here, and never its own reported total. So a move counts at once,
+// however late the reports are.
 import type { Uuid } from '../../base/model/uuid.ts'
 
 /** A long computation yields often, so that its driver can turn to other work. */
@@ -180,7 +182,10 @@ export class Layout<Each extends Partition = Partition> {
     this.count(partition, 1)
   }
 
-  /** Picks the broker for a replica, in the rack with the fewest of the others. `rankOf` decides there, and is Infinity for an unfit one. */
+  /**
+   * Picks the broker for a replica, in the rack with the fewest of the others. `rankOf` decides there, and is Infinity
+   * for an unfit one.
+   */
   targetFor(partition: Each, from: Broker | null, rankOf: (broker: Broker) => number): Broker | null {
     let best: Broker | null = null
     let bestSharing = Number.POSITIVE_INFINITY

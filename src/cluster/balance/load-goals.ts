@@ -1,7 +1,7 @@
 // The goals for a healthy cluster: first traffic, and then the counts. Pure.
 //
-// Invariant: a move for traffic brings the loads closer to a band around their mean, and a move for counts takes them no further from
-// it. So the two never undo each other.
+// Invariant: a move for traffic brings the loads closer to a band around their mean, and a move for counts takes them
+// no further from it. So the two never undo each other.
 import { areCountsUneven, type Counted, copyOf, evenCounts, handoverOf, meanOf } from './counts.ts'
 import { LOAD_MOVE_MARGIN } from './disks.ts'
 import type { Durations } from './durations.ts'
@@ -14,9 +14,14 @@ const BAND_SHARE = 0.1
 /** A move must narrow the gap between its brokers by more than the noise of its own load, and of theirs. */
 const OWN_NOISE = 0.4
 const MEAN_NOISE = 0.1
-/** This is the hysteresis: a changed layout must meet this share of each threshold, so it never rests where noise crosses one. */
+/**
+ * This is the hysteresis: a changed layout must meet this share of each threshold, so it never rests where noise
+ * crosses one.
+ */
 const NEW_LAYOUT_SHARE = 0.6
-/** Traffic constrains the moves for counts once a broker has the first rate, and causes moves once one has the second. */
+/**
+ * Traffic constrains the moves for counts once a broker has the first rate, and causes moves once one has the second.
+ */
 const BUSY_BYTES_PER_SECOND = 250e3
 const MOVING_BYTES_PER_SECOND = 1e6
 /** A partition stays for this many times `millrace.balance.imbalance.ms`. */
@@ -82,7 +87,10 @@ export class LoadGoals {
     return this.#durations.holds(`shape ${settings.movesLeaders} ${shape}`) <= (REST_FACTOR + 2) * settings.imbalanceMs
   }
 
-  /** In a busy cluster only a change of the layout makes them due. Otherwise each drift of the traffic would let a move through. */
+  /**
+   * In a busy cluster only a change of the layout makes them due. Otherwise each drift of the traffic would let a move
+   * through.
+   */
   *#areCountsDue(): Steps<boolean> {
     const { open, nowMs, settings } = this.#plan
     const plannedMs = this.#durations.held('counts')

@@ -1,6 +1,7 @@
 // One round of the planner: the layout, the moves that have led to it, and what stands in the way of others. Pure.
 //
-// Invariant: a partition has one move at a time, which adds one replica at most. So it can be cancelled without the loss of an in-sync copy.
+// Invariant: a partition has one move at a time, which adds one replica at most. So it can be cancelled without the
+// loss of an in-sync copy.
 
 import type { Uuid } from '../../base/model/uuid.ts'
 import type { PlannedMove } from '../controller/commands.ts'
@@ -86,8 +87,8 @@ export class Plan extends Layout<TrackedPartition> {
   }
 
   /**
-   * These are the balancer's own moves that are copying. One without a leader may never end, and neither may one that has
-   * been copied and waits for another replica. So nothing waits for those.
+   * These are the balancer's own moves that are copying. One without a leader may never end, and neither may one that
+   * has been copied and waits for another replica. So nothing waits for those.
    */
   get advancing(): RunningMove[] {
     return this.running.filter(

@@ -23,8 +23,8 @@ export function offlineMs(
 }
 
 /**
- * So many fenced brokers are more likely cut off than dead, and their replicas would overwhelm the others. A broker that
- * has had itself fenced because its disk is full is neither.
+ * So many fenced brokers are more likely cut off than dead, and their replicas would overwhelm the others. A broker
+ * that has had itself fenced because its disk is full is neither.
  */
 export function isWideOutage(plan: Plan): boolean {
   const counted = plan.brokers.filter(

@@ -1,6 +1,7 @@
 // Decides which broker is marked as slow, from what the leaders report of their replicas. Pure.
 //
-// Invariant: one broker at most is slow. Leaders go on watching it, and it returns when none has reported it for its backoff.
+// Invariant: one broker at most is slow. Leaders go on watching it, and it returns when none has reported it for its
+// backoff.
 
 import { nextBackoffMs } from '../../base/lib/backoff.ts'
 import { NO_BROKER } from '../../base/model/ids.ts'

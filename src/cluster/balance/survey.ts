@@ -1,7 +1,7 @@
 // Builds the layout of a round from the metadata and the brokers' load reports. Pure.
 //
-// Each report names the metadata offsets between which it was measured. So its age never has to be guessed: it has a partition's traffic if
-// the broker led that throughout, and it has a move's bytes if the move had ended.
+// Each report names the metadata offsets between which it was measured. So its age never has to be guessed: it has a
+// partition's traffic if the broker led that throughout, and it has a move's bytes if the move had ended.
 import { BALANCE_EXCLUDE } from '../../base/config/balance-definitions.ts'
 import { isTrue } from '../../base/config/tier/topic-tiering.ts'
 import type { Uuid } from '../../base/model/uuid.ts'

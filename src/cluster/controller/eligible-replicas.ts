@@ -30,7 +30,10 @@ export function* clearedBy(state: ControllerState, records: Iterable<MetadataRec
   }
 }
 
-/** A partition with an empty ISR commits nothing, so its eligible replicas still have everything. Without them it would stay offline. */
+/**
+ * A partition with an empty ISR commits nothing, so its eligible replicas still have everything. Without them it would
+ * stay offline.
+ */
 function* keptWhileOffline({ topicId, partitions }: TopicImage): Generator<PartitionChangeRecord> {
   for (const [partitionId, { isr, eligibleLeaderReplicas, lastKnownElr }] of partitions.entries()) {
     if (isr.length > 0 || eligibleLeaderReplicas.length + lastKnownElr.length === 0) continue

@@ -1,7 +1,7 @@
 // Decides changes of mirrors. A topic's state changes at once with its partitions and configs. Pure.
 //
-// Invariant: a topic becomes writable, and begins or ends a truncation, only with new leader epochs. So no replica fetches a later
-// batch before it knows the state, and no offset is used twice in one epoch.
+// Invariant: a topic becomes writable, and begins or ends a truncation, only with new leader epochs. So no replica
+// fetches a later batch before it knows the state, and no offset is used twice in one epoch.
 
 import { validateTopicConfigs } from '../../base/config/topic-configs.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'

@@ -1,9 +1,9 @@
 // Places the replicas of new partitions, aware of racks. Pure and deterministic: the same brokers and start give the
 // same placement.
 //
-// As in Apache Kafka, a partition's replicas are in as many racks as there are, and a fenced broker gets one only where its rack has no
-// other left. Leaders rotate over the brokers that serve. Each further round shifts the followers, so that the partitions of a lost
-// broker spread over all others.
+// As in Apache Kafka, a partition's replicas are in as many racks as there are, and a fenced broker gets one only where
+// its rack has no other left. Leaders rotate over the brokers that serve. Each further round shifts the followers, so
+// that the partitions of a lost broker spread over all others.
 
 export interface PlacementBroker {
   readonly id: number

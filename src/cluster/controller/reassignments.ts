@@ -87,7 +87,9 @@ function droppedCopies(partition: PartitionImage, target: readonly number[]): nu
   return partition.replicas.filter((id) => !target.includes(id) && isPartialCopy(partition, id))
 }
 
-/** Without a leader, a partial copy may have the last records that exist. Only a return to an earlier replica drops it. */
+/**
+ * Without a leader, a partial copy may have the last records that exist. Only a return to an earlier replica drops it.
+ */
 function validateDroppedCopies(partition: PartitionImage, target: readonly number[]): ApiError | null {
   const { leader, replicas, addingReplicas } = partition
   const [dropped] = droppedCopies(partition, target)

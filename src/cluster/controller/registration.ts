@@ -1,6 +1,7 @@
 // Decides BrokerRegistration, ControllerRegistration, UnregisterBroker and UnregisterController. Pure.
 //
-// Invariant: a broker's epoch is the offset of its registration's first record, so a later incarnation has a higher one.
+// Invariant: a broker's epoch is the offset of its registration's first record, so a later incarnation has a higher
+// one.
 
 import { isReserved } from '../../base/model/directory-ids.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'

@@ -39,7 +39,9 @@ export interface ClusterSettings {
   readonly isUncleanElectionDefault: boolean
 }
 
-/** A rule reads this state. It changes only the sessions and the hints directly; all else changes through its records. */
+/**
+ * A rule reads this state. It changes only the sessions and the hints directly; all else changes through its records.
+ */
 export interface ControllerState {
   readonly image: MetadataImage
   readonly settings: ControllerSettings

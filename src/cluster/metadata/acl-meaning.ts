@@ -1,7 +1,7 @@
 // Says what a stored ACL applies to, also if another release wrote it. Pure.
 //
-// Invariant: a part that is not understood never widens access. An allow with such a part grants nothing, and in any other ACL that part
-// matches everything.
+// Invariant: a part that is not understood never widens access. An allow with such a part grants nothing, and in any
+// other ACL that part matches everything.
 import { addressToBytes, isInRange, javaAddress, parseRange } from '../../base/lib/ip-address.ts'
 import {
   type Acl,

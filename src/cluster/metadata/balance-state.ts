@@ -1,4 +1,5 @@
-// Reads what the balancer keeps in the metadata. All of it is config records, so every release and Apache Kafka can replay it. Pure.
+// Reads what the balancer keeps in the metadata. All of it is config records, so every release and Apache Kafka can
+// replay it. Pure.
 
 import { BROKER_STATE } from '../../base/config/balance-definitions.ts'
 import type { Settings } from '../../base/config/settings.ts'

@@ -80,7 +80,9 @@ export class MetadataImage {
     this.controllers = this.registeredControllers
   }
 
-  /** Counts the batches. Threads that began with the same copy have the same metadata when they have the same version. */
+  /**
+   * Counts the batches. Threads that began with the same copy have the same metadata when they have the same version.
+   */
   get version(): number {
     return this.batchCount
   }

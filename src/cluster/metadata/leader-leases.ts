@@ -1,7 +1,7 @@
 // Reads and writes the brokers' leases in the metadata. Pure.
 //
-// A broker acknowledges records that its in-sync followers still lack, as acks=1 asks, only while it holds its lease. So
-// a leadership can be taken from a broker without a lease at any moment, even from a frozen one, and nothing that it
+// A broker acknowledges records that its in-sync followers still lack, as acks=1 asks, only while it holds its lease.
+// So a leadership can be taken from a broker without a lease at any moment, even from a frozen one, and nothing that it
 // has acknowledged is lost. server/broker/lifecycle/leader-lease.ts has the broker's side.
 import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
 import { hiddenConfigs, hiddenRecord } from './balance-state.ts'

@@ -1,7 +1,7 @@
 // Reads and writes the state of mirrors in the metadata. Pure.
 //
-// Each link and each topic is JSON in configs of the hidden broker, so every release and Apache Kafka can replay it. The JSON is cut
-// into pieces, whose names end in .0, .1 and so on.
+// Each link and each topic is JSON in configs of the hidden broker, so every release and Apache Kafka can replay it.
+// The JSON is cut into pieces, whose names end in .0, .1 and so on.
 
 import type { DeletedTopic, MirrorLink, MirrorState, MirrorTopic } from '../../base/model/mirror.ts'
 import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'

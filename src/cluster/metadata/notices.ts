@@ -1,4 +1,5 @@
-// Names the stored ACLs and configs that this release does not understand, for the log and for `millrace status`. They stay stored. Pure.
+// Names the stored ACLs and configs that this release does not understand, for the log and for `millrace status`. They
+// stay stored. Pure.
 //
 // No notice has the value of a config, since an unknown one may be a secret.
 import { changeableDefaults } from '../../base/config/changeable-defaults.ts'

@@ -1,5 +1,5 @@
-// The metadata that decides who may do what, and how much: ACLs, SCRAM credentials, delegation tokens and client quotas. Pure; a part
-// of the image on every thread.
+// The metadata that decides who may do what, and how much: ACLs, SCRAM credentials, delegation tokens and client
+// quotas. Pure; a part of the image on every thread.
 import { entityKey, type QuotaEntity } from '../../base/model/quota.ts'
 import type {
   ClientQuotaRecord,
@@ -95,7 +95,9 @@ export class SecurityImage {
     }
   }
 
-  /** Returns the records that turn this state into the one that `wanted` rebuilds. They must be applied in one batch. */
+  /**
+   * Returns the records that turn this state into the one that `wanted` rebuilds. They must be applied in one batch.
+   */
   changesTo(wanted: readonly SecurityRecord[]): SecurityRecord[] {
     const present = new Map(Array.from(this.records(), (record) => [subjectOf(record), record]))
     const changes = wanted.filter((record) => {

@@ -1,11 +1,15 @@
-// The use of each quota, in memory that all threads of a node share: a budget is the node's, whichever shards its connections are on.
+// The use of each quota, in memory that all threads of a node share: a budget is the node's, whichever shards its
+// connections are on.
 //
-// A budget is a leaky bucket. Use fills it, it drains at the quota's rate, and a client is paused for as long as it overflows. It begins
-// to drain only `delayMs` after its first use. So a fresh client may use a whole window at once, as in Kafka, but has then had that window.
+// A budget is a leaky bucket. Use fills it, it drains at the quota's rate, and a client is paused for as long as it
+// overflows. It begins to drain only `delayMs` after its first use. So a fresh client may use a whole window at once,
+// as in Kafka, but has then had that window.
 //
-// A change of the quota never lengthens a pause. A lower one shrinks the level with the bucket, so what was allowed is no debt.
+// A change of the quota never lengthens a pause. A lower one shrinks the level with the bucket, so what was allowed is
+// no debt.
 //
-// The table is bounded, because client ids are free text. A new budget replaces the one of its set that will be empty first.
+// The table is bounded, because client ids are free text. A new budget replaces the one of its set that will be empty
+// first.
 import { createHash } from 'node:crypto'
 
 const SETS = 2048
@@ -17,7 +21,10 @@ const DRAINS_FROM_MS = 2
 const EMPTY_AT_MS = 3
 const PER_MS = 4
 const ENTRY_WORDS = 5
-/** Before a bucket drains, an overflow pauses for this long at least, or the client would return to the same overflow at once. */
+/**
+ * Before a bucket drains, an overflow pauses for this long at least, or the client would return to the same overflow at
+ * once.
+ */
 const WAITING_PAUSE_MS = 100
 
 export function createBudgetsMemory(): SharedArrayBuffer {
@@ -59,7 +66,10 @@ export class Budgets {
     this.#locks = new Int32Array(memory, this.#entries.byteLength, SETS)
   }
 
-  /** Adds to the use, or takes some back, and returns the pause in milliseconds. All threads must pass the same clock's time. */
+  /**
+   * Adds to the use, or takes some back, and returns the pause in milliseconds. All threads must pass the same clock's
+   * time.
+   */
   add(budget: Budget, amount: number, nowMs: number): number {
     const locks = this.#locks
     while (Atomics.compareExchange(locks, budget.set, 0, 1) !== 0);

@@ -123,7 +123,10 @@ export class ClientQuotas implements Quotas {
     }
   }
 
-  /** Each key takes the first entity that has it. A default gives every name a budget of its own, the empty client id too. */
+  /**
+   * Each key takes the first entity that has it. A default gives every name a budget of its own, the empty client id
+   * too.
+   */
   #findBudgets(caller: Caller): ReadonlyMap<QuotaKey, Budget> {
     const user = caller.principal.slice(caller.principal.indexOf(':') + 1)
     const budgets = new Map<QuotaKey, Budget>()

@@ -134,7 +134,10 @@ export class QuorumConnections {
     }
   }
 
-  /** Sends a request that names its voter, on a connection of its own. Resolves to why that voter is not at the address, or to null. */
+  /**
+   * Sends a request that names its voter, on a connection of its own. Resolves to why that voter is not at the address,
+   * or to null.
+   */
   async probe({ endpoints }: Voter, request: QuorumRequest): Promise<string | null> {
     const { cluster, nodeId, timeoutMs, connect } = this.#options
     const address = endpoints.find(({ name }) => name === cluster.listenerName) ?? endpoints[0]

@@ -41,8 +41,8 @@ export async function markSingleNode(
 }
 
 /**
- * The node has voted for itself, and its log names no other voter. Where a snapshot has replaced the records that name the voters, the
- * registrations decide: one of several controllers has those of the others.
+ * The node has voted for itself, and its log names no other voter. Where a snapshot has replaced the records that name
+ * the voters, the registrations decide: one of several controllers has those of the others.
  */
 function wasOnlyVoter({ persisted, voterIds, snapshot, batches }: RecoveredMetadata, self: ReplicaKey): boolean {
   if (persisted === null) return false
@@ -79,7 +79,10 @@ function requireNoOthers({ log }: RecoveredMetadata, self: ReplicaKey, { staticV
   )
 }
 
-/** Earlier releases ran a node alone if all its bootstrap servers had the port of its own controller, whatever their hosts were. */
+/**
+ * Earlier releases ran a node alone if all its bootstrap servers had the port of its own controller, whatever their
+ * hosts were.
+ */
 function requireAloneByChoice({ log, isFormatted, isMarkedSingle }: RecoveredMetadata, cluster: ClusterPlace): void {
   const { bootstrap, endpoints, staticVoters, isSoleController } = cluster
   if (!isFormatted || isMarkedSingle || isSoleController || staticVoters !== null) return

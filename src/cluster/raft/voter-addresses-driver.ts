@@ -1,4 +1,5 @@
-// A leader's check that voters are at their addresses. Followers open the connections, so a wrong address would show only at the next election.
+// A leader's check that voters are at their addresses. Followers open the connections, so a wrong address would show
+// only at the next election.
 //
 // Control thread. Nobody waits long for a probe: a voter's fetch is queued behind its request, and it asks again.
 import type { Clock } from '../../base/lib/env.ts'

@@ -28,7 +28,10 @@ export class CopyProgress {
     this.pausedUntilMs = nowMs + Math.min(PAUSE_FACTOR * (tookMs - this.#fastestMs), PAUSE_MS_MAX)
   }
 
-  /** A response has brought the offsets from `from` to before `to`. Returns how many of its bytes count against the throttle. */
+  /**
+   * A response has brought the offsets from `from` to before `to`. Returns how many of its bytes count against the
+   * throttle.
+   */
   onFetched(from: number, to: number, bytes: number, highWatermark: number): number {
     if (this.#highWatermark >= 0) this.#freeOffsets += Math.max(0, highWatermark - this.#highWatermark)
     this.#highWatermark = highWatermark

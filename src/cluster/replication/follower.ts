@@ -18,8 +18,9 @@ const STALE_METADATA_ERRORS: ReadonlySet<number> = new Set([
 ])
 
 /**
- * Returns where a diverged follower truncates: after the last record that both logs may have (KIP-101, KIP-279). `leaders` is the diverging
- * epoch in the leader's response. If the logs diverge earlier still, the next response says so.
+ * Returns where a diverged follower truncates: after the last record that both logs may have (KIP-101, KIP-279).
+ * `leaders` is the diverging epoch in the leader's response. If the logs diverge earlier still, the next response says
+ * so.
  */
 export function truncationOffsetFor(epochs: LeaderEpochs, endOffset: number, leaders: EpochEnd): number {
   // The whole local log may be from epochs before the leader's.
@@ -38,7 +39,10 @@ export interface OutOfRangeAction {
   readonly offset: number
 }
 
-/** Handles OFFSET_OUT_OF_RANGE, given the range of the leader's log. Returns null if the local log end is within it by now. */
+/**
+ * Handles OFFSET_OUT_OF_RANGE, given the range of the leader's log. Returns null if the local log end is within it by
+ * now.
+ */
 export function outOfRangeAction(endOffset: number, leaders: LogRange): OutOfRangeAction | null {
   if (endOffset > leaders.endOffset) return { kind: 'truncate', offset: leaders.endOffset }
   if (endOffset < leaders.startOffset) return { kind: 'truncate-fully', offset: leaders.startOffset }

@@ -1,11 +1,12 @@
 // Computes a partition's high watermark from the log end offsets of its replicas. Pure.
 //
-// Owner: the shard. `Partition` extends this class. Each method that can advance the high watermark returns whether it did.
+// Owner: the shard. `Partition` extends this class. Each method that can advance the high watermark returns whether it
+// did.
 //
 // Invariants:
 //   - Every replica that counts has everything before the high watermark.
-//   - This replica counts, and so do the committed ISR and the replicas proposed for it: the maximal ISR of KIP-497. A replica that leaves
-//     counts until the controller has confirmed that it left.
+//   - This replica counts, and so do the committed ISR and the replicas proposed for it: the maximal ISR of KIP-497. A
+//     replica that leaves counts until the controller has confirmed that it left.
 //   - While the committed ISR is below min.insync.replicas, nothing more is committed (KIP-966).
 //   - The high watermark falls only when a leadership begins, or when the log itself is truncated.
 
@@ -54,8 +55,8 @@ export class HighWatermarkTracker {
   }
 
   /**
-   * Begins a leadership. `committedBefore` is the high watermark known so far. `others` are the other replicas in the committed ISR, which
-   * needs `inSyncMin` replicas, this one included.
+   * Begins a leadership. `committedBefore` is the high watermark known so far. `others` are the other replicas in the
+   * committed ISR, which needs `inSyncMin` replicas, this one included.
    */
   begin(committedBefore: number, others: readonly number[], inSyncMin: number): void {
     this.#committedBefore = committedBefore
@@ -101,14 +102,19 @@ export class HighWatermarkTracker {
     return this.#advance()
   }
 
-  /** Records before `offset` were deleted, which proves that they were committed, although this replica may not have known. */
+  /**
+   * Records before `offset` were deleted, which proves that they were committed, although this replica may not have
+   * known.
+   */
   learnCommitted(offset: number): boolean {
     this.#committedBefore = Math.max(this.#committedBefore, offset)
     for (const other of [...this.#inSync, ...this.#joining]) other.end = Math.max(other.end, offset)
     return this.#advance()
   }
 
-  /** The log was truncated to `end`. Other records will take the later offsets, so what was known about those is void. */
+  /**
+   * The log was truncated to `end`. Other records will take the later offsets, so what was known about those is void.
+   */
   truncateTo(end: number): void {
     this.stepBackTo(end)
     this.#committedBefore = Math.min(this.#committedBefore, end)

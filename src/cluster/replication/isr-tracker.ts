@@ -1,11 +1,12 @@
-// Tracks how far a leader's followers lag, and decides when to propose that the ISR expands or shrinks (AlterPartition, KIP-497). Pure.
+// Tracks how far a leader's followers lag, and decides when to propose that the ISR expands or shrinks (AlterPartition,
+// KIP-497). Pure.
 //
 // Owner: the `Partition`, while it leads.
 //
 // Invariants:
 //   - Each partition epoch is applied once, whether an AlterPartition response or the metadata brings it first.
-//   - One proposal is in flight at a time. It stands until a newer partition epoch shows its outcome, because an earlier attempt may have
-//     succeeded. Only INELIGIBLE_REPLICA proves that none did.
+//   - One proposal is in flight at a time. It stands until a newer partition epoch shows its outcome, because an
+//     earlier attempt may have succeeded. Only INELIGIBLE_REPLICA proves that none did.
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { ReplicaEnd } from './high-watermark.ts'
 import type { LeaderEpochs } from './leader-epochs.ts'
@@ -14,7 +15,10 @@ import type { LeaderEpochs } from './leader-epochs.ts'
 export interface OtherReplicas {
   readonly all: readonly number[]
   readonly inSync: readonly number[]
-  /** Replicas that a reassignment adds, and that do not count for min.insync.replicas yet: see `inSyncMinOf`. Default: none. */
+  /**
+   * Replicas that a reassignment adds, and that do not count for min.insync.replicas yet: see `inSyncMinOf`. Default:
+   * none.
+   */
   readonly copying?: readonly number[]
   /** The replicas that the metadata marks as damaged. Default: none. */
   readonly damaged?: readonly number[]
@@ -24,11 +28,12 @@ export interface OtherReplicas {
 }
 
 /**
- * Returns the effective min.insync.replicas. A partition with fewer replicas than `configured` needs all of them. A new replica counts once
- * it has been in the ISR; otherwise a partition would reject producers while its first followers catch up.
+ * Returns the effective min.insync.replicas. A partition with fewer replicas than `configured` needs all of them. A new
+ * replica counts once it has been in the ISR; otherwise a partition would reject producers while its first followers
+ * catch up.
  *
- * It must count no later. The controller makes a replica that leaves a small ISR eligible to lead (KIP-966), and relies on the leader to
- * commit nothing without it. So no replica in the ISR or the ELR is ever among `copying`.
+ * It must count no later. The controller makes a replica that leaves a small ISR eligible to lead (KIP-966), and relies
+ * on the leader to commit nothing without it. So no replica in the ISR or the ELR is ever among `copying`.
  */
 export function inSyncMinOf(configured: number, others: OtherReplicas | undefined): number {
   return Math.min(configured, Math.max(1, 1 + (others?.all.length ?? 0) - (others?.copying?.length ?? 0)))
@@ -82,7 +87,10 @@ export interface IsrContext {
   readonly lagMsMax: number
   /** The broker that the controller has marked as slow, or NO_BROKER. */
   readonly slowId: number
-  /** Whether the broker is neither fenced nor shutting down, and still has the broker epoch of its fetch (KIP-841, KIP-903). */
+  /**
+   * Whether the broker is neither fenced nor shutting down, and still has the broker epoch of its fetch (KIP-841,
+   * KIP-903).
+   */
   mayJoin(replica: number, brokerEpoch: number): boolean
   /** Returns the rack of a follower's broker, or null if it has none. */
   rackOf(replica: number): string | null
@@ -166,11 +174,15 @@ export class IsrTracker {
     return this.#proposed === null && this.#others.partitionEpoch === partitionEpoch
   }
 
-  /** Applies a state that the controller has committed. Returns false if its partition epoch, or a newer one, is known already. */
+  /**
+   * Applies a state that the controller has committed. Returns false if its partition epoch, or a newer one, is known
+   * already.
+   */
   settle(others: OtherReplicas): boolean {
     const { partitionEpoch } = this.#others
     if (others.partitionEpoch < partitionEpoch) return false
-    // A response has only the ISR. The metadata of the same epoch has the replicas too, and the change may have ended a reassignment.
+    // A response has only the ISR. The metadata of the same epoch has the replicas too, and the change may have ended a
+    // reassignment.
     this.#others = others
     this.#followers = others.all.map((id) => this.#find(id) ?? newFollower(id))
     if (others.partitionEpoch === partitionEpoch) return false
@@ -179,13 +191,14 @@ export class IsrTracker {
   }
 
   /**
-   * Records a fetch at `offset` while the leader's log ends at `endOffset`. Returns true if the replica is outside the ISR, and so may be
-   * ready to join.
+   * Records a fetch at `offset` while the leader's log ends at `endOffset`. Returns true if the replica is outside the
+   * ISR, and so may be ready to join.
    */
   fetched(replica: number, brokerEpoch: number, offset: number, endOffset: number, nowMs: number): boolean {
     const follower = this.#find(replica)
     if (follower === undefined) return false
-    // A busy log has grown by the next fetch. So a follower that has reached the log end of its previous fetch was caught up then.
+    // A busy log has grown by the next fetch. So a follower that has reached the log end of its previous fetch was
+    // caught up then.
     if (offset >= endOffset) follower.caughtUpMs = nowMs
     else if (offset >= follower.endWhenFetched) follower.caughtUpMs = Math.max(follower.caughtUpMs, follower.fetchedMs)
     if (offset >= Math.min(endOffset, follower.endWhenFetched)) follower.laggingSinceMs = Number.POSITIVE_INFINITY
@@ -201,7 +214,10 @@ export class IsrTracker {
     return brokerEpoch >= 0 && (this.#find(replica)?.brokerEpoch ?? -1) > brokerEpoch
   }
 
-  /** Lists the replicas that lag behind `endOffset`. `ms` is the time since they were caught up; null if that was never seen. */
+  /**
+   * Lists the replicas that lag behind `endOffset`. `ms` is the time since they were caught up; null if that was never
+   * seen.
+   */
   lags(endOffset: number, nowMs: number): { replica: number; records: number; ms: number | null }[] {
     return this.#followers.flatMap(({ id: replica, end, caughtUpMs }) => {
       const ms = caughtUpMs === NEVER ? null : Math.max(0, nowMs - caughtUpMs)
@@ -222,15 +238,17 @@ export class IsrTracker {
   }
 
   /**
-   * Returns the followers of a new ISR, which the caller proposes to the controller; null if there is nothing to propose.
-   * The ISR grows only once all its members have the records before `requiredEnd`, since any of them may be elected then.
+   * Returns the followers of a new ISR, which the caller proposes to the controller; null if there is nothing to
+   * propose. The ISR grows only once all its members have the records before `requiredEnd`, since any of them may be
+   * elected then.
    */
   propose(log: LeaderLog, context: IsrContext, requiredEnd = 0): readonly ProposedMember[] | null {
     if (this.#proposed !== null) return null
     const { inSync } = this.#others
     const hasRequired = ({ end }: Follower) => Math.max(end, log.highWatermark) >= requiredEnd
     const mayGrow = this.#followers.every((each) => !inSync.includes(each.id) || hasRequired(each))
-    // A follower that waits at a hole in this log has reached the high watermark, and would join and leave again and again.
+    // A follower that waits at a hole in this log has reached the high watermark, and would join and leave again and
+    // again.
     const isStuck = (each: Follower) => Boolean(log.damage) && isOutOfSync(each, log, context)
     const able = this.#followers.filter((each) =>
       inSync.includes(each.id)
@@ -249,8 +267,9 @@ export class IsrTracker {
   }
 
   /**
-   * Returns the replicas outside the ISR that the high watermark waits for. Some are proposed, and may be in the ISR already. Others have
-   * caught up: if the high watermark ran ahead of them, they could never join the ISR of a busy partition.
+   * Returns the replicas outside the ISR that the high watermark waits for. Some are proposed, and may be in the ISR
+   * already. Others have caught up: if the high watermark ran ahead of them, they could never join the ISR of a busy
+   * partition.
    */
   joining(log: LeaderLog, context: IsrContext): readonly ReplicaEnd[] {
     const { inSync } = this.#others
@@ -309,7 +328,10 @@ function newFollower(id: number): Follower {
   }
 }
 
-/** A replica that lacks committed records could lose them as the next leader. So could one that has not reached the current epoch. */
+/**
+ * A replica that lacks committed records could lose them as the next leader. So could one that has not reached the
+ * current epoch.
+ */
 function canJoin({ id, brokerEpoch, end }: Follower, log: LeaderLog, context: IsrContext): boolean {
   const { highWatermark, leaderEpochs } = log
   return end >= Math.max(highWatermark, leaderEpochs.latestStartOffset) && context.mayJoin(id, brokerEpoch)

@@ -3,8 +3,8 @@
 // Each round notes the end of some busy logs, and watches when each replica gets there. So a frozen process, a cut link
 // and a slow disk look alike, the leader's own disk included, and no append pays for the measurement.
 //
-// A replica is late if it takes a whole round, and it stands out if the log's other replicas took a quarter of its time.
-// Three things look the same for a moment, and are no fault of the broker:
+// A replica is late if it takes a whole round, and it stands out if the log's other replicas took a quarter of its
+// time. Three things look the same for a moment, and are no fault of the broker:
 //
 //   - Distance. A replica's time counts only beyond what its round trip explains.
 //   - A copy that it receives, which shares its link and its fsyncs with the partitions that are in sync.
@@ -16,21 +16,23 @@ import type { ReplicaEnd } from './high-watermark.ts'
 /** A replica stands out if it takes this many times as long as the others. Equal disks differ by less than that. */
 const FACTOR = 4
 /**
- * A record that just misses a fetch waits for that fetch's round trip, and then for its own. The third is for a response
- * that exceeds the congestion window.
+ * A record that just misses a fetch waits for that fetch's round trip, and then for its own. The third is for a
+ * response that exceeds the congestion window.
  */
 const ROUND_TRIPS = 3
 /** A broker that receives a copy is late only after this many rounds. */
 const COPYING_ROUNDS = 10
 /**
- * A broker is slow after it has stood out in this many rounds. The least is a second by default, which a healthy disk or
- * a garbage collection stays below. The most is still less than the default session timeout.
+ * A broker is slow after it has stood out in this many rounds. The least is a second by default, which a healthy disk
+ * or a garbage collection stays below. The most is still less than the default session timeout.
  */
 export const SCORE_MIN = 10
 const SCORE_MAX = 80
 /** A round in time takes this much off a broker's score, so the score grows only if it is late in most rounds. */
 const IN_TIME_CREDIT = 2
-/** A score must be this many times the highest that another broker has had, and that one is remembered for this long. */
+/**
+ * A score must be this many times the highest that another broker has had, and that one is remembered for this long.
+ */
 const NOISE_FACTOR = 8
 const NOISE_MS = 600_000
 /** No new samples are taken while this many are unfinished. */
@@ -121,7 +123,10 @@ export class LagSampler {
     for (const [id, suspect] of this.#suspects) this.#acquit(id, suspect, nowMs)
   }
 
-  /** Returns the brokers that still lack the sample's records. One that has not fetched yet may still be applying the metadata. */
+  /**
+   * Returns the brokers that still lack the sample's records. One that has not fetched yet may still be applying the
+   * metadata.
+   */
   #observe({ probe, beganMs, lackedMs }: Sample, nowMs: number): number[] {
     const lacking = probe.replicas().flatMap(({ id, end }) => (end >= 0 && end < probe.endOffset ? id : []))
     for (const id of lacking) lackedMs.set(id, nowMs - beganMs)

@@ -1,7 +1,8 @@
-// The leader epoch cache: the offset at which each epoch began (KIP-101). It serves OffsetForLeaderEpoch, and finds where logs diverge.
+// The leader epoch cache: the offset at which each epoch began (KIP-101). It serves OffsetForLeaderEpoch, and finds
+// where logs diverge.
 //
-// Pure. Both columns grow strictly: if several epochs began at the same offset, only the last is kept, because the others have no
-// records. On disk it is Kafka's `leader-epoch-checkpoint` text file.
+// Pure. Both columns grow strictly: if several epochs began at the same offset, only the last is kept, because the
+// others have no records. On disk it is Kafka's `leader-epoch-checkpoint` text file.
 
 /** An epoch, and the offset after its last record. */
 export interface EpochEnd {
@@ -16,7 +17,9 @@ export class LeaderEpochs {
   #latest = -1
   /** The number of entries that are in the file. */
   storedCount = 0
-  /** An earlier run left the file correct for a log whose segments end at this offset. It is -1 if that is not known. */
+  /**
+   * An earlier run left the file correct for a log whose segments end at this offset. It is -1 if that is not known.
+   */
   inheritedEndOffset = -1
 
   /** Builds the cache from (epoch, start offset) pairs. */
@@ -77,8 +80,8 @@ export class LeaderEpochs {
   }
 
   /**
-   * Records that `epoch` begins at `startOffset`, with a batch or with an election, and returns true if that is new. Epochs that began
-   * there or later have no records, and are removed.
+   * Records that `epoch` begins at `startOffset`, with a batch or with an election, and returns true if that is new.
+   * Epochs that began there or later have no records, and are removed.
    */
   assign(epoch: number, startOffset: number): boolean {
     if (epoch === this.latest()) return false
@@ -91,16 +94,16 @@ export class LeaderEpochs {
   }
 
   /**
-   * The log continues after `endOffset` with a batch of `nextEpoch`, perhaps after a gap. Later epochs that began there are removed: this
-   * broker led in them, and wrote nothing.
+   * The log continues after `endOffset` with a batch of `nextEpoch`, perhaps after a gap. Later epochs that began there
+   * are removed: this broker led in them, and wrote nothing.
    */
   endAt(endOffset: number, nextEpoch: number): void {
     if (nextEpoch < this.latest()) this.truncateFrom(endOffset)
   }
 
   /**
-   * Corrects the start of a known epoch, as long as it and the epoch before it keep their order. Returns the first offset
-   * whose epoch has changed, or -1.
+   * Corrects the start of a known epoch, as long as it and the epoch before it keep their order. Returns the first
+   * offset whose epoch has changed, or -1.
    */
   correctStart(epoch: number, startOffset: number): number {
     const starts = this.#startOffsets
@@ -114,7 +117,10 @@ export class LeaderEpochs {
     return changedOffset
   }
 
-  /** Removes the epochs that ended at or before a new log start. The epoch that contains `offset` begins there from now on. */
+  /**
+   * Removes the epochs that ended at or before a new log start. The epoch that contains `offset` begins there from now
+   * on.
+   */
   truncateBefore(offset: number): void {
     let first = 0
     while (first + 1 < this.count && this.#startOffsets[first + 1]! <= offset) first++

@@ -1,10 +1,12 @@
-// The replication state of one partition on this broker: its leader epoch, its role, its ISR and its high watermark. Pure.
+// The replication state of one partition on this broker: its leader epoch, its role, its ISR and its high watermark.
+// Pure.
 //
 // Owner: the shard of the partition. The records are in `PartitionLog`, which holds this object as `log.partition`.
-// storage/shard-storage/replica-roles.ts applies metadata to it, and shard/replica/ reports fetches and AlterPartition responses.
+// storage/shard-storage/replica-roles.ts applies metadata to it, and shard/replica/ reports fetches and AlterPartition
+// responses.
 //
-// The base class computes the high watermark. It is not a field, so that an append touches one object for both. The methods here add
-// the role, and wake the producers and fetches that wait on the log.
+// The base class computes the high watermark. It is not a field, so that an append touches one object for both. The
+// methods here add the role, and wake the producers and fetches that wait on the log.
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { HighWatermarkTracker, type ReplicaEnd } from './high-watermark.ts'
 import { IsrTracker, inSyncMinOf, type OtherReplicas } from './isr-tracker.ts'
@@ -79,8 +81,8 @@ export class Partition extends HighWatermarkTracker {
   }
 
   /**
-   * Begins to follow. Records before `committedBefore` stay committed, although the new leader may not know that yet. It may never have
-   * the records that producers wait for here, so they get NOT_LEADER_OR_FOLLOWER at once.
+   * Begins to follow. Records before `committedBefore` stay committed, although the new leader may not know that yet.
+   * It may never have the records that producers wait for here, so they get NOT_LEADER_OR_FOLLOWER at once.
    */
   makeFollower(committedBefore = this.highWatermark): void {
     this.begin(committedBefore, [LEADER], 1)
@@ -110,8 +112,8 @@ export class Partition extends HighWatermarkTracker {
   }
 
   /**
-   * The leader applies an ISR that the controller has committed, or a change of min.insync.replicas. A partition epoch that is known
-   * already, or older, leaves the ISR as it is.
+   * The leader applies an ISR that the controller has committed, or a change of min.insync.replicas. A partition epoch
+   * that is known already, or older, leaves the ISR as it is.
    */
   updateIsr(others: OtherReplicas): void {
     const isNew = this.isr === null || this.isr.settle(others)
@@ -124,8 +126,8 @@ export class Partition extends HighWatermarkTracker {
   }
 
   /**
-   * Returns the error for a request whose leader epoch is older or newer than this replica's (KIP-320), or ErrorCode.None. With
-   * `mustLead`, a follower rejects the request too.
+   * Returns the error for a request whose leader epoch is older or newer than this replica's (KIP-320), or
+   * ErrorCode.None. With `mustLead`, a follower rejects the request too.
    */
   checkLeaderEpoch(currentLeaderEpoch: number, mustLead = true): ErrorCode {
     const { closedError } = this.#log

@@ -11,7 +11,10 @@ const RESOURCE_OPTIONS: Readonly<Record<number, string>> = {
   [ResourceType.DelegationToken]: '--delegation-token',
   [ResourceType.User]: '--user-principal',
 }
-/** A value must survive a log's escapes and a terminal. `*` would allow every resource, and not just the one of that name. */
+/**
+ * A value must survive a log's escapes and a terminal. `*` would allow every resource, and not just the one of that
+ * name.
+ */
 const PASTEABLE = /^(?!\*$|User:\*$)[^\p{C}\\"]{1,255}$/u
 
 /** Returns null if a name cannot stand in a command. */

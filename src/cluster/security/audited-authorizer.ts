@@ -1,6 +1,7 @@
 // The standard authorizer as one API uses it: its verdicts go to the audit log.
 //
-// Every allowed change is logged. A denial, a read or a write that repeats is logged once a minute for each caller and resource.
+// Every allowed change is logged. A denial, a read or a write that repeats is logged once a minute for each caller and
+// resource.
 import type { Clock } from '../../base/lib/env.ts'
 import { formatAcl, nameIn, Operation, operationName, ResourceType } from '../../base/model/acl.ts'
 import type { Caller } from '../../base/model/caller.ts'

@@ -1,5 +1,5 @@
-// The secrets of delegation tokens (KIP-48). The metadata has only a token's id: its HMAC follows from delegation.token.secret.key, which
-// every node has. The HMAC in base64 is the token's SCRAM password.
+// The secrets of delegation tokens (KIP-48). The metadata has only a token's id: its HMAC follows from
+// delegation.token.secret.key, which every node has. The HMAC in base64 is the token's SCRAM password.
 import { createHmac, timingSafeEqual } from 'node:crypto'
 import { ITERATIONS_MIN, type ScramKeys, type ScramMechanism } from '../../base/model/scram.ts'
 import { hmacOf, keysOf, printable, RANDOM_BYTES, saltPassword } from '../../base/sasl/scram.ts'

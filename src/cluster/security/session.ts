@@ -1,7 +1,7 @@
 // The identity of one connection: its principal, host and listener. All its requests share one `Caller` object.
 //
-// A request allocates nothing here unless the client id or the principal has changed. A very long client id is never cached, so that an
-// idle connection holds little memory.
+// A request allocates nothing here unless the client id or the principal has changed. A very long client id is never
+// cached, so that an idle connection holds little memory.
 
 import { javaAddress } from '../../base/lib/ip-address.ts'
 import { ANONYMOUS, type Caller } from '../../base/model/caller.ts'

@@ -1,4 +1,5 @@
-// Opens the session of each connection, as its listener's security demands, and gives its login the secrets to check. Each thread has one.
+// Opens the session of each connection, as its listener's security demands, and gives its login the secrets to check.
+// Each thread has one.
 import type { ListenerSecurity } from '../../base/config/security/security-settings.ts'
 import type { Clock, Random } from '../../base/lib/env.ts'
 import { COUNTER, type Counters } from '../../base/observe/counters.ts'
@@ -11,7 +12,9 @@ import { type AuditLog, shown, type Who } from './audit-log.ts'
 import type { TokenSecrets } from './delegation-tokens.ts'
 import { Session } from './session.ts'
 
-/** What is known of a connection when it reaches a thread: after its TLS handshake, or from another shard. Plain data. */
+/**
+ * What is known of a connection when it reaches a thread: after its TLS handshake, or from another shard. Plain data.
+ */
 export interface KnownIdentity {
   /** The principal of the client's certificate. */
   readonly principal?: string

@@ -1,5 +1,5 @@
-// Judges by the ACLs in the metadata, as Apache Kafka's StandardAuthorizer does (KIP-801): a super user may do everything, any deny
-// wins over every allow, and without an allow the answer is no.
+// Judges by the ACLs in the metadata, as Apache Kafka's StandardAuthorizer does (KIP-801): a super user may do
+// everything, any deny wins over every allow, and without an allow the answer is no.
 //
 // Each thread has one. It caches its verdicts by principal, host and resource, and drops them all when an ACL changes.
 import type { AuthorizerSettings } from '../../base/config/security/security-settings.ts'
@@ -30,7 +30,9 @@ const CACHED_NAME_CHARACTERS_MAX = 255
 const EVERY_OPERATION = -1
 const IMPLY_DESCRIBE = bitsOf(Operation.Read, Operation.Write, Operation.Delete, Operation.Alter)
 
-/** The verdicts of one caller on one resource, with a bit for each operation. The audit log keeps its own bits here too. */
+/**
+ * The verdicts of one caller on one resource, with a bit for each operation. The audit log keeps its own bits here too.
+ */
 export class Verdicts {
   readonly allowed: number
   logged = 0

@@ -1,11 +1,15 @@
-// What follows a TLS handshake, on a broker listener and on a controller listener: the client's principal, or a line in the log.
+// What follows a TLS handshake, on a broker listener and on a controller listener: the client's principal, or a line in
+// the log.
 import type { ListenerSecurity } from '../../base/config/security/security-settings.ts'
 import { COUNTER, type Counters } from '../../base/observe/counters.ts'
 import type { LimitedLog } from '../../base/observe/limited-log.ts'
 import { principalOf } from '../../base/tls/principal.ts'
 import type { KnownIdentity } from './sessions.ts'
 
-/** Returns the reason if the client must be rejected. With SASL a certificate only admits, and the login names the client. */
+/**
+ * Returns the reason if the client must be rejected. With SASL a certificate only admits, and the login names the
+ * client.
+ */
 export function identifyClient(
   { tls, sasl }: ListenerSecurity,
   certificate: Uint8Array | null,

@@ -1,8 +1,8 @@
 // The contract between a coordinator's state machine and its driver on the shard: events in, effects out. Each kind of
 // machine adds events and effects in a contract.ts of its folder.
 //
-// There is one machine for each partition of an internal topic. The driver carries effects out in the order in which they
-// are made. The result of an effect comes back as a later event, never within the step.
+// There is one machine for each partition of an internal topic. The driver carries effects out in the order in which
+// they are made. The result of an effect comes back as a later event, never within the step.
 import type { Caller } from '../../base/model/caller.ts'
 import type { Uuid } from '../../base/model/uuid.ts'
 
@@ -12,7 +12,9 @@ export interface CoordinatorMachine<Event, Effects> {
   /** All records are replayed. `areCommitted` says whether the whole ISR has them. */
   loaded(nowMs: number, wallMs: number, effects: Effects, areCommitted: boolean): void
   step(event: Event | CoordinatorEvent, nowMs: number, wallMs: number, effects: Effects): void
-  /** Returns when the next `time` event is due, by the monotonic clock. That event may turn out to have nothing to do. */
+  /**
+   * Returns when the next `time` event is due, by the monotonic clock. That event may turn out to have nothing to do.
+   */
   nextDeadlineMs(): number
   /** Releases the machine's memory. No event follows. */
   close(): void
@@ -29,7 +31,9 @@ export type CoordinatorEvent =
   | { readonly type: 'time' }
   | MetadataEvent
 
-/** Identifies a request until its response is sent, and is never reused. The member exists for the type checker only. */
+/**
+ * Identifies a request until its response is sent, and is never reused. The member exists for the type checker only.
+ */
 export type Token<Response> = number & { readonly responseType?: Response }
 
 /** A decoded request that the API's handler has authorized, and has narrowed to ids of the machine's partition. */
@@ -42,7 +46,10 @@ export interface RequestEvent<Request = unknown, Response = unknown> {
   readonly request: Request
 }
 
-/** The topics that one batch of metadata has changed. Batches that arrive while a machine loads follow `loaded`, in order. */
+/**
+ * The topics that one batch of metadata has changed. Batches that arrive while a machine loads follow `loaded`, in
+ * order.
+ */
 export interface MetadataEvent {
   readonly type: 'metadata'
   /** The topics that were created, or have more partitions than before. */
@@ -55,8 +62,8 @@ export interface CoordinatorEffects {
   /** Sends the response to a request, once for each token. */
   respond(token: number, response: unknown): void
   /**
-   * Appends the records as one batch, in the producer's transaction if one is given. `appended` follows. Tickets have no gaps.
-   * With no records nothing is written, and `appended` follows once everything in the log is committed.
+   * Appends the records as one batch, in the producer's transaction if one is given. `appended` follows. Tickets have
+   * no gaps. With no records nothing is written, and `appended` follows once everything in the log is committed.
    */
   append(ticket: number, records: readonly CoordinatorRecord[], producer?: TransactionProducer): void
 }
@@ -81,7 +88,10 @@ export interface Marker extends TransactionProducer {
   readonly transactionVersion: number
 }
 
-/** A share group's view of one partition. Group coordinators create and delete its state, and share coordinators store it. */
+/**
+ * A share group's view of one partition. Group coordinators create and delete its state, and share coordinators store
+ * it.
+ */
 export interface SharePartitionKey {
   readonly groupId: string
   readonly topicId: Uuid

@@ -1,7 +1,9 @@
-// Accounts for the memory that coordinators take on a shard. Accounts nest: the shard's, then a machine's, then a group's.
+// Accounts for the memory that coordinators take on a shard. Accounts nest: the shard's, then a machine's, then a
+// group's.
 //
-// Owner: the shard. Loaded state is always accepted, and nothing is evicted. New state is rejected when memory is short. A part is
-// reserved so that existing state can still grow: a member that rejoins with a longer subscription, or an assignment.
+// Owner: the shard. Loaded state is always accepted, and nothing is evicted. New state is rejected when memory is
+// short. A part is reserved so that existing state can still grow: a member that rejoins with a longer subscription, or
+// an assignment.
 
 /** The share of the limit that only existing state may grow into. */
 const RESERVED_PART = 1 / 8

@@ -1,6 +1,7 @@
 // Positions a reader at the key or value of a coordinator's record.
 //
-// During a load, millions of records lie side by side in a few large buffers, so one view is kept for the whole current buffer.
+// During a load, millions of records lie side by side in a few large buffers, so one view is kept for the whole current
+// buffer.
 import type { Reader } from '../../base/wire/reader.ts'
 
 /** Decoding a record may allocate this multiple of its size, plus the minimum below. */

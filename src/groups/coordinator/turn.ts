@@ -1,12 +1,13 @@
-// The state that the parts of a machine share during a step: the time, the effects, the appends and calls in flight, and the timers.
+// The state that the parts of a machine share during a step: the time, the effects, the appends and calls in flight,
+// and the timers.
 import { assert } from '../../base/lib/assert.ts'
 import { Deadlines, type Timed } from '../../base/lib/deadlines.ts'
 import type { Unthrottled } from '../../base/wire/codec.ts'
 import type { CoordinatorEffects, CoordinatorRecord, Token, TransactionProducer } from './contract.ts'
 
 /**
- * A timer that can be postponed at no cost: it keeps its place in the heap, and takes a new one only when it comes up too
- * early. So a heartbeat allocates nothing and moves nothing.
+ * A timer that can be postponed at no cost: it keeps its place in the heap, and takes a new one only when it comes up
+ * too early. So a heartbeat allocates nothing and moves nothing.
  */
 export class Timer implements Timed {
   /** The key in the heap, which is never later than `dueMs`. */
@@ -22,7 +23,8 @@ export class Timer implements Timed {
 
 /**
  * Receives the outcome of an append. With no error the records are committed. After REQUEST_TIMED_OUT and
- * NOT_ENOUGH_REPLICAS_AFTER_APPEND they may still become committed, and the client retries. After any other error they never will be.
+ * NOT_ENOUGH_REPLICAS_AFTER_APPEND they may still become committed, and the client retries. After any other error they
+ * never will be.
  */
 export type Settled = (error: number) => void
 
@@ -66,7 +68,10 @@ export class Turn<Effects extends CoordinatorEffects = CoordinatorEffects> {
     for (const settled of waiting) settled(error)
   }
 
-  /** Returns the ticket for any other effect that has one result, such as a request to the controller or to another broker. */
+  /**
+   * Returns the ticket for any other effect that has one result, such as a request to the controller or to another
+   * broker.
+   */
   expectResult(onResult: (result: number) => void): number {
     this.#calls.set(this.#nextCallTicket, onResult)
     return this.#nextCallTicket++

@@ -1,9 +1,9 @@
-// Acquires records for one fetch of one member. The driver offers the log's batches one by one, and sends those from which something was
-// acquired. It must finish before any other call on the share partition. Pure.
+// Acquires records for one fetch of one member. The driver offers the log's batches one by one, and sends those from
+// which something was acquired. It must finish before any other call on the share partition. Pure.
 //
 //   for (let offset = acquisition.next(); offset >= 0; offset = acquisition.next()) {
-//     find the first readable batch that ends at or after `offset`; stop if there is none, or if the response has no room for it
-//     if (acquisition.take(batch) > 0) send it
+//     find the first readable batch that ends at or after `offset`; stop if there is none, or if the response has no
+//     room for it if (acquisition.take(batch) > 0) send it
 //   }
 import type { AcquiredRecords, OffsetRange, RecordFacts } from './contract.ts'
 import { addToRanges, type Range } from './ranges.ts'
@@ -51,7 +51,10 @@ export class Acquisition {
     return (settings.isOrderedByKey || settings.delayMsMax > 0) && lastOffset >= window.end
   }
 
-  /** `take` will acquire about this many of the batch's records or more. Of those that have entered, any number may be left. */
+  /**
+   * `take` will acquire about this many of the batch's records or more. Of those that have entered, any number may be
+   * left.
+   */
   expectedCount({ firstOffset, lastOffset }: OffsetRange): number {
     const offset = Math.max(firstOffset, this.next())
     if (offset < this.#records.window.end) return 0
@@ -59,8 +62,8 @@ export class Acquisition {
   }
 
   /**
-   * Returns how many offsets of the batch it has acquired. What `next` has asked for before the batch is lost. So is what `kept` lacks, in
-   * a batch from which compaction has removed records.
+   * Returns how many offsets of the batch it has acquired. What `next` has asked for before the batch is lost. So is
+   * what `kept` lacks, in a batch from which compaction has removed records.
    */
   take(batch: OffsetRange, facts: RecordFacts | null = null, kept: ReadonlySet<number> | null = null): number {
     const { firstOffset, lastOffset } = batch
@@ -115,7 +118,10 @@ export class Acquisition {
     this.#records.lostCount += this.skipTo(end)
   }
 
-  /** Archives from what `next` has asked for up to this offset, as for an aborted batch. That needs no write. Returns how many were open. */
+  /**
+   * Archives from what `next` has asked for up to this offset, as for an aborted batch. That needs no write. Returns
+   * how many were open.
+   */
   skipTo(end: number): number {
     const records = this.#records
     const { window } = records
@@ -165,7 +171,10 @@ function firstAcquirable(records: Records, fromOffset: number): number {
   return slot
 }
 
-/** With backoff, delays, key order or dead letters, the window counts acquired records. Otherwise the waiting ones would stop the rest. */
+/**
+ * With backoff, delays, key order or dead letters, the window counts acquired records. Otherwise the waiting ones would
+ * stop the rest.
+ */
 function canWait({ settings, hasMemberBackoff }: Records): boolean {
   return (
     hasMemberBackoff ||
@@ -188,7 +197,10 @@ function isFragmented({ window, deliveredCount, ahead, isExtended }: Records): b
   return !isExtended && window.gapCount + deliveredCount + ahead.count >= STORED_RANGES_MAX
 }
 
-/** In a state with too many ranges, only a record that will add none is delivered. The first open record is always such a one. */
+/**
+ * In a state with too many ranges, only a record that will add none is delivered. The first open record is always such
+ * a one.
+ */
 function isAcquirable(records: Records, slot: number): boolean {
   const { window } = records
   if (window.states[slot] !== State.Available) return false
@@ -197,8 +209,8 @@ function isAcquirable(records: Records, slot: number): boolean {
 }
 
 /**
- * From half the limit on, each delivery has half as many of the batch's records, and the last has one alone. Otherwise one record that
- * kills its worker would take its whole batch to the limit.
+ * From half the limit on, each delivery has half as many of the batch's records, and the last has one alone. Otherwise
+ * one record that kills its worker would take its whole batch to the limit.
  */
 function shareAfter(deliveryCount: number, limit: number, { firstOffset, lastOffset }: OffsetRange): number {
   const halvings = deliveryCount - Math.max(2, Math.ceil(limit / 2)) + 1

@@ -1,6 +1,9 @@
 // The inputs and outputs of a share partition (share-partition.ts). Times are those of the shard's monotonic clock.
 
-/** These are the numbers in `__share_group_state`. Acquired is never stored. An archiving record waits for its dead letter. */
+/**
+ * These are the numbers in `__share_group_state`. Acquired is never stored. An archiving record waits for its dead
+ * letter.
+ */
 export const DeliveryState = { Available: 0, Acknowledged: 2, Archiving: 3, Archived: 4 } as const
 
 export function isSettled(deliveryState: number): boolean {
@@ -77,7 +80,9 @@ export interface DeadLetter extends AcquiredRecords {
   readonly isRejected: boolean
 }
 
-/** A notice says what holds up a share partition, or has taken records from it. It is plain data, and crosses threads. */
+/**
+ * A notice says what holds up a share partition, or has taken records from it. It is plain data, and crosses threads.
+ */
 export interface QueueNotice {
   readonly group: string
   readonly topic: string

@@ -17,7 +17,10 @@ const STATES: Readonly<Record<OpenKind, readonly State[]>> = {
 
 export type OpenRange = Omit<OpenRecords, 'failure'>
 
-/** Returns the first ranges from `from` on. A record that has not entered the window counts as waiting, since its delay is unknown. */
+/**
+ * Returns the first ranges from `from` on. A record that has not entered the window counts as waiting, since its delay
+ * is unknown.
+ */
 export function listOpen(records: Records, kind: OpenKind, from: number, logEnd: number): OpenRange[] {
   const entered = STATES[kind].flatMap((state) => inWindow(records, state, from))
   entered.sort((a, b) => a.firstOffset - b.firstOffset)

@@ -1,4 +1,5 @@
-// A few hundred neighbouring ranges of a stored state. While they are not in use they are packed into about six bytes each. Pure.
+// A few hundred neighbouring ranges of a stored state. While they are not in use they are packed into about six bytes
+// each. Pure.
 import { Reader } from '../../base/wire/reader.ts'
 import { Writer } from '../../base/wire/writer.ts'
 import type { StateBatch } from './contract.ts'

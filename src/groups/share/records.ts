@@ -1,7 +1,7 @@
 // The steps by which a record of a share partition enters, waits, becomes available and is settled. Pure.
 //
-// After a load the window is empty, and the stored ranges lie ahead of its end. They apply as the records enter again, so a stored state of any
-// width costs only its ranges, and keys and delays are read anew.
+// After a load the window is empty, and the stored ranges lie ahead of its end. They apply as the records enter again,
+// so a stored state of any width costs only its ranges, and keys and delays are read anew.
 
 import { backoffMsAfter } from '../../base/lib/backoff.ts'
 import {
@@ -27,7 +27,9 @@ export interface LoadedState {
   readonly startOffset: number
   /** The share partition uses them up. */
   readonly batches: StateBatches
-  /** The coordinator stores retry times, and any number of ranges. Those of Apache Kafka and of earlier releases do not. */
+  /**
+   * The coordinator stores retry times, and any number of ranges. Those of Apache Kafka and of earlier releases do not.
+   */
   readonly isExtended: boolean
 }
 
@@ -69,7 +71,10 @@ export class Records {
     this.#keys.followSweep()
   }
 
-  /** The record at the window's end enters, and this returns its slot. The end then moves on to the next record that is not settled. */
+  /**
+   * The record at the window's end enters, and this returns its slot. The end then moves on to the next record that is
+   * not settled.
+   */
   enter(facts: RecordFacts | null): number {
     const { window, settings } = this
     const offset = window.end
@@ -93,7 +98,10 @@ export class Records {
     return slot
   }
 
-  /** Moves the end to this offset or beyond, past all that is stored as settled. Returns how many open offsets it has passed. */
+  /**
+   * Moves the end to this offset or beyond, past all that is stored as settled. Returns how many open offsets it has
+   * passed.
+   */
   skipTo(offset: number): number {
     const { window, ahead } = this
     let end = Math.max(offset, window.end)
@@ -135,7 +143,10 @@ export class Records {
     else this.#free(slot)
   }
 
-  /** Its cause must be committed. The record's key goes on at once, unless a later leader could deliver the record again. */
+  /**
+   * Its cause must be committed. The record's key goes on at once, unless a later leader could deliver the record
+   * again.
+   */
   bury(slot: number, isRejected: boolean): void {
     this.window.set(slot, State.Doomed)
     this.window.timesMs[slot] = isRejected ? REJECTED : 0

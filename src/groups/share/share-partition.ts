@@ -1,10 +1,12 @@
 // One group's state on one partition (KIP-932): who holds which record, and which are settled. Pure.
 //
 // The driver calls `begin` before anything else that it does at one time. Afterwards it takes the write and the dead
-// letters, sets its timer to `deadlineMs`, and retries its waiting fetches if `nextOffset` is below the log's readable end.
+// letters, sets its timer to `deadlineMs`, and retries its waiting fetches if `nextOffset` is below the log's readable
+// end.
 //
-// Invariants: a record has one holder at most. An acknowledgement is confirmed only once its write is committed, and until
-//             then nobody can acquire its records. A record that is in the log is settled only once that is committed.
+// Invariants: a record has one holder at most. An acknowledgement is confirmed only once its write is committed, and
+//             until then nobody can acquire its records. A record that is in the log is settled only once that is
+//             committed.
 //             The start passes no open record.
 import { AcknowledgeType } from '../../base/model/acknowledge-type.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
@@ -181,7 +183,9 @@ export class SharePartition {
     return lostCount
   }
 
-  /** Each is returned once. The driver appends them, retrying for as long as it takes, and then calls `onDeadLettered`. */
+  /**
+   * Each is returned once. The driver appends them, retrying for as long as it takes, and then calls `onDeadLettered`.
+   */
   takeDeadLetters(): DeadLetter[] {
     return this.#records.takeDeadLetters()
   }

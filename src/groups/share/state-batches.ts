@@ -1,8 +1,10 @@
-// The stored ranges of one share partition, and Kafka's rule for merging a write into them: where ranges overlap, the higher delivery
-// count wins, then the higher state, and then the later retry. The order of writes does not matter.
+// The stored ranges of one share partition, and Kafka's rule for merging a write into them: where ranges overlap, the
+// higher delivery count wins, then the higher state, and then the later retry. The order of writes does not matter.
 //
-// The ranges lie in pages, so that a small write into a large state moves few of them. Only the page that was used last is unpacked.
-// Invariants: ranges are sorted and disjoint, equal neighbours are joined, no page is empty, and no range is ever changed in place.
+// The ranges lie in pages, so that a small write into a large state moves few of them. Only the page that was used last
+// is unpacked.
+// Invariants: ranges are sorted and disjoint, equal neighbours are joined, no page is empty, and no range is ever
+// changed in place.
 import { isSettled, type StateBatch } from './contract.ts'
 import { RangePage } from './range-page.ts'
 

@@ -1,7 +1,7 @@
 // Collects the changes of a share partition's records, and turns them into writes of its state. Pure.
 //
-// Invariants: one write is in flight, and later changes are merged behind it. A write that has failed may be stored all the same, and has
-//             then dropped the ranges before its start offset. So no later write has a lower one.
+// Invariants: one write is in flight, and later changes are merged behind it. A write that has failed may be stored all
+//             the same, and has then dropped the ranges before its start offset. So no later write has a lower one.
 import {
   DeliveryState,
   isSettled,
@@ -29,8 +29,8 @@ export const STORED: Readonly<Record<Outcome, number>> = {
 /** After a failed write, the next one waits this long unless a member waits for it. */
 const PAUSE_MS = 500
 /**
- * Beyond this width of the window, every settled offset is stored as archived with the highest count. The coordinator then merges a run of
- * them into one range, however many records pass one that waits.
+ * Beyond this width of the window, every settled offset is stored as archived with the highest count. The coordinator
+ * then merges a run of them into one range, however many records pass one that waits.
  */
 const EXACT_OFFSETS_MAX = 4000
 const SETTLED = { deliveryCount: 0x7fff, deliveryState: DeliveryState.Archived, retryAtMs: 0 }

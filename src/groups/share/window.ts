@@ -1,10 +1,11 @@
 // The open records of a share partition: those between its start and its end that are not settled. Pure.
 //
-// Each has a slot in a few typed arrays, so it takes 23 bytes and no object, however far it lies from the others. When the slots are used up,
-// a sweep drops those of settled records. Blocks of slots have counts and deadlines, so that a search passes millions of waiting records.
+// Each has a slot in a few typed arrays, so it takes 23 bytes and no object, however far it lies from the others. When
+// the slots are used up, a sweep drops those of settled records. Blocks of slots have counts and deadlines, so that a
+// search passes millions of waiting records.
 //
-// Invariants: slots are in the order of their offsets, since records enter only at the end. An offset without a slot is settled. Only
-//             `enter` and `trim` sweep, so a slot's number is valid until then.
+// Invariants: slots are in the order of their offsets, since records enter only at the end. An offset without a slot is
+//             settled. Only `enter` and `trim` sweep, so a slot's number is valid until then.
 
 export const NO_SLOT = -1
 const BLOCK_SHIFT = 10
@@ -58,7 +59,9 @@ export class Window {
   /** The slots from this one on are unused. */
   slotCount = 0
   sweepCount = 0
-  /** For each block, these have the number of its records in each state, and a time before which none of them is due. */
+  /**
+   * For each block, these have the number of its records in each state, and a time before which none of them is due.
+   */
   #blockCounts = new Uint16Array(0)
   #blockDeadlinesMs = new Float64Array(0)
   /** The slots before it are settled. */

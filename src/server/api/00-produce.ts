@@ -39,7 +39,10 @@ import { addRecordErrors, errorOnWire, isRecordError } from './record-errors.ts'
 const TOPIC_IDS_FROM = 13
 const RECORD_ERRORS_FROM = 8
 const CURRENT_LEADER_FROM = 10
-/** The limit for one response. A record takes 7 bytes of a request, and its error would take about 70 bytes of the response. */
+/**
+ * The limit for one response. A record takes 7 bytes of a request, and its error would take about 70 bytes of the
+ * response.
+ */
 const RECORD_ERRORS_MAX = 1024
 
 export interface ProduceContext {
@@ -169,7 +172,9 @@ export class ProduceCall extends Call {
     }
   }
 
-  /** Only a transactional batch needs the right to its id. Without an id, such a batch is rejected when it is appended. */
+  /**
+   * Only a transactional batch needs the right to its id. Without an id, such a batch is rejected when it is appended.
+   */
   #isTransactionalIdAllowed(): boolean {
     const { transactionalId, topicData } = this.request
     if (transactionalId === null) return true

@@ -90,7 +90,9 @@ export class FetchCall extends Call implements Timed, PartOwner {
   #state: State = 'idle'
   #pendingReads = 0
   #isLastRead = false
-  /** The deadline until which an empty response waits for written records to be committed; -1 before that wait begins. */
+  /**
+   * The deadline until which an empty response waits for written records to be committed; -1 before that wait begins.
+   */
   #commitDeadlineMs = -1
   /** The deadlines of the wait for records (the request's max_wait_ms) and of the wait for metadata. */
   #waitDeadlineMs = 0
@@ -170,7 +172,8 @@ export class FetchCall extends Call implements Timed, PartOwner {
     this.#commitNewsDeadlineMs = -1
     this.#isCancelled = false
     const isOverQuota = this.#isLimited() && this.#quotas.charge(this.caller!, QuotaKey.Fetch, 0) > 0
-    // Only a session that exists survives an empty response. An unproven follower gets none, since it would evict consumers'.
+    // Only a session that exists survives an empty response. An unproven follower gets none, since it would evict
+    // consumers'.
     const error = this.#parts.begin(context, !isOverQuota && (this.replicaId < 0 || this.isExempt))
     if (error !== ErrorCode.None || isOverQuota) {
       this.#response.errorCode = error

@@ -1,7 +1,8 @@
 // ListOffsets (key 2), versions 1-11: the offset for a timestamp, or for one of Kafka's negative special timestamps.
 // Runs on the connection's shard, which queries the shards that own the partitions.
 //
-//   v2  isolation level   v4  leader epochs   v5  OFFSET_NOT_AVAILABLE   v6  flexible   v7  -3 the largest timestamp   v8  -4 earliest local
+//   v2  isolation level   v4  leader epochs   v5  OFFSET_NOT_AVAILABLE   v6  flexible   v7  -3 the largest timestamp
+//                                                 v8  -4 earliest local
 //   v9  -5 latest tiered                                    v10  timeout                  v11  -6 earliest not uploaded
 
 import { Operation } from '../../base/model/acl.ts'

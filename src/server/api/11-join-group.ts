@@ -1,7 +1,8 @@
 // JoinGroup (key 11), versions 0-9: joins a group. Runs on the connection's shard, which calls the group coordinator.
 // The response waits until the rebalance has the members of the next generation.
 //
-//   v1  rebalance timeout   v4  MEMBER_ID_REQUIRED   v5  static members   v7  protocol type   v9  skip_assignment (KIP-814)
+//   v1  rebalance timeout   v4  MEMBER_ID_REQUIRED   v5  static members   v7  protocol type   v9  skip_assignment
+//                                                    (KIP-814)
 
 import { Operation } from '../../base/model/acl.ts'
 import { joinGroupCodec } from '../../base/wire/generated/11-join-group.ts'

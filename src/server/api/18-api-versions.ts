@@ -1,7 +1,8 @@
 // ApiVersions (key 18), versions 0-5: the supported APIs, versions and features. It is the first request of most
 // clients, and the only one that may come in an unknown version: see `writeUnsupportedApiVersions`.
 //
-//   v3  flexible encoding, client software, features       v4  features whose lowest version is 0 are no longer left out
+//   v3  flexible encoding, client software, features       v4  features whose lowest version is 0 are no longer left
+//                                                          out
 //   v5  the cluster and the node that the client expects (KIP-1242)
 //
 // The response header is never flexible (see responseHeaderVersion), so that a client can read it in any version.
@@ -42,7 +43,10 @@ export const apiVersions = defineShardApi(apiVersionsCodec, (request, context) =
   return { ...response, conditionalAppend: isOwnClient, unattemptedRelease: isOwnClient }
 })
 
-/** Another node may have taken over the address in a client's metadata. As in Kafka, a controller listener does not check that. */
+/**
+ * Another node may have taken over the address in a client's metadata. As in Kafka, a controller listener does not
+ * check that.
+ */
 function validateTarget({ clusterId, nodeId }: ApiVersionsRequest, self: ShardContext): ErrorCode {
   if ((clusterId === null) !== (nodeId === -1)) return ErrorCode.InvalidRequest
   const isRight = clusterId === null || (clusterId === self.clusterId && nodeId === self.nodeId)
@@ -64,7 +68,10 @@ export function apiVersionsResponse(
   }
 }
 
-/** Responds to an unknown version, whose request is not parsed. Every client can read version 0, and learns which version to send. */
+/**
+ * Responds to an unknown version, whose request is not parsed. Every client can read version 0, and learns which
+ * version to send.
+ */
 export function writeUnsupportedApiVersions(writer: Writer): void {
   const { key: apiKey, minVersion, maxVersion } = apiVersionsCodec
   const apiKeys = [{ apiKey, minVersion, maxVersion }]

@@ -1,6 +1,7 @@
 // CreateTopics (key 19), versions 2-7. Runs on the control thread, and responds when the topics are committed.
 //
-//   v4  -1 takes the broker's default for partitions and replicas       v5  flexible; the effective configs in the response
+//   v4  -1 takes the broker's default for partitions and replicas       v5  flexible; the effective configs in the
+//       response
 //   v7  the topic's id in the response
 
 import { Operation } from '../../base/model/acl.ts'

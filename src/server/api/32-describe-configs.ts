@@ -1,5 +1,5 @@
-// DescribeConfigs (key 32), versions 1-4: the configs of topics, groups, client metrics subscriptions and this broker, with the source of
-// each value. Runs on the control thread.
+// DescribeConfigs (key 32), versions 1-4: the configs of topics, groups, client metrics subscriptions and this broker,
+// with the source of each value. Runs on the control thread.
 //
 //   v1  source and synonyms       v3  type and documentation       v4  flexible encoding
 import { changeableDefaults } from '../../base/config/changeable-defaults.ts'
@@ -189,7 +189,9 @@ function describeBroker(
   return [...stored.map((each) => storedConfig(each, ConfigSource.broker)), ...read.map(readConfig)]
 }
 
-/** Describes a value from the settings file, the command line, a cluster-wide dynamic default, or the built-in default. */
+/**
+ * Describes a value from the settings file, the command line, a cluster-wide dynamic default, or the built-in default.
+ */
 function readConfig(config: BrokerConfig): DescribeConfigsResourceResult {
   const value = config.isSensitive ? null : config.value
   const source = config.isDefault ? ConfigSource.default : sourceOf(config)

@@ -1,5 +1,5 @@
-// AlterUserScramCredentials (key 51), version 0 (KIP-554). Runs on the control thread. The client sends a salted password, and the
-// metadata keeps only the keys that follow from it. Connections that have logged in stay open.
+// AlterUserScramCredentials (key 51), version 0 (KIP-554). Runs on the control thread. The client sends a salted
+// password, and the metadata keeps only the keys that follow from it. Connections that have logged in stay open.
 
 import { Operation } from '../../base/model/acl.ts'
 import { scramMechanism } from '../../base/model/scram.ts'

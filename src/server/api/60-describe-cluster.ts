@@ -34,7 +34,10 @@ export const describeCluster = defineShardApi(describeClusterCodec, (request, co
   }
 })
 
-/** Tools that bootstrap from one controller use it to find the others and the active one (KIP-919). As in Kafka, it requires Alter. */
+/**
+ * Tools that bootstrap from one controller use it to find the others and the active one (KIP-919). As in Kafka, it
+ * requires Alter.
+ */
 export const describeControllers = defineControlApi(
   describeClusterCodec,
   (request, context) => {

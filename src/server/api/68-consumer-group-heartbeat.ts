@@ -1,5 +1,5 @@
-// ConsumerGroupHeartbeat (key 68), versions 0-1: joins, keeps and leaves a consumer group (KIP-848). Runs on the connection's shard,
-// which calls the group coordinator.
+// ConsumerGroupHeartbeat (key 68), versions 0-1: joins, keeps and leaves a consumer group (KIP-848). Runs on the
+// connection's shard, which calls the group coordinator.
 //
 //   v1  regular expressions
 

@@ -1,5 +1,6 @@
-// ConsumerGroupDescribe (key 69), versions 0-1: consumer groups and their members (KIP-848). Runs on the connection's shard, which calls
-// each group's coordinator. Duplicate groups are dropped, or a small request could demand a huge response.
+// ConsumerGroupDescribe (key 69), versions 0-1: consumer groups and their members (KIP-848). Runs on the connection's
+// shard, which calls each group's coordinator. Duplicate groups are dropped, or a small request could demand a huge
+// response.
 //
 //   v1  the member's protocol
 

@@ -1,5 +1,5 @@
-// GetTelemetrySubscriptions (key 71), version 0: the metrics that a client should push (KIP-714). Runs on the connection's shard. As in
-// Kafka, it needs no right.
+// GetTelemetrySubscriptions (key 71), version 0: the metrics that a client should push (KIP-714). Runs on the
+// connection's shard. As in Kafka, it needs no right.
 import { getTelemetrySubscriptionsCodec } from '../../base/wire/generated/71-get-telemetry-subscriptions.ts'
 import { defineShardApi } from './define-api.ts'
 

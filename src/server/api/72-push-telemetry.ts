@@ -1,5 +1,5 @@
-// PushTelemetry (key 72), version 0: takes the metrics of a client (KIP-714). Runs on the connection's shard. As in Kafka, it needs no
-// right: only what a subscription asks for is kept.
+// PushTelemetry (key 72), version 0: takes the metrics of a client (KIP-714). Runs on the connection's shard. As in
+// Kafka, it needs no right: only what a subscription asks for is kept.
 import { pushTelemetryCodec } from '../../base/wire/generated/72-push-telemetry.ts'
 import { defineShardApi } from './define-api.ts'
 

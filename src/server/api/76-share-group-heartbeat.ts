@@ -1,5 +1,5 @@
-// ShareGroupHeartbeat (key 76), version 1: joins, keeps and leaves a share group (KIP-932). Runs on the connection's shard, which calls
-// the group coordinator.
+// ShareGroupHeartbeat (key 76), version 1: joins, keeps and leaves a share group (KIP-932). Runs on the connection's
+// shard, which calls the group coordinator.
 
 import { Operation } from '../../base/model/acl.ts'
 import { shareGroupHeartbeatCodec } from '../../base/wire/generated/76-share-group-heartbeat.ts'

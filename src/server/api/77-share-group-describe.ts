@@ -1,5 +1,5 @@
-// ShareGroupDescribe (key 77), version 1: share groups and their members (KIP-932). Runs on the connection's shard, which calls each
-// group's coordinator. Duplicate groups are dropped, or a small request could demand a huge response.
+// ShareGroupDescribe (key 77), version 1: share groups and their members (KIP-932). Runs on the connection's shard,
+// which calls each group's coordinator. Duplicate groups are dropped, or a small request could demand a huge response.
 
 import { Operation, ResourceType } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'

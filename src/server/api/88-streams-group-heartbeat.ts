@@ -1,5 +1,5 @@
-// StreamsGroupHeartbeat (key 88), versions 0-1: joins, keeps and leaves a streams group (KIP-1071). Runs on the connection's shard, which
-// calls the group coordinator, and creates the missing internal topics in the caller's name.
+// StreamsGroupHeartbeat (key 88), versions 0-1: joins, keeps and leaves a streams group (KIP-1071). Runs on the
+// connection's shard, which calls the group coordinator, and creates the missing internal topics in the caller's name.
 
 import { Operation } from '../../base/model/acl.ts'
 import { ErrorCode, errorName } from '../../base/model/error-codes.ts'
@@ -41,7 +41,10 @@ export const streamsGroupHeartbeat = defineShardApi(streamsGroupHeartbeatCodec, 
   return { ...response, status, missingTopics: [] }
 })
 
-/** Resolves to a sentence about the first topic that could not be created, or to nothing. The next heartbeat tries again. */
+/**
+ * Resolves to a sentence about the first topic that could not be created, or to nothing. The next heartbeat tries
+ * again.
+ */
 async function create(missing: readonly TopicInfo[], context: ShardContext): Promise<string> {
   const topics = missing.map(({ name, partitions, replicationFactor, topicConfigs }) => ({
     name,

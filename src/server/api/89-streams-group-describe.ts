@@ -1,5 +1,6 @@
-// StreamsGroupDescribe (key 89), versions 0-1: streams groups, their topologies and their members (KIP-1071). Runs on the connection's
-// shard, which calls each group's coordinator. Duplicate groups are dropped, or a small request could demand a huge response.
+// StreamsGroupDescribe (key 89), versions 0-1: streams groups, their topologies and their members (KIP-1071). Runs on
+// the connection's shard, which calls each group's coordinator. Duplicate groups are dropped, or a small request could
+// demand a huge response.
 
 import { Operation, ResourceType } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'

@@ -1,6 +1,6 @@
-// DescribeShareGroupOffsets (key 90), versions 0-1: the start offsets of share groups (KIP-932). Runs on the connection's shard, which
-// asks the group coordinator for the partitions, the share coordinators for their starts, and their leaders for their ends. Duplicate
-// groups are dropped, or a small request could demand a huge response.
+// DescribeShareGroupOffsets (key 90), versions 0-1: the start offsets of share groups (KIP-932). Runs on the
+// connection's shard, which asks the group coordinator for the partitions, the share coordinators for their starts, and
+// their leaders for their ends. Duplicate groups are dropped, or a small request could demand a huge response.
 //
 //   v1  lag
 

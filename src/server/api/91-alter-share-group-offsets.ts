@@ -1,5 +1,5 @@
-// AlterShareGroupOffsets (key 91), version 0: sets the start offsets of an empty share group, and creates the group if needed (KIP-932).
-// Runs on the connection's shard, which calls the group coordinator.
+// AlterShareGroupOffsets (key 91), version 0: sets the start offsets of an empty share group, and creates the group if
+// needed (KIP-932). Runs on the connection's shard, which calls the group coordinator.
 import { Operation } from '../../base/model/acl.ts'
 import { ZERO_UUID } from '../../base/model/uuid.ts'
 import { alterShareGroupOffsetsCodec } from '../../base/wire/generated/91-alter-share-group-offsets.ts'

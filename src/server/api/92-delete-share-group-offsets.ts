@@ -1,5 +1,5 @@
-// DeleteShareGroupOffsets (key 92), version 0: deletes an empty share group's state for some topics (KIP-932). Runs on the connection's
-// shard, which calls the group coordinator.
+// DeleteShareGroupOffsets (key 92), version 0: deletes an empty share group's state for some topics (KIP-932). Runs on
+// the connection's shard, which calls the group coordinator.
 import { Operation } from '../../base/model/acl.ts'
 import { ZERO_UUID } from '../../base/model/uuid.ts'
 import { deleteShareGroupOffsetsCodec } from '../../base/wire/generated/92-delete-share-group-offsets.ts'

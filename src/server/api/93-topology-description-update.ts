@@ -1,5 +1,6 @@
-// StreamsGroupTopologyDescriptionUpdate (key 93), version 0 (KIP-1331). Apache Kafka hands the description to a Java plugin. Like a
-// Kafka broker without one, millrace asks no member for it, and rejects it. Runs on the connection's shard.
+// StreamsGroupTopologyDescriptionUpdate (key 93), version 0 (KIP-1331). Apache Kafka hands the description to a Java
+// plugin. Like a Kafka broker without one, millrace asks no member for it, and rejects it. Runs on the connection's
+// shard.
 
 import { Operation } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'

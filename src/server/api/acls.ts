@@ -1,5 +1,5 @@
-// DescribeAcls, CreateAcls and DeleteAcls (keys 29-31), versions 1-3. They run on the control thread. Without an authorizer they return
-// SECURITY_DISABLED, and tools that copy ACLs, such as MirrorMaker, skip them.
+// DescribeAcls, CreateAcls and DeleteAcls (keys 29-31), versions 1-3. They run on the control thread. Without an
+// authorizer they return SECURITY_DISABLED, and tools that copy ACLs, such as MirrorMaker, skip them.
 
 import { isValidFilter, matchesFilter, Operation } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'

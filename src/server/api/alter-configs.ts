@@ -59,7 +59,10 @@ interface AlteredResourceResult {
   resourceName: string
 }
 
-/** With `isWhole`, configs that are not named return to their defaults. A duplicate resource gets one result, with an error. */
+/**
+ * With `isWhole`, configs that are not named return to their defaults. A duplicate resource gets one result, with an
+ * error.
+ */
 export async function alterConfigs(
   resources: readonly AlteredResource[],
   isWhole: boolean,
@@ -107,8 +110,8 @@ export async function alterConfigs(
 
 /**
  * Kafka's controllers store any broker config, and leave its validation to the forwarding broker. So a config that
- * would stop this broker, or that it could not use, is rejected here, together with the rest of its request. Returns null if there
- * is none.
+ * would stop this broker, or that it could not use, is rejected here, together with the rest of its request. Returns
+ * null if there is none.
  */
 export async function rejectProtective(
   { resources, validateOnly }: { resources: readonly NamedConfigs[]; validateOnly: boolean },
@@ -169,8 +172,8 @@ function validateLimits(
 }
 
 /**
- * Has this node read the stores that a request names for it, as they would be afterwards. It also reads those in use again, so
- * that setting the same path takes effect at once.
+ * Has this node read the stores that a request names for it, as they would be afterwards. It also reads those in use
+ * again, so that setting the same path takes effect at once.
  */
 async function validateStores(
   { resourceType, resourceName, configs }: NamedConfigs,
@@ -260,7 +263,9 @@ function validateBrokerId(name: string, { nodeId, image }: ControlContext): ApiE
   return invalid(`Unexpected broker id, expected ${nodeId}, but received ${name}`)
 }
 
-/** Kerberos settings are stored, as in Kafka, and the log says that they have no effect. No restart would give them one. */
+/**
+ * Kerberos settings are stored, as in Kafka, and the log says that they have no effect. No restart would give them one.
+ */
 function validateDynamic(given: readonly AlteredConfig[]): ApiError | null {
   const isDynamic = (name: string) =>
     changeableDefaults.has(name) ||

@@ -23,7 +23,9 @@ interface ConfigSources {
   readonly nodeId: number
 }
 
-/** Returns the effective configs by name. Dynamic topic defaults in the metadata override the broker's settings file. */
+/**
+ * Returns the effective configs by name. Dynamic topic defaults in the metadata override the broker's settings file.
+ */
 export function effectiveConfigs({ brokerConfigs, image, nodeId }: ConfigSources): ReadonlyMap<string, BrokerConfig> {
   return new Map(
     brokerConfigs.map((config) => {
@@ -47,8 +49,9 @@ export function groupSettingsOf(sources: ConfigSources): Record<string, string> 
 /** The node's keystores and truststores, as AlterConfigs sees them. */
 export interface StoreCheck {
   /**
-   * Reads the stores of the listeners that `changedKeys` name, as they would be with these stored configs of this node. Returns why
-   * they must not be used, or null. It opens the files that a request names, so the caller must be authorized first.
+   * Reads the stores of the listeners that `changedKeys` name, as they would be with these stored configs of this node.
+   * Returns why they must not be used, or null. It opens the files that a request names, so the caller must be
+   * authorized first.
    */
   validate(stored: ReadonlyMap<string, string>, changedKeys: readonly string[]): Promise<string | null>
   /** Reads the files of all stores again. */

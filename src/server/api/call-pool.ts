@@ -26,7 +26,10 @@ export class CallPool<Item extends Call> {
     return this.#free.pop() ?? this.#make()
   }
 
-  /** The call retains what its request took, except the frame. A call that exceeds a bound is left to the garbage collector. */
+  /**
+   * The call retains what its request took, except the frame. A call that exceeds a bound is left to the garbage
+   * collector.
+   */
   give(call: Item): void {
     const before = call.keptBytes
     call.keptBytes = Math.max(before, call.costBytes - call.frameBytes)

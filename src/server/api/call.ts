@@ -68,7 +68,9 @@ export abstract class Call {
     return false
   }
 
-  /** Memory is short and requests are queued behind this call, so it should stop waiting. Returns false if it cannot. */
+  /**
+   * Memory is short and requests are queued behind this call, so it should stop waiting. Returns false if it cannot.
+   */
   hurry(): boolean {
     return true
   }

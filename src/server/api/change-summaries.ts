@@ -1,4 +1,5 @@
-// Says in a few words what an admin request asks to change, for the audit log. No summary has a secret or a config's value.
+// Says in a few words what an admin request asks to change, for the audit log. No summary has a secret or a config's
+// value.
 import { formatAcl } from '../../base/model/acl.ts'
 import { formatEntity } from '../../base/model/quota.ts'
 import type { Codec } from '../../base/wire/codec.ts'

@@ -1,4 +1,5 @@
-// The broker writes dead letters with its own rights, so it does for the user who directs them only what that user could do. Pure.
+// The broker writes dead letters with its own rights, so it does for the user who directs them only what that user
+// could do. Pure.
 import {
   DEAD_LETTERS_TOPIC,
   isSetterConfig,

@@ -215,7 +215,10 @@ export type InternalTopics = Pick<ReadonlyMap<string, InternalTopic>, 'get'>
 
 /** The permission that the gate checks before an API is served. */
 export interface Guarded {
-  /** The operation on the cluster that the whole request requires. If there is none, the handler authorizes each resource. */
+  /**
+   * The operation on the cluster that the whole request requires. If there is none, the handler authorizes each
+   * resource.
+   */
   readonly clusterOperation?: Operation
 }
 
@@ -231,7 +234,10 @@ export interface ShardApi<Request, Response> extends HandledApi<Request, Respons
 
 export interface ControlApi<Request, Response> extends HandledApi<Request, Response, ControlContext> {
   readonly runsOn: 'control'
-  /** Runs on a broker before it forwards the request to the active controller, which may be Apache Kafka's. Null lets it pass. */
+  /**
+   * Runs on a broker before it forwards the request to the active controller, which may be Apache Kafka's. Null lets it
+   * pass.
+   */
   rejectForwarding?(
     request: Request,
     context: ForwardingContext,

@@ -1,6 +1,7 @@
 // Create-, Renew-, Expire- and DescribeDelegationToken (keys 38-41; KIP-48, KIP-373). They run on the control thread.
 //
-// Only a caller that has proven who it is may use them, and not by a token: otherwise a token could prolong its own life.
+// Only a caller that has proven who it is may use them, and not by a token: otherwise a token could prolong its own
+// life.
 import { Operation, ResourceType } from '../../base/model/acl.ts'
 import { ANONYMOUS } from '../../base/model/caller.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'

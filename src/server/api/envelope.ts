@@ -16,10 +16,10 @@ import {
 import { Writer } from '../../base/wire/writer.ts'
 
 /**
- * The requests that any broker accepts and only the active controller serves: CreateTopics, DeleteTopics, CreateAcls, DeleteAcls,
- * AlterConfigs, CreatePartitions, Create-, Renew- and ExpireDelegationToken, ElectLeaders, IncrementalAlterConfigs, Alter- and ListPartitionReassignments,
- * AlterClientQuotas, AlterUserScramCredentials, DescribeQuorum, UpdateFeatures, UnregisterBroker, AddRaftVoter, RemoveRaftVoter,
- * UnregisterController.
+ * The requests that any broker accepts and only the active controller serves: CreateTopics, DeleteTopics, CreateAcls,
+ * DeleteAcls, AlterConfigs, CreatePartitions, Create-, Renew- and ExpireDelegationToken, ElectLeaders,
+ * IncrementalAlterConfigs, Alter- and ListPartitionReassignments, AlterClientQuotas, AlterUserScramCredentials,
+ * DescribeQuorum, UpdateFeatures, UnregisterBroker, AddRaftVoter, RemoveRaftVoter, UnregisterController.
  */
 const FORWARDED: ReadonlySet<number> = new Set([
   19, 20, 30, 31, 33, 37, 38, 39, 40, 43, 44, 45, 46, 49, 51, 55, 57, 64, 80, 81, 94,

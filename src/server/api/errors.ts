@@ -11,7 +11,10 @@ export function errorFields(error: ApiError | null): { errorCode: ErrorCode; err
   return { errorCode: error.code, errorMessage: shortened(error.message) }
 }
 
-/** The error for each topic of a request whose timeout is not positive. As in Kafka, nothing of the request is carried out. */
+/**
+ * The error for each topic of a request whose timeout is not positive. As in Kafka, nothing of the request is carried
+ * out.
+ */
 export const noTimeLeft: ApiError = {
   code: ErrorCode.RequestTimedOut,
   message: 'The request timed out before it began: its timeoutMs must be above 0.',

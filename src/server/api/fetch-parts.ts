@@ -165,7 +165,10 @@ export class FetchParts {
     this.session.user = null
   }
 
-  /** Drops routes and session entries, and frees the session if there was no response. The bytes have been released already. */
+  /**
+   * Drops routes and session entries, and frees the session if there was no response. The bytes have been released
+   * already.
+   */
   clear(): void {
     if (this.session !== null && this.session.user === this.#call) {
       this.#giveBack(false, null)

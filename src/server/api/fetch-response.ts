@@ -14,7 +14,10 @@ const CURRENT_LEADER_FROM = 16
 export interface ResponseContext {
   readonly routes: Routes
   readonly brokers: BrokersImage
-  /** Calls `onAborted` for each aborted transaction that the part's records may belong to, in the order of their markers. */
+  /**
+   * Calls `onAborted` for each aborted transaction that the part's records may belong to, in the order of their
+   * markers.
+   */
   forEachAborted(part: FetchPart, onAborted: (producerId: number, firstOffset: number) => void): void
 }
 

@@ -26,7 +26,10 @@ export class SessionPartition extends PartitionWatcher {
   readonly topic: string
   readonly topicId: string
   readonly partition: number
-  /** The topic's name when it was last resolved, and empty before that. It detects a recreated topic, which has another id. */
+  /**
+   * The topic's name when it was last resolved, and empty before that. It detects a recreated topic, which has another
+   * id.
+   */
   foundName = ''
   bytesMax = 0
   currentLeaderEpoch = -1

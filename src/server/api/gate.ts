@@ -1,12 +1,14 @@
 // The gate that every request passes, on a shard and on the controller listener. It has three steps:
 //
-//   1. `authenticate`, after the header is read, names the caller. The principal belongs to the connection's session. Before its SASL
-//      login a connection can only log in.
-//   2. `authorize`, after the body is decoded, checks the cluster operation that the API requires in the table. Topics, groups and
-//      transactional ids are authorized one by one by the handler (permissions.ts), because each gets its own error code.
+//   1. `authenticate`, after the header is read, names the caller. The principal belongs to the connection's session.
+//      Before its SASL login a connection can only log in.
+//   2. `authorize`, after the body is decoded, checks the cluster operation that the API requires in the table. Topics,
+//      groups and transactional ids are authorized one by one by the handler (permissions.ts), because each gets its
+//      own error code.
 //   3. `quotas.throttleTimeMs`, when the response is complete, gives its throttle_time_ms (KIP-219).
 //
-// `serve` runs steps 2 and 3 around a handler. Produce and Fetch have no handler and call the steps themselves, so no step allocates.
+// `serve` runs steps 2 and 3 around a handler. Produce and Fetch have no handler and call the steps themselves, so no
+// step allocates.
 import { Operation } from '../../base/model/acl.ts'
 import type { Caller } from '../../base/model/caller.ts'
 import { apiVersionsApi } from '../../base/wire/generated/18-api-versions.ts'
@@ -33,9 +35,9 @@ export class Gate {
   }
 
   /**
-   * Returns the caller of the request whose header was just read, or null if the connection must be closed: its login has failed, or the
-   * listener does not serve that API in that version. ApiVersions passes in any version, because its response tells the client which
-   * versions to use.
+   * Returns the caller of the request whose header was just read, or null if the connection must be closed: its login
+   * has failed, or the listener does not serve that API in that version. ApiVersions passes in any version, because its
+   * response tells the client which versions to use.
    */
   authenticate(session: Session, apis: ServedApis, reader: Reader, header: RequestHeader): Caller | null {
     const { requestApiKey: apiKey, requestApiVersion: apiVersion } = header

@@ -45,7 +45,10 @@ export function validateGroupCall(
 
 export const emptyGroupId: ApiError = { code: ErrorCode.InvalidGroupId, message: 'The group id is empty.' }
 
-/** The caller needs `operation` on the share group, and READ on each topic. `deniedOf` makes the result of any other topic. */
+/**
+ * The caller needs `operation` on the share group, and READ on each topic. `deniedOf` makes the result of any other
+ * topic.
+ */
 export async function changeShareOffsets<Topic extends { topicName: string }, Result>(
   context: ShardContext,
   operation: Operation,

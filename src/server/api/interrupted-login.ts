@@ -1,7 +1,7 @@
 // Responds to a request that comes in the middle of a SASL login, before its connection is closed.
 //
-// kafkajs and others take the challenge that rejects an OAUTHBEARER token for a success, and go on with Metadata or ApiVersions. They
-// report ILLEGAL_SASL_STATE, whereas they would retry a closed connection in silence.
+// kafkajs and others take the challenge that rejects an OAUTHBEARER token for a success, and go on with Metadata or
+// ApiVersions. They report ILLEGAL_SASL_STATE, whereas they would retry a closed connection in silence.
 import { OPERATIONS_OMITTED } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { metadataCodec } from '../../base/wire/generated/03-metadata.ts'

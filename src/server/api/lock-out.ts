@@ -1,4 +1,5 @@
-// Refuses a change of the connection limits that would shut its own caller out, or stop a node. Runs on the control thread.
+// Refuses a change of the connection limits that would shut its own caller out, or stop a node. Runs on the control
+// thread.
 //
 // A stored limit overrides the broker's file, and outlasts a restart. So only a connection can take it back.
 

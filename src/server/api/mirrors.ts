@@ -1,4 +1,5 @@
-// Serves the private tags of mirrors: queries in DescribeLogDirs, and changes in IncrementalAlterConfigs. Runs on the control thread.
+// Serves the private tags of mirrors: queries in DescribeLogDirs, and changes in IncrementalAlterConfigs. Runs on the
+// control thread.
 
 import { Operation } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'

@@ -1,4 +1,5 @@
-// controller_mutation_rate (KIP-599): the partitions that CreateTopics, CreatePartitions and DeleteTopics may create or delete.
+// controller_mutation_rate (KIP-599): the partitions that CreateTopics, CreatePartitions and DeleteTopics may create or
+// delete.
 
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { QuotaKey } from '../../base/model/quota.ts'
@@ -25,7 +26,10 @@ interface Mutations<Topic, Done> {
   submit(topics: readonly Topic[]): Promise<readonly Done[]>
 }
 
-/** Submits the topics that the quota admits. The one that exhausts it still passes, and a topic that fails costs nothing. */
+/**
+ * Submits the topics that the quota admits. The one that exhausts it still passes, and a topic that fails costs
+ * nothing.
+ */
 export async function withinMutationQuota<Topic extends { readonly name: string | null }, Done extends Result>(
   { quotas, caller, apiVersion }: ControlContext,
   { topics, validateOnly, strictFrom, partitionsOf, submit }: Mutations<Topic, Done>,

@@ -35,7 +35,9 @@ export function silently({ authorizer, caller }: AuthorizationContext): Authoriz
   return { authorizer: authorizer.silent ?? authorizer, caller }
 }
 
-/** A right on the cluster that replaces the rights on single resources. Only its use is logged, and its absence is not. */
+/**
+ * A right on the cluster that replaces the rights on single resources. Only its use is logged, and its absence is not.
+ */
 export function hasClusterWide(context: AuthorizationContext, operation: Operation): boolean {
   return isClusterAllowed(silently(context), operation) && isClusterAllowed(context, operation)
 }
@@ -79,7 +81,10 @@ export function divide<Item>(
   return { allowed, denied }
 }
 
-/** Returns the authorization error for a resource's configs, or null. Resource types without configs are rejected elsewhere. */
+/**
+ * Returns the authorization error for a resource's configs, or null. Resource types without configs are rejected
+ * elsewhere.
+ */
 export function authorizeConfigs(
   context: AuthorizationContext,
   operation: Operation,

@@ -1,5 +1,6 @@
-// The APIs of the KRaft quorum (KIP-595, KIP-853), on the controller listener: Fetch (key 1), Vote (52), BeginQuorumEpoch (53),
-// EndQuorumEpoch (54), FetchSnapshot (59), AddRaftVoter (80), RemoveRaftVoter (81) and UpdateRaftVoter (82).
+// The APIs of the KRaft quorum (KIP-595, KIP-853), on the controller listener: Fetch (key 1), Vote (52),
+// BeginQuorumEpoch (53), EndQuorumEpoch (54), FetchSnapshot (59), AddRaftVoter (80), RemoveRaftVoter (81) and
+// UpdateRaftVoter (82).
 //
 // They have no handler: raft/messages translates them for the quorum's driver. As in Kafka, they are never throttled.
 

@@ -59,7 +59,10 @@ export interface Validation {
   readonly validatedAtMs: number
 }
 
-/** Sets the batch's error message, and adds record errors up to `countMax`. A large compressed batch gets only the message. */
+/**
+ * Sets the batch's error message, and adds record errors up to `countMax`. A large compressed batch gets only the
+ * message.
+ */
 export function addRecordErrors(
   response: PartitionProduceResponse,
   error: number,

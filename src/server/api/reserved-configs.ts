@@ -1,7 +1,7 @@
 // Some topic configs reach beyond their topic, so they need Alter on the cluster beside the right on the topic.
 //
-// Those of a restore name objects of any topic in the store. Tiering on a broker without a store makes the cluster unhealthy, and only
-// that broker knows it, so it checks before it forwards a request.
+// Those of a restore name objects of any topic in the store. Tiering on a broker without a store makes the cluster
+// unhealthy, and only that broker knows it, so it checks before it forwards a request.
 import { isTrue, TIERED } from '../../base/config/tier/topic-tiering.ts'
 import { topicConfigs } from '../../base/config/topic-configs.ts'
 import { Operation } from '../../base/model/acl.ts'

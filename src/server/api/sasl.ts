@@ -1,5 +1,5 @@
-// SaslHandshake (key 17), versions 0-1, and SaslAuthenticate (key 36), versions 0-2. Both are steps of the connection's login
-// (base/sasl/server/login.ts). On a listener without SASL they get ILLEGAL_SASL_STATE.
+// SaslHandshake (key 17), versions 0-1, and SaslAuthenticate (key 36), versions 0-2. Both are steps of the connection's
+// login (base/sasl/server/login.ts). On a listener without SASL they get ILLEGAL_SASL_STATE.
 import { ILLEGAL_HANDSHAKE, ILLEGAL_TOKEN, type Login } from '../../base/sasl/server/login.ts'
 import { type SaslHandshakeRequest, saslHandshakeCodec } from '../../base/wire/generated/17-sasl-handshake.ts'
 import { type SaslAuthenticateRequest, saslAuthenticateCodec } from '../../base/wire/generated/36-sasl-authenticate.ts'

@@ -1,6 +1,6 @@
-// InitializeShareGroupState (key 83), ReadShareGroupState (84), WriteShareGroupState (85), DeleteShareGroupState (86) and
-// ReadShareGroupStateSummary (87): other brokers call this one's share coordinators. Runs on the connection's shard, which
-// sends each partition to its coordinator.
+// InitializeShareGroupState (key 83), ReadShareGroupState (84), WriteShareGroupState (85), DeleteShareGroupState (86)
+// and ReadShareGroupStateSummary (87): other brokers call this one's share coordinators. Runs on the connection's
+// shard, which sends each partition to its coordinator.
 //
 //   v1 of 85 and 87  the number of settled records after the start offset (KIP-1226)
 

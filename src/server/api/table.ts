@@ -161,7 +161,10 @@ const coldOfBroker: readonly ColdApi[] = [
   removeRaftVoter,
 ]
 
-/** The requests that brokers send or forward to the active controller. AddRaftVoter and RemoveRaftVoter come here inside an Envelope. */
+/**
+ * The requests that brokers send or forward to the active controller. AddRaftVoter and RemoveRaftVoter come here inside
+ * an Envelope.
+ */
 const coldOfController: readonly ColdApi[] = [
   ...ofSecurity,
   apiVersions,
@@ -202,7 +205,10 @@ export class ApiTable {
   readonly cold: ReadonlyMap<number, ColdApi>
   /** The APIs that go to the quorum's driver (quorum.ts). */
   readonly quorum: ReadonlyMap<number, QuorumApi>
-  /** Sorted by key. Produce is advertised from v0 though v0-2 are rejected: with a higher minimum, librdkafka disables compression. */
+  /**
+   * Sorted by key. Produce is advertised from v0 though v0-2 are rejected: with a higher minimum, librdkafka disables
+   * compression.
+   */
   readonly advertised: readonly AdvertisedApi[]
 
   constructor(kind: ListenerKind, hot: readonly Api[], cold: readonly ColdApi[], quorum: readonly QuorumApi[] = []) {

@@ -52,7 +52,10 @@ export interface ConfigSynonym {
   readonly source: number
 }
 
-/** Lists the synonyms by precedence (KIP-226): the topic override, then broker configs that are set, then broker defaults. */
+/**
+ * Lists the synonyms by precedence (KIP-226): the topic override, then broker configs that are set, then broker
+ * defaults.
+ */
 export function topicConfigSynonyms(
   definition: TopicConfig,
   overrides: ResourceConfigs | undefined,

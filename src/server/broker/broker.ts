@@ -1,9 +1,11 @@
-// The broker of this process. This is the only place that assembles it, and it defines the order of its start and its shutdown.
+// The broker of this process. This is the only place that assembles it, and it defines the order of its start and its
+// shutdown.
 //
 // Thread: control.
-// Start:    log directories, metadata log, registration, shards (all recover, then all write a checkpoint, then all open their
-//           journals), listeners, unfencing, services.
-// Shutdown: leadership moves to other brokers, listeners and services, shards (appends in flight become durable), metadata log.
+// Start:    log directories, metadata log, registration, shards (all recover, then all write a checkpoint, then all
+//           open their journals), listeners, unfencing, services.
+// Shutdown: leadership moves to other brokers, listeners and services, shards (appends in flight become durable),
+// metadata log.
 
 import type { Duplex } from 'node:stream'
 import { segmentFilesWithin } from '../../base/config/limits.ts'
@@ -155,7 +157,10 @@ class LocalBroker implements EngineBroker {
   #strays: Strays | null = null
   #warnOfStored: (() => void) | null = null
   #failure: Error | null = null
-  /** Terminating the shards cancels their fsyncs, which fails the control thread's writes. That is no failure of the broker. */
+  /**
+   * Terminating the shards cancels their fsyncs, which fails the control thread's writes. That is no failure of the
+   * broker.
+   */
   #isAbandoned = false
   readonly #hold = new ProcessHold()
   readonly failed: Promise<Error>
@@ -440,7 +445,8 @@ class LocalBroker implements EngineBroker {
         if (isNew) this.#log.info({ clusterId }, `${path} was empty, and is formatted now`)
       return opened
     }
-    // A sole controller without metadata starts as a single node does: it formats its directories, unless it finds partitions.
+    // A sole controller without metadata starts as a single node does: it formats its directories, unless it finds
+    // partitions.
     if (cluster?.isSoleController && !(await hasMetadataLog(disk, await locateMetadata(disk, paths, metadataLogDir))))
       (await open(true)).unlock()
     const directories = await open(cluster === null)
@@ -502,7 +508,8 @@ class LocalBroker implements EngineBroker {
   }
 
   #onBatch(batch: MetadataBatch, image: MetadataImage): void {
-    // Shards take the broker epoch and leaderships from their images, so they must never see those of a successor (KIP-903).
+    // Shards take the broker epoch and leaderships from their images, so they must never see those of a successor
+    // (KIP-903).
     if (this.#membership.endIfReplaced()) return
     this.#run!.onMetadata(image, batch.records)
     if (needsValidation(batch) || batch.records.some(isUnknownConfig)) this.#warnOfStored?.()

@@ -1,6 +1,7 @@
 // A node with process.roles=controller. It keeps the cluster's metadata, serves no clients, and has no shards.
 //
-// Thread: control. It starts its directory, its listeners and the metadata log in this order, and stops them in reverse.
+// Thread: control. It starts its directory, its listeners and the metadata log in this order, and stops them in
+// reverse.
 import type { Settings } from '../../base/config/settings.ts'
 import type { Env } from '../../base/lib/env.ts'
 import { ProcessHold } from '../../base/lib/process-hold.ts'

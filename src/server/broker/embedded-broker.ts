@@ -1,7 +1,7 @@
 // A broker inside an application's process: for tests, and for services that bring their own log.
 //
-// Thread: the caller's, which becomes the control thread. The broker never ends its host process: a fatal error resolves
-// `failed`, and `close` then only releases resources.
+// Thread: the caller's, which becomes the control thread. The broker never ends its host process: a fatal error
+// resolves `failed`, and `close` then only releases resources.
 
 import { formatAddress } from '../../base/config/listeners.ts'
 import { checkOptions, type OptionKind } from '../../base/config/options.ts'
@@ -15,20 +15,23 @@ import { type GivenSettings, memorySettings, withDefaultTier } from './embedded-
 import { checkTopics, type GivenTopic, newTopics } from './given-topics.ts'
 import type { RunningNode } from './running-node.ts'
 
-/** The options of `Broker.start`. Anything that is not set has the default of a standalone broker, except as noted here. */
+/**
+ * The options of `Broker.start`. Anything that is not set has the default of a standalone broker, except as noted here.
+ */
 export interface BrokerOptions {
   /** The port that clients connect to. The default, 0, picks a free port. */
   readonly port?: number
   /** The address to listen on. The default is 127.0.0.1. */
   readonly host?: string
   /**
-   * Keeps all data in memory, and removes it on `close`. Otherwise the data is in `log.dirs`. A broker in memory does not keep
-   * its process alive, and starts a group's first rebalance at once (`group.initial.rebalance.delay.ms` defaults to 0).
+   * Keeps all data in memory, and removes it on `close`. Otherwise the data is in `log.dirs`. A broker in memory does
+   * not keep its process alive, and starts a group's first rebalance at once (`group.initial.rebalance.delay.ms`
+   * defaults to 0).
    */
   readonly memory?: boolean
   /**
-   * The number of worker threads. With 0 the broker runs on the caller's thread: it starts at once, and shares that thread's
-   * time. The default is 0 in memory, and one less than the number of cores on disk.
+   * The number of worker threads. With 0 the broker runs on the caller's thread: it starts at once, and shares that
+   * thread's time. The default is 0 in memory, and one less than the number of cores on disk.
    */
   readonly shards?: number
   /** Serves a schema registry on a free port: see `schemaRegistryUrl`. */
@@ -67,7 +70,10 @@ export class Broker {
   readonly bootstrap: string
   /** The URL of the schema registry, or null if there is none. */
   readonly schemaRegistryUrl: string | null
-  /** Resolves with the fatal error that ended the broker; clients are no longer served then. It stays pending after `close`. */
+  /**
+   * Resolves with the fatal error that ended the broker; clients are no longer served then. It stays pending after
+   * `close`.
+   */
   readonly failed: Promise<Error>
   readonly #running: RunningNode
   readonly #removeDirectory: () => Promise<void>
@@ -114,7 +120,10 @@ export class Broker {
     }
   }
 
-  /** Shuts the broker down cleanly: closes connections and, on disk, moves all acknowledged records into segments. Safe to call twice. */
+  /**
+   * Shuts the broker down cleanly: closes connections and, on disk, moves all acknowledged records into segments. Safe
+   * to call twice.
+   */
   close(): Promise<void> {
     this.#closed ??= this.#close()
     return this.#closed

@@ -1,5 +1,5 @@
-// The partition counts, replication factors and configs of the internal topics `__consumer_offsets`, `__transaction_state`,
-// `__share_group_state` and `_schemas`. Pure.
+// The partition counts, replication factors and configs of the internal topics `__consumer_offsets`,
+// `__transaction_state`, `__share_group_state` and `_schemas`. Pure.
 
 import type { ReplicaCount } from '../../base/config/resolve.ts'
 import type { Settings } from '../../base/config/settings.ts'
@@ -37,7 +37,10 @@ function offsetsTopic(settings: Settings, replicasOf: ReplicasOf): InternalTopic
   }
 }
 
-/** The configs are Apache Kafka's. Unclean elections are off, so that no replica leads that could lack a commit or abort decision. */
+/**
+ * The configs are Apache Kafka's. Unclean elections are off, so that no replica leads that could lack a commit or abort
+ * decision.
+ */
 function transactionsTopic(settings: Settings, replicasOf: ReplicasOf): InternalTopic {
   return {
     partitionCount: settings['transaction.state.log.num.partitions'],
@@ -53,7 +56,10 @@ function transactionsTopic(settings: Settings, replicasOf: ReplicasOf): Internal
   }
 }
 
-/** The configs are Apache Kafka's, and `retention.bytes`: only the share coordinator may delete records, whatever the broker's default. */
+/**
+ * The configs are Apache Kafka's, and `retention.bytes`: only the share coordinator may delete records, whatever the
+ * broker's default.
+ */
 function shareStateTopic(settings: Settings, replicasOf: ReplicasOf): InternalTopic {
   return {
     partitionCount: settings['share.coordinator.state.topic.num.partitions'],
@@ -89,7 +95,10 @@ export function schemasTopic(settings: Settings, brokerCount: number): InternalT
   }
 }
 
-/** These are set only where the broker's default differs, so that the topic's configs are otherwise exactly Apache Kafka's. */
+/**
+ * These are set only where the broker's default differs, so that the topic's configs are otherwise exactly Apache
+ * Kafka's.
+ */
 function millraceConfigs(settings: Settings): InternalTopic['configs'] {
   const holdGroups = 'millrace.retention.hold.groups'
   return [

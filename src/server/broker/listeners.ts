@@ -1,5 +1,5 @@
-// Binds the configured client listeners. The control thread accepts connections and hands the sockets to shards. Only with the
-// stand-in, whose sockets live in one thread, does the shard listen itself.
+// Binds the configured client listeners. The control thread accepts connections and hands the sockets to shards. Only
+// with the stand-in, whose sockets live in one thread, does the shard listen itself.
 //
 // Thread: control.
 import { lookup } from 'node:dns/promises'
@@ -64,7 +64,10 @@ export class Listeners {
     this.#options = options
   }
 
-  /** Binds the addresses. Connections wait in the backlog until `open`. The stand-in only notes them, since its shard binds them then. */
+  /**
+   * Binds the addresses. Connections wait in the backlog until `open`. The stand-in only notes them, since its shard
+   * binds them then.
+   */
   async bind(addressOf: (host: string) => Promise<string>): Promise<void> {
     const { configured, native } = this.#options
     if (native.kind !== 'addon') {

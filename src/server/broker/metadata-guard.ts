@@ -1,8 +1,9 @@
-// Stops a node whose metadata requires a feature or a protection that millrace lacks, before the node acts on that metadata.
+// Stops a node whose metadata requires a feature or a protection that millrace lacks, before the node acts on that
+// metadata.
 //
-// Owner: the control thread. A cluster node replays history while it catches up, and its local copy may be outdated. So its
-// metadata is validated from the moment at which it is current. The only voter of a quorum validates the metadata on its disk,
-// before it writes there.
+// Owner: the control thread. A cluster node replays history while it catches up, and its local copy may be outdated. So
+// its metadata is validated from the moment at which it is current. The only voter of a quorum validates the metadata
+// on its disk, before it writes there.
 
 import type { AnyMetadataRecord } from '../../base/wire/metadata-record.ts'
 import { validateFeatureLevels } from '../../cluster/controller/features.ts'

@@ -1,7 +1,8 @@
-// Finds out whether a cluster exists yet, for `millrace format --standalone-if-new`. An empty disk may be the first one or a replacement,
-// and only the other controllers know which.
+// Finds out whether a cluster exists yet, for `millrace format --standalone-if-new`. An empty disk may be the first one
+// or a replacement, and only the other controllers know which.
 //
-// Invariant: silence is no proof. The cluster is new only if every other bootstrap server says that it has never seen an election.
+// Invariant: silence is no proof. The cluster is new only if every other bootstrap server says that it has never seen
+// an election.
 
 import { formatAddress } from '../../base/config/listeners.ts'
 import type { Settings } from '../../base/config/settings.ts'
@@ -20,7 +21,10 @@ import { controllerSecurity } from './security/node-security.ts'
 const REQUEST_TIMEOUT_MS = 3000
 const RETRY_MS = 500
 
-/** `self` is this node's controller endpoint. Rejects if the answer is still unknown after initial.broker.registration.timeout.ms. */
+/**
+ * `self` is this node's controller endpoint. Rejects if the answer is still unknown after
+ * initial.broker.registration.timeout.ms.
+ */
 export async function isClusterNew(settings: Settings, self: Address, clock: Clock): Promise<boolean> {
   const others = (settings.cluster?.bootstrap ?? []).filter((each) => formatAddress(each) !== formatAddress(self))
   const log = createLog({ level: settings['millrace.log.level'], thread: 'main' })

@@ -1,7 +1,8 @@
 // Opens the control thread's connections to other nodes, whose names may resolve late, slowly, or to a new address.
 //
-// Invariants: a connection never waits for a name server if the name has resolved before. A refused connection counts as
-//             `isRefused` only at an address that this process has connected to: elsewhere a firewall may be what refuses.
+// Invariants: a connection never waits for a name server if the name has resolved before. A refused connection counts
+//             as `isRefused` only at an address that this process has connected to: elsewhere a firewall may be what
+//             refuses.
 import { isIP, Socket } from 'node:net'
 import { formatAddress } from '../../base/config/listeners.ts'
 import type { Clock } from '../../base/lib/env.ts'

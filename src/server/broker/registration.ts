@@ -25,9 +25,9 @@ export function registrationOf(
 }
 
 /**
- * The fields of a registration that describe the previous run. Apache Kafka's controllers know only the previous broker epoch
- * (KIP-966), which says for the whole broker whether records may be lost. millrace's controllers are also told which topics may
- * have lost any.
+ * The fields of a registration that describe the previous run. Apache Kafka's controllers know only the previous broker
+ * epoch (KIP-966), which says for the whole broker whether records may be lost. millrace's controllers are also told
+ * which topics may have lost any.
  */
 export function lastRunOf({ brokerEpoch, unprovenTopics, idleRuns }: LastRun) {
   const isComplete = unprovenTopics.length === 0

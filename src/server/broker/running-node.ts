@@ -18,10 +18,13 @@ export interface RunningNode {
   /** Lets the process end while the node runs. Without it a node keeps its process alive until it is shut down. */
   unref(): void
   /**
-   * Controlled shutdown. If the disk fails meanwhile, it releases everything as `abandon` does, and rejects. On a full disk it
-   * also releases everything, but resolves: acknowledged records stay in the journals, as they do after a kill.
+   * Controlled shutdown. If the disk fails meanwhile, it releases everything as `abandon` does, and rejects. On a full
+   * disk it also releases everything, but resolves: acknowledged records stay in the journals, as they do after a kill.
    */
   shutDown(): Promise<void>
-  /** Releases everything and finishes nothing. Used after a failure, when the process lives on. The next start recovers the logs. */
+  /**
+   * Releases everything and finishes nothing. Used after a failure, when the process lives on. The next start recovers
+   * the logs.
+   */
   abandon(): Promise<void>
 }

@@ -8,7 +8,9 @@ import { NodeTier } from './tier/node-tier.ts'
 
 export type Services = ReturnType<typeof servicesOf>
 
-/** The broker takes each step of its start in the order of the entries, and each step of its shutdown with all at once. */
+/**
+ * The broker takes each step of its start in the order of the entries, and each step of its shutdown with all at once.
+ */
 export function servicesOf(security: NodeSecurity, holds: SharedArrayBuffer, onFatal: (error: Error) => void) {
   const { env, settings, log } = security.options
   const registry = settings['millrace.schema.registry.listener'] && new RegistryThread(security)

@@ -1,5 +1,6 @@
-// Warns about metadata that has no effect here, and about dynamic broker configs that override the broker's file. Kafka's tools
-// wrote both. Metadata that must not be ignored has already stopped the node: see cluster/metadata/protections.ts.
+// Warns about metadata that has no effect here, and about dynamic broker configs that override the broker's file.
+// Kafka's tools wrote both. Metadata that must not be ignored has already stopped the node: see
+// cluster/metadata/protections.ts.
 //
 // Owner: the control thread.
 import { changeableDefaults } from '../../base/config/changeable-defaults.ts'

@@ -14,7 +14,9 @@ export class UncleanElections {
     this.#warn = warn
   }
 
-  /** `image` has already applied the batch. Only the active controller logs, so that a cluster logs each election once. */
+  /**
+   * `image` has already applied the batch. Only the active controller logs, so that a cluster logs each election once.
+   */
   onBatch({ records }: MetadataBatch, image: MetadataImage, isActiveController: boolean): void {
     const names: string[] = []
     const before = this.count

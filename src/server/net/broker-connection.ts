@@ -62,7 +62,9 @@ export interface ConnectionHost {
   /** Closes the socket and ignores its remaining events. */
   drop(socket: number): void
   forget(connection: BrokerConnection): void
-  /** `where` is the broker's address. `isRejected` means that a certificate or a login has failed, which no retry mends. */
+  /**
+   * `where` is the broker's address. `isRejected` means that a certificate or a login has failed, which no retry mends.
+   */
   onFailed(where: string, why: string, isRejected: boolean): void
   /** Schedules a tick. */
   wake(): void

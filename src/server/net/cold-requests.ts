@@ -20,7 +20,9 @@ import { brokerApis } from '../api/table.ts'
 import type { Shard } from '../shard/shard.ts'
 import { type ColdRequest, type ColdRequests, MalformedRequestError, type WriteBody } from './requests.ts'
 
-/** The work that a shard leaves to the control thread. Both resolve once every shard has the metadata that they changed. */
+/**
+ * The work that a shard leaves to the control thread. Both resolve once every shard has the metadata that they changed.
+ */
 export interface ControlThreadRequests {
   handleRequest(request: BareRequest): Promise<BareResponse>
   /** Resolves to the errors by topic name. */

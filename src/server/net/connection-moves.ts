@@ -11,7 +11,10 @@ export interface ConnectionMovesOptions {
   shardIndex: number
   /** Returns a shard's number of connections. */
   openCountOf: (shard: number) => number
-  /** Takes the connection out of the reactor and returns its file descriptor, or -1 if the reactor has I/O in flight for it. */
+  /**
+   * Takes the connection out of the reactor and returns its file descriptor, or -1 if the reactor has I/O in flight for
+   * it.
+   */
   release: (connection: Connection) => number
 }
 

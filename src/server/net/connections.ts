@@ -47,7 +47,9 @@ export class Connections {
     return this.#byNumber[number]!
   }
 
-  /** Takes over an accepted socket. `isKnown` means that it moves here from another shard, which has served it before. */
+  /**
+   * Takes over an accepted socket. `isKnown` means that it moves here from another shard, which has served it before.
+   */
   accept(descriptor: number, listener: number, addressSlot: number, isKnown = false): void {
     const { shardIndex, loop, listenerNames, native, sessions, reactor, counters, log, mayMove } = this.#options
     const listenerName = listenerNames[listener]!
@@ -56,7 +58,8 @@ export class Connections {
     // The other shard has counted it as ended, which it has not.
     if (isKnown) counters.add(COUNTER.connectionsEnded, -1)
     try {
-      // A handshake leaves a note, and so does a shard that passes a secured connection on. No other note is this socket's.
+      // A handshake leaves a note, and so does a shard that passes a secured connection on. No other note is this
+      // socket's.
       const note = hasTls || (isKnown && isSecured) ? native.takeNote(descriptor) : '{}'
       const number = reactor.add(descriptor, (isKnown ? ADD_TRUSTED : 0) | (hasTls ? ADD_TLS : 0))
       const home = new ConnectionHome(shardIndex, isKnown || !mayMove)
@@ -90,7 +93,10 @@ export class Connections {
     }
   }
 
-  /** Takes the connection out of the reactor and returns its file descriptor, or -1 if the reactor has I/O in flight for it. */
+  /**
+   * Takes the connection out of the reactor and returns its file descriptor, or -1 if the reactor has I/O in flight for
+   * it.
+   */
   release(connection: Connection): number {
     const { native, sessions, reactor, counters } = this.#options
     const descriptor = reactor.release(connection.number)

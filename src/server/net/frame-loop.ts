@@ -376,7 +376,10 @@ export class FrameLoop {
     return place
   }
 
-  /** Responses leave in order, so a request that needs the connection to itself loses nothing by waiting for earlier ones. */
+  /**
+   * Responses leave in order, so a request that needs the connection to itself loses nothing by waiting for earlier
+   * ones.
+   */
   #mayBegin({ exclusive, inFlight, inFlightBytes, isMuted, isTrusted }: Connection, offset: number): boolean {
     const { requestsMax, requestBytesMax } = this.#options.limits
     if (isMuted) return false

@@ -37,7 +37,10 @@ export class LongFrames {
     this.#host = host
   }
 
-  /** `key` holds the API key and version. For a connection's first request they decide whether the frame gets any memory. */
+  /**
+   * `key` holds the API key and version. For a connection's first request they decide whether the frame gets any
+   * memory.
+   */
   enqueue(connection: Connection, length: number, key: number, nowMs: number): void {
     const apiKey = key >> 16
     const apiVersion = (key << 16) >> 16

@@ -1,4 +1,5 @@
-// Opens a shard's TLS connections to other brokers. Their handshakes run on a thread of their own, which starts with the first.
+// Opens a shard's TLS connections to other brokers. Their handshakes run on a thread of their own, which starts with
+// the first.
 //
 // Owner: the shard's loop. Results come between two ticks.
 import type { Native } from '../../base/native/contract.ts'

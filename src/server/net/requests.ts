@@ -1,4 +1,5 @@
-// Turns a frame into a call: reads the header, passes the gate (server/api/gate.ts), decodes the body and starts the call.
+// Turns a frame into a call: reads the header, passes the gate (server/api/gate.ts), decodes the body and starts the
+// call.
 //
 // Owner: the shard's loop. Produce and Fetch are decoded into pooled calls. Every other request becomes an object and
 // is handled by a promise, on this shard or, as bytes, on the control thread. A malformed request closes the
@@ -59,7 +60,10 @@ export interface ColdRequest {
 
 export type WriteBody = (writer: Writer) => void
 
-/** A test holds back the response, or responds in place of the broker. `respond` returns null if the request expects no response. */
+/**
+ * A test holds back the response, or responds in place of the broker. `respond` returns null if the request expects no
+ * response.
+ */
 export type RequestFault =
   | { readonly delay: Promise<unknown> }
   | { respond(reader: Reader, apiVersion: number): WriteBody | null }
@@ -80,7 +84,9 @@ const KEPT_CALLS = { callsMax: LIMITS.callsKeptMax, bytesMax: LIMITS.callBytesKe
 /** The limit on a client id in a log line. */
 const SHOWN_CHARACTERS_MAX = 100
 
-/** Brokers send these too: OffsetForLeaderEpoch, AddPartitionsToTxn and WriteTxnMarkers. By key, the first such version. */
+/**
+ * Brokers send these too: OffsetForLeaderEpoch, AddPartitionsToTxn and WriteTxnMarkers. By key, the first such version.
+ */
 const OF_BROKERS: ReadonlyMap<number, number> = new Map([
   [23, 0],
   [24, 4],
@@ -303,7 +309,10 @@ export class Requests {
     )
   }
 
-  /** After SaslHandshake version 0 a token has no header, and neither has its response. A failure only closes the connection. */
+  /**
+   * After SaslHandshake version 0 a token has no header, and neither has its response. A failure only closes the
+   * connection.
+   */
   #beginRawToken(connection: Connection, token: Uint8Array): boolean {
     const login = connection.login!
     if (!login.admits(saslAuthenticateApi.key, true, token.length)) return false

@@ -1,8 +1,10 @@
-// Enforces client quotas on connections (KIP-219). A client over its quota gets its response at once, with the pause in it, and its
-// connection is muted for that long: no request begins, and the socket is not read. That holds with acks=0 too.
+// Enforces client quotas on connections (KIP-219). A client over its quota gets its response at once, with the pause in
+// it, and its connection is muted for that long: no request begins, and the socket is not read. That holds with acks=0
+// too.
 //
-// Owner: the shard's loop. It also measures the request time (KIP-124): a request costs the time in which it began, plus its share of
-// what else the last tick did, since receives, writes and sends serve all requests of a tick together.
+// Owner: the shard's loop. It also measures the request time (KIP-124): a request costs the time in which it began,
+// plus its share of what else the last tick did, since receives, writes and sends serve all requests of a tick
+// together.
 import { Deadlines } from '../../base/lib/deadlines.ts'
 import type { Clock } from '../../base/lib/env.ts'
 import type { Caller } from '../../base/model/caller.ts'

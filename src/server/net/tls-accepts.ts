@@ -1,5 +1,5 @@
-// Takes accepted sockets of TLS listeners through their handshakes, and names their clients. A socket reaches a shard only afterwards,
-// with a note that has its principal.
+// Takes accepted sockets of TLS listeners through their handshakes, and names their clients. A socket reaches a shard
+// only afterwards, with a note that has its principal.
 //
 // Owner: the thread that accepts.
 import type { Settings } from '../../base/config/settings.ts'

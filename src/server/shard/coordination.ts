@@ -1,4 +1,5 @@
-// Assembles a shard's coordinators of groups, transactions and share state, and the ways by which requests and markers reach them.
+// Assembles a shard's coordinators of groups, transactions and share state, and the ways by which requests and markers
+// reach them.
 import { Pieces } from '../../base/memory/pieces.ts'
 import { SHARE_STATE_TOPIC } from '../../base/model/ids.ts'
 import { RecordBatchBuilder } from '../../base/wire/record-batch-builder.ts'
@@ -15,7 +16,10 @@ import type { ShardCore } from './shard-core.ts'
 import { MarkerWrites, type MarkerWritesOptions } from './transactions/marker-writes.ts'
 import { Transactions, type TransactionsOptions } from './transactions/transactions.ts'
 
-/** How long a transaction marker waits for the ISR: the default of request.timeout.ms. The coordinator retries after that. */
+/**
+ * How long a transaction marker waits for the ISR: the default of request.timeout.ms. The coordinator retries after
+ * that.
+ */
 const MARKER_TIMEOUT_MS = 30_000
 
 export interface CoordinationOptions

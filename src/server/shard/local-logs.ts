@@ -1,6 +1,8 @@
-// The logs of one shard, with everything that keeps them on its disk. It opens them at a start, and closes them at a shutdown.
+// The logs of one shard, with everything that keeps them on its disk. It opens them at a start, and closes them at a
+// shutdown.
 //
-// Owner: the shard. All shards go through the steps of a start together: `recover`, `recoverStrays`, `checkpoint`, `open`.
+// Owner: the shard. All shards go through the steps of a start together: `recover`, `recoverStrays`, `checkpoint`,
+// `open`.
 
 import { Lazy } from '../../base/lib/lazy.ts'
 import type { LossAcceptance, LossRefusal } from '../../base/model/damage.ts'
@@ -203,7 +205,10 @@ export class LocalLogs {
     return report
   }
 
-  /** Saves the journaled records of partitions that the metadata lacks. Every shard of the log directory must have recovered. */
+  /**
+   * Saves the journaled records of partitions that the metadata lacks. Every shard of the log directory must have
+   * recovered.
+   */
   async recoverStrays(partitions: readonly UnknownPartition[]): Promise<void> {
     const { log } = this.#options.shard
     const onIncomplete = (error: Error) =>
@@ -245,7 +250,10 @@ export class LocalLogs {
     }
   }
 
-  /** Writes the first checkpoint of this run. Every shard must have recovered, because recovery reads the last run's checkpoints. */
+  /**
+   * Writes the first checkpoint of this run. Every shard must have recovered, because recovery reads the last run's
+   * checkpoints.
+   */
   async checkpoint(): Promise<void> {
     await this.directory.use(async () => {
       await this.storage.checkpoint(this.#lastCheckpoint!)
@@ -253,7 +261,10 @@ export class LocalLogs {
     })
   }
 
-  /** Resolves to one result for each, which is undefined if the partition is not on this shard. See `Repairs.acceptLoss`. */
+  /**
+   * Resolves to one result for each, which is undefined if the partition is not on this shard. See
+   * `Repairs.acceptLoss`.
+   */
   acceptLosses(acceptances: readonly LossAcceptance[]): Promise<(LossRefusal | undefined)[]> {
     const accept = async ({ topic, partition, missingCount }: LossAcceptance) => {
       const log = this.#routes.logOf(this.#routes.topicByName(topic)?.partitions[partition])

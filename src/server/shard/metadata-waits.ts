@@ -1,4 +1,5 @@
-// Lets a request wait for metadata that its client already knows. Such metadata arrives within milliseconds, unless the client is wrong.
+// Lets a request wait for metadata that its client already knows. Such metadata arrives within milliseconds, unless the
+// client is wrong.
 //
 // Owner: the shard. Fetch requests wait for metadata in fetch/fetches.ts instead.
 import { Deadlines, type Timed } from '../../base/lib/deadlines.ts'

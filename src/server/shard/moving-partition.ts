@@ -1,9 +1,9 @@
-// Each shard's view of the partition that is moving between two shards. The control thread moves one partition at a time
-// (server/broker/threads/partition-mover.ts), and storage/shard-storage/log-moves.ts moves its log.
+// Each shard's view of the partition that is moving between two shards. The control thread moves one partition at a
+// time (server/broker/threads/partition-mover.ts), and storage/shard-storage/log-moves.ts moves its log.
 //
-// Owner: the shard. From `hold` on, the shard sends no batch to the partition: new batches wait here, in order, until `arrive`.
-// So the log is idle once every shard holds, and no producer's batches are reordered. Reads go on; a read that finds the log
-// gone is retried after `arrive`.
+// Owner: the shard. From `hold` on, the shard sends no batch to the partition: new batches wait here, in order, until
+// `arrive`. So the log is idle once every shard holds, and no producer's batches are reordered. Reads go on; a read
+// that finds the log gone is retried after `arrive`.
 //
 // Invariant: between `hold` and `arrive` no metadata is applied.
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
@@ -39,7 +39,10 @@ export class MovingPartition {
     return this.#moving?.route ?? null
   }
 
-  /** Resolves to true when this shard has no append in flight to the partition, or to false on a timeout. `arrive` must follow. */
+  /**
+   * Resolves to true when this shard has no append in flight to the partition, or to false on a timeout. `arrive` must
+   * follow.
+   */
   hold(route: PartitionRoute): Promise<boolean> {
     let resolveMoved = (): void => undefined
     route.moved = new Promise((resolve) => {
@@ -83,7 +86,9 @@ export class MovingPartition {
   }
 }
 
-/** Every producer has its response, and the high watermark covers even the records that were acknowledged with acks=1. */
+/**
+ * Every producer has its response, and the high watermark covers even the records that were acknowledged with acks=1.
+ */
 function isSettled({ waits, partition, highWatermark, endOffset }: PartitionLog): boolean {
   return waits.appends === 0 && (partition.isr === null || highWatermark === endOffset)
 }

@@ -1,4 +1,5 @@
-// The core has what every part of a shard may use. A part's options pick the members that it needs, and a feature assembles its parts from all of it.
+// The core has what every part of a shard may use. A part's options pick the members that it needs, and a feature
+// assembles its parts from all of it.
 //
 // Owner: the shard.
 import { LIMITS } from '../../base/config/limits.ts'
@@ -85,10 +86,16 @@ export function createShardCore(options: CoreOptions, { openLog, onMessage, loca
     brokerRequests: newBrokerRequests({}),
     /** The result has connections of its own, and the shard must drive it as a part. */
     newBrokerRequests,
-    /** Messages between shards carry this version, so that a receiver can tell when its metadata is older than the sender's. */
+    /**
+     * Messages between shards carry this version, so that a receiver can tell when its metadata is older than the
+     * sender's.
+     */
     metadataVersion: () => image.version,
     onReadFailure: (error: Error) => log.error({ err: error }, 'a read from a segment failed'),
-    /** Schedules a tick, also while one is running. It is the `wake` of a part that may get work after its turn in the tick. */
+    /**
+     * Schedules a tick, also while one is running. It is the `wake` of a part that may get work after its turn in the
+     * tick.
+     */
     wakeAgain: () => options.wake(shardIndex),
   }
 }

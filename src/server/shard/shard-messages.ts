@@ -1,7 +1,7 @@
 // Dispatches ring messages from other shards by kind: a request goes to its handler, a response to its caller.
 //
-// Owner: the shard. A request from a shard with newer metadata waits until this shard has applied that metadata, so that a
-// partition handle always means the same partition to both.
+// Owner: the shard. A request from a shard with newer metadata waits until this shard has applied that metadata, so
+// that a partition handle always means the same partition to both.
 
 import type { Lazy } from '../../base/lib/lazy.ts'
 import { MESSAGE_WORDS } from '../../base/ring/descriptor.ts'

@@ -19,8 +19,8 @@ export interface CoreOptions extends Pick<UpkeepSetup, 'settings' | 'env' | 'log
   shardIndex: number
   nodeId: number
   /**
-   * Other brokers replicate from this one, so the high watermark waits for the ISR. If omitted, any other replicas in the
-   * metadata belong to a cluster that no longer exists, and are not waited for.
+   * Other brokers replicate from this one, so the high watermark waits for the ISR. If omitted, any other replicas in
+   * the metadata belong to a cluster that no longer exists, and are not waited for.
    */
   hasFollowers?: boolean
   /** A light load is expected, so the first partitions begin on one shard: see `Routes.beginTogether`. */
@@ -39,7 +39,9 @@ export interface CoreOptions extends Pick<UpkeepSetup, 'settings' | 'env' | 'log
 }
 
 export interface ShardOptions extends CoreOptions, Omit<UpkeepSetup, 'native'> {
-  /** The shard has a thread to itself and no listeners, so nearly all work arrives through the rings. False if omitted. */
+  /**
+   * The shard has a thread to itself and no listeners, so nearly all work arrives through the rings. False if omitted.
+   */
   hasOnlyRings?: boolean
   /** Decides which topics a regular expression of a consumer group may match. If omitted, all. */
   authorizer?: Authorizer
@@ -56,7 +58,10 @@ export interface ShardOptions extends CoreOptions, Omit<UpkeepSetup, 'native'> {
   logStarts: readonly PartitionOffset[]
   /** Stores new log start offsets of this shard's partitions, and resolves when they are durable. */
   storeLogStarts: (changes: readonly OffsetChange[]) => Promise<void>
-  /** The recovery points of another broker, such as Apache Kafka, that ran on this directory before. Empty if there was none. */
+  /**
+   * The recovery points of another broker, such as Apache Kafka, that ran on this directory before. Empty if there was
+   * none.
+   */
   recoveryPoints: readonly PartitionOffset[]
   /** See `LastRun`. */
   lossMs: number
@@ -82,12 +87,18 @@ export interface ShardOptions extends CoreOptions, Omit<UpkeepSetup, 'native'> {
   areRegistered?: AreRegistered
   /** Calls the tier's thread. If omitted, nothing is uploaded. */
   tier?: RelayToTier
-  /** Counts bytes against the rate of a mirror's source, and resolves to the pause that follows. If omitted, there is none. */
+  /**
+   * Counts bytes against the rate of a mirror's source, and resolves to the pause that follows. If omitted, there is
+   * none.
+   */
   chargeMirror?: (source: string, bytes: number) => Promise<number>
   /** Called when the broker cannot go on. */
   onFatal: (error: Error) => void
   /** Called when another shard is short of memory. */
   onRelieve: () => void
-  /** Receives a connection that the control thread has accepted for this shard or, if `isKnown`, that another shard passes on. */
+  /**
+   * Receives a connection that the control thread has accepted for this shard or, if `isKnown`, that another shard
+   * passes on.
+   */
   onAccepted: (descriptor: number, listener: number, addressSlot: number, isKnown: boolean) => void
 }

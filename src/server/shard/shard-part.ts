@@ -10,7 +10,10 @@ export interface ShardPart {
   readonly hasMore?: boolean
   /** Called after a whole batch of metadata is applied. A part that needs single changes is an `ImageListener`. */
   onMetadataApplied?(): void
-  /** The first step of a shutdown, before the shard waits for its appends in flight: closes connections to other brokers. */
+  /**
+   * The first step of a shutdown, before the shard waits for its appends in flight: closes connections to other
+   * brokers.
+   */
   beginClose?(): void
   /** The second step of a shutdown. The logs are closed once every part has resolved. */
   close?(): Promise<void> | void
@@ -19,7 +22,8 @@ export interface ShardPart {
 /** Calls the hooks of a list of parts, in order. */
 export class PartList {
   #parts: readonly ShardPart[] = []
-  // The hooks of every tick are looked up once. A lookup across a dozen classes in each tick would double the cost of an idle one.
+  // The hooks of every tick are looked up once. A lookup across a dozen classes in each tick would double the cost of
+  // an idle one.
   #runs: readonly ((nowMs: number, wallMs: number) => void)[] = []
   #deadlines: readonly (() => number)[] = []
   #resumable: readonly ShardPart[] = []

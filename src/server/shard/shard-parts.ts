@@ -40,7 +40,9 @@ export abstract class ShardParts {
   readonly telemetry: ClientTelemetry
   protected readonly moving: MovingPartition
   protected readonly parts = new PartList()
-  /** True from `beginTick` to the end of `work`. Work that is queued meanwhile runs in this tick, and needs no wake-up. */
+  /**
+   * True from `beginTick` to the end of `work`. Work that is queued meanwhile runs in this tick, and needs no wake-up.
+   */
   protected isTicking = false
   readonly #messages: ShardMessages
 

@@ -1,7 +1,7 @@
 // Runs a shard: the recovery of its partitions, the work of each tick, and the shutdown.
 //
-// Thread: the shard's. `work` runs once a tick, after the sockets are read and before they are written. The write path (rings,
-// produce requests, storage) is called by name. All other parts are driven through the list `ShardParts.parts`.
+// Thread: the shard's. `work` runs once a tick, after the sockets are read and before they are written. The write path
+// (rings, produce requests, storage) is called by name. All other parts are driven through the list `ShardParts.parts`.
 
 import type { Uuid } from '../../base/model/uuid.ts'
 import type { MetadataBatch } from '../../cluster/metadata/image.ts'
@@ -22,17 +22,26 @@ export class Shard extends ShardParts {
     return this.logs.recover()
   }
 
-  /** Saves the journaled records of partitions that the metadata lacks. Every shard of the log directory must have recovered. */
+  /**
+   * Saves the journaled records of partitions that the metadata lacks. Every shard of the log directory must have
+   * recovered.
+   */
   recoverStrays(partitions: readonly UnknownPartition[]): Promise<void> {
     return this.logs.recoverStrays(partitions)
   }
 
-  /** Writes the first checkpoint of this run. Every shard must have recovered, because recovery reads the last run's checkpoints. */
+  /**
+   * Writes the first checkpoint of this run. Every shard must have recovered, because recovery reads the last run's
+   * checkpoints.
+   */
   checkpoint(): Promise<void> {
     return this.logs.checkpoint()
   }
 
-  /** Opens the journal of this run. Every shard must have written its checkpoint: until then the last run's journal may be needed. */
+  /**
+   * Opens the journal of this run. Every shard must have written its checkpoint: until then the last run's journal may
+   * be needed.
+   */
   async open(): Promise<void> {
     await this.logs.directory.use(async () => {
       this.logs.storage.open()
@@ -54,12 +63,16 @@ export class Shard extends ShardParts {
 
   // --- a partition moves to another shard: see moving-partition.ts ---------------------------------------------------
 
-  /** Whether this shard can give or take a partition now: its disk has room, and a checkpoint takes no longer than this. */
+  /**
+   * Whether this shard can give or take a partition now: its disk has room, and a checkpoint takes no longer than this.
+   */
   async mayMovePartitions(checkpointMsMax: number): Promise<boolean> {
     return !this.logs.storage.isFull && this.logs.moves.isDiskQuick(checkpointMsMax)
   }
 
-  /** Step 1, on every shard. Resolves to false if the partition has to stay. `partitionMoved` follows in either case. */
+  /**
+   * Step 1, on every shard. Resolves to false if the partition has to stay. `partitionMoved` follows in either case.
+   */
   async holdPartition(topicId: Uuid, partition: number): Promise<boolean> {
     const route = this.routes.topicById(topicId)?.partitions[partition]
     if (route === undefined || this.shareGroups.built?.shares.partitions.isInUse(route)) return false
@@ -138,7 +151,10 @@ export class Shard extends ShardParts {
     )
   }
 
-  /** Frees arena memory: drains every tail now, and has the other shards do so too, since their tails may lie in this arena. */
+  /**
+   * Frees arena memory: drains every tail now, and has the other shards do so too, since their tails may lie in this
+   * arena.
+   */
   relieveMemory(): void {
     this.logs.storage.drainer.startAll()
     const { shardIndex, shared } = this.options
@@ -154,20 +170,25 @@ export class Shard extends ShardParts {
 
   // --- shutdown ------------------------------------------------------------------------------------------------------
 
-  /** The first step of a shutdown. From now on a write to a full disk fails instead of waiting, and fails the shutdown. */
+  /**
+   * The first step of a shutdown. From now on a write to a full disk fails instead of waiting, and fails the shutdown.
+   */
   beginClose(): void {
     this.parts.beginClose()
     this.logs.storage.endPatience()
   }
 
-  /** True when no append waits for the disk, or for the tick that writes it. A clean shutdown waits for this before `close`. */
+  /**
+   * True when no append waits for the disk, or for the tick that writes it. A clean shutdown waits for this before
+   * `close`.
+   */
   get isQuiet(): boolean {
     return this.logs.storage.isIdle && this.produces.isIdle
   }
 
   /**
-   * Drains all acknowledged records into segments, so that the next start replays nothing. If there are very many logs, those
-   * with few records stay in the journal. Resolves to their number.
+   * Drains all acknowledged records into segments, so that the next start replays nothing. If there are very many logs,
+   * those with few records stay in the journal. Resolves to their number.
    */
   async close(): Promise<number> {
     this.produces.close()

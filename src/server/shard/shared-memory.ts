@@ -1,5 +1,6 @@
-// All memory that threads share. The control thread creates it once, and posts it to every shard. The control thread is the
-// last thread, number `shards`. If it runs the engine (apps/engine/caller-channels.ts), it also has an arena, and rings from the shards.
+// All memory that threads share. The control thread creates it once, and posts it to every shard. The control thread is
+// the last thread, number `shards`. If it runs the engine (apps/engine/caller-channels.ts), it also has an arena, and
+// rings from the shards.
 import { LIMITS, ringSlotsWithin } from '../../base/config/limits.ts'
 import { createDirectoryTurnsMemory } from '../../base/lib/directory-turns.ts'
 import { type ArenaMemory, createArenaMemory } from '../../base/memory/arena.ts'
@@ -15,7 +16,10 @@ import { createLeaseMemory } from './produce/lease-memory.ts'
 export interface SharedMemory {
   shards: number
   arenas: ArenaMemory[]
-  /** `rings[from][to]`. Null from a thread to itself, and towards a control thread without the engine, which gets calls on its ports. */
+  /**
+   * `rings[from][to]`. Null from a thread to itself, and towards a control thread without the engine, which gets calls
+   * on its ports.
+   */
   rings: (SharedArrayBuffer | null)[][]
   /** The limit on the requests in flight from one thread to another. */
   ringCredits: number

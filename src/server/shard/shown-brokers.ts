@@ -1,7 +1,8 @@
 // Decides which brokers a Metadata response lists: the unfenced brokers and, for a while, those that were killed.
 //
-// millrace fences a killed broker at once, whereas Apache Kafka's controllers wait for its session to time out. Some clients
-// need that time: librdkafka forgets a broker that the metadata does not list, and may then wait for it forever as a group's coordinator.
+// millrace fences a killed broker at once, whereas Apache Kafka's controllers wait for its session to time out. Some
+// clients need that time: librdkafka forgets a broker that the metadata does not list, and may then wait for it forever
+// as a group's coordinator.
 //
 // Owner: the shard.
 import type { Clock } from '../../base/lib/env.ts'

@@ -25,7 +25,9 @@ import type { SavedResource } from './state.ts'
 
 type Resource = Pick<SavedResource, 'resourceType' | 'resourceName'>
 
-/** Each type of resource has a name, and Kafka's number for the source of a value that is set on the resource itself. */
+/**
+ * Each type of resource has a name, and Kafka's number for the source of a value that is set on the resource itself.
+ */
 const KINDS: Readonly<Record<number, readonly [name: string, source: number]>> = {
   [RESOURCE_TOPIC]: ['topic', 1],
   [RESOURCE_BROKER]: ['broker', 2],

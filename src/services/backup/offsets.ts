@@ -46,7 +46,10 @@ export async function restoreGroups(groups: readonly SavedGroup[], restoring: Re
   if (count > 0) report.done.push(`restored groups: ${count}`)
 }
 
-/** An offset beyond its partition's end would skip new records, so it becomes that end. Resolves to false if nothing was to do. */
+/**
+ * An offset beyond its partition's end would skip new records, so it becomes that end. Resolves to false if nothing was
+ * to do.
+ */
 async function restoreGroup(
   { groupId, isShareGroup, offsets }: SavedGroup,
   { cluster, report }: Restoring,

@@ -1,6 +1,7 @@
 // Adds a saved state to a cluster. It removes nothing, so it may be repeated.
 //
-// Order: schemas and ACLs come before any record, offsets after their topics, and quotas last, since they could slow the restore.
+// Order: schemas and ACLs come before any record, offsets after their topics, and quotas last, since they could slow
+// the restore.
 import { topicsOf } from '../../client/admin/topics.ts'
 import { nameOf } from '../../client/partitions.ts'
 import { RESOURCE_BROKER } from '../../cluster/metadata/configs.ts'

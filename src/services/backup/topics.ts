@@ -64,7 +64,10 @@ export function partitionsOf({ name: topic, partitions }: Pick<SavedTopic, 'name
   return Array.from({ length: partitions }, (_, partition) => ({ topic, partition }))
 }
 
-/** Resolves to those that it has created. A tiered topic is left to `millrace tier restore`, which needs its name to be free. */
+/**
+ * Resolves to those that it has created. A tiered topic is left to `millrace tier restore`, which needs its name to be
+ * free.
+ */
 export async function restoreTopics(
   topics: readonly SavedTopic[],
   inherited: Configs,

@@ -130,7 +130,9 @@ function movedTest({ ours, promoted, activeGroups }: AclFacts): (acl: Acl) => bo
   return (acl) => applies(acl, promoted, 'topics only') || moved.some((allow) => sharePrincipal(acl, allow))
 }
 
-/** With `allow.everyone.if.no.acl.found`, a resource without ACLs is open, and its first Deny closes it to everybody. */
+/**
+ * With `allow.everyone.if.no.acl.found`, a resource without ACLs is open, and its first Deny closes it to everybody.
+ */
 function closesOpenResource(deny: Acl, facts: AclFacts): boolean {
   if (!facts.allowsIfNoAcl) return false
   const rules = facts.ours.filter(({ resourceType }) => resourceType === deny.resourceType)
@@ -138,7 +140,10 @@ function closesOpenResource(deny: Acl, facts: AclFacts): boolean {
   return neededResources(deny, facts).some((name) => covers(deny, name) && isOpen(name))
 }
 
-/** Returns the resources of the Deny's type on which an application needs the right that it takes, now or after its move. */
+/**
+ * Returns the resources of the Deny's type on which an application needs the right that it takes, now or after its
+ * move.
+ */
 function neededResources(deny: Acl, { mirrored, promoted, activeGroups }: AclFacts): readonly string[] {
   if (deny.resourceType === ResourceType.Group) return activeGroups
   if (deny.resourceType === ResourceType.Topic) return deniesWriting(deny) ? [...promoted, ...mirrored] : promoted

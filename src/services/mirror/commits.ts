@@ -141,8 +141,8 @@ export class CopiedCommits {
   }
 
   /**
-   * Returns the groups that the source lacks and that nobody has used here, each without offsets. An earlier coordinator
-   * may have copied their offsets before the source deleted them.
+   * Returns the groups that the source lacks and that nobody has used here, each without offsets. An earlier
+   * coordinator may have copied their offsets before the source deleted them.
    */
   #unexplainedGroups({ link }: PassContext, { atSource, here }: GroupsOfPass): SourceGroup[] {
     const listed = new Set(atSource.map(({ groupId }) => groupId))

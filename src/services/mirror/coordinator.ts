@@ -1,7 +1,8 @@
-// Takes mirror topics from phase to phase, and runs one follower for each source. It is a client of both clusters, and keeps nothing
-// that a successor would need.
+// Takes mirror topics from phase to phase, and runs one follower for each source. It is a client of both clusters, and
+// keeps nothing that a successor would need.
 //
-// Thread: the mirror's, on the first unfenced broker. Two may run for a moment: the controller accepts only one change of each version.
+// Thread: the mirror's, on the first unfenced broker. Two may run for a moment: the controller accepts only one change
+// of each version.
 
 import type { Settings } from '../../base/config/settings.ts'
 import { Alarm } from '../../base/lib/alarm.ts'

@@ -1,4 +1,5 @@
-// Decides how one partition's log continues its source's: where to fetch, what of a response to append, and when to stop. Pure.
+// Decides how one partition's log continues its source's: where to fetch, what of a response to append, and when to
+// stop. Pure.
 //
 // Owner: the local leader, for one leader epoch.
 // Invariants: after `doubt`, nothing is appended and the log start stays, until the source has shown this log's last
@@ -82,7 +83,9 @@ export class PartitionCopy {
   #shortResponses = 0
   /** The source ended at `offset` at this time. */
   #goal: { readonly offset: number; readonly atMs: number } | null = null
-  /** The log has all that the source had at this time. Until that is observed, the last batch's timestamp stands for it. */
+  /**
+   * The log has all that the source had at this time. Until that is observed, the last batch's timestamp stands for it.
+   */
   #caughtUpMs: number | null = null
   #timestampMs: number
   /** The source's cleaner may have run since this time without the mirror seeing its tombstones. */

@@ -93,7 +93,9 @@ export function isSameTopic({ sourceTopicId }: MirrorState, topicId: string): bo
   return sourceTopicId === topicId || sourceTopicId === ZERO_UUID || topicId === ZERO_UUID
 }
 
-/** Returns the first offset of each partition whose meaning may differ between a promoted topic and its former source. */
+/**
+ * Returns the first offset of each partition whose meaning may differ between a promoted topic and its former source.
+ */
 export function forkOffsets({ copiedEnds, aborted }: MirrorState, partitionCount: number): number[] {
   const offsets = Array.from({ length: partitionCount }, (_, partition) => copiedEnds[partition] ?? 0)
   for (const { partition, firstOffset } of aborted) offsets[partition] = Math.min(offsets[partition]!, firstOffset)

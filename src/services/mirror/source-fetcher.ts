@@ -1,6 +1,7 @@
 // Fetches a shard's mirror partitions from one source, in the fetch loop that consumers use.
 //
-// Owner: the shard. The next fetch leaves once a response is appended, so the network and the disk work at the same time.
+// Owner: the shard. The next fetch leaves once a response is appended, so the network and the disk work at the same
+// time.
 // Invariant: a response is applied only if its partition has not been doubted since the request was made.
 
 import { Alarm } from '../../base/lib/alarm.ts'
@@ -89,7 +90,9 @@ class Route {
     this.to = to
   }
 
-  /** Returns what to ask of the leader. After any break the partition first compares its last batch with the source's. */
+  /**
+   * Returns what to ask of the leader. After any break the partition first compares its last batch with the source's.
+   */
   wantedFrom(client: Client, maxBytes: number): Wanted<Route> {
     const { topicId, leaderEpoch } = this
     const { topic, partition } = this.to

@@ -1,4 +1,5 @@
-// Reads a source cluster's topics and offsets through the routing client, in versions that Apache Kafka has since 0.11. Nothing is retried.
+// Reads a source cluster's topics and offsets through the routing client, in versions that Apache Kafka has since 0.11.
+// Nothing is retried.
 
 import type { MirrorSource } from '../../base/config/mirror-sources.ts'
 import type { Settings } from '../../base/config/settings.ts'

@@ -1,6 +1,7 @@
 // Creates mirror topics, and keeps their partitions and configs equal to the source's.
 //
-// Effective values are copied, because a default of the source's brokers, such as endless retention, must still hold after a promotion.
+// Effective values are copied, because a default of the source's brokers, such as endless retention, must still hold
+// after a promotion.
 
 import { TIER_PAUSED, TIERED } from '../../base/config/tier/topic-tiering.ts'
 import { topicConfigs, validateTopicConfigs } from '../../base/config/topic-configs.ts'

@@ -1,4 +1,5 @@
-// Collects the schemas that one schema refers to, and bounds them together. The bounds are the same whichever of them were cached. Pure.
+// Collects the schemas that one schema refers to, and bounds them together. The bounds are the same whichever of them
+// were cached. Pure.
 import { DEPTH_MAX, invalid, type Origin, type Schema, type SchemaSource } from './format/schema.ts'
 import { STEPS_MAX, step, stepsTaken, withinSteps } from './format/steps.ts'
 import { parseSchema } from './formats.ts'

@@ -1,4 +1,5 @@
-// Decodes and encodes keys and values by their schemas, for the command, the console and the Node API. It is a client of any registry.
+// Decodes and encodes keys and values by their schemas, for the command, the console and the Node API. It is a client
+// of any registry.
 import {
   type RecordPart,
   type SchemaId,
@@ -13,7 +14,10 @@ import { Imports, LEAST_WEIGHT, type Parsed } from './imports.ts'
 import { qualified } from './state/contexts.ts'
 import type { Version } from './state/records.ts'
 
-/** Resolves to the response to a GET, or to the reason why there is no such schema for this user. Rejects if the registry fails. */
+/**
+ * Resolves to the response to a GET, or to the reason why there is no such schema for this user. Rejects if the
+ * registry fails.
+ */
 export type GetSchema = (path: string) => Promise<Partial<Version> | string>
 
 type Read<Result> = { readonly id: SchemaId } & (Result | { readonly problem: string })
@@ -33,7 +37,10 @@ export class RecordCodecs {
     this.#get = get
   }
 
-  /** Resolves to null if this part of the record has no schema id. The topic tells the registry in which context the id is. */
+  /**
+   * Resolves to null if this part of the record has no schema id. The topic tells the registry in which context the id
+   * is.
+   */
   decode(topic: string, record: WithHeaders, part: RecordPart, showsLogical = true): Promise<Decoded | null> {
     return this.#read(topic, record, part, (schema, payload) => ({ json: schema.decode(payload, showsLogical) }))
   }

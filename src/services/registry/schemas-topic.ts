@@ -1,4 +1,5 @@
-// Reads and writes `_schemas` as a client of the brokers. It creates the topic, and refuses one that could lose schemas. Nothing is retried.
+// Reads and writes `_schemas` as a client of the brokers. It creates the topic, and refuses one that could lose
+// schemas. Nothing is retried.
 
 import { compressedBatch } from '../../base/compression/record-batches.ts'
 import { Codec } from '../../base/model/codec.ts'
@@ -55,9 +56,10 @@ export class SchemasTopic {
   }
 
   /**
-   * The producer id stands for `end`, so the leader appends only the first batch that was decided there. It takes the others for retries:
-   * they may even be acknowledged, and only reading back tells which has won. `expectedOffset` cannot take its place, because the
-   * leader may be Apache Kafka, and another writer may be release 0.2.
+   * The producer id stands for `end`, so the leader appends only the first batch that was decided there. It takes the
+   * others for retries:
+   * they may even be acknowledged, and only reading back tells which has won. `expectedOffset` cannot take its place,
+   * because the leader may be Apache Kafka, and another writer may be release 0.2.
    */
   async appendAt(end: number, records: readonly StoredRecord[]): Promise<void> {
     const plain = batchOf(records, { producerId: FIRST_PRODUCER_ID + end, producerEpoch: 0, baseSequence: 0 })

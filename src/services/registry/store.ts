@@ -1,6 +1,7 @@
 // Keeps the state current with `_schemas`, and carries out decisions.
 //
-// Every node writes. It reads to the end, decides, appends at that end, and reads back. If another node's batch is there, it decides anew.
+// Every node writes. It reads to the end, decides, appends at that end, and reads back. If another node's batch is
+// there, it decides anew.
 // Invariant: the state changes only by records that were read, so it never has what is not committed.
 
 import { realClock } from '../../base/lib/real-env.ts'

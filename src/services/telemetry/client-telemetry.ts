@@ -1,7 +1,8 @@
-// Serves the telemetry of clients (KIP-714), and keeps their last values for a scrape. It holds nothing until a subscription matches.
+// Serves the telemetry of clients (KIP-714), and keeps their last values for a scrape. It holds nothing until a
+// subscription matches.
 //
-// Owner: the shard of the client's connection. A subscription's id derives from its content and the client's instance, so any shard of
-// any millrace broker takes a push.
+// Owner: the shard of the client's connection. A subscription's id derives from its content and the client's instance,
+// so any shard of any millrace broker takes a push.
 import { decompress } from '../../base/compression/codecs.ts'
 import { CorruptCompressionError, DecompressedTooLongError } from '../../base/compression/errors.ts'
 import { xxhash32 } from '../../base/compression/xxhash32.ts'

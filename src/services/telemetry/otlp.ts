@@ -1,4 +1,5 @@
-// Reads the gauges and sums of OpenTelemetry's MetricsData, which is a Protocol Buffers message. Clients send no other kind. Pure.
+// Reads the gauges and sums of OpenTelemetry's MetricsData, which is a Protocol Buffers message. Clients send no other
+// kind. Pure.
 
 export class CorruptMetricsError extends Error {}
 

@@ -1,9 +1,11 @@
-// A node's cache of chunks. Each is a file without a name, so a start finds it empty, and shards send from its file descriptor.
-// A chunk of a store on a local disk is checked, and then sent from the store's own file.
+// A node's cache of chunks. Each is a file without a name, so a start finds it empty, and shards send from its file
+// descriptor. A chunk of a store on a local disk is checked, and then sent from the store's own file.
 //
-// Owner: the tier's thread. A file is closed only while its holder has no hold, and only this class takes a hold on such a one.
-// Invariants: the files, with those that responses still hold, stay within the limit, unless a single chunk exceeds it. Readers get room in
-//             the order of their arrival. Reading ahead takes at most half of it, and none that a reader waits for.
+// Owner: the tier's thread. A file is closed only while its holder has no hold, and only this class takes a hold on
+// such a one.
+// Invariants: the files, with those that responses still hold, stay within the limit, unless a single chunk exceeds it.
+//             Readers get room in the order of their arrival. Reading ahead takes at most half of it, and none that a
+//             reader waits for.
 
 import type { DiskFile, Env } from '../../base/lib/env.ts'
 import { freeIfAlone } from '../../base/lib/free-now.ts'

@@ -1,4 +1,5 @@
-// The calls of a node's tier thread. Each shard has a message port to it, so all arguments are plain data. Every call may reject.
+// The calls of a node's tier thread. Each shard has a message port to it, so all arguments are plain data. Every call
+// may reject.
 
 import { inheritedConfigs } from '../../base/config/tier/inherited-configs.ts'
 import { defaultFolder } from '../../base/config/tier/topic-tiering.ts'

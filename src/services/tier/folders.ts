@@ -121,7 +121,10 @@ export class Folders {
     return surveys
   }
 
-  /** Resolves to a new folder with the same records. It counts as deleted until it is handed over, so that `restore --all` skips half a copy. */
+  /**
+   * Resolves to a new folder with the same records. It counts as deleted until it is handed over, so that
+   * `restore --all` skips half a copy.
+   */
   async copy(surveys: readonly Survey[], topic: TopicDescription, deletedAtMs: number): Promise<string> {
     const owner = randomUuid((count) => this.#random.bytes(count))
     const name = defaultFolder(topic.name, owner)

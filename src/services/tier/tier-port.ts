@@ -1,7 +1,7 @@
 // A shard's own message port to the tier's thread, so that no read waits for the control thread.
 //
-// Owner: the shard. Its first call opens the port, and calls wait in it until the tier's thread has started. When that thread ends,
-// the calls in flight fail, and the next one opens a new port.
+// Owner: the shard. Its first call opens the port, and calls wait in it until the tier's thread has started. When that
+// thread ends, the calls in flight fail, and the next one opens a new port.
 import { MessageChannel, type MessagePort } from 'node:worker_threads'
 import { ThreadCalls } from '../../base/lib/thread-calls.ts'
 import type { RelayToTier } from './contract.ts'
@@ -10,7 +10,10 @@ export interface TierPortApi {
   call: RelayToTier
 }
 
-/** Passes a port on to the tier's thread, and starts that if need be. Rejects if the node has no store, or has closed it. */
+/**
+ * Passes a port on to the tier's thread, and starts that if need be. Rejects if the node has no store, or has closed
+ * it.
+ */
 export type ConnectTier = (port: MessagePort) => Promise<void>
 
 export function tierPort(connect: ConnectTier): TierPortApi & { close(): void } {

@@ -249,7 +249,10 @@ export class Tier implements TierApi {
     return this.#probe
   }
 
-  /** Anybody who may create a topic can name a folder, but only a restore, with the store's keys, hands over its first manifest. */
+  /**
+   * Anybody who may create a topic can name a folder, but only a restore, with the store's keys, hands over its first
+   * manifest.
+   */
   async #ownsFolder(place: Place, topic: string): Promise<boolean> {
     const { object } = this.#of({ ...place, partition: 0 })
     if (place.folder === defaultFolder(topic, place.topicId) || object.known?.manifest.owner === place.topicId)
@@ -293,7 +296,10 @@ export class Tier implements TierApi {
     throw error
   }
 
-  /** `read` gets the runs with evicted offsets, and all runs. After a failure it is tried with a fresh manifest: objects may have been replaced. */
+  /**
+   * `read` gets the runs with evicted offsets, and all runs. After a failure it is tried with a fresh manifest: objects
+   * may have been replaced.
+   */
   async #reading<Result>(
     place: Place,
     { from, to }: Evicted,

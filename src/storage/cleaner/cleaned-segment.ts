@@ -73,7 +73,9 @@ export class CleanedSegment {
     if (this.#buffer.mark >= this.#bufferBytes) await this.#write()
   }
 
-  /** Resolves when the segment's bytes and indexes are durable, as those of any sealed segment. Their names are not yet. */
+  /**
+   * Resolves when the segment's bytes and indexes are durable, as those of any sealed segment. Their names are not yet.
+   */
   async finish(): Promise<void> {
     const { segment } = this
     segment.seal()

@@ -6,8 +6,8 @@
 //                          every segment with a base offset from `base` up to, but without, `end`.
 //   <base>.log             is its name once the removal of the replaced files is durable.
 //
-// An empty file `<base>-<end>.merged` precedes the removal of other segments. The last checkpoint still names those, and a start
-// would take their absence for damage. The next pass removes it.
+// An empty file `<base>-<end>.merged` precedes the removal of other segments. The last checkpoint still names those,
+// and a start would take their absence for damage. The next pass removes it.
 import type { Disk } from '../../base/lib/env.ts'
 import type { LogIdentity } from '../log/identity.ts'
 import { Segment, segmentPath } from '../log/segment/segment.ts'

@@ -1,6 +1,7 @@
 // The damage of a replica within its checkpoint row, little-endian:
 //
-//    0  f64  the offset to copy anew from, or -1          16  u32  holes:     i64 first offset, i64 offset after the last
+//    0  f64  the offset to copy anew from, or -1          16  u32  holes:     i64 first offset, i64 offset after the
+//                                                         last
 //    8  f64  the end that the log must reach, or -1       20  u32  segments:  i64 base offset
 import { getInt64Little, setInt64Little } from '../../base/lib/int64.ts'
 import type { StoredDamage } from '../log/damage.ts'

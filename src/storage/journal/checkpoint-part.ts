@@ -28,15 +28,16 @@
 //           64  the transaction state must be rebuilt from the segments
 //          128  the row has damage, after any transaction state: see checkpoint-damage.ts
 //
-// A part has version 1, version 2 if one of its rows has flag 8, version 3 with flag 32, or version 4 with flag 128. A release that
-// does not know these flags would take a gap for the log end, evicted records for deleted ones, or a damaged log for a whole one. So
-// the version makes it reject the checkpoint.
+// A part has version 1, version 2 if one of its rows has flag 8, version 3 with flag 32, or version 4 with flag 128. A
+// release that does not know these flags would take a gap for the log end, evicted records for deleted ones, or a
+// damaged log for a whole one. So the version makes it reject the checkpoint.
 //
-// The list of leader epochs begins with the sealed segments: the complement of a segment's size stands in place of the epoch, and its
-// base offset in place of the start offset. Releases before format 5 skip such negative epochs, so a downgrade stays possible.
+// The list of leader epochs begins with the sealed segments: the complement of a segment's size stands in place of the
+// epoch, and its base offset in place of the start offset. Releases before format 5 skip such negative epochs, so a
+// downgrade stays possible.
 //
-//   transactions: u32 producers, u32 segments that have a .txnindex, then for each producer i64 id, i32 epoch, i32 coordinator
-//   epoch, i64 first offset of its open transaction, i64 timestamp, and for each segment i64 base offset
+//   transactions: u32 producers, u32 segments that have a .txnindex, then for each producer i64 id, i32 epoch, i32
+//   coordinator epoch, i64 first offset of its open transaction, i64 timestamp, and for each segment i64 base offset
 //
 // The row of an idle partition takes 104 bytes. The reader trusts nothing: an incomplete part counts as absent, and a
 // complete part that cannot be decoded is an error.
@@ -289,8 +290,8 @@ export interface PartBody {
 export type IsWanted = (topicId: string, partition: number) => boolean
 
 /**
- * A sleeping log writes a row that has nothing but batches (storage/shard-storage/recovery/sleeping-logs.ts). The decoder offers those batches to this function.
- * If it takes them it returns true, and the row is not decoded.
+ * A sleeping log writes a row that has nothing but batches (storage/shard-storage/recovery/sleeping-logs.ts). The
+ * decoder offers those batches to this function. If it takes them it returns true, and the row is not decoded.
  */
 export type TakeBare = (topicId: string, partition: number, batches: Uint8Array) => boolean
 

@@ -43,7 +43,10 @@ export interface PartitionCheckpoint {
   followsTransactions?: boolean
   /** The transaction state at the drained offset. Only a log that had transactions has it. */
   transactions?: { producers: readonly TransactionalProducer[]; abortedSegments: readonly number[] }
-  /** The row was taken while a truncation had left the transaction state wrong, so recovery rebuilds it from the batches. */
+  /**
+   * The row was taken while a truncation had left the transaction state wrong, so recovery rebuilds it from the
+   * batches.
+   */
   hasStaleTransactions?: true
   /** Batches after the drained offset that exist only in this row. They were recovered from the last run's journal. */
   kept?: Uint8Array

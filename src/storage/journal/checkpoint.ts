@@ -64,7 +64,8 @@ export function journalPath(directory: string, shard: number, file: number): str
 }
 
 /**
- * Reads the latest checkpoint of each shard, with the partitions that are wanted, from the last run that wrote any. Empty if no run has.
+ * Reads the latest checkpoint of each shard, with the partitions that are wanted, from the last run that wrote any.
+ * Empty if no run has.
  */
 export async function readCheckpoints(
   disk: Disk,

@@ -3,8 +3,8 @@
 // takes only what was written.
 //
 // Owner: the shard. The files are created one by one while the shard already serves, because a new data directory needs
-// some time for them. The journal starts as soon as it has one. storage/shard-storage/checkpoint/journal-growth.ts adds more under
-// load.
+// some time for them. The journal starts as soon as it has one. storage/shard-storage/checkpoint/journal-growth.ts adds
+// more under load.
 //
 // Invariant: before the journal writes to a file, its name is durable and the manifest counts it. The files that are
 // still needed have no gap in their numbers.
@@ -64,7 +64,9 @@ export class JournalFiles {
     return this.#manifest.sealedSequence
   }
 
-  /** Records that the writes up to `sequence` are fsynced. No acknowledgement waits for it, so a full disk does without. */
+  /**
+   * Records that the writes up to `sequence` are fsynced. No acknowledgement waits for it, so a full disk does without.
+   */
   async seal(sequence: number): Promise<void> {
     this.#sequenceToSeal = sequence
     if (this.#isSealing) return
@@ -178,7 +180,8 @@ export class JournalFiles {
 
 /**
  * Settles the journals and checkpoints of the last run, which may have been killed before an fsync, or by a failed one.
- * Recovery relies on them when it overwrites older files and truncates segments, so this comes before any shard recovers.
+ * Recovery relies on them when it overwrites older files and truncates segments, so this comes before any shard
+ * recovers.
  */
 export async function settleLastRun(disk: Disk, directory: string, evictFile: EvictFile): Promise<void> {
   const names = (await disk.list(directory)).filter((name) => SHARD_FILE.test(name) || MANIFEST_FILE.test(name))

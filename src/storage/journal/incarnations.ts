@@ -53,8 +53,9 @@ export class Incarnations {
   readonly isForeign: boolean
 
   /**
-   * Records `next` before the run registers with it, because the run may end before `begin`. That registration hides the
-   * one before it. So Kafka's marker of a clean shutdown, with `cleanEpoch`, must tell now whether another broker has run.
+   * Records `next` before the run registers with it, because the run may end before `begin`. That registration hides
+   * the one before it. So Kafka's marker of a clean shutdown, with `cleanEpoch`, must tell now whether another broker
+   * has run.
    */
   static async remember(files: IncarnationFiles, next: Uuid, cleanEpoch: number | null): Promise<void> {
     const content = await read(files)
@@ -76,7 +77,8 @@ export class Incarnations {
     const nothing: Content = { incarnations: [], isClean: false }
     const { incarnations, isClean, isTakingOver = false } = content ?? nothing
     // Journals without the file come from a release that did not write it.
-    // The metadata log may be an older copy. After a clean stop that makes no difference: another broker may have run since.
+    // The metadata log may be an older copy. After a clean stop that makes no difference: another broker may have run
+    // since.
     const possible = isClean ? incarnations.slice(-LATEST) : incarnations
     const isOurs = registered === null || (content === null ? hasJournals : possible.includes(registered))
     const isForeign = !isOurs || isTakingOver

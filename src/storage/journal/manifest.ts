@@ -3,8 +3,8 @@
 //
 //   24 bytes, little-endian:   u32 run epoch,   u32 files,   u32 bytes of a file,   u64 the seal,   u32 CRC-32C
 //
-// The seal is the sequence of the last write that is known to be fsynced. It is not in the journal, so that one fault of
-// the disk cannot take both a write and the proof of it.
+// The seal is the sequence of the last write that is known to be fsynced. It is not in the journal, so that one fault
+// of the disk cannot take both a write and the proof of it.
 //
 // The file is overwritten in place, because a journal must be able to start and to shrink on a full disk. A torn or
 // damaged manifest counts as none, which loses nothing but these checks. Recovery warns of it.
@@ -119,8 +119,8 @@ export async function requireFiles(place: JournalPlace, { files, fileBytes }: Ex
 }
 
 /**
- * All files of a journal are equally long, so this stands in for the length in a manifest that is damaged. No file is shorter than
- * a write.
+ * All files of a journal are equally long, so this stands in for the length in a manifest that is damaged. No file is
+ * shorter than a write.
  */
 export async function longestFileBytes(place: JournalPlace): Promise<number> {
   let bytes = WRITE_ALIGNMENT

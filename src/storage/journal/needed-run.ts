@@ -1,5 +1,5 @@
-// `millrace.needed-run` names the run whose checkpoints and journals a log directory needs. Without it, a directory that
-// has lost those files would look like one that has every record in its segments.
+// `millrace.needed-run` names the run whose checkpoints and journals a log directory needs. Without it, a directory
+// that has lost those files would look like one that has every record in its segments.
 //
 // Thread: control writes the file once every shard has its first checkpoint, and removes it when a clean shutdown has
 // drained everything.

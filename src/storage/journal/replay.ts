@@ -4,8 +4,9 @@
 // run proves that it is neither: then fsynced bytes are corrupt, and salvage.ts takes over. Likewise the checkpoint
 // is corrupt if a write names a later one, because that later one has been relied on.
 //
-// Stragglers are carried forward (storage/shard-storage/checkpoint/carrier.ts), so a batch may appear more than once, and after
-// batches that follow it in its log. The caller takes the entries that continue the log, and has all of it in the end.
+// Stragglers are carried forward (storage/shard-storage/checkpoint/carrier.ts), so a batch may appear more than once,
+// and after batches that follow it in its log. The caller takes the entries that continue the log, and has all of it in
+// the end.
 import type { Crc32c } from '../../base/lib/crc32c.ts'
 import type { Disk, DiskFile } from '../../base/lib/env.ts'
 import { readAround } from '../../base/lib/read-around.ts'
@@ -73,8 +74,8 @@ export async function replayJournal(options: ReplayOptions): Promise<number> {
 }
 
 /**
- * Throws if `replayJournal` has skipped a file that has no first write, although it was written to. A crash may have torn
- * that write, or it is damaged and hides later ones.
+ * Throws if `replayJournal` has skipped a file that has no first write, although it was written to. A crash may have
+ * torn that write, or it is damaged and hides later ones.
  */
 export async function checkHeadlessFiles({ disk, directory, shard, checksum }: ReplayOptions): Promise<void> {
   for (const { path, header } of await fileHeads(disk, directory, shard, checksum)) {
@@ -139,7 +140,9 @@ async function fileHeads(
   return heads
 }
 
-/** Reads the header of the write at `position`. Returns null if there is none within `size`, or if its table is corrupt. */
+/**
+ * Reads the header of the write at `position`. Returns null if there is none within `size`, or if its table is corrupt.
+ */
 export async function readHead(
   file: DiskFile,
   position: number,

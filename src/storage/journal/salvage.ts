@@ -122,8 +122,8 @@ async function findWrites(
 }
 
 /**
- * Whether write `next` was never begun, although a file is missing or short. A write goes to another file only if it does
- * not fit after the last one, and it is at most half as long as a file.
+ * Whether write `next` was never begun, although a file is missing or short. A write goes to another file only if it
+ * does not fit after the last one, and it is at most half as long as a file.
  */
 async function endsAfter(
   options: ReplayOptions,

@@ -1,9 +1,10 @@
 // A record batch that was appended and is not yet in its segment file: where its bytes are, and who waits for it.
 //
 // Owner: the shard of its partition. Objects are pooled: one per batch, reused once the batch is drained.
-// Life:  appended -> waiting -> written to the journal -> fsynced (durable) -> drained to its segment -> back to the pool. A batch
-//        that is written once, or directly, goes from waiting to its segment. Its block is held all that time; a batch
-//        that is carried forward moves to another block (see storage/shard-storage/checkpoint/carrier.ts).
+// Life:  appended -> waiting -> written to the journal -> fsynced (durable) -> drained to its segment -> back to the
+//        pool. A batch that is written once, or directly, goes from waiting to its segment. Its block is held all that
+//        time; a batch that is carried forward moves to another block (see
+//        storage/shard-storage/checkpoint/carrier.ts).
 //
 // A journal entry that holds no records, such as a truncation, travels as a batch without bytes.
 import { ENTRY_APPEND } from './entry-kinds.ts'

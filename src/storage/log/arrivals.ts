@@ -1,7 +1,8 @@
-// Remembers when records came to a log. Their timestamps do not say so, because producers choose them. Pure, and only in memory.
+// Remembers when records came to a log. Their timestamps do not say so, because producers choose them. Pure, and only
+// in memory.
 //
-// Time counts in slots. Older slots merge into periods of at most an eighth of their age. All logs have the same periods, so the counts of
-// a topic's partitions cover the same time.
+// Time counts in slots. Older slots merge into periods of at most an eighth of their age. All logs have the same
+// periods, so the counts of a topic's partitions cover the same time.
 
 const SLOT_MS = 10_000
 /** This is a little over two hours, which have fewer than 64 periods. */
@@ -44,7 +45,10 @@ export function noteArrival(arrivals: Arrivals, batch: { readonly baseOffset: nu
   else if (arrivals.marks.push(slot, batch.baseOffset) === 2 * MARKS_MAX) merge(arrivals, slot)
 }
 
-/** Returns the first offset that is known to have come within `ms`, or Infinity. Unless `isExact`, earlier ones may have come too. */
+/**
+ * Returns the first offset that is known to have come within `ms`, or Infinity. Unless `isExact`, earlier ones may have
+ * come too.
+ */
 export function firstArrival(
   { fromSlot, marks }: Arrivals,
   ms: number,
@@ -64,7 +68,9 @@ function merge(arrivals: Arrivals, now: number): void {
   arrivals.marks = marks.filter((_, i) => isKept(i - (i % 2)))
 }
 
-/** Returns the first slot of a slot's period. A period's length is a power of two, and it begins at a multiple of that. */
+/**
+ * Returns the first slot of a slot's period. A period's length is a power of two, and it begins at a multiple of that.
+ */
 function periodOf(slot: number, now: number): number {
   const length = 1 << Math.max(0, 31 - Math.clz32((now - slot) >> 3))
   const first = slot & -length

@@ -1,4 +1,5 @@
-// Validates that a batch can follow the previous one: offsets continue, and leader epochs never fall. The CRC covers neither.
+// Validates that a batch can follow the previous one: offsets continue, and leader epochs never fall. The CRC covers
+// neither.
 import { batchBaseOffset, batchLastOffset, batchLeaderEpoch } from '../../base/wire/record-batch.ts'
 
 export class BatchOrder {

@@ -1,7 +1,7 @@
 // Tracks one log in the checkpoints: which snapshot has its latest row, and whether that row is durable.
 //
-// Owner: the shard. storage/shard-storage/checkpoint/row-changes.ts and checkpointer.ts report snapshots and checkpoints. The log itself reports a
-// truncation, and the first gap between its offsets.
+// Owner: the shard. storage/shard-storage/checkpoint/row-changes.ts and checkpointer.ts report snapshots and
+// checkpoints. The log itself reports a truncation, and the first gap between its offsets.
 
 export class CheckpointMarks {
   /** The number of the last snapshot that has the log's row. */
@@ -46,14 +46,17 @@ export class CheckpointMarks {
     return this.#wasTruncated
   }
 
-  /** The log start offset in Kafka's `log-start-offset-checkpoint`, or the one about to be written there; 0 if there is none. */
+  /**
+   * The log start offset in Kafka's `log-start-offset-checkpoint`, or the one about to be written there; 0 if there is
+   * none.
+   */
   get logStart(): number {
     return this.#logStart
   }
 
   /**
-   * Whether recovery could walk the log's segments from its durable row on. With a row from before a truncation it would truncate them
-   * again, and with one from before the first gap it would stop there.
+   * Whether recovery could walk the log's segments from its durable row on. With a row from before a truncation it
+   * would truncate them again, and with one from before the first gap it would stop there.
    */
   isRowCurrent(isSparse: boolean): boolean {
     return this.#hasValidRow && this.#hasSparseRow === isSparse

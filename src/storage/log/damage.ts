@@ -21,11 +21,16 @@ export interface StoredDamage {
 export class Damage {
   /** The offsets whose records are missing from the segments, in order. Two holes never touch. */
   holes: readonly OffsetRange[] = []
-  /** The base offsets of the segments whose files are corrupt, short or missing. Nothing reads them until they are rewritten. */
+  /**
+   * The base offsets of the segments whose files are corrupt, short or missing. Nothing reads them until they are
+   * rewritten.
+   */
   readonly segments = new Set<number>()
   /** The log's transactions are not known from this offset on, so it must be copied anew from there. */
   refetchOffset = NO_OFFSET
-  /** The log may lack committed records at its end, and must not lead before its high watermark has reached this offset. */
+  /**
+   * The log may lack committed records at its end, and must not lead before its high watermark has reached this offset.
+   */
   requiredEnd = NO_OFFSET
   /** The last attempt at a repair has found no replica with the missing records. This is not stored. */
   isLost = false
@@ -89,7 +94,9 @@ export class Damage {
     this.requiredEnd = Math.max(this.requiredEnd, offset)
   }
 
-  /** Recovery has missed these batches, so it knows nothing of their producers, transactions and leader epochs either. */
+  /**
+   * Recovery has missed these batches, so it knows nothing of their producers, transactions and leader epochs either.
+   */
   passOver(missed: OffsetRange): void {
     this.refetchFrom(missed.from)
     this.requireEnd(missed.to)

@@ -12,13 +12,19 @@ export const ENTRY_APPEND_SPARSE = 5
 export const ENTRY_LEADER_EPOCH = 6
 /** The log is truncated fully: all earlier entries are void, and it begins empty at the offset. */
 export const ENTRY_TRUNCATE_FULLY = 7
-/** An eviction follows. The entry changes nothing, but a release that would take the eviction for a deletion rejects the journal. */
+/**
+ * An eviction follows. The entry changes nothing, but a release that would take the eviction for a deletion rejects the
+ * journal.
+ */
 export const ENTRY_TIERED = 8
-/** Commits the records before the offset, which are in fsynced segments. If recovery does not find them there, the log is corrupt. */
+/**
+ * Commits the records before the offset, which are in fsynced segments. If recovery does not find them there, the log
+ * is corrupt.
+ */
 export const ENTRY_REFERENCE = 9
 /**
- * The records before the offset are being written to their segments. Those that recovery finds intact there are committed.
- * A reference follows as soon as they are fsynced.
+ * The records before the offset are being written to their segments. Those that recovery finds intact there are
+ * committed. A reference follows as soon as they are fsynced.
  */
 export const ENTRY_INTENT = 10
 export const ENTRY_KIND_MAX = ENTRY_INTENT

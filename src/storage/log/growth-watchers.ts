@@ -1,4 +1,5 @@
-// Wakes the watchers of a partition when it grows. They form a linked list, so adding and removing one needs no allocation or search.
+// Wakes the watchers of a partition when it grows. They form a linked list, so adding and removing one needs no
+// allocation or search.
 //
 // Owner: the shard of the partition. A watcher stays until it leaves; waking does not remove it.
 

@@ -1,10 +1,11 @@
-// The offsets of one partition's log: how far it is appended, written and durable. `PartitionLog` extends it with segments and tail.
+// The offsets of one partition's log: how far it is appended, written and durable. `PartitionLog` extends it with
+// segments and tail.
 //
-// Owner: the shard of the partition. Replication state is in `partition`: the log reports its offsets there, and reads the high
-// watermark from there.
+// Owner: the shard of the partition. Replication state is in `partition`: the log reports its offsets there, and reads
+// the high watermark from there.
 //
-// Invariants: durableOffset <= writtenOffset <= endOffset. The high watermark is never beyond durableOffset in a durable topic, nor
-//             beyond writtenOffset in a topic with `millrace.durability=os`.
+// Invariants: durableOffset <= writtenOffset <= endOffset. The high watermark is never beyond durableOffset in a
+//             durable topic, nor beyond writtenOffset in a topic with `millrace.durability=os`.
 import type { TopicSettings } from '../../base/config/topic-configs.ts'
 import { broken } from '../../base/lib/assert.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
@@ -80,7 +81,9 @@ export abstract class LogProgress {
     return this.#isDirect
   }
 
-  /** Whether the log should be direct. It switches as soon as it can: see storage/shard-storage/write/direct-writes.ts. */
+  /**
+   * Whether the log should be direct. It switches as soon as it can: see storage/shard-storage/write/direct-writes.ts.
+   */
   get wantsDirect(): boolean {
     // A truncation is a journal entry, and the first batches after it go to the journal too.
     if (this.isTruncating) return false
@@ -164,8 +167,8 @@ export abstract class LogProgress {
   }
 
   /**
-   * Times out producers with acks=all that wait for other replicas. As in Apache Kafka, the local write never times out, so a request with
-   * a timeout of 0 succeeds on a single broker.
+   * Times out producers with acks=all that wait for other replicas. As in Apache Kafka, the local write never times
+   * out, so a request with a timeout of 0 succeeds on a single broker.
    */
   expireProducers(nowMs: number): void {
     // The topic may have become an `os` topic, which promises less.

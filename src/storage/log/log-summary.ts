@@ -1,4 +1,5 @@
-// The part of a log that reports read. A sleeping log provides it without waking (storage/shard-storage/recovery/sleeping-logs.ts).
+// The part of a log that reports read. A sleeping log provides it without waking
+// (storage/shard-storage/recovery/sleeping-logs.ts).
 import type { LogIdentity } from './identity.ts'
 import type { LogProgress } from './log-progress.ts'
 import type { Segment } from './segment/segment.ts'

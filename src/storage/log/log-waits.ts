@@ -1,4 +1,5 @@
-// The requests that wait on one log: produce requests for their acknowledgement, fetches for more records. Kafka has purgatories for this.
+// The requests that wait on one log: produce requests for their acknowledgement, fetches for more records. Kafka has
+// purgatories for this.
 //
 // Owner: the shard of the partition.
 import { OffsetPromises } from '../../base/lib/offset-promises.ts'
@@ -9,7 +10,10 @@ import { GrowthWatchers } from './growth-watchers.ts'
 const COUNT_MASK = 0xffffff
 
 export class LogWaits {
-  /** Counts the changes, besides new records and high watermarks, that a fetch must see: leader, log start, ISR, truncation. */
+  /**
+   * Counts the changes, besides new records and high watermarks, that a fetch must see: leader, log start, ISR,
+   * truncation.
+   */
   changeCount = 0
   /** The number of batches received for the log whose producers have no response yet. */
   appends = 0

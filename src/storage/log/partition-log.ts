@@ -1,11 +1,11 @@
-// One partition's log, like Kafka's UnifiedLog: record batches in segments, the newest of them in memory. log-progress.ts has its offsets,
-// and cluster/replication/partition.ts its leader epoch, ISR and high watermark.
+// One partition's log, like Kafka's UnifiedLog: record batches in segments, the newest of them in memory.
+// log-progress.ts has its offsets, and cluster/replication/partition.ts its leader epoch, ISR and high watermark.
 //
-// Owner: the one shard that owns the partition; no other thread touches it. Other files read its fields, and change them by its
-// methods only. `writes` and `waiting` are changed by storage/, `checkpoint` by the checkpointer.
+// Owner: the one shard that owns the partition; no other thread touches it. Other files read its fields, and change
+// them by its methods only. `writes` and `waiting` are changed by shard-storage, `checkpoint` by the checkpointer.
 //
-// A journaled log commits its batches by a journal write: see storage/shard-storage/write/commits.ts. A direct log writes them to its segment only,
-// because its topic has `millrace.durability=os`.
+// A journaled log commits its batches by a journal write: see storage/shard-storage/write/commits.ts. A direct log
+// writes them to its segment only, because its topic has `millrace.durability=os`.
 //
 // Offsets have no gaps, except where compaction left some out, here or at the leader that this log follows.
 //
@@ -72,7 +72,7 @@ export class PartitionLog extends LogProgress {
   /** The bytes that were appended, and that consumers have read. The balancer's report resets them. */
   inBytes = 0
   outBytes = 0
-  /** The first dirty offset: before it, compaction has kept only the last record of each key. 0 if it never ran here. */
+  /** The first dirty offset. Before it, compaction has kept only each key's last record. It is 0 if none ran here. */
   cleanOffset = 0
   /** The records that are kept for slow groups. Null if the topic waits for none. */
   retentionHold: RetentionHold | null = null
@@ -171,7 +171,7 @@ export class PartitionLog extends LogProgress {
     this.cleanOffset = offset
   }
 
-  /** Call this before changing anything that the log's checkpoint row records: a checkpoint in flight needs the row as it was. */
+  /** Call this before changing what the log's checkpoint row records. A checkpoint in flight needs the old row. */
   beforeRowChange(): void {
     if (this.#rows !== null) this.#rows.changing(this)
   }
@@ -185,7 +185,7 @@ export class PartitionLog extends LogProgress {
     return this.damage
   }
 
-  /** The batches from the log's end up to `offset` are lost, and the log continues there. No append may be in flight. */
+  /** The batches from the log's end up to `offset` are lost, and the log goes on there. No append may be in flight. */
   skipHole(offset: number): void {
     this.hasLostEnd = true
     this.changeDamage().addHole({ from: this.endOffset, to: offset })
@@ -241,8 +241,9 @@ export class PartitionLog extends LogProgress {
   }
 
   /**
-   * Appends as the leader: assigns offsets and a position to `batch`, whose memory, length, timestamp and CRC are set. The caller has
-   * validated it, writes the offsets into its bytes, and passes it to the journal or to the direct writes.
+   * Appends as the leader: assigns offsets and a position to `batch`, whose memory, length, timestamp and CRC are set.
+   * The caller has validated it, writes the offsets into its bytes, and passes it to the journal or to the direct
+   * writes.
    */
   append(batch: Batch, recordCount: number, leaderEpoch: number): void {
     batch.baseOffset = this.endOffset
@@ -251,8 +252,8 @@ export class PartitionLog extends LogProgress {
   }
 
   /**
-   * As `append`, for a batch that has its offsets already, as a follower's has. It must not begin before the log end. `recordCount` may be
-   * less than the number of offsets that it spans, down to 0.
+   * As `append`, for a batch that has its offsets already, as a follower's has. It must not begin before the log end.
+   * `recordCount` may be less than the number of offsets that it spans, down to 0.
    */
   appendAsIs(batch: Batch, recordCount: number, leaderEpoch: number): void {
     const { baseOffset, nextOffset } = batch
@@ -349,8 +350,8 @@ export class PartitionLog extends LogProgress {
   }
 
   /**
-   * Records that this leader's epoch begins at the log end; false if it is recorded already. Followers ask where the previous epoch ended
-   * even if this one has no record (KIP-101).
+   * Records that this leader's epoch begins at the log end; false if it is recorded already. Followers ask where the
+   * previous epoch ended even if this one has no record (KIP-101).
    */
   beginEpoch(): boolean {
     const { leaderEpoch } = this.partition
@@ -406,7 +407,7 @@ export class PartitionLog extends LogProgress {
     return this.#list.hasObsolete(this.localStartOffset)
   }
 
-  /** Removes and returns the segments before the log start offset, but never the active one. The caller owns their files. */
+  /** Removes and returns the sealed segments before the log start offset. The caller owns their files. */
   takeObsolete(): Segment[] {
     return this.#list.takeObsolete(this.localStartOffset)
   }
@@ -414,8 +415,8 @@ export class PartitionLog extends LogProgress {
   // --- deleting and truncating --------------------------------------------------------------------------------------
 
   /**
-   * Deletes the records before `offset`, which must be drained. The caller has made the deletion durable, so that they cannot come back. An
-   * `offset` at or before the log start has no effect.
+   * Deletes the records before `offset`, which must be drained. The caller has made the deletion durable, so that they
+   * cannot come back. An `offset` at or before the log start has no effect.
    */
   advanceLocalStart(offset: number): void {
     const { localStartOffset, drainedOffset } = this
@@ -433,8 +434,8 @@ export class PartitionLog extends LogProgress {
   }
 
   /**
-   * Recovery only. Records up to `offset` were deleted, but after a power cut the files end earlier. The log continues with an empty
-   * segment at `offset`, so that no offset is used twice. `advanceLocalStart` follows.
+   * Recovery only. Records up to `offset` were deleted, but after a power cut the files end earlier. The log continues
+   * with an empty segment at `offset`, so that no offset is used twice. `advanceLocalStart` follows.
    */
   skipTo(offset: number): void {
     const { endOffset, drainedOffset } = this
@@ -457,8 +458,8 @@ export class PartitionLog extends LogProgress {
   }
 
   /**
-   * Recovery only. The log had no data in files, so it was opened at its start offset. But the journal has the batch that contains this
-   * offset, and that batch begins earlier, at `offset`. The log continues from there.
+   * Recovery only. The log had no data in files, so it was opened at its start offset. But the journal has the batch
+   * that contains this offset, and that batch begins earlier, at `offset`. The log continues from there.
    */
   stepBackTo(offset: number): void {
     const { active, endOffset } = this
@@ -505,8 +506,9 @@ export class PartitionLog extends LogProgress {
   }
 
   /**
-   * Truncates a fully drained log to `offset`. `segment` is the remainder of the segment that holds `offset`, and `producers` is the
-   * producer state there. Returns the removed segments, beginning with the one that `segment` replaces. The caller owns their files.
+   * Truncates a fully drained log to `offset`. `segment` is the remainder of the segment that holds `offset`, and
+   * `producers` is the producer state there. Returns the removed segments, beginning with the one that `segment`
+   * replaces. The caller owns their files.
    */
   truncateTo(offset: number, segment: Segment, producers: ProducerState | null): Segment[] {
     const { localStartOffset, drainedOffset, endOffset } = this
@@ -528,8 +530,9 @@ export class PartitionLog extends LogProgress {
   }
 
   /**
-   * As `truncateTo`, when only memory and the journal have the records from `offset` on. A batch begins there, at `position` of the active
-   * segment. `times` has the segment's timestamps before it. Returns the removed batches; the caller owns their memory.
+   * As `truncateTo`, when only memory and the journal have the records from `offset` on. A batch begins there, at
+   * `position` of the active segment. `times` has the segment's timestamps before it. Returns the removed batches; the
+   * caller owns their memory.
    */
   truncateTail(offset: number, position: number, times: Segment): Batch[] {
     this.beforeRowChange()
@@ -546,7 +549,7 @@ export class PartitionLog extends LogProgress {
     return gone
   }
 
-  /** Truncates a fully drained log fully, and starts it at `offset`. Returns the old segments; the caller owns their files. */
+  /** Empties a fully drained log, and starts it at `offset`. Returns the old segments, whose files the caller owns. */
   truncateFullyAt(offset: number): Segment[] {
     const { drainedOffset, endOffset } = this
     assert(drainedOffset === endOffset, 'only a drained log is truncated fully', { drainedOffset, endOffset })
@@ -564,14 +567,15 @@ export class PartitionLog extends LogProgress {
     for (const [epoch, startOffset] of seed?.epochs ?? []) this.leaderEpochs.assign(epoch, startOffset)
     this.producers = seed && stateOf(seed.producers, this.#rolls.wallMs)
     this.mirroredProducers = null
-    // A log that had transactions keeps an empty state, so that its checkpoint row tells stale `.txnindex` files from valid ones.
+    // A log that had transactions keeps an empty state, so that its checkpoint row tells stale `.txnindex` files from
+    // valid ones.
     if (this.transactions !== null) this.transactions = new Transactions()
     this.#beginSegment()
     this.waits.wakeReaders()
     return gone
   }
 
-  /** A truncation within a hole or a damaged segment goes back to the last intact batch, and so may take committed records. */
+  /** A truncation within damage goes back to the last intact batch, and so may take committed records. */
   #truncateDamage(offset: number): void {
     const { damage, highWatermark } = this
     if (damage === null) return

@@ -1,5 +1,5 @@
-// Remembers where a log's latest writes straight to its segment begin. A consumer near the log end fetches from where a write ended, so its position is
-// found without reading the file.
+// Remembers where a log's latest writes straight to its segment begin. A consumer near the log end fetches from where a
+// write ended, so its position is found without reading the file.
 //
 // Owner: the shard of the partition.
 const REMEMBERED = 32

@@ -1,10 +1,13 @@
-// Keeps records of a log for groups that have not read them yet (`millrace.retention.hold.groups`), within limits. Pure.
+// Keeps records of a log for groups that have not read them yet (`millrace.retention.hold.groups`), within limits.
+// Pure.
 //
-// From the slowest group's committed offset on, two kinds of data are held: segments that retention would delete, and tombstones and
-// transaction markers that compaction would drop. Older values of a key are not held: compaction promises only the latest.
+// From the slowest group's committed offset on, two kinds of data are held: segments that retention would delete, and
+// tombstones and transaction markers that compaction would drop. Older values of a key are not held: compaction
+// promises only the latest.
 //
-// Each kind is limited separately, in bytes and in the time since it was due for removal. Beyond a limit, records are removed unread: the
-// oldest segments first, but the newest tombstones first, because a compaction pass reaches the oldest first.
+// Each kind is limited separately, in bytes and in the time since it was due for removal. Beyond a limit, records are
+// removed unread: the oldest segments first, but the newest tombstones first, because a compaction pass reaches the
+// oldest first.
 import type { HoldLimits } from '../../base/config/topic-configs.ts'
 import type { Retained } from './tier-state.ts'
 
@@ -49,7 +52,10 @@ export class RetentionHold {
   readonly #tombstones = new Held()
   #readOffset = 0
   #isAlarmed = false
-  /** A mirror's source has deleted the records before this offset. Here they are due for removal, and held like any others. */
+  /**
+   * A mirror's source has deleted the records before this offset. Here they are due for removal, and held like any
+   * others.
+   */
   sourceStartOffset = 0
 
   constructor(log: HeldLog) {

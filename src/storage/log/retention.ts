@@ -1,12 +1,14 @@
-// Decides which segments retention deletes, by Kafka's rules. It goes from the oldest, and stops at the first one that stays:
+// Decides which segments retention deletes, by Kafka's rules. It goes from the oldest, and stops at the first one that
+// stays:
 //
 //   - segments that lie before the log start offset, whatever the cleanup policy;
 //   - in a mirror with a retention hold, segments that lie before the source's log start;
 //   - with `delete`, segments without which the log still has retention.bytes;
-//   - with `delete`, segments whose largest timestamp is older than retention.ms. Without timestamps, the file's time counts.
+//   - with `delete`, segments whose largest timestamp is older than retention.ms. Without timestamps, the file's time
+//     counts.
 //
-// The active segment is deleted too, unless it is empty. Records beyond the high watermark stay. A follower takes its log start offset from
-// its leader.
+// The active segment is deleted too, unless it is empty. Records beyond the high watermark stay. A follower takes its
+// log start offset from its leader.
 //
 // Pure, and free of allocations unless segments are evicted, because every log is checked in turn and most are idle.
 
@@ -15,7 +17,10 @@ import { positionOf } from './read/commit-limit.ts'
 import type { Segment } from './segment/segment.ts'
 import type { Retained } from './tier-state.ts'
 
-/** Returns how many of the oldest segments have expired at `timeMs`. A segment of unknown age stays: see `undatedSegment`. */
+/**
+ * Returns how many of the oldest segments have expired at `timeMs`. A segment of unknown age stays: see
+ * `undatedSegment`.
+ */
 export function expiredCount(log: PartitionLog, timeMs: number): number {
   const { config, retained: segments } = log
   let count = 0
@@ -34,13 +39,18 @@ export function expiredCount(log: PartitionLog, timeMs: number): number {
   return count
 }
 
-/** Returns the log start of a mirror's source while a retention hold keeps the leader from following it, and otherwise 0. */
+/**
+ * Returns the log start of a mirror's source while a retention hold keeps the leader from following it, and otherwise
+ * 0.
+ */
 export function heldSourceStart({ retentionHold, config, partition, logStartOffset }: PartitionLog): number {
   if (retentionHold === null || retentionHold.sourceStartOffset <= logStartOffset) return 0
   return partition.isLeader && config.mirror?.phase === 'mirroring' ? retentionHold.sourceStartOffset : 0
 }
 
-/** Returns the segment after the `count` expired ones if its age decides and must be looked up first; otherwise null. */
+/**
+ * Returns the segment after the `count` expired ones if its age decides and must be looked up first; otherwise null.
+ */
 export function undatedSegment(log: PartitionLog, count: number): Segment | null {
   const { cleanupPolicy, retentionMs } = log.config
   const segments = log.retained
@@ -77,7 +87,8 @@ function uncommittedBytes(log: PartitionLog): number {
     bytes += tail!.at(i).length
   if (promisedOffset >= log.drainedOffset) return bytes
 
-  // These batches were written once, and wait for their reference. If their position is unknown, the whole segment counts.
+  // These batches were written once, and wait for their reference. If their position is unknown, the whole segment
+  // counts.
   const first = log.segmentOf(promisedOffset)
   for (let i = segments.length - 1; i >= 0 && segments[i]!.baseOffset >= first.baseOffset; i--) {
     bytes += segments[i]!.drainedBytes

@@ -1,5 +1,5 @@
-// The batches of one partition that no segment has yet, oldest first. Readers near the end read them, and the drainer writes them to the
-// segment.
+// The batches of one partition that no segment has yet, oldest first. Readers near the end read them, and the drainer
+// writes them to the segment.
 //
 // Owner: the shard of the partition. It is a growing ring of references, so a batch is found by its offset in O(log n).
 import { assert } from '../../base/lib/assert.ts'
@@ -17,7 +17,10 @@ const FIRST_RING_LENGTH = 8
 const SPARE_RING_LENGTH_MAX = 16_384
 const SPARE_RINGS_MAX = 8
 
-/** This thread's spare rings, by length. A busy log gets a new tail after each drain, which grows to the length of the last one. */
+/**
+ * This thread's spare rings, by length. A busy log gets a new tail after each drain, which grows to the length of the
+ * last one.
+ */
 const spareRings = new Map<number, Pool<Ring>>()
 for (let length = FIRST_RING_LENGTH * 2; length <= SPARE_RING_LENGTH_MAX; length *= 2) {
   spareRings.set(length, new Pool<Ring>(() => new Array(length), SPARE_RINGS_MAX))
@@ -37,7 +40,9 @@ export class Tail<Batch extends AppendedBatch<unknown> = AppendedBatch<unknown>>
     return this.#count
   }
 
-  /** Whether every batch was carried. They are then in one journal write, and in memory that only carried batches share. */
+  /**
+   * Whether every batch was carried. They are then in one journal write, and in memory that only carried batches share.
+   */
   get isCarried(): boolean {
     return this.timesCarried > 0 && this.#count > 0 && this.at(0).sequence === this.at(this.#count - 1).sequence
   }
@@ -80,8 +85,8 @@ export class Tail<Batch extends AppendedBatch<unknown> = AppendedBatch<unknown>>
   }
 
   /**
-   * Fills `slices` with the oldest batches for one write, and returns their number. They belong to one segment, and end at the latest with
-   * the one that holds the record before `endOffset`.
+   * Fills `slices` with the oldest batches for one write, and returns their number. They belong to one segment, and end
+   * at the latest with the one that holds the record before `endOffset`.
    */
   gather(slices: Int32Array, endOffset: number): number {
     const { segment, position } = this.at(0)
@@ -99,7 +104,10 @@ export class Tail<Batch extends AppendedBatch<unknown> = AppendedBatch<unknown>>
     return count
   }
 
-  /** Returns the first offset of the newest batches that fit `bytesMax` together and are in no journal write before `sequence`. */
+  /**
+   * Returns the first offset of the newest batches that fit `bytesMax` together and are in no journal write before
+   * `sequence`.
+   */
   startOfNewest(bytesMax: number, sequence: number): number {
     for (let i = this.#count - 1, bytes = 0; i >= 0; i--) {
       const batch = this.at(i)
@@ -116,8 +124,8 @@ export class Tail<Batch extends AppendedBatch<unknown> = AppendedBatch<unknown>>
   }
 
   /**
-   * The index of the batch that holds `offset`, or of the next one if `offset` is in a gap; -1 when it is older than the tail (or
-   * beyond its end).
+   * The index of the batch that holds `offset`, or of the next one if `offset` is in a gap; -1 when it is older than
+   * the tail (or beyond its end).
    */
   indexOf(offset: number): number {
     if (this.#count === 0 || offset < this.startOffset || offset >= this.#endOffset) return -1

@@ -1,6 +1,8 @@
-// This module holds what a replica knows about its partition's tier, and the file `millrace.tier` in the partition's directory that keeps part of it.
+// This module holds what a replica knows about its partition's tier, and the file `millrace.tier` in the partition's
+// directory that keeps part of it.
 //
-// Owner: the shard. Invariant: the file has the log start offset before any segment is evicted. The journal has only the local start.
+// Owner: the shard. Invariant: the file has the log start offset before any segment is evicted. The journal has only
+// the local start.
 import { checkedJson, parseCheckedJson } from '../../base/lib/checked-json.ts'
 import type { Disk } from '../../base/lib/env.ts'
 import { readSmallFile, replaceSmallFile } from '../../base/lib/files.ts'
@@ -96,8 +98,8 @@ export async function loadTier(disk: Disk, directory: string): Promise<StoredTie
 }
 
 /**
- * Stands in for a lost file, with values by which nothing is deleted too early. The log start offset comes back from the
- * leader, or from the manifest.
+ * Stands in for a lost file, with values by which nothing is deleted too early. The log start offset comes back from
+ * the leader, or from the manifest.
  */
 export function unknownTier(wallMs: number): StoredTier {
   return { startOffset: 0, newestMs: wallMs, seed: null }

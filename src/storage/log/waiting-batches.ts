@@ -1,6 +1,7 @@
 // The newest batches of a journaled log, which neither the journal nor a segment write has taken yet.
 //
-// Owner: the shard. storage/shard-storage/write/commits.ts fills and empties it. The batches are linked by their `next`.
+// Owner: the shard. storage/shard-storage/write/commits.ts fills and empties it. The batches are linked by their
+// `next`.
 import type { AppendedBatch } from './appended-batch.ts'
 
 export class WaitingBatches<Log> {

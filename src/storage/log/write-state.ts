@@ -1,4 +1,5 @@
-// The write state of one log: whether a direct write is in flight, where its latest writes began, and when it was last read.
+// The write state of one log: whether a direct write is in flight, where its latest writes began, and when it was last
+// read.
 //
 // Owner: the shard. storage/write/ changes it, and fetches report their reads.
 import { RecentWrites } from './recent-writes.ts'

@@ -1,8 +1,8 @@
-// Reads a log from start to end, whole batches at a time, for callers that rebuild a state from it, as coordinators do. Fetches do not use
-// it, because it copies.
+// Reads a log from start to end, whole batches at a time, for callers that rebuild a state from it, as coordinators do.
+// Fetches do not use it, because it copies.
 //
-// Owner: the shard of the partition. The tail is drained first, so that the segment files have everything. They are not changed until the
-// scan ends.
+// Owner: the shard of the partition. The tail is drained first, so that the segment files have everything. They are not
+// changed until the scan ends.
 
 import type { DescriptorHolds } from '../../base/memory/descriptor-holds.ts'
 import { BATCH_HEADER_BYTES } from '../../base/wire/record-batch.ts'
@@ -27,8 +27,8 @@ export class BatchScan {
   }
 
   /**
-   * Yields everything that is durable now, as whole batches in new arrays of about `bytesMax`, or more if one batch is longer. Rejects if a
-   * segment holds an invalid batch, or if the log cannot be drained any more.
+   * Yields everything that is durable now, as whole batches in new arrays of about `bytesMax`, or more if one batch is
+   * longer. Rejects if a segment holds an invalid batch, or if the log cannot be drained any more.
    */
   async *batches(log: PartitionLog, bytesMax: number): AsyncGenerator<Uint8Array<ArrayBuffer>> {
     await this.#drainer.drainTo(log, log.durableOffset)

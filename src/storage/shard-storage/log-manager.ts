@@ -1,8 +1,9 @@
-// Manages the logs of this shard's partitions. A log is opened by recovery or by its first request, and is closed and removed when its
-// partition leaves this broker. replica-roles.ts makes it a leader or a follower.
+// Manages the logs of this shard's partitions. A log is opened by recovery or by its first request, and is closed and
+// removed when its partition leaves this broker. replica-roles.ts makes it a leader or a follower.
 //
-// Owner: the shard. An idle partition with nothing on disk is only a route. Its first request creates its log, and the first drain its
-// directory and files. After startup, small logs may sleep in the same way: see recovery/sleeping-logs.ts.
+// Owner: the shard. An idle partition with nothing on disk is only a route. Its first request creates its log, and the
+// first drain its directory and files. After startup, small logs may sleep in the same way: see
+// recovery/sleeping-logs.ts.
 
 import type { Settings } from '../../base/config/settings.ts'
 import { type ServerProperty, type TopicSettings, topicSettings } from '../../base/config/topic-configs.ts'
@@ -162,7 +163,10 @@ export class LogManager implements ImageListener {
     this.#options.routes.addPartition(topic, partition)
   }
 
-  /** Opens the log of a partition that sleeps or has no records. Returns null if it is not on this shard, or is still being removed. */
+  /**
+   * Opens the log of a partition that sleeps or has no records. Returns null if it is not on this shard, or is still
+   * being removed.
+   */
   openNew(route: PartitionRoute): PartitionLog | null {
     if (route.shard !== this.#options.shardIndex || route.placement === 'elsewhere') return null
     return this.#removals.isBusy(this.identityOf(route)) ? null : this.#openWithoutFiles(route)
@@ -170,8 +174,8 @@ export class LogManager implements ImageListener {
 
   #openWithoutFiles(route: PartitionRoute): PartitionLog {
     const log = this.open(route, emptyLogAt(this.identityOf(route), 0), 0)
-    // The log may be direct at once: recovery walks a log without a row, and the journal has none of its batches. A sleeping log has a
-    // row, but it wakes before its topic's settings change, so it does not want to be direct.
+    // The log may be direct at once: recovery walks a log without a row, and the journal has none of its batches. A
+    // sleeping log has a row, but it wakes before its topic's settings change, so it does not want to be direct.
     if (log.wantsDirect) log.goDirect()
     // This epoch needs no checkpoint row: after a restart it begins at the log end too.
     if (this.leads(route)) log.leaderEpochs.assign(log.partition.leaderEpoch, log.endOffset)
@@ -187,7 +191,10 @@ export class LogManager implements ImageListener {
     for (const route of routes) if (this.#options.sleeping.has(route)) this.#openWithoutFiles(route)
   }
 
-  /** Returns the partition's route if its log may sleep, else null. The log must not be open, and no other broker may copy it. */
+  /**
+   * Returns the partition's route if its log may sleep, else null. The log must not be open, and no other broker may
+   * copy it.
+   */
   sleeperOf(topicId: Uuid, partition: number): PartitionRoute | null {
     const { routes, hasFollowers } = this.#options
     const route = routes.topicById(topicId)?.partitions[partition]
@@ -196,7 +203,10 @@ export class LogManager implements ImageListener {
     return maySleep(route, config) ? route : null
   }
 
-  /** Records where the current epoch begins in each log that this broker leads. It runs after recovery, before the first checkpoint. */
+  /**
+   * Records where the current epoch begins in each log that this broker leads. It runs after recovery, before the first
+   * checkpoint.
+   */
   beginEpochs(): void {
     for (const log of this.#logs) this.#beginEpoch(log)
   }
@@ -249,8 +259,8 @@ export class LogManager implements ImageListener {
   }
 
   /**
-   * Opens the log of a partition that the journal has batches of. Null if the partition does not live here. `highWatermark` comes
-   * from the log's row in the checkpoint.
+   * Opens the log of a partition that the journal has batches of. Null if the partition does not live here.
+   * `highWatermark` comes from the log's row in the checkpoint.
    */
   openForReplay(topicId: Uuid, partition: number, highWatermark: number): PartitionLog | null {
     const route = this.#options.routes.topicById(topicId)?.partitions[partition]

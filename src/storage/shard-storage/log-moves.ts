@@ -1,4 +1,5 @@
-// Moves a log between two shards of the same log directory. Nothing is appended to it meanwhile: see server/shard/moving-partition.ts.
+// Moves a log between two shards of the same log directory. Nothing is appended to it meanwhile: see
+// server/shard/moving-partition.ts.
 //
 // Owner: the shard. The steps, on both shards:
 //
@@ -7,11 +8,12 @@
 //   3. The old shard writes a durable checkpoint without the log.
 //   4. The new shard appends.
 //
-// So recovery finds a row after a crash at any step. It finds two only while they are equal, and every batch that no row covers is in the
-// journal of one shard. Batches that remain in the old shard's journal are in segments too, and recovery skips them.
+// So recovery finds a row after a crash at any step. It finds two only while they are equal, and every batch that no
+// row covers is in the journal of one shard. Batches that remain in the old shard's journal are in segments too, and
+// recovery skips them.
 //
-// A replica may be truncated, and recovery orders truncations and batches only within one journal. So in a cluster, step 1 lasts until
-// recovery needs none of the log's entries in the old shard's journal.
+// A replica may be truncated, and recovery orders truncations and batches only within one journal. So in a cluster,
+// step 1 lasts until recovery needs none of the log's entries in the old shard's journal.
 
 import type { Disk } from '../../base/lib/env.ts'
 import type { ArenaView } from '../../base/memory/arena.ts'
@@ -71,8 +73,8 @@ export class LogMoves {
   }
 
   /**
-   * Whether a checkpoint finishes within `checkpointMsMax` now. Producers wait for two or three during a move. The trial also writes
-   * whatever would make those slow.
+   * Whether a checkpoint finishes within `checkpointMsMax` now. Producers wait for two or three during a move. The
+   * trial also writes whatever would make those slow.
    */
   async isDiskQuick(checkpointMsMax: number): Promise<boolean> {
     const { checkpoint, nowMs } = this.#options
@@ -84,7 +86,10 @@ export class LogMoves {
     return false
   }
 
-  /** Gives the partition's log to `shard`, which has it once `take` resolves. Resolves to false, with no effect, if the log must stay. */
+  /**
+   * Gives the partition's log to `shard`, which has it once `take` resolves. Resolves to false, with no effect, if the
+   * log must stay.
+   */
   async give(route: PartitionRoute, shard: number, take: (log: MovedLog) => Promise<void>): Promise<boolean> {
     const { arenas, manager, drainer, files, fileChanges, entries, checkpoint } = this.#options
     const { hasFollowers, passJournal, endCleaning } = this.#options
@@ -116,8 +121,8 @@ export class LogMoves {
   }
 
   /**
-   * The new shard knows only the row and the metadata, as after a restart. So the partition's state must match the metadata, and a leader's
-   * records must be committed. Internal topics stay, because their coordinators cannot move.
+   * The new shard knows only the row and the metadata, as after a restart. So the partition's state must match the
+   * metadata, and a leader's records must be committed. Internal topics stay, because their coordinators cannot move.
    */
   #mayMove(route: PartitionRoute, log: PartitionLog): boolean {
     const { isClosed, isTruncating, highWatermark, endOffset } = log

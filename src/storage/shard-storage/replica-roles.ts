@@ -1,4 +1,5 @@
-// Makes each partition of a shard a leader or a follower as metadata says, and applies ISR changes to those that it leads.
+// Makes each partition of a shard a leader or a follower as metadata says, and applies ISR changes to those that it
+// leads.
 //
 // Owner: the shard. `LogManager` opens and closes logs, and passes the open ones here. The state itself is `Partition`.
 
@@ -30,7 +31,10 @@ export class ReplicaRoles {
     this.#options = options
   }
 
-  /** Gives a log that was just opened its role. Every replica in the ISR is known to have had the records before `highWatermark`. */
+  /**
+   * Gives a log that was just opened its role. Every replica in the ISR is known to have had the records before
+   * `highWatermark`.
+   */
   onOpened(log: PartitionLog, image: PartitionImage, highWatermark: number): void {
     const { hasFollowers, nodeId, onLed } = this.#options
     log.partition.enterEpoch(image.leaderEpoch)
@@ -57,12 +61,15 @@ export class ReplicaRoles {
     } else if (!this.awaitsTier(log, image)) this.#lead(log, image)
   }
 
-  /** A leader whose log may lack what the tier has would overwrite the tier. Returns true if this one has begun to wait for its claim. */
+  /**
+   * A leader whose log may lack what the tier has would overwrite the tier. Returns true if this one has begun to wait
+   * for its claim.
+   */
   awaitsTier(log: PartitionLog, { leader, leaderEpoch, leaderRecoveryState }: PartitionImage): boolean {
     if (log.tier === null || leader !== this.#options.nodeId) return false
     const { firstEpoch } = log.config.tiering
-    // The followers of a restored topic are in its first ISR before they have reached the tier's end. A partition that was added later
-    // begins at epoch 0.
+    // The followers of a restored topic are in its first ISR before they have reached the tier's end. A partition that
+    // was added later begins at epoch 0.
     const isRestoring =
       firstEpoch > 0 && leaderEpoch >= firstEpoch && !log.tier.stored?.seed && log.lastRecordEpoch < firstEpoch
     const isNew = isRestoring || (log.endOffset === 0 && leaderEpoch > 0)
@@ -92,7 +99,10 @@ export class ReplicaRoles {
     this.#options.onLed(log)
   }
 
-  /** The log is being truncated, to an earlier leader's end or for a mirror. Until then nobody may read the records that are about to go. */
+  /**
+   * The log is being truncated, to an earlier leader's end or for a mirror. Until then nobody may read the records that
+   * are about to go.
+   */
   async leadAfterTruncation(log: PartitionLog): Promise<void> {
     const { partition, identity } = log
     const { leaderEpoch } = partition

@@ -1,5 +1,5 @@
-// Maps each partition to its shard and its log. All shards have the same table, because they build it from the same metadata in the same
-// order. So one number, the handle, names a partition in messages between shards.
+// Maps each partition to its shard and its log. All shards have the same table, because they build it from the same
+// metadata in the same order. So one number, the handle, names a partition in messages between shards.
 //
 // Owner: the shard. Only the owning shard's route has the log.
 
@@ -13,14 +13,20 @@ import type { PartitionLog } from '../log/partition-log.ts'
 /** A power of two. */
 const NAME_SLOTS = 16384
 
-/** Where a partition's log is: `offline` in a log directory that this broker has lost, `elsewhere` on other brokers only. */
+/**
+ * Where a partition's log is: `offline` in a log directory that this broker has lost, `elsewhere` on other brokers
+ * only.
+ */
 export type Placement = 'here' | 'offline' | 'elsewhere'
 
 export interface PartitionRoute {
   readonly handle: number
   readonly topic: TopicRoute
   readonly partition: number
-  /** The owning shard. It changes while the partition is here only if the partition moves: see server/shard/moving-partition.ts. */
+  /**
+   * The owning shard. It changes while the partition is here only if the partition moves: see
+   * server/shard/moving-partition.ts.
+   */
   shard: number
   placement: Placement
   /** Resolves when a moving partition has reached its new shard. Null unless it is moving. */
@@ -57,9 +63,9 @@ const OFFLINE = -1
 const ELSEWHERE = -2
 
 /**
- * Returns the index of the log directory of this broker's replica; below zero if there is none. With `isAlone`, an unassigned replica is in
- * the first directory. A broker in a cluster may have chosen a directory that the metadata does not show yet, so the replica is not here
- * until it does.
+ * Returns the index of the log directory of this broker's replica; below zero if there is none. With `isAlone`, an
+ * unassigned replica is in the first directory. A broker in a cluster may have chosen a directory that the metadata
+ * does not show yet, so the replica is not here until it does.
  */
 export function directoryOfPartition(
   { replicas, directories }: PartitionImage,
@@ -85,23 +91,23 @@ export class Routes {
   readonly #byId = new Map<string, TopicRoute>()
   readonly #byHandle: (PartitionRoute | undefined)[] = []
   /**
-   * For each hash slot of topic names, the ordinal of its first topic, or -1. So a recreated topic lands on the same shards as its
-   * predecessor, which may still have its directories to remove.
+   * For each hash slot of topic names, the ordinal of its first topic, or -1. So a recreated topic lands on the same
+   * shards as its predecessor, which may still have its directories to remove.
    */
   readonly #ordinals = new Int16Array(NAME_SLOTS).fill(-1)
   #slotsTaken = 0
   /**
-   * The shards of partitions that have moved or began together, by topic name and partition. A recreated topic lands there too, for the
-   * same reason.
+   * The shards of partitions that have moved or began together, by topic name and partition. A recreated topic lands
+   * there too, for the same reason.
    */
   readonly #homes = new Map<string, number>()
   /** The number of partitions that will still begin on the first shard. */
   #togetherLeft = 0
 
   /**
-   * `openLog` creates the log of a partition that has none yet, or returns null if it is not on this shard. `directories` has the ids of
-   * the log directories in shard order, and is not needed for a single one. `nodeId` is null if every partition is here. `isAlone` means
-   * that the broker has no controller but its own.
+   * `openLog` creates the log of a partition that has none yet, or returns null if it is not on this shard.
+   * `directories` has the ids of the log directories in shard order, and is not needed for a single one. `nodeId` is
+   * null if every partition is here. `isAlone` means that the broker has no controller but its own.
    */
   constructor(
     shards: number,
@@ -118,8 +124,9 @@ export class Routes {
   }
 
   /**
-   * The first `count` partitions that come here begin on the first shard, until one of them moves. Those of internal topics do not,
-   * since they cannot move. Every shard does this before the first topic, in a node with one log directory.
+   * The first `count` partitions that come here begin on the first shard, until one of them moves. Those of internal
+   * topics do not, since they cannot move. Every shard does this before the first topic, in a node with one log
+   * directory.
    */
   beginTogether(count: number): void {
     this.#togetherLeft = count
@@ -156,7 +163,10 @@ export class Routes {
     return route
   }
 
-  /** Applies a change of metadata, by which the replica may have come or gone. Returns undefined if the topic is deleted. */
+  /**
+   * Applies a change of metadata, by which the replica may have come or gone. Returns undefined if the topic is
+   * deleted.
+   */
   changePartition(image: TopicImage, partition: number): PartitionRoute | undefined {
     const route = this.#byId.get(image.topicId)?.partitions[partition]
     if (route !== undefined) this.#place(route, image)
@@ -205,7 +215,10 @@ export class Routes {
     return this.#byName.values()
   }
 
-  /** Every shard does this at the same record. A log that is here stays with its shard, whatever directory metadata names. */
+  /**
+   * Every shard does this at the same record. A log that is here stays with its shard, whatever directory metadata
+   * names.
+   */
   #place(route: PartitionRoute, { partitions }: TopicImage): void {
     const image = partitions[route.partition]
     const isHere = image === undefined || this.#nodeId === null

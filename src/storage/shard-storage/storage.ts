@@ -1,7 +1,7 @@
 // Assembles a shard's storage: the journal, the segment files, and the checkpoints that connect the two.
 //
-// Owner: the shard. `work` runs once a tick. Slower work (opening a file, a drain, a checkpoint) is a promise, which schedules a tick when
-// it is done.
+// Owner: the shard. `work` runs once a tick. Slower work (opening a file, a drain, a checkpoint) is a promise, which
+// schedules a tick when it is done.
 import {
   carryBounds,
   checkpointDeltaBytes,
@@ -284,7 +284,10 @@ export class Storage {
     )
   }
 
-  /** Writes the first checkpoint of this run. Every shard must have recovered by now, because each reads the last run's checkpoints. */
+  /**
+   * Writes the first checkpoint of this run. Every shard must have recovered by now, because each reads the last run's
+   * checkpoints.
+   */
   async checkpoint({ lastGeneration, lastSlot }: LastCheckpoint): Promise<void> {
     const { shardIndex, shards, runEpoch, directory, journalBytes, env, native, counters, tick } = this.#options
     const { logs, storeLogStarts } = this.#options
@@ -333,7 +336,10 @@ export class Storage {
     await this.#space.open()
   }
 
-  /** Starts the journal of this run. Every shard must have its checkpoint by now: until then the last run's journal may be needed. */
+  /**
+   * Starts the journal of this run. Every shard must have its checkpoint by now: until then the last run's journal may
+   * be needed.
+   */
   open(): void {
     const { shardIndex, env, native, directory, journalBytes, runEpoch, arena, logs } = this.#options
     const { counters, histograms, tick, onWriteDurable, wake } = this.#options
@@ -446,7 +452,10 @@ export class Storage {
     if (log.beginEpoch()) this.noteEpoch(log)
   }
 
-  /** Journals where the log's latest epoch began. No batch says that of an epoch without records, or whose first is damaged. */
+  /**
+   * Journals where the log's latest epoch began. No batch says that of an epoch without records, or whose first is
+   * damaged.
+   */
   noteEpoch(log: PartitionLog): void {
     const { leaderEpochs } = log
     // Before there is a journal, the first checkpoint has the epoch.
@@ -457,8 +466,8 @@ export class Storage {
   }
 
   /**
-   * Voids all that the disk has of a closed log whose replica was reassigned, because the replica may come back. Resolves when that is
-   * durable.
+   * Voids all that the disk has of a closed log whose replica was reassigned, because the replica may come back.
+   * Resolves when that is durable.
    */
   forget(log: PartitionLog): Promise<void> {
     return this.entries.write(log, ENTRY_TRUNCATE_FULLY, 0, () => undefined)
@@ -470,7 +479,10 @@ export class Storage {
     await this.directWrites.whenIdle(log)
   }
 
-  /** Resolves when a checkpoint that began after this call is durable; never, if a shutdown is writing the last one. Call it after `open`. */
+  /**
+   * Resolves when a checkpoint that began after this call is durable; never, if a shutdown is writing the last one.
+   * Call it after `open`.
+   */
   checkpointAgain(): Promise<void> {
     return this.#isClosing ? new Promise(() => undefined) : this.#checkpointer!.checkpoint()
   }
@@ -481,16 +493,18 @@ export class Storage {
     await this.checkpointAgain()
   }
 
-  /** Makes writes fail on a full disk instead of waiting, because a shutdown cannot wait for space that may never come. */
+  /**
+   * Makes writes fail on a full disk instead of waiting, because a shutdown cannot wait for space that may never come.
+   */
   endPatience(): void {
     this.#sealTimer = null
     this.#space.setPatient(false)
   }
 
   /**
-   * Drains everything that is acknowledged, so that the next start has nothing to replay. If more than `drainsMax` logs need a drain, the
-   * small ones stay in the journal. Sleeping logs stay in the checkpoint. Resolves to the number of logs that stay. Call it after
-   * `endPatience`, once the storage is idle.
+   * Drains everything that is acknowledged, so that the next start has nothing to replay. If more than `drainsMax` logs
+   * need a drain, the small ones stay in the journal. Sleeping logs stay in the checkpoint. Resolves to the number of
+   * logs that stay. Call it after `endPatience`, once the storage is idle.
    */
   async close(drainsMax: number): Promise<number> {
     if (this.#isLost) return 0
@@ -511,8 +525,8 @@ export class Storage {
   }
 
   /**
-   * Releases the memory and files of a failed log directory; the shard continues without it. It waits for each queue's current write or
-   * fsync, which ends soon on a failed disk.
+   * Releases the memory and files of a failed log directory; the shard continues without it. It waits for each queue's
+   * current write or fsync, which ends soon on a failed disk.
    */
   lose(): void {
     this.#isLost = true

@@ -1,5 +1,5 @@
-// Recovers a log's transactions as of its last checkpoint. The checkpoint row has the open ones, and the `.txnindex` files have the aborted
-// ones. If a file is missing or corrupt, everything is rebuilt from the log's batches.
+// Recovers a log's transactions as of its last checkpoint. The checkpoint row has the open ones, and the `.txnindex`
+// files have the aborted ones. If a file is missing or corrupt, everything is rebuilt from the log's batches.
 //
 // Used at startup, and after a truncation. Batches that recovery walks or replays are applied later, one by one.
 
@@ -60,12 +60,16 @@ export async function recoverTransactions(options: TransactionRecoveryOptions): 
   return Transactions.of(known!.producers, endOffset)
 }
 
-/** Caches whether each log directory has a partition of `__transaction_state`, because recovery checks that for every log. */
+/**
+ * Caches whether each log directory has a partition of `__transaction_state`, because recovery checks that for every
+ * log.
+ */
 const kafkaTransactions = new WeakMap<Disk, Map<string, Promise<boolean>>>()
 
 /**
- * Whether the log may have transactions that nothing records: a release without transactions took it over from Apache Kafka, and none was
- * aborted. Kafka creates `__transaction_state` with the first transaction, and spreads it over all log directories.
+ * Whether the log may have transactions that nothing records: a release without transactions took it over from Apache
+ * Kafka, and none was aborted. Kafka creates `__transaction_state` with the first transaction, and spreads it over all
+ * log directories.
  */
 async function mayHaveUnrecorded({ disk, segments, checkpointRow }: TransactionRecoveryOptions): Promise<boolean> {
   const directory = segments[0]?.identity.directory

@@ -117,7 +117,10 @@ export class Cleaning {
   #backoffMs: number
   /** It is true from `open` until `close`. */
   #isOpen = false
-  /** The last checkpoint lacks the sizes of the segments that a pass has written, so a start would not notice a short one. */
+  /**
+   * The last checkpoint lacks the sizes of the segments that a pass has written, so a start would not notice a short
+   * one.
+   */
   #hasUnlisted = false
 
   constructor(options: CleaningOptions) {

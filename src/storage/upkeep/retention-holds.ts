@@ -125,8 +125,8 @@ export class RetentionHolds {
   }
 
   /**
-   * The group's committed offset for each log, or else its start offset as a share group, or else 0. A log is missing if a
-   * coordinator does not respond.
+   * The group's committed offset for each log, or else its start offset as a share group, or else 0. A log is missing
+   * if a coordinator does not respond.
    */
   async #committedBy(groupId: string, logs: readonly PartitionLog[]): Promise<ReadonlyMap<PartitionLog, number>> {
     const byTopic = groupedBy(logs, ({ identity }) => [identity.topic])

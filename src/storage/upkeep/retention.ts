@@ -209,8 +209,8 @@ export class Retention {
   }
 
   /**
-   * Damage may hide a segment's newest timestamp, and all replicas would follow a deletion. So the batch with the largest
-   * timestamp is checked first, and so is the last one, which a walk of the headers may not have reached.
+   * Damage may hide a segment's newest timestamp, and all replicas would follow a deletion. So the batch with the
+   * largest timestamp is checked first, and so is the last one, which a walk of the headers may not have reached.
    */
   async #confirmDates(log: PartitionLog, timeMs: number): Promise<void> {
     for (const segment of log.retained.slice(agelessCount(log), expiredCount(log, timeMs))) {

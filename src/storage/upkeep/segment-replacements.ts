@@ -1,8 +1,8 @@
 // Swaps cleaned segments in while readers may still hold the old ones.
 //
-// Owner: the shard. First the swap is committed durably (storage/cleaner/segment-swap.ts). From then on the log has the new
-// segment, and readers wait to open it. Then the old segments are released and their files removed. Last, the new file
-// gets its final name.
+// Owner: the shard. First the swap is committed durably (storage/cleaner/segment-swap.ts). From then on the log has the
+// new segment, and readers wait to open it. Then the old segments are released and their files removed. Last, the new
+// file gets its final name.
 
 import type { Disk } from '../../base/lib/env.ts'
 import { commitSwap, finishSwap, forgetMerges, replacementOf, type SegmentChange } from '../cleaner/segment-swap.ts'

@@ -1,4 +1,5 @@
-// The commands that keep running lose their only bootstrap broker, and the views describe the outage. The tests are one history of one cluster.
+// The commands that keep running lose their only bootstrap broker, and the views describe the outage. The tests are one
+// history of one cluster.
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { alterPartitionReassignmentsApi } from '../../../src/base/wire/generated/45-alter-partition-reassignments.ts'
 import { quorumFrom } from '../../../src/client/admin/health/controllers.ts'

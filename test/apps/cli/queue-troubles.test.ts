@@ -1,4 +1,5 @@
-// What an operator sees and does when a queue is held up, loses records, or has dead letters. Each topic has a group of its name.
+// What an operator sees and does when a queue is held up, loses records, or has dead letters. Each topic has a group of
+// its name.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { SETTINGS } from '../../groups/share-fetch/queues.ts'
 import { send } from '../../kit/http.ts'

@@ -1,4 +1,5 @@
-// The console of a secured cluster of one node, over HTTPS. Users have a listener of their own, which has no truststore.
+// The console of a secured cluster of one node, over HTTPS. Users have a listener of their own, which has no
+// truststore.
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import type { GroupRow, LoggedIn, Page, TopicRow } from '../../../src/apps/console/responses.ts'
 import { WORKSPACE_MS, WORKSPACES_MAX, Workspaces } from '../../../src/apps/console/workspaces.ts'

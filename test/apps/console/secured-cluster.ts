@@ -1,5 +1,5 @@
-// Three nodes with SASL_SSL and an authorizer, each with its console over HTTPS. `admin` is a super user, and `alice` and `bob` have
-// no rights until they are given some.
+// Three nodes with SASL_SSL and an authorizer, each with its console over HTTPS. `admin` is a super user, and `alice`
+// and `bob` have no rights until they are given some.
 
 import type { Acl } from '../../../src/base/model/acl.ts'
 import { ANY } from '../../../src/base/model/acl.ts'

@@ -119,7 +119,8 @@ test('processes log to one directory; those that outlive its hosts lose and repe
   const start = async (name: string) => {
     const child = launch(`const pino = require('pino')
       const transport = pino.transport({ target: require('path').resolve('dist/esm/pino.js'), options: ${JSON.stringify(options)} })
-      let [logger, n] = [pino(transport), 0]
+      const logger = pino(transport)
+      let n = 0
       const timer = setInterval(() => logger.info({ name: '${name}', n: n++ }), 2)
       process.on('SIGTERM', () => (clearInterval(timer), console.log(n)))
       transport.on('ready', () => console.log('ready'))`)

@@ -3,7 +3,9 @@ import { createDirectoryTurnsMemory, DirectoryTurns } from '../../../src/base/li
 import { DiskError } from '../../../src/base/lib/env.ts'
 import { FakeDisk, fakeEnv } from '../../cluster/raft/fake-disk.ts'
 
-/** Three threads over two log directories. Each fsync that reaches the disk stays in `begun`, where the test ends it. */
+/**
+ * Three threads over two log directories. Each fsync that reaches the disk stays in `begun`, where the test ends it.
+ */
 function threads() {
   const memory = createDirectoryTurnsMemory(2)
   const { clock } = fakeEnv(new FakeDisk(), 1)

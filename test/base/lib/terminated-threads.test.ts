@@ -1,4 +1,5 @@
-// A host may terminate the thread that has our files. That must not end the process, and the thread's open files are closed.
+// A host may terminate the thread that has our files. That must not end the process, and the thread's open files are
+// closed.
 import { execFile } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'

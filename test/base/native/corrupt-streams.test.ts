@@ -1,4 +1,5 @@
-// Seeded corrupt input on the add-on's sockets: frames, frames inside TLS, and the handshakes and records of TLS itself.
+// Seeded corrupt input on the add-on's sockets: frames, frames inside TLS, and the handshakes and records of TLS
+// itself.
 import { expect, onTestFinished, test } from 'vitest'
 import { CLOSED_BAD_FRAME_LENGTH, CLOSED_BY_PEER } from '../../../src/base/native/contract.ts'
 import { loadNative } from '../../../src/base/native/load.ts'

@@ -32,7 +32,10 @@ const FORMATS: readonly Format[] = [
   ['lz4 with all optional fields', Codec.Lz4, fullLz4],
 ]
 
-/** Writes a frame with its content size and all checksums. The blocks are uncompressed and short, so that many records span two. */
+/**
+ * Writes a frame with its content size and all checksums. The blocks are uncompressed and short, so that many records
+ * span two.
+ */
 function fullLz4(bytes: Uint8Array): Uint8Array {
   const words = (...values: number[]) => Buffer.from(Uint32Array.from(values).buffer)
   const descriptor = Buffer.of(0x7c, 0x40, ...words(bytes.length, 0))

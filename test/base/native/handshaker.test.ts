@@ -234,7 +234,9 @@ describe.each(['on', 'off'])('with MILLRACE_NATIVE=%s', (mode) => {
 })
 
 describe('the end of the thread that owns a handshaker', () => {
-  /** Its handshaker plays both sides, and begins a new handshake whenever one ends. It calls `end` in the midst of them. */
+  /**
+   * Its handshaker plays both sides, and begins a new handshake whenever one ends. It calls `end` in the midst of them.
+   */
   const busy = (end: string) => `
     const addon = require(${JSON.stringify(addonPath())})
     let ended = 0

@@ -35,7 +35,9 @@ const roles = {
       }
     }
   },
-  /** Sleeps by the protocol until it has taken all messages. Reports how often it slept, or that it missed a wake-up. */
+  /**
+   * Sleeps by the protocol until it has taken all messages. Reports how often it slept, or that it missed a wake-up.
+   */
   sleep() {
     const flags = new SleepFlags(sleep)
     const bell = new Int32Array(gate)

@@ -31,7 +31,9 @@ afterAll(() => {
   return broker.close()
 })
 
-/** The fake leads and coordinates nothing. The real broker does, except for partition 1, whose leader is not registered. */
+/**
+ * The fake leads and coordinates nothing. The real broker does, except for partition 1, whose leader is not registered.
+ */
 function fakeClient(): { client: Client; requested: unknown[] } {
   const requested: unknown[] = []
   const real = { host: '127.0.0.1', port: broker.port }

@@ -5,7 +5,10 @@ import { openTransactionsIn } from '../../../src/client/admin/open-transactions.
 
 const AT = { topic: 'orders', partition: 0 }
 
-/** No coordinator knows any transaction. The partition reports these start offsets in turn, where -1 means that none is open. */
+/**
+ * No coordinator knows any transaction. The partition reports these start offsets in turn, where -1 means that none is
+ * open.
+ */
 function clusterWith(startOffsets: number[], gaps: string[] = []): Cluster {
   const producers = async () => [
     { ...AT, errorCode: 0, producers: [{ producerId: 7, currentTxnStartOffset: startOffsets.shift() }] },

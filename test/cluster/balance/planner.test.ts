@@ -1,4 +1,5 @@
-// The planner and the controller, with models of brokers. The defaults apply: 15 minutes until a broker is lost, and 5 for an imbalance.
+// The planner and the controller, with models of brokers. The defaults apply: 15 minutes until a broker is lost, and 5
+// for an imbalance.
 import { expect, test } from 'vitest'
 import { LEAVING_AT_ONCE, LEAVING_FACTOR } from '../../../src/base/config/balance-definitions.ts'
 import { isFullTier } from '../../kit/tier.ts'

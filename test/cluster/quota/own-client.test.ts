@@ -1,4 +1,5 @@
-// millrace's own client and command under quotas, with windows of one second. The controller is another node than the broker.
+// millrace's own client and command under quotas, with windows of one second. The controller is another node than the
+// broker.
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'

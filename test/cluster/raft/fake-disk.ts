@@ -1,6 +1,7 @@
-// A disk that forgets what was not synced. Files have a live and a durable plane (fake-inode.ts), and so have directories:
-// at a power cut only the first few of the changes of names survive that no sync of their directory has covered, as a file
-// system with a journal has it. It objects to two writers of one file (fake-writers.ts).
+// A disk that forgets what was not synced. Files have a live and a durable plane (fake-inode.ts), and so have
+// directories:
+// at a power cut only the first few of the changes of names survive that no sync of their directory has covered, as a
+// file system with a journal has it. It objects to two writers of one file (fake-writers.ts).
 import { type Disk, DiskError, type DiskFile, type Env, type OpenMode } from '../../../src/base/lib/env.ts'
 import { seededRandom } from '../../kit/random.ts'
 import { Inode } from './fake-inode.ts'
@@ -58,7 +59,10 @@ export class FakeDisk implements Disk {
   gate: Promise<void> | null = null
   /** When set, a file that is opened for writing is handed over only after its promise: other tasks go on meanwhile. */
   slowOpen: ((path: string) => Promise<void>) | null = null
-  /** The first one, of this disk or of those that it was copied from. It is thrown too, but its task may take it for an error that it can live with. */
+  /**
+   * The first one, of this disk or of those that it was copied from. It is thrown too, but its task may take it for an
+   * error that it can live with.
+   */
   conflict: WriteConflict | null = null
   /** Says with which error an operation fails, if it does. */
   fault: ((operation: DiskOperation, path: string) => string | null) | null = null

@@ -1,11 +1,12 @@
-// The bytes of a file of the fake disk, in two planes: as the process sees them, and as they are on the platter for sure.
+// The bytes of a file of the fake disk, in two planes: as the process sees them, and as they are on the platter for
+// sure.
 import { Writers } from './fake-writers.ts'
 
 const SECTOR = 512
 
 /**
- * Images of a disk share the arrays of its files. An array that is shared, or is both `live` and `durable`, is never changed in
- * place. Where each plane has an array of its own, an fsync copies no more than what was written.
+ * Images of a disk share the arrays of its files. An array that is shared, or is both `live` and `durable`, is never
+ * changed in place. Where each plane has an array of its own, an fsync copies no more than what was written.
  */
 export class Inode {
   live: Uint8Array<ArrayBuffer>
@@ -110,8 +111,9 @@ export class Inode {
   }
 
   /**
-   * After a power cut: each sector that was not synced is old, new, zero or garbage, and the size is old, new or between. What
-   * a write did not change is never torn: a log that goes on within a sector writes the same bytes before it once more.
+   * After a power cut: each sector that was not synced is old, new, zero or garbage, and the size is old, new or
+   * between. What a write did not change is never torn: a log that goes on within a sector writes the same bytes before
+   * it once more.
    */
   survivor(random: () => number): Inode {
     const { live, durable } = this

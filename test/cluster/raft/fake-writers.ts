@@ -1,7 +1,9 @@
-// Notices when two tasks write one file of the fake disk at once. On a real disk the result depends on which call ends first.
+// Notices when two tasks write one file of the fake disk at once. On a real disk the result depends on which call ends
+// first.
 //
-// Most files are opened, written and closed by one task: while it has one open, nobody else may open it for writing, rename or remove it.
-// Segments, journals and `written-together` stay open for long. Their descriptors conflict only when their writes interleave.
+// Most files are opened, written and closed by one task: while it has one open, nobody else may open it for writing,
+// rename or remove it. Segments, journals and `written-together` stay open for long. Their descriptors conflict only
+// when their writes interleave.
 
 const KEPT_OPEN = /(\.log|\.log\.copy|\.journal-\d+|written-together)$/
 
@@ -28,7 +30,9 @@ export class Writers {
     for (const others of this.#open.values()) others.delete(writer)
   }
 
-  /** Counts a write in. Returns false if another descriptor that is still open has written since this one was opened. */
+  /**
+   * Counts a write in. Returns false if another descriptor that is still open has written since this one was opened.
+   */
   write(writer: object): boolean {
     for (const [other, since] of this.#open) if (other !== writer) since.add(writer)
     return (this.#open.get(writer)?.size ?? 0) === 0

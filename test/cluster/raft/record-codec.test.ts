@@ -1,5 +1,5 @@
-// Records that say the same of neighbouring partitions take shortcuts through encoder, decoder and image. Random logs must come out as
-// they would record by record.
+// Records that say the same of neighbouring partitions take shortcuts through encoder, decoder and image. Random logs
+// must come out as they would record by record.
 import { expect, test } from 'vitest'
 import type { MetadataRecord } from '../../../src/base/wire/generated/metadata-records.ts'
 import { MetadataImage } from '../../../src/cluster/metadata/image.ts'

@@ -1,4 +1,5 @@
-// Batches that came in one fetch are written and synced at once. A power cut may tear any of them, and nothing before them.
+// Batches that came in one fetch are written and synced at once. A power cut may tear any of them, and nothing before
+// them.
 import { expect, test } from 'vitest'
 import { RecordBatchBuilder } from '../../../src/base/wire/record-batch-builder.ts'
 import { CorruptLogError } from '../../../src/cluster/raft/store/log-scan.ts'

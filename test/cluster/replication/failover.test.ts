@@ -115,7 +115,8 @@ test('the group coordinator moves with its partition: a waiting offset commit fa
   await offsets.change({ leader: 2 })
   expect(await waiting).toEqual([ErrorCode.NotCoordinator])
   expect(await committed(far, 'shop', topic, [0])).toMatchObject({ errorCode: ErrorCode.NotCoordinator })
-  // This broker leads again, loads to the log end, and finds the unacknowledged commit. Broker 2 lacks it, so it could still be lost.
+  // This broker leads again, loads to the log end, and finds the unacknowledged commit. Broker 2 lacks it, so it could
+  // still be lost.
   await offsets.change({ leader: 1 })
   const { spare } = offsets
   while ((await describeGroups(near, ['shop']))[0]!.errorCode === ErrorCode.CoordinatorLoadInProgress);

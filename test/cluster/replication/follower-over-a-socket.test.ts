@@ -1,4 +1,5 @@
-// Broker 2 follows partitions of this one: it speaks Fetch over a socket, to the shard that does not have the partition.
+// Broker 2 follows partitions of this one: it speaks Fetch over a socket, to the shard that does not have the
+// partition.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { UNASSIGNED } from '../../../src/base/model/directory-ids.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
@@ -90,7 +91,8 @@ describe('a follower reads to the end of the log', () => {
 test('a follower that waits is not woken by a new high watermark, but by the next record', async () => {
   const partition = await shards.partition({ replicas: [1, 2, 3], isr: [1, 2, 3] })
   const { spare, topic, topicId } = partition
-  // For a second after an election, followers' fetches wait only briefly. One that began then may end without the record.
+  // For a second after an election, followers' fetches wait only briefly. One that began then may end without the
+  // record.
   const settledAtMs = performance.now() + 1000
   for (let end = 1; ; end += 2) {
     const isSettled = performance.now() > settledAtMs

@@ -6,7 +6,9 @@ import { LeaderEpochs } from '../../../src/cluster/replication/leader-epochs.ts'
 
 type Epochs = readonly (readonly [epoch: number, startOffset: number])[]
 
-/** Fetches and truncates as a follower does, until the logs agree. Returns the follower's successive log end offsets. */
+/**
+ * Fetches and truncates as a follower does, until the logs agree. Returns the follower's successive log end offsets.
+ */
 function reconcile(local: Epochs, localEnd: number, leaders: Epochs, leadersEnd: number): number[] {
   const follower = LeaderEpochs.of(local)
   const leader = LeaderEpochs.of(leaders)

@@ -1,4 +1,5 @@
-// The disk of this broker is full while it follows broker 2, which is the test. test/verify/full-follower.ts fills a real disk.
+// The disk of this broker is full while it follows broker 2, which is the test. test/verify/full-follower.ts fills a
+// real disk.
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { realDisk } from '../../../src/base/lib/real-env.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'

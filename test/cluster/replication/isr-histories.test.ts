@@ -1,5 +1,5 @@
-// Random histories of a leader, two followers and a controller. Requests and responses are lost, late, and retried; followers restart
-// with less than they had; metadata is delayed.
+// Random histories of a leader, two followers and a controller. Requests and responses are lost, late, and retried;
+// followers restart with less than they had; metadata is delayed.
 //
 // After each step every replica that the controller counts as in sync has everything that is committed.
 import { describe, expect, test } from 'vitest'

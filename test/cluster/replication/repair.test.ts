@@ -1,4 +1,5 @@
-// The disk corrupts one replica's records, and the other replica repairs them. The test is the controller of both brokers.
+// The disk corrupts one replica's records, and the other replica repairs them. The test is the controller of both
+// brokers.
 import { existsSync, readFileSync, statSync, utimesSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -38,7 +39,10 @@ async function written() {
   return { topic, near, change, values, ofLeader: `${ofLeader}.log`, ofFollower: `${ofFollower}.log` }
 }
 
-/** Corrupts the file as a disk does, keeping its modification time. With `isNoted` the time changes, which invalidates the checksums. */
+/**
+ * Corrupts the file as a disk does, keeping its modification time. With `isNoted` the time changes, which invalidates
+ * the checksums.
+ */
 function damage(path: string, from: number, to: number, isNoted: boolean): Buffer {
   const whole = readFileSync(path)
   const changed = Buffer.from(whole)

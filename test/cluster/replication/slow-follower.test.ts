@@ -1,4 +1,5 @@
-// A follower that is slow or stuck: what it costs its leader, and what it gets when it comes back. A whole shard leads; the test follows.
+// A follower that is slow or stuck: what it costs its leader, and what it gets when it comes back. A whole shard leads;
+// the test follows.
 import { afterEach, expect, test } from 'vitest'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { COUNTER } from '../../../src/base/observe/counters.ts'

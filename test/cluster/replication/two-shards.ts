@@ -1,5 +1,6 @@
-// The two shards of a broker in the test's own thread, with real sockets and files. The test is the controller: it says which replicas
-// a partition has. Each shard listens at a port of its own, so a test chooses the shard that has its connection.
+// The two shards of a broker in the test's own thread, with real sockets and files. The test is the controller: it says
+// which replicas a partition has. Each shard listens at a port of its own, so a test chooses the shard that has its
+// connection.
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -170,7 +171,9 @@ export class TwoShards {
     await Promise.all([isKnown, ...this.#others.map((other) => other.apply(...records))])
   }
 
-  /** Joins two brokers into one cluster: they find each other, and metadata that is applied here reaches the other too. */
+  /**
+   * Joins two brokers into one cluster: they find each other, and metadata that is applied here reaches the other too.
+   */
   async join(other: TwoShards): Promise<void> {
     this.#others.push(other)
     for (const each of [this, other]) {

@@ -1,4 +1,5 @@
-// Share groups (KIP-932) as histories: members, the initialization and deletion of their partitions' state, and the log.
+// Share groups (KIP-932) as histories: members, the initialization and deletion of their partitions' state, and the
+// log.
 import { expect, test } from 'vitest'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import type { ShareGroupSettings } from '../../../src/groups/coordinator/groups/contract.ts'

@@ -1,4 +1,5 @@
-// What a group machine needs beside its settings, over a table of topic ids. Every topic has six partitions unless `counts` has it.
+// What a group machine needs beside its settings, over a table of topic ids. Every topic has six partitions unless
+// `counts` has it.
 import { createHash } from 'node:crypto'
 import {
   type ConsumerGroupSettings,

@@ -1,4 +1,5 @@
-// Plays the driver of a share partition, step by step. Ranges are written as text: `0-4x2` is the second delivery of five.
+// Plays the driver of a share partition, step by step. Ranges are written as text: `0-4x2` is the second delivery of
+// five.
 import { AcknowledgeType } from '../../../src/base/model/acknowledge-type.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import type {

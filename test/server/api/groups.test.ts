@@ -1,4 +1,5 @@
-// The group APIs' handlers: what they reject themselves, what they send to which coordinator, and how they merge results.
+// The group APIs' handlers: what they reject themselves, what they send to which coordinator, and how they merge
+// results.
 import { describe, expect, test } from 'vitest'
 import { coordinatorPartition } from '../../../src/base/model/coordinator-partition.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'

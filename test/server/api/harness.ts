@@ -41,7 +41,10 @@ export function decode<T>(bytes: Uint8Array, read: (reader: Reader, version: num
   return value
 }
 
-/** Passes a decoded request through a gate that has the context's authorizer. The context is the one that the API's test made for it. */
+/**
+ * Passes a decoded request through a gate that has the context's authorizer. The context is the one that the API's test
+ * made for it.
+ */
 export function serve<Request, Response>(
   api: ShardApi<Request, Response> | ControlApi<Request, Response>,
   request: Request,

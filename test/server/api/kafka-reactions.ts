@@ -1,4 +1,5 @@
-// The errors at which a node of Apache Kafka 4.3.1 does more than retry, by the request that it sent. They were read from the class named.
+// The errors at which a node of Apache Kafka 4.3.1 does more than retry, by the request that it sent. They were read
+// from the class named.
 import type { ErrorCode } from '../../../src/base/model/error-codes.ts'
 
 export type ErrorName = keyof typeof ErrorCode
@@ -147,8 +148,9 @@ export const REACTIONS: readonly Reactions[] = [
 ]
 
 /**
- * BrokerLifecycleManager, RPCProducerIdManager, AssignmentsManager and ControllerRegistrationManager retry after every error. But they
- * turn to another controller only after NOT_CONTROLLER (NodeToControllerRequestThread), and so does AlterPartitionManager.
+ * BrokerLifecycleManager, RPCProducerIdManager, AssignmentsManager and ControllerRegistrationManager retry after every
+ * error. But they turn to another controller only after NOT_CONTROLLER (NodeToControllerRequestThread), and so does
+ * AlterPartitionManager.
  */
 export const CONTROLLER_COMMANDS = [
   'register-broker',

@@ -10,7 +10,10 @@ const NAMES = Array.from({ length: 25_000 }, (_, i) => `${i}`.padEnd(240, 'x'))
 /** The broker reads on while less than a sixteenth of this waits. */
 const OUTPUT = { 'millrace.connection.output.bytes.max': 256 << 20 }
 
-/** Resolves when the broker has served the last request of a client that does not read, and a later one of another client. */
+/**
+ * Resolves when the broker has served the last request of a client that does not read, and a later one of another
+ * client.
+ */
 async function halfClosed(broker: TestBroker, topic: string) {
   const other = await broker.connect()
   await createTopic(other, topic, 1)

@@ -10,7 +10,10 @@ const FETCH = 1
 const METADATA = 3
 const VOTE = 52
 
-/** Sends a request header from an IPv6 client. Returns whether the connection stays open, and what reached the cold handlers. */
+/**
+ * Sends a request header from an IPv6 client. Returns whether the connection stays open, and what reached the cold
+ * handlers.
+ */
 function send(requestApiKey: number, requestApiVersion: number): [boolean, ColdRequest[]] {
   const writer = new Writer()
   writeRequestHeader(writer, 2, Object.assign(new RequestHeader(), { requestApiKey, requestApiVersion }))

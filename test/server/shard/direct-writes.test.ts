@@ -1,5 +1,5 @@
-// Topics with millrace.durability=os, on a shard whose disk does a step a tick: when they are acknowledged, what they leave on
-// the disk, and how they become durable and back.
+// Topics with millrace.durability=os, on a shard whose disk does a step a tick: when they are acknowledged, what they
+// leave on the disk, and how they become durable and back.
 import { describe, expect, test } from 'vitest'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { uuid } from '../../cluster/metadata/records.ts'

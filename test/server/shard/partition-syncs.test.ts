@@ -1,4 +1,5 @@
-// A coordinator on broker 9 has a partition of an `os` topic fsynced before a commit. Its replicas are on brokers 1, 2 and 3.
+// A coordinator on broker 9 has a partition of an `os` topic fsynced before a commit. Its replicas are on brokers 1, 2
+// and 3.
 import { expect, test } from 'vitest'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { REPLICA_SYNCED, SYNCED, timestampOfLoss, timestampOfLossAge } from '../../../src/base/model/offset-marks.ts'

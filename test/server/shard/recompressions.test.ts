@@ -1,5 +1,5 @@
-// Batches whose topic needs another codec, or a key in every record: their results, their order and their memory. The test decides when
-// the background thread finishes a job.
+// Batches whose topic needs another codec, or a key in every record: their results, their order and their memory. The
+// test decides when the background thread finishes a job.
 import { afterEach, describe, expect, test } from 'vitest'
 import { compressedBatch, decompressedBatch } from '../../../src/base/compression/record-batches.ts'
 import { Codec } from '../../../src/base/model/codec.ts'

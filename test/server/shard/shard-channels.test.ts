@@ -1,4 +1,5 @@
-// Both ends of the rings between two threads, in one thread: credits, messages without a credit, and that no ring overflows.
+// Both ends of the rings between two threads, in one thread: credits, messages without a credit, and that no ring
+// overflows.
 import { describe, expect, test } from 'vitest'
 import { createRingMemory } from '../../../src/base/ring/descriptor.ts'
 import { createSleepMemory, SleepFlags } from '../../../src/base/ring/sleep.ts'

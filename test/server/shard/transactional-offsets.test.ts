@@ -1,5 +1,5 @@
-// Transactional offsets, from a request on one shard to the log and the group coordinator on another, and across a crash. The test plays
-// the transaction coordinator.
+// Transactional offsets, from a request on one shard to the log and the group coordinator on another, and across a
+// crash. The test plays the transaction coordinator.
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { ANONYMOUS } from '../../../src/base/model/caller.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'

@@ -1,5 +1,5 @@
-// Transactional batches on their partition's shard: when they are verified, what waits meanwhile, and what is rejected. The test plays the
-// coordinator.
+// Transactional batches on their partition's shard: when they are verified, what waits meanwhile, and what is rejected.
+// The test plays the coordinator.
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { TRANSACTIONAL } from '../../../src/base/wire/record-batch.ts'

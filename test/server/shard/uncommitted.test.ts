@@ -1,4 +1,5 @@
-// A record that some replica in the ISR lacks is not committed. Consumers must not get it, whether it is in memory or in a file.
+// A record that some replica in the ISR lacks is not committed. Consumers must not get it, whether it is in memory or
+// in a file.
 import { afterEach, describe, expect, test } from 'vitest'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { OFFSETS_TOPIC } from '../../../src/base/model/ids.ts'

@@ -1,5 +1,5 @@
-// One partition on one shard, whose disk does one step for each tick. Tests see the responses to a client, and the disk's
-// contents.
+// One partition on one shard, whose disk does one step for each tick. Tests see the responses to a client, and the
+// disk's contents.
 import { expect } from 'vitest'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { COUNTER } from '../../../src/base/observe/counters.ts'

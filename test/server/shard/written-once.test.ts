@@ -1,4 +1,5 @@
-// Batches of durable topics that are written once: when they are acknowledged, and what recovery makes of their references.
+// Batches of durable topics that are written once: when they are acknowledged, and what recovery makes of their
+// references.
 import { describe, expect, test, vi } from 'vitest'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { COUNTER } from '../../../src/base/observe/counters.ts'

@@ -14,7 +14,9 @@ export function rulesOf(type: SchemaType, reader: unknown, writer: unknown, isLe
   return problems.map(({ path, rule }) => `${path} ${rule}`).join('; ')
 }
 
-/** Makes the choices of a seed, and now and then another. Each part of a schema forks, so that a change stays within it. */
+/**
+ * Makes the choices of a seed, and now and then another. Each part of a schema forks, so that a change stays within it.
+ */
 class Choices extends Random {
   readonly #noise: Random | null
 

@@ -69,7 +69,10 @@ test('a change in a referenced schema counts, by name, id, pointer and anchor', 
   }
 })
 
-/** In a loop, ajv gives an empty array the `contains` verdict of the array before it. The minimum that `contains` implies prevents that. */
+/**
+ * In a loop, ajv gives an empty array the `contains` verdict of the array before it. The minimum that `contains`
+ * implies prevents that.
+ */
 function withExplicitMinimum(_: string, value: { contains?: unknown; minItems?: number } | null) {
   return value?.contains === undefined ? value : { ...value, minItems: Math.max(1, value.minItems ?? 0) }
 }

@@ -1,4 +1,5 @@
-// Sends requests to a schema registry, and makes small schemas. Scripts use this file too, so it does not import vitest.
+// Sends requests to a schema registry, and makes small schemas. Scripts use this file too, so it does not import
+// vitest.
 import { type RequestOptions, send } from '../../kit/http.ts'
 
 export const millracePackage: typeof import('../../../src/index.ts') = await import(

@@ -1,4 +1,5 @@
-// A store is damaged at random, and then restored. No object with records may go, and each record comes back or lies in a gap that is named.
+// A store is damaged at random, and then restored. No object with records may go, and each record comes back or lies in
+// a gap that is named.
 import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { batchOf } from '../../kit/batches.ts'

@@ -1,4 +1,5 @@
-// The log has segments of 10 records and 100 bytes from offset 0 to 50. The tier has the first three, dated 1, 2 and 3 s.
+// The log has segments of 10 records and 100 bytes from offset 0 to 50. The tier has the first three, dated 1, 2 and 3
+// s.
 import { expect, test } from 'vitest'
 import {
   bytesFrom,

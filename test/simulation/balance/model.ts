@@ -1,4 +1,5 @@
-// The real controller and planner, with brokers that are models: they copy at the throttle's rate, and their reports are late and noisy.
+// The real controller and planner, with brokers that are models: they copy at the throttle's rate, and their reports
+// are late and noisy.
 
 import { BROKER_STATE } from '../../../src/base/config/balance-definitions.ts'
 import type { LoadReport } from '../../../src/base/wire/generated/63-broker-heartbeat.ts'

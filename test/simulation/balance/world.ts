@@ -1,4 +1,5 @@
-// One history of the balancer: a skewed cluster meets faults and operators, comes to rest, and must then move nothing for a day.
+// One history of the balancer: a skewed cluster meets faults and operators, comes to rest, and must then move nothing
+// for a day.
 import { avoidanceOf, hiddenConfigs } from '../../../src/cluster/metadata/balance-state.ts'
 import { MOVE_PREFIX } from '../../../src/cluster/metadata/move-notes.ts'
 import { Random } from '../../kit/random.ts'

@@ -1,4 +1,5 @@
-// The pure machines of the Node API under faults. Their drivers meet real brokers in test/apps/node-api and `verify node-api`.
+// The pure machines of the Node API under faults. Their drivers meet real brokers in test/apps/node-api and
+// `verify node-api`.
 
 import { AcknowledgeType } from '../../../src/base/model/acknowledge-type.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'

@@ -1,5 +1,5 @@
-// A producer's queue against a partition with the broker's own sequence check. Connections break, their requests still arrive,
-// leaders lose what is not committed, and a rival appends.
+// A producer's queue against a partition with the broker's own sequence check. Connections break, their requests still
+// arrive, leaders lose what is not committed, and a rival appends.
 import { ok } from 'node:assert'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { PartitionQueue, type Queued, type Stamp } from '../../../src/client/producer/partition-queue.ts'

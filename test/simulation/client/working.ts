@@ -1,4 +1,5 @@
-// A worker's locks against a model of a share partition. Jobs take up to three lock durations, and the worker sometimes freezes.
+// A worker's locks against a model of a share partition. Jobs take up to three lock durations, and the worker sometimes
+// freezes.
 import { ok } from 'node:assert'
 import { AcknowledgeType } from '../../../src/base/model/acknowledge-type.ts'
 import { HeldRecords, Lock, requestsOf } from '../../../src/client/share/held-records.ts'

@@ -1,6 +1,6 @@
-// A broker of the simulated cluster: a machine with a disk, on which one process runs after another. A process does what
-// `src/server/broker/broker.ts` does with threads and sockets: it takes part in the quorum, registers, catches up with the metadata,
-// recovers its logs, and serves.
+// A broker of the simulated cluster: a machine with a disk, on which one process runs after another. A process does
+// what `src/server/broker/broker.ts` does with threads and sockets: it takes part in the quorum, registers, catches up
+// with the metadata, recovers its logs, and serves.
 
 import { isWithoutRoom, PatientDisk } from '../../../src/base/lib/patient-disk.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'

@@ -1,5 +1,5 @@
-// Deliberate bugs that only whole nodes reveal: they lie between what a replica has told the others and what its disk still has
-// after a crash.
+// Deliberate bugs that only whole nodes reveal: they lie between what a replica has told the others and what its disk
+// still has after a crash.
 
 import { HighWatermarkTracker } from '../../../src/cluster/replication/high-watermark.ts'
 import { GroupMachine } from '../../../src/groups/coordinator/groups/group-machine.ts'

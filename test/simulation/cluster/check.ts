@@ -1,5 +1,5 @@
-// The invariants of a cluster that has healed: no acknowledged record is lost, the replicas are equal, and each node's state of
-// its logs matches a scan of their files.
+// The invariants of a cluster that has healed: no acknowledged record is lost, the replicas are equal, and each node's
+// state of its logs matches a scan of their files.
 import type { PartitionLog } from '../../../src/storage/log/partition-log.ts'
 import type { FakeDisk } from '../../cluster/raft/fake-disk.ts'
 import { checkProducers, checkState, checkTransactions } from '../storage/check.ts'

@@ -1,5 +1,5 @@
-// The clients of the simulated cluster. They speak the Kafka protocol over the simulated network, retry as Apache Kafka's
-// clients do, and record the responses that they get.
+// The clients of the simulated cluster. They speak the Kafka protocol over the simulated network, retry as Apache
+// Kafka's clients do, and record the responses that they get.
 
 import { ErrorCode, errorName } from '../../../src/base/model/error-codes.ts'
 import type { Reader } from '../../../src/base/wire/reader.ts'
@@ -126,7 +126,10 @@ export class Producer {
   /** The leader that this attempt sends to. */
   #leader = -1
   #isBackingOff = false
-  /** A leader has appended a batch of this producer id. Until then it would accept any first sequence, as Apache Kafka does. */
+  /**
+   * A leader has appended a batch of this producer id. Until then it would accept any first sequence, as Apache Kafka
+   * does.
+   */
   #isKnown = false
 
   constructor(world: World, topic: SimulatedTopic, partition: number, place: number) {
@@ -311,7 +314,9 @@ export class Consumer {
   }
 }
 
-/** Commits rising offsets for its own group, and now and then fetches the committed offset, which must never go back. */
+/**
+ * Commits rising offsets for its own group, and now and then fetches the committed offset, which must never go back.
+ */
 export class Committer {
   readonly #world: World
   readonly #caller: Caller

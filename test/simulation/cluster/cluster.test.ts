@@ -6,7 +6,10 @@ import { CANARIES } from './canaries.ts'
 import { World } from './world.ts'
 
 const SEEDS = isFullTier ? 12 : 1
-/** Every change of the broker changes the histories. More seeds are played, up to this many, until every kind of fault has occurred. */
+/**
+ * Every change of the broker changes the histories. More seeds are played, up to this many, until every kind of fault
+ * has occurred.
+ */
 const SEEDS_MAX = isFullTier ? 40 : SEEDS
 const FIRST_SEED = 10
 /** A canary's bug is found within this many seeds, usually with the first. */

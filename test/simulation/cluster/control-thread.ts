@@ -1,5 +1,5 @@
-// The control plane of a simulated node. It is the production code, with its log on the node's fake disk, and the other nodes
-// behind the simulated network.
+// The control plane of a simulated node. It is the production code, with its log on the node's fake disk, and the other
+// nodes behind the simulated network.
 
 import type { Env } from '../../../src/base/lib/env.ts'
 import type { Uuid } from '../../../src/base/model/uuid.ts'

@@ -1,5 +1,5 @@
-// Observes the controllers of the simulated cluster, one on each broker's node: what they have committed, and which of them is
-// active. It decides nothing.
+// Observes the controllers of the simulated cluster, one on each broker's node: what they have committed, and which of
+// them is active. It decides nothing.
 
 import type { MetadataRecord } from '../../../src/base/wire/generated/metadata-records.ts'
 import type { CommandOf, CommandType, NewTopic, ResultOf } from '../../../src/cluster/controller/commands.ts'
@@ -29,7 +29,10 @@ export class Controllers {
     this.#fail = fail
   }
 
-  /** The committed metadata: the image of the node that is furthest ahead. A moment later it may be another node's image. */
+  /**
+   * The committed metadata: the image of the node that is furthest ahead. A moment later it may be another node's
+   * image.
+   */
   get image(): MetadataImage {
     return this.#image
   }
@@ -44,13 +47,19 @@ export class Controllers {
     return this.#leaders.size
   }
 
-  /** The active controller, or null. An isolated controller may still believe that it is active, so the highest epoch wins. */
+  /**
+   * The active controller, or null. An isolated controller may still believe that it is active, so the highest epoch
+   * wins.
+   */
   get active(): ControlPlane | null {
     const planes = this.#brokers.flatMap(({ process }) => (process?.plane?.isActive ? process.plane : []))
     return planes.toSorted((a, b) => b.epoch - a.epoch)[0] ?? null
   }
 
-  /** Submits a command to the active controller. Resolves to null if there is none, or if it lost the leadership meanwhile. */
+  /**
+   * Submits a command to the active controller. Resolves to null if there is none, or if it lost the leadership
+   * meanwhile.
+   */
   async submit<Type extends CommandType>(type: Type, command: CommandOf<Type>): Promise<ResultOf<Type> | null> {
     return (await this.active?.submit(type, command).catch(() => null)) ?? null
   }

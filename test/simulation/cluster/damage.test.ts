@@ -1,4 +1,5 @@
-// Whole brokers under faults, of which one has a disk that damages its files. More seeds: `npm run sim -- --damage --seeds 1000`.
+// Whole brokers under faults, of which one has a disk that damages its files. More seeds:
+// `npm run sim -- --damage --seeds 1000`.
 import { expect, test } from 'vitest'
 import { MetadataCopies } from '../../../src/cluster/raft/store/copies/metadata-copies.ts'
 import { DamageMarks } from '../../../src/server/broker/lifecycle/damage-marks.ts'

@@ -1,5 +1,5 @@
-// Damages the files of one broker of the simulated cluster, again and again. Two replicas have every committed record, so
-// the world's usual invariants must hold all the same.
+// Damages the files of one broker of the simulated cluster, again and again. Two replicas have every committed record,
+// so the world's usual invariants must hold all the same.
 import type { DamagedReplica } from '../../../src/base/model/damage.ts'
 import type { FakeDisk } from '../../cluster/raft/fake-disk.ts'
 import type { SimulatedBroker } from './broker.ts'
@@ -39,8 +39,8 @@ export class Damages {
   }
 
   /**
-   * Whether the victim has no damage left. Records that it alone had, as the last replica in sync, were never committed,
-   * and nothing can repair them. An operator accepts their loss, and no other.
+   * Whether the victim has no damage left. Records that it alone had, as the last replica in sync, were never
+   * committed, and nothing can repair them. An operator accepts their loss, and no other.
    */
   tendVictim(): boolean {
     const shards = this.victim.node?.shards

@@ -129,8 +129,8 @@ export class Faults {
   }
 
   /**
-   * Forces the election of another active controller. The old one is either isolated, and may still believe that it is active,
-   * or loses power.
+   * Forces the election of another active controller. The old one is either isolated, and may still believe that it is
+   * active, or loses power.
    */
   #removeController(forMs: number): void {
     const { brokers } = this.#world
@@ -140,7 +140,10 @@ export class Faults {
     else this.#cutPower([broker], forMs)
   }
 
-  /** Isolates a leader, so that it appends records that no other replica gets. They are truncated once another replica has led. */
+  /**
+   * Isolates a leader, so that it appends records that no other replica gets. They are truncated once another replica
+   * has led.
+   */
   #orphan({ name, partitionCount }: SimulatedTopic): void {
     const broker = this.#world.brokers[this.#world.leaderOf(name, this.#world.random() % partitionCount) - 1]
     if (broker !== undefined) this.#isolate(broker, BROKERS, this.#world.sessionMs * 1.3)

@@ -1,5 +1,5 @@
-// The network between nodes and clients: connections that carry bytes in order, with delays, until they end. As in TCP, bytes
-// across a network partition wait until it heals, and an end that times out closes the connection.
+// The network between nodes and clients: connections that carry bytes in order, with delays, until they end. As in TCP,
+// bytes across a network partition wait until it heals, and an end that times out closes the connection.
 import type { Agenda } from '../agenda.ts'
 
 /** The reason why a connection has ended, as the other end sees it. */
@@ -59,7 +59,10 @@ export class Network {
     return link.wires[0]
   }
 
-  /** The process at `place` has died. With `isReset` its host resets the connections at once; otherwise the other ends find out later. */
+  /**
+   * The process at `place` has died. With `isReset` its host resets the connections at once; otherwise the other ends
+   * find out later.
+   */
   vanish(place: number, isReset: boolean): void {
     this.#listening.delete(place)
     for (const link of this.#links) {

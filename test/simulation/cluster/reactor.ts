@@ -1,5 +1,5 @@
-// A shard's reactor on the simulated network. Frames lie in the arena where the add-on would have received them, and sent bytes
-// are copied at the flush. Its owner polls it, and each poll is a tick.
+// A shard's reactor on the simulated network. Frames lie in the arena where the add-on would have received them, and
+// sent bytes are copied at the flush. Its owner polls it, and each poll is a tick.
 
 import { constants } from 'node:os'
 import {

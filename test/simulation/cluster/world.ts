@@ -1,6 +1,6 @@
-// Three whole brokers under faults, each with a controller. Their shards, journals, segments, recovery and coordinators are the
-// production code, and so are their quorum, its metadata log, and every byte between them and their clients. Threads, sockets,
-// disks and time are simulated. The same seed gives the same history.
+// Three whole brokers under faults, each with a controller. Their shards, journals, segments, recovery and coordinators
+// are the production code, and so are their quorum, its metadata log, and every byte between them and their clients.
+// Threads, sockets, disks and time are simulated. The same seed gives the same history.
 //
 // `../replication` and `../quorum` play the pure machines alone, and far more histories of them.
 
@@ -195,7 +195,10 @@ export class World {
     this.damages = hasDamage ? new Damages(this) : null
   }
 
-  /** The initial config records. They bypass validation, so they may hold what no client could set, such as small segments. */
+  /**
+   * The initial config records. They bypass validation, so they may hold what no client could set, such as small
+   * segments.
+   */
   get firstConfigs(): readonly MetadataRecord[] {
     const inSyncMin = { name: 'min.insync.replicas', value: `${this.inSyncMin}` }
     return [
@@ -220,7 +223,10 @@ export class World {
     return new Promise((resolve) => this.agenda.after(ms, resolve))
   }
 
-  /** Resolves when a file is open. On a slow disk some opens take as long as an fsync, so that the tasks of a shard overtake each other. */
+  /**
+   * Resolves when a file is open. On a slow disk some opens take as long as an fsync, so that the tasks of a shard
+   * overtake each other.
+   */
   async opened(): Promise<void> {
     if (this.#seed % SLOW_OPENS_EVERY === 0 && !this.isOver && this.chance() < 0.3) await this.sleep(this.syncMs())
   }
@@ -452,8 +458,8 @@ export class World {
       if (record.isr !== null) outcome.isrChanges++
       if (record.directories?.some(isMarkedDamaged)) outcome.marks++
       const topic = controllers.image.topics.byId(record.topicId)!.name
-      // An unclean election is allowed only for topics that may lose records. For the others, each broker has everything that
-      // it acknowledged.
+      // An unclean election is allowed only for topics that may lose records. For the others, each broker has
+      // everything that it acknowledged.
       if (
         record.leaderRecoveryState !== RECOVERING ||
         this.topics.some(({ name, isLossy }) => name === topic && isLossy)

@@ -1,4 +1,5 @@
-// Consumers of both protocols, as the simulation plays them. A client has one request in flight, and `owned` is what it consumes from.
+// Consumers of both protocols, as the simulation plays them. A client has one request in flight, and `owned` is what it
+// consumes from.
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { assignmentBytes, readAssignment, readSubscription } from '../../../src/base/wire/consumer-protocol.ts'
 import { classicSubscription } from '../../groups/coordinator/consumer/members.ts'
@@ -87,7 +88,8 @@ export class NewClient extends Client {
         : { subscribedTopicNames: null, subscribedTopicRegex: null }),
       topicPartitions: isFull || now.owned !== this.#sent.owned ? topicPartitions : null,
     }
-    // As in real clients, no heartbeat overtakes the application of an assignment that takes partitions away or brings new ones.
+    // As in real clients, no heartbeat overtakes the application of an assignment that takes partitions away or brings
+    // new ones.
     if (this.#pending !== null && body.topicPartitions !== null && !this.isLeaving) {
       this.owned = this.#pending
       this.#pending = null
@@ -122,7 +124,10 @@ export class NewClient extends Client {
   }
 }
 
-/** It gives up all partitions before it joins. A cooperative one keeps those of `orders`, and joins again when it has revoked some. */
+/**
+ * It gives up all partitions before it joins. A cooperative one keeps those of `orders`, and joins again when it has
+ * revoked some.
+ */
 export class ClassicClient extends Client {
   isCooperative = false
   protocolNames = ['range']

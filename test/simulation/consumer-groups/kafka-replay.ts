@@ -1,5 +1,5 @@
-// The rules by which Apache Kafka refuses to load a partition of __consumer_offsets, for one group. One more rule is the protocol's own: a member
-// waits only for partitions that another member has.
+// The rules by which Apache Kafka refuses to load a partition of __consumer_offsets, for one group. One more rule is
+// the protocol's own: a member waits only for partitions that another member has.
 import type { CoordinatorRecord } from '../../../src/groups/coordinator/contract.ts'
 import type { Member } from '../../../src/groups/coordinator/groups/consumer/member.ts'
 import { readConsumerRecord } from '../../../src/groups/coordinator/groups/consumer/records.ts'

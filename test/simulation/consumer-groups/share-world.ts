@@ -1,5 +1,5 @@
-// One run: workers and an operator use one share group while topics change, calls to the share coordinators fail or arrive late, appends
-// fail and the group coordinator restarts.
+// One run: workers and an operator use one share group while topics change, calls to the share coordinators fail or
+// arrive late, appends fail and the group coordinator restarts.
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { Bench, type Response, type ShareCall } from '../../groups/coordinator/harness.ts'
 import { SHARE_SETTINGS } from '../../groups/coordinator/topics.ts'
@@ -174,7 +174,10 @@ export class ShareWorld {
     }
   }
 
-  /** Plays the share coordinators. No epoch orders a deletion, so in this model nothing overtakes one or is overtaken by one. */
+  /**
+   * Plays the share coordinators. No epoch orders a deletion, so in this model nothing overtakes one or is overtaken by
+   * one.
+   */
   #serve(call: ShareCall, isTimedOut: boolean): number {
     const state = { ...call, number: ++this.#numbers, isInUse: false }
     if (call.stateEpoch !== undefined && !isTimedOut) return this.#initialize(state)

@@ -1,4 +1,5 @@
-// A thread of Kafka Streams, as the simulation plays it. Each topic has a stateful subtopology, whose id is the topic's id.
+// A thread of Kafka Streams, as the simulation plays it. Each topic has a stateful subtopology, whose id is the topic's
+// id.
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import type { Response } from '../../groups/coordinator/harness.ts'
 import { internal, joining, STREAMS_UNCHANGED, subtopology } from '../../kit/streams-requests.ts'

@@ -1,4 +1,5 @@
-// One run: consumers of both protocols, or threads of Kafka Streams, use one group while messages get lost, appends fail and the coordinator restarts.
+// One run: consumers of both protocols, or threads of Kafka Streams, use one group while messages get lost, appends
+// fail and the coordinator restarts.
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { describeGroup } from '../../groups/coordinator/consumer/members.ts'
 import { Bench, ORDERS } from '../../groups/coordinator/harness.ts'

@@ -1,5 +1,5 @@
-// A simulated consumer: joins, syncs, heartbeats, commits and fetches as Kafka's clients do, eager or cooperative, dynamic
-// or static, in versions of its own. What it owns changes only in its callbacks, `#assign` and `#revoke`.
+// A simulated consumer: joins, syncs, heartbeats, commits and fetches as Kafka's clients do, eager or cooperative,
+// dynamic or static, in versions of its own. What it owns changes only in its callbacks, `#assign` and `#revoke`.
 import type { JoinGroupResponse } from '../../../src/base/wire/generated/11-join-group.ts'
 import type { Random } from '../../kit/random.ts'
 import {

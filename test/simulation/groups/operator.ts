@@ -1,5 +1,5 @@
-// A simulated operator. One step at a time, it commits without a member, deletes offsets and groups, and recreates topics. It tracks which
-// offsets may be found after each step: a lost response leaves two possibilities.
+// A simulated operator. One step at a time, it commits without a member, deletes offsets and groups, and recreates
+// topics. It tracks which offsets may be found after each step: a lost response leaves two possibilities.
 import type { Random } from '../../kit/random.ts'
 import type { World } from './world.ts'
 

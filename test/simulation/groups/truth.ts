@@ -5,7 +5,9 @@ import type { Partition } from './assignors.ts'
 export interface Owner {
   readonly name: string
   readonly memberId: string
-  /** A static member's instance id. A consumer that returns with it is the same owner, and its predecessor is fenced. */
+  /**
+   * A static member's instance id. A consumer that returns with it is the same owner, and its predecessor is fenced.
+   */
   readonly identity: string
   readonly owned: ReadonlySet<Partition>
   /** The position in each partition. It is absent until the committed offset has been fetched. */
@@ -15,7 +17,8 @@ export interface Owner {
   /** The highest generation whose JoinGroup response it has seen and that it has not left. */
   readonly joinedGeneration: number
   /**
-   * The coordinator incarnation that sent that response. A generation is reused if the coordinator dies before the assignment is written.
+   * The coordinator incarnation that sent that response. A generation is reused if the coordinator dies before the
+   * assignment is written.
    */
   readonly joinedIncarnation: number
   /** The incarnation of its group. A deleted group starts its generations again. */
@@ -29,7 +32,10 @@ export class Truth {
   generations = 0
   readonly #ownerIn = new Map<string, string>()
   readonly #committed = new Map<string, number>()
-  /** The members that the leader was told of, with the coordinator's incarnation, by group, group incarnation and generation. */
+  /**
+   * The members that the leader was told of, with the coordinator's incarnation, by group, group incarnation and
+   * generation.
+   */
   readonly #members = new Map<string, { readonly ids: Set<string>; readonly coordinatorIncarnation: number }>()
   /** Generations in which a static member took another's place. */
   readonly #inherited = new Set<string>()
@@ -51,8 +57,8 @@ export class Truth {
   }
 
   /**
-   * A partition has one owner per generation. No other member that has joined the generation may still hold it, unless it got it in a
-   * later one: then this owner was removed before it read its assignment, and its commits are fenced.
+   * A partition has one owner per generation. No other member that has joined the generation may still hold it, unless
+   * it got it in a later one: then this owner was removed before it read its assignment, and its commits are fenced.
    */
   assigned(
     group: string,
@@ -88,9 +94,9 @@ export class Truth {
   }
 
   /**
-   * A static member has kept partitions since `before`, though another member owned them in between. It was silent for a generation, the
-   * leader knew only its last claim, and nothing shows that its next claim is stale. Every commit was valid, but this member resumes from
-   * its old position.
+   * A static member has kept partitions since `before`, though another member owned them in between. It was silent for
+   * a generation, the leader knew only its last claim, and nothing shows that its next claim is stale. Every commit was
+   * valid, but this member resumes from its old position.
    */
   kept(group: string, owner: Owner, partitions: readonly Partition[], before: number, generation: number): void {
     for (const partition of partitions)

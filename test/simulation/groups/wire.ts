@@ -1,4 +1,5 @@
-// Simulated clients and the coordinator exchange bytes: each request and response is encoded and decoded in its version.
+// Simulated clients and the coordinator exchange bytes: each request and response is encoded and decoded in its
+// version.
 
 import type { Codec } from '../../../src/base/wire/codec.ts'
 import { offsetCommitCodec } from '../../../src/base/wire/generated/08-offset-commit.ts'

@@ -202,9 +202,9 @@ export class World {
   }
 
   /**
-   * A static member may restart before it has read which partitions it must revoke. It then gets its reduced assignment without a
-   * rebalance, and never triggers the second rebalance that would hand those partitions over. Kafka leaves them unassigned until something
-   * else starts a rebalance. Here the application does.
+   * A static member may restart before it has read which partitions it must revoke. It then gets its reduced assignment
+   * without a rebalance, and never triggers the second rebalance that would hand those partitions over. Kafka leaves
+   * them unassigned until something else starts a rebalance. Here the application does.
    */
   #enforceRebalances(): void {
     for (const [group, consumers] of this.#livingByGroup()) {

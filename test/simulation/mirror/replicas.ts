@@ -1,4 +1,5 @@
-// A model of a mirror partition's three replicas. A real log that replays a replica's batches gives its producers and transactions.
+// A model of a mirror partition's three replicas. A real log that replays a replica's batches gives its producers and
+// transactions.
 
 import { topicSettings } from '../../../src/base/config/topic-configs.ts'
 import { type MirrorState, NEVER_MIRRORED } from '../../../src/base/model/mirror.ts'

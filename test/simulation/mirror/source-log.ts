@@ -1,4 +1,5 @@
-// A model of one partition in a source cluster: producers, transactions, deletion, compaction, restarts and unclean elections.
+// A model of one partition in a source cluster: producers, transactions, deletion, compaction, restarts and unclean
+// elections.
 
 import { batchProducerId, setBatchBaseOffset, TRANSACTIONAL } from '../../../src/base/wire/record-batch.ts'
 import { RecordBatchBuilder } from '../../../src/base/wire/record-batch-builder.ts'

@@ -1,5 +1,6 @@
-// One partition is mirrored, and then promoted or failed over, while leaders change on both sides and reports, metadata and changes
-// come late. The copy, the phases, the commits, the controller and the producer state are the product's. Brokers are models.
+// One partition is mirrored, and then promoted or failed over, while leaders change on both sides and reports, metadata
+// and changes come late. The copy, the phases, the commits, the controller and the producer state are the product's.
+// Brokers are models.
 import { ok } from 'node:assert'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import {
@@ -39,7 +40,9 @@ export class World {
   readonly #play = new ClusterPlay().join(1, 2, 3).topic(1, [1, 2, 3])
   readonly #replicas = [new Replica(), new Replica(), new Replica()]
   readonly #commits = new CopiedCommits()
-  /** No comparison can see a divergence that deletion or compaction has removed, so those have histories of their own. */
+  /**
+   * No comparison can see a divergence that deletion or compaction has removed, so those have histories of their own.
+   */
   readonly #isUnclean: boolean
   readonly #skipsDeleted: boolean
   readonly #cleansTransactions: boolean

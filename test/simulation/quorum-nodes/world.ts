@@ -1,5 +1,6 @@
-// A quorum of whole nodes under faults: the driver, the log, the snapshots and the wire format that run in production, on disks that
-// forget what was not synced, with a clock and a network of the simulation's own. The same seed gives the same history.
+// A quorum of whole nodes under faults: the driver, the log, the snapshots and the wire format that run in production,
+// on disks that forget what was not synced, with a clock and a network of the simulation's own. The same seed gives the
+// same history.
 //
 // `../quorum` plays the machine alone, and far more histories of it.
 

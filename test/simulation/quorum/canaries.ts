@@ -1,5 +1,5 @@
-// Bugs that the simulation must find, each put in place of the right code. Those with a KAFKA number are bugs that Apache Kafka's
-// quorum had.
+// Bugs that the simulation must find, each put in place of the right code. Those with a KAFKA number are bugs that
+// Apache Kafka's quorum had.
 import { ZERO_UUID } from '../../../src/base/model/uuid.ts'
 import { Elections } from '../../../src/cluster/raft/machine/elections.ts'
 import { Following } from '../../../src/cluster/raft/machine/following.ts'

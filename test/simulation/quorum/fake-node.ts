@@ -1,4 +1,5 @@
-// One node of a simulated quorum: the production machine, and a driver that writes to a disk which forgets what was not synced.
+// One node of a simulated quorum: the production machine, and a driver that writes to a disk which forgets what was not
+// synced.
 import { LogOutline, type LogState } from '../../../src/cluster/raft/machine/log-outline.ts'
 import type { ElectionState, QuorumEffect, QuorumEvent } from '../../../src/cluster/raft/machine/quorum-border.ts'
 import { QuorumMachine } from '../../../src/cluster/raft/machine/quorum-machine.ts'

@@ -1,4 +1,5 @@
-// Plays a case step by step, as a text: each line that begins with `>` is a command, and below it stands what the nodes did then.
+// Plays a case step by step, as a text: each line that begins with `>` is a command, and below it stands what the nodes
+// did then.
 //
 //   > nodes 3 observers 1        three voters, and node 4
 //   > log 1: 1 1 2               node 1 has records of these epochs before it starts

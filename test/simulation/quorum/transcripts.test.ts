@@ -1,4 +1,5 @@
-// Cases that every quorum must get right, as texts: transcripts/*.txt. After a change of behaviour: `npx vitest run -u`, and read.
+// Cases that every quorum must get right, as texts: transcripts/*.txt. After a change of behaviour:
+// `npx vitest run -u`, and read.
 import { readdirSync, readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { expect, test } from 'vitest'

@@ -1,5 +1,5 @@
-// A quorum under faults: nodes that crash and lose what they had not synced, pauses, replaced disks, and a network that loses, delays,
-// repeats and separates. The same seed gives the same history.
+// A quorum under faults: nodes that crash and lose what they had not synced, pauses, replaced disks, and a network that
+// loses, delays, repeats and separates. The same seed gives the same history.
 import type { QuorumEffect } from '../../../src/cluster/raft/machine/quorum-border.ts'
 import type { QuorumRequest, QuorumResponse } from '../../../src/cluster/raft/machine/quorum-messages.ts'
 import { isSameReplica, type Voter } from '../../../src/cluster/raft/machine/replicas.ts'

@@ -1,4 +1,5 @@
-// Bugs that the simulation must find, each injected in place of the right code. Those with a KAFKA number are bugs that Apache Kafka had.
+// Bugs that the simulation must find, each injected in place of the right code. Those with a KAFKA number are bugs that
+// Apache Kafka had.
 
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import type { PartitionChangeRecord } from '../../../src/base/wire/generated/metadata-records.ts'
@@ -66,7 +67,10 @@ const all =
     for (const each of undo) each()
   }
 
-/** `change` returns the command that the controller gets instead. `around` installs a replacement while the controller decides. */
+/**
+ * `change` returns the command that the controller gets instead. `around` installs a replacement while the controller
+ * decides.
+ */
 function replaceCommand(
   name: string,
   change: (controller: Controller, command: never) => unknown,

@@ -1,4 +1,5 @@
-// Producers and consumers of the simulated cluster. `ClientHistory` remembers what they sent, had acknowledged and read.
+// Producers and consumers of the simulated cluster. `ClientHistory` remembers what they sent, had acknowledged and
+// read.
 
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import {
@@ -49,7 +50,10 @@ interface ProduceResult {
   readonly baseOffset: number
 }
 
-/** A client's metadata for a partition. It comes from any broker, and the client ignores an older leader epoch than it has. */
+/**
+ * A client's metadata for a partition. It comes from any broker, and the client ignores an older leader epoch than it
+ * has.
+ */
 class Leadership {
   readonly #host: ClientsHost
   readonly #partition: Partition

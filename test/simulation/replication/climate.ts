@@ -1,4 +1,5 @@
-// The kind of world that a seed plays in: how many brokers there are, how their topics are configured, and what happens to them.
+// The kind of world that a seed plays in: how many brokers there are, how their topics are configured, and what happens
+// to them.
 import type { Random } from '../../kit/random.ts'
 
 export type Disturbance =
@@ -39,7 +40,10 @@ export interface Climate {
   readonly metadataMsMax: number
   /** The most batches in one fetch response. */
   readonly batchesAtOnce: number
-  /** How likely a broker dies soon after it has come to lead a partition, or after the ISR of one that it leads has changed. */
+  /**
+   * How likely a broker dies soon after it has come to lead a partition, or after the ISR of one that it leads has
+   * changed.
+   */
   readonly fragility: number
   /** The disturbances, each weighted by how often it is listed. */
   readonly disturbances: readonly Disturbance[]

@@ -1,5 +1,5 @@
-// The active controller, whose decisions are committed a moment later. Its term may end at any time: uncommitted decisions are then lost,
-// and their requests get no response. The next controller begins with the committed state.
+// The active controller, whose decisions are committed a moment later. Its term may end at any time: uncommitted
+// decisions are then lost, and their requests get no response. The next controller begins with the committed state.
 //
 // The quorum that commits is simulated in ../quorum.
 

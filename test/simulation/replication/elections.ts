@@ -24,8 +24,8 @@ export function electableOf({ isr, eligibleLeaderReplicas }: PartitionImage): re
 }
 
 /**
- * A reassignment is cancelled while none of the remaining replicas is in sync. The first of them then counts as in sync, whatever it has.
- * Apache Kafka does the same, and only where the topic allows unclean elections.
+ * A reassignment is cancelled while none of the remaining replicas is in sync. The first of them then counts as in
+ * sync, whatever it has. Apache Kafka does the same, and only where the topic allows unclean elections.
  */
 export function isForced(before: PartitionImage, record: PartitionChangeRecord): boolean {
   const { addingReplicas: adding, removingReplicas: removing } = before

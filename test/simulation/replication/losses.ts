@@ -1,7 +1,8 @@
-// Tracks the committed records that a partition has lost in ways that Apache Kafka loses them too. All others stay promised.
+// Tracks the committed records that a partition has lost in ways that Apache Kafka loses them too. All others stay
+// promised.
 //
-// There are two ways. An unclean election makes any replica the leader, where the topic allows it. And a topic without fsync loses
-// records that only machines had whose power was cut.
+// There are two ways. An unclean election makes any replica the leader, where the topic allows it. And a topic without
+// fsync loses records that only machines had whose power was cut.
 import type { StoredBatch } from './stored-log.ts'
 
 /** The leader of this epoch may lack the committed records from `offset` on. */
@@ -46,7 +47,9 @@ export class Losses {
     return this.#lost.size > 0 && this.#lost.has(keyOf(batch))
   }
 
-  /** Whether something of what was committed before `end` was lost after the epoch `since`, and until the epoch `now`. */
+  /**
+   * Whether something of what was committed before `end` was lost after the epoch `since`, and until the epoch `now`.
+   */
   isBefore(end: number, since: number, now: number): boolean {
     return this.#losses.some(({ epoch, offset }) => offset < end && epoch > since && epoch <= now)
   }

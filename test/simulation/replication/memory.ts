@@ -1,5 +1,6 @@
-// The memory of all simulated shards: messages and batches lie in it one after the other, and are gone when it has been filled once.
-// Batches are headers only, without records: `check` says of them what the native validator says of real ones.
+// The memory of all simulated shards: messages and batches lie in it one after the other, and are gone when it has been
+// filled once. Batches are headers only, without records: `check` says of them what the native validator says of real
+// ones.
 import type { Arena } from '../../../src/base/memory/arena.ts'
 import {
   BATCH_BASE_OFFSET,

@@ -82,8 +82,8 @@ export class Network {
   }
 
   /**
-   * Runs `serve` at the other side, which gives the response. Then `onResponse` is called, or `onNothing` after the timeout. Each side
-   * checks that its process is still alive.
+   * Runs `serve` at the other side, which gives the response. Then `onResponse` is called, or `onNothing` after the
+   * timeout. Each side checks that its process is still alive.
    */
   send<Response>(
     from: number,

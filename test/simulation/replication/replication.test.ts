@@ -1,4 +1,5 @@
-// Replicated partitions under faults, seed by seed, and bugs that it must find. More seeds: `npm run sim -- --replication --seeds 100000`.
+// Replicated partitions under faults, seed by seed, and bugs that it must find. More seeds: `npm run sim --
+// --replication --seeds 100000`.
 import { expect, test } from 'vitest'
 import { isFullTier } from '../../kit/tier.ts'
 import { testCanaries, testHistories } from '../histories.ts'

@@ -1,5 +1,5 @@
-// One broker's shard, assembled from the real classes that decide about replication. The disk is simulated, and there is no
-// native code. Whatever happens to it happens within a tick.
+// One broker's shard, assembled from the real classes that decide about replication. The disk is simulated, and there
+// is no native code. Whatever happens to it happens within a tick.
 
 import { loadSettings, type Settings } from '../../../src/base/config/settings.ts'
 import { Pool } from '../../../src/base/lib/pool.ts'
@@ -104,7 +104,10 @@ export class Shard {
   readonly #found = new Map<number, readonly StoredBatch[]>()
   #reads = 0
 
-  /** Opens the logs as the disk has them. `metadata` has everything that was committed before the broker registered, and perhaps more. */
+  /**
+   * Opens the logs as the disk has them. `metadata` has everything that was committed before the broker registered, and
+   * perhaps more.
+   */
   constructor(host: ShardHost, metadata: ImageCopy) {
     this.#host = host
     const { nodeId, links } = host

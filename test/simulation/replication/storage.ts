@@ -1,6 +1,7 @@
 // Writes and fsyncs what a shard appends, one journal write after the other; and truncates logs.
 //
-// It stands for src/storage/journal and src/storage/shard-storage: `PartitionLog` and `JournalProgress` are the real ones.
+// It stands for src/storage/journal and src/storage/shard-storage: `PartitionLog` and `JournalProgress` are the real
+// ones.
 import type { Batch } from '../../../src/storage/log/batch.ts'
 import type { PartitionLog } from '../../../src/storage/log/partition-log.ts'
 import { Segment } from '../../../src/storage/log/segment/segment.ts'

@@ -1,4 +1,5 @@
-// One partition's log as a simulated disk has it. A crash takes what was not written, and a power cut also what was not fsynced.
+// One partition's log as a simulated disk has it. A crash takes what was not written, and a power cut also what was not
+// fsynced.
 
 import type { ArenaView } from '../../../src/base/memory/arena.ts'
 import {

@@ -27,15 +27,23 @@ export interface Partition {
   readonly losses: Losses
   /** Clients have deleted everything before it, on some replica at least. */
   deletedBefore: number
-  /** The same, whatever was lost since: a replica that had deleted records does not take them from another one again. */
+  /**
+   * The same, whatever was lost since: a replica that had deleted records does not take them from another one again.
+   */
   onceDeletedBefore: number
   /** After an unclean election nobody knows yet what the new leader has. */
   isOpen: boolean
-  /** The epoch of the last election that lost records, or may have. An earlier leader may still think that it commits records. */
+  /**
+   * The epoch of the last election that lost records, or may have. An earlier leader may still think that it commits
+   * records.
+   */
   lossEpoch: number
 }
 
-/** A broker that could have been elected when an unclean leader was. It must be on its way out: the controller's next batch says so. */
+/**
+ * A broker that could have been elected when an unclean leader was. It must be on its way out: the controller's next
+ * batch says so.
+ */
 interface Leaving {
   readonly id: number
   readonly name: string
@@ -53,7 +61,10 @@ export class Truth {
   readonly #onVulnerable: (broker: Broker) => void
   #leaving: Leaving[] = []
 
-  /** `onVulnerable` is called when a broker begins to lead a partition, or its ISR changes: few brokers know of that yet. */
+  /**
+   * `onVulnerable` is called when a broker begins to lead a partition, or its ISR changes: few brokers know of that
+   * yet.
+   */
   constructor(brokers: readonly Broker[], image: MetadataImage, check: Check, onVulnerable: (broker: Broker) => void) {
     this.#brokers = brokers
     this.#image = image
@@ -142,7 +153,8 @@ export class Truth {
   /** The leader has everything that is committed, unless no electable replica has. */
   #checkLeading({ id }: Broker, partition: Partition, epoch: number): void {
     const { committed, plan, name, elections, losses } = partition
-    // It may have been replaced, and not know that yet. After an unclean election the first who leads says what there is.
+    // It may have been replaced, and not know that yet. After an unclean election the first who leads says what there
+    // is.
     const state = this.stateOf(partition)
     const isOnly = eligibleOf(state).every((other) => other === id)
     const isReplaced = !isOnly && epoch < (partition.isOpen ? partition.lossEpoch : state.leaderEpoch)

@@ -1,5 +1,5 @@
-// Brokers that replicate partitions under faults, with the controller that says who leads. Brokers crash, pause and lose what was
-// not fsynced. The network loses, delays and separates. The same seed gives the same history.
+// Brokers that replicate partitions under faults, with the controller that says who leads. Brokers crash, pause and
+// lose what was not fsynced. The network loses, delays and separates. The same seed gives the same history.
 
 import { nextTurn } from '../../../src/base/lib/timers.ts'
 import { ELR_FEATURE } from '../../../src/base/model/ids.ts'
@@ -372,7 +372,10 @@ export class World implements Surroundings, ClientsHost, ControllersHost {
     }
   }
 
-  /** Without faults every partition has a leader soon, all replicas are in sync, and producers with acks=all are acknowledged. */
+  /**
+   * Without faults every partition has a leader soon, all replicas are in sync, and producers with acks=all are
+   * acknowledged.
+   */
   async #rest(): Promise<void> {
     const { truth } = this
     const deadlineMs = this.nowMs + HEALS_WITHIN_MS

@@ -1,5 +1,5 @@
-// Drives the real share coordinator over a log whose appends fail or time out, and of which a successor may have any prefix beyond the
-// committed one. Requests and responses are lost, or come late.
+// Drives the real share coordinator over a log whose appends fail or time out, and of which a successor may have any
+// prefix beyond the committed one. Requests and responses are lost, or come late.
 
 import { ANONYMOUS } from '../../../src/base/model/caller.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'

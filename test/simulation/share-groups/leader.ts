@@ -1,5 +1,5 @@
-// Drives one share partition from its load on, as a shard does. It acts only on requests, responses, appends and `deadlineMs`, so a missing
-// timer or wake-up stalls the history.
+// Drives one share partition from its load on, as a shard does. It acts only on requests, responses, appends and
+// `deadlineMs`, so a missing timer or wake-up stalls the history.
 
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { readState, writeState } from '../../../src/groups/coordinator/share/state-apis.ts'

@@ -1,6 +1,7 @@
 // Watches what leaders deliver and confirm, and what the coordinator commits. It throws at the first broken promise.
 //
-// A deposed leader may deliver what its successor has settled. So a promise binds the leader that made it, and those that load later.
+// A deposed leader may deliver what its successor has settled. So a promise binds the leader that made it, and those
+// that load later.
 
 import { AcknowledgeType } from '../../../src/base/model/acknowledge-type.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'

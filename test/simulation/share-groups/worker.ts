@@ -1,4 +1,5 @@
-// A member that fetches, works, and acknowledges in parts. It may be slow, ask a deposed leader, lose a response, or die.
+// A member that fetches, works, and acknowledges in parts. It may be slow, ask a deposed leader, lose a response, or
+// die.
 import { AcknowledgeType } from '../../../src/base/model/acknowledge-type.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import type { AcquiredRecords } from '../../../src/groups/share/contract.ts'

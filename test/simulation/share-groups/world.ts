@@ -1,5 +1,5 @@
-// One history of a share group on one partition: real share partitions and the real share coordinator, under faults. truth.ts has the
-// promises. Once the faults end, every record must be settled.
+// One history of a share group on one partition: real share partitions and the real share coordinator, under faults.
+// truth.ts has the promises. Once the faults end, every record must be settled.
 
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { initializeState } from '../../../src/groups/coordinator/share/state-apis.ts'

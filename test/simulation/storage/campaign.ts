@@ -189,7 +189,9 @@ export class Campaign {
     return this.outcome
   }
 
-  /** Lets time pass until the journals are sealed, so that damage to any of their writes can be told from a torn one. */
+  /**
+   * Lets time pass until the journals are sealed, so that damage to any of their writes can be told from a torn one.
+   */
   async #idle(node: SmallNode): Promise<void> {
     node.disk.fault = null
     const isSealed = () => node.shards.every(({ logs: { storage } }) => storage.isIdle && storage.isSealed)

@@ -101,7 +101,8 @@ function checkDamaged(
   const intact = segments.filter(({ baseOffset, drainedBytes }) => drainedBytes > 0 && !damage.segments.has(baseOffset))
   const batches = intact.flatMap(({ path }) => batchesIn(disk.bytesOf(path), path))
   const valueAt = new Map(batches.flatMap(({ offsets, values }) => offsets.map((offset, i) => [offset, values[i]])))
-  // The simulation truncates only replicas too, which nothing else does, and such a truncation may be among what is lost.
+  // The simulation truncates only replicas too, which nothing else does, and such a truncation may be among what is
+  // lost.
   if (promised.fullTruncation !== null || (topic.isTruncatedIn(0) && !topic.isFollowing)) return
   for (const [offset, { value, isPromised }] of promised.acknowledged) {
     const isDue =

@@ -24,7 +24,10 @@ export function breakDisk(disk: FakeDisk, random: () => number): void {
   }
 }
 
-/** From some moment on, only the journal's files and its manifest have room, until a random number of operations have failed. */
+/**
+ * From some moment on, only the journal's files and its manifest have room, until a random number of operations have
+ * failed.
+ */
 export function fillDisk(disk: FakeDisk, random: () => number): void {
   const from = FIRST_OPERATION + (random() % OPERATIONS)
   let left = 1 + (random() % FAILURES_MAX)

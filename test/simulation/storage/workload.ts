@@ -104,7 +104,9 @@ export class Workload {
     else await this.#send(topic, promised)
   }
 
-  /** Every partition gets records in one tick, with acks=all, so that the logs that are written once share their rounds. */
+  /**
+   * Every partition gets records in one tick, with acks=all, so that the logs that are written once share their rounds.
+   */
   async #burst(): Promise<void> {
     await this.#settle()
     for (const topic of this.#history.topics)

@@ -1,5 +1,6 @@
-// One partition's leaders write to a store that delays, fails and loses calls. Deposed leaders go on, with records that were never committed.
-// The manifest's code is the broker's. The logs are a model, in which a record is its leader epoch.
+// One partition's leaders write to a store that delays, fails and loses calls. Deposed leaders go on, with records that
+// were never committed. The manifest's code is the broker's. The logs are a model, in which a record is its leader
+// epoch.
 //
 // After every step the store must have each record from the start up to what any replica may have evicted.
 import assert from 'node:assert/strict'

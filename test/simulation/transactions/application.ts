@@ -1,5 +1,6 @@
-// An application that consumes input positions and writes records for each in a transaction, as Kafka's clients do. It uses transaction
-// version 1 or 2, whichever the cluster and the client support. Several of its processes may run at once: all but the newest are fenced.
+// An application that consumes input positions and writes records for each in a transaction, as Kafka's clients do. It
+// uses transaction version 1 or 2, whichever the cluster and the client support. Several of its processes may run at
+// once: all but the newest are fenced.
 
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../../src/base/model/ids.ts'
@@ -186,8 +187,8 @@ export class Process {
     if (random.chance(4)) await this.#sleep(this.#host.chance() * climate.timeoutMs)
     await this.#end(attempt, false)
     if (!this.#hasLost || this.#version === 2) return false
-    // An unacknowledged batch may be in the log, and then the next batch is mistaken for its duplicate. A careless client ignores that,
-    // unless a partition keeps rejecting its batches as out of order.
+    // An unacknowledged batch may be in the log, and then the next batch is mistaken for its duplicate. A careless
+    // client ignores that, unless a partition keeps rejecting its batches as out of order.
     const isCareless = this.#host.chance() < climate.carelessness
     if (isCareless && !this.#isOutOfOrder) truth.mayMix(this.#producer)
     else await this.#start(this.#producer)

@@ -1,4 +1,5 @@
-// Bugs that the simulation must find. Each patches the product's classes for one test. Those with a number were bugs in Apache Kafka.
+// Bugs that the simulation must find. Each patches the product's classes for one test. Those with a number were bugs in
+// Apache Kafka.
 
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { Markers } from '../../../src/groups/coordinator/transactions/markers.ts'

@@ -1,4 +1,5 @@
-// One broker's view of the cluster, in the shapes that the shard's classes need. Each broker learns of changes at its own time.
+// One broker's view of the cluster, in the shapes that the shard's classes need. Each broker learns of changes at its
+// own time.
 import type { MetadataImage } from '../../../src/cluster/metadata/image.ts'
 import type { PartitionImage, TopicImage } from '../../../src/cluster/metadata/topics.ts'
 import { Routes } from '../../../src/storage/shard-storage/routes.ts'

@@ -1,5 +1,5 @@
-// The simulated network, which delays messages and loses connections. A request whose connection is lost may still arrive, even long after
-// its sender has timed out.
+// The simulated network, which delays messages and loses connections. A request whose connection is lost may still
+// arrive, even long after its sender has timed out.
 import { Reader } from '../../../src/base/wire/reader.ts'
 import type { Writer } from '../../../src/base/wire/writer.ts'
 import type { Random } from '../../kit/random.ts'

@@ -1,4 +1,5 @@
-// A broker's process, assembled from the real classes that take part in transactions: one shard without disks or sockets.
+// A broker's process, assembled from the real classes that take part in transactions: one shard without disks or
+// sockets.
 
 import { loadSettings, type Settings } from '../../../src/base/config/settings.ts'
 import { topicSettings } from '../../../src/base/config/topic-configs.ts'

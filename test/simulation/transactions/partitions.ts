@@ -1,6 +1,7 @@
 // The partitions of a simulated cluster, as the controllers and the ISR know them: leader, records and high watermark.
 //
-// Followers are not simulated. A new leader has all committed records and perhaps some more. After a power cut it has what was fsynced.
+// Followers are not simulated. A new leader has all committed records and perhaps some more. After a power cut it has
+// what was fsynced.
 import { NO_BROKER } from '../../../src/base/model/ids.ts'
 import { batchBaseOffset, batchLastOffset, setBatchBaseOffset } from '../../../src/base/wire/record-batch.ts'
 import type { Random } from '../../kit/random.ts'

@@ -1,4 +1,5 @@
-// Transactions under faults, seed by seed, and bugs that it must find. More seeds: `npm run sim -- --transactions --seeds 50000`.
+// Transactions under faults, seed by seed, and bugs that it must find. More seeds: `npm run sim -- --transactions
+// --seeds 50000`.
 import { expect, test } from 'vitest'
 import { isFullTier } from '../../kit/tier.ts'
 import { testCanaries, testHistories } from '../histories.ts'

@@ -1,7 +1,8 @@
 // Checks what the applications wrote and were told against the final logs.
 //
-// An application consumes input positions 0, 1, 2 …, one in each transaction, and writes records for each. Its group's committed offset is
-// part of the transaction, so each position must be processed exactly once. Records name the attempt that they belong to.
+// An application consumes input positions 0, 1, 2 …, one in each transaction, and writes records for each. Its group's
+// committed offset is part of the transaction, so each position must be processed exactly once. Records name the
+// attempt that they belong to.
 
 import { batchIsControl, batchProducerId } from '../../../src/base/wire/record-batch.ts'
 import { RecordCursor } from '../../../src/base/wire/record-cursor.ts'
@@ -34,7 +35,10 @@ export interface Attempt {
   end: 'open' | 'aborted' | 'unknown' | 'committed'
 }
 
-/** Returns the values that read_committed consumers must get from a partition, in order. It uses neither indexes nor stable offsets. */
+/**
+ * Returns the values that read_committed consumers must get from a partition, in order. It uses neither indexes nor
+ * stable offsets.
+ */
 export function committedValues({ batches }: Partition): string[] {
   const ended = new Map<number, boolean>()
   const byOffset: string[][] = []
@@ -82,7 +86,10 @@ export class Truth {
     return attempt
   }
 
-  /** `visible` has the committed records of all partitions, and `offsets` the committed offset of each application's group. */
+  /**
+   * `visible` has the committed records of all partitions, and `offsets` the committed offset of each application's
+   * group.
+   */
   check(visible: readonly string[], offsets: readonly number[], check: Check): void {
     const seen = new Set(visible)
     check(seen.size === visible.length, () => `no record is there twice: ${duplicateOf(visible)}`)
@@ -111,7 +118,9 @@ export class Truth {
     return end === 'committed'
   }
 
-  /** In version 1 a request that comes late cannot be told from one about the next transaction: all have the same epoch. */
+  /**
+   * In version 1 a request that comes late cannot be told from one about the next transaction: all have the same epoch.
+   */
   #mayBeMixed({ version, producer }: Attempt): boolean {
     return version === 1 && this.#mixable.has(producer)
   }

@@ -1,5 +1,5 @@
-// Transactions under faults, with coordinators, partition leaders, groups and clients. Brokers crash and pause, leaders change, messages
-// are delayed or lost, and clients switch transaction versions. The same seed gives the same history.
+// Transactions under faults, with coordinators, partition leaders, groups and clients. Brokers crash and pause, leaders
+// change, messages are delayed or lost, and clients switch transaction versions. The same seed gives the same history.
 
 import { nextTurn } from '../../../src/base/lib/timers.ts'
 import { coordinatorPartition } from '../../../src/base/model/coordinator-partition.ts'
@@ -373,7 +373,10 @@ export class World implements Surroundings, NetworkHost, ApplicationHost, Reader
 
   // --- the end ------------------------------------------------------------------------------------------------------
 
-  /** Every transaction must end within its timeout plus the time that a coordinator needs to notice. Time with a fault does not count. */
+  /**
+   * Every transaction must end within its timeout plus the time that a coordinator needs to notice. Time with a fault
+   * does not count.
+   */
   #checkOpen(): void {
     const { timeoutMs } = this.climate
     const isCalm = this.partitions.every(({ isLed, isStalled }) => isLed && !isStalled) && !this.#isDisturbed()

@@ -1,4 +1,5 @@
-// Batches as the leader of a compacted topic has them: with offsets and epochs assigned, and with fewer records than offsets.
+// Batches as the leader of a compacted topic has them: with offsets and epochs assigned, and with fewer records than
+// offsets.
 import {
   BATCH_CRC_FROM,
   BATCH_HEADER_BYTES,

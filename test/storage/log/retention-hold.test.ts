@@ -10,7 +10,10 @@ function stage({ bytes = NEVER, ms = NEVER, segments = 5 } = {}) {
   const retentionHold = { groups: ['slow'], bytes, ms }
   const log = logOf({ retentionMs: 50, retentionHold }, new Array(segments).fill([100, 1000]))
   const hold = new RetentionHold(log)
-  /** Runs one retention check, and deletes what it releases. Returns the number of those segments, and their unread bytes. */
+  /**
+   * Runs one retention check, and deletes what it releases. Returns the number of those segments, and their unread
+   * bytes.
+   */
   const look = (nowMs: number): [count: number, unreadBytes: number] => {
     const { count, unreadBytes } = hold.release(expiredCount(log, OLD), nowMs)
     if (count === log.segments.length) log.roll()

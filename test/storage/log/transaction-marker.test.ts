@@ -65,8 +65,8 @@ test('a coordinator is fenced by a newer one, and an impossible coordinator epoc
     })
   expect([2, 3, 4].map((epoch) => errorOf(1, epoch, 3))).toEqual([TransactionCoordinatorFenced, None, InvalidRequest])
   expect([2, 3, 4].map((epoch) => errorOf(2, epoch, 3))).toEqual([None, None, InvalidRequest])
-  // Apache Kafka has accepted an epoch that the metadata does not know. Both its tool, with that epoch, and real coordinators can write
-  // markers.
+  // Apache Kafka has accepted an epoch that the metadata does not know. Both its tool, with that epoch, and real
+  // coordinators can write markers.
   expect([0, 2, 3, 4].map((epoch) => errorOf(1, epoch, 2))).toEqual([None, None, None, InvalidRequest])
 })
 

@@ -1,5 +1,5 @@
-// Batches of transactions, from a script: `p1@5` is a record of producer 1 with epoch 5, `p1+` commits, `p1-` aborts, and `r`
-// is a record outside any transaction. Each takes one offset.
+// Batches of transactions, from a script: `p1@5` is a record of producer 1 with epoch 5, `p1+` commits, `p1-` aborts,
+// and `r` is a record outside any transaction. Each takes one offset.
 
 import { setBatchBaseOffset, TRANSACTIONAL } from '../../../src/base/wire/record-batch.ts'
 import { RecordBatchBuilder } from '../../../src/base/wire/record-batch-builder.ts'

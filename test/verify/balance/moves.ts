@@ -15,7 +15,10 @@ const isMoving = ({ runningCount }: Balance) => runningCount > 0
 const isQuiet = ({ runningCount, waitingCount, brokers }: Balance) =>
   runningCount + waitingCount === 0 && brokers.every(({ state }) => state !== 'recovering')
 
-/** Returns each broker's traffic as a share of the mean, by the metadata and the known load. A leader sends to its followers. */
+/**
+ * Returns each broker's traffic as a share of the mean, by the metadata and the known load. A leader sends to its
+ * followers.
+ */
 async function sharesOf(site: Site, isHot = (_: number) => true): Promise<number[]> {
   const hot = (await site.partitions()).filter((_, i) => isHot(i))
   const loads = site.brokers.map((id) =>

@@ -1,5 +1,6 @@
-// Each client produces numbered records while first a leader is killed, and then the coordinator of its group. In the end all records
-// are there, in order, and once if the client is idempotent. Its group has consumed them all, and has lost no committed offset.
+// Each client produces numbered records while first a leader is killed, and then the coordinator of its group. In the
+// end all records are there, in order, and once if the client is idempotent. Its group has consumed them all, and has
+// lost no committed offset.
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { InstalledClient } from '../../../scripts/clients/lib/client.ts'
 import { ClientHistory } from '../../kit/client-history.ts'

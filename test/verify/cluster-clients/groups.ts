@@ -1,5 +1,5 @@
-// Each group finds its coordinator through any node, even while __consumer_offsets must still be created. Its next member connects to
-// another node, and resumes at the committed offsets.
+// Each group finds its coordinator through any node, even while __consumer_offsets must still be created. Its next
+// member connects to another node, and resumes at the committed offsets.
 
 import type { InstalledClient } from '../../../scripts/clients/lib/client.ts'
 import { checkGroup } from '../../../scripts/clients/lib/group-check.ts'

@@ -1,4 +1,5 @@
-// Runs Apache Kafka's tools for replicas on a millrace cluster, and compares their output with what `--maker kafka` has recorded.
+// Runs Apache Kafka's tools for replicas on a millrace cluster, and compares their output with what `--maker kafka` has
+// recorded.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -121,7 +122,8 @@ async function play(directory: string, isKafka: boolean, onRun: (run: Run) => vo
     await cluster.kill(THIRD)
     await waitFor('the partition is offline', async () => (await leadersBy(cluster, FIRST, 'risky'))[0] === -1)
     await cluster.start(SECOND)
-    // The other topics differ: a killed millrace broker has lost no record, so it is eligible where Apache Kafka's is not.
+    // The other topics differ: a killed millrace broker has lost no record, so it is eligible where Apache Kafka's is
+    // not.
     const show = (text: string) => text.match(/^.*risky.*$/gm)?.join('\n') ?? ''
     for (const filter of ['unavailable', 'under-min-isr']) {
       await run('topics', ['--describe', `--${filter}-partitions`, '--exclude-internal'], show)

@@ -1,4 +1,5 @@
-// Clients with stale metadata, or on a node with stale metadata, get the same errors as from Apache Kafka, refresh, and continue.
+// Clients with stale metadata, or on a node with stale metadata, get the same errors as from Apache Kafka, refresh, and
+// continue.
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { InstalledClient } from '../../../scripts/clients/lib/client.ts'
 import { Ledger } from '../../../scripts/clients/lib/ledger.ts'
@@ -19,7 +20,10 @@ const FEED_INTERVAL_MS = 50
 const LINES_AT_ONCE = 10
 const LINES_MAX = 1_000_000
 
-/** kafkajs requests metadata only from nodes that it is connected to. So it continues once its node is current, as on Apache Kafka. */
+/**
+ * kafkajs requests metadata only from nodes that it is connected to. So it continues once its node is current, as on
+ * Apache Kafka.
+ */
 const staysOnItsNode = ({ key }: InstalledClient) => key === 'kafkajs'
 /** franz-go fails the buffered records of a recreated topic, and leaves the retry to its user. */
 const failsOnNewTopicId = ({ key }: InstalledClient) => key === 'franz-go'

@@ -1,4 +1,5 @@
-// Apache Kafka's command line tools describe a cluster and change it, and they print the reason when a request is rejected.
+// Apache Kafka's command line tools describe a cluster and change it, and they print the reason when a request is
+// rejected.
 import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { ToolRuns } from '../../../scripts/clients/lib/tool-runs.ts'

@@ -1,4 +1,5 @@
-// Through each node, each client auto-creates a topic, produces numbered records with keys, and consumes them all in order.
+// Through each node, each client auto-creates a topic, produces numbered records with keys, and consumes them all in
+// order.
 import assert from 'node:assert/strict'
 import { startCluster } from '../../kit/cluster.ts'
 import { leadersBy } from '../lib/cluster-admin.ts'

@@ -32,7 +32,10 @@ export interface Job {
 }
 
 export interface Cleaned {
-  /** The clean offset after each pass, and then the end offset that the cleaner itself would have chosen for the last pass. */
+  /**
+   * The clean offset after each pass, and then the end offset that the cleaner itself would have chosen for the last
+   * pass.
+   */
   readonly offsets: number[]
   readonly elapsedMs: number
   readonly cpuMs: number

@@ -1,5 +1,5 @@
-// Writes seeded random logs with all that compaction must handle: few keys, tombstones, records without a key, idempotent producers,
-// committed, aborted and open transactions, and batches of several sizes and codecs.
+// Writes seeded random logs with all that compaction must handle: few keys, tombstones, records without a key,
+// idempotent producers, committed, aborted and open transactions, and batches of several sizes and codecs.
 
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -108,7 +108,10 @@ export function writeRandomLog(directory: string, random: () => number, startMs:
   }
 }
 
-/** Writes four segments, the last one short. Records have about 200 bytes, batches 100 records, and each key occurs about ten times. */
+/**
+ * Writes four segments, the last one short. Records have about 200 bytes, batches 100 records, and each key occurs
+ * about ten times.
+ */
 export function writeLargeLog(directory: string, random: () => number, startMs: number, bytes: number): WrittenLog {
   const keys = Math.ceil(bytes / 2200)
   const segmentBytes = Math.ceil(bytes / 3)

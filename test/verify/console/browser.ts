@@ -1,4 +1,5 @@
-// Chromium, driven by playwright-core. That package is installed into the cache, so the types of what is used are declared here.
+// Chromium, driven by playwright-core. That package is installed into the cache, so the types of what is used are
+// declared here.
 import { writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'

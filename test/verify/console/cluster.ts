@@ -1,4 +1,5 @@
-// Checks the views of brokers, load, groups, users and ACLs on three secured nodes. Pictures of them go into the part's directory.
+// Checks the views of brokers, load, groups, users and ACLs on three secured nodes. Pictures of them go into the part's
+// directory.
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Operation, ResourceType } from '../../../src/base/model/acl.ts'

@@ -1,4 +1,5 @@
-// Checks the views of records on three secured nodes: search, tail, transactions, the JSON tree, produce, replay, export and ACLs.
+// Checks the views of records on three secured nodes: search, tail, transactions, the JSON tree, produce, replay,
+// export and ACLs.
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,5 @@
-// Does the console show subjects, the difference between versions and decoded records, and keep the text of schemas as text?
+// Does the console show subjects, the difference between versions and decoded records, and keep the text of schemas as
+// text?
 import { join } from 'node:path'
 import { withSchemaId } from '../../../src/base/wire/schema-id.ts'
 import { produceRecords } from '../../../src/client/records.ts'

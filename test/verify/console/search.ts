@@ -86,7 +86,9 @@ export async function checkSearch(secured: Secured, small: boolean): Promise<voi
   }
 }
 
-/** Each partition has a codec of its own. The value is in the oldest batch, which a search from the newest reaches last. */
+/**
+ * Each partition has a codec of its own. The value is in the oldest batch, which a search from the newest reaches last.
+ */
 async function fillHaystack(leaders: readonly Client[], records: number): Promise<void> {
   const batchWith = (note: string, codec: number) => {
     const orders = Array.from({ length: BATCH_RECORDS }, (_, i) => ({

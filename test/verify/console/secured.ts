@@ -20,7 +20,10 @@ export interface Secured extends Report {
   logIn(user: User, options?: Partial<PageOptions> & { readonly root?: string }): Promise<UserTab>
 }
 
-/** Runs `body` on a new cluster, and checks that no page has thrown an error, opened an alert or broken its security policy. */
+/**
+ * Runs `body` on a new cluster, and checks that no page has thrown an error, opened an alert or broken its security
+ * policy.
+ */
 export async function withSecured(
   browser: Browser,
   report: Report,

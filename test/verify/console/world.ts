@@ -1,5 +1,5 @@
-// The data for the console: 2,000 topics, a steady load, and two groups, one of which lags. Everything that a client can name has HTML and
-// control characters in it.
+// The data for the console: 2,000 topics, a steady load, and two groups, one of which lags. Everything that a client
+// can name has HTML and control characters in it.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { apis, produceRecords } from '../../../src/apps/node-api/index.ts'
 import { ZERO_UUID } from '../../../src/base/model/uuid.ts'
@@ -49,7 +49,10 @@ export async function fillWorld(port: number): Promise<void> {
   client.close()
 }
 
-/** Until the signal aborts, it produces orders, commits 60 % of them for `billing`, and keeps a member in the group with HTML in its name. */
+/**
+ * Until the signal aborts, it produces orders, commits 60 % of them for `billing`, and keeps a member in the group with
+ * HTML in its name.
+ */
 export async function keepBusy(port: number, signal: AbortSignal): Promise<void> {
   const producer = await connect({ port }, { clientId: 'shop' })
   const billing = await join(port, LAGGING, 'billing-7', BUSY_TOPIC)

@@ -1,4 +1,5 @@
-// Java consumers convert their groups in both directions, at many moments of a rebalance. Apache Kafka's faults are shown, and not judged.
+// Java consumers convert their groups in both directions, at many moments of a rebalance. Apache Kafka's faults are
+// shown, and not judged.
 
 import { openBroker } from '../../../scripts/clients/lib/brokers.ts'
 import { javaCommand } from '../../../scripts/clients/lib/java.ts'

@@ -1,5 +1,5 @@
-// Apache Kafka stops while a classic, a consumer and a streams group run. millrace takes over its directory and its port, and then Kafka
-// again. The members keep running, and must not notice more than a restart.
+// Apache Kafka stops while a classic, a consumer and a streams group run. millrace takes over its directory and its
+// port, and then Kafka again. The members keep running, and must not notice more than a restart.
 import { join } from 'node:path'
 import { installClient } from '../../../scripts/clients/lib/client.ts'
 import { Member } from '../../../scripts/clients/lib/member.ts'
@@ -34,7 +34,8 @@ export async function directoryMoves({ directory: parent, check }: Report): Prom
   const consumers: ScriptedMember[] = []
   const streams: ScriptedMember[] = []
   const scripted = () => [...consumers, ...streams]
-  // A classic leader asks for a rebalance whenever it sees its only broker come back. Had a member been forgotten, it would report a loss.
+  // A classic leader asks for a rebalance whenever it sees its only broker come back. Had a member been forgotten, it
+  // would report a loss.
   const classicStates = () =>
     classic.map(({ owned, history }) => [[...owned].sort(), history.filter(({ event }) => event === 'lost')])
   const states = () => JSON.stringify([scripted().map(({ epoch, owned }) => [epoch, owned]), classicStates()])

@@ -1,5 +1,5 @@
-// Each client that has the consumer protocol shares a topic among three members, which join, leave and are killed. During each rebalance
-// the coordinator is killed too.
+// Each client that has the consumer protocol shares a topic among three members, which join, leave and are killed.
+// During each rebalance the coordinator is killed too.
 
 import { installClient } from '../../../scripts/clients/lib/client.ts'
 import { checkGroup, SHORT_SESSIONS } from '../../../scripts/clients/lib/group-check.ts'

@@ -1,4 +1,5 @@
-// The coordinator of a live group moves between a broker of Apache Kafka and one of millrace, and a member joins after every second move.
+// The coordinator of a live group moves between a broker of Apache Kafka and one of millrace, and a member joins after
+// every second move.
 
 import { SHORT_SESSIONS } from '../../../scripts/clients/lib/group-check.ts'
 import { consumerGroupDescribeApi } from '../../../src/base/wire/generated/69-consumer-group-describe.ts'

@@ -1,5 +1,6 @@
-// Sends the same random requests to both brokers, to consumer groups and streams groups in turn. All consumers are static and use the
-// range assignor, so that both compute the same targets, and epochs and assignments can be compared too. Two of the members compete for one instance id.
+// Sends the same random requests to both brokers, to consumer groups and streams groups in turn. All consumers are
+// static and use the range assignor, so that both compute the same targets, and epochs and assignments can be compared
+// too. Two of the members compete for one instance id.
 
 import { openBroker } from '../../../scripts/clients/lib/brokers.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'

@@ -1,4 +1,5 @@
-// Random requests of streams groups. A group has two members and one task, so that any sticky assignor computes the same targets.
+// Random requests of streams groups. A group has two members and one task, so that any sticky assignor computes the
+// same targets.
 import { streamsGroupHeartbeatApi, type TaskIds } from '../../../src/base/wire/generated/88-streams-group-heartbeat.ts'
 import { streamsGroupDescribeApi } from '../../../src/base/wire/generated/89-streams-group-describe.ts'
 import type { Client } from '../../kit/client.ts'
@@ -14,7 +15,10 @@ const topologyOf = (source: string, changelog: string, epoch = 1) => ({
   subtopologies: [subtopology('0', { sourceTopics: [source], stateChangelogTopics: [internal(changelog)] })],
 })
 const USUAL = topologyOf('clicks', 'clicks-log')
-/** An older one, one with a missing source, one with a changelog of another size, and two with names that are not allowed. */
+/**
+ * An older one, one with a missing source, one with a changelog of another size, and two with names that are not
+ * allowed.
+ */
 const OTHERS = [
   topologyOf('clicks', 'clicks-log', 0),
   topologyOf('missing', 'clicks-log'),

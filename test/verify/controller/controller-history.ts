@@ -1,5 +1,5 @@
-// Generates a random history for a pair of controllers. Brokers register, shut down, miss heartbeats and lose log directories. Leaders change
-// their ISRs, partitions are reassigned, and configs and features change.
+// Generates a random history for a pair of controllers. Brokers register, shut down, miss heartbeats and lose log
+// directories. Leaders change their ISRs, partitions are reassigned, and configs and features change.
 
 import { randomUuid } from '../../../src/base/model/uuid.ts'
 import { createTopicsCodec } from '../../../src/base/wire/generated/19-create-topics.ts'
@@ -148,8 +148,8 @@ export class ControllerHistory extends Choices {
   async #heartbeat(brokerId: number, { offlineLogDirs, cordonedLogDirs, ...fields }: Heartbeat) {
     const broker = this.#image.brokers.get(brokerId)
     const { logDirs = [] } = broker ?? {}
-    // One heartbeat may report a failed directory and request unfencing. Kafka then does both at once, whereas millrace unfences the broker
-    // with the next heartbeat.
+    // One heartbeat may report a failed directory and request unfencing. Kafka then does both at once, whereas millrace
+    // unfences the broker with the next heartbeat.
     const loses = offlineLogDirs !== undefined && broker?.fenced === false && logDirs.length > 1
     // A broker in controlled shutdown keeps requesting it.
     if (broker?.inControlledShutdown) fields = { wantShutDown: true }
@@ -323,8 +323,9 @@ export class ControllerHistory extends Choices {
 }
 
 /**
- * Kafka leaves `addingReplicas` and `removingReplicas` unchanged if a later reassignment adds or removes nothing. It then removes replicas that
- * should stay, and waits for some that should go. millrace follows the later reassignment alone, so such requests are not generated.
+ * Kafka leaves `addingReplicas` and `removingReplicas` unchanged if a later reassignment adds or removes nothing. It
+ * then removes replicas that should stay, and waits for some that should go. millrace follows the later reassignment
+ * alone, so such requests are not generated.
  */
 function confusesKafka(
   {

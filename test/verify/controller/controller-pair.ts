@@ -26,9 +26,10 @@ type Records = readonly AnyMetadataRecord[]
 export class Difference extends Error {}
 
 /**
- * The history has hit a known fault of Kafka's controller, after which nothing can be compared. Kafka's classes have thrown an unexpected
- * exception, or have mishandled the ELR (KIP-966): it keeps a replica that was reassigned away or has lost its directory, it is used after it
- * was cleared, or it is cleared for an offline partition, which then stays offline. Or it has elected the partial copy of a reassignment.
+ * The history has hit a known fault of Kafka's controller, after which nothing can be compared. Kafka's classes have
+ * thrown an unexpected exception, or have mishandled the ELR (KIP-966): it keeps a replica that was reassigned away or
+ * has lost its directory, it is used after it was cleared, or it is cleared for an offline partition, which then stays
+ * offline. Or it has elected the partial copy of a reassignment.
  */
 export class KafkaFails extends Error {}
 
@@ -86,7 +87,10 @@ export class ControllerPair {
     this.controller = new Controller(settings, 1, image.copy(), records.length, 0)
   }
 
-  /** Sends a request to both, and resolves to the records. New topics get the `ids`. With `compares` false only records and errors must match. */
+  /**
+   * Sends a request to both, and resolves to the records. New topics get the `ids`. With `compares` false only records
+   * and errors must match.
+   */
   async call<Request, Response>(
     codec: Codec<Request, Response>,
     version: number,
@@ -105,7 +109,8 @@ export class ControllerPair {
       ...ids,
     )
     if (theirs.error?.startsWith('FAILS')) throw new KafkaFails(theirs.error)
-    // Only Kafka refuses a reassignment that keeps a replica on a cordoned broker. The history goes on if the request has changed nothing.
+    // Only Kafka refuses a reassignment that keeps a replica on a cordoned broker. The history goes on if the request
+    // has changed nothing.
     if (
       codec.name === 'AlterPartitionReassignments' &&
       Buffer.from(theirs.response ?? []).includes('but all its log directories are cordoned')
@@ -181,7 +186,9 @@ export class ControllerPair {
     }
   }
 
-  /** Placement is random, so only the leader's rack, the number of racks and the number of fenced replicas are compared. */
+  /**
+   * Placement is random, so only the leader's rack, the number of racks and the number of fenced replicas are compared.
+   */
   async comparePlacements(factor: number): Promise<void> {
     this.step = `place ${factor}`
     const kindOf = (replicas: readonly number[]) => {
@@ -233,7 +240,8 @@ export class ControllerPair {
     // Kafka fences a fenced broker again.
     const isRepeated = (record: AnyMetadataRecord) =>
       record.type === 'BrokerRegistrationChangeRecord' && record.fenced === FENCE && fenced.includes(record.brokerId)
-    // With the ELR feature Kafka also stores the default of min.insync.replicas, which would override the brokers' static configs.
+    // With the ELR feature Kafka also stores the default of min.insync.replicas, which would override the brokers'
+    // static configs.
     const isDefault = (record: AnyMetadataRecord) =>
       has(theirs, 'FeatureLevelRecord') &&
       record.type === 'ConfigRecord' &&
@@ -251,7 +259,10 @@ export class ControllerPair {
     throw new Difference(`records\n    theirs ${only(expected, found)}\n    ours   ${only(found, expected)}`)
   }
 
-  /** Kafka's controller lets a broker with several log directories choose one (KIP-858), whereas millrace's chooses for it. */
+  /**
+   * Kafka's controller lets a broker with several log directories choose one (KIP-858), whereas millrace's chooses for
+   * it.
+   */
   #textOf(record: AnyMetadataRecord): string {
     if (!('directories' in record) || record.directories === null) return canonical(record)
     const replicas = record.replicas ?? this.#partitionOf(record).replicas

@@ -1,4 +1,5 @@
-// Crashes a loaded broker at random moments, again and again on the same data directory, and checks all data after each restart.
+// Crashes a loaded broker at random moments, again and again on the same data directory, and checks all data after each
+// restart.
 import { type BrokerOptions, type BrokerProcess, startBroker } from '../../kit/broker-process.ts'
 import { Client } from '../../kit/client.ts'
 import { until } from '../../kit/until.ts'

@@ -1,9 +1,10 @@
 // Producers of numbered batches. After each crash of the broker these invariants must hold:
 //
-//   offsets   Every partition has all offsets from its log start on, in whole batches. Nothing that was read once is missing, and the
-//             log start offset never decreases.
+//   offsets   Every partition has all offsets from its log start on, in whole batches. Nothing that was read once is
+//             missing, and the log start offset never decreases.
 //   kept      Every acknowledged batch is at the offset that its response named.
-//   order     A plain producer's batches appear at most once, in the order of sending. It does not retry those in flight at a crash.
+//   order     A plain producer's batches appear at most once, in the order of sending. It does not retry those in
+//             flight at a crash.
 //   once      An idempotent producer's batches appear exactly once.
 //
 // In a compacted topic a batch may be missing if a later batch of the same producer has the same keys.
@@ -123,7 +124,10 @@ export class Producers implements Workload {
   }
 }
 
-/** Sends numbered batches to one partition. A value begins with the producer's id, the batch's number and the record's index. */
+/**
+ * Sends numbered batches to one partition. A value begins with the producer's id, the batch's number and the record's
+ * index.
+ */
 class Producer {
   readonly id: number
   readonly topic: Topic

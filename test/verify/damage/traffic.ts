@@ -96,8 +96,8 @@ export class Traffic {
   }
 
   /**
-   * Rejects unless the node serves exactly the acknowledged records of the topic, each at its offset, and the group has its
-   * offset. A single node may lack those that it has named.
+   * Rejects unless the node serves exactly the acknowledged records of the topic, each at its offset, and the group has
+   * its offset. A single node may lack those that it has named.
    */
   async requireWhole(id: number, topic: string): Promise<void> {
     const found = await this.#cluster.withClient(id, (client) => recordsIn(client, topic, this.#connectionCount === 0))

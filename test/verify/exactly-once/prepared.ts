@@ -1,7 +1,7 @@
 // Kills a node while one of its transactions is in PrepareCommit or PrepareAbort, before the last marker is written.
 //
-// On a single node that state lasts for one fsync, so a request to the coordinator usually comes too late. A long-polling fetch from
-// `__transaction_state` sees it in time.
+// On a single node that state lasts for one fsync, so a request to the coordinator usually comes too late. A
+// long-polling fetch from `__transaction_state` sees it in time.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { LATEST } from '../../../src/base/model/offset-marks.ts'
@@ -46,8 +46,8 @@ export class PreparedKills {
   }
 
   /**
-   * Counts the kills that fell between a Prepare record and its Complete record. The coordinator writes that after the last marker; one that
-   * did not get so far sends all markers again.
+   * Counts the kills that fell between a Prepare record and its Complete record. The coordinator writes that after the
+   * last marker; one that did not get so far sends all markers again.
    */
   async count() {
     const endings = await this.#endings()
@@ -91,7 +91,10 @@ export class PreparedKills {
   }
 }
 
-/** Resolves to the leader and the transactional ids of the partition's next Prepare records. Never resolves if the leader is gone. */
+/**
+ * Resolves to the leader and the transactional ids of the partition's next Prepare records. Never resolves if the
+ * leader is gone.
+ */
 async function nextPrepared({ id, partition, client }: { id: number; partition: number; client: Client }) {
   try {
     const topics = [

@@ -1,4 +1,5 @@
-// Producers with acks=1 that never retry. They fill journals and segments, and leave each former leader with records to truncate.
+// Producers with acks=1 that never retry. They fill journals and segments, and leave each former leader with records to
+// truncate.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { produce } from '../../kit/client.ts'
 import type { Cluster } from '../../kit/cluster.ts'
@@ -23,7 +24,9 @@ export const BULK_SETTINGS = {
   'log.cleaner.backoff.ms': 1000,
 }
 
-/** Creates the topics and starts. Resolves to a function that stops the load, and resolves to the acknowledged bytes. */
+/**
+ * Creates the topics and starts. Resolves to a function that stops the load, and resolves to the acknowledged bytes.
+ */
 export async function startBulk(
   cluster: Cluster,
   random: () => number,

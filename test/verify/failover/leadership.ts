@@ -1,6 +1,7 @@
 // Tracks the leader of one partition and the connections of one client, as Apache Kafka's Java client does.
 //
-// Metadata requests back off while their responses bring nothing new. A leader that a produce response names (KIP-951) counts at once.
+// Metadata requests back off while their responses bring nothing new. A leader that a produce response names (KIP-951)
+// counts at once.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Client, metadata } from '../../kit/client.ts'
 import type { Cluster } from '../../kit/cluster.ts'
@@ -58,7 +59,10 @@ export class Leadership {
     this.#isStale = false
   }
 
-  /** Resolves to a connection to the leader, or to null once `isOver`. It tries the last known leader while metadata is refreshed. */
+  /**
+   * Resolves to a connection to the leader, or to null once `isOver`. It tries the last known leader while metadata is
+   * refreshed.
+   */
   async connect(isOver: () => boolean): Promise<Client | null> {
     while (!isOver()) {
       const id = this.leaderId

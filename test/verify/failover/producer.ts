@@ -1,5 +1,6 @@
-// An idempotent producer for one partition that behaves as Apache Kafka's Java producer: it retries a batch with the same sequence
-// number until it is acknowledged. After a failure it sends one batch at a time, the oldest first, until all that failed are through.
+// An idempotent producer for one partition that behaves as Apache Kafka's Java producer: it retries a batch with the
+// same sequence number until it is acknowledged. After a failure it sends one batch at a time, the oldest first, until
+// all that failed are through.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { ProduceResponse, produceApi, readProduceResponse } from '../../../src/base/wire/generated/00-produce.ts'

@@ -1,4 +1,5 @@
-// A consumer that is assigned one partition. It keeps its position while leaders change, as Apache Kafka's Java consumer does.
+// A consumer that is assigned one partition. It keeps its position while leaders change, as Apache Kafka's Java
+// consumer does.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { forEachRecord } from '../../kit/batches.ts'

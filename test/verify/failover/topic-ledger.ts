@@ -1,5 +1,5 @@
-// Admin clients that create, alter and delete topics while nodes fail. Every acknowledged change must be on every node afterwards.
-// A topic is left alone after a request with an unknown outcome, since both outcomes are correct.
+// Admin clients that create, alter and delete topics while nodes fail. Every acknowledged change must be on every node
+// afterwards. A topic is left alone after a request with an unknown outcome, since both outcomes are correct.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import * as apis from '../../../src/client/apis.ts'

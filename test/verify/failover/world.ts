@@ -1,4 +1,5 @@
-// Three nodes, topics with replication factor 3, and clients that produce and consume all the time. `end` checks their history.
+// Three nodes, topics with replication factor 3, and clients that produce and consume all the time. `end` checks their
+// history.
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Client } from '../../../src/client/client.ts'
 import { createTopics, electPreferredLeaders, metadataOf } from '../../kit/admin.ts'

@@ -1,4 +1,5 @@
-// Brokers that run one after another in one child process. A start takes 20 ms there, a tenth of what a new process takes.
+// Brokers that run one after another in one child process. A start takes 20 ms there, a tenth of what a new process
+// takes.
 import { type ChildProcess, fork } from 'node:child_process'
 import { cpSync, renameSync, rmSync } from 'node:fs'
 import type { BrokerOptions, BrokerProcess } from '../../kit/broker-process.ts'
@@ -78,7 +79,10 @@ class EmbeddedBroker implements AnyBroker {
     return this.#brokers.call(false).then(() => this.onExit(0), this.#fail)
   }
 
-  /** Replaces the directory with a copy that was taken while the process was suspended, which is what kill -9 would leave. */
+  /**
+   * Replaces the directory with a copy that was taken while the process was suspended, which is what kill -9 would
+   * leave.
+   */
   async kill(): Promise<void> {
     await this.#started.catch(() => undefined)
     if (!this.isRunning) return

@@ -1,5 +1,5 @@
-// The process behind embedded-brokers.ts. Each message closes the running broker, and starts another if it has options. The result has the
-// port or an error. A broker that fails later is closed and then reported.
+// The process behind embedded-brokers.ts. Each message closes the running broker, and starts another if it has options.
+// The result has the port or an error. A broker that fails later is closed and then reported.
 import { Broker } from '../../../dist/index.js'
 
 let running = null

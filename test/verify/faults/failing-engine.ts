@@ -1,5 +1,5 @@
-// The program of fail-engine.ts. It opens one engine after another, each in a new directory, with a fault on the n-th system call that
-// changes the disk. It prints an `Outcome` for each fault as a line of JSON.
+// The program of fail-engine.ts. It opens one engine after another, each in a new directory, with a fault on the n-th
+// system call that changes the disk. It prints an `Outcome` for each fault as a line of JSON.
 //
 //   failing-engine.ts DIRECTORY EIO|ENOSPC SHARDS STEP      with the environment of a DiskFaults
 import { rmSync } from 'node:fs'

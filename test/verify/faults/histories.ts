@@ -1,4 +1,5 @@
-// Short histories of a broker. Each makes a few of the system calls that change its disk, so that a fault can hit every one of them.
+// Short histories of a broker. Each makes a few of the system calls that change its disk, so that a fault can hit every
+// one of them.
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Ledger } from './ledger.ts'
 

@@ -90,7 +90,10 @@ export class Ledger {
     return null
   }
 
-  /** Compares the client's broker with the ledger, which thereby learns the unknown outcomes. Resolves to what is wrong, or null. */
+  /**
+   * Compares the client's broker with the ledger, which thereby learns the unknown outcomes. Resolves to what is wrong,
+   * or null.
+   */
   async findDamage(client: kit.Client): Promise<string | null> {
     this.client = client
     for (const [name, topic] of this.#topics) {

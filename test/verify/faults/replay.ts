@@ -77,8 +77,8 @@ export class Replay {
   }
 
   /**
-   * Starts two brokers in turn on the directory. Each must match the ledger and accept more records; the first is killed and the second
-   * stopped. Resolves to what is wrong, or to null after removing the directory.
+   * Starts two brokers in turn on the directory. Each must match the ledger and accept more records; the first is
+   * killed and the second stopped. Resolves to what is wrong, or to null after removing the directory.
    */
   async findDamage(ledger: Ledger, directory: string): Promise<string | null> {
     try {

@@ -1,4 +1,5 @@
-// Changes a cluster with the command, as an operator does, while a producer and a consumer group of the Java client use it.
+// Changes a cluster with the command, as an operator does, while a producer and a consumer group of the Java client use
+// it.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'

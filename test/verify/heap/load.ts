@@ -1,4 +1,5 @@
-// Loads that cost the client little: each request is encoded once and sent many times, and responses are counted without being decoded.
+// Loads that cost the client little: each request is encoded once and sent many times, and responses are counted
+// without being decoded.
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { produceApi } from '../../../src/base/wire/generated/00-produce.ts'

@@ -1,5 +1,5 @@
-// A preload for a broker. After SIGUSR2 each worker thread samples its allocations, including objects that are collected later, and
-// writes the profile when it exits.
+// A preload for a broker. After SIGUSR2 each worker thread samples its allocations, including objects that are
+// collected later, and writes the profile when it exits.
 const { writeFileSync } = require('node:fs')
 const { Session } = require('node:inspector')
 const { join } = require('node:path')

@@ -1,5 +1,5 @@
-// Malformed frames: noise, wrong lengths and counts, and valid requests of every API and version with something corrupted. The same seed
-// gives the same frames.
+// Malformed frames: noise, wrong lengths and counts, and valid requests of every API and version with something
+// corrupted. The same seed gives the same frames.
 import { readFileSync } from 'node:fs'
 import { apis, requestHeaderVersion } from '../../../src/base/wire/generated/apis.ts'
 import { requestFrame, type WriteBody } from '../../../src/client/frames.ts'

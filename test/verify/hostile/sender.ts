@@ -1,5 +1,5 @@
-// The process that sends the load of hostile.ts to a broker on this machine, so that its work does not delay the healthy client. Each
-// message from the parent is an `Order`, and gets a `Result`.
+// The process that sends the load of hostile.ts to a broker on this machine, so that its work does not delay the
+// healthy client. Each message from the parent is an `Order`, and gets a `Result`.
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -27,7 +27,10 @@ const held: Link[] = []
 let connectionCount = 0
 
 const ORDERS = {
-  /** Sends several bad frames on each connection. Some connections are half-closed, some end within a frame, and some do not read. */
+  /**
+   * Sends several bad frames on each connection. Some connections are half-closed, some end within a frame, and some do
+   * not read.
+   */
   hostile: ({ port, count }: Load) =>
     paced(
       count,

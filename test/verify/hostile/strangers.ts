@@ -1,4 +1,5 @@
-// The process that opens the many connections of secure-hostile.ts, so that the healthy client does not wait for its event loop.
+// The process that opens the many connections of secure-hostile.ts, so that the healthy client does not wait for its
+// event loop.
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { Duplex } from 'node:stream'

@@ -78,7 +78,10 @@ export async function growth(hosts: Hosts): Promise<void> {
   hosts.report.check((await client.shell(consume)) === hosts.sample(1), 'its group continues without the first node')
 }
 
-/** Runs a section of docs/backup.md. All nodes stop before any directory is touched, and none starts before all are done. */
+/**
+ * Runs a section of docs/backup.md. All nodes stop before any directory is touched, and none starts before all are
+ * done.
+ */
 async function onAllNodes(hosts: Hosts, section: string): Promise<void> {
   const lines = new Page('docs/backup.md').lines(section)
   for (const host of hosts.nodes) await host.type(lines[0]!)

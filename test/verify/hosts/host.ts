@@ -12,7 +12,10 @@ const KAFKA_TOOLS = {
   'kafka-storage.sh': 'kafka.tools.StorageTool',
 }
 
-/** There is no ssh: the files go to the folder that the last argument's host has as /etc/millrace. `$0` is the hosts' shared folder. */
+/**
+ * There is no ssh: the files go to the folder that the last argument's host has as /etc/millrace. `$0` is the hosts'
+ * shared folder.
+ */
 const RSYNC = `to=\${!#}; cp -p --remove-destination $(find "\${@:2:$#-2}" -type f) "$0/\${to%%:*}/config"`
 
 export class Host extends Terminal {
@@ -21,7 +24,10 @@ export class Host extends Terminal {
   readonly #shared: string
   readonly #prefix: readonly string[]
 
-  /** The folder `shared` has the files `hosts` and `resolv.conf`. `prefix` runs a command in the host's network namespace. */
+  /**
+   * The folder `shared` has the files `hosts` and `resolv.conf`. `prefix` runs a command in the host's network
+   * namespace.
+   */
   constructor(id: number, shared: string, prefix: readonly string[]) {
     super(join(shared, `node-${id}`))
     this.id = id

@@ -13,7 +13,10 @@ const DOCKER_RUN_OPTIONS = {
   env: { type: 'string', short: 'e' },
 } as const
 
-/** There is no Docker daemon here. A host runs the image's entry point with the variables and the published port of `docker run`. */
+/**
+ * There is no Docker daemon here. A host runs the image's entry point with the variables and the published port of
+ * `docker run`.
+ */
 export async function docker(hosts: Hosts): Promise<void> {
   const { client, network, report } = hosts
   const [container] = hosts.all

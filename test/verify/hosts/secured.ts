@@ -35,7 +35,9 @@ export function openHosts(network: TestNetwork, report: Report): Hosts {
   return hosts
 }
 
-/** Starts Java's producer and consumer group with alice.properties. Resolves to the function that ends and checks them. */
+/**
+ * Starts Java's producer and consumer group with alice.properties. Resolves to the function that ends and checks them.
+ */
 export function startAlice({ client, report }: Hosts, port: number): Promise<() => Promise<void>> {
   client.write('workload.properties', `${client.read('alice.properties')}group.id=readers\n`)
   const bootstrap = [1, 2, 3].map((id) => `node-${id}:${port}`).join()

@@ -1,5 +1,5 @@
-// Uses an installed package as a new user would: starts a broker, produces a record, kills the broker, and consumes after a restart.
-// The second start has TLS, for which the add-on must find the OpenSSL inside this Node.js.
+// Uses an installed package as a new user would: starts a broker, produces a record, kills the broker, and consumes
+// after a restart. The second start has TLS, for which the add-on must find the OpenSSL inside this Node.js.
 import { join } from 'node:path'
 import { TestAuthority } from '../../kit/certificates.ts'
 import { NodeProcess } from '../../kit/node-process.ts'
@@ -9,7 +9,9 @@ import type { Report } from '../lib/verify.ts'
 
 const timeoutSeconds = 300
 
-/** Prints whether the checksums are right (the constant is from RFC 3720), and how much faster they are than by tables. */
+/**
+ * Prints whether the checksums are right (the constant is from RFC 3720), and how much faster they are than by tables.
+ */
 const CHECKSUMS = `
   const { addonPath } = await import(process.argv[1])
   const { crc32c, crc32cSoftware } = (await import('node:module')).createRequire(process.argv[1])(addonPath())
@@ -27,7 +29,8 @@ export async function tryOut(name: string, node: string[], project: string, { ch
   const dist = join(project, 'node_modules/millrace/dist')
   const checksums = [...node, '--input-type=module', '-e', CHECKSUMS, join(dist, 'esm/addon-path.js')]
   const [isRight, speedup]: [boolean, number] = JSON.parse(await runToEnd(checksums, { timeoutSeconds }))
-  // The add-on falls back to tables silently. Emulated CRC instructions are slower than tables, which also shows that they are used.
+  // The add-on falls back to tables silently. Emulated CRC instructions are slower than tables, which also shows that
+  // they are used.
   const usesInstructions = node[0]!.startsWith('qemu') ? speedup < 0.5 : speedup > 2
   check(
     isRight && usesInstructions,

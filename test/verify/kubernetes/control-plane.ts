@@ -1,5 +1,5 @@
-// Stands in for Kubernetes: it applies rendered manifests, and creates and updates the pods of their StatefulSet. Every new pod has a new
-// address. The script itself runs on the bridge, as the name servers, the services and the probes do.
+// Stands in for Kubernetes: it applies rendered manifests, and creates and updates the pods of their StatefulSet. Every
+// new pod has a new address. The script itself runs on the bridge, as the name servers, the services and the probes do.
 import assert from 'node:assert/strict'
 import type { Socket } from 'node:dgram'
 import { mkdirSync, rmSync } from 'node:fs'
@@ -89,7 +89,10 @@ export class Kubernetes {
     for (let ordinal = 0; ordinal < replicas; ordinal++) if (!this.pods.has(ordinal)) this.create(ordinal)
   }
 
-  /** Replaces the outdated pods from the highest ordinal down, each when the last is available. Resolves to their ordinals. */
+  /**
+   * Replaces the outdated pods from the highest ordinal down, each when the last is available. Resolves to their
+   * ordinals.
+   */
   async rollOut(beforeEach: () => Promise<void>): Promise<number[]> {
     const replaced: number[] = []
     for (let ordinal = this.#set.spec.replicas - 1; ordinal >= 0; ordinal--) {

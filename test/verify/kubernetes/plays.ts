@@ -157,7 +157,9 @@ async function checkFirstStart(kubernetes: Kubernetes, report: Report): Promise<
   checkFaults(await faultsOf(kubernetes), 'first start: three pods are ready, as the voters of one quorum', report)
 }
 
-/** A pod without contact to the active controller reports NaN, and is asked again. A fault that it knows counts at once. */
+/**
+ * A pod without contact to the active controller reports NaN, and is asked again. A fault that it knows counts at once.
+ */
 async function faultsOf(kubernetes: Kubernetes): Promise<string[]> {
   const sumOf = async (gauge: string) => (await kubernetes.scrape(gauge)).reduce((sum, each) => sum + (each || 0), 0)
   let counts: number[] = []

@@ -1,4 +1,5 @@
-// Runs one rendered pod as a kubelet does: its variables, mounts, user, command, probes and hook. It never restarts the container.
+// Runs one rendered pod as a kubelet does: its variables, mounts, user, command, probes and hook. It never restarts the
+// container.
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'

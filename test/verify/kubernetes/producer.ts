@@ -1,4 +1,5 @@
-// A program that writes to every partition with kafkajs and acks=all until it is killed, and prints what it sends and what is acknowledged.
+// A program that writes to every partition with kafkajs and acks=all until it is killed, and prints what it sends and
+// what is acknowledged.
 //
 //   producer.ts NAME PARTITIONS KAFKAJS_OPTIONS_AS_JSON
 import { setTimeout as sleep } from 'node:timers/promises'

@@ -1,4 +1,5 @@
-// Plays the rendered services: their names in the cluster's DNS, and TCP relays in place of kube-proxy and load balancers.
+// Plays the rendered services: their names in the cluster's DNS, and TCP relays in place of kube-proxy and load
+// balancers.
 import { execFileSync } from 'node:child_process'
 import { connect, createServer, type Server } from 'node:net'
 import type { TestNetwork } from '../lib/test-network.ts'

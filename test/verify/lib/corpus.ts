@@ -1,4 +1,5 @@
-// A text corpus that every Debian machine has: the output of `apt-cache dumpavail`, without the empty lines, which kcat does not send.
+// A text corpus that every Debian machine has: the output of `apt-cache dumpavail`, without the empty lines, which kcat
+// does not send.
 
 import { spawnSync } from 'node:child_process'
 import { forEachLimited } from '../../../src/base/lib/limited.ts'
@@ -51,7 +52,10 @@ export function kcat(port: number, parameters: readonly string[], options?: RunO
   return runToEnd(['kcat', '-b', `127.0.0.1:${port}`, ...parameters], options)
 }
 
-/** Runs one kcat for each part, by default all at once. Each line becomes a record in the partition with the part's index. */
+/**
+ * Runs one kcat for each part, by default all at once. Each line becomes a record in the partition with the part's
+ * index.
+ */
 export async function produceParts(
   port: number,
   topic: string,

@@ -9,7 +9,10 @@ const MKFS_FLAGS: Readonly<Record<string, readonly string[]>> = {
   ext4: ['-q', '-F', '-E', 'lazy_itable_init=1,lazy_journal_init=1,nodiscard'],
   xfs: ['-q', '-f', '-K'],
 }
-/** Calls FS_IOC_SHUTDOWN with NOLOGFLUSH, since Node.js has no ioctl. The arguments are pairs of a path and a delay in milliseconds. */
+/**
+ * Calls FS_IOC_SHUTDOWN with NOLOGFLUSH, since Node.js has no ioctl. The arguments are pairs of a path and a delay in
+ * milliseconds.
+ */
 const CUT_POWER = `
 import fcntl, os, struct, sys, time
 cuts = sorted((float(ms) / 1000, os.open(path, os.O_RDONLY)) for path, ms in zip(sys.argv[1::2], sys.argv[2::2]))

@@ -7,8 +7,8 @@ import type { Report } from './verify.ts'
 type Parts = Readonly<Record<string, (report: Report) => Promise<void>>>
 
 /**
- * `only` has names of parts, separated by commas. A part that throws has failed, and the others still run. Parts that assert no times
- * may run concurrently: each must then stop its own nodes.
+ * `only` has names of parts, separated by commas. A part that throws has failed, and the others still run. Parts that
+ * assert no times may run concurrently: each must then stop its own nodes.
  */
 export async function runParts(parts: Parts, only: string | undefined, report: Report, isConcurrent = false) {
   const names = only?.split(',') ?? Object.keys(parts)

@@ -1,5 +1,5 @@
-// A member of a consumer group that keeps reading while nodes fail. It reports its records to a ClientHistory, and the group's committed
-// offsets are polled all the time.
+// A member of a consumer group that keeps reading while nodes fail. It reports its records to a ClientHistory, and the
+// group's committed offsets are polled all the time.
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ConsumeParameters, InstalledClient } from '../../../scripts/clients/lib/client.ts'
 import { Member } from '../../../scripts/clients/lib/member.ts'

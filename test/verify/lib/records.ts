@@ -1,4 +1,5 @@
-// Writes and reads large amounts of records over the kit's client. Unlike the kit's functions, these throw on an error code.
+// Writes and reads large amounts of records over the kit's client. Unlike the kit's functions, these throw on an error
+// code.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { EARLIEST } from '../../../src/base/model/offset-marks.ts'
@@ -67,7 +68,10 @@ export async function logStartOffset(client: kit.Client, topic: string, partitio
   return offset
 }
 
-/** Resolves to the codecs of the first batches of all partitions. Clients leave a batch uncompressed if it would not shrink. */
+/**
+ * Resolves to the codecs of the first batches of all partitions. Clients leave a batch uncompressed if it would not
+ * shrink.
+ */
 export async function storedCodecs(client: kit.Client, topic: string, partitions: number): Promise<string> {
   const codecs = new Set<string>()
   for (let partition = 0; partition < partitions; partition++) {
@@ -103,7 +107,10 @@ export async function readPartition(
   }
 }
 
-/** Reads a partition from its log start offset. If retention overtakes the reader, it calls `begin` again and starts over. */
+/**
+ * Reads a partition from its log start offset. If retention overtakes the reader, it calls `begin` again and starts
+ * over.
+ */
 export async function readWhole(
   client: kit.Client,
   topic: string,

@@ -1,9 +1,13 @@
-// A healthy client that shows what others suffer from a load: it produces a record with acks=all and fetches it, every few milliseconds.
+// A healthy client that shows what others suffer from a load: it produces a record with acks=all and fetches it, every
+// few milliseconds.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Client, fetch, produce } from '../../kit/client.ts'
 import { recordBatch } from './records.ts'
 
-/** Runs until `load` has ended, and resolves to the time of each round in milliseconds. Rejects if a record does not come back. */
+/**
+ * Runs until `load` has ended, and resolves to the time of each round in milliseconds. Rejects if a record does not
+ * come back.
+ */
 export async function steadyLatencies(client: Client, topic: string, load: Promise<unknown>): Promise<number[]> {
   const latenciesMs: number[] = []
   let isOver = false

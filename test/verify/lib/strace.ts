@@ -1,4 +1,5 @@
-// Traces a broker's system calls, and parses the trace into the begins and ends of calls, in the order in which strace saw them.
+// Traces a broker's system calls, and parses the trace into the begins and ends of calls, in the order in which strace
+// saw them.
 import { readFileSync } from 'node:fs'
 
 export interface Call {

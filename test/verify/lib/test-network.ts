@@ -22,7 +22,10 @@ export function currentNetwork(): TestNetwork | null {
   return name === undefined ? null : new TestNetwork(name)
 }
 
-/** Creates a network of this many hosts, runs a program in it with the flags of this Node.js, and resolves to its exit code. */
+/**
+ * Creates a network of this many hosts, runs a program in it with the flags of this Node.js, and resolves to its exit
+ * code.
+ */
 export async function inNetwork(nodeCount: number, programArguments: readonly string[]): Promise<number> {
   if (!existsSync('/usr/sbin/nft')) execFileSync('apt-get', ['install', '-y', '-q', 'nftables'], { stdio: 'ignore' })
   const name = `millrace-${process.pid}`
@@ -66,7 +69,10 @@ export class TestNetwork {
 
   readonly #commandOn = (id: number) => ['ip', 'netns', 'exec', `${this.#name}-${id}`]
 
-  /** Drops the packets that the host receives from the others, sends to them, or both. The bridge's own namespace still reaches it. */
+  /**
+   * Drops the packets that the host receives from the others, sends to them, or both. The bridge's own namespace still
+   * reaches it.
+   */
   cut(id: number, others: readonly number[], direction: 'received' | 'sent' | 'both'): void {
     const rules: string[] = []
     for (const other of others) {

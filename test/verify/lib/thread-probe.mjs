@@ -1,5 +1,5 @@
-// Measures how long a thread's event loop stalls, and what its heap holds. thread-watch.ts preloads this file into every thread of a
-// broker. It is JavaScript because the TypeScript loader would add a thread and change the figures.
+// Measures how long a thread's event loop stalls, and what its heap holds. thread-watch.ts preloads this file into
+// every thread of a broker. It is JavaScript because the TypeScript loader would add a thread and change the figures.
 //
 // Only the thread's CPU time counts, so the figures are the same on a busy machine.
 import { readFileSync, renameSync, writeFileSync } from 'node:fs'

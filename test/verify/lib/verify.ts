@@ -22,7 +22,10 @@ export type Flags<Given extends Options = Record<never, never>> = ReturnType<
 >['values']
 
 export interface Report {
-  /** A scratch directory under `MILLRACE_VERIFY_DIR` or the temporary directory. It is kept after a failure and with `--keep`. */
+  /**
+   * A scratch directory under `MILLRACE_VERIFY_DIR` or the temporary directory. It is kept after a failure and with
+   * `--keep`.
+   */
   readonly directory: string
   /** Prints a measurement or a step. */
   say(line: string): void
@@ -31,8 +34,8 @@ export interface Report {
 }
 
 /**
- * Runs a script's body and exits. The exit code is 1 if a claim does not hold, the body throws, or a node of a cluster has exited by
- * itself. Nodes that are still running at the end are killed.
+ * Runs a script's body and exits. The exit code is 1 if a claim does not hold, the body throws, or a node of a cluster
+ * has exited by itself. Nodes that are still running at the end are killed.
  */
 export async function verify<const Given extends Options>(
   name: string,

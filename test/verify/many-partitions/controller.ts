@@ -1,4 +1,5 @@
-// Measures the controller and its metadata alone: one voter on a real disk, and three brokers that exist only as commands.
+// Measures the controller and its metadata alone: one voter on a real disk, and three brokers that exist only as
+// commands.
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'

@@ -1,4 +1,5 @@
-// Three brokers of Apache Kafka are mirrored by three of millrace, under Java's transactions, while brokers on both sides are killed.
+// Three brokers of Apache Kafka are mirrored by three of millrace, under Java's transactions, while brokers on both
+// sides are killed.
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
@@ -187,7 +188,10 @@ function untilInSync(side: Side, id: number): Promise<void> {
   return until(() => isInSync().catch(() => false), TIMEOUT_MS)
 }
 
-/** Resolves to each partition's end, and to the bytes of each batch that compaction has left alone, without the leader epoch. */
+/**
+ * Resolves to each partition's end, and to the bytes of each batch that compaction has left alone, without the leader
+ * epoch.
+ */
 async function batchesOf(side: Side, topic: string): Promise<Map<string, string>> {
   const found = new Map<string, string>()
   for (const { partitionIndex: partition, leaderId } of await withClient({ port: side.portOf(1) }, (client) =>

@@ -1,4 +1,5 @@
-// Three brokers of Apache Kafka 0.11.0.0, the first release with record batches and transactions, on Java 8 with their ZooKeeper.
+// Three brokers of Apache Kafka 0.11.0.0, the first release with record batches and transactions, on Java 8 with their
+// ZooKeeper.
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { jarsOf } from '../../../scripts/clients/lib/java.ts'

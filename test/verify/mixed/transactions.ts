@@ -1,5 +1,5 @@
-// Java producers commit and abort transactions whose coordinators and partitions are on brokers of both kinds. So each kind verifies
-// transactions with the other, and writes markers for it.
+// Java producers commit and abort transactions whose coordinators and partitions are on brokers of both kinds. So each
+// kind verifies transactions with the other, and writes markers for it.
 import { join } from 'node:path'
 import type { Cluster } from '../../kit/cluster.ts'
 import { runKafka } from '../../kit/kafka.ts'

@@ -1,4 +1,5 @@
-// Records that DeleteRecords, retention or compaction remove from a log are removed from all replicas, whichever broker leads.
+// Records that DeleteRecords, retention or compaction remove from a log are removed from all replicas, whichever broker
+// leads.
 import { Client, deleteRecords } from '../../kit/client.ts'
 import type { Cluster } from '../../kit/cluster.ts'
 import { createTopic, makeLeader, nameOf, untilInSync, waitFor } from '../lib/cluster-admin.ts'

@@ -1,4 +1,5 @@
-// The example service, bundled, while its database, the registry and all brokers are away in turn, and while it is stopped and killed.
+// The example service, bundled, while its database, the registry and all brokers are away in turn, and while it is
+// stopped and killed.
 import { cpSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'

@@ -1,4 +1,5 @@
-// Three nodes with two shards each, a producer, and four kinds of readers. Leaders, coordinators and clients are killed and paused.
+// Three nodes with two shards each, a producer, and four kinds of readers. Leaders, coordinators and clients are killed
+// and paused.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'

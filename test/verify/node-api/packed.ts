@@ -1,4 +1,5 @@
-// A strict TypeScript project outside the checkout installs the tarball without its add-on, and compiles and runs the manual's programs.
+// A strict TypeScript project outside the checkout installs the tarball without its add-on, and compiles and runs the
+// manual's programs.
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseBlocks } from '../../docs/manual.ts'

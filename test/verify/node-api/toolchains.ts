@@ -110,7 +110,10 @@ export async function toolchains({ directory, check }: Report): Promise<void> {
   }
 }
 
-/** Resolves to the function that runs the round trip. A bundle on Node 20 only reads zstd, so that record is written here. */
+/**
+ * Resolves to the function that runs the round trip. A bundle on Node 20 only reads zstd, so that record is written
+ * here.
+ */
 async function startServer(directory: string) {
   const address = `127.0.0.1:${await freePort()}`
   const registry = `http://${address}`

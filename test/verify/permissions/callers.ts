@@ -1,5 +1,5 @@
-// The callers of each case: one without a login, one without ACLs, one with exactly the rights, one that lacks each of them, one for whom
-// each is denied beside all other rights, and a super user.
+// The callers of each case: one without a login, one without ACLs, one with exactly the rights, one that lacks each of
+// them, one for whom each is denied beside all other rights, and a super user.
 
 import { type Acl, ALL_OPERATIONS, Operation, Permission, ResourceType } from '../../../src/base/model/acl.ts'
 import { brokerApis, controllerApis, type ListenerKind } from '../../../src/server/api/table.ts'

@@ -1,5 +1,5 @@
-// For each API, a request and the rights that it needs. Where a request with these rights could change the cluster, it names a node or a
-// cluster that does not exist.
+// For each API, a request and the rights that it needs. Where a request with these rights could change the cluster, it
+// names a node or a cluster that does not exist.
 import { SCRAM_MECHANISMS } from '../../../src/base/model/scram.ts'
 import { ZERO_UUID } from '../../../src/base/model/uuid.ts'
 import { TRANSACTIONAL } from '../../../src/base/wire/record-batch.ts'
@@ -133,7 +133,8 @@ const groups = [
   of('FindCoordinator', 'Describe TransactionalId', ({ name }) => ({ keyType: 1, coordinatorKeys: [name] }), {
     variant: 'of a transaction',
   }),
-  // An invalid key and an empty group reach no share coordinator, so the responses do not depend on whether one is loaded.
+  // An invalid key and an empty group reach no share coordinator, so the responses do not depend on whether one is
+  // loaded.
   of('FindCoordinator', 'ClusterAction Cluster', () => ({ keyType: 2, coordinatorKeys: ['invalid'] }), {
     variant: 'of a share partition',
   }),

@@ -1,4 +1,5 @@
-// The responses that differ from Apache Kafka's, each with its reason. A pattern matches the line that the script prints.
+// The responses that differ from Apache Kafka's, each with its reason. A pattern matches the line that the script
+// prints.
 export const DIFFERENCES: readonly { readonly line: RegExp; readonly reason: string }[] = [
   {
     line: /^Metadata that creates, .*Kafka \[UnknownTopicOrPartition named\], millrace \[named\]$/,

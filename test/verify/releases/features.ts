@@ -1,4 +1,5 @@
-// The data that came with format 3: a tier, schemas and a queue. A release writes them, and this build goes on with them.
+// The data that came with format 3: a tier, schemas and a queue. A release writes them, and this build goes on with
+// them.
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
 import { millrace } from '../../apps/cli/millrace.ts'
 import { type BrokerProcess, startBroker } from '../../kit/broker-process.ts'

@@ -1,5 +1,5 @@
-// One of the two brokers. Steps name topics and fetch sessions by labels. Each side translates these to its own ids and back, and sorts
-// its responses, so that they can be compared.
+// One of the two brokers. Steps name topics and fetch sessions by labels. Each side translates these to its own ids and
+// back, and sorts its responses, so that they can be compared.
 
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { LATEST } from '../../../src/base/model/offset-marks.ts'

@@ -1,4 +1,5 @@
-// Generates random requests. It tracks the brokers' topics, how often each was created, and the next epoch of each fetch session.
+// Generates random requests. It tracks the brokers' topics, how often each was created, and the next epoch of each
+// fetch session.
 
 import { LATEST } from '../../../src/base/model/offset-marks.ts'
 import { offsetForLeaderEpochApi } from '../../../src/base/wire/generated/23-offset-for-leader-epoch.ts'
@@ -59,7 +60,10 @@ export interface Normalized {
 export class RandomRequests extends Choices {
   readonly #prefix /** How often each topic was created, and its number of partitions, which is 0 while it does not exist. */
   #topics = new Map(NAMES.map((name) => [name, { creations: 0, partitions: 0 }]))
-  /** The partitions with deleted records. For these Apache Kafka may return a deleted record as the one with the max timestamp. */
+  /**
+   * The partitions with deleted records. For these Apache Kafka may return a deleted record as the one with the max
+   * timestamp.
+   */
   #trimmed = new Set<string>()
   #sessions = Array.from({ length: 6 }, (_, i) => ({ session: `${i}`, epoch: 0, isById: i % 2 === 1, version: 0 }))
   #timeMs = FIRST_TIME_MS

@@ -1,4 +1,5 @@
-// Serializes and deserializes with Confluent's client for Node, or with that of KafkaJS. clients.ts describes the tasks.
+// Serializes and deserializes with Confluent's client for Node, or with that of KafkaJS. clients.ts describes the
+// tasks.
 const { json } = require('node:stream/consumers')
 const [which, url] = process.argv.slice(2)
 

@@ -1,5 +1,6 @@
-// Each client registers three versions of each format, of which the last is incompatible, and serializes a record with the others. The
-// records pass a topic with schema validation. Then every client, and the command, deserializes the records of all.
+// Each client registers three versions of each format, of which the last is incompatible, and serializes a record with
+// the others. The records pass a topic with schema validation. Then every client, and the command, deserializes the
+// records of all.
 //
 // A client's program takes the registry's URL, reads a list of tasks as JSON, and prints the list of their results.
 import { fail } from 'node:assert'

@@ -1,5 +1,5 @@
-// Looks up random ids for the milliseconds that its parent sends, and returns the latencies. It is a process of its own, so that its
-// work and its garbage do not count as the latency of the parent's producer.
+// Looks up random ids for the milliseconds that its parent sends, and returns the latencies. It is a process of its
+// own, so that its work and its garbage do not count as the latency of the parent's producer.
 import { Agent } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { send } from '../../kit/http.ts'

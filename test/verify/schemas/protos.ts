@@ -1,7 +1,8 @@
 // Registers public .proto files in each form that clients send, and looks each up in every form.
 //
-// Confluent's Java client is not on Maven Central. Its text is made here from protoc's descriptor, with what sets it apart: full type
-// names, options as the descriptor has them, written-out map entries, and oneofs behind the other fields.
+// Confluent's Java client is not on Maven Central. Its text is made here from protoc's descriptor, with what sets it
+// apart: full type names, options as the descriptor has them, written-out map entries, and oneofs behind the other
+// fields.
 import { readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { clone, createFileRegistry, fromBinary, type Registry, toBinary } from '@bufbuild/protobuf'

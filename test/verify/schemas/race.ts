@@ -1,4 +1,5 @@
-// Registers schemas on three nodes at once. The nodes have addresses of their own, two shards, and one port for their registries.
+// Registers schemas on three nodes at once. The nodes have addresses of their own, two shards, and one port for their
+// registries.
 import { isDeepStrictEqual } from 'node:util'
 import { withSchemaId } from '../../../src/base/wire/schema-id.ts'
 import { setConfigs } from '../../../src/client/admin/configs.ts'

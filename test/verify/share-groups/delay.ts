@@ -1,4 +1,5 @@
-// All delayed records wait in one partition at once, and come due in random order. Ordinary records pass them all the while.
+// All delayed records wait in one partition at once, and come due in random order. Ordinary records pass them all the
+// while.
 import { AcknowledgeType } from '../../../src/base/model/acknowledge-type.ts'
 import { startCluster } from '../../kit/cluster.ts'
 import { seededIntegers } from '../../kit/random.ts'

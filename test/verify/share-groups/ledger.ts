@@ -1,5 +1,5 @@
-// Notes what the workers of one group get and acknowledge, and finds the broken promises. All workers are in this process, so events have
-// one order.
+// Notes what the workers of one group get and acknowledge, and finds the broken promises. All workers are in this
+// process, so events have one order.
 import { AcknowledgeType } from '../../../src/base/model/acknowledge-type.ts'
 
 export interface Delivery {

@@ -1,4 +1,5 @@
-// Share groups in clusters of both makes. Workers accept, release and reject, so that the states which change hands have ranges.
+// Share groups in clusters of both makes. Workers accept, release and reject, so that the states which change hands
+// have ranges.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { installClient } from '../../../scripts/clients/lib/client.ts'
 import { Member } from '../../../scripts/clients/lib/member.ts'

@@ -1,5 +1,6 @@
-// Ready records pass a backlog's waiting ones, on three nodes. The usual rate is that of a group with default configs on the same backlog.
-// The workers accept offsets without decoding their records, so that the rates are the broker's and not their own.
+// Ready records pass a backlog's waiting ones, on three nodes. The usual rate is that of a group with default configs
+// on the same backlog. The workers accept offsets without decoding their records, so that the rates are the broker's
+// and not their own.
 
 import { AcknowledgeType } from '../../../src/base/model/acknowledge-type.ts'
 import { alterShareOffsets } from '../../../src/client/admin/share-groups.ts'

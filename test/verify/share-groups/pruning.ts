@@ -1,4 +1,5 @@
-// Workers acknowledge ten records a request, each in a range of its own. The coordinator snapshots and prunes every second.
+// Workers acknowledge ten records a request, each in a range of its own. The coordinator snapshots and prunes every
+// second.
 import { join } from 'node:path'
 import { EARLIEST, LATEST } from '../../../src/base/model/offset-marks.ts'
 import { startCluster } from '../../kit/cluster.ts'
@@ -10,7 +11,9 @@ import { Queue, STATE_TOPIC, shareSettings } from './queue.ts'
 const SHARDS = 2
 const STAGES = 5
 const PARTITIONS = 4
-/** Compiled code grows too. One byte for each acknowledgement of the later stages would not show, but one object would. */
+/**
+ * Compiled code grows too. One byte for each acknowledgement of the later stages would not show, but one object would.
+ */
 const GROWTH_BYTES_MAX = 4e6
 
 export async function pruning(report: Report, count: number): Promise<void> {

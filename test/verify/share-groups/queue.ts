@@ -92,7 +92,10 @@ export class Queue {
     this.#workers = Array.from({ length: options.workers }, () => new Worker(this.#work))
   }
 
-  /** Spreads the records over that time. A record's partition is its number modulo their count. A retry may append a batch twice. */
+  /**
+   * Spreads the records over that time. A record's partition is its number modulo their count. A retry may append a
+   * batch twice.
+   */
   async produce(count: number, overMs = 0): Promise<void> {
     const { recordOf = (number: number) => ({ value: `${number}` }) } = this.#options
     const startedMs = performance.now()

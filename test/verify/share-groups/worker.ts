@@ -1,4 +1,5 @@
-// A member of a share group without a client library. It heartbeats, and has a session with the leader of each assigned partition.
+// A member of a share group without a client library. It heartbeats, and has a session with the leader of each assigned
+// partition.
 import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { AcknowledgeType } from '../../../src/base/model/acknowledge-type.ts'

@@ -33,7 +33,10 @@ class Group {
   readonly #groupId: string
   /** Each member has last heard this. */
   readonly #known = new Map<string, { epoch: number; assignment: Assignment | null }>()
-  /** millrace raises the group epoch whenever offsets are altered (KAFKA-20910), so its epochs are compared without these. */
+  /**
+   * millrace raises the group epoch whenever offsets are altered (KAFKA-20910), so its epochs are compared without
+   * these.
+   */
   #extraEpochs = 0
 
   constructor(side: Side, groupId: string) {
@@ -69,7 +72,8 @@ class Group {
     const memberEpoch = epoch > 0 ? epoch + this.#extraEpochs : epoch
     const response = await client.call(shareGroupHeartbeatApi, { ...request, memberEpoch })
     if (response.errorCode !== ErrorCode.None) return { request, response }
-    // The broker need not repeat an assignment that the member has, so what counts is the member's assignment afterwards.
+    // The broker need not repeat an assignment that the member has, so what counts is the member's assignment
+    // afterwards.
     const next = { epoch: this.#plain(response.memberEpoch), assignment: response.assignment ?? known.assignment }
     if (epoch < 0) this.#known.delete(memberId)
     else this.#known.set(memberId, next)

@@ -1,7 +1,9 @@
-// Random share fetches and acknowledgements. A fetch reads one partition, since brokers may divide MaxRecords among several as they like.
-// Kafka leaves out a partition that has nothing to tell, and millrace may name it, so such a partition is not compared.
+// Random share fetches and acknowledgements. A fetch reads one partition, since brokers may divide MaxRecords among
+// several as they like. Kafka leaves out a partition that has nothing to tell, and millrace may name it, so such a
+// partition is not compared.
 //
-// The window is wider than the log. Near its end Kafka counts redeliveries against it, and passes it by the rest of a batch.
+// The window is wider than the log. Near its end Kafka counts redeliveries against it, and passes it by the rest of a
+// batch.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { AcknowledgeType } from '../../../src/base/model/acknowledge-type.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
@@ -52,7 +54,8 @@ export const records: Part = {
     })
     const [first, ...sessions] = await Promise.all(['firstAAAAAAAAAAAAAAAAA', ...MEMBERS].map(sessionOf))
     const partition = { topicId: idOf(side, 'jobs'), partition: 0 }
-    // Until the leader has read the state, it may respond with nothing. This member takes the first record, and never settles it.
+    // Until the leader has read the state, it may respond with nothing. This member takes the first record, and never
+    // settles it.
     const request = {
       groupId,
       memberId: first!.memberId,

@@ -63,7 +63,10 @@ export async function alterStart(client: Client, groupId: string, startOffset: n
   return errorCode || responses[0]!.partitions[0]!.errorCode
 }
 
-/** Both brokers initialize partitions after they have responded to a heartbeat, and Kafka also after AlterShareGroupOffsets. */
+/**
+ * Both brokers initialize partitions after they have responded to a heartbeat, and Kafka also after
+ * AlterShareGroupOffsets.
+ */
 export function untilInitialized(client: Client, groupId: string, topicName: string, partition = 0): Promise<unknown> {
   return until(async () => {
     const { groups } = await client.call(describeShareGroupOffsetsApi, { groups: [{ groupId, topics: null }] })

@@ -1,5 +1,5 @@
-// Starts fifty clusters one after another, each with a write and a kill. Prints the times of their starts, and what the process holds
-// after the tenth and after the last. Run it with --expose-gc.
+// Starts fifty clusters one after another, each with a write and a kill. Prints the times of their starts, and what the
+// process holds after the tenth and after the last. Run it with --expose-gc.
 import { readdirSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Cluster } from 'millrace'

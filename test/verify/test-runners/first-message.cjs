@@ -1,4 +1,5 @@
-// A typical test of a service: an in-memory broker, a message, and a consumer group that waits for it. The caller loads the packages.
+// A typical test of a service: an in-memory broker, a message, and a consumer group that waits for it. The caller loads
+// the packages.
 const FIRST_MESSAGE_MS_MAX = 500
 /** A busy machine delays some attempts, but a delay in the broker would show in all. */
 const ATTEMPTS = 5

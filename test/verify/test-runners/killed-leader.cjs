@@ -1,5 +1,6 @@
-// A typical test with a cluster: a producer and a consumer group lose their leader and their coordinator, and an injected error arrives.
-// The caller loads the packages. `library` is kafkajs, or the KafkaJS interface of Confluent's client, which is librdkafka.
+// A typical test with a cluster: a producer and a consumer group lose their leader and their coordinator, and an
+// injected error arrives. The caller loads the packages. `library` is kafkajs, or the KafkaJS interface of Confluent's
+// client, which is librdkafka.
 const assert = require('node:assert')
 
 exports.killedLeader = async ({ Cluster }, library, isConfluent) => {

@@ -1,6 +1,9 @@
 import { dumpLog, filesOf } from '../lib/dump-log.ts'
 
-/** Compares the transaction indexes, and the producer snapshots that `rebuilt` has, with those of `original`. `wrong` has the lines that differ. */
+/**
+ * Compares the transaction indexes, and the producer snapshots that `rebuilt` has, with those of `original`. `wrong`
+ * has the lines that differ.
+ */
 export async function compareDumps(rebuilt: string, original: string, topic: string) {
   const indexes = [rebuilt, original].flatMap((directory) => filesOf(directory, topic, /\.txnindex$/))
   const files = [...new Set([...indexes, ...filesOf(rebuilt, topic, /\.snapshot$/)])]
@@ -23,7 +26,10 @@ export async function abortedOverSegments(directory: string, topic: string, coun
   }).length
 }
 
-/** Resolves to the producer's last batch in a partition, without the fields that depend on the time or on earlier starts. */
+/**
+ * Resolves to the producer's last batch in a partition, without the fields that depend on the time or on earlier
+ * starts.
+ */
 export async function lastMarkerOf(directory: string, partition: string, producerId: string) {
   const last = filesOf(directory, partition, /\.log$/).at(-1)!
   const dump = await dumpOf(directory, [last], '--print-data-log')

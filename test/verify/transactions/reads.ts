@@ -1,7 +1,9 @@
 // Reads that consumers perform, and their expected results.
 //
-// A read is `LEVEL PARTITION FIRST COUNT`: COUNT records from the offset FIRST on, or up to the end. Its result is `FOUND to LAST, CHECKSUM`:
-// the number of records, the last one's offset, and the CRC-32 of `OFFSET KEY VALUE` over all of them. Programs print `READ: RESULT`.
+// A read is `LEVEL PARTITION FIRST COUNT`: COUNT records from the offset FIRST on, or up to the end. Its result is
+// `FOUND to LAST, CHECKSUM`:
+// the number of records, the last one's offset, and the CRC-32 of `OFFSET KEY VALUE` over all of them. Programs print
+// `READ: RESULT`.
 
 import { crc32 } from 'node:zlib'
 import { seededIntegers } from '../../kit/random.ts'
@@ -34,7 +36,10 @@ export async function listAtBothLevels(address: string, topic: string): Promise<
   return { read_committed: committed!, read_uncommitted: all! }
 }
 
-/** Returns reads from `sample` random offsets of each partition, and from before, at and after each marker: the offsets that `all` lacks. */
+/**
+ * Returns reads from `sample` random offsets of each partition, and from before, at and after each marker: the offsets
+ * that `all` lacks.
+ */
 export function readsFor(all: Listing, seed: number, sample: number): string[] {
   const below = seededIntegers(seed)
   return all.flatMap((texts, partition) => {

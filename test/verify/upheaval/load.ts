@@ -1,4 +1,5 @@
-// Writes to every partition with the Node API's defaults, which are acks=all and idempotence, and checks the records at the end.
+// Writes to every partition with the Node API's defaults, which are acks=all and idempotence, and checks the records at
+// the end.
 import type { Topic } from '../../../src/index.ts'
 import { connect, upTo } from '../../apps/node-api/package.ts'
 import { ClientHistory } from '../../kit/client-history.ts'

@@ -1,7 +1,7 @@
 // `millrace apply`: brings topics, configs, ACLs and quotas to what a file says.
 //
-// Nothing changes until the whole file is read, the broker has validated every step, and the user has agreed to the difference. The
-// first step that fails ends the run, and another run plans the rest.
+// Nothing changes until the whole file is read, the broker has validated every step, and the user has agreed to the
+// difference. The first step that fails ends the run, and another run plans the rest.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Command, InvalidArgumentError } from 'commander'
 import { formatAddress } from '../../../base/config/listeners.ts'

@@ -36,7 +36,10 @@ export async function planQuotas(client: Client, wanted: readonly WantedQuotas[]
   ]
 }
 
-/** The new ACLs go in one request, so none that allows applies before one that denies. They precede the removal of those they replace. */
+/**
+ * The new ACLs go in one request, so none that allows applies before one that denies. They precede the removal of those
+ * they replace.
+ */
 export async function planAcls(client: Client, wanted: readonly Acl[], prunes: boolean): Promise<Step[]> {
   const present = await allAcls(client)
   const added = without(wanted, present)
@@ -58,8 +61,8 @@ export async function planAcls(client: Client, wanted: readonly Acl[], prunes: b
 }
 
 /**
- * Divides removals that exceed one request. Those that allow go before those that deny, so that nobody gains a right in between. The
- * cluster's go together in the last request, because the user's own right may be among them.
+ * Divides removals that exceed one request. Those that allow go before those that deny, so that nobody gains a right in
+ * between. The cluster's go together in the last request, because the user's own right may be among them.
  */
 function inRequests(acls: readonly Acl[]): (readonly Acl[])[] {
   if (acls.length <= ACLS_PER_REQUEST_MAX) return [acls]

@@ -54,7 +54,10 @@ export async function planTopics(
   return { steps: [...steps, ...(prune.includes('topics') ? others.map(deletion) : [])], refusals }
 }
 
-/** A partition that is being moved has a replica more in the metadata, so a difference is checked against the reassignments. */
+/**
+ * A partition that is being moved has a replica more in the metadata, so a difference is checked against the
+ * reassignments.
+ */
 function factorFinder(client: Client) {
   let placed: Promise<readonly FoundPartition[] | null> | undefined
   return async (wanted: number, { name, partitions }: MetadataResponseTopic): Promise<number | undefined> => {

@@ -1,4 +1,5 @@
-// Reads the state that a topics.yaml asks for. The keys are named as the options of `topic create`, `acl add` and `quota set`.
+// Reads the state that a topics.yaml asks for. The keys are named as the options of `topic create`, `acl add` and
+// `quota set`.
 import { InvalidArgumentError } from 'commander'
 import { KnownNames } from '../../../base/config/names.ts'
 import { topicConfigs } from '../../../base/config/topic-configs.ts'

@@ -1,6 +1,7 @@
 // Reads a YAML file into maps, lists and texts that know their lines.
 //
-// Every scalar stays the text that was written, so `no`, `010` and a number above 2^53 lose nothing. Its reader gives it a type.
+// Every scalar stays the text that was written, so `no`, `010` and a number above 2^53 lose nothing. Its reader gives
+// it a type.
 import type * as Yaml from 'yaml'
 import { KnownNames } from '../../../base/config/names.ts'
 import { PropertiesError } from '../../../base/config/properties.ts'

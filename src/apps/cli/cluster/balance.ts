@@ -1,4 +1,5 @@
-// `millrace cluster balance` with `pause` and `resume`, `drain` and `undrain`. The active controller does the work, so none has to keep running.
+// `millrace cluster balance` with `pause` and `resume`, `drain` and `undrain`. The active controller does the work, so
+// none has to keep running.
 
 import { BALANCE_PAUSED } from '../../../base/config/balance-definitions.ts'
 import { balanceOf, setBrokerState, setPause } from '../../../client/admin/balance.ts'

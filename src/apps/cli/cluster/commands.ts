@@ -1,7 +1,8 @@
-// The commands of `millrace cluster` for a real cluster: they reassign partitions, drain and decommission nodes, and recover a lost quorum.
+// The commands of `millrace cluster` for a real cluster: they reassign partitions, drain and decommission nodes, and
+// recover a lost quorum.
 //
-// Exit code 0: the assignment is as requested, and all replicas are in sync. 1: something blocks it, and the cause is on stderr. The commands
-// can be run again at any time, and resume.
+// Exit code 0: the assignment is as requested, and all replicas are in sync. 1: something blocks it, and the cause is
+// on stderr. The commands can be run again at any time, and resume.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Argument, type Command, InvalidArgumentError, Option } from 'commander'
 import type { SettingsError } from '../../../base/config/settings.ts'

@@ -1,4 +1,5 @@
-// The directory of `cluster try --data`. A file in it marks it as such, and has the options that its nodes were formatted with.
+// The directory of `cluster try --data`. A file in it marks it as such, and has the options that its nodes were
+// formatted with.
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 
@@ -10,7 +11,10 @@ export interface Layout {
   readonly secure: boolean
 }
 
-/** Resolves to null if the directory is new or empty. Rejects if it has other files, or if an option that is `given` differs. */
+/**
+ * Resolves to null if the directory is new or empty. Rejects if it has other files, or if an option that is `given`
+ * differs.
+ */
 export async function keptLayout(directory: string, given: Partial<Layout>): Promise<Layout | null> {
   await mkdir(directory, { recursive: true, mode: 0o700 })
   const files = await readdir(directory)

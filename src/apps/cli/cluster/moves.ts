@@ -113,7 +113,10 @@ async function cancel(client: Client, reassigning: readonly FoundPartition[]) {
   return { cancelled: reassigning.length - errors.length, errors }
 }
 
-/** The controller keeps the balancer from beginning a cancelled move again: see cluster/controller/balance/cancelled-moves.ts. */
+/**
+ * The controller keeps the balancer from beginning a cancelled move again: see
+ * cluster/controller/balance/cancelled-moves.ts.
+ */
 function effectsOnBalancer(before: Balance | null, after: Balance | null): string[] {
   if (before === null || after === null) return []
   const wasLeaving = (node: number) => before.brokers.some((each) => each.node === node && each.state === 'leaving')

@@ -54,8 +54,9 @@ export async function findPlacement(client: Pick<Client, 'request'>): Promise<Pl
 }
 
 /**
- * Reads the replicas of all topics, and the reassignments. These are two requests: a reassignment that starts or completes in between would
- * leave removed replicas among those that stay. So the metadata counts only if the reassignments are the same before and after.
+ * Reads the replicas of all topics, and the reassignments. These are two requests: a reassignment that starts or
+ * completes in between would leave removed replicas among those that stay. So the metadata counts only if the
+ * reassignments are the same before and after.
  */
 async function findTopics(client: Pick<Client, 'request'>) {
   let before = await findReassignments(client)

@@ -1,7 +1,7 @@
 // Plans a replica assignment: across as many racks as there are, and evenly over the brokers. Pure and deterministic.
 //
-// A reassigned replica must be copied, so a replica stays unless its broker leaves or has far more than the others. The first replica is
-// the preferred leader, so the first replicas are balanced too, which costs no copy.
+// A reassigned replica must be copied, so a replica stays unless its broker leaves or has far more than the others. The
+// first replica is the preferred leader, so the first replicas are balanced too, which costs no copy.
 //
 // Invariant: a plan that was carried out leaves nothing to plan. So a command that was stopped resumes where it was.
 
@@ -39,7 +39,10 @@ export interface PlacedPartition {
 export interface Goal {
   /** Null keeps each partition's replication factor. */
   readonly replicationFactor: number | null
-  /** The broker that must lose all its replicas. Only its partitions change then. With null, all partitions are balanced. */
+  /**
+   * The broker that must lose all its replicas. Only its partitions change then. With null, all partitions are
+   * balanced.
+   */
   readonly leaving: number | null
 }
 
@@ -49,7 +52,10 @@ export interface Reassignment {
   readonly replicas: readonly number[]
 }
 
-/** Returns the partitions that change, in the order of `partitions`. Without enough brokers a partition keeps the replicas that it has. */
+/**
+ * Returns the partitions that change, in the order of `partitions`. Without enough brokers a partition keeps the
+ * replicas that it has.
+ */
 export function planReassignments(
   brokers: readonly PlannedBroker[],
   partitions: readonly PlacedPartition[],

@@ -1,5 +1,6 @@
-// Reassigns partitions, a few at a time, until the cluster meets the goal. It keeps no state: each poll of the cluster shows what is left
-// to do. So it can be stopped at any time and the next run resumes, and a broker that restarts only makes it wait.
+// Reassigns partitions, a few at a time, until the cluster meets the goal. It keeps no state: each poll of the cluster
+// shows what is left to do. So it can be stopped at any time and the next run resumes, and a broker that restarts only
+// makes it wait.
 
 import type { Clock } from '../../../base/lib/env.ts'
 import { electLeadersApi } from '../../../base/wire/generated/43-elect-leaders.ts'
@@ -23,7 +24,9 @@ import { type Goal, isClosed, planReassignments, type Reassignment, roomFor } fr
 
 const TIMEOUT_MS = 30_000
 const POLL_MS = 500
-/** The wait between polls is this many times as long as a poll, which bounds the load however many partitions there are. */
+/**
+ * The wait between polls is this many times as long as a poll, which bounds the load however many partitions there are.
+ */
 const WAIT_PER_POLL = 2
 /** The run gives up when it is blocked and has made no progress for this long. */
 const STANDSTILL_MS_MAX = 60_000
@@ -90,7 +93,9 @@ export async function runReassignments(options: RunOptions): Promise<RunResult> 
   }
 }
 
-/** Finds what is left to do, and starts as many reassignments as may run at a time. A run that is refused starts none. */
+/**
+ * Finds what is left to do, and starts as many reassignments as may run at a time. A run that is refused starts none.
+ */
 async function poll(client: Client, { goal, atOnce, delegate }: RunOptions, isFirst: boolean): Promise<Poll> {
   const placement = await findPlacement(client)
   const { partitions } = placement

@@ -1,5 +1,6 @@
-// Decommissions a node: reassigns its replicas, removes it from the voters, and unregisters it. A running node must be stopped before the
-// last step, because it would register again. The command waits for that. A controller with a balancer goes on if the command ends.
+// Decommissions a node: reassigns its replicas, removes it from the voters, and unregisters it. A running node must be
+// stopped before the last step, because it would register again. The command waits for that. A controller with a
+// balancer goes on if the command ends.
 
 import { LEAVING_AT_ONCE, LEAVING_FACTOR } from '../../../base/config/balance-definitions.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'

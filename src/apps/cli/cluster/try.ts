@@ -180,7 +180,10 @@ function settingsOf(options: TryOptions, directory: string, secured: readonly No
   ])
 }
 
-/** Nodes on one machine cannot share an HTTP port, so each gets the next. Returns the addresses, or none if the system chooses the ports. */
+/**
+ * Nodes on one machine cannot share an HTTP port, so each gets the next. Returns the addresses, or none if the system
+ * chooses the ports.
+ */
 async function spreadPorts(
   settings: readonly string[][],
   key: typeof HTTP_LISTENER | typeof REGISTRY_LISTENER,

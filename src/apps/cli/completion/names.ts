@@ -1,4 +1,5 @@
-// Finds the topics, groups or profiles that complete a line. They come from the cluster that the line's own options name.
+// Finds the topics, groups or profiles that complete a line. They come from the cluster that the line's own options
+// name.
 //
 // Any client can choose a group's name, so a name is hostile: it must reach the line as one quoted word, or not at all.
 import type { Command } from 'commander'
@@ -14,7 +15,10 @@ const TIMEOUT_MS = 1000
 const OFFERS_MAX = 5000
 const SPECIAL = /[^\p{L}\p{N}_./-]/gu
 
-/** Zsh and fish get whole words, which they quote themselves. Bash quotes nothing, so it gets the quoted rest of each word. */
+/**
+ * Zsh and fish get whole words, which they quote themselves. Bash quotes nothing, so it gets the quoted rest of each
+ * word.
+ */
 export async function offersOf(root: Command, shell: string, before: string, after: string): Promise<string[]> {
   const { words, open } = wordsOf(before)
   const place = placeOf(root, [...words, ...wordsOf(after).words], words.length - 1)

@@ -1,4 +1,5 @@
-// Generates the completion scripts from the definitions of the commands. Names from a cluster never pass through `eval` or `compgen -W`.
+// Generates the completion scripts from the definitions of the commands. Names from a cluster never pass through `eval`
+// or `compgen -W`.
 import type { Command } from 'commander'
 
 export const SCRIPTS = { bash: bashScript, zsh: zshScript, fish: fishScript }
@@ -40,7 +41,9 @@ ${offering(root, 'words', 2, 'CURRENT')}
 compdef _millrace millrace`
 }
 
-/** Returns code for bash and zsh that sets `offered` to commands and options. Their names have no shell metacharacters. */
+/**
+ * Returns code for bash and zsh that sets `offered` to commands and options. Their names have no shell metacharacters.
+ */
 function offering(root: Command, words: string, first: number, cursor: string): string {
   const cases = nodesOf(root).map(({ path, commands, options }) => {
     const words = [...commands.map((each) => each.name()), ...options, '--help']

@@ -1,4 +1,5 @@
-// Reads a command line that is still being typed. It removes quotes, and never runs or expands anything but a leading `~/`.
+// Reads a command line that is still being typed. It removes quotes, and never runs or expands anything but a leading
+// `~/`.
 import { homedir } from 'node:os'
 import type { Command } from 'commander'
 

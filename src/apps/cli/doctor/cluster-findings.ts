@@ -10,7 +10,9 @@ import type { Finding } from './findings.ts'
 
 const name = 'eligible leader replicas'
 
-/** Controllers report their features in every version, and run while this node does not. A single node has no findings. */
+/**
+ * Controllers report their features in every version, and run while this node does not. A single node has no findings.
+ */
 export async function clusterFindings({
   cluster,
   security,

@@ -1,4 +1,5 @@
-// `millrace doctor`: reports the machine settings that slow a broker down or endanger its data, with the commands that fix them.
+// `millrace doctor`: reports the machine settings that slow a broker down or endanger its data, with the commands that
+// fix them.
 import type { Command } from 'commander'
 import { loadSettings, SettingsError } from '../../../base/config/settings.ts'
 import { thisMachine } from '../../../base/lib/machine.ts'

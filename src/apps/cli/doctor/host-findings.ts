@@ -2,11 +2,17 @@
 import { type DirectoryFacts, type Facts, type Finding, unknown } from './findings.ts'
 
 const BACKLOG_MIN = 4096
-/** One core is a bottleneck if it takes this share of the interrupts, on a machine with at least this many cores and interrupts. */
+/**
+ * One core is a bottleneck if it takes this share of the interrupts, on a machine with at least this many cores and
+ * interrupts.
+ */
 const INTERRUPT_SHARE_MAX = 0.8
 const CORES_MIN = 4
 const INTERRUPTS_MIN = 1e6
-/** The disk gets this many bytes for a byte of records, in busy partitions and in many small ones: see docs/performance.md. */
+/**
+ * The disk gets this many bytes for a byte of records, in busy partitions and in many small ones: see
+ * docs/performance.md.
+ */
 const BUSY_WRITES = 1.15
 const SMALL_WRITES = 2.2
 

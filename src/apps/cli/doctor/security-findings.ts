@@ -1,4 +1,5 @@
-// Checks a node's settings for listeners that anybody may use, for certificates that expire or cannot be read, and for an exposed HTTP port.
+// Checks a node's settings for listeners that anybody may use, for certificates that expire or cannot be read, and for
+// an exposed HTTP port.
 import { X509Certificate } from 'node:crypto'
 import { formatAddress, isLoopback } from '../../../base/config/listeners.ts'
 import type { TlsSettings } from '../../../base/config/security/security-settings.ts'

@@ -1,4 +1,5 @@
-// Dry runs of the deletions of groups and offsets. Their requests have no validateOnly, so the state of the group decides.
+// Dry runs of the deletions of groups and offsets. Their requests have no validateOnly, so the state of the group
+// decides.
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { type Cluster, chosenPartitions } from '../../../client/admin/cluster.ts'

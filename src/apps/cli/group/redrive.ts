@@ -1,7 +1,7 @@
 // `millrace group redrive`: returns the dead letters of a share group to the topics and partitions that they came from.
 //
-// The consumer group GROUP.redrive keeps its place in the dead-letter topic. Invariant: that place passes a letter only once its record is
-// written, so a run that fails may return a record twice, and loses none.
+// The consumer group GROUP.redrive keeps its place in the dead-letter topic. Invariant: that place passes a letter only
+// once its record is written, so a run that fails may return a record twice, and loses none.
 
 import { DEAD_LETTERS_TOPIC } from '../../../base/config/groups/dead-letter-topics.ts'
 import { EARLIEST, LATEST } from '../../../base/model/offset-marks.ts'

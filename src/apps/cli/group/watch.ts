@@ -1,4 +1,5 @@
-// `millrace group watch`: shows consumer lag. A terminal is redrawn in place, and any other output gets one table after another.
+// `millrace group watch`: shows consumer lag. A terminal is redrawn in place, and any other output gets one table after
+// another.
 
 import { durationText } from '../../../base/lib/duration-text.ts'
 import { dataLossLines } from '../../../client/admin/data-loss.ts'

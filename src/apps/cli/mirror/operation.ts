@@ -1,4 +1,5 @@
-// What the mirror commands share: views of the cluster, changes that are decided again on a newer state, and waits that outlast a broker.
+// What the mirror commands share: views of the cluster, changes that are decided again on a newer state, and waits that
+// outlast a broker.
 
 import {
   type BrokerMirrors,
@@ -183,7 +184,10 @@ export function servesQuery({ queries = [] }: BrokerMirrors, type: MirrorQuery['
   return queries.includes(type)
 }
 
-/** An earlier controller gives the cluster no producer ids of its own, and an earlier broker tells no two producers apart. */
+/**
+ * An earlier controller gives the cluster no producer ids of its own, and an earlier broker tells no two producers
+ * apart.
+ */
 export function producerIdWarnings({ brokers }: MirrorView): string[] {
   const isSafe = [...brokers.values()].every((facts) => 'unknown' in facts || facts.hasSiteRange === true)
   if (isSafe) return []

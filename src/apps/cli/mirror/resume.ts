@@ -1,4 +1,5 @@
-// `millrace mirror pause` and `resume`. A resume also calls off a promotion or a fence, and has stopped partitions compared again.
+// `millrace mirror pause` and `resume`. A resume also calls off a promotion or a fence, and has stopped partitions
+// compared again.
 
 import { changeOf, type MirrorState } from '../../../base/model/mirror.ts'
 import { findingsOf, type ViewedTopic } from '../../../client/admin/mirrors.ts'
@@ -69,7 +70,10 @@ interface Discard {
   readonly lines: readonly string[]
 }
 
-/** A partition with a finding is emptied and copied anew, and so is every partition of a topic that the source has created again. */
+/**
+ * A partition with a finding is emptied and copied anew, and so is every partition of a topic that the source has
+ * created again.
+ */
 async function discardsOf(operation: MirrorOperation, all: readonly ViewedTopic[]): Promise<Map<string, Discard>> {
   const topics = all.filter((topic) => findingsOf(topic).length > 0)
   const survey = await operation.atSource('survey', { names: namesOf(topics) })

@@ -1,6 +1,7 @@
 // `millrace mirror reverse`: makes the former source follow the site that was promoted.
 //
-// The topics are fenced first, so that the count of what they lose is final when it is printed. Only then are they truncated.
+// The topics are fenced first, so that the count of what they lose is final when it is printed. Only then are they
+// truncated.
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import {
@@ -119,7 +120,10 @@ async function warningsOf(operation: MirrorOperation, other: StoredMirrors, ownN
   return stale.length > 0 ? [`these were deleted in ${name}, and stay writable here: ${someOf(stale)}`] : []
 }
 
-/** The other site is the live one now, so whatever it has under the name of a topic that was deleted here needs a mirror. */
+/**
+ * The other site is the live one now, so whatever it has under the name of a topic that was deleted here needs a
+ * mirror.
+ */
 function namesToFollowAgain({ name: source, options }: MirrorOperation, view: MirrorView): DeletedTopic[] {
   const names = [...deletedTopicsOf(view, source)].filter(matcherOf(options.topics ?? '.*'))
   return names.map((name) => ({ source, name }))
@@ -185,7 +189,8 @@ async function plan({ client, cluster }: Local, reversals: readonly Reversal[]) 
     }
     const copied = (i: number) => theirs.state.copiedEnds[i] ?? 0
     const isCompacted = policy!.configs[0]!.value!.includes('compact')
-    // Compaction or retention may have removed records in favour of those that go now, so such a partition is copied anew.
+    // Compaction or retention may have removed records in favour of those that go now, so such a partition is copied
+    // anew.
     const isAnew = (i: number) => (isCompacted && ends[i]!.offset > copied(i)) || starts[i]!.offset > forks[i]!
     targets.set(
       topic,
@@ -199,7 +204,10 @@ async function plan({ client, cluster }: Local, reversals: readonly Reversal[]) 
   return { losses, targets, limits }
 }
 
-/** It takes what the other site took. While that still mirrors topics of this cluster, new ones could go round in a circle. */
+/**
+ * It takes what the other site took. While that still mirrors topics of this cluster, new ones could go round in a
+ * circle.
+ */
 function reversedLink(
   { name, options }: MirrorOperation,
   view: MirrorView,

@@ -119,7 +119,9 @@ function listed(text: string, names: readonly string[]): string[] {
   return names.length > 0 ? [`${text}: ${someOf(names)}`] : []
 }
 
-/** An operator who has deleted every topic of a mirror, and names them again with `--topics`, begins a new migration. */
+/**
+ * An operator who has deleted every topic of a mirror, and names them again with `--topics`, begins a new migration.
+ */
 async function isAfterTrial(
   operation: MirrorOperation,
   view: MirrorView,
@@ -180,7 +182,10 @@ export function requireSameSource({ clusterId: own, topics }: MirrorView, name: 
     )
 }
 
-/** A topic that never had a record becomes the mirror, as the registry's own `_schemas` must. Throws for any other that exists here. */
+/**
+ * A topic that never had a record becomes the mirror, as the registry's own `_schemas` must. Throws for any other that
+ * exists here.
+ */
 async function emptyTopics({ client, cluster, view }: Local, wanted: readonly SurveyedTopic[]) {
   const theirs = new Map(wanted.map((topic) => [topic.name, topic]))
   const here = (await topicsOf(client, namesOf(wanted))).filter(({ partitions }) => partitions.length > 0)

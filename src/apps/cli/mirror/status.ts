@@ -1,4 +1,5 @@
-// `millrace mirror status`: the lag and the state of each mirror topic. It exits with 1 if something is stopped or fails.
+// `millrace mirror status`: the lag and the state of each mirror topic. It exits with 1 if something is stopped or
+// fails.
 
 import type { Cluster } from '../../../client/admin/cluster.ts'
 import { mirrorStatuses } from '../../../client/admin/health/mirrors.ts'

@@ -1,7 +1,8 @@
-// `millrace log check`: checks an unused log directory for corruption, and reports what the next start would do with it.
+// `millrace log check`: checks an unused log directory for corruption, and reports what the next start would do with
+// it.
 //
-// It runs the real recovery on a disk that discards writes (base/lib/dry-run-disk.ts), so the report is exactly what a start would do. It also
-// reads in full the fsynced segments, which recovery trusts.
+// It runs the real recovery on a disk that discards writes (base/lib/dry-run-disk.ts), so the report is exactly what a
+// start would do. It also reads in full the fsynced segments, which recovery trusts.
 
 import { LIMITS } from '../../../base/config/limits.ts'
 import { topicSettings } from '../../../base/config/topic-configs.ts'
@@ -173,7 +174,10 @@ class DirectoryCheck {
     return checkpoints
   }
 
-  /** An exception counts as corruption. `action` resolves to the detail of an intact log, or to null if it has reported by itself. */
+  /**
+   * An exception counts as corruption. `action` resolves to the detail of an intact log, or to null if it has reported
+   * by itself.
+   */
   async #attempt(log: string, action: () => Promise<string | null>): Promise<boolean> {
     try {
       const detail = await action()

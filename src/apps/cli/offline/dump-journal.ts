@@ -46,8 +46,8 @@ const KINDS: Readonly<Record<number, string>> = {
 }
 
 /**
- * Dumps every journal write in the file, including those of earlier rounds, which their run and sequence tell apart. Other bytes are
- * skipped, because a reused file is full of old data.
+ * Dumps every journal write in the file, including those of earlier rounds, which their run and sequence tell apart.
+ * Other bytes are skipped, because a reused file is full of old data.
  */
 export function dumpJournal(context: DumpContext, path: string): Promise<null> {
   return withFile(context.disk, path, async (file) => {

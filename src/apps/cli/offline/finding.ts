@@ -1,8 +1,8 @@
 // Defines one line of what `millrace log check` reports.
 
 /**
- * `whole`: intact. `torn`: the next start discards a last write that a crash may have interrupted. `stray`: it belongs to no partition.
- * `damaged`: fsynced data is corrupt or missing, or an index is wrong.
+ * `whole`: intact. `torn`: the next start discards a last write that a crash may have interrupted. `stray`: it belongs
+ * to no partition. `damaged`: fsynced data is corrupt or missing, or an index is wrong.
  */
 export type Verdict = 'whole' | 'torn' | 'stray' | 'damaged'
 

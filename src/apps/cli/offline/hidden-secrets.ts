@@ -21,8 +21,8 @@ export function withoutSecrets(record: AnyMetadataRecord): object {
 }
 
 /**
- * A metadata segment that was copied to another folder looks like any partition's. Returns the hidden form of a value that is a
- * metadata record with a secret, or null.
+ * A metadata segment that was copied to another folder looks like any partition's. Returns the hidden form of a value
+ * that is a metadata record with a secret, or null.
  */
 export function hiddenMetadataIn(bytes: Uint8Array, view: DataView, offset: number, length: number): object | null {
   if (length < 2 || bytes[offset] !== 1 || !KEYS_WITH_SECRETS.includes(bytes[offset + 1])) return null

@@ -35,7 +35,9 @@ export function faultOfRecords(batch: Uint8Array): string | null {
   }
 }
 
-/** Returns null unless the offset deltas increase and stay within the header's. Throws if the records cannot be decoded. */
+/**
+ * Returns null unless the offset deltas increase and stay within the header's. Throws if the records cannot be decoded.
+ */
 function latestTimestamp(batch: Uint8Array): number | null {
   const view = new DataView(batch.buffer, batch.byteOffset, batch.length)
   const baseTimestamp = batchBaseTimestamp(view, 0)

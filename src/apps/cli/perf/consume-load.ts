@@ -20,8 +20,8 @@ import type { Run } from './measurement.ts'
 const BOUNDS = { maxWaitMs: 500, maxBytes: 50 << 20, partitionMaxBytes: 1 << 20 }
 
 /**
- * From the beginning it reads to the current end, and a latency is that of a Fetch. From the end it follows the topic, and a latency spans
- * from a batch's timestamp to its arrival.
+ * From the beginning it reads to the current end, and a latency is that of a Fetch. From the end it follows the topic,
+ * and a latency spans from a batch's timestamp to its arrival.
  */
 export function consumeLoad(run: Run, start: 'beginning' | 'end', recordsMax: number): Promise<void> {
   const { leaders, measurement, ending } = run

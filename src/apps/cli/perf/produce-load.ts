@@ -1,4 +1,5 @@
-// The load of `millrace perf produce`. Batches are built once and only get a new timestamp, so the command costs less than the broker.
+// The load of `millrace perf produce`. Batches are built once and only get a new timestamp, so the command costs less
+// than the broker.
 import { randomBytes } from 'node:crypto'
 import { compressedBatch } from '../../../base/compression/record-batches.ts'
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
@@ -35,8 +36,8 @@ export interface ProduceLoad {
 }
 
 /**
- * With a rate, a request takes all records that are due, as Kafka's producer does. A record that is sent late counts from the time when it
- * was due, so a stall shows in every record that it has delayed.
+ * With a rate, a request takes all records that are due, as Kafka's producer does. A record that is sent late counts
+ * from the time when it was due, so a stall shows in every record that it has delayed.
  */
 export function produceLoad(run: Run, load: ProduceLoad): Promise<void> {
   const { leaders, measurement, ending } = run

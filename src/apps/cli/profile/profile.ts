@@ -1,7 +1,8 @@
-// A client.properties as Kafka's tools take it: the profile, or the file of --command-config. The commands use its brokers, its
-// security and its schema registry, and no other setting.
+// A client.properties as Kafka's tools take it: the profile, or the file of --command-config. The commands use its
+// brokers, its security and its schema registry, and no other setting.
 //
-// A typo in it must not silently send a command to the default broker, which may belong to another cluster, or send it unencrypted.
+// A typo in it must not silently send a command to the default broker, which may belong to another cluster, or send it
+// unencrypted.
 import { statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { type Given, quote } from '../../../base/config/given.ts'
@@ -58,7 +59,10 @@ export class Profile {
     return hasSecret && process.platform !== 'win32' && (statSync(this.path).mode & 0o044) !== 0
   }
 
-  /** `scheme` is the protocol before the addresses. Reads the stores, and throws if the security cannot be had as it is set. */
+  /**
+   * `scheme` is the protocol before the addresses. Reads the stores, and throws if the security cannot be had as it is
+   * set.
+   */
   security(scheme: string | undefined): ClientSecurity {
     const protocol = this.#lastOf(PROTOCOL)
     if (protocol === undefined && scheme !== undefined)

@@ -1,4 +1,5 @@
-// Finds the profiles: `default` is client.properties in the user's folder of configs, and the others are in profiles/ beside it.
+// Finds the profiles: `default` is client.properties in the user's folder of configs, and the others are in profiles/
+// beside it.
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
@@ -50,7 +51,10 @@ export class ProfileStore {
     )
   }
 
-  /** Returns the profile that applies without `--profile`, or null if none is set up. A named one that is missing is an error. */
+  /**
+   * Returns the profile that applies without `--profile`, or null if none is set up. A named one that is missing is an
+   * error.
+   */
   current(): { readonly path: string; readonly isNamed: boolean } | null {
     const name = this.#variable ?? this.chosen
     if (this.#variable !== undefined && this.#isPath(name)) return { path: name, isNamed: false }

@@ -10,7 +10,9 @@ export function encoded(bytes: Uint8Array, encoding: Encoding): Buffer {
   return Buffer.from(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString(encoding))
 }
 
-/** Node's own decoders skip what they do not understand, so the text is validated first. Blanks around it are ignored. */
+/**
+ * Node's own decoders skip what they do not understand, so the text is validated first. Blanks around it are ignored.
+ */
 export function decoded(text: Buffer, encoding: Encoding | undefined): Buffer {
   if (encoding === undefined) return text
   const trimmed = text.toString('latin1').trim()

@@ -1,4 +1,5 @@
-// Parses the strings of `--format`, which have the fields of kcat and of rpk. Where the two differ, `%T` is kcat's: the timestamp.
+// Parses the strings of `--format`, which have the fields of kcat and of rpk. Where the two differ, `%T` is kcat's: the
+// timestamp.
 import { InvalidArgumentError } from 'commander'
 
 export type FormatPart =

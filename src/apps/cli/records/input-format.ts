@@ -1,4 +1,5 @@
-// Splits a line into a record by the string of `produce --format`. A field reaches to the first occurrence of the text that follows it.
+// Splits a line into a record by the string of `produce --format`. A field reaches to the first occurrence of the text
+// that follows it.
 import { InputError } from '../terminal.ts'
 import { decoded, ENCODINGS, type Encoding } from './encodings.ts'
 import { invalid, parseFormat } from './format-string.ts'

@@ -1,7 +1,7 @@
 // Reads one JSON text (RFC 8259) in place, and builds no values except the strings that the caller requests.
 //
-// `JSON.parse` would round large numbers, drop repeated keys, replace bytes that are not UTF-8, and take gigabytes for a line of
-// brackets. Here a value is checked and handed on as the bytes that were written.
+// `JSON.parse` would round large numbers, drop repeated keys, replace bytes that are not UTF-8, and take gigabytes for
+// a line of brackets. Here a value is checked and handed on as the bytes that were written.
 import { isUtf8 } from 'node:buffer'
 import { InputError } from '../terminal.ts'
 

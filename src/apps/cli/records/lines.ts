@@ -1,7 +1,7 @@
 // Splits an input into lines of bytes, whatever their encoding: bytes that are not UTF-8 stay as they are.
 //
-// A text file's byte order mark and the CR of its CRLF belong to no line. Text that line feeds cannot split (UTF-16, UTF-32, CR as
-// the line end) is rejected. A line with control bytes is binary data, and keeps all its bytes.
+// A text file's byte order mark and the CR of its CRLF belong to no line. Text that line feeds cannot split (UTF-16,
+// UTF-32, CR as the line end) is rejected. A line with control bytes is binary data, and keeps all its bytes.
 import { InputError } from '../terminal.ts'
 
 const LINE_FEED = 0x0a
@@ -74,7 +74,8 @@ function wideEncodingOf(head: Buffer): string | null {
   const bytes = head.toString('latin1')
   if (/^(?:\xff\xfe\0\0|\0\0\xfe\xff)/.test(bytes)) return 'UTF-32'
   if (/^(?:\xff\xfe|\xfe\xff)/.test(bytes)) return 'UTF-16'
-  // Without a mark, UTF-16 shows in the zero halves of its ASCII characters: the line feed and another, or the first four.
+  // Without a mark, UTF-16 shows in the zero halves of its ASCII characters: the line feed and another, or the first
+  // four.
   const units = Buffer.from(head.subarray(0, head.length & ~1))
   const readings = [units.toString('utf16le'), units.swap16().toString('utf16le')]
   return readings.some((text) => !BINARY.test(text) && /(?:^|[\r -~].*)\n|^[ -~]{4}/.test(text)) ? 'UTF-16' : null

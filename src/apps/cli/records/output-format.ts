@@ -60,7 +60,9 @@ function printerOf(part: FormatPart): OutputFormat {
   }
 }
 
-/** Alone, `%h` is kcat's list. With braces it is rpk's: a format for each header, whose `%k` and `%v` are the header's. */
+/**
+ * Alone, `%h` is kcat's list. With braces it is rpk's: a format for each header, whose `%k` and `%v` are the header's.
+ */
 function headersPrinter(format: string | undefined): OutputFormat {
   const [first, later] = [format ?? '%k=%v', format ?? ',%k=%v'].map(parseOutputFormat) as [OutputFormat, OutputFormat]
   const asRecord = ({ key, keyBytes = Buffer.from(key), value }: RecordHeader) => ({

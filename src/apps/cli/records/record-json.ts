@@ -1,5 +1,5 @@
-// A record as a line of JSON: `consume --json` writes it, and `produce --json` reads it. Bytes that are not UTF-8 are {"base64": "…"}.
-// Any other JSON that is given as a key or a value is stored as it was written.
+// A record as a line of JSON: `consume --json` writes it, and `produce --json` reads it. Bytes that are not UTF-8 are
+// {"base64": "…"}. Any other JSON that is given as a key or a value is stored as it was written.
 
 import { NO_TIMESTAMP } from '../../../base/wire/record-batch.ts'
 import type { RecordHeader } from '../../../client/records.ts'

@@ -1,4 +1,5 @@
-// Prints the records that `consume` has fetched. A record counts as written, and may be committed, only when the output has accepted it.
+// Prints the records that `consume` has fetched. A record counts as written, and may be committed, only when the output
+// has accepted it.
 
 import { recordToJson } from '../../../client/record-to-json.ts'
 import type { FetchedRecord } from '../../../client/records.ts'

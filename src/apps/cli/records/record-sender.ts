@@ -66,7 +66,10 @@ export class RecordSender {
     return this.#targets.accumulator.room()
   }
 
-  /** Resolves when every record is written. Before it rejects, the batches in flight get their responses, so the counts are final. */
+  /**
+   * Resolves when every record is written. Before it rejects, the batches in flight get their responses, so the counts
+   * are final.
+   */
   async end(): Promise<void> {
     await this.#targets.flush().finally(() => this.#failing.signal.throwIfAborted())
   }

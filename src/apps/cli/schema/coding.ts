@@ -18,7 +18,10 @@ export interface EncodingOptions extends RegistryOptions {
   readonly message?: string
 }
 
-/** A key or value that cannot be decoded stays as it is, with a notice. A failure of the registry is an error if `isDemanded`. */
+/**
+ * A key or value that cannot be decoded stays as it is, with a notice. A failure of the registry is an error if
+ * `isDemanded`.
+ */
 export async function decoderOf(
   options: RegistryOptions & { readonly logicalTypes: boolean },
   isDemanded: boolean,

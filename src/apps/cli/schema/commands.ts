@@ -91,7 +91,10 @@ async function list({ registry, words: [wanted], options: { deleted = false } }:
   return { json, text: table(['SUBJECT', 'VERSION', 'ID', 'FORMAT'], rows) }
 }
 
-/** Another registry may give shorter pages, or the same one for every offset. So the list ends with a page that adds nothing. */
+/**
+ * Another registry may give shorter pages, or the same one for every offset. So the list ends with a page that adds
+ * nothing.
+ */
 async function allVersions(registry: RegistryClient, query: string) {
   const found = new Map<string, Pick<Version, 'subject' | 'version' | 'id' | 'schemaType' | 'deleted'>>()
   for (let offset = 0, before = -1; found.size > before; ) {

@@ -1,4 +1,5 @@
-// Finds a cluster's schema registry, and sends it requests with the TLS settings and the login that the command has for the brokers.
+// Finds a cluster's schema registry, and sends it requests with the TLS settings and the login that the command has for
+// the brokers.
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { formatAddress } from '../../../base/config/listeners.ts'

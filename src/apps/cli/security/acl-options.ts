@@ -103,7 +103,10 @@ export function resourcesOf(options: ResourceOptions): Resource[] {
   ]
 }
 
-/** Returns an ACL for each combination of resource, principal, host and operation. Throws an `InputError` if one of them is missing. */
+/**
+ * Returns an ACL for each combination of resource, principal, host and operation. Throws an `InputError` if one of them
+ * is missing.
+ */
 export function aclsOf(options: AclOptions): Acl[] {
   const { principal: principals, host: hosts = [WILDCARD], prefixed, deny, producer, consumer } = options
   const resources = resourcesOf(options)

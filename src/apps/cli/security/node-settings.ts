@@ -1,6 +1,7 @@
 // The settings of a secured node, as `millrace tls init` and `cluster try --secure` make them. Pure.
 //
-// Clients log in with SCRAM over TLS. Nodes and the admin show certificates on the two other listeners, so a new cluster needs no user.
+// Clients log in with SCRAM over TLS. Nodes and the admin show certificates on the two other listeners, so a new
+// cluster needs no user.
 import { join } from 'node:path'
 import { formatAddress, isLoopback } from '../../../base/config/listeners.ts'
 import { STANDARD_AUTHORIZER } from '../../../base/config/security/classes.ts'

@@ -1,4 +1,5 @@
-// Gets a new password from a terminal, a pipe or a file. It is never an argument, which other users of the machine could see.
+// Gets a new password from a terminal, a pipe or a file. It is never an argument, which other users of the machine
+// could see.
 import { createReadStream } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { type Readable, Writable } from 'node:stream'

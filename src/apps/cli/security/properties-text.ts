@@ -7,7 +7,10 @@ export function formatProperties(lines: readonly (Setting | string)[]): string {
   return lines.map((line) => `${typeof line === 'string' ? line : lineOf(line)}\n`).join('')
 }
 
-/** Replaces the lines of these settings in a file that `formatProperties` wrote. Returns null if one of them is no longer there as one line. */
+/**
+ * Replaces the lines of these settings in a file that `formatProperties` wrote. Returns null if one of them is no
+ * longer there as one line.
+ */
 export function replaceProperties(text: string, settings: readonly Setting[]): string | null {
   const lines = text.split(/\r?\n/)
   for (const setting of settings) {

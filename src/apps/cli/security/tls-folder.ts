@@ -5,7 +5,8 @@
 //   admin.properties, admin.pem                     a client with a certificate; the first file has the second in it
 //   client.properties                               a client that only lacks its SCRAM login
 //
-// Invariants: only `renew` replaces a file, and it does so atomically. Only its owner can read a file, unless that is a certificate.
+// Invariants: only `renew` replaces a file, and it does so atomically. Only its owner can read a file, unless that is a
+// certificate.
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'

@@ -1,5 +1,5 @@
-// `millrace tls`: makes a certificate authority with the certificates and settings of a secured cluster, and issues and renews
-// certificates. It works on a local folder, and connects to nothing.
+// `millrace tls`: makes a certificate authority with the certificates and settings of a secured cluster, and issues and
+// renews certificates. It works on a local folder, and connects to nothing.
 import { isIP } from 'node:net'
 import { join, resolve } from 'node:path'
 import { domainToASCII } from 'node:url'

@@ -1,4 +1,5 @@
-// `millrace user`: adds, deletes and lists the users of SCRAM. The password is salted here, and never leaves this process.
+// `millrace user`: adds, deletes and lists the users of SCRAM. The password is salted here, and never leaves this
+// process.
 import { randomBytes } from 'node:crypto'
 import { appendFileSync, closeSync, fchmodSync, fstatSync, openSync } from 'node:fs'
 import { type Command, Option } from 'commander'

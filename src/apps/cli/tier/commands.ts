@@ -1,4 +1,5 @@
-// `millrace tier` and `millrace state`: declares the commands that work on a store, or on a cluster's saved state. They load actions.ts when they run.
+// `millrace tier` and `millrace state`: declares the commands that work on a store, or on a cluster's saved state. They
+// load actions.ts when they run.
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { listOf } from '../../../base/config/config-value.ts'
 import { NO_TIMEOUT } from '../../../client/routing/brokers.ts'

@@ -8,7 +8,10 @@ import type { Folder } from '../../../services/tier/folders.ts'
 import { probeKey } from '../../../services/tier/stores/probe.ts'
 import type { OpenedStore } from './opened-store.ts'
 
-/** URLs cannot tell: one path may be two directories on two hosts. So each broker must find an object that was just written. */
+/**
+ * URLs cannot tell: one path may be two directories on two hosts. So each broker must find an object that was just
+ * written.
+ */
 export async function requireSameStore({ store, url }: OpenedStore, cluster: Cluster): Promise<void> {
   const probe = randomUUID()
   await store.put(probeKey(probe), Buffer.from(probe))

@@ -1,4 +1,5 @@
-// Opens the store that a command's settings name, and reads the folders that its options select. An error in one folder does not stop the others.
+// Opens the store that a command's settings name, and reads the folders that its options select. An error in one folder
+// does not stop the others.
 
 import { loadSettings, type Settings } from '../../../base/config/settings.ts'
 import { realRandom } from '../../../base/lib/real-env.ts'

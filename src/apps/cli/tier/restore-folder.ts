@@ -1,4 +1,5 @@
-// Restores one topic from its folder: verifies and repairs that, creates the topic, and hands the folder over. It may be repeated.
+// Restores one topic from its folder: verifies and repairs that, creates the topic, and hands the folder over. It may
+// be repeated.
 
 import { inheritedConfigs, pinnedConfigs } from '../../../base/config/tier/inherited-configs.ts'
 import { TIER_FIRST_EPOCH, TIER_FOLDER, TIER_PAUSED, TIERED } from '../../../base/config/tier/topic-tiering.ts'
@@ -20,7 +21,10 @@ import { type OpenedStore, summaryOf } from './opened-store.ts'
 import { cleanupOf } from './resume.ts'
 import { findingsOf, repairFolder, requireConsent, surveyFolder } from './verify.ts'
 
-/** Clients ignore a lower leader epoch than they have seen, and the lost cluster may have had elections after its last upload. */
+/**
+ * Clients ignore a lower leader epoch than they have seen, and the lost cluster may have had elections after its last
+ * upload.
+ */
 const EPOCH_MARGIN = 1000
 
 export async function restoreFolder(source: Folder, isAbandoned: boolean, opened: OpenedStore, restoring: Restoring) {

@@ -1,7 +1,8 @@
 // `millrace transaction abort`: ends transactions that their producers have left open.
 //
-// An ongoing transaction is aborted by its coordinator, by fencing the producer. Where no coordinator can end it, this command writes the
-// marker to the partition itself (KIP-664). If the coordinator has already decided the outcome, the marker carries that outcome.
+// An ongoing transaction is aborted by its coordinator, by fencing the producer. Where no coordinator can end it, this
+// command writes the marker to the partition itself (KIP-664). If the coordinator has already decided the outcome, the
+// marker carries that outcome.
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { NO_TRANSACTION_TIMEOUT_MS } from '../../../base/model/protocol-values.ts'

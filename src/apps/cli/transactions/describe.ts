@@ -1,4 +1,5 @@
-// `millrace transaction describe`: shows a transaction and each partition that still lacks its marker, with the reason if that is fenced.
+// `millrace transaction describe`: shows a transaction and each partition that still lacks its marker, with the reason
+// if that is fenced.
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { TRANSACTIONS_TOPIC } from '../../../base/model/ids.ts'

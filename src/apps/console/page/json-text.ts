@@ -5,7 +5,10 @@ const DEPTH_MAX = 32
 /** In valid JSON, commas and colons say nothing that the order of the other tokens does not. */
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{}]|[^\s,:[\]{}"]+/g
 
-/** Names and scalars are kept as they were written, so numbers keep their digits, and members their order and their duplicates. */
+/**
+ * Names and scalars are kept as they were written, so numbers keep their digits, and members their order and their
+ * duplicates.
+ */
 export type JsonNode = string | JsonBranch
 
 export interface JsonBranch {

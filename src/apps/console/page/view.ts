@@ -32,8 +32,8 @@ const SECOND_POLL_MS = 1000
 const MS_MAX = 60_000
 
 /**
- * Polls while the tab is visible, with backoff after failures. The second poll comes early, because two samples give a rate.
- * Returns a function that polls at once.
+ * Polls while the tab is visible, with backoff after failures. The second poll comes early, because two samples give a
+ * rate. Returns a function that polls at once.
  */
 export function keepPolling(context: ViewContext, intervalMs: number, poll: () => Promise<void>): () => void {
   const { signal } = context

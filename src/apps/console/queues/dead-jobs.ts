@@ -68,8 +68,8 @@ export function retryJob(link: Link, body: Body): Promise<{ value: Written; erro
 }
 
 /**
- * Appends a letter's record to the partition that it came from. The letter is marked as returned only afterwards, so a failure
- * may double a job, and loses none.
+ * Appends a letter's record to the partition that it came from. The letter is marked as returned only afterwards, so a
+ * failure may double a job, and loses none.
  */
 async function returnLetter(given: Link, body: Body): Promise<{ value: Written; errors: [] }> {
   const link = { ...given, registry: undefined }

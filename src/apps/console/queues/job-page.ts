@@ -33,7 +33,10 @@ export class JobPage {
     this.#jobs.push({ topic, message: messageFrom(record, IN_ROW), ...facts })
   }
 
-  /** Visits the records from `from` up to, but without, `to`, until the page is full. Resolves to the offset to go on at. */
+  /**
+   * Visits the records from `from` up to, but without, `to`, until the page is full. Resolves to the offset to go on
+   * at.
+   */
   async read(
     reader: PartitionReader,
     from: number,
@@ -54,8 +57,8 @@ export class JobPage {
   }
 
   /**
-   * Has `list` add the jobs of each partition from its offset on. It resolves to the offset to go on at, or to null at the
-   * partition's end.
+   * Has `list` add the jobs of each partition from its offset on. It resolves to the offset to go on at, or to null at
+   * the partition's end.
    */
   async fill<Start extends Place>(starts: readonly Start[], list: (start: Start) => Promise<number | null>) {
     const cursor = this.#cursor

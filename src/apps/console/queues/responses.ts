@@ -1,4 +1,5 @@
-// The JSON responses about the jobs of a share group. This file has only types, because the page is compiled without Node.
+// The JSON responses about the jobs of a share group. This file has only types, because the page is compiled without
+// Node.
 import type { Message } from '../records/responses.ts'
 
 export type JobKind = 'waiting' | 'active' | 'delayed' | 'dead'

@@ -1,4 +1,5 @@
-// Writes records as CSV (RFC 4180) for a spreadsheet, in which no text of a client may become a formula, a number or another row. Pure.
+// Writes records as CSV (RFC 4180) for a spreadsheet, in which no text of a client may become a formula, a number or
+// another row. Pure.
 //
 // It is for reading: cells are cut and get apostrophes. JSON lines are the exact copy.
 import type { ShownBytes } from '../../../base/model/shown-bytes.ts'
@@ -12,7 +13,9 @@ export const CSV_HEAD = '\ufefftopic,partition,offset,timestamp,transaction,key,
 const IN_CELL = { bytesMax: 16_000, headersMax: 200 }
 /** A cell that begins with anything else may be read as a formula or a number. */
 const PLAIN_START = /^(?:[\p{L}{[]|$)/u
-/** Where a spreadsheet splits at semicolons or tabs, it does not see the quotes, and begins a cell after each of these. */
+/**
+ * Where a spreadsheet splits at semicolons or tabs, it does not see the quotes, and begins a cell after each of these.
+ */
 const INNER_START = /[;\t\r\n](?=[\p{Zs}"]*[=+\-@＝＋－＠])/gu
 
 export function csvLine(topic: string, record: StoredRecord): string {

@@ -1,4 +1,5 @@
-// Keeps plain text out of a topic that has a schema. While the registry cannot tell whether it has one, nothing is written.
+// Keeps plain text out of a topic that has a schema. While the registry cannot tell whether it has one, nothing is
+// written.
 import { type RecordPart, schemaIdOf } from '../../../base/wire/schema-id.ts'
 import type { Link } from '../broker-link.ts'
 import { BadRequest } from '../query.ts'

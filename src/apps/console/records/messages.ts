@@ -1,7 +1,7 @@
 // Browses, searches and follows the messages of a topic.
 //
-// A request works for a limited time, and its response has a cursor. So a search through a large topic is many short requests, the
-// node keeps nothing between them, and it stops when the page stops asking.
+// A request works for a limited time, and its response has a cursor. So a search through a large topic is many short
+// requests, the node keeps nothing between them, and it stops when the page stops asking.
 
 import { EARLIEST, LATEST } from '../../../base/model/offset-marks.ts'
 import { unknownLines } from '../../../client/admin/unknown-offsets.ts'
@@ -51,7 +51,10 @@ export async function messagesOf(link: Link, query: Query): Promise<Messages> {
   }
 }
 
-/** Resolves to the newest messages since the cursor, and skips what a request cannot hold. A partition without a position begins at its end. */
+/**
+ * Resolves to the newest messages since the cursor, and skips what a request cannot hold. A partition without a
+ * position begins at its end.
+ */
 export async function tailOf(link: Link, query: Query): Promise<Messages> {
   const options = { ...optionsOf(query), isBackwards: true }
   const { positions } = cursorOf(query)
@@ -86,7 +89,10 @@ function cursorOf(query: Query): { positions: ReadonlyMap<number, number>; first
   return { positions, firstUnbegun: text === '' ? 0 : Number(unbegun?.[1] ?? Number.POSITIVE_INFINITY) }
 }
 
-/** Resolves to the offsets from `timestamp` to the end, of the query's partition or of all. `problems` names those that are missing. */
+/**
+ * Resolves to the offsets from `timestamp` to the end, of the query's partition or of all. `problems` names those that
+ * are missing.
+ */
 async function logsOf(link: Link, query: Query, timestamp: number): Promise<{ logs: Range[]; problems: string[] }> {
   const leaders = await Leaders.of(link, query.required('topic'))
   const chosen = query.count('partition')

@@ -63,7 +63,10 @@ export class PartitionReader {
     this.#filter = filter
   }
 
-  /** Fetches once, and visits the matches from `from` up to, but not including, `to`. Resolves to the offset to continue at. */
+  /**
+   * Fetches once, and visits the matches from `from` up to, but not including, `to`. Resolves to the offset to continue
+   * at.
+   */
   async read(from: number, to: number, visit: Visit): Promise<number> {
     const wanted = FETCHED_BYTES_MIN + Math.ceil(this.#bytesPerOffset * (to - from))
     const { batches, response } = await fetchBatches(this.#source, from, Math.min(FETCHED_BYTES_MAX, wanted))

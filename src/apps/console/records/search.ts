@@ -1,7 +1,8 @@
 // One request's share of a search: it takes turns among the partitions for a limited time, and merges their matches.
 //
-// A search with a filter has one fetch in flight, and rests after each. All searches of the thread add to the same rest, so together
-// they take a bounded share of the brokers' time. A busy broker responds later, which makes the rest longer.
+// A search with a filter has one fetch in flight, and rests after each. All searches of the thread add to the same
+// rest, so together they take a bounded share of the brokers' time. A busy broker responds later, which makes the rest
+// longer.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Filter, PartitionReader, type StoredRecord } from './partition-reader.ts'
 import type { Message } from './responses.ts'
@@ -96,7 +97,10 @@ class Scan {
     return { ...this.#range, ...(this.#options.isBackwards ? { to: unseen.offset + 1 } : { from: unseen.offset }) }
   }
 
-  /** Reads the last offsets of the range forwards. Resolves to false if they have too many bytes, and the step is now shorter. */
+  /**
+   * Reads the last offsets of the range forwards. Resolves to false if they have too many bytes, and the step is now
+   * shorter.
+   */
   async #readBack(): Promise<boolean> {
     const { reader, found } = this
     const range = this.#range

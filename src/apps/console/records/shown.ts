@@ -1,6 +1,8 @@
-// The one place where the bytes of a record become the text that the console shows, searches and writes to a CSV file. Pure.
+// The one place where the bytes of a record become the text that the console shows, searches and writes to a CSV file.
+// Pure.
 //
-// Invariant: without a schema id, shown text is the stored UTF-8. So a filter may skip such a batch if its bytes lack the text.
+// Invariant: without a schema id, shown text is the stored UTF-8. So a filter may skip such a batch if its bytes lack
+// the text.
 
 import type { ShownBytes } from '../../../base/model/shown-bytes.ts'
 import type { RecordPart } from '../../../base/wire/schema-id.ts'

@@ -1,7 +1,7 @@
 // Fetches the batches of a partition up to its high watermark, each with the state of its transaction.
 //
-// A broker lists aborted transactions only for read_committed, which stops at the last stable offset. Beyond that offset the state
-// comes from a marker in the same response, or else from the partition's producers (KIP-664).
+// A broker lists aborted transactions only for read_committed, which stops at the last stable offset. Beyond that
+// offset the state comes from a marker in the same response, or else from the partition's producers (KIP-664).
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { READ_COMMITTED } from '../../../base/model/protocol-values.ts'

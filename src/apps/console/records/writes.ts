@@ -1,4 +1,5 @@
-// Produces a record, and replays chosen ones. Records are sent one at a time, so a failure can say exactly how far it came.
+// Produces a record, and replays chosen ones. Records are sent one at a time, so a failure can say exactly how far it
+// came.
 import { randomInt } from 'node:crypto'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { Client, hasCode, isRequestFailure, RefusedError } from '../../../client/client.ts'

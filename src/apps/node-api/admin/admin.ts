@@ -35,8 +35,9 @@ import type {
 type Operation<Result> = (cluster: Cluster, broker: Client) => Promise<Result>
 
 /**
- * Manages topics, configs, groups and offsets; `log.admin` is one. A call resolves only if all of it has succeeded. A refusal
- * rejects with a `RefusedError`. Calls are repeated during an outage of up to 30 s, except for those that create or delete.
+ * Manages topics, configs, groups and offsets; `log.admin` is one. A call resolves only if all of it has succeeded. A
+ * refusal rejects with a `RefusedError`. Calls are repeated during an outage of up to 30 s, except for those that
+ * create or delete.
  */
 export class Admin {
   readonly #router: Router

@@ -10,8 +10,8 @@ export const DEAD_LETTERS_ENABLE = 'errors.deadletterqueue.group.enable'
 export const DEAD_LETTER_HEADER = '__dlq.errors.'
 
 /**
- * For each config that directs dead letters, a hidden one says who has set it. A group may read any topic later, so that user's rights
- * are checked as each letter is written.
+ * For each config that directs dead letters, a hidden one says who has set it. A group may read any topic later, so
+ * that user's rights are checked as each letter is written.
  */
 export const SETTER_CONFIGS: ReadonlyMap<string, string> = new Map(
   [DEAD_LETTERS_TOPIC, DEAD_LETTERS_COPY].map((name) => [name, `millrace.setter.${name}`]),

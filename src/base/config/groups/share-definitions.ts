@@ -58,7 +58,9 @@ export const SHARE_DEFINITIONS = {
   },
 } as const
 
-/** Each `millrace.*` setting is the default of the group config of the same name. The others have the names of KIP-1191. */
+/**
+ * Each `millrace.*` setting is the default of the group config of the same name. The others have the names of KIP-1191.
+ */
 export const OWN_SHARE_DEFINITIONS = {
   'millrace.share.ordering': {
     type: 'STRING',

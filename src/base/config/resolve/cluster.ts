@@ -23,7 +23,10 @@ export interface ClusterSettings {
   readonly voters: readonly StaticVoter[]
   /** The servers of `controller.quorum.bootstrap.servers`, which are asked for the leader. */
   readonly bootstrap: readonly Address[]
-  /** The node is a broker and the only controller that its settings name. It starts as a single node does, and brokers may join it. */
+  /**
+   * The node is a broker and the only controller that its settings name. It starts as a single node does, and brokers
+   * may join it.
+   */
   readonly isSoleController: boolean
 }
 

@@ -1,4 +1,5 @@
-// Lists the Java classes that settings may name, because millrace does what they do. Any other is a plugin that it cannot run.
+// Lists the Java classes that settings may name, because millrace does what they do. Any other is a plugin that it
+// cannot run.
 import type { Scope } from './scope.ts'
 
 export const STANDARD_AUTHORIZER = 'org.apache.kafka.metadata.authorizer.StandardAuthorizer'

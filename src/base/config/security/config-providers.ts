@@ -1,4 +1,5 @@
-// Resolves the variables `${provider:path:key}` in a node's or a client's own settings, as Kafka's three config providers do.
+// Resolves the variables `${provider:path:key}` in a node's or a client's own settings, as Kafka's three config
+// providers do.
 //
 // Nothing that comes from a request may pass through here: a variable reads files and the environment.
 import { realpathSync } from 'node:fs'

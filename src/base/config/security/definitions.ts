@@ -5,7 +5,9 @@ import type { KeyFacts } from '../values.ts'
 
 const NO_PLUGINS = 'A class that is not one of Kafka prevents startup, since millrace runs no Java.'
 
-/** A listener reads these with its prefix first. They have an effect only where a listener or the authorizer uses them. */
+/**
+ * A listener reads these with its prefix first. They have an effect only where a listener or the authorizer uses them.
+ */
 export const SECURITY_DEFINITIONS = {
   'ssl.keystore.location': {
     documentation:

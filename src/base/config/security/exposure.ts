@@ -1,6 +1,7 @@
 // Finds the listeners on which a stranger may do everything, and warns of them or refuses them.
 //
-// Pure. Securing one listener while another stays open is nearly always an oversight, so that needs the operator's word.
+// Pure. Securing one listener while another stays open is nearly always an oversight, so that needs the operator's
+// word.
 import { formatAddress, formatEndpoint, isLoopback, type Listener } from '../listeners.ts'
 import type { Report } from '../report.ts'
 import type { ResolvedValues } from '../resolve.ts'

@@ -1,6 +1,7 @@
 // Parses JAAS: the text of `sasl.jaas.config`, and files with named sections.
 //
-// Pure. Any word of the text may be a password, so an error says where it is and what was expected, and never what was found.
+// Pure. Any word of the text may be a password, so an error says where it is and what was expected, and never what was
+// found.
 
 export interface LoginModule {
   readonly name: string

@@ -13,8 +13,8 @@ const KERBEROS_MODULE = /\.Krb5LoginModule$/
 const READ_OPTIONS = /^(user_.*|username|password|tokenauth|clientId|clientSecret|scope)$/s
 
 /**
- * `sections` are those of the file, of which the first one that is there counts. Without JAAS there are no options. Returns null
- * after a problem.
+ * `sections` are those of the file, of which the first one that is there counts. Without JAAS there are no options.
+ * Returns null after a problem.
  */
 export function loginOptionsOf(
   scope: Scope,
@@ -37,7 +37,10 @@ export function loginOptionsOf(
   }
 }
 
-/** As in Kafka, the `ssl.*` options of OAUTHBEARER are for the connections to the issuer. Returns nothing if there are none. */
+/**
+ * As in Kafka, the `ssl.*` options of OAUTHBEARER are for the connections to the issuer. Returns nothing if there are
+ * none.
+ */
 export function issuerTlsOf(scope: Scope, options: ReadonlyMap<string, string> | null): { issuerTls?: TlsSettings } {
   const entries = [...(options ?? [])].filter(([key]) => key.startsWith('ssl.'))
   if (entries.length === 0) return {}

@@ -70,7 +70,8 @@ function resolveListener({ name, protocol }: Listener, node: Scope): ListenerSec
   if (protocol !== 'PLAINTEXT') scope.requireLowerCasePrefix()
   const sasl = protocol.startsWith('SASL') ? resolveSasl(scope, name) : null
   if (!protocol.endsWith('SSL')) return { tls: null, sasl }
-  // Beside SASL, Kafka asks for certificates only by the listener's own setting, and takes the principal from the login.
+  // Beside SASL, Kafka asks for certificates only by the listener's own setting, and takes the principal from the
+  // login.
   const clientAuth = (sasl === null ? scope : scope.innermost()).get('ssl.client.auth')
   // The console and the schema registry connect to the listener with its own settings.
   const checksHostName = scope.get('ssl.endpoint.identification.algorithm') !== ''

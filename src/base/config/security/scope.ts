@@ -1,4 +1,5 @@
-// Looks security settings up as Kafka does: with the prefix of a mechanism, then with that of a listener, then without one.
+// Looks security settings up as Kafka does: with the prefix of a mechanism, then with that of a listener, then without
+// one.
 //
 // A setting is validated when it is looked up, so one that nothing needs stops nothing.
 import { DEFINITIONS, type Values } from '../definitions.ts'
@@ -51,7 +52,10 @@ export class Scope {
     return new Scope(this.#given, { ...this, problems: new Set() })
   }
 
-  /** Returns the value, or the default if there is none or it is invalid. An empty text counts as null where that is the default. */
+  /**
+   * Returns the value, or the default if there is none or it is invalid. An empty text counts as null where that is the
+   * default.
+   */
   get<Key extends SecurityKey>(key: Key): Values[Key] {
     const facts = DEFINITIONS.get(key)!
     const entry = this.#entry(key)
@@ -76,7 +80,10 @@ export class Scope {
     return this.prefixes.findIndex((prefix) => this.#given.has(prefix + key))
   }
 
-  /** Kafka ignores a prefix that is not in lower case, which would leave the listener without the protection that it names. */
+  /**
+   * Kafka ignores a prefix that is not in lower case, which would leave the listener without the protection that it
+   * names.
+   */
   requireLowerCasePrefix(): void {
     const prefix = this.prefixes[0]!
     for (const entry of this.#given.values()) {

@@ -1,4 +1,5 @@
-// The resolved security settings of a node or a client. Plain data that has secrets: it goes to the node's threads, and never into a log.
+// The resolved security settings of a node or a client. Plain data that has secrets: it goes to the node's threads, and
+// never into a log.
 
 export type SaslMechanism = 'PLAIN' | 'SCRAM-SHA-256' | 'SCRAM-SHA-512' | 'OAUTHBEARER'
 
@@ -98,7 +99,9 @@ export interface AuthorizerSettings {
 export interface SecuritySettings {
   /** Every listener of this node, by its name in upper case. */
   readonly listeners: Readonly<Record<string, ListenerSecurity>>
-  /** How this node connects to brokers, and to controllers. A single node has no login for either, unless one is set. */
+  /**
+   * How this node connects to brokers, and to controllers. A single node has no login for either, unless one is set.
+   */
   readonly toBrokers: ConnectionSecurity
   readonly toControllers: ConnectionSecurity
   /** It is null without authorizer.class.name: everybody may do everything then. */

@@ -1,4 +1,5 @@
-// Applies the settings of stores that AlterConfigs has put into the metadata. They count for one broker, and with a listener's prefix.
+// Applies the settings of stores that AlterConfigs has put into the metadata. They count for one broker, and with a
+// listener's prefix.
 //
 // Pure. Their values are taken as they are: no variable in them is resolved.
 import { isAbsolute } from 'node:path'
@@ -27,8 +28,8 @@ export function isFixedSecuritySetting(key: string): boolean {
 }
 
 /**
- * Validates a setting that is stored in the metadata. Returns the text that follows "key=value", or null if it has an effect, needs
- * none, or is the same as `inFile`.
+ * Validates a setting that is stored in the metadata. Returns the text that follows "key=value", or null if it has an
+ * effect, needs none, or is the same as `inFile`.
  */
 export function validateStoredSecurity(
   key: string,

@@ -1,4 +1,5 @@
-// Reads the environment variables of TLS and SASL that the usual rule does not cover, and finds those that have no effect.
+// Reads the environment variables of TLS and SASL that the usual rule does not cover, and finds those that have no
+// effect.
 import { resolve } from 'node:path'
 import { factsOf, type Given, withoutListener } from '../given.ts'
 import { readBytes } from '../settings-file.ts'

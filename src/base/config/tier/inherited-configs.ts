@@ -14,7 +14,9 @@ export function inheritedConfigs(own: ReadonlyMap<string, string> | undefined, s
   return inherited
 }
 
-/** Returns what the topic needs beside its own configs, so that every value stays in effect on each of these brokers. */
+/**
+ * Returns what the topic needs beside its own configs, so that every value stays in effect on each of these brokers.
+ */
 export function pinnedConfigs(own: Configs, inherited: Configs, servers: readonly ServerProperty[]): Configs {
   const pinned: Record<string, string> = {}
   for (const [name, definition] of topicConfigs) {

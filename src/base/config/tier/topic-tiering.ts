@@ -6,7 +6,10 @@ export const TIERED = 'remote.storage.enable'
 export const TIER_FOLDER = 'millrace.tier.folder'
 export const TIER_FIRST_EPOCH = 'millrace.tier.first.epoch'
 export const TIER_PAUSED = 'millrace.tier.cleanup.paused'
-/** A restore sets these. Tools that own a topic's configs neither see them as overrides, nor remove them by leaving them out. */
+/**
+ * A restore sets these. Tools that own a topic's configs neither see them as overrides, nor remove them by leaving them
+ * out.
+ */
 export const RESTORE_CONFIGS: readonly string[] = [TIER_FOLDER, TIER_FIRST_EPOCH, TIER_PAUSED]
 /** A local retention with this value is the total one. */
 export const AS_TOTAL = -2

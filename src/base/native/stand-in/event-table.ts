@@ -1,5 +1,6 @@
-// The stand-in reactor's event rows: native/net/event_table.h in TypeScript. An event that is put in while no poll or flush
-// is collecting, or that finds the table full, is held back and comes first next time. Events always keep their order.
+// The stand-in reactor's event rows: native/net/event_table.h in TypeScript. An event that is put in while no poll or
+// flush is collecting, or that finds the table full, is held back and comes first next time. Events always keep their
+// order.
 import { EVENT_WORDS } from '../contract.ts'
 
 export class EventTable {

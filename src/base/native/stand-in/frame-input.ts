@@ -1,5 +1,5 @@
-// One connection's input: native/net/frame_input.h in TypeScript. A socket's buffered bytes are copied to where the add-on
-// would have received them, so that frames, holds and events come out the same.
+// One connection's input: native/net/frame_input.h in TypeScript. A socket's buffered bytes are copied to where the
+// add-on would have received them, so that frames, holds and events come out the same.
 import { assert } from '../../lib/assert.ts'
 import {
   COUNTER_MOVED_INPUT_BYTES,

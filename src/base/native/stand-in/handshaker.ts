@@ -1,7 +1,7 @@
 // The stand-in's Handshaker: node:tls in the caller's thread, with the failure texts of the add-on.
 //
-// It differs from the add-on in that a handshake beyond the bound does not wait for its turn, and in that a certificate is judged
-// when the handshake is complete, so a rejected peer gets no alert.
+// It differs from the add-on in that a handshake beyond the bound does not wait for its turn, and in that a certificate
+// is judged when the handshake is complete, so a rejected peer gets no alert.
 import { connect, isIP, type Socket } from 'node:net'
 import { constants } from 'node:os'
 import type { SecureContext, TLSSocket } from 'node:tls'

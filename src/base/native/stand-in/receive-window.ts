@@ -1,5 +1,5 @@
-// The two blocks that the next receives go to: native/net/receive_window.h in TypeScript, with its invariants. The table of the
-// contract is the state itself.
+// The two blocks that the next receives go to: native/net/receive_window.h in TypeScript, with its invariants. The
+// table of the contract is the state itself.
 import { type ReactorTables, WINDOW_END, WINDOW_OFFSET, WINDOW_SPARE_END, WINDOW_SPARE_OFFSET } from '../contract.ts'
 
 /** With less room than this a block is given up. */

@@ -1,5 +1,5 @@
-// One connection's output over a node:net socket: native/net/output_queue.h in TypeScript. Bytes are copied, leased bytes
-// are handed to the socket in place, and files are read and written piece by piece, without sendfile.
+// One connection's output over a node:net socket: native/net/output_queue.h in TypeScript. Bytes are copied, leased
+// bytes are handed to the socket in place, and files are read and written piece by piece, without sendfile.
 //
 // Invariants: segments reach the socket in the order they were pushed; each token is given back exactly once.
 import { read } from 'node:fs'
@@ -98,7 +98,10 @@ export class SocketOutput {
     this.#copiedBytes = 0
   }
 
-  /** Closes the socket. A TLS socket writes a turn later than a plain one, so with `isOrderly` it gets a moment for its last bytes. */
+  /**
+   * Closes the socket. A TLS socket writes a turn later than a plain one, so with `isOrderly` it gets a moment for its
+   * last bytes.
+   */
   close(isOrderly: boolean): void {
     const socket = this.#socket
     this.drop()

@@ -1,4 +1,5 @@
-// The stand-in's socket pair: two streams in one thread. What one takes, the other gives in the next turn of the event loop.
+// The stand-in's socket pair: two streams in one thread. What one takes, the other gives in the next turn of the event
+// loop.
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { setImmediate } from '../../lib/timers.ts'

@@ -1,7 +1,8 @@
 // The native interface in plain Node, for one shard. It needs no add-on and is slow, but has the same contracts and
 // results.
 //
-// `wake.ts` takes the doorbell's place (every doorbell is -1), threads are neither pinned nor named, and files are not locked.
+// `wake.ts` takes the doorbell's place (every doorbell is -1), threads are neither pinned nor named, and files are not
+// locked.
 import type { Native } from '../contract.ts'
 import { attachNote, StandInAcceptor, takeNote } from './acceptor.ts'
 import { StandInBatchValidator } from './batch.ts'

@@ -1,5 +1,5 @@
-// Connection timeouts: native/net/timeouts.h in TypeScript. Time is counted in sweeps, so it stands still while the process is
-// stalled.
+// Connection timeouts: native/net/timeouts.h in TypeScript. Time is counted in sweeps, so it stands still while the
+// process is stalled.
 import type { ReactorTables } from '../contract.ts'
 import type { FrameInput } from './frame-input.ts'
 

@@ -1,4 +1,5 @@
-// Gets the token of an OAUTHBEARER login: from the caller, from a file, or from a token endpoint for client credentials (RFC 6749, 4.4).
+// Gets the token of an OAUTHBEARER login: from the caller, from a file, or from a token endpoint for client credentials
+// (RFC 6749, 4.4).
 //
 // Only an endpoint's tokens are cached. No message quotes a token, a secret, or the query of a URL.
 import { createReadStream } from 'node:fs'
@@ -28,7 +29,10 @@ interface Issued {
   readonly expiresAtMs: number
 }
 
-/** A token is replaced after this share of its lifetime. Connections re-authenticate later than that, so they get the new one. */
+/**
+ * A token is replaced after this share of its lifetime. Connections re-authenticate later than that, so they get the
+ * new one.
+ */
 const REFRESH_SHARE = 0.7
 const ENDPOINT_TIMEOUT_MS = 10_000
 const BYTES_MAX = 256 << 10

@@ -6,7 +6,10 @@ import { scramExchange } from './scram-exchange.ts'
 /** Salted passwords and bearer tokens are cached by this object, so connections that share it share them. */
 export type Login = LoginSettings | GivenToken
 
-/** Yields each token to send, and gets the server's response. It returns when the login is complete, and throws an Error in words. */
+/**
+ * Yields each token to send, and gets the server's response. It returns when the login is complete, and throws an Error
+ * in words.
+ */
 export type SaslExchange = AsyncGenerator<Uint8Array, void, Uint8Array>
 
 /** It separates the fields of an OAUTHBEARER message (RFC 7628). Alone, it acknowledges an error. */

@@ -1,4 +1,5 @@
-// The client's side of SCRAM (RFC 5802). The login is complete only when the server has proved that it knows the credential too.
+// The client's side of SCRAM (RFC 5802). The login is complete only when the server has proved that it knows the
+// credential too.
 import { randomBytes, timingSafeEqual } from 'node:crypto'
 import type { LoginSettings } from '../../config/security/security-settings.ts'
 import { ITERATIONS_MAX, ITERATIONS_MIN, type ScramMechanism, scramMechanism } from '../../model/scram.ts'

@@ -10,7 +10,10 @@ export interface Identity {
   readonly isByToken: boolean
 }
 
-/** It yields a challenge and gets the client's next token, until it returns the identity with its last token or throws a `LoginError`. */
+/**
+ * It yields a challenge and gets the client's next token, until it returns the identity with its last token or throws a
+ * `LoginError`.
+ */
 export type ServerExchange = AsyncGenerator<Uint8Array, { identity: Identity; token: Uint8Array }, Uint8Array>
 
 export type JwtVerdict = { readonly subject: string; readonly expiresAtMs: number } | { readonly problem: string }

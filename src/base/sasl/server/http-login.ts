@@ -1,5 +1,5 @@
-// Checks an HTTP Authorization header against what a SASL listener accepts. Basic carries a user's password or a delegation token, and
-// Bearer a JWT.
+// Checks an HTTP Authorization header against what a SASL listener accepts. Basic carries a user's password or a
+// delegation token, and Bearer a JWT.
 import type { MechanismSettings } from '../../config/security/security-settings.ts'
 import { type ExchangeContext, type Identity, LoginError } from './exchange.ts'
 import { plainExchange } from './plain.ts'

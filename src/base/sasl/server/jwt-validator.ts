@@ -1,5 +1,5 @@
-// Validates the bearer tokens of one listener (KIP-768): the signature by the identity provider's published keys (JWKS), the issuer, the
-// audience and the times. Unsigned tokens and shared secrets are never accepted.
+// Validates the bearer tokens of one listener (KIP-768): the signature by the identity provider's published keys
+// (JWKS), the issuer, the audience and the times. Unsigned tokens and shared secrets are never accepted.
 //
 // Owner: the control thread. Signatures are checked on Node's thread pool.
 import { fileURLToPath } from 'node:url'

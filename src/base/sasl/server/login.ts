@@ -1,8 +1,10 @@
 // The SASL state of one connection: its first login, and its re-authentications (KIP-368).
 //
-//   new ── ApiVersions ──► versioned ── SaslHandshake ──► exchanging ── tokens ──► complete ── SaslHandshake ──► exchanging
+//   new ── ApiVersions ──► versioned ── SaslHandshake ──► exchanging ── tokens ──► complete ── SaslHandshake ──►
+//   exchanging
 //
-// Owner: the thread of the connection, which takes one step at a time and closes the connection once the state is `failed`.
+// Owner: the thread of the connection, which takes one step at a time and closes the connection once the state is
+// `failed`.
 import type { MechanismSettings, SaslMechanism, SaslSettings } from '../../config/security/security-settings.ts'
 import type { Clock, Random } from '../../lib/env.ts'
 import { ErrorCode } from '../../model/error-codes.ts'

@@ -1,4 +1,5 @@
-// Queries each broker about itself. DescribeLogDirs passes through all of its threads, so a response also proves that none of them hangs.
+// Queries each broker about itself. DescribeLogDirs passes through all of its threads, so a response also proves that
+// none of them hangs.
 
 import { listOf } from '../../../base/config/config-value.ts'
 import { OPEN_LISTENERS } from '../../../base/config/describe.ts'

@@ -1,7 +1,7 @@
 // Queries the active controller for the metadata quorum and for reassignments.
 //
-// A node counts as alive only if it fetches metadata after the first request. So a node that was stopped a moment ago never passes, and
-// no threshold has to be guessed. A live node fetches every half second at least.
+// A node counts as alive only if it fetches metadata after the first request. So a node that was stopped a moment ago
+// never passes, and no threshold has to be guessed. A live node fetches every half second at least.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { realClock } from '../../../base/lib/real-env.ts'
 import { METADATA_PARTITION, METADATA_TOPIC } from '../../../base/model/ids.ts'

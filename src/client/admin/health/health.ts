@@ -1,7 +1,7 @@
 // Determines the health of a cluster, for both `millrace status` and the console.
 //
-// Controllers, brokers and transactions are surveyed concurrently, and an unresponsive node is waited for once. So an outage costs one
-// timeout, however many nodes are down.
+// Controllers, brokers and transactions are surveyed concurrently, and an unresponsive node is waited for once. So an
+// outage costs one timeout, however many nodes are down.
 import { Operation } from '../../../base/model/acl.ts'
 import type { MetadataResponseTopic } from '../../../base/wire/generated/03-metadata.ts'
 import type { Client } from '../../client.ts'
@@ -16,7 +16,10 @@ import type { Status } from './report.ts'
 import { countHiddenTopics, requireClusterRights } from './rights.ts'
 import { surveyTransactions } from './transactions.ts'
 
-/** `cluster` is a view around `client`. Rejects only if that broker itself does not respond, or the user may not describe the cluster. */
+/**
+ * `cluster` is a view around `client`. Rejects only if that broker itself does not respond, or the user may not
+ * describe the cluster.
+ */
 export async function statusOf(
   client: Client,
   cluster: Cluster,

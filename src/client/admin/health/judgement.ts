@@ -1,6 +1,7 @@
 // Decides whether a cluster is healthy, and describes each problem. Pure.
 //
-// Invariant: a cluster is healthy only if everything about its nodes and partitions is known. A rolling upgrade stops the next node on this verdict.
+// Invariant: a cluster is healthy only if everything about its nodes and partitions is known. A rolling upgrade stops
+// the next node on this verdict.
 
 import type { MetadataResponseTopic } from '../../../base/wire/generated/03-metadata.ts'
 import { nameOf } from '../../partitions.ts'
@@ -106,7 +107,10 @@ function noControllerProblem({ unknown }: Unknown): string {
   )
 }
 
-/** An observer that is not a broker is a controller that is not a voter. The leader still lists it for minutes after it has stopped. */
+/**
+ * An observer that is not a broker is a controller that is not a voter. The leader still lists it for minutes after it
+ * has stopped.
+ */
 function nodeIdsOf(brokers: readonly SurveyedBroker[], quorum: Quorum | null): number[] {
   const observers = quorum?.observers.filter(({ silentMs }) => (silentMs ?? 0) < OBSERVER_SILENT_MS_MAX) ?? []
   const ids = [...brokers, ...(quorum?.voters ?? []), ...observers].map(({ node }) => node)
@@ -225,7 +229,10 @@ function openListenerAdvice(brokers: readonly SurveyedBroker[]): string[] {
   ]
 }
 
-/** The feature matters only with several brokers, and may be enabled only when all of them are new enough to report its level. */
+/**
+ * The feature matters only with several brokers, and may be enabled only when all of them are new enough to report its
+ * level.
+ */
 function elrAdvice(brokers: readonly SurveyedBroker[]): string[] {
   const isOff = brokers.length > 1 && brokers.every(({ facts }) => !('unknown' in facts) && facts.isElrOn === false)
   const { why, command } = ELR_ADVICE

@@ -1,5 +1,5 @@
-// The health of a cluster as `millrace status --json` prints it and the console gets it. Types only: the console's page is compiled
-// without Node.
+// The health of a cluster as `millrace status --json` prints it and the console gets it. Types only: the console's page
+// is compiled without Node.
 
 import type { DamagedReplica } from '../../../base/model/damage.ts'
 
@@ -15,7 +15,10 @@ export interface Status {
   readonly problems: readonly string[]
   /** Advice does not make a cluster unhealthy. */
   readonly advice: readonly string[]
-  /** It is null if no active controller responded. Brokers and partitions then come from the bootstrap broker's last metadata. */
+  /**
+   * It is null if no active controller responded. Brokers and partitions then come from the bootstrap broker's last
+   * metadata.
+   */
   readonly quorum: Quorum | null
   readonly nodes: readonly NodeStatus[]
   readonly brokers: readonly Broker[]
@@ -24,7 +27,10 @@ export interface Status {
   /** The number of partitions that are being reassigned, or null if it is unknown. */
   readonly moving: number | null
   readonly lacking: readonly UnhealthyPartition[]
-  /** These are the first of the `lackingTopicCount` topics in `lacking`: the user's worst ones, and then all internal ones. */
+  /**
+   * These are the first of the `lackingTopicCount` topics in `lacking`: the user's worst ones, and then all internal
+   * ones.
+   */
   readonly lackingTopics: readonly UnhealthyTopic[]
   readonly lackingTopicCount: number
   /** It is missing unless the active controller has a balancer. */
@@ -147,7 +153,10 @@ export interface UnhealthyPartition {
   readonly leader: number | null
   readonly replicas: readonly number[]
   readonly inSync: readonly number[]
-  /** The reasons why replicas are out of the ISR or do not lead. Only the first partitions have them, and those of `lackingTopics`. */
+  /**
+   * The reasons why replicas are out of the ISR or do not lead. Only the first partitions have them, and those of
+   * `lackingTopics`.
+   */
   readonly reasons?: readonly string[]
 }
 

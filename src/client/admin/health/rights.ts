@@ -1,5 +1,5 @@
-// Finds out what the ACLs hide from the user who asks for a cluster's health. Brokers filter lists silently, and a verdict on a part of
-// the cluster must not pass for one on all of it.
+// Finds out what the ACLs hide from the user who asks for a cluster's health. Brokers filter lists silently, and a
+// verdict on a part of the cluster must not pass for one on all of it.
 import { Operation } from '../../../base/model/acl.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { MetadataResponseTopic } from '../../../base/wire/generated/03-metadata.ts'
@@ -25,7 +25,10 @@ export function isDenial(code: number): boolean {
   return DENIALS.has(code)
 }
 
-/** Resolves to the names of the operations that the user lacks on the cluster. Unlike trying them, this puts no denial in the audit log. */
+/**
+ * Resolves to the names of the operations that the user lacks on the cluster. Unlike trying them, this puts no denial
+ * in the audit log.
+ */
 export async function lackingOnCluster(client: Client, needed: readonly Operation[]): Promise<string[]> {
   const request = { includeClusterAuthorizedOperations: true, endpointType: 1, includeFencedBrokers: false }
   const {
@@ -47,7 +50,9 @@ export async function requireClusterRights(client: Client, needed: readonly Oper
   throw new RefusedError(ErrorCode.ClusterAuthorizationFailed, message)
 }
 
-/** Resolves to the number of topics that exist, but that the user may not describe. Kafka before 4.1 cannot list them. */
+/**
+ * Resolves to the number of topics that exist, but that the user may not describe. Kafka before 4.1 cannot list them.
+ */
 export async function countHiddenTopics(client: Client, seen: readonly MetadataResponseTopic[]): Promise<number> {
   const listed = await client.request(listConfigResourcesApi, { resourceTypes: [TOPIC] }).catch(unknownOf)
   if ('unknown' in listed) return 0

@@ -1,4 +1,5 @@
-// Finds the transactions that only an operator can end (KIP-664). They block every read_committed consumer of their partitions.
+// Finds the transactions that only an operator can end (KIP-664). They block every read_committed consumer of their
+// partitions.
 import { TRANSACTIONS_TOPIC } from '../../../base/model/ids.ts'
 import type { MetadataResponseTopic } from '../../../base/wire/generated/03-metadata.ts'
 import type { Client } from '../../client.ts'

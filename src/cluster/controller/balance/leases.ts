@@ -1,6 +1,7 @@
 // Decides the claim of the lease that a broker's heartbeat carries: see cluster/metadata/leader-leases.ts. Pure.
 //
-// Invariant: the metadata has a lease whenever its broker may have acknowledged a record that an in-sync follower lacks.
+// Invariant: the metadata has a lease whenever its broker may have acknowledged a record that an in-sync follower
+// lacks.
 
 import type { LeaseClaim, LeaseResponse } from '../../../base/wire/generated/63-broker-heartbeat.ts'
 import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'

@@ -1,6 +1,7 @@
 // Carries out what the balancer has planned. Pure.
 //
-// Invariants: A move applies only to the partition epoch that it was planned for, so it never replaces an operator's reassignment.
+// Invariants: A move applies only to the partition epoch that it was planned for, so it never replaces an operator's
+//             reassignment.
 //             No move elects uncleanly, or takes a leadership from a broker that holds a lease.
 
 import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'

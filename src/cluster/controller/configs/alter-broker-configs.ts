@@ -1,6 +1,6 @@
 // Decides AlterConfigs and IncrementalAlterConfigs for one broker or for all (KIP-226). Only `changeableDefaults` and
-// stores are dynamic. A broker reads every other setting at its start, so a value that Apache Kafka's tools stored for one can
-// only be deleted. Pure.
+// stores are dynamic. A broker reads every other setting at its start, so a value that Apache Kafka's tools stored for
+// one can only be deleted. Pure.
 import { BALANCE_PAUSED, brokerStates, validateBalanceScope } from '../../../base/config/balance-definitions.ts'
 import { changeableDefaults, problemOfDynamicValue } from '../../../base/config/changeable-defaults.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'

@@ -1,5 +1,5 @@
-// Decides AlterConfigs and IncrementalAlterConfigs for resources that exist only by their configs: groups, and subscriptions to the
-// metrics of clients. Pure.
+// Decides AlterConfigs and IncrementalAlterConfigs for resources that exist only by their configs: groups, and
+// subscriptions to the metrics of clients. Pure.
 
 import {
   DEAD_LETTERS_ENABLE,

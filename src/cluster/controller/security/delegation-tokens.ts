@@ -1,4 +1,5 @@
-// Decides the life of delegation tokens (KIP-48, KIP-900). Pure: the handlers bring the time, and find a token by its HMAC.
+// Decides the life of delegation tokens (KIP-48, KIP-900). Pure: the handlers bring the time, and find a token by its
+// HMAC.
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { DelegationTokenRecord, MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
 import { NO_TIMESTAMP } from '../../../base/wire/record-batch.ts'

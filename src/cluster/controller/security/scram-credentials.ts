@@ -34,7 +34,10 @@ export function ensureDecoyKey({ image }: ControllerState, { key }: CommandOf<'e
   return { records: decoyKeyOf(image) === undefined ? [decoyKeyRecord(key)] : [], result: null }
 }
 
-/** A user's last credential takes along the tokens that the user owns or has created for others. They are returned by principal. */
+/**
+ * A user's last credential takes along the tokens that the user owns or has created for others. They are returned by
+ * principal.
+ */
 function tokensOfDeleted({ image }: ControllerState, changes: readonly CredentialChange[]) {
   const { users, tokens } = image.security
   const deleted = changes.filter(

@@ -1,4 +1,5 @@
-// The metadata log as the quorum's machine sees it: where it begins and ends, which epoch wrote what, and who votes. Pure.
+// The metadata log as the quorum's machine sees it: where it begins and ends, which epoch wrote what, and who votes.
+// Pure.
 //
 // Invariant: the outline is ahead of the disk. All that it has was handed to the driver, which writes in the same
 // order.
@@ -82,7 +83,9 @@ export class LogOutline {
     return this.#voterSets.at(-1)!.offset
   }
 
-  /** Returns whether a voter set from `offset` on has the replica. A snapshot keeps only the last set that it covers. */
+  /**
+   * Returns whether a voter set from `offset` on has the replica. A snapshot keeps only the last set that it covers.
+   */
   hasHadVoter({ id, directoryId }: ReplicaKey, offset: number): boolean {
     // A static voter has no directory id, and so says nothing of this disk.
     const isReplica = (voter: Voter) => voter.id === id && voter.directoryId === directoryId

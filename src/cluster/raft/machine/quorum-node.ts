@@ -40,7 +40,9 @@ export interface QuorumOptions {
   readonly times: QuorumTimes
   /** A node that is no voter asks the leader to add it (`controller.quorum.auto.join.enable`). */
   readonly joinsByItself?: boolean
-  /** It asks again after a removal and a restart. The balancer takes that vote away while the node's broker is leaving. */
+  /**
+   * It asks again after a removal and a restart. The balancer takes that vote away while the node's broker is leaving.
+   */
   readonly rejoinsAtRestart?: boolean
   /** Returns a new random number from 0 to 1. */
   readonly chance: () => number

@@ -50,7 +50,9 @@ export class VoterSearch {
     else this.#tried.set(destination.id, next)
   }
 
-  /** An address that the log gives another voter is taken to be still that voter's, unless this node itself has moved. */
+  /**
+   * An address that the log gives another voter is taken to be still that voter's, unless this node itself has moved.
+   */
   #candidates(voters: readonly Voter[]): readonly Destination[] {
     const hasMoved = voters.some((voter) => isSameReplica(voter, this.#self) && !sharesEndpoint(voter, this.#endpoints))
     return this.#bootstrap.filter(

@@ -23,7 +23,10 @@ export async function readBootstrapCheckpoint(
   return records
 }
 
-/** Reads the snapshot that ends at offset 0. It may have voters, first records or both, and has neither if it is missing. */
+/**
+ * Reads the snapshot that ends at offset 0. It may have voters, first records or both, and has neither if it is
+ * missing.
+ */
 export async function readFormatSnapshot(disk: Disk, logDirectory: string, crc32c: Crc32c) {
   const path = join(metadataDirectory(logDirectory), snapshotName({ endOffset: 0, epoch: 0 }))
   const decoder = new MetadataDecoder()

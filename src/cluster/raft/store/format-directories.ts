@@ -2,7 +2,8 @@
 //
 //   meta.properties                             the ids of the cluster, the node and the directory
 //   bootstrap.checkpoint                        the first records of the cluster: features and users
-//   __cluster_metadata-0/0…0-0…0.checkpoint     the first voters, if records name them; in the directory of the metadata only
+//   __cluster_metadata-0/0…0-0…0.checkpoint     the first voters, if records name them; in the directory of the
+//                                               metadata only
 //
 // Nothing is written before everything is validated. meta.properties comes last: without it a directory counts as
 // unformatted, and can be formatted again.

@@ -1,5 +1,5 @@
-// Finds the directory of a node that has its metadata log. A node that looked in the wrong one would begin an empty cluster beside the
-// data of the old one.
+// Finds the directory of a node that has its metadata log. A node that looked in the wrong one would begin an empty
+// cluster beside the data of the old one.
 //
 // It only reads. The control thread runs it at a start, and so do commands that work on a stopped node.
 import { type Disk, DiskError } from '../../../base/lib/env.ts'
@@ -7,7 +7,9 @@ import { METADATA_TOPIC } from '../../../base/model/ids.ts'
 import { LogDirectoryError } from './log-directory.ts'
 import { metadataDirectory } from './metadata-log.ts'
 
-/** `paths` are `log.dirs`, and `configured` is `metadata.log.dir`. Returns where the log is, or where a new one belongs. */
+/**
+ * `paths` are `log.dirs`, and `configured` is `metadata.log.dir`. Returns where the log is, or where a new one belongs.
+ */
 export async function locateMetadata(disk: Disk, paths: readonly string[], configured: string | null): Promise<string> {
   const wanted = configured ?? paths[0]!
   const isThere = await hasMetadataLog(disk, wanted)

@@ -62,7 +62,9 @@ export class MetadataLog {
   private readonly mend: MetadataLogOptions['mend']
   private readonly position: ScanState
   readonly epochs = new LeaderEpochs()
-  /** This names the bytes that recovery has truncated, or is null. Recovery cannot tell a torn last write from damage. */
+  /**
+   * This names the bytes that recovery has truncated, or is null. Recovery cannot tell a torn last write from damage.
+   */
   discarded: { readonly path: string; readonly position: number; readonly bytes: number } | null = null
   private readonly replayFrom: number
   private file: DiskFile | null = null

@@ -100,8 +100,8 @@ function* recordsIn(
 }
 
 /**
- * Returns the latest snapshot, or null. The format step leaves one that ends at 0: it has no committed metadata, but `decoder`
- * learns the voters from it.
+ * Returns the latest snapshot, or null. The format step leaves one that ends at 0: it has no committed metadata, but
+ * `decoder` learns the voters from it.
  */
 export async function readLatestSnapshot(
   disk: Disk,
@@ -169,7 +169,10 @@ export async function removeSnapshotsBefore(disk: Disk, directory: string, offse
   }
 }
 
-/** Removes the parts that crashes and failed writes left. Only the writer of snapshots knows that no part is being written. */
+/**
+ * Removes the parts that crashes and failed writes left. Only the writer of snapshots knows that no part is being
+ * written.
+ */
 export async function removeSnapshotParts(disk: Disk, directory: string): Promise<void> {
   for (const name of await disk.list(directory)) if (name.endsWith(PART)) await disk.remove(join(directory, name))
 }

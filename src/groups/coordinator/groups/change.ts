@@ -1,5 +1,5 @@
-// One change of a group that takes effect at once, with the records that make it durable. It is applied first and judged afterwards, so
-// every step says how it is undone.
+// One change of a group that takes effect at once, with the records that make it durable. It is applied first and
+// judged afterwards, so every step says how it is undone.
 import type { CoordinatorRecord } from '../contract.ts'
 
 export class Change {

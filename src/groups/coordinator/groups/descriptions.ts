@@ -1,4 +1,5 @@
-// ListGroups, DescribeGroups, and the APIs that describe the other kinds. Each API that describes knows only its own kind of group.
+// ListGroups, DescribeGroups, and the APIs that describe the other kinds. Each API that describes knows only its own
+// kind of group.
 
 import { OPERATIONS_OMITTED } from '../../../base/model/acl.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'

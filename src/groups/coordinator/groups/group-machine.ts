@@ -1,13 +1,15 @@
-// The group coordinator's state machine for one partition of __consumer_offsets. Pure: see ../contract.ts. This file only dispatches:
+// The group coordinator's state machine for one partition of __consumer_offsets. Pure: see ../contract.ts. This file
+// only dispatches:
 //
 //   classic/: joins.ts → rebalance.ts → syncs.ts → heartbeats.ts   a generation of a classic group
 //   consumer/: heartbeats.ts → edit.ts → membership.ts             a heartbeat in a consumer group (KIP-848)
-//   share/: heartbeats.ts → state-changes.ts                       a share group, and the state of its partitions (KIP-932)
+//   share/: heartbeats.ts → state-changes.ts                       a share group, and the state of its partitions
+//                                                                  (KIP-932)
 //   offset-commits.ts, offset-fetches.ts, removals.ts              committed offsets and their removal
 //   transactional-commits.ts                                       offsets that wait for a transaction's marker
 //
-// Invariants: a response that promises durability is sent only once the log holds the change. After a restart the state is exactly what
-//             the log holds: members, generations, assignments and offsets.
+// Invariants: a response that promises durability is sent only once the log holds the change. After a restart the state
+//             is exactly what the log holds: members, generations, assignments and offsets.
 
 import { offsetCommitCodec } from '../../../base/wire/generated/08-offset-commit.ts'
 import { offsetFetchCodec } from '../../../base/wire/generated/09-offset-fetch.ts'

@@ -1,4 +1,5 @@
-// Encodes and decodes the records of __consumer_offsets. A key begins with an int16 type, and a value with an int16 version.
+// Encodes and decodes the records of __consumer_offsets. A key begins with an int16 type, and a value with an int16
+// version.
 
 import { ZERO_UUID } from '../../../base/model/uuid.ts'
 import {

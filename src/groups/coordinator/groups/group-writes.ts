@@ -1,7 +1,8 @@
 // Writes the records of groups whose state changes before it is durable, so that each batch builds on the last.
 //
-// Invariants: a group has one such batch in flight, and later changes are merged behind it. A batch that fails is appended again, and the
-//             group takes no change meanwhile. So the log always holds a prefix of the group's changes, and nothing is ever reloaded.
+// Invariants: a group has one such batch in flight, and later changes are merged behind it. A batch that fails is
+//             appended again, and the group takes no change meanwhile. So the log always holds a prefix of the group's
+//             changes, and nothing is ever reloaded.
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { CoordinatorRecord } from '../contract.ts'
 import type { CoordinatorMemory } from '../memory.ts'
@@ -38,7 +39,10 @@ export class GroupWrites {
     this.#settings = settings
   }
 
-  /** The loaded records may still be lost. Until they are committed, stable offsets and the members of consumer groups wait. */
+  /**
+   * The loaded records may still be lost. Until they are committed, stable offsets and the members of consumer groups
+   * wait.
+   */
   awaitLoaded(): void {
     this.#isLoadedCommitted = false
     this.#turn.append([], (error) => {
@@ -69,7 +73,10 @@ export class GroupWrites {
     this.#append(groupId, backlog)
   }
 
-  /** Appends a classic group's record, whose state changes only once it is durable. It stays behind the records of a conversion. */
+  /**
+   * Appends a classic group's record, whose state changes only once it is durable. It stays behind the records of a
+   * conversion.
+   */
   writeClassic(groupId: string, record: CoordinatorRecord, settled: Settled): void {
     const backlog = this.#backlogs.get(groupId)
     if (backlog === undefined) this.#turn.append([record], settled)
@@ -114,7 +121,10 @@ export class GroupWrites {
     for (const each of waiting) each(error)
   }
 
-  /** After a timeout the records are in the log already. Apache Kafka could not load them twice, so they are only awaited. */
+  /**
+   * After a timeout the records are in the log already. Apache Kafka could not load them twice, so they are only
+   * awaited.
+   */
   #retry(groupId: string, backlog: Backlog, count: number, error: number): void {
     if (error !== ErrorCode.RequestTimedOut && error !== ErrorCode.NotEnoughReplicasAfterAppend)
       this.#append(groupId, backlog)

@@ -1,4 +1,5 @@
-// Every kind of group has this base. Committed offsets and the history belong to the group's id, and outlive a conversion to another kind.
+// Every kind of group has this base. Committed offsets and the history belong to the group's id, and outlive a
+// conversion to another kind.
 import type { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import { type CoordinatorMemory, textBytes } from '../memory.ts'
@@ -70,6 +71,9 @@ export abstract class Group {
 
   abstract isSubscribedTo(topic: string): boolean
 
-  /** Returns the time from which the retention of an unsubscribed topic's offset counts, or null while it must not expire. */
+  /**
+   * Returns the time from which the retention of an unsubscribed topic's offset counts, or null while it must not
+   * expire.
+   */
   abstract retainedSinceMs(value: CommittedOffset): number | null
 }

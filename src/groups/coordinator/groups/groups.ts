@@ -1,4 +1,5 @@
-// The groups of one partition of __consumer_offsets, by id. An id has one kind at a time, and begins as a classic group.
+// The groups of one partition of __consumer_offsets, by id. An id has one kind at a time, and begins as a classic
+// group.
 
 import { type CoordinatorMemory, textBytes } from '../memory.ts'
 import type { Change } from './change.ts'

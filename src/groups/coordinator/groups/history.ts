@@ -1,7 +1,8 @@
-// The last rebalances of a group: what caused each, how long it took, and whom it waited for. They are in memory only, so a new
-// coordinator starts without them.
+// The last rebalances of a group: what caused each, how long it took, and whom it waited for. They are in memory only,
+// so a new coordinator starts without them.
 //
-// A rebalance begins with the first cause in a settled group, and ends when every member has the partitions that it should have.
+// A rebalance begins with the first cause in a settled group, and ends when every member has the partitions that it
+// should have.
 import type { RebalanceCause } from '../../../base/model/rebalance-causes.ts'
 import type { Rebalance, RebalanceMember } from '../../../base/wire/generated/69-consumer-group-describe.ts'
 import { type CoordinatorMemory, textBytes, VALUE_BYTES } from '../memory.ts'
@@ -102,7 +103,8 @@ export class Historian {
         ? ''
         : `member ${member.memberId} (client ${member.clientId}, host ${member.clientHost.slice(1)}): `
     this.#options.log?.(`group ${id} rebalances: ${who}${short(reason)}`)
-    // A member that stalls a rebalance ends it, and gets an entry of its own, or its name would be lost among the later causes.
+    // A member that stalls a rebalance ends it, and gets an entry of its own, or its name would be lost among the later
+    // causes.
     if (cause.kind === 'max-poll-interval' && home.history.open !== null) {
       home.history.open.slowestMember = member
       this.onSettled(group)

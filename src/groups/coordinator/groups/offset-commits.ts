@@ -82,7 +82,10 @@ export class OffsetCommits {
       })
   }
 
-  /** Returns the offsets that may be written, and an error for each partition. `growthOf` returns the memory that an offset needs. */
+  /**
+   * Returns the offsets that may be written, and an error for each partition. `growthOf` returns the memory that an
+   * offset needs.
+   */
   validateOffsets(
     group: Group | undefined,
     groupError: ErrorCode,

@@ -1,4 +1,5 @@
-// OffsetFetch returns a group's durable committed offsets. With `requireStable` (KIP-447) it first waits for the appends in flight.
+// OffsetFetch returns a group's durable committed offsets. With `requireStable` (KIP-447) it first waits for the
+// appends in flight.
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { type Uuid, ZERO_UUID } from '../../../base/model/uuid.ts'
@@ -17,7 +18,10 @@ import type { CommittedOffset } from './offsets.ts'
 
 const GROUPS_FROM = 8
 const TOPIC_IDS_FROM = 10
-/** The limit for one response, in which each offset is an object until it is encoded. Kafka's largest clusters have fewer partitions. */
+/**
+ * The limit for one response, in which each offset is an object until it is encoded. Kafka's largest clusters have
+ * fewer partitions.
+ */
 const OFFSETS_MAX = 250_000
 
 type FetchEvent = RequestEvent<OffsetFetchRequest, OffsetFetchResponse>
@@ -128,7 +132,10 @@ function requestedCount({ topics, groups }: OffsetFetchRequest): number {
   return groups.reduce((count, group) => count + sum(group.topics), sum(topics))
 }
 
-/** Returns whether the offset was committed for the topic that has the name now. If no topic has it, the offset is assumed to belong. */
+/**
+ * Returns whether the offset was committed for the topic that has the name now. If no topic has it, the offset is
+ * assumed to belong.
+ */
 function belongs(value: CommittedOffset, currentId: Uuid | undefined): boolean {
   return currentId === undefined || value.topicId === ZERO_UUID || value.topicId === currentId
 }

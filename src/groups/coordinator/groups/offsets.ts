@@ -1,7 +1,9 @@
-// The committed offsets of one group: the durable ones, which fetches return, those being written, and those pending in open transactions.
+// The committed offsets of one group: the durable ones, which fetches return, those being written, and those pending in
+// open transactions.
 //
-// Invariants: `memory` accounts for every entry. `durable` changes only when an append settles, in log order. `latest` is what the log
-//             will hold once all appends have settled, and deletions are decided by it. Pending offsets are kept in log order.
+// Invariants: `memory` accounts for every entry. `durable` changes only when an append settles, in log order. `latest`
+//             is what the log will hold once all appends have settled, and deletions are decided by it. Pending offsets
+//             are kept in log order.
 
 import { type Uuid, ZERO_UUID } from '../../../base/model/uuid.ts'
 import { type CoordinatorMemory, textBytes, VALUE_BYTES } from '../memory.ts'
@@ -161,7 +163,10 @@ export class GroupOffsets {
     this.#addPending(this.#entry(topic, partition), producerId, value)
   }
 
-  /** Runs after the load. An offset that was stored without a topic id is assumed to belong to the topic that has its name now. */
+  /**
+   * Runs after the load. An offset that was stored without a topic id is assumed to belong to the topic that has its
+   * name now.
+   */
   assignTopicIds(idOf: (topic: string) => Uuid | undefined): void {
     for (const [topic, partitions] of this.#topics) {
       const topicId = idOf(topic)

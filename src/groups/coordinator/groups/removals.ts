@@ -1,9 +1,10 @@
-// Removes offsets and groups: on expiry (KIP-211), when a topic is deleted, and for DeleteGroups. Each is removed from the log by a
-// tombstone, and from memory once the tombstone is durable.
+// Removes offsets and groups: on expiry (KIP-211), when a topic is deleted, and for DeleteGroups. Each is removed from
+// the log by a tombstone, and from memory once the tombstone is durable.
 //
-// Invariants: a group is deleted only if none of its writes is in flight, or all of them are deleted with it. Until its tombstone settles
-//             the group is Dead, and its members are told to retry. A group of another kind becomes a classic one first. A share
-//             group never expires, and its state in the share coordinators is deleted before it.
+// Invariants: a group is deleted only if none of its writes is in flight, or all of them are deleted with it. Until its
+//             tombstone settles the group is Dead, and its members are told to retry. A group of another kind becomes a
+//             classic one first. A share group never expires, and its state in the share coordinators is deleted before
+//             it.
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
@@ -82,7 +83,10 @@ export class Removals {
     else remove(ErrorCode.None)
   }
 
-  /** An empty group of another kind gives way to classic members, and to its deletion. Returns the error if its tombstones must wait. */
+  /**
+   * An empty group of another kind gives way to classic members, and to its deletion. Returns the error if its
+   * tombstones must wait.
+   */
   makeClassicIfEmpty(groupId: string): ErrorCode {
     const group = this.#groups.find(groupId)
     if (group === undefined || group.kind === 'classic' || group.state !== 'Empty') return ErrorCode.None
@@ -113,7 +117,8 @@ export class Removals {
 
   #onCheck(): void {
     const timeMs = this.#trustedMs()
-    // A topic may have been deleted while no coordinator ran. Right after a load, an unknown topic may still be a new one.
+    // A topic may have been deleted while no coordinator ran. Right after a load, an unknown topic may still be a new
+    // one.
     const isGone = (topicId: Uuid) => this.#topics.nameOf(topicId) === undefined
     for (const group of this.#groups.all()) {
       if (group instanceof ShareGroup) this.#shares.onTopicsChanged(group, isGone)
@@ -167,7 +172,9 @@ export class Removals {
     else this.#deleteClassic(this.#groups.findClassic(id)!, settled)
   }
 
-  /** The group's tombstone is appended last. Appends settle in order, so by then the offsets' tombstones have settled. */
+  /**
+   * The group's tombstone is appended last. Appends settle in order, so by then the offsets' tombstones have settled.
+   */
   #deleteClassic(group: ClassicGroup, settled: (error: number) => void): void {
     const writes: OffsetWrite[] = []
     group.offsets.forEach(({ topic, partition }) => {

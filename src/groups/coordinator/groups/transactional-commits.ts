@@ -1,6 +1,8 @@
-// TxnOffsetCommit, and the markers that end its transactions. The offsets are appended at once, and are pending until the marker is.
+// TxnOffsetCommit, and the markers that end its transactions. The offsets are appended at once, and are pending until
+// the marker is.
 //
-// The driver has already verified with the transaction coordinator that the transaction is open and includes this partition.
+// The driver has already verified with the transaction coordinator that the transaction is open and includes this
+// partition.
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type {
@@ -29,7 +31,9 @@ export class TransactionalCommits {
   readonly #groups: Groups
   readonly #commits: OffsetCommits
   readonly #memory: CoordinatorMemory
-  /** The groups in which each open transaction has committed offsets, by producer id. Some may have been deleted since. */
+  /**
+   * The groups in which each open transaction has committed offsets, by producer id. Some may have been deleted since.
+   */
   readonly #open = new Map<number, Set<string>>()
 
   constructor(turn: Turn<GroupEffects>, groups: Groups, commits: OffsetCommits, memory: CoordinatorMemory) {

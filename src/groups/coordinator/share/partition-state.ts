@@ -1,4 +1,5 @@
-// The stored state of one share partition. A request changes it by the same methods as a replayed record, so a load finds what was served.
+// The stored state of one share partition. A request changes it by the same methods as a replayed record, so a load
+// finds what was served.
 
 import type { ShareSnapshotValue, ShareUpdateValue } from '../../../base/wire/generated/share-state-records.ts'
 import { StateBatches, UNPACKED_RANGES_MAX } from '../../share/state-batches.ts'

@@ -1,7 +1,7 @@
 // The share partitions of one partition of __share_group_state, and the records that change them.
 //
-// A state changes at once, and its record is retried until the log has it. All states share one backlog: one batch is in flight, and
-// the writes that arrive meanwhile become the next.
+// A state changes at once, and its record is retried until the log has it. All states share one backlog: one batch is
+// in flight, and the writes that arrive meanwhile become the next.
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { CoordinatorRecord } from '../contract.ts'
 import { GroupWrites } from '../groups/group-writes.ts'
@@ -70,7 +70,10 @@ export class PartitionStates {
     this.#writes.awaitLoaded()
   }
 
-  /** Calls `settled` once everything that the states show now is committed, or at the first failure. That may be at once. */
+  /**
+   * Calls `settled` once everything that the states show now is committed, or at the first failure. That may be at
+   * once.
+   */
   whenCommitted(settled: Settled): void {
     this.#writes.whenCommitted(BACKLOG, settled)
   }
@@ -135,8 +138,8 @@ export class PartitionStates {
   }
 
   /**
-   * Yields a state that is too large for a snapshot as updates. Merging a range again changes nothing, so a log that ends among them is
-   * whole, and so is one that begins with them.
+   * Yields a state that is too large for a snapshot as updates. Merging a range again changes nothing, so a log that
+   * ends among them is whole, and so is one that begins with them.
    */
   *#restated(state: PartitionState): Generator<CoordinatorRecord> {
     const { snapshotEpoch, stateEpoch, createdMs: createTimestamp, batches } = state

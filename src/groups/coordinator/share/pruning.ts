@@ -1,5 +1,5 @@
-// Keeps the log short. __share_group_state is never compacted: every state is stored anew now and then, and the log is deleted below the
-// oldest snapshot in use.
+// Keeps the log short. __share_group_state is never compacted: every state is stored anew now and then, and the log is
+// deleted below the oldest snapshot in use.
 //
 // Invariant: nothing is deleted before the snapshots and tombstones that replace it are committed.
 import { ErrorCode } from '../../../base/model/error-codes.ts'
@@ -28,7 +28,10 @@ export class Pruning {
     this.#turn.schedule(this.#pruneTimer, this.#options.settings.pruneIntervalMs)
   }
 
-  /** A topic may have been deleted while the partition had no leader. That is not checked at the load, when the metadata may be behind. */
+  /**
+   * A topic may have been deleted while the partition had no leader. That is not checked at the load, when the metadata
+   * may be behind.
+   */
   #beginRound(): void {
     const states = this.#states
     for (const state of states.all()) if (this.#options.partitionCountOf(state.key.topicId) === 0) states.delete(state)

@@ -1,12 +1,13 @@
-// The share coordinator's state machine for one partition of __share_group_state. Pure: see ../contract.ts. It stores which records of
-// each share partition are settled, and fences the leaders that write that. Each request names one share partition.
+// The share coordinator's state machine for one partition of __share_group_state. Pure: see ../contract.ts. It stores
+// which records of each share partition are settled, and fences the leaders that write that. Each request names one
+// share partition.
 //
 //   partition-states.ts, partition-state.ts                     the states, and how a write changes them
 //   state-records.ts                                            their records
 //   pruning.ts                                                  snapshots of idle states, and the deletion of the log
 //
-// Invariants: a request succeeds only once the state that it saw is committed. Only an initialization sets the state epoch, and only a read
-//             the leader epoch. No write moves the start offset back.
+// Invariants: a request succeeds only once the state that it saw is committed. Only an initialization sets the state
+//             epoch, and only a read the leader epoch. No write moves the start offset back.
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { PartitionData as InitializeRow } from '../../../base/wire/generated/83-initialize-share-group-state.ts'
 import type {

@@ -1,5 +1,6 @@
-// AddPartitionsToTxn and AddOffsetsToTxn. The first partition opens a transaction. Clients send versions up to 3. From version 4 on, the
-// partition's leader sends it when a producer writes: to add the partition, or to verify that the client has (KIP-890).
+// AddPartitionsToTxn and AddOffsetsToTxn. The first partition opens a transaction. Clients send versions up to 3. From
+// version 4 on, the partition's leader sends it when a producer writes: to add the partition, or to verify that the
+// client has (KIP-890).
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { OFFSETS_TOPIC } from '../../../base/model/ids.ts'
@@ -121,7 +122,8 @@ export class AddPartitions {
     const { transactionalId: id } = producer
     const state = this.#ids.find(id)
     if (id === '') settled(ErrorCode.InvalidRequest)
-    // This check comes first: while a change is in flight, the producer may have an id that the state does not have yet.
+    // This check comes first: while a change is in flight, the producer may have an id that the state does not have
+    // yet.
     else if (state !== undefined && this.#ids.isBusy(id)) settled(ErrorCode.ConcurrentTransactions)
     else if (state?.producerId !== producer.producerId) settled(ErrorCode.InvalidProducerIdMapping)
     else if (state.epoch !== producer.producerEpoch) settled(ErrorCode.ProducerFenced)
@@ -138,14 +140,16 @@ export class AddPartitions {
     const partitions = joined(state.partitions, added)
     const next = withPartitions(state, partitions, version, this.#turn.wallMs)
     if (state.status === Status.Ongoing && partitions === state.partitions) settled(ErrorCode.None)
-    // The requesting leader may learn of a higher transaction.version before this node. UNSUPPORTED_VERSION would be fatal for its
-    // producer.
+    // The requesting leader may learn of a higher transaction.version before this node. UNSUPPORTED_VERSION would be
+    // fatal for its producer.
     else if (!this.#ids.canWrite(version)) settled(ErrorCode.CoordinatorNotAvailable)
     else if (!this.#ids.hasRoomToGrow(state, next)) settled(ErrorCode.CoordinatorNotAvailable)
     else this.#ids.change(id, next, settled)
   }
 
-  /** Changes nothing. A change in flight is ignored, because the leader validates the transaction again when it appends. */
+  /**
+   * Changes nothing. A change in flight is ignored, because the leader validates the transaction again when it appends.
+   */
   #verify({
     transactionalId: id,
     producerId,

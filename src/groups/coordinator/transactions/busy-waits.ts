@@ -1,5 +1,5 @@
-// Delays additions of partitions while their transactional id is busy. Usually the previous transaction is still ending, or the first
-// partition of this one is being written. The additions wait briefly and are then made together.
+// Delays additions of partitions while their transactional id is busy. Usually the previous transaction is still
+// ending, or the first partition of this one is being written. The additions wait briefly and are then made together.
 
 import type { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { PartitionsSchema } from '../../../base/wire/generated/transaction-records.ts'

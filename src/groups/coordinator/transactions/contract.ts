@@ -19,13 +19,15 @@ export type TransactionEvent =
   /** The producer id is -1 if none is available now. */
   | { readonly type: 'producer-id'; readonly ticket: number; readonly producerId: number }
   /**
-   * With no error, every replica has fsynced what the partitions held when `sync` was called. TRANSACTION_ABORTABLE means that a power
-   * cut may have lost records of the transaction. With any other error the driver has given up, and the client retries.
+   * With no error, every replica has fsynced what the partitions held when `sync` was called. TRANSACTION_ABORTABLE
+   * means that a power cut may have lost records of the transaction. With any other error the driver has given up, and
+   * the client retries.
    */
   | { readonly type: 'synced'; readonly ticket: number; readonly error: ErrorCode }
   /**
-   * With no error, the partition has the marker or no longer needs it. An error is a fencing error: the id is blocked until an operator
-   * ends the transaction in that partition, and then the event comes again without an error. The driver retries all other errors forever.
+   * With no error, the partition has the marker or no longer needs it. An error is a fencing error: the id is blocked
+   * until an operator ends the transaction in that partition, and then the event comes again without an error. The
+   * driver retries all other errors forever.
    */
   | { readonly type: 'marked'; readonly ticket: number; readonly at: TopicPartition; readonly error: ErrorCode }
 
@@ -33,8 +35,8 @@ export interface TransactionEffects extends CoordinatorEffects {
   /** Allocates a producer id. `producer-id` follows. */
   takeProducerId(ticket: number): void
   /**
-   * Has those partitions fsynced whose topics acknowledge before an fsync. The transaction wrote to them since `sinceMs`, by the wall
-   * clock. `synced` follows, even if there is no such partition.
+   * Has those partitions fsynced whose topics acknowledge before an fsync. The transaction wrote to them since
+   * `sinceMs`, by the wall clock. `synced` follows, even if there is no such partition.
    */
   sync(ticket: number, partitions: readonly TopicPartition[], sinceMs: number): void
   /** Writes the marker to every partition. `marked` follows for each. */
@@ -73,7 +75,10 @@ export interface TransactionMachineOptions {
   readonly trustedMs?: () => number
 }
 
-/** A marker that the partition's leader rejects with a fencing error. The id is blocked until the transaction is ended there. */
+/**
+ * A marker that the partition's leader rejects with a fencing error. The id is blocked until the transaction is ended
+ * there.
+ */
 export interface RejectedMarker {
   readonly transactionalId: string
   readonly at: TopicPartition

@@ -1,6 +1,8 @@
-// EndTxn: a producer commits or aborts its transaction. From version 5 on, every transaction bumps the producer epoch (KIP-890).
+// EndTxn: a producer commits or aborts its transaction. From version 5 on, every transaction bumps the producer epoch
+// (KIP-890).
 //
-// A client retries if it gets no response. In version 5 the epoch distinguishes a retry from a request for the next transaction.
+// A client retries if it gets no response. In version 5 the epoch distinguishes a retry from a request for the next
+// transaction.
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { EndTxnRequest, EndTxnResponse } from '../../../base/wire/generated/26-end-txn.ts'
@@ -58,7 +60,10 @@ export class EndTxn {
   }
 }
 
-/** All of a producer's transactions share one epoch, so a retry cannot be distinguished from a new request with the same result. */
+/**
+ * All of a producer's transactions share one epoch, so a retry cannot be distinguished from a new request with the same
+ * result.
+ */
 function decideByState(state: TransactionState, request: EndTxnRequest, isBusy: boolean): Decision {
   if (request.producerId !== state.producerId) return ErrorCode.InvalidProducerIdMapping
   if (request.producerEpoch !== state.epoch) return ErrorCode.ProducerFenced
@@ -68,7 +73,9 @@ function decideByState(state: TransactionState, request: EndTxnRequest, isBusy: 
   return isRetry ? ErrorCode.None : ErrorCode.InvalidTxnState
 }
 
-/** `isBusy` is checked first: while a change is in flight, the producer may have an id that the state does not have yet. */
+/**
+ * `isBusy` is checked first: while a change is in flight, the producer may have an id that the state does not have yet.
+ */
 function decideByEpoch(state: TransactionState, request: EndTxnRequest, isBusy: boolean): Decision {
   const { producerId, producerEpoch, committed } = request
   if (isBusy) return ErrorCode.ConcurrentTransactions
@@ -76,7 +83,8 @@ function decideByEpoch(state: TransactionState, request: EndTxnRequest, isBusy: 
     producerId === state.previousProducerId && producerEpoch === CLIENT_EPOCH_MAX && state.epoch === 0
   if (producerId !== state.producerId && !isRetryWithOldId) return ErrorCode.InvalidProducerIdMapping
   const isOver = state.status === Status.CompleteCommit || state.status === Status.CompleteAbort
-  // After an older client's transaction, the previous epoch belongs to a fenced producer. Apache Kafka lets that producer back in.
+  // After an older client's transaction, the previous epoch belongs to a fenced producer. Apache Kafka lets that
+  // producer back in.
   const isRetryWithOldEpoch = state.version >= 2 && producerEpoch === state.epoch - 1
   const isRetry = isOver && (isRetryWithOldId || isRetryWithOldEpoch)
   if (!isRetry && producerEpoch !== state.epoch) return ErrorCode.ProducerFenced

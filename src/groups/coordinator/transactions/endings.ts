@@ -1,8 +1,10 @@
 // Ends a transaction, whether its producer, a new producer with the same transactional id, or a timeout ends it:
 //
-//   new producer id, if the epoch is exhausted → fsync the partitions (commit only) → write Prepare… → respond → markers.ts
+//   new producer id, if the epoch is exhausted → fsync the partitions (commit only) → write Prepare… → respond →
+//   markers.ts
 //
-// Invariant: nothing is decided until the Prepare… record is in the log. Until then the transaction may still end the other way.
+// Invariant: nothing is decided until the Prepare… record is in the log. Until then the transaction may still end the
+// other way.
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { TransactionSettings, TransactionTurn } from './contract.ts'
@@ -11,7 +13,10 @@ import { flattened } from './partitions.ts'
 import { type Ending, isEpochExhausted, prepared, type TransactionState } from './transaction-state.ts'
 import type { TransactionalIds } from './transactional-ids.ts'
 
-/** With no error, the Prepare… record is in the log. TRANSACTION_ABORTABLE means that records may be lost, so a commit is impossible. */
+/**
+ * With no error, the Prepare… record is in the log. TRANSACTION_ABORTABLE means that records may be lost, so a commit
+ * is impossible.
+ */
 type Done = (error: ErrorCode) => void
 
 export class Endings {

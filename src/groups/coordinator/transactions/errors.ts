@@ -6,7 +6,10 @@ export function fencedError(error: ErrorCode, apiVersion: number, knownFrom: num
   return error === ErrorCode.ProducerFenced && apiVersion < knownFrom ? ErrorCode.InvalidProducerEpoch : error
 }
 
-/** Versions before `knownFrom` get UNKNOWN_PRODUCER_ID in place of TRANSACTION_ABORTABLE. Their clients then abort and continue. */
+/**
+ * Versions before `knownFrom` get UNKNOWN_PRODUCER_ID in place of TRANSACTION_ABORTABLE. Their clients then abort and
+ * continue.
+ */
 export function abortableError(error: ErrorCode, apiVersion: number, knownFrom: number): ErrorCode {
   return error === ErrorCode.TransactionAbortable && apiVersion < knownFrom ? ErrorCode.UnknownProducerId : error
 }

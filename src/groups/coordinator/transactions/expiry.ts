@@ -1,4 +1,5 @@
-// Expires transactional ids after `transactional.id.expiration.ms`. An id is removed from memory once its tombstone is in the log.
+// Expires transactional ids after `transactional.id.expiration.ms`. An id is removed from memory once its tombstone is
+// in the log.
 //
 // There may be a million ids, so a pass scans them in slices, and continues when a slice's tombstones have settled.
 

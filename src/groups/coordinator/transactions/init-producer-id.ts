@@ -1,5 +1,5 @@
-// InitProducerId: a new producer takes over a transactional id and fences its predecessor. Or a producer recovers from an error, and
-// presents its current producer id and epoch (KIP-360).
+// InitProducerId: a new producer takes over a transactional id and fences its predecessor. Or a producer recovers from
+// an error, and presents its current producer id and epoch (KIP-360).
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { NO_TRANSACTION_TIMEOUT_MS } from '../../../base/model/protocol-values.ts'

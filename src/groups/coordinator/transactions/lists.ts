@@ -1,6 +1,7 @@
 // ListTransactions (KIP-664): the machine's transactional ids that match the request's filters.
 //
-// There may be a million ids, and matching a pattern is costly. So a list is built in slices, and other requests run in between.
+// There may be a million ids, and matching a pattern is costly. So a list is built in slices, and other requests run in
+// between.
 
 import { type LinearPattern, linearPattern } from '../../../base/lib/linear-pattern.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'

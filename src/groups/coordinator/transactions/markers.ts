@@ -1,8 +1,9 @@
-// Takes a transaction from Prepare… to Complete…: every partition gets a marker, and then the Complete… record is written.
+// Takes a transaction from Prepare… to Complete…: every partition gets a marker, and then the Complete… record is
+// written.
 //
-// Invariants: an id is tracked here from when its Prepare… record is in the log until its Complete… record is. `left` holds the partitions
-//             without a marker. A rejected marker blocks the id, because otherwise the records that are still open in that partition would
-//             become part of the next transaction.
+// Invariants: an id is tracked here from when its Prepare… record is in the log until its Complete… record is. `left`
+//             holds the partitions without a marker. A rejected marker blocks the id, because otherwise the records
+//             that are still open in that partition would become part of the next transaction.
 
 import { assert } from '../../../base/lib/assert.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'

@@ -1,13 +1,13 @@
-// The transaction coordinator's state machine for one partition of __transaction_state. Pure: see ../contract.ts. This file only
-// dispatches:
+// The transaction coordinator's state machine for one partition of __transaction_state. Pure: see ../contract.ts. This
+// file only dispatches:
 //
 //   init-producer-id.ts → add-partitions.ts → end-txn.ts → endings.ts → markers.ts   a transaction from start to end
 //   timeouts.ts, expiry.ts                                                           abandoned transactions and ids
 //   descriptions.ts, lists.ts                                                        the admin APIs
 //   transaction-state.ts, transactional-ids.ts                                       an id's state and its transitions
 //
-// Invariants: no response or marker is sent before the log holds the state that it follows from. After a restart, every transaction with a
-//             Prepare… record in the log is completed.
+// Invariants: no response or marker is sent before the log holds the state that it follows from. After a restart, every
+//             transaction with a Prepare… record in the log is completed.
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { initProducerIdCodec } from '../../../base/wire/generated/22-init-producer-id.ts'

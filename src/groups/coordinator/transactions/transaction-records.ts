@@ -53,7 +53,10 @@ export function readStateRecord(key: Uint8Array, value: Uint8Array | null): Repl
   return { transactionalId, state }
 }
 
-/** `level` is that of the feature transaction.version. Records of level 0 have no tagged fields, so they can only hold the old protocol. */
+/**
+ * `level` is that of the feature transaction.version. Records of level 0 have no tagged fields, so they can only hold
+ * the old protocol.
+ */
 export function stateRecord(transactionalId: string, state: TransactionState, level: number): CoordinatorRecord {
   const key = idKey(transactionalId)
   const version = level >= 1 ? 1 : 0

@@ -1,10 +1,11 @@
 // The immutable state of one transactional id, as the log holds it, and its transitions.
 //
-//   Empty → Ongoing → PrepareCommit → CompleteCommit     Complete… leads back to Ongoing, or to Empty when a producer starts
+//   Empty → Ongoing → PrepareCommit → CompleteCommit     Complete… leads back to Ongoing, or to Empty when a producer
+//                                                        starts
 //                   ↘ PrepareAbort  → CompleteAbort
 //
-// There are two protocols (KIP-890), and an id may switch between them. In version 2 the end of every transaction bumps the producer
-// epoch. In version 0 only a new producer or a fencing abort bumps it.
+// There are two protocols (KIP-890), and an id may switch between them. In version 2 the end of every transaction bumps
+// the producer epoch. In version 0 only a new producer or a fencing abort bumps it.
 import type { PartitionsSchema } from '../../../base/wire/generated/transaction-records.ts'
 
 /** The numbers are those in the log. */
@@ -118,7 +119,9 @@ export interface Ending {
   readonly isFence: boolean
 }
 
-/** Version 2 may abort a transaction that has no partition yet. `nextProducerId` is -1 unless the epoch is exhausted. */
+/**
+ * Version 2 may abort a transaction that has no partition yet. `nextProducerId` is -1 unless the epoch is exhausted.
+ */
 export function prepared(
   state: TransactionState,
   { isCommit, version, isFence }: Ending,

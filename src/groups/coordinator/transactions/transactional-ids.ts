@@ -1,7 +1,7 @@
 // The transactional ids of one partition of __transaction_state, and the writes that change their states.
 //
-// Invariants: an id has the newest state that is in the log. While the next state is being written the id is busy, and other changes are
-//             rejected. `memory` accounts for every id.
+// Invariants: an id has the newest state that is in the log. While the next state is being written the id is busy, and
+//             other changes are rejected. `memory` accounts for every id.
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { appendError } from '../append-error.ts'
@@ -22,7 +22,10 @@ export class TransactionalIds {
   readonly #busy = new Set<string>()
   /** The start of each open transaction by the monotonic clock, by id. */
   readonly openSinceMs = new Map<string, number>()
-  /** The open transactions that were loaded with a start in the future. One of the clocks was wrong, so their age is unknown. */
+  /**
+   * The open transactions that were loaded with a start in the future. One of the clocks was wrong, so their age is
+   * unknown.
+   */
   readonly #undated = new Set<string>()
   /** Called when a change has settled, with or without an error, and the id is not busy. */
   onFree: (id: string) => void = () => undefined

@@ -1,7 +1,9 @@
-// ShareFetch (key 78), versions 1-2: acknowledges records, and acquires more from the partitions of a share session (KIP-932).
+// ShareFetch (key 78), versions 1-2: acknowledges records, and acquires more from the partitions of a share session
+// (KIP-932).
 //
-// If one shard owns all the partitions, the fetch waits there. Otherwise it visits the shards one after the other, because its limits
-// span them all, and only what will be sent may be acquired. When none has anything, it watches them all and then visits them again.
+// If one shard owns all the partitions, the fetch waits there. Otherwise it visits the shards one after the other,
+// because its limits span them all, and only what will be sent may be acquired. When none has anything, it watches them
+// all and then visits them again.
 //
 // A fetch that finds its quota exhausted only acknowledges.
 //
@@ -166,7 +168,9 @@ export class ShareFetchCall extends ShareCall {
     }
   }
 
-  /** Before it first awaits, it removes from `acknowledging` what it takes along, which saves a message between shards. */
+  /**
+   * Before it first awaits, it removes from `acknowledging` what it takes along, which saves a message between shards.
+   */
   async #acquire(acknowledging: Map<number, Acknowledging>): Promise<void> {
     const routes = [...this.#routes.values()]
     const moved = routes.find((route) => route.moved !== null)?.moved

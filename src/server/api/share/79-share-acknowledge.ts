@@ -1,7 +1,7 @@
 // ShareAcknowledge (key 79), versions 1-2: accepts, releases, rejects or renews acquired records (KIP-932).
 //
-// The response comes when the state is committed. With millrace's `onlyCounts` it counts the group's records instead, and
-// with `listsFrom` it also lists them.
+// The response comes when the state is committed. With millrace's `onlyCounts` it counts the group's records instead,
+// and with `listsFrom` it also lists them.
 //
 //   v2  renew (KIP-1222)
 
@@ -75,7 +75,9 @@ export class ShareAcknowledgeCall extends ShareCall {
     return ErrorCode.None
   }
 
-  /** A list has the errors of handlers, and loads the group's state as a fetch does. So it needs the rights of a member. */
+  /**
+   * A list has the errors of handlers, and loads the group's state as a fetch does. So it needs the rights of a member.
+   */
   async #count(): Promise<number> {
     const listing = this.#listing
     const operation = listing === null ? Operation.Describe : Operation.Read

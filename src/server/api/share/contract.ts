@@ -1,4 +1,5 @@
-// The shard of a connection sends these requests to the shards that own its share partitions. All of it is plain data, since it crosses threads as JSON.
+// The shard of a connection sends these requests to the shards that own its share partitions. All of it is plain data,
+// since it crosses threads as JSON.
 
 import type { OpenKind, OpenRecords } from '../../../base/model/open-records.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'

@@ -1,5 +1,6 @@
-// The share sessions of a broker (KIP-932): one for a group and member. Each lives on the shard of the connection that opened it, and ends
-// with that connection. A request on another shard's connection asks all shards for it, which clients hardly ever need.
+// The share sessions of a broker (KIP-932): one for a group and member. Each lives on the shard of the connection that
+// opened it, and ends with that connection. A request on another shard's connection asks all shards for it, which
+// clients hardly ever need.
 //
 // Owner: the shard.
 import { ErrorCode } from '../../../base/model/error-codes.ts'

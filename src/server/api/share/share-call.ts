@@ -1,4 +1,5 @@
-// ShareFetch and ShareAcknowledge share this: the checks of the request, its acknowledgements, and the rows of its response.
+// ShareFetch and ShareAcknowledge share this: the checks of the request, its acknowledgements, and the rows of its
+// response.
 //
 // Owner: the connection's shard. Such a call has the connection to itself, as in Kafka.
 
@@ -174,7 +175,10 @@ export abstract class ShareCall extends Call {
     return groupBy(this.rows.values(), ({ topicId }) => topicId)
   }
 
-  /** Names the leader if the row has NOT_LEADER_OR_FOLLOWER. Any other failed row gets -1, since the default of 0 is a broker. */
+  /**
+   * Names the leader if the row has NOT_LEADER_OR_FOLLOWER. Any other failed row gets -1, since the default of 0 is a
+   * broker.
+   */
   protected fillLeader(
     { topicId, partition, error, acknowledgeError }: ShareRow,
     data: Parameters<typeof setCurrentLeader>[0],

@@ -1,16 +1,17 @@
 // The control plane of one node: its copy of the cluster's metadata and, while this node leads the quorum, the active
 // controller. Owner: the control thread.
 //
-// The quorum delivers committed batches. Each is applied to `image`, and then passed to `onBatch` for the other threads.
+// The quorum delivers committed batches. Each is applied to `image`, and then passed to `onBatch` for the other
+// threads.
 //
-// A command is decided at once, against the state that all earlier commands left. Its records go to the metadata log, and the
-// command resolves when they are committed and applied. So a caller finds the effect of its command in this thread's image. A
-// command that changes many partitions is decided in parts, one part for each turn of the event loop. Other commands wait for
-// it, while heartbeats and votes go on.
+// A command is decided at once, against the state that all earlier commands left. Its records go to the metadata log,
+// and the command resolves when they are committed and applied. So a caller finds the effect of its command in this
+// thread's image. A command that changes many partitions is decided in parts, one part for each turn of the event loop.
+// Other commands wait for it, while heartbeats and votes go on.
 //
-// Invariants: commands resolve in order, except that an allocation of producer ids also waits for its mark. A controller lives
-//             for one term: its uncommitted decisions are dropped when another node leads. After `failed` every command
-//             rejects.
+// Invariants: commands resolve in order, except that an allocation of producer ids also waits for its mark. A
+//             controller lives for one term: its uncommitted decisions are dropped when another node leads. After
+//             `failed` every command rejects.
 
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
 import type { Env } from '../../../base/lib/env.ts'
@@ -112,7 +113,9 @@ export class ControlPlane {
   #producerIds: ProducerIdMark | null = null
   #isRescued = false
   #hasStarted = false
-  /** Resolves when the image first has all that the quorum has committed, and this node may run on it. Never rejects. */
+  /**
+   * Resolves when the image first has all that the quorum has committed, and this node may run on it. Never rejects.
+   */
   readonly current: Promise<void>
   /** Null once `current` has resolved. */
   #resolveCurrent: (() => void) | null = null
@@ -129,8 +132,8 @@ export class ControlPlane {
   }
 
   /**
-   * When this resolves, a quorum of one has all its metadata and leads. Any other node has the records that were committed when
-   * it stopped, and follows.
+   * When this resolves, a quorum of one has all its metadata and leads. Any other node has the records that were
+   * committed when it stopped, and follows.
    */
   static async start(options: ControlPlaneOptions): Promise<ControlPlane> {
     const { nodeId, directoryId, cluster = null } = options
@@ -177,8 +180,8 @@ export class ControlPlane {
   }
 
   /**
-   * The users that may log in. Controllers must log in to each other before they have a quorum, and so before their images are current.
-   * Until then they go by what is on their own disks.
+   * The users that may log in. Controllers must log in to each other before they have a quorum, and so before their
+   * images are current. Until then they go by what is on their own disks.
    */
   get loginMetadata(): MetadataImage {
     if (this.isCurrent && this.image.features.size > 0) this.#localUsers = null
@@ -195,7 +198,10 @@ export class ControlPlane {
     return this.quorum.failed
   }
 
-  /** Rejects if the metadata log has failed, or with a NotLeaderError. An error of the command itself is part of the result. */
+  /**
+   * Rejects if the metadata log has failed, or with a NotLeaderError. An error of the command itself is part of the
+   * result.
+   */
   async submit<Type extends CommandType>(type: Type, command: CommandOf<Type>): Promise<ResultOf<Type>> {
     let term = this.#term
     for (; term !== null && term.deciding !== null; term = this.#term) await term.deciding.catch(() => undefined)
@@ -288,7 +294,10 @@ export class ControlPlane {
     this.#options.onBatch?.(batch, this.image)
   }
 
-  /** Passes the difference between image and snapshot to the other threads. While clients are served, it passes one part for each turn. */
+  /**
+   * Passes the difference between image and snapshot to the other threads. While clients are served, it passes one part
+   * for each turn.
+   */
   #takeSnapshot(snapshot: MetadataSnapshot): Promise<void> | undefined {
     const batches = loadSnapshot(this.image, snapshot)
     const applyInTurns = async () => {
@@ -381,7 +390,9 @@ export class ControlPlane {
     return term.deciding
   }
 
-  /** Runs the controller's timeouts, such as fencing a broker whose session has expired. It handles one for each turn. */
+  /**
+   * Runs the controller's timeouts, such as fencing a broker whose session has expired. It handles one for each turn.
+   */
   #expire(): void {
     const term = this.#term
     if (term === null || term.deciding !== null) return

@@ -1,7 +1,7 @@
 // Sends requests from this node to the active controller, wherever that is at the moment.
 //
-// Owner: the control thread. A request is retried after NOT_CONTROLLER, and when its connection closes. So it may be executed
-// twice, as with Apache Kafka's brokers.
+// Owner: the control thread. A request is retried after NOT_CONTROLLER, and when its connection closes. So it may be
+// executed twice, as with Apache Kafka's brokers.
 
 import type { Clock } from '../../../base/lib/env.ts'
 import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
@@ -51,8 +51,8 @@ export class ControllerChannel {
   }
 
   /**
-   * Forwards a client's request in an Envelope (KIP-590), and resolves to the body of the response. Rejects as `request` does,
-   * or if the controller rejects the envelope.
+   * Forwards a client's request in an Envelope (KIP-590), and resolves to the body of the response. Rejects as
+   * `request` does, or if the controller rejects the envelope.
    */
   async forward(request: BareRequest): Promise<Uint8Array> {
     const wrapped = wrapRequest(request)

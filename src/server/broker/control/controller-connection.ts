@@ -1,8 +1,8 @@
-// One connection to the controller listener. Its requests are handled concurrently, and the responses leave in request order. Only the
-// steps of a SASL login hold the requests behind them back.
+// One connection to the controller listener. Its requests are handled concurrently, and the responses leave in request
+// order. Only the steps of a SASL login hold the requests behind them back.
 //
-// The client is untrusted: its frames must be short until it has logged in and sent a valid request, every request has a size limit, and
-// the socket is not read while the client leaves its responses unread. Owner: the control thread.
+// The client is untrusted: its frames must be short until it has logged in and sent a valid request, every request has
+// a size limit, and the socket is not read while the client leaves its responses unread. Owner: the control thread.
 import type { Socket } from 'node:net'
 import { LIMITS } from '../../../base/config/limits.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'

@@ -1,5 +1,6 @@
-// Routes a request on the controller listener that the gate has authenticated. The quorum's requests go to its driver, ApiVersions and the
-// SASL login are served here, even while the node is still starting, and all other requests go to their handlers. Owner: the control thread.
+// Routes a request on the controller listener that the gate has authenticated. The quorum's requests go to its driver,
+// ApiVersions and the SASL login are served here, even while the node is still starting, and all other requests go to
+// their handlers. Owner: the control thread.
 
 import { Operation } from '../../../base/model/acl.ts'
 import type { Caller } from '../../../base/model/caller.ts'

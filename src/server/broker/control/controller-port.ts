@@ -1,5 +1,5 @@
-// The controller listener, on which other controllers, brokers and tools reach this node's controller. It uses Node's own sockets and
-// needs nothing from the shards, so it responds while they are busy. Owner: the control thread.
+// The controller listener, on which other controllers, brokers and tools reach this node's controller. It uses Node's
+// own sockets and needs nothing from the shards, so it responds while they are busy. Owner: the control thread.
 import { createServer, type Server, type Socket } from 'node:net'
 import { clearTimeout, setTimeout } from '../../../base/lib/timers.ts'
 import { Session } from '../../../cluster/security/session.ts'
@@ -7,7 +7,10 @@ import { ControllerConnection, type ControllerConnectionOptions } from './contro
 
 const STRANGER_MS_MAX = 30_000
 
-/** Resolves to the socket that carries the requests, and its session. It resolves to null, and never rejects, if a handshake has failed. */
+/**
+ * Resolves to the socket that carries the requests, and its session. It resolves to null, and never rejects, if a
+ * handshake has failed.
+ */
 export type OpenSession = (socket: Socket, address: string) => Promise<{ socket: Socket; session: Session } | null>
 
 export interface ControllerPortOptions extends ControllerConnectionOptions {

@@ -1,4 +1,5 @@
-// Registers this controller's listeners and supported features in the metadata (KIP-919). Tools find the active controller that way.
+// Registers this controller's listeners and supported features in the metadata (KIP-919). Tools find the active
+// controller that way.
 //
 // Owner: the control thread.
 import type { Clock } from '../../../base/lib/env.ts'

@@ -1,16 +1,16 @@
-// Detects brokers whose process has died, so that they are fenced at once instead of after broker.session.timeout.ms. A new
-// incarnation of the broker can then register at once, too.
+// Detects brokers whose process has died, so that they are fenced at once instead of after broker.session.timeout.ms. A
+// new incarnation of the broker can then register at once, too.
 //
-// A live node always has a connection to the active controller, on which it fetches metadata. When a broker's last connection
-// has closed, this node connects to the addresses at which it has reached that process before (reached-brokers.ts). The broker
-// is dead if every one of them refuses the connection, because its host then says that no process listens there. In every other
-// case the session timeout decides: an accepted connection, which may belong to another process on that port; a reset; a
-// timeout; a broker that was never reached.
+// A live node always has a connection to the active controller, on which it fetches metadata. When a broker's last
+// connection has closed, this node connects to the addresses at which it has reached that process before
+// (reached-brokers.ts). The broker is dead if every one of them refuses the connection, because its host then says that
+// no process listens there. In every other case the session timeout decides: an accepted connection, which may belong
+// to another process on that port; a reset; a timeout; a broker that was never reached.
 //
 // A busy host closes a dead process's connections some time before its listeners, so the probe is retried a few times.
 //
-// A starting broker may not listen yet, and a proxy in front of a broker may be down. In both cases the broker keeps its
-// connections to the controller, and is not probed.
+// A starting broker may not listen yet, and a proxy in front of a broker may be down. In both cases the broker keeps
+// its connections to the controller, and is not probed.
 //
 // Owner: the control thread of a controller.
 
@@ -49,7 +49,10 @@ export class DeadBrokers {
     this.#options = options
   }
 
-  /** A connection has sent its client id. Any client can use a broker's id; the session timeout then decides about that broker. */
+  /**
+   * A connection has sent its client id. Any client can use a broker's id; the session timeout then decides about that
+   * broker.
+   */
   opened(clientId: string): void {
     const nodeId = nodeOf(clientId)
     if (nodeId !== null) this.#connections.set(nodeId, (this.#connections.get(nodeId) ?? 0) + 1)
@@ -67,8 +70,8 @@ export class DeadBrokers {
   }
 
   /**
-   * Called when this node becomes the active controller. Its predecessor may have lost the leadership by dying, so it is probed
-   * first. Other brokers may have died in the meantime.
+   * Called when this node becomes the active controller. Its predecessor may have lost the leadership by dying, so it
+   * is probed first. Other brokers may have died in the meantime.
    */
   async onActivated(predecessor: number): Promise<void> {
     const { clock, plane } = this.#options
@@ -108,7 +111,9 @@ export class DeadBrokers {
   }
 }
 
-/** Brokers and controllers use their node id as the client id. Connections of the quorum prefix it with `raft-client-`. */
+/**
+ * Brokers and controllers use their node id as the client id. Connections of the quorum prefix it with `raft-client-`.
+ */
 function nodeOf(clientId: string): number | null {
   const [, id] = /^(?:raft-client-)?(\d{1,10})$/.exec(clientId) ?? []
   return id === undefined ? null : Number(id)

@@ -1,4 +1,5 @@
-// Ends the removal of a leaving broker that has no replica left: it loses its vote, and is unregistered once it has stopped.
+// Ends the removal of a leaving broker that has no replica left: it loses its vote, and is unregistered once it has
+// stopped.
 //
 // Owner: the control thread of the active controller.
 import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'

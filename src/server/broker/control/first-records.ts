@@ -6,7 +6,10 @@ import type { AnyMetadataRecord } from '../../../base/wire/metadata-record.ts'
 import { validateFeatureLevels } from '../../../cluster/controller/features.ts'
 import { readBootstrapCheckpoint } from '../../../cluster/raft/store/bootstrap-checkpoint.ts'
 
-/** Resolves to no records if the directory was not formatted by either. Rejects if this node does not support their features. */
+/**
+ * Resolves to no records if the directory was not formatted by either. Rejects if this node does not support their
+ * features.
+ */
 export async function firstRecords(
   disk: Disk,
   logDirectory: string,

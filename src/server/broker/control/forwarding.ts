@@ -1,4 +1,5 @@
-// Sends the active controller the work that only it can do: forwarded admin requests (KIP-590), auto-created topics and producer ids.
+// Sends the active controller the work that only it can do: forwarded admin requests (KIP-590), auto-created topics and
+// producer ids.
 //
 // Owner: the control thread.
 
@@ -65,8 +66,9 @@ export class Forwarding {
   }
 
   /**
-   * Auto-creates topics, with this broker's defaults. Resolves to the errors of the topics that still do not exist. An internal topic is
-   * created in this node's name, since a client that needs one has no right to create it. Any other is created in the client's.
+   * Auto-creates topics, with this broker's defaults. Resolves to the errors of the topics that still do not exist. An
+   * internal topic is created in this node's name, since a client that needs one has no right to create it. Any other
+   * is created in the client's.
    */
   async createTopics(names: readonly string[], caller: Caller): Promise<Map<string, ErrorCode>> {
     const { channel } = this.#options

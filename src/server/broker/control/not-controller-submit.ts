@@ -1,4 +1,5 @@
-// Makes a standby controller respond to requests of other nodes with NOT_CONTROLLER, so that they retry at the active controller.
+// Makes a standby controller respond to requests of other nodes with NOT_CONTROLLER, so that they retry at the active
+// controller.
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { CommandType, ResultOf } from '../../../cluster/controller/commands.ts'
@@ -7,7 +8,10 @@ import type { ControlPlane } from './control-plane.ts'
 
 type Submit = ControlPlane['submit']
 
-/** The commands that nodes send. They have one top-level error, whereas those of clients have an error for each resource. */
+/**
+ * The commands that nodes send. They have one top-level error, whereas those of clients have an error for each
+ * resource.
+ */
 const NODE_COMMANDS: ReadonlySet<CommandType> = new Set<CommandType>([
   'register-broker',
   'heartbeat',

@@ -9,7 +9,10 @@ import type { LogDirectory } from '../../../cluster/raft/store/log-directory.ts'
 import { advertisedOf, type BoundListener } from '../listeners.ts'
 import type { ControlPlaneOptions } from './control-plane.ts'
 
-/** `controllers` are this node's controller listeners. `incarnationId` belongs to the broker in this process, if there is one. */
+/**
+ * `controllers` are this node's controller listeners. `incarnationId` belongs to the broker in this process, if there
+ * is one.
+ */
 export function planeOptions(
   settings: Settings,
   { path, nodeId, directoryId, clusterId }: LogDirectory,

@@ -1,6 +1,6 @@
-// Keeps the addresses at which this controller has connected to each broker's current process. Only a refused connection at one
-// of them proves that the process has ended: Apache Kafka's controllers open no connections to brokers, so a firewall may well
-// refuse all of ours.
+// Keeps the addresses at which this controller has connected to each broker's current process. Only a refused
+// connection at one of them proves that the process has ended: Apache Kafka's controllers open no connections to
+// brokers, so a firewall may well refuse all of ours.
 //
 // Owner: the control thread of every controller, because any of them may be the active one when a broker dies.
 

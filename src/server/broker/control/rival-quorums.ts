@@ -1,9 +1,9 @@
-// Detects a split brain: another quorum with this cluster's id among the bootstrap servers, while this node is the only voter
-// of its own quorum. That happens if several nodes were formatted with --standalone, or were rescued. Each would acknowledge
-// records that the other never gets.
+// Detects a split brain: another quorum with this cluster's id among the bootstrap servers, while this node is the only
+// voter of its own quorum. That happens if several nodes were formatted with --standalone, or were rescued. Each would
+// acknowledge records that the other never gets.
 //
-// A node that starts beside a rival fails to start. If both already run, the one with fewer voters stops, or else the one with
-// the higher node id.
+// A node that starts beside a rival fails to start. If both already run, the one with fewer voters stops, or else the
+// one with the higher node id.
 //
 // Owner: the control thread of a controller.
 

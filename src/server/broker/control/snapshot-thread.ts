@@ -1,5 +1,5 @@
-// Writes metadata snapshots on a separate thread, which exists only while it has work. The control thread must stay free to
-// send and handle heartbeats.
+// Writes metadata snapshots on a separate thread, which exists only while it has work. The control thread must stay
+// free to send and handle heartbeats.
 import { WorkerPool } from '../../../base/lib/worker-pool.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import type { SnapshotTask } from '../../../cluster/raft/store/make-snapshot.ts'

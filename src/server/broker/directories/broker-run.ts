@@ -1,8 +1,8 @@
 // One run of a broker on its log directories: what it learns about earlier runs, and what it leaves for the next.
 //
 // Owner: the control thread.
-// Order: `announce` before the broker registers, `begin` before a log is opened, `recovered` when all logs are fsynced, `end`
-//        after a clean shutdown.
+// Order: `announce` before the broker registers, `begin` before a log is opened, `recovered` when all logs are fsynced,
+//        `end` after a clean shutdown.
 import type { Settings } from '../../../base/config/settings.ts'
 import { bootId } from '../../../base/lib/boot-id.ts'
 import type { Clock, Env } from '../../../base/lib/env.ts'
@@ -59,8 +59,8 @@ export class BrokerRun {
   }
 
   /**
-   * `last.lossMs`, adjusted for steps of the wall clock. That clock is often set soon after a boot, while the node waits for
-   * its cluster.
+   * `last.lossMs`, adjusted for steps of the wall clock. That clock is often set soon after a boot, while the node
+   * waits for its cluster.
    */
   get lossMs(): number {
     const stepMs = this.#clock.wallMs() - this.#clock.nowMs() - this.#clockDistanceMs
@@ -86,14 +86,19 @@ export class BrokerRun {
     await this.#record?.recovered(image)
   }
 
-  /** Resolves when no write of this run is in flight, whatever its result, so that the next run has the files to itself. */
+  /**
+   * Resolves when no write of this run is in flight, whatever its result, so that the next run has the files to itself.
+   */
   async abandon(): Promise<void> {
     const record = this.#record
     this.#record = null
     await record?.settled().catch(() => undefined)
   }
 
-  /** Records the clean shutdown. If all acknowledged records are in segments, Apache Kafka can take over the directories. */
+  /**
+   * Records the clean shutdown. If all acknowledged records are in segments, Apache Kafka can take over the
+   * directories.
+   */
   async end(closed: readonly ClosedLogs[], brokerEpoch: number): Promise<void> {
     const record = this.#record
     this.#record = null

@@ -1,6 +1,7 @@
-// The log directories (log.dirs) of this node, as the control thread sees them. A start opens and locks each, with its log
-// start offset checkpoint. The first holds the broker's own files, and the metadata log unless metadata.log.dir names another
-// directory. The broker cannot run without those. Any other directory may fail, at a start or later, and takes only its partitions offline.
+// The log directories (log.dirs) of this node, as the control thread sees them. A start opens and locks each, with its
+// log start offset checkpoint. The first holds the broker's own files, and the metadata log unless metadata.log.dir
+// names another directory. The broker cannot run without those. Any other directory may fail, at a start or later, and
+// takes only its partitions offline.
 
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
 import { lockDirectory } from '../../../base/lib/directory-lock.ts'
@@ -90,8 +91,9 @@ export class DataDirectories {
   #incarnations: Incarnations | null = null
 
   /**
-   * Rejects if the first directory or the metadata directory cannot be opened, or if any belongs to another node or process.
-   * With `isAlone`, a new node may format its directories itself. `metadataLogDir` is the setting metadata.log.dir.
+   * Rejects if the first directory or the metadata directory cannot be opened, or if any belongs to another node or
+   * process. With `isAlone`, a new node may format its directories itself. `metadataLogDir` is the setting
+   * metadata.log.dir.
    */
   static async open(
     env: Env,
@@ -213,7 +215,8 @@ export class DataDirectories {
   }
 
   /**
-   * Opens Kafka's checkpoint files of log start offsets and of cleaner offsets. Only another broker's logs depend on them:
+   * Opens Kafka's checkpoint files of log start offsets and of cleaner offsets. Only another broker's logs depend on
+   * them:
    * millrace's checkpoints have the start offsets, and the cleaner can begin anew.
    */
   async openOffsets(
@@ -233,13 +236,19 @@ export class DataDirectories {
     })
   }
 
-  /** Stores `next` before this run registers with it, so that a start that gets no further is still known to be millrace's. */
+  /**
+   * Stores `next` before this run registers with it, so that a start that gets no further is still known to be
+   * millrace's.
+   */
   async announceRun(next: Uuid): Promise<void> {
     await Incarnations.remember(this.#incarnationFiles(), next, await readCleanShutdown(this.#disk, this.firstPath))
     await this.each(({ path }) => announceToLastRun(this.#disk, path, next))
   }
 
-  /** Resolves to what the last run may have lost. Where it lost nothing, controllers keep this broker eligible to lead (KIP-966). */
+  /**
+   * Resolves to what the last run may have lost. Where it lost nothing, controllers keep this broker eligible to lead
+   * (KIP-966).
+   */
   async lastRun(bootId: string, wallMs: number): Promise<LastRun> {
     const runs: LastRun[] = []
     await this.each(async ({ path }) => {
@@ -254,9 +263,10 @@ export class DataDirectories {
   }
 
   /**
-   * From now on a shutdown is unclean, until `endRun` or `endRunWithJournals`. `registered` is this node's incarnation in the
-   * metadata, and `next` is the incarnation of this run. If another broker ran here since, millrace's journals and checkpoints
-   * are stale: the promise then resolves to that broker's recovery points. Otherwise it resolves to null.
+   * From now on a shutdown is unclean, until `endRun` or `endRunWithJournals`. `registered` is this node's incarnation
+   * in the metadata, and `next` is the incarnation of this run. If another broker ran here since, millrace's journals
+   * and checkpoints are stale: the promise then resolves to that broker's recovery points. Otherwise it resolves to
+   * null.
    */
   async beginRun(registered: Uuid | null, next: Uuid): Promise<readonly PartitionOffset[] | null> {
     this.#incarnations = await Incarnations.open(this.#incarnationFiles(), registered)
@@ -266,7 +276,10 @@ export class DataDirectories {
     return recoveryPoints
   }
 
-  /** Marks a clean shutdown with all acknowledged records fsynced in segments. `ends` has the log end offsets of each shard. */
+  /**
+   * Marks a clean shutdown with all acknowledged records fsynced in segments. `ends` has the log end offsets of each
+   * shard.
+   */
   async endRun(brokerEpoch: number, ends: readonly (readonly PartitionOffset[])[]): Promise<void> {
     await this.each(({ path }) => removeNeededRun(this.#disk, path))
     await this.#incarnations?.end(brokerEpoch)
@@ -282,9 +295,9 @@ export class DataDirectories {
   }
 
   /**
-   * Called when every log is recovered and every shard has its first checkpoint. Fsyncs the directories, and removes the files
-   * of shards that no longer exist or now have another directory. Checkpoints go last, because a journal cannot be read without
-   * one.
+   * Called when every log is recovered and every shard has its first checkpoint. Fsyncs the directories, and removes
+   * the files of shards that no longer exist or now have another directory. Checkpoints go last, because a journal
+   * cannot be read without one.
    */
   async onRecovered(shards: number, runEpoch: number): Promise<void> {
     await this.each(async (directory) => {
@@ -311,7 +324,10 @@ export class DataDirectories {
     )
   }
 
-  /** Runs `action` on each online directory. A disk error takes any directory but the first offline, and does not reject. */
+  /**
+   * Runs `action` on each online directory. A disk error takes any directory but the first offline, and does not
+   * reject.
+   */
   async each(action: (directory: DataDirectory, number: number) => Promise<void>): Promise<void> {
     for (const [number, directory] of this.all.entries()) {
       if (directory.failure !== null) continue
@@ -359,8 +375,8 @@ export class DataDirectories {
 }
 
 /**
- * Lists the partitions of each directory according to the metadata. A partition has no log until its first request, and its
- * size is 0 until then.
+ * Lists the partitions of each directory according to the metadata. A partition has no log until its first request, and
+ * its size is 0 until then.
  */
 export function partitionsByDirectory(
   topics: TopicsImage,

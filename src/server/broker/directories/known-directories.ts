@@ -1,7 +1,8 @@
-// Distinguishes a new log directory from one whose disk is missing. Both are empty, and a start may format only the new one.
+// Distinguishes a new log directory from one whose disk is missing. Both are empty, and a start may format only the new
+// one.
 //
-// The first log directory has a file with the ids of all directories that the node has had. If all of them are present, an
-// empty directory is a newly added one. Otherwise only `millrace format` formats it.
+// The first log directory has a file with the ids of all directories that the node has had. If all of them are present,
+// an empty directory is a newly added one. Otherwise only `millrace format` formats it.
 //
 // Owner: the control thread, at a start.
 import { type Disk, DiskError } from '../../../base/lib/env.ts'
@@ -65,7 +66,9 @@ export class KnownDirectories {
     )
   }
 
-  /** `ids` names this run's directories, with '' for one that could not be opened. The file is durable when it resolves. */
+  /**
+   * `ids` names this run's directories, with '' for one that could not be opened. The file is durable when it resolves.
+   */
   async store(ids: readonly Uuid[]): Promise<void> {
     const known = this.#known
     const isComplete = !ids.includes('')

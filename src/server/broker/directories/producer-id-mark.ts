@@ -1,12 +1,12 @@
-// Stores beside the metadata log how far producer ids were allocated, so that a restored, older copy of that log does not
-// allocate them again. A partition would take the first batch of the id's new producer for a duplicate, and acknowledge it
-// without storing it.
+// Stores beside the metadata log how far producer ids were allocated, so that a restored, older copy of that log does
+// not allocate them again. A partition would take the first batch of the id's new producer for a duplicate, and
+// acknowledge it without storing it.
 //
-// Owner: the control thread of a controller. The mark covers ids wherever they are known: in partitions, in the transaction log, or only to
-// a producer that has not written yet.
+// Owner: the control thread of a controller. The mark covers ids wherever they are known: in partitions, in the
+// transaction log, or only to a producer that has not written yet.
 //
-// Invariant: the mark exceeds the metadata's next producer id only if metadata was lost. cluster/controller/producer-ids.ts handles
-//            that case.
+// Invariant: the mark exceeds the metadata's next producer id only if metadata was lost.
+//            cluster/controller/producer-ids.ts handles that case.
 
 import type { Disk } from '../../../base/lib/env.ts'
 import { readSmallFile, replaceSmallFile } from '../../../base/lib/files.ts'
@@ -30,7 +30,8 @@ export class ProducerIdMark {
     const text = await readSmallFile(disk, path)
     if (text !== null && /^\d{1,15}\n$/.test(text)) return new ProducerIdMark(disk, path, Number(text))
     const mark = new ProducerIdMark(disk, path, 0)
-    // Apache Kafka and earlier releases leave no mark. The broker epoch of their clean shutdown is an offset that the log must contain.
+    // Apache Kafka and earlier releases leave no mark. The broker epoch of their clean shutdown is an offset that the
+    // log must contain.
     if (text !== null || ((await readCleanShutdown(disk, logDirectory)) ?? -1) >= endOffset)
       mark.value = PRODUCER_ID_GAP
     return mark

@@ -1,5 +1,5 @@
-// The file with which `millrace cluster rescue` tells the controller's next term that the other controllers are permanently
-// lost. cluster/controller/bootstrap.ts acts on it.
+// The file with which `millrace cluster rescue` tells the controller's next term that the other controllers are
+// permanently lost. cluster/controller/bootstrap.ts acts on it.
 import type { Disk } from '../../../base/lib/env.ts'
 import { replaceSmallFile } from '../../../base/lib/files.ts'
 import { join } from '../../../base/lib/paths.ts'

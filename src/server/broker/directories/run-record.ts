@@ -1,8 +1,9 @@
-// Maintains the record that the next start needs after a kill or a power cut: see storage/shard-storage/recovery/last-run.ts.
+// Maintains the record that the next start needs after a kill or a power cut: see
+// storage/shard-storage/recovery/last-run.ts.
 //
 // Owner: the control thread.
-// Order: `begin` before any log is opened, `recovered` when all recovered logs are fsynced. In between, the unsynced topics of
-//        the last run still count as unsynced.
+// Order: `begin` before any log is opened, `recovered` when all recovered logs are fsynced. In between, the unsynced
+//        topics of the last run still count as unsynced.
 import type { Settings } from '../../../base/config/settings.ts'
 import { effectiveTopicConfig, topicConfigs } from '../../../base/config/topic-configs.ts'
 import { NO_EPOCH } from '../../../base/model/ids.ts'
@@ -25,7 +26,9 @@ export interface RunRecordOptions {
   readonly unsyncedTopics: readonly Uuid[]
   /** See `LastRun`. */
   readonly lossMs: number
-  /** On a single node no controller asks what a run has lost, so a record is needed only if there are unsynced topics. */
+  /**
+   * On a single node no controller asks what a run has lost, so a record is needed only if there are unsynced topics.
+   */
   readonly isAlone: boolean
   readonly store: (record: RunRecord) => Promise<void>
   readonly onFailure: (error: Error) => void
@@ -97,7 +100,10 @@ export class RunRecordKeeper {
     return this.#storing ?? Promise.resolve()
   }
 
-  /** Clears `#storing` in the same turn in which it finds nothing more to store, so that a later change starts a new write. */
+  /**
+   * Clears `#storing` in the same turn in which it finds nothing more to store, so that a later change starts a new
+   * write.
+   */
   async #storeAll(): Promise<void> {
     const { bootId, lossMs, store } = this.#options
     try {

@@ -1,7 +1,7 @@
 // A directory for the data of a test's broker or cluster, which is removed with it or when the process exits.
 //
-// A killed process leaves its directories behind, and the next start removes them. So they are named after the process, and after its
-// PID namespace, within which alone its id is unique.
+// A killed process leaves its directories behind, and the next start removes them. So they are named after the process,
+// and after its PID namespace, within which alone its id is unique.
 import { existsSync, readdirSync, readlinkSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, sep } from 'node:path'

@@ -1,9 +1,9 @@
-// Handles stray partitions, which are on disk but not in the metadata, in all log directories: from the start that finds them
-// until they are removed a day later. See storage/shard-storage/disk/stray-directories.ts.
+// Handles stray partitions, which are on disk but not in the metadata, in all log directories: from the start that
+// finds them until they are removed a day later. See storage/shard-storage/disk/stray-directories.ts.
 //
 // Thread: control.
-// Order: `settle` before any log is opened, `requireKnownBroker` if the journals hold more strays, `keep` when every shard has
-//        its first checkpoint, so that no journal holds any.
+// Order: `settle` before any log is opened, `requireKnownBroker` if the journals hold more strays, `keep` when every
+//        shard has its first checkpoint, so that no journal holds any.
 
 import type { Env } from '../../../base/lib/env.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
@@ -49,7 +49,10 @@ export class Strays {
     this.#options = options
   }
 
-  /** Removes leftovers of deleted topics, sets aside partitions that metadata lacks, and puts back those that it has again. */
+  /**
+   * Removes leftovers of deleted topics, sets aside partitions that metadata lacks, and puts back those that it has
+   * again.
+   */
   async settle(): Promise<void> {
     const { env, directories, image, deletedTopics, log } = this.#options
     const { topics } = image

@@ -1,7 +1,8 @@
 // The metrics and the health check of a node. A controller has no shards, and so none of their metrics.
 //
-// Thread: control. Counters and histograms are read from shared memory. Gauges are requested from each shard, which also proves
-// that its event loop runs. A shard that does not respond in time is shown as down, and the scrape goes on without it.
+// Thread: control. Counters and histograms are read from shared memory. Gauges are requested from each shard, which
+// also proves that its event loop runs. A shard that does not respond in time is shown as down, and the scrape goes on
+// without it.
 
 import { statfs } from '../../../base/lib/node-files.ts'
 import type { Calls } from '../../../base/lib/thread-calls.ts'
@@ -525,7 +526,9 @@ export class BrokerMetrics {
   }
 }
 
-/** The process metrics under their older names, with the prefix of millrace. process-metrics.ts has the standard names. */
+/**
+ * The process metrics under their older names, with the prefix of millrace. process-metrics.ts has the standard names.
+ */
 function legacyProcessMetrics(): Family[] {
   const { user, system } = process.cpuUsage()
   return [

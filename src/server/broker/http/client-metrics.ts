@@ -1,4 +1,5 @@
-// The metrics that clients have pushed (KIP-714). Their names and attributes are the clients' text, so they are labels. Pure.
+// The metrics that clients have pushed (KIP-714). Their names and attributes are the clients' text, so they are labels.
+// Pure.
 import { counter, type Family, gauge, type Sample } from '../../../base/observe/prometheus.ts'
 import type { ClientMetrics } from '../../../services/telemetry/client-telemetry.ts'
 

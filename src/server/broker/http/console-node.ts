@@ -1,4 +1,5 @@
-// What the console's thread is told about its node: who may read, and how it reaches the brokers. All of it is plain data.
+// What the console's thread is told about its node: who may read, and how it reaches the brokers. All of it is plain
+// data.
 import { randomBytes } from 'node:crypto'
 import { isLoopback, isWildcard } from '../../../base/config/listeners.ts'
 import type { SaslMechanism } from '../../../base/config/security/security-settings.ts'
@@ -20,7 +21,10 @@ export interface ConsoleNode {
   readonly token: string | null
   /** Whether requests that no proxy has forwarded may read everything without the token. */
   readonly isOpen: boolean
-  /** The host names that a browser may use for this node, or null for any. Other names are rejected, which stops DNS rebinding. */
+  /**
+   * The host names that a browser may use for this node, or null for any. Other names are rejected, which stops DNS
+   * rebinding.
+   */
   readonly hosts: readonly string[] | null
   /** The state of apps/console/sessions.ts, which outlives the console's thread. */
   readonly sessions: { readonly key: Uint8Array; readonly slots: SharedArrayBuffer }
@@ -85,7 +89,9 @@ export function consoleRoutes(settings: Settings, listeners: readonly BoundListe
   }
 }
 
-/** Returns how a service of the node reaches the brokers: by the inter-broker listener, and with the node's own login. */
+/**
+ * Returns how a service of the node reaches the brokers: by the inter-broker listener, and with the node's own login.
+ */
 export function ownRoute(settings: Settings, listeners: readonly BoundListener[], tls: NodeTls): Route | null {
   const between = listeners.filter(({ name }) => name === settings['inter.broker.listener.name'])
   return consoleRoutes(settings, [...between, ...listeners], tls).ofNode

@@ -1,7 +1,8 @@
-// The console's thread, as the control thread sees it. The first request starts it, and it ends when it has been idle for a while.
+// The console's thread, as the control thread sees it. The first request starts it, and it ends when it has been idle
+// for a while.
 //
-// Thread: control, which passes requests and responses on without reading them. If the console's thread dies, its requests in
-// flight fail, and the next request starts a new thread.
+// Thread: control, which passes requests and responses on without reading them. If the console's thread dies, its
+// requests in flight fail, and the next request starts a new thread.
 
 import type { Console, ConsoleRequest, ConsoleResponse } from '../../../base/http/operator-port.ts'
 import { threadProgram } from '../../../base/lib/package-folder.ts'
@@ -12,7 +13,9 @@ import type { RegistryThread } from './registry-thread.ts'
 
 const IDLE_MS = 60_000
 const HEAP_MEGABYTES_MAX = 256
-/** Frequent scavenges free the buffers of a search before they add up to a full collection: see base/lib/free-now.ts. */
+/**
+ * Frequent scavenges free the buffers of a search before they add up to a full collection: see base/lib/free-now.ts.
+ */
 const YOUNG_MEGABYTES_MAX = 3
 
 /** The `workerData` of the console's thread. */

@@ -48,7 +48,10 @@ export function partitionMetrics(
   ]
 }
 
-/** Without an active controller no new fault reaches the metadata. Known faults stay, but a count of 0 would claim that all is well. */
+/**
+ * Without an active controller no new fault reaches the metadata. Known faults stay, but a count of 0 would claim that
+ * all is well.
+ */
 export function faultGauge(name: string, help: string, count: number, isLeaderHeard: boolean): Family {
   const value = count > 0 || isLeaderHeard ? count : Number.NaN
   return gauge(name, `${help} NaN in place of 0 while this node has no contact with an active controller.`, [{ value }])

@@ -83,7 +83,8 @@ export function quorumMetrics(
 }
 
 function nodesUp({ voters, observers }: QuorumDescription, brokers: readonly { readonly id: number }[]): Sample[] {
-  // The leader reports the current time as its own last fetch. A voter's entry wins over an observer with the same id and another disk.
+  // The leader reports the current time as its own last fetch. A voter's entry wins over an observer with the same id
+  // and another disk.
   const nowMs = Math.max(...voters.map(({ fetchedAtMs }) => fetchedAtMs))
   const fetchedAtMs = new Map([...observers, ...voters].map(({ id, fetchedAtMs }) => [id, fetchedAtMs]))
   return Array.from(new Set([...voters, ...brokers].map(({ id }) => id)), (node) => ({

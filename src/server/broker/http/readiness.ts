@@ -1,6 +1,8 @@
-// Decides whether a node has its full share of the cluster's work again, so that a rolling restart may stop the next one.
+// Decides whether a node has its full share of the cluster's work again, so that a rolling restart may stop the next
+// one.
 //
-// Pure. It judges this node only: while another node is down, the remaining ones stay ready as long as they have a quorum.
+// Pure. It judges this node only: while another node is down, the remaining ones stay ready as long as they have a
+// quorum.
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
 import type { QuorumDescription } from '../../../cluster/raft/machine/quorum-description.ts'
 
@@ -34,8 +36,9 @@ export function unreadiness({ nodeId, isBroker, mustVote, image, isCurrent, quor
 }
 
 /**
- * Two kinds of replicas do not count, because they may stay outside the ISR for ever. One that a reassignment is adding is a spare copy.
- * One whose partition has no leader, and no other replica that could become it, waits for the operator and not for a node.
+ * Two kinds of replicas do not count, because they may stay outside the ISR for ever. One that a reassignment is adding
+ * is a spare copy. One whose partition has no leader, and no other replica that could become it, waits for the operator
+ * and not for a node.
  */
 function partitionsOutOfSync({ topics }: ReadinessFacts['image'], nodeId: number): string[] {
   const names: string[] = []

@@ -1,4 +1,5 @@
-// The schema registry's thread, as the control thread sees it. It loads while the broker starts. If it dies, a new one takes its port.
+// The schema registry's thread, as the control thread sees it. It loads while the broker starts. If it dies, a new one
+// takes its port.
 //
 // Thread: control, which also checks the registry's logins and ACLs.
 import { formatAddress, isWildcard } from '../../../base/config/listeners.ts'

@@ -1,4 +1,5 @@
-// The metrics of TLS, SASL, ACLs and quotas. The counters are sums over all threads, since handshakes and logins happen off the shards too.
+// The metrics of TLS, SASL, ACLs and quotas. The counters are sums over all threads, since handshakes and logins happen
+// off the shards too.
 import { COUNTER, type CounterName, type Counters } from '../../../base/observe/counters.ts'
 import { counter, type Family, gauge } from '../../../base/observe/prometheus.ts'
 

@@ -1,7 +1,9 @@
-// Sends the ISR changes of the partitions that this broker leads to the active controller, as AlterPartition requests (KIP-497).
+// Sends the ISR changes of the partitions that this broker leads to the active controller, as AlterPartition requests
+// (KIP-497).
 //
-// Owner: the control thread. One request is in flight for the broker, with the changes of all its shards. A change is retried
-// until a controller has accepted or rejected it, or until newer metadata arrives, which tells the shard the same.
+// Owner: the control thread. One request is in flight for the broker, with the changes of all its shards. A change is
+// retried until a controller has accepted or rejected it, or until newer metadata arrives, which tells the shard the
+// same.
 import type { Clock } from '../../../base/lib/env.ts'
 import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
 import type { Log } from '../../../base/observe/log.ts'

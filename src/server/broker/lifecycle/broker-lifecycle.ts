@@ -2,11 +2,12 @@
 //
 //   register → catch up with the metadata → recover the logs → request unfencing → serve → request shutdown → stop
 //
-// A broker whose disk is full asks to be fenced, if other brokers can lead all of its partitions, so that their producers go on
-// at once. It asks to be unfenced when there is space again.
+// A broker whose disk is full asks to be fenced, if other brokers can lead all of its partitions, so that their
+// producers go on at once. It asks to be unfenced when there is space again.
 //
-// Invariants: one request is in flight at a time, and the driver makes sure that it completes. Each heartbeat carries the
-//             broker epoch of this process's latest registration. The broker asks to be unfenced only after `ready`.
+// Invariants: one request is in flight at a time, and the driver makes sure that it completes. Each heartbeat carries
+//             the broker epoch of this process's latest registration. The broker asks to be unfenced only after
+//             `ready`.
 
 import { backoffMsAfter } from '../../../base/lib/backoff.ts'
 import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
@@ -79,7 +80,10 @@ export type LifecycleEffect =
 /** The backoff doubles between these bounds until a response is the expected one. */
 const BACKOFF_MS_MIN = 50
 const BACKOFF_MS_MAX = 500
-/** A controlled shutdown retries for at least this long, because the controllers may just have returned from a long outage. */
+/**
+ * A controlled shutdown retries for at least this long, because the controllers may just have returned from a long
+ * outage.
+ */
 const STOP_RETRY_MS = 2000
 
 /** A BrokerRegistration response has an error code and no message, so the explanations are here. */
@@ -100,7 +104,10 @@ export class BrokerLifecycle {
   /** The time at which the start fails if the broker is not registered. */
   readonly #registrationDeadlineMs: number
   readonly #offlineLogDirs = new Set<Uuid>()
-  /** The number of offline directories in the last heartbeat, and the deadline by which the controller must know of all of them. */
+  /**
+   * The number of offline directories in the last heartbeat, and the deadline by which the controller must know of all
+   * of them.
+   */
   #reportedLogDirs = 0
   #reportLogDirsByMs = Number.POSITIVE_INFINITY
   #brokerEpoch = NO_EPOCH
@@ -241,7 +248,8 @@ export class BrokerLifecycle {
     } else if (error !== ErrorCode.None) {
       this.#onError('heartbeat', error, nowMs, effects)
     } else if (this.#isStopping || (this.#isReady && isFenced && !this.#wantsFenceForDisk)) {
-      // The controller waits for this broker to catch up with the metadata, or for other brokers to take over its leaderships.
+      // The controller waits for this broker to catch up with the metadata, or for other brokers to take over its
+      // leaderships.
       this.#isFailing = false
       if (this.#isStopping && shouldShutDown) this.#end(effects)
       else this.#backOff(nowMs)
@@ -251,7 +259,9 @@ export class BrokerLifecycle {
     }
   }
 
-  /** A start on a full disk does not wait for space: the node has to serve its metrics, and its writes do the waiting. */
+  /**
+   * A start on a full disk does not wait for space: the node has to serve its metrics, and its writes do the waiting.
+   */
   #endStart(isFenced: boolean, effects: LifecycleEffect[]): void {
     if (!isFenced) {
       this.#isUnfenced = true
@@ -262,7 +272,9 @@ export class BrokerLifecycle {
     }
   }
 
-  /** The broker epoch is the offset of the registration record, so a broker that has applied that offset has caught up. */
+  /**
+   * The broker epoch is the offset of the registration record, so a broker that has applied that offset has caught up.
+   */
   #catchUp(effects: LifecycleEffect[]): void {
     if (this.#brokerEpoch === NO_EPOCH || this.#appliedOffset < this.#brokerEpoch) return
     if (this.#isCaughtUp) return

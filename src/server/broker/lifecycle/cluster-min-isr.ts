@@ -1,5 +1,6 @@
-// Sets this broker's static `min.insync.replicas` as the cluster-wide default, if eligible leader replicas (KIP-966) are
-// enabled and the cluster has no such default. A dedicated controller does not see the brokers' files, and would keep no replica eligible.
+// Sets this broker's static `min.insync.replicas` as the cluster-wide default, if eligible leader replicas (KIP-966)
+// are enabled and the cluster has no such default. A dedicated controller does not see the brokers' files, and would
+// keep no replica eligible.
 //
 // Owner: the control thread.
 

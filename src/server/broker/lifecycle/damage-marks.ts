@@ -1,5 +1,5 @@
-// Has the controller mark this broker's damaged replicas, and remove the marks again, by AssignReplicasToDirs. A mark is
-// a directory id: see `damagedIdOf`.
+// Has the controller mark this broker's damaged replicas, and remove the marks again, by AssignReplicasToDirs. A mark
+// is a directory id: see `damagedIdOf`.
 //
 // Owner: the control thread. It tries each request once, because a shard repeats it until the metadata shows it.
 import type { Clock } from '../../../base/lib/env.ts'

@@ -17,8 +17,8 @@ const RENEWAL_MS = TRUST_MS / 4
 /** A producer with acks=1 that pauses for less than this causes no write to the metadata log. */
 const UNUSED_MS_MAX = 60_000
 /**
- * A shutdown waits for followers for a session and this much more. By then one that has stalled is fenced and out of the
- * ISR, even if the controllers had to elect a leader first.
+ * A shutdown waits for followers for a session and this much more. By then one that has stalled is fenced and out of
+ * the ISR, even if the controllers had to elect a leader first.
  */
 const STOP_MARGIN_MS = 3000
 const STOP_POLL_MS = 10
@@ -29,7 +29,9 @@ export interface LeaseDriverOptions {
   readonly log: Log
   /** broker.session.timeout.ms */
   readonly sessionMs: number
-  /** Whether the balancer may take a leadership at any moment. Otherwise nothing is gained by returning an unused lease. */
+  /**
+   * Whether the balancer may take a leadership at any moment. Otherwise nothing is gained by returning an unused lease.
+   */
   readonly routesAroundSlowBrokers: () => boolean
   /** Resolves to whether the in-sync followers of every shard have all the records that it has acknowledged. */
   readonly isAllReplicated: () => Promise<boolean>

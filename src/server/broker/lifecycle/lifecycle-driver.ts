@@ -78,7 +78,9 @@ export class LifecycleDriver {
     return this.#lifecycle.brokerEpoch
   }
 
-  /** Resolves when the broker is registered, and its metadata has everything that was committed before the registration. */
+  /**
+   * Resolves when the broker is registered, and its metadata has everything that was committed before the registration.
+   */
   register(): Promise<void> {
     this.#step({ type: 'time' })
     return this.#caughtUp.given

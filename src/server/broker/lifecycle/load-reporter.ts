@@ -1,6 +1,8 @@
-// Gathers what this broker's heartbeats tell the balancer: its disks, the partitions that it leads or copies, the peers that it reaches, and a slow one.
+// Gathers what this broker's heartbeats tell the balancer: its disks, the partitions that it leads or copies, the peers
+// that it reaches, and a slow one.
 //
-// Owner: the control thread. A heartbeat never waits for a shard or a disk: it takes the last report, and starts the next.
+// Owner: the control thread. A heartbeat never waits for a shard or a disk: it takes the last report, and starts the
+// next.
 
 import { isCordoned } from '../../../base/config/cordoned-directories.ts'
 import { diskReserveBytes } from '../../../base/config/limits.ts'

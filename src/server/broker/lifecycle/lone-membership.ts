@@ -1,4 +1,5 @@
-// The membership of a single node, which no other node can join. It registers by a command to its own controller, and needs no timer.
+// The membership of a single node, which no other node can join. It registers by a command to its own controller, and
+// needs no timer.
 import { NO_EPOCH } from '../../../base/model/ids.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { ControlPlane } from '../control/control-plane.ts'
@@ -9,7 +10,9 @@ export class LoneMembership implements Membership {
   readonly forwarding = null
   readonly #submit: ControlPlane['submit']
   readonly #registration: () => Registration
-  /** NO_EPOCH until this run registers. The registration names the online directories, so no update is needed before it. */
+  /**
+   * NO_EPOCH until this run registers. The registration names the online directories, so no update is needed before it.
+   */
   #brokerEpoch = NO_EPOCH
 
   /** `registration` is complete once clients can connect. */

@@ -1,5 +1,5 @@
-// How this node joins its cluster as a broker, and leaves it. A single node uses its own controller (lone-membership.ts). Any
-// other node sends requests to the active controller (cluster-membership.ts).
+// How this node joins its cluster as a broker, and leaves it. A single node uses its own controller
+// (lone-membership.ts). Any other node sends requests to the active controller (cluster-membership.ts).
 import type { DamageMark } from '../../../base/model/damage.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { QuorumLeader } from '../../../cluster/raft/quorum-options.ts'
@@ -13,7 +13,9 @@ import type { IsrRequester } from './alter-partition-manager.ts'
 export interface Membership {
   /** Null on a single node, which handles the controller's requests itself. */
   readonly forwarding: Forwarding | null
-  /** Resolves when the broker is registered, and the image has everything that was committed before the registration. */
+  /**
+   * Resolves when the broker is registered, and the image has everything that was committed before the registration.
+   */
   join(plane: Pick<ControlPlane, 'image' | 'current' | 'quorum'>, directories: DataDirectories): Promise<void>
   /** Called before the shards start. Resolves when the image has the changes that they need not receive one by one. */
   prepare(): Promise<void>
@@ -23,12 +25,18 @@ export interface Membership {
   leave(): Promise<void>
   /** Stops without notifying the controller. */
   close(): void
-  /** Fails the node, and returns true from then on, once the image has a later process's registration under this broker's id. */
+  /**
+   * Fails the node, and returns true from then on, once the image has a later process's registration under this
+   * broker's id.
+   */
   endIfReplaced(): boolean
   onLeader(leader: QuorumLeader): void
   /** Every thread has the metadata up to and including `offset`. */
   onApplied(offset: number): void
-  /** Requests ISR changes for partitions that `shard` leads. The shard gets the response, unless newer metadata arrives first. */
+  /**
+   * Requests ISR changes for partitions that `shard` leads. The shard gets the response, unless newer metadata arrives
+   * first.
+   */
   alterIsr(changes: readonly IsrChange[], shard: IsrRequester): void
   /** Has the controller mark replicas as damaged, or remove their marks. The metadata shows the result. */
   markDamaged(marks: readonly DamageMark[]): void

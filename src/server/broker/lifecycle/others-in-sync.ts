@@ -1,6 +1,9 @@
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
 
-/** Whether every partition with this broker in its ISR has another live ISR member, and no leaderless partition waits for this broker. */
+/**
+ * Whether every partition with this broker in its ISR has another live ISR member, and no leaderless partition waits
+ * for this broker.
+ */
 export function areOthersInSync({ topics, brokers }: MetadataImage, brokerId: number): boolean {
   for (const { partitions } of topics.all()) {
     for (const { leader, isr, eligibleLeaderReplicas, lastKnownElr } of partitions) {

@@ -1,9 +1,9 @@
 // Chooses a log directory for each replica that the controller has not assigned to one, and sends AssignReplicasToDirs
-// (KIP-858). The controller records the choice, and the shards learn a replica's directory only from that record. So they
-// agree, also after a restart.
+// (KIP-858). The controller records the choice, and the shards learn a replica's directory only from that record. So
+// they agree, also after a restart.
 //
-// Owner: the control thread. A node with one log directory needs this only for old metadata, which names no directories, and
-// after its disk was replaced.
+// Owner: the control thread. A node with one log directory needs this only for old metadata, which names no
+// directories, and after its disk was replaced.
 import type { Settings } from '../../../base/config/settings.ts'
 import { effectiveTopicConfig, topicConfigs } from '../../../base/config/topic-configs.ts'
 import type { Clock, Disk } from '../../../base/lib/env.ts'
@@ -92,9 +92,9 @@ export class ReplicaPlacement {
   }
 
   /**
-   * A replica whose disk was replaced starts empty. It must wait while a directory is offline, since that may be its directory
-   * and come back. It must also wait while the controller could elect it: it would lead without its records, and the other
-   * replicas would truncate theirs. Only an unclean election, as the last resort, may do that.
+   * A replica whose disk was replaced starts empty. It must wait while a directory is offline, since that may be its
+   * directory and come back. It must also wait while the controller could elect it: it would lead without its records,
+   * and the other replicas would truncate theirs. Only an unclean election, as the last resort, may do that.
    */
   #mayPlace({ topic, partition }: Replica): boolean {
     const { image, directories: local } = this.#options

@@ -1,6 +1,8 @@
-// A broker's part in mirrors outside its shards: their queries, their rates, and the coordinator if this is the first unfenced broker.
+// A broker's part in mirrors outside its shards: their queries, their rates, and the coordinator if this is the first
+// unfenced broker.
 //
-// Thread: control. The mirror's thread starts with the first query about a source, or when there is something to coordinate.
+// Thread: control. The mirror's thread starts with the first query about a source, or when there is something to
+// coordinate.
 
 import { isDeepStrictEqual } from 'node:util'
 import type { MirrorSource } from '../../../base/config/mirror-sources.ts'

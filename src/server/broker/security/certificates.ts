@@ -1,7 +1,8 @@
-// Keeps a node's certificates, and renews them when their files or their stored settings change. A store that is refused leaves
-// the one before it in use, and open connections are never touched.
+// Keeps a node's certificates, and renews them when their files or their stored settings change. A store that is
+// refused leaves the one before it in use, and open connections are never touched.
 //
-// Owner: the control thread. The files are polled, since a watch misses a swapped symbolic link and network file systems.
+// Owner: the control thread. The files are polled, since a watch misses a swapped symbolic link and network file
+// systems.
 
 import { isDeepStrictEqual } from 'node:util'
 import type { TlsSettings } from '../../../base/config/security/security-settings.ts'
@@ -58,7 +59,9 @@ export class Certificates implements StoreCheck {
   #renewing = Promise.resolve()
   #isClosed = false
 
-  /** Loads all stores, or throws. An expired certificate is only logged, so that a restart is no worse than running on. */
+  /**
+   * Loads all stores, or throws. An expired certificate is only logged, so that a restart is no worse than running on.
+   */
   constructor(settings: Settings, clock: Clock, log: Log) {
     this.#settings = settings
     this.#clock = clock

@@ -1,7 +1,8 @@
-// The security of a node as its control thread holds it: the certificates, the validators of bearer tokens, the thread's own gate, and
-// the identity with which the node connects to controllers.
+// The security of a node as its control thread holds it: the certificates, the validators of bearer tokens, the
+// thread's own gate, and the identity with which the node connects to controllers.
 //
-// It exists before the metadata does, because the controller listener must authenticate the nodes that bring the metadata.
+// It exists before the metadata does, because the controller listener must authenticate the nodes that bring the
+// metadata.
 
 import type { Settings } from '../../../base/config/settings.ts'
 import type { Env } from '../../../base/lib/env.ts'

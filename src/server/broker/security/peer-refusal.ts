@@ -1,7 +1,8 @@
-// Finds out whether peers would refuse the renewed stores of a listener. The node takes the other nodes for its own likes.
+// Finds out whether peers would refuse the renewed stores of a listener. The node takes the other nodes for its own
+// likes.
 //
-// Invariant: a trial counts only if the stores in use pass it. So a node whose certificate has expired, or whose truststore is only
-// about others, can still be renewed.
+// Invariant: a trial counts only if the stores in use pass it. So a node whose certificate has expired, or whose
+// truststore is only about others, can still be renewed.
 import type { Settings } from '../../../base/config/settings.ts'
 import type { TlsOptions } from '../../../base/native/tls-contract.ts'
 import { refusalIn, type Trial } from '../../../base/tls/trial.ts'

@@ -1,8 +1,8 @@
-// Accepts connections on the control thread, applies the connection quotas, and hands each socket to the shard with the fewest connections.
-// A socket of a TLS listener completes its handshake first.
+// Accepts connections on the control thread, applies the connection quotas, and hands each socket to the shard with the
+// fewest connections. A socket of a TLS listener completes its handshake first.
 //
-// Thread: control. Only the file descriptor crosses, in a ring message. The shard's reactor owns it from then on, and may pass
-// it to another shard.
+// Thread: control. Only the file descriptor crosses, in a ring message. The shard's reactor owns it from then on, and
+// may pass it to another shard.
 import { closeSync } from 'node:fs'
 import type { Clock } from '../../../base/lib/env.ts'
 import type { Acceptor, Native } from '../../../base/native/contract.ts'
@@ -18,7 +18,9 @@ import type { NodeSecurity } from '../security/node-security.ts'
 
 /** A pause that outlasts any start. */
 const PAUSE_MS = 2 ** 31 - 1
-/** A connection over its address's rate is held for this long at most, and then closed if it is still over (KIP-612). */
+/**
+ * A connection over its address's rate is held for this long at most, and then closed if it is still over (KIP-612).
+ */
 const HELD_MS_MAX = 1000
 
 export interface AcceptorsOptions {
@@ -165,7 +167,10 @@ export class Acceptors {
     this.#options.log.write('warn', () => ({ peer: address }), `${reason}: a new connection was closed`)
   }
 
-  /** Returns false if the ring is full: the shard has thousands of sockets that it has not looked at, and would not serve one more. */
+  /**
+   * Returns false if the ring is full: the shard has thousands of sockets that it has not looked at, and would not
+   * serve one more.
+   */
   #handOver(descriptor: number, { listener, addressSlot }: AcceptedSocket): boolean {
     const shard = this.#leastLoaded()
     if (this.#options.give !== null) {

@@ -1,5 +1,5 @@
-// Tracks how far each shard has applied the metadata log, so that a response can wait for all of them. Once a client is told
-// that a topic exists, it exists on every connection.
+// Tracks how far each shard has applied the metadata log, so that a response can wait for all of them. Once a client is
+// told that a topic exists, it exists on every connection.
 //
 // Owner: the control thread.
 import { OffsetPromises } from '../../../base/lib/offset-promises.ts'

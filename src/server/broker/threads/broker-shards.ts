@@ -1,7 +1,8 @@
-// All shards of a broker, as the control thread sees them: it starts and stops their threads, and serves their calls (`ControlApi`).
+// All shards of a broker, as the control thread sees them: it starts and stops their threads, and serves their calls
+// (`ControlApi`).
 //
-// Thread: control. All shards finish a step of the start before any begins the next: they recover from the files of every shard
-// of the last run, write a checkpoint, and open their journals.
+// Thread: control. All shards finish a step of the start before any begins the next: they recover from the files of
+// every shard of the last run, write a checkpoint, and open their journals.
 
 import type { Settings } from '../../../base/config/settings.ts'
 import { DiskError, type Env } from '../../../base/lib/env.ts'
@@ -56,7 +57,10 @@ export interface BrokerShardsOptions {
   where: ShardsPlace
   /** A test's faults, for a shard on this thread. */
   faults: RequestFaults | undefined
-  /** The engine uses the shards. It has no connection that could follow a partition to its new shard, so no partition moves. */
+  /**
+   * The engine uses the shards. It has no connection that could follow a partition to its new shard, so no partition
+   * moves.
+   */
   hasEngine: boolean
   /** Resolves with the error that ended the broker, which ends every wait. */
   failed: Promise<Error>
@@ -104,7 +108,10 @@ export class BrokerShards {
   /** The workers that wait for `start`. Empty if the shard runs on this thread. */
   #workers: ShardThread[] = []
   #trustedTime: TrustedTime | null = null
-  /** The metadata that is held back while the shards recover or a partition moves, because the set of logs must not change then. */
+  /**
+   * The metadata that is held back while the shards recover or a partition moves, because the set of logs must not
+   * change then.
+   */
   #held: MetadataBatch[] | null = []
   #balancer: ShardBalancer | null = null
   #beginsTogether = false

@@ -1,5 +1,5 @@
-// A shard's side of a compaction pass. The control thread gives the pass to a cleaner thread, which then talks to the shard over a
-// port of its own.
+// A shard's side of a compaction pass. The control thread gives the pass to a cleaner thread, which then talks to the
+// shard over a port of its own.
 import { MessageChannel, type MessagePort } from 'node:worker_threads'
 import { ThreadCalls } from '../../../base/lib/thread-calls.ts'
 import type { CleanerApi, LogOwnerApi } from '../../../storage/cleaner/cleaning-job.ts'

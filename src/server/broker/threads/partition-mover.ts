@@ -1,5 +1,6 @@
-// Moves a partition between two shards of its log directory while both serve clients. This file has the steps that the shards
-// take together. Each shard's own part is in server/shard/moving-partition.ts and storage/shard-storage/log-moves.ts.
+// Moves a partition between two shards of its log directory while both serve clients. This file has the steps that the
+// shards take together. Each shard's own part is in server/shard/moving-partition.ts and
+// storage/shard-storage/log-moves.ts.
 //
 // Thread: control. One partition moves at a time, and no metadata is applied meanwhile.
 

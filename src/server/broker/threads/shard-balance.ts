@@ -1,16 +1,17 @@
-// Decides when partitions move between shards. Each shard compiles, warms and caches its own copy of the program, and has its
-// own fsyncs, so a load costs least on few shards. A full shard shares its partitions with one other, and shards that have been
-// light together for a while become one.
+// Decides when partitions move between shards. Each shard compiles, warms and caches its own copy of the program, and
+// has its own fsyncs, so a load costs least on few shards. A full shard shares its partitions with one other, and
+// shards that have been light together for a while become one.
 //
-// Pure: measurements in, shifts out. The driver (shard-balancer.ts) reports the outcome of a shift before the next measurement.
+// Pure: measurements in, shifts out. The driver (shard-balancer.ts) reports the outcome of a shift before the next
+// measurement.
 //
-// Invariant: a shard that has gathered is not full, and two that have shared a full one are not light together. So no partition
-//            moves back and forth.
+// Invariant: a shard that has gathered is not full, and two that have shared a full one are not light together. So no
+//            partition moves back and forth.
 import type { PartitionLoad } from '../../shard/reports/partition-loads.ts'
 
 /**
- * These are shares of a core. Shards are light if together they run for less than LIGHT_MAX. A shard is full if it runs for
- * FULL_MIN. So is one that is not light, and runs or waits for a core for STARVED_MIN.
+ * These are shares of a core. Shards are light if together they run for less than LIGHT_MAX. A shard is full if it runs
+ * for FULL_MIN. So is one that is not light, and runs or waits for a core for STARVED_MIN.
  */
 const LIGHT_MAX = 0.5
 const FULL_MIN = 0.6
@@ -87,7 +88,10 @@ function isFull({ ran, waited }: ShardTime): boolean {
   return ran >= FULL_MIN || (ran >= LIGHT_MAX && ran + waited >= STARVED_MIN)
 }
 
-/** Gives each shard that is not idle to the busiest one with which it is light. Those that remain are needed, `keptMin` at least. */
+/**
+ * Gives each shard that is not idle to the busiest one with which it is light. Those that remain are needed, `keptMin`
+ * at least.
+ */
 function pack(
   busiestFirst: readonly number[],
   loads: readonly number[],
@@ -107,7 +111,9 @@ function pack(
   return { needed, gathers }
 }
 
-/** Finds a partner for each full shard: the busiest one with which neither is full, or else the one with the least load. */
+/**
+ * Finds a partner for each full shard: the busiest one with which neither is full, or else the one with the least load.
+ */
 function pair(
   full: readonly number[],
   busiestFirst: readonly number[],
@@ -131,7 +137,10 @@ function pair(
   return spreads
 }
 
-/** Returns the partitions that leave the shard. A spread takes the busiest first, and gives each to the shard with less load. */
+/**
+ * Returns the partitions that leave the shard. A spread takes the busiest first, and gives each to the shard with less
+ * load.
+ */
 export function partitionsToMove(
   { kind, from, to }: Shift,
   times: readonly ShardTime[],

@@ -1,6 +1,7 @@
 // Measures the load of the shards, and moves partitions as `ShardBalance` decides.
 //
-// Thread: control. A node begins with its first partitions and all connections on one shard, unless its last run had spread them.
+// Thread: control. A node begins with its first partitions and all connections on one shard, unless its last run had
+// spread them.
 import { LIMITS } from '../../../base/config/limits.ts'
 import type { Clock } from '../../../base/lib/env.ts'
 import type { ThreadTime } from '../../../base/lib/thread-time.ts'
@@ -13,8 +14,8 @@ const MEASURE_MS = 1000
 const IDLE_MEASURE_MS = 2000
 const IDLE_SHARE = 0.01
 /**
- * Partitions move only while a checkpoint takes no longer than this. Clients must not notice a gather; on a full shard they
- * wait anyway.
+ * Partitions move only while a checkpoint takes no longer than this. Clients must not notice a gather; on a full shard
+ * they wait anyway.
  */
 const CHECKPOINT_MS_MAX = { gather: 30, spread: 500 }
 
@@ -95,7 +96,10 @@ export class ShardBalancer {
     this.#measureIn(Math.min(isIdle ? IDLE_MEASURE_MS : MEASURE_MS, Math.max(1, lightMsMin)))
   }
 
-  /** Resolves to the number of partitions that moved. If a full shard can give none away, other shards take some of its connections. */
+  /**
+   * Resolves to the number of partitions that moved. If a full shard can give none away, other shards take some of its
+   * connections.
+   */
   async #carryOut(shift: Shift, times: readonly ShardTime[]): Promise<number> {
     const { clock, shards, move, directTo, storeSpread, log } = this.#options
     const { kind, from, to, needed } = shift

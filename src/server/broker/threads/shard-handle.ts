@@ -14,7 +14,10 @@ import type { MovingShard } from './partition-mover.ts'
 import type { BalancedShard } from './shard-balancer.ts'
 import type { ControlApi, ShardApi, ShardData } from './thread-apis.ts'
 
-/** The thread that runs a shard: a worker, or the control thread itself. Once started, it does not keep the process alive. */
+/**
+ * The thread that runs a shard: a worker, or the control thread itself. Once started, it does not keep the process
+ * alive.
+ */
 export interface ShardThread {
   readonly port: ThreadPort
   /** Starts the shard. Called once, after the port has its listener and before any call. */
@@ -27,7 +30,10 @@ export interface ShardThread {
   readonly terminate: (() => void) | null
 }
 
-/** A worker, which is the usual place for a shard. It loads its program at once, while the control thread prepares the start. */
+/**
+ * A worker, which is the usual place for a shard. It loads its program at once, while the control thread prepares the
+ * start.
+ */
 export function workerThread(shardIndex: number): ShardThread {
   const worker = new Worker(threadProgram('server/broker/shard-worker'), threadFlags())
   const ended = new Promise<Error>((resolve) => {
@@ -79,7 +85,10 @@ export function callingThread(run: (data: ShardData, port: MessagePort) => void)
   }
 }
 
-/** Most methods of `ShardApi` are used through `call`, `notify` and `shared`. The methods here are those that keep state. */
+/**
+ * Most methods of `ShardApi` are used through `call`, `notify` and `shared`. The methods here are those that keep
+ * state.
+ */
 export class ShardHandle extends ThreadCalls<ShardApi, ControlApi> implements MovingShard, BalancedShard {
   readonly #thread: ShardThread
   readonly #ended: Promise<Error>
@@ -131,8 +140,8 @@ export class ShardHandle extends ThreadCalls<ShardApi, ControlApi> implements Mo
   }
 
   /**
-   * Resolves when all acknowledged records are durable. The thread then only waits for `end`. Rejects if the thread ends
-   * first, because the shutdown must not be recorded as clean then.
+   * Resolves when all acknowledged records are durable. The thread then only waits for `end`. Rejects if the thread
+   * ends first, because the shutdown must not be recorded as clean then.
    */
   close(): Promise<ClosedLogs> {
     return Promise.race([this.call.close(), this.#ended.then((reason) => Promise.reject(reason))])

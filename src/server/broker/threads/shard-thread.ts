@@ -1,5 +1,6 @@
-// Starts a shard on its thread, and serves `ShardApi` there. The thread is a worker (shard-worker.ts), or the control thread itself
-// for a broker that runs in one thread. The work of a running shard is in server/net/frame-loop.ts and server/shard/shard.ts.
+// Starts a shard on its thread, and serves `ShardApi` there. The thread is a worker (shard-worker.ts), or the control
+// thread itself for a broker that runs in one thread. The work of a running shard is in server/net/frame-loop.ts and
+// server/shard/shard.ts.
 
 import type { MessagePort } from 'node:worker_threads'
 import { LIMITS, replicationBytes } from '../../../base/config/limits.ts'
@@ -50,8 +51,8 @@ const SETTLE_POLL_MS = 5
 const NO_SLOT = -1
 
 /**
- * Starts the shard that `data` describes on the calling thread. It runs until the control thread calls `end` or `abandon` on `port`.
- * `ownsThread` is true if nothing else runs on this thread.
+ * Starts the shard that `data` describes on the calling thread. It runs until the control thread calls `end` or
+ * `abandon` on `port`. `ownsThread` is true if nothing else runs on this thread.
  */
 export function runShard(data: ShardData, port: MessagePort, ownsThread = false, faults?: RequestFaults): void {
   const { shardIndex, settings, shared } = data

@@ -1,8 +1,9 @@
-// Everything that the control thread and a shard call on each other over their message port (base/lib/thread-calls.ts). Record batches
-// and urgent messages go through the rings instead.
+// Everything that the control thread and a shard call on each other over their message port (base/lib/thread-calls.ts).
+// Record batches and urgent messages go through the rings instead.
 //
-// A new report or command is a method of `ShardApi`, implemented in shard-thread.ts. A new service of the control thread is a method
-// of `ControlApi`, implemented in broker-shards.ts. An error that a method throws ends the broker, unless its comment says "Rejects".
+// A new report or command is a method of `ShardApi`, implemented in shard-thread.ts. A new service of the control
+// thread is a method of `ControlApi`, implemented in broker-shards.ts. An error that a method throws ends the broker,
+// unless its comment says "Rejects".
 
 import type { MessagePort } from 'node:worker_threads'
 import type { MirrorSource } from '../../../base/config/mirror-sources.ts'
@@ -71,7 +72,10 @@ export interface ShardApi {
   checkpoint(): Promise<void>
   /** Resolves to the kernel's id of the thread, or to null if the system has none. */
   open(): Promise<number | null>
-  /** Only for the stand-in, whose sockets live on the shard. Returns the bound port. Rejects if the address cannot be bound. */
+  /**
+   * Only for the stand-in, whose sockets live on the shard. Returns the bound port. Rejects if the address cannot be
+   * bound.
+   */
   listen(listener: number, address: string, port: number, backlog: number): number
   /** Takes a socket where the ring from the control thread belongs to the engine. */
   accept(descriptor: number, listener: number, addressSlot: number): void
@@ -127,7 +131,10 @@ export interface ShardApi {
   close(): Promise<ClosedLogs>
   /** Closes the port, which ends a worker thread. */
   end(): void
-  /** Releases everything and finishes nothing. It replaces `Worker.terminate` for a shard that runs on the control thread. */
+  /**
+   * Releases everything and finishes nothing. It replaces `Worker.terminate` for a shard that runs on the control
+   * thread.
+   */
   abandon(): void
 }
 
@@ -144,7 +151,10 @@ export interface ControlApi extends ControlThreadRequests {
   /** Both resolve when the checkpoint file is durable, or its log directory has failed. */
   storeLogStarts(changes: readonly OffsetChange[]): Promise<void>
   storeCleanOffsets(changes: readonly OffsetChange[]): Promise<void>
-  /** Runs a compaction pass on a cleaner thread, which gets `port`. Resolves to null if it was cancelled. Rejects if it failed. */
+  /**
+   * Runs a compaction pass on a cleaner thread, which gets `port`. Resolves to null if it was cancelled. Rejects if it
+   * failed.
+   */
   cleanLog(job: CleaningJob, port: MessagePort): Promise<CleaningReport | null>
   /** Resolves when the new owner has taken the log of the partition that this shard gives away. */
   handOver(log: MovedLog): Promise<void>
@@ -159,7 +169,9 @@ export interface ControlApi extends ControlThreadRequests {
   onTimeTrusted(wallMs: number): void
   /** The shard's log directory has run out of space for records, or has space again. */
   onDisk(isFull: boolean): void
-  /** That broker's replicas, or this one's own, are far slower than the others of the partitions that the shard leads. */
+  /**
+   * That broker's replicas, or this one's own, are far slower than the others of the partitions that the shard leads.
+   */
   onSlowBroker(brokerId: number): void
   /** The shard's log directory has failed, and the shard goes on without it. */
   onDirectoryLost(error: Error): void

@@ -1,7 +1,9 @@
-// A broker's tiered storage outside its shards: the thread, the deletions, its other duties, and the report about all of it.
+// A broker's tiered storage outside its shards: the thread, the deletions, its other duties, and the report about all
+// of it.
 //
-// Thread: control. The first call starts the tier's thread. Shards send from its file descriptors, which end with it. So it ends
-// after them, and its death is fatal: another file could take the number of a descriptor that a response still refers to.
+// Thread: control. The first call starts the tier's thread. Shards send from its file descriptors, which end with it.
+// So it ends after them, and its death is fatal: another file could take the number of a descriptor that a response
+// still refers to.
 
 import { threadProgram } from '../../../base/lib/package-folder.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
@@ -72,7 +74,9 @@ export class NodeTier implements Service {
   #relay: RelayToTier = async (name, args) => this.#thread!.use().call.call(name, args)
 }
 
-/** Resolves to null if the node has neither tiered topics nor a problem with its store. Without a store `tier` is null. */
+/**
+ * Resolves to null if the node has neither tiered topics nor a problem with its store. Without a store `tier` is null.
+ */
 export async function tierReport(
   tier: NodeTier | null,
   image: MetadataImage,

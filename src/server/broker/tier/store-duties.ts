@@ -1,4 +1,5 @@
-// A broker's duties to the store beside its partitions: its heartbeat, and the cluster's state if it is the first unfenced broker.
+// A broker's duties to the store beside its partitions: its heartbeat, and the cluster's state if it is the first
+// unfenced broker.
 //
 // Thread: control. The tier's thread does the work.
 

@@ -1,6 +1,8 @@
-// Removes the objects of deleted topics. Every broker has this duty, and keeps it in a file until the store has nothing left.
+// Removes the objects of deleted topics. Every broker has this duty, and keeps it in a file until the store has nothing
+// left.
 //
-// Thread: control. Only a RemoveTopicRecord counts as a deletion: a topic that the metadata merely lacks keeps its objects.
+// Thread: control. Only a RemoveTopicRecord counts as a deletion: a topic that the metadata merely lacks keeps its
+// objects.
 import type { Settings } from '../../../base/config/settings.ts'
 import { defaultFolder, isTrue, TIER_FOLDER, TIERED } from '../../../base/config/tier/topic-tiering.ts'
 import type { Env } from '../../../base/lib/env.ts'

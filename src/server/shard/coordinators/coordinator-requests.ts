@@ -1,8 +1,8 @@
 // Routes requests to a coordinator on this shard or another, and routes the responses back.
 //
-// Owner: the shard. Between shards a request is a message that lends its bytes: the caller, then the request in the client's version. The
-// response lends its bytes too. These messages take no credits, because some wait for minutes. Each request gets exactly one response
-// message, even if it is cancelled.
+// Owner: the shard. Between shards a request is a message that lends its bytes: the caller, then the request in the
+// client's version. The response lends its bytes too. These messages take no credits, because some wait for minutes.
+// Each request gets exactly one response message, even if it is cancelled.
 
 import type { Pieces } from '../../../base/memory/pieces.ts'
 import type { Caller } from '../../../base/model/caller.ts'
@@ -113,7 +113,10 @@ export class CoordinatorRequests {
     this.#options = options
   }
 
-  /** Returns the calls with which a handler reaches the coordinators of an internal topic, on behalf of `caller` and its `call`. */
+  /**
+   * Returns the calls with which a handler reaches the coordinators of an internal topic, on behalf of `caller` and its
+   * `call`.
+   */
   callsOf(topic: string, caller: Caller, apiVersion: number, call: Pick<ColdCall, 'onGone'>): CoordinatorCalls {
     const routes = () => this.#options.routes.topicByName(topic)?.partitions ?? []
     const sendTo = <Request, Response>(
@@ -145,7 +148,8 @@ export class CoordinatorRequests {
   }
 
   /**
-   * Returns a function that cancels the request, after which no response comes. Returns null if the response has been delivered already.
+   * Returns a function that cancels the request, after which no response comes. Returns null if the response has been
+   * delivered already.
    */
   #send(
     requester: Requester,
@@ -261,7 +265,8 @@ export class CoordinatorRequests {
   }
 
   /**
-   * Encodes into this shard's arena for another shard to read. Returns the offset, or -1 if memory is short. `writer.mark` is the length.
+   * Encodes into this shard's arena for another shard to read. Returns the offset, or -1 if memory is short.
+   * `writer.mark` is the length.
    */
   #lend(write: (writer: Writer) => void): number {
     const writer = this.#writer

@@ -1,7 +1,8 @@
 // Drives the machine of one partition of an internal topic: gives it events, and carries out its effects in order.
 //
 // Owner: the shard that owns the partition.
-// States: loading → ready, or failed if the log cannot be read → closed, when another node leads the partition or it is deleted.
+// States: loading → ready, or failed if the log cannot be read → closed, when another node leads the partition or it is
+// deleted.
 // Invariant: the machine learns the outcomes of its appends in their order, and never within a step.
 
 import { assert } from '../../../base/lib/assert.ts'
@@ -122,16 +123,16 @@ export abstract class Coordinator<Event, Effects> implements CoordinatorEffects,
   }
 
   /**
-   * The load has failed. Clients get NOT_COORDINATOR, and find no other coordinator until a repair or an election. As in Kafka, ListGroups omits
-   * this partition's groups.
+   * The load has failed. Clients get NOT_COORDINATOR, and find no other coordinator until a repair or an election. As
+   * in Kafka, ListGroups omits this partition's groups.
    */
   fail(): void {
     this.#error = ErrorCode.NotCoordinator
   }
 
   /**
-   * Another node leads the partition, it is deleted, or the shard stops. Every waiting request fails, even if the ISR already has its
-   * records.
+   * Another node leads the partition, it is deleted, or the shard stops. Every waiting request fails, even if the ISR
+   * already has its records.
    */
   close(): void {
     this.#isClosed = true
@@ -150,7 +151,10 @@ export abstract class Coordinator<Event, Effects> implements CoordinatorEffects,
     return token
   }
 
-  /** Returns a token for the machine to respond to. If the coordinator is not ready, rejects the requester and returns 0. */
+  /**
+   * Returns a token for the machine to respond to. If the coordinator is not ready, rejects the requester and returns
+   * 0.
+   */
   protected admit(requester: Requester): number {
     if (!this.isReady) {
       requester.onResponse(null, this.#error)
@@ -160,7 +164,9 @@ export abstract class Coordinator<Event, Effects> implements CoordinatorEffects,
     return this.#lastToken
   }
 
-  /** The request's connection has closed. Returns true if the request was still waiting, and then it gets no response. */
+  /**
+   * The request's connection has closed. Returns true if the request was still waiting, and then it gets no response.
+   */
   gone(token: number): boolean {
     if (!this.#requesters.delete(token)) return false
     this.step({ type: 'gone', token })

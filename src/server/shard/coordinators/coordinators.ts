@@ -1,7 +1,8 @@
-// Creates, loads and closes this shard's coordinators as the metadata changes. There is one for each partition of __consumer_offsets,
-// __transaction_state and __share_group_state that this shard owns and this node leads.
+// Creates, loads and closes this shard's coordinators as the metadata changes. There is one for each partition of
+// __consumer_offsets, __transaction_state and __share_group_state that this shard owns and this node leads.
 //
-// Owner: the shard. A new coordinator first replays its partition in slices. Meanwhile requests get COORDINATOR_LOAD_IN_PROGRESS.
+// Owner: the shard. A new coordinator first replays its partition in slices. Meanwhile requests get
+// COORDINATOR_LOAD_IN_PROGRESS.
 
 import { Deadlines } from '../../../base/lib/deadlines.ts'
 import type { Clock } from '../../../base/lib/env.ts'
@@ -27,7 +28,9 @@ export interface CoordinatorKind {
   readonly topic: string
   /** The plural noun for what the coordinator serves, for log lines. */
   readonly served: string
-  /** Whether the machine's effects carry the partition's leader epoch, so that each new epoch needs a new coordinator. */
+  /**
+   * Whether the machine's effects carry the partition's leader epoch, so that each new epoch needs a new coordinator.
+   */
   readonly hasEpoch: boolean
   /** The size of one read during the load. */
   readonly loadBytesMax: number
@@ -131,7 +134,9 @@ export class Coordinators implements CoordinatorHost, ImageListener {
     }
   }
 
-  /** One event covers the whole batch, so that a machine scans its state once for all topics that are deleted together. */
+  /**
+   * One event covers the whole batch, so that a machine scans its state once for all topics that are deleted together.
+   */
   batchApplied(): void {
     const deletedTopicIds = this.#deletedTopicIds
     if (deletedTopicIds.length === 0 && this.#grownTopicIds.size === 0) return
@@ -182,7 +187,10 @@ export class Coordinators implements CoordinatorHost, ImageListener {
     this.#options.wake()
   }
 
-  /** A group coordinator survives into the next leader epoch. If epochs were skipped, another leader may have written, so it reloads. */
+  /**
+   * A group coordinator survives into the next leader epoch. If epochs were skipped, another leader may have written,
+   * so it reloads.
+   */
   #coordinateIfLed(kind: CoordinatorKind, route: PartitionRoute): void {
     const { shardIndex, nodeId } = this.#options
     const { handle, topic, partition, shard, placement, log } = route

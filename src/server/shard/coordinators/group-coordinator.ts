@@ -1,4 +1,5 @@
-// The driver of a group machine. It adds transactional offset commits, markers and calls to share coordinators to `Coordinator`.
+// The driver of a group machine. It adds transactional offset commits, markers and calls to share coordinators to
+// `Coordinator`.
 //
 // Owner: the shard that owns the partition.
 
@@ -20,7 +21,10 @@ import type { Produces } from '../produce/produces.ts'
 import { errorForProducer } from '../produce/transaction-verification.ts'
 import { Coordinator, type CoordinatorHost, type Requester } from './coordinator.ts'
 
-/** From this version on, TxnOffsetCommit adds the partition to the transaction (KIP-890). Older clients send AddOffsetsToTxn. */
+/**
+ * From this version on, TxnOffsetCommit adds the partition to the transaction (KIP-890). Older clients send
+ * AddOffsetsToTxn.
+ */
 const ADDS_FROM = 5
 const ABORTABLE_FROM = 4
 
@@ -59,7 +63,10 @@ export class GroupCoordinator extends Coordinator<GroupEvent, GroupEffects> impl
     this.#machine.replayEnd(producerId, isCommit)
   }
 
-  /** A TxnOffsetCommit reaches the machine only after the transaction coordinator has verified it. It cannot be cancelled. */
+  /**
+   * A TxnOffsetCommit reaches the machine only after the transaction coordinator has verified it. It cannot be
+   * cancelled.
+   */
   override request(requester: Requester, apiKey: number, apiVersion: number, caller: Caller, request: unknown): number {
     if (apiKey !== txnOffsetCommitApi.key || !this.isReady) {
       return super.request(requester, apiKey, apiVersion, caller, request)

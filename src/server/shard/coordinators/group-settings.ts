@@ -1,4 +1,5 @@
-// Gives group machines and share partitions the broker's settings, and each group's own configs as the metadata has them now.
+// Gives group machines and share partitions the broker's settings, and each group's own configs as the metadata has
+// them now.
 import { type GroupConfigOf, groupConfigsOf } from '../../../base/config/groups/group-configs.ts'
 import { type OffsetReset, offsetResetOf } from '../../../base/config/groups/offset-reset.ts'
 import type { Settings } from '../../../base/config/settings.ts'

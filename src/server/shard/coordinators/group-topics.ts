@@ -1,6 +1,7 @@
 // Shows the topics of the metadata image to group machines, and hashes them as Apache Kafka does (KIP-1101).
 //
-// Owner: the shard. With another hash, every move of a coordinator between Kafka and millrace would cost each group a rebalance.
+// Owner: the shard. With another hash, every move of a coordinator between Kafka and millrace would cost each group a
+// rebalance.
 
 import { requireLibrary } from '../../../base/lib/libraries.ts'
 import { Operation, ResourceType } from '../../../base/model/acl.ts'

@@ -1,5 +1,5 @@
-// Appends each completed rebalance as JSON to `millrace.rebalance.history.topic`, keyed by its group. No group waits for that, and an entry
-// that cannot be appended is dropped with a warning.
+// Appends each completed rebalance as JSON to `millrace.rebalance.history.topic`, keyed by its group. No group waits
+// for that, and an entry that cannot be appended is dropped with a warning.
 //
 // Owner: the shard.
 

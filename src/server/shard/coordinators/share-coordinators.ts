@@ -1,4 +1,5 @@
-// Creates the share coordinators of a shard, and drives their machines: to `Coordinator` they add the pruning of the log.
+// Creates the share coordinators of a shard, and drives their machines: to `Coordinator` they add the pruning of the
+// log.
 //
 // Owner: the shard that owns the partition of __share_group_state.
 
@@ -89,7 +90,10 @@ class ShareCoordinator extends Coordinator<CoordinatorEvent, ShareStateEffects> 
     return this
   }
 
-  /** Nothing waits for the followers, which learn the log start offset from their fetches. The next round repeats a failed deletion. */
+  /**
+   * Nothing waits for the followers, which learn the log start offset from their fetches. The next round repeats a
+   * failed deletion.
+   */
   prune(offset: number): void {
     if (offset > this.route.log!.logStartOffset)
       void this.#callOwner(this.route, 'deleteBefore', { offset, timeoutMs: 0 })

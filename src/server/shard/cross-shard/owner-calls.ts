@@ -1,4 +1,5 @@
-// Runs a method of server/api/owner-calls.ts on the shard that owns the partition. A call to a partition that is moving waits until it has arrived.
+// Runs a method of server/api/owner-calls.ts on the shard that owns the partition. A call to a partition that is moving
+// waits until it has arrived.
 //
 // Owner: the shard. A call to another shard spends a credit until its result arrives: see `ShardChannels`.
 

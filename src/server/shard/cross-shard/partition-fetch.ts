@@ -1,4 +1,5 @@
-// The request and the response for one partition of a fetch. They have the same shape on this shard and in a ring message.
+// The request and the response for one partition of a fetch. They have the same shape on this shard and in a ring
+// message.
 import type { FetchIsolation } from '../../../storage/log/read/commit-limit.ts'
 
 /** A fetch of one partition. */

@@ -1,7 +1,8 @@
-// Calls methods of an object that each shard has. Arguments and results cross as JSON, in bytes that the sender lends. That costs some
-// microseconds, so it suits calls that each stand for many records.
+// Calls methods of an object that each shard has. Arguments and results cross as JSON, in bytes that the sender lends.
+// That costs some microseconds, so it suits calls that each stand for many records.
 //
-// Owner: the shard. These messages spend no credit, since a call may wait for long. They keep their order, also while memory is short.
+// Owner: the shard. These messages spend no credit, since a call may wait for long. They keep their order, also while
+// memory is short.
 import { Queue } from '../../../base/lib/queue.ts'
 import type { Pieces } from '../../../base/memory/pieces.ts'
 import type { ShardCore } from '../shard-core.ts'

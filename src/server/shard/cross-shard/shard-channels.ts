@@ -1,8 +1,9 @@
 // This thread's rings to and from every other shard, and the credits that keep them from filling.
 //
-// Owner: the shard. A request spends a credit until its response arrives, so that the response always finds a free slot.
-// Without a credit the request waits here, in order, and no thread blocks. A message whose response may take long, or that has
-// none, spends no credit: it is sent when the ring has room beyond what all credits may need, and waits here until then.
+// Owner: the shard. A request spends a credit until its response arrives, so that the response always finds a free
+// slot. Without a credit the request waits here, in order, and no thread blocks. A message whose response may take
+// long, or that has none, spends no credit: it is sent when the ring has room beyond what all credits may need, and
+// waits here until then.
 import { Queue } from '../../../base/lib/queue.ts'
 import { MESSAGE_WORDS } from '../../../base/ring/descriptor.ts'
 import { type OnMessage, RingReader } from '../../../base/ring/reader.ts'
@@ -22,7 +23,10 @@ export interface ShardChannelsOptions {
   /** The rings from this thread to thread i, and from thread i to this one. Null at this thread's own number. */
   writers: readonly (SharedArrayBuffer | null)[]
   readers: readonly (SharedArrayBuffer | null)[]
-  /** The limit on requests in flight to one thread. It is a quarter of a ring, so that responses and cancels fit beside them. */
+  /**
+   * The limit on requests in flight to one thread. It is a quarter of a ring, so that responses and cancels fit beside
+   * them.
+   */
   credits: number
   sleep: SleepFlags
   wake: (thread: number) => void

@@ -1,9 +1,10 @@
-// Makes a request for the end of a log wait until the log's records are committed. Readers stop at the high watermark, which follows the
-// fsync. A producer with acks=1 is acknowledged before that, and must find its own records all the same.
+// Makes a request for the end of a log wait until the log's records are committed. Readers stop at the high watermark,
+// which follows the fsync. A producer with acks=1 is acknowledged before that, and must find its own records all the
+// same.
 //
-// Owner: the shard. A wait is for the log end as of its start, so a steady producer does not prolong it. It times out after
-// LIMITS.commitWaitMsMax, because a full disk fsyncs nothing. Other replicas are not waited for: a follower may be slow, and Apache Kafka
-// does not make clients wait for it either.
+// Owner: the shard. A wait is for the log end as of its start, so a steady producer does not prolong it. It times out
+// after LIMITS.commitWaitMsMax, because a full disk fsyncs nothing. Other replicas are not waited for: a follower may
+// be slow, and Apache Kafka does not make clients wait for it either.
 import { LIMITS } from '../../../base/config/limits.ts'
 import { Deadlines, type Timed } from '../../../base/lib/deadlines.ts'
 import type { Clock } from '../../../base/lib/env.ts'
@@ -26,8 +27,8 @@ export class CommitWaits {
   }
 
   /**
-   * Returns null if there is nothing to wait for. Otherwise the promise resolves when everything before `offset` is committed, or the wait
-   * is given up. The log may be closed by then.
+   * Returns null if there is nothing to wait for. Otherwise the promise resolves when everything before `offset` is
+   * committed, or the wait is given up. The log may be closed by then.
    */
   committed(log: PartitionLog, offset = log.endOffset): Promise<void> | null {
     if (isSettled(log, offset)) return null

@@ -1,4 +1,5 @@
-// Runs the Fetch requests of this shard's connections, whichever shards own their partitions. cross-shard-fetches.ts is the other side.
+// Runs the Fetch requests of this shard's connections, whichever shards own their partitions. cross-shard-fetches.ts is
+// the other side.
 //
 // Owner: the shard.
 
@@ -90,7 +91,10 @@ export class Fetches implements FetchContext, ImageListener {
     if (topic.partitions[partition]!.replicas.length > 1) this.partitionChanged(topic, partition)
   }
 
-  /** Ends the followers' waits when this broker leads the partition: each has one fetch in flight, and only the next can list it. */
+  /**
+   * Ends the followers' waits when this broker leads the partition: each has one fetch in flight, and only the next can
+   * list it.
+   */
   partitionChanged({ partitions }: TopicImage, partition: number): void {
     if (partitions[partition]!.leader !== this.nodeId) return
     this.#followersComeUntilMs = this.nowMs + FOLLOWERS_COME_MS

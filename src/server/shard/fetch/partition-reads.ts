@@ -1,5 +1,5 @@
-// Reads one of this shard's partitions for a fetch, whichever shard has the connection. The result is an error, a diverging epoch, or the
-// bytes.
+// Reads one of this shard's partitions for a fetch, whichever shard has the connection. The result is an error, a
+// diverging epoch, or the bytes.
 //
 // Owner: the shard.
 
@@ -83,8 +83,8 @@ export class PartitionReads {
   }
 
   /**
-   * Reads the bytes that `read` could not. `onTable` is called while the table is the open one, unless nothing was read. A read_committed
-   * fetch ends where the search for aborted transactions did, however long the disk takes.
+   * Reads the bytes that `read` could not. `onTable` is called while the table is the open one, unless nothing was
+   * read. A read_committed fetch ends where the search for aborted transactions did, however long the disk takes.
    */
   async readFile(
     log: PartitionLog,
@@ -159,13 +159,17 @@ export class PartitionReads {
     return aborted.run(log, offset) ? aborted : null
   }
 
-  /** Validates in Apache Kafka's order. As there, the topic's compression.type counts, not the codec of a producer's batches. */
+  /**
+   * Validates in Apache Kafka's order. As there, the topic's compression.type counts, not the codec of a producer's
+   * batches.
+   */
   #validate(log: PartitionLog, fetch: PartitionFetch, diverging: EpochEnd | null): number {
     const { fetchOffset, currentLeaderEpoch, lastFetchedEpoch, supportsZstd, replicaId, mustLead } = fetch
     if (!supportsZstd && log.config.codec === Codec.Zstd) return ErrorCode.UnsupportedCompressionType
     const epochError = log.partition.checkLeaderEpoch(currentLeaderEpoch, mustLead)
     if (epochError !== ErrorCode.None) return epochError
-    // A follower may lack records that its leader has. Only the leader returns OFFSET_OUT_OF_RANGE, which makes a client reset its offset.
+    // A follower may lack records that its leader has. Only the leader returns OFFSET_OUT_OF_RANGE, which makes a
+    // client reset its offset.
     if (!log.partition.isLeader && log.checkReadable(fetchOffset) !== ErrorCode.None)
       return ErrorCode.NotLeaderOrFollower
     const { replication, image } = this.#options
@@ -198,7 +202,10 @@ interface Waiting {
   readonly fetchOffset: number
 }
 
-/** Whether the fetch must read again instead of waiting: its limit has moved, its offset was deleted, or the leader has changed. */
+/**
+ * Whether the fetch must read again instead of waiting: its limit has moved, its offset was deleted, or the leader has
+ * changed.
+ */
 export function hasMoved(log: PartitionLog, seen: Waiting): boolean {
   const { isolation, mustLead, highWatermark, changeCount, fetchOffset } = seen
   if (changeCount >= 0 && changeCount !== log.waits.changeCount) return true
@@ -208,8 +215,8 @@ export function hasMoved(log: PartitionLog, seen: Waiting): boolean {
 }
 
 /**
- * Whether the reader is caught up, and anything new would wake it. That excludes a follower with uncommitted records, which a new high
- * watermark does not wake, and one outside the ISR, which joins only by fetching.
+ * Whether the reader is caught up, and anything new would wake it. That excludes a follower with uncommitted records,
+ * which a new high watermark does not wake, and one outside the ISR, which joins only by fetching.
  */
 function hasAll(log: PartitionLog, { isolation, fetchOffset, isFirstRead, replicaId }: PartitionFetch): boolean {
   if (!isFollowerFetch(isolation)) return fetchOffset >= limitOf(log, isolation)

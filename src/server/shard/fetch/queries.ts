@@ -1,4 +1,5 @@
-// Serves ListOffsets and OffsetForLeaderEpoch on the shard that owns the partition. They are off the hot path, so they use promises.
+// Serves ListOffsets and OffsetForLeaderEpoch on the shard that owns the partition. They are off the hot path, so they
+// use promises.
 //
 // Owner: the shard.
 
@@ -126,7 +127,8 @@ export class Queries {
     switch (timestamp) {
       case LATEST: {
         const committed = isolation === LOG_END ? null : this.#options.commits.committed(log)
-        // An await would let the tick go on. It may append a record and commit it, and the caller asked for the end before that record.
+        // An await would let the tick go on. It may append a record and commit it, and the caller asked for the end
+        // before that record.
         if (committed !== null) await committed
         return { offset: limitOf(log, isolation), timestamp: -1 }
       }
@@ -191,8 +193,8 @@ export class Queries {
 }
 
 /**
- * The current epoch ends at the log end, for consumers too. A new leader's high watermark may be behind what they have read, and they would
- * take that for a truncation.
+ * The current epoch ends at the log end, for consumers too. A new leader's high watermark may be behind what they have
+ * read, and they would take that for a truncation.
  */
 export function epochEndOf(log: PartitionLog | null, query: OwnerArgument<'epochEnd'>): OwnerResult<'epochEnd'> {
   const { leaderEpoch, currentLeaderEpoch } = query
@@ -219,7 +221,9 @@ function forMovedConsumer(log: PartitionLog, found: OwnerResult<'epochEnd'>): Ow
   return { ...found, leaderEpoch: isKnown ? found.leaderEpoch : log.partition.leaderEpoch, endOffset }
 }
 
-/** While the high watermark is stale, the latest offset is not available, or it would seem to go backwards (KIP-207). */
+/**
+ * While the high watermark is stale, the latest offset is not available, or it would seem to go backwards (KIP-207).
+ */
 function hasNoEndYet(
   log: PartitionLog,
   timestamp: number,

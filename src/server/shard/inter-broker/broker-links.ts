@@ -11,11 +11,13 @@ export interface LinkUser {
   /** The connection is established, and the other broker's API versions are known. */
   onReady(): void
   /**
-   * Receives the response to the oldest request in flight, with `reader` at its body. The bytes are in `block` of the shard's arena, which
-   * is held until this returns. A DecodeError closes the connection.
+   * Receives the response to the oldest request in flight, with `reader` at its body. The bytes are in `block` of the
+   * shard's arena, which is held until this returns. A DecodeError closes the connection.
    */
   onResponse(reader: Reader, block: number): void
-  /** The connection has closed, and its requests in flight get no response. The link reconnects, and `onReady` follows. */
+  /**
+   * The connection has closed, and its requests in flight get no response. The link reconnects, and `onReady` follows.
+   */
   onLost(): void
 }
 
@@ -30,7 +32,10 @@ export interface BrokerLink {
   readonly isReady: boolean
   /** Returns the highest version that both sides support, or -1. Requires `isReady`. */
   versionOf(api: ApiVersionRange): number
-  /** Sends a request in this tick. Returns false if there is no room, and the caller retries in a later tick. Requires `isReady`. */
+  /**
+   * Sends a request in this tick. Returns false if there is no room, and the caller retries in a later tick. Requires
+   * `isReady`.
+   */
   send(apiKey: number, apiVersion: number, writeBody: (writer: Writer) => void): boolean
   /** Closes the link permanently. Its user gets no more events. */
   close(): void

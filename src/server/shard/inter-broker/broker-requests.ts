@@ -1,7 +1,8 @@
 // Sends the shard's internal requests to a broker: to this one in process, to any other over a connection.
 //
-// Owner: the shard. A connection stays open while it has requests, and `idleMsMax` longer. A request that times out gets no response
-// and closes the connection. So does a request to a broker that has been fenced or has restarted since.
+// Owner: the shard. A connection stays open while it has requests, and `idleMsMax` longer. A request that times out
+// gets no response and closes the connection. So does a request to a broker that has been fenced or has restarted
+// since.
 import type { Clock } from '../../../base/lib/env.ts'
 import type { Codec } from '../../../base/wire/codec.ts'
 import { Reader } from '../../../base/wire/reader.ts'
@@ -11,7 +12,10 @@ import type { LocalBroker } from './local-broker.ts'
 
 const TIMEOUT_MS = 10_000
 
-/** A request is sent in the highest of these versions that the broker supports. A response must not refer to the reader's bytes. */
+/**
+ * A request is sent in the highest of these versions that the broker supports. A response must not refer to the
+ * reader's bytes.
+ */
 export type RequestCodec<Request, Response> = ApiVersionRange &
   Pick<Codec<Request, Response>, 'writeRequest' | 'readResponse'>
 
@@ -65,8 +69,8 @@ export class BrokerRequests {
   }
 
   /**
-   * Resolves to null if there is no response. A request to this broker never times out. After `waitMsMax` the caller stops waiting
-   * for another broker, while the request stays in flight.
+   * Resolves to null if there is no response. A request to this broker never times out. After `waitMsMax` the caller
+   * stops waiting for another broker, while the request stays in flight.
    */
   send<Request, Response>(
     brokerId: number,
@@ -85,7 +89,10 @@ export class BrokerRequests {
     })
   }
 
-  /** Requests to this broker are handled side by side and cost no round trip, so batching them would only make one wait for another. */
+  /**
+   * Requests to this broker are handled side by side and cost no round trip, so batching them would only make one wait
+   * for another.
+   */
   isLocal(brokerId: number): boolean {
     return brokerId === this.#options.nodeId
   }
@@ -157,7 +164,9 @@ class RemoteBroker implements LinkUser {
     return this.pending[0]?.deadlineMs ?? this.#busyMs + this.#idleMsMax
   }
 
-  /** Returns false if the connection has been idle for too long, or a request has timed out or has no supported version. */
+  /**
+   * Returns false if the connection has been idle for too long, or a request has timed out or has no supported version.
+   */
   run(nowMs: number): boolean {
     const link = this.#link!
     while (link.isReady && this.#sentCount < this.pending.length) {

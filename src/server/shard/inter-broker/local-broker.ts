@@ -1,5 +1,5 @@
-// Serves the requests that a shard sends to its own broker. They reach the handlers that serve other brokers' requests, but as
-// objects: nothing is encoded, no socket is involved, and no ACL or quota applies.
+// Serves the requests that a shard sends to its own broker. They reach the handlers that serve other brokers' requests,
+// but as objects: nothing is encoded, no socket is involved, and no ACL or quota applies.
 //
 // Owner: the shard.
 

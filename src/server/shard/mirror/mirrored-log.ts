@@ -261,7 +261,10 @@ export class MirroredLog implements Destination {
     if (fetched.highWatermark > log.endOffset) log.markLate()
   }
 
-  /** Appends as many batches as one block takes, with this leader's epoch. Returns the position after those that the log has taken. */
+  /**
+   * Appends as many batches as one block takes, with this leader's epoch. Returns the position after those that the log
+   * has taken.
+   */
   #appendRun(records: DataView, from: number): number {
     const { log } = this
     const { core, logs, pieces } = this.#host

@@ -1,12 +1,14 @@
 // Holds back the acknowledgements that this broker could not stand by if it lost a leadership now.
 //
-// Owner: the shard. A partition without other replicas never waits here, because nobody else can lead it. In the others:
+// Owner: the shard. A partition without other replicas never waits here, because nobody else can lead it. In the
+// others:
 //
 //   - A record with acks=1 waits for the in-sync followers unless the broker holds its lease, and whenever a
 //     reassignment is removing this replica. So the leadership can move without a loss.
-//   - After a pause of the process, another broker may be the leader. An in-sync follower that fetches the record proves
-//     that it is safe. Without one, the record waits until the controller has confirmed the metadata.
-//   - During a controlled shutdown, a record with acks=1 is not acknowledged while the ISR is below min.insync.replicas.
+//   - After a pause of the process, another broker may be the leader. An in-sync follower that fetches the record
+//     proves that it is safe. Without one, the record waits until the controller has confirmed the metadata.
+//   - During a controlled shutdown, a record with acks=1 is not acknowledged while the ISR is below
+//     min.insync.replicas.
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
@@ -14,7 +16,9 @@ import type { ShardPart } from '../shard-part.ts'
 import type { Append } from './append.ts'
 import type { LeaseMemory } from './lease-memory.ts'
 
-/** A change of the lease wakes no shard, so one with waiting producers looks this often. Fetches wake it by themselves. */
+/**
+ * A change of the lease wakes no shard, so one with waiting producers looks this often. Fetches wake it by themselves.
+ */
 const POLL_MS = 10
 
 export class Acknowledgements implements ShardPart {

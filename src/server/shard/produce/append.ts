@@ -1,7 +1,9 @@
-// One partition's batch from a produce request, until its result goes back to a call on this shard or a ticket of another. Pooled.
+// One partition's batch from a produce request, until its result goes back to a call on this shard or a ticket of
+// another. Pooled.
 //
-// An append is queued during a tick, and validated with all others in one native call. Another thread may then decompress or recompress
-// it. It is rejected or appended. With acks=all its result waits for the high watermark. For acks=0 and 1, see `Appends`.
+// An append is queued during a tick, and validated with all others in one native call. Another thread may then
+// decompress or recompress it. It is rejected or appended. With acks=all its result waits for the high watermark. For
+// acks=0 and 1, see `Appends`.
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { AwaitsOffset } from '../../../storage/log/commit-queue.ts'
@@ -12,8 +14,8 @@ import type { DecompressedBatch } from './recompress.ts'
 /** Receives the result of an append, on the caller's shard. */
 export interface AppendCaller {
   /**
-   * Called once, possibly before the call that queues the append returns. `resultIndex` is the value that the caller passed with it. The
-   * error may be one of server/api/record-errors.ts.
+   * Called once, possibly before the call that queues the append returns. `resultIndex` is the value that the caller
+   * passed with it. The error may be one of server/api/record-errors.ts.
    */
   onAppended(resultIndex: number, error: number, baseOffset: number, appendTimeMs: number, logStartOffset: number): void
 }
@@ -45,7 +47,10 @@ export class Append implements AwaitsOffset {
   block = 0
   offset = 0
   length = 0
-  /** If recompression has moved the batch, the block that it came in stays held until its records are accepted. Otherwise -1. */
+  /**
+   * If recompression has moved the batch, the block that it came in stays held until its records are accepted.
+   * Otherwise -1.
+   */
   receivedBlock = -1
   receivedArena = 0
   acks = 0
@@ -86,7 +91,10 @@ export class Append implements AwaitsOffset {
   /** The append completes when the high watermark, or the written offset, reaches this offset. */
   requiredOffset = 0
   baseOffset = -1
-  /** The log append time, or -1 with CreateTime. If timestamps are out of range, the time that they were validated against. */
+  /**
+   * The log append time, or -1 with CreateTime. If timestamps are out of range, the time that they were validated
+   * against.
+   */
   appendTimeMs = -1
   next: AwaitsOffset | null = null
 

@@ -1,8 +1,8 @@
 // Appends the batches of produce requests: validates them, assigns their offsets, and hands them to storage/write/.
 //
-// Owner: the shard. Once a tick, one native call validates all batches that arrived by socket or ring. Then they are appended in order of
-// arrival. A batch that is slow to decompress first goes through `Decompressions`, and one whose topic has another codec through
-// `Recompressions`. Later batches of the same log wait behind it.
+// Owner: the shard. Once a tick, one native call validates all batches that arrived by socket or ring. Then they are
+// appended in order of arrival. A batch that is slow to decompress first goes through `Decompressions`, and one whose
+// topic has another codec through `Recompressions`. Later batches of the same log wait behind it.
 
 import { LIMITS } from '../../../base/config/limits.ts'
 import type { TopicSettings } from '../../../base/config/topic-configs.ts'
@@ -262,7 +262,8 @@ export class Appends {
       verdict = checkSiteSequence(append, this.#options.arenas[append.arena]!, this.#options.native.crc32c)
     else verdict = log.checkSequence(producerId, producerEpoch, baseSequence, recordCount, isTransactional)
     if (verdict === SEQUENCE_DUPLICATE) return this.#completeDuplicate(append)
-    // A producer recovers from INVALID_PRODUCER_EPOCH, but not from the error for an ended transaction, so the former takes precedence.
+    // A producer recovers from INVALID_PRODUCER_EPOCH, but not from the error for an ended transaction, so the former
+    // takes precedence.
     if (isTransactional && verdict !== ErrorCode.InvalidProducerEpoch) {
       const error = verifications.validate(append, producerId, producerEpoch, baseSequence)
       if (error !== ErrorCode.None) return error
@@ -318,7 +319,10 @@ export class Appends {
     return ErrorCode.None
   }
 
-  /** Hands the batch to another thread if it needs one, or if an earlier batch of its log is there. Returns whether it did. */
+  /**
+   * Hands the batch to another thread if it needs one, or if an earlier batch of its log is there. Returns whether it
+   * did.
+   */
   #offload(append: Append, log: PartitionLog, rows: Int32Array, at: number): boolean {
     if (append.isRecompressed || append.marker !== null) return false
     const { decompressions, recompressions } = this.#options
@@ -351,7 +355,9 @@ export class Appends {
     return this.#hasValidTimestamps(config, rows, at) ? ErrorCode.None : RECORDS_WITH_INVALID_TIMESTAMP
   }
 
-  /** Decides when the append completes: at once (acks=0), after the write (acks=1), or at the high watermark (acks=all). */
+  /**
+   * Decides when the append completes: at once (acks=0), after the write (acks=1), or at the high watermark (acks=all).
+   */
   #wait(append: Append, batch: Batch): void {
     const { log, nextOffset } = batch
     append.requiredOffset = nextOffset
@@ -416,8 +422,8 @@ export class Appends {
   }
 
   /**
-   * Returns whether the batch's timestamps are within the topic's limits. A producer may not claim LogAppendTime itself. The method takes
-   * the batch's row, because V8 would box a timestamp argument.
+   * Returns whether the batch's timestamps are within the topic's limits. A producer may not claim LogAppendTime
+   * itself. The method takes the batch's row, because V8 would box a timestamp argument.
    */
   #hasValidTimestamps(config: TopicSettings, rows: Int32Array, at: number): boolean {
     const latest = fromWords(rows[at + BATCH_MAX_TIMESTAMP]!, rows[at + BATCH_MAX_TIMESTAMP + 1]!)

@@ -1,6 +1,8 @@
-// Times out acks=all appends that the ISR has not replicated within the request's timeout. Their records stay in the log.
+// Times out acks=all appends that the ISR has not replicated within the request's timeout. Their records stay in the
+// log.
 //
-// Owner: the shard. Nearly all waits end within milliseconds, so they have no timers. A log with waits is scanned periodically instead.
+// Owner: the shard. Nearly all waits end within milliseconds, so they have no timers. A log with waits is scanned
+// periodically instead.
 import { List } from '../../../base/lib/list.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 

@@ -1,7 +1,9 @@
-// Has a thread of the add-on decompress and validate large compressed batches, while the shard keeps serving its sockets.
+// Has a thread of the add-on decompress and validate large compressed batches, while the shard keeps serving its
+// sockets.
 //
 // Owner: the shard.
-// Order: first in, first out. While a batch of a log is here, later batches of that log come here too, compressed or not.
+// Order: first in, first out. While a batch of a log is here, later batches of that log come here too, compressed or
+// not.
 // Memory: a batch stays where it was received, and its block is held.
 import { LIMITS } from '../../../base/config/limits.ts'
 import { Queue } from '../../../base/lib/queue.ts'

@@ -1,5 +1,5 @@
-// Holds batches for a partition that this node may be about to lead. Brokers learn of a new leader at different times, and a producer that
-// the new leader rejects would back off before it retries.
+// Holds batches for a partition that this node may be about to lead. Brokers learn of a new leader at different times,
+// and a producer that the new leader rejects would back off before it retries.
 //
 // Owner: the shard of the logs. The previous leader rejects at once, because its metadata is newer than the client's.
 import { LIMITS } from '../../../base/config/limits.ts'

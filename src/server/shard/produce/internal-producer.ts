@@ -1,4 +1,5 @@
-// Produces the broker's own records to an ordinary topic, with acks=all, wherever the partition's leader is. Each call is one attempt.
+// Produces the broker's own records to an ordinary topic, with acks=all, wherever the partition's leader is. Each call
+// is one attempt.
 //
 // Owner: the shard. Another broker sees a Produce request of this broker's principal.
 
@@ -52,7 +53,9 @@ export class InternalProducer {
     this.#pieces = new Pieces(options.arena)
   }
 
-  /** Resolves to the partition's error, and never rejects. After a timeout the records may be in the log all the same. */
+  /**
+   * Resolves to the partition's error, and never rejects. After a timeout the records may be in the log all the same.
+   */
   async produce(route: PartitionRoute, records: readonly RecordToAppend[]): Promise<number> {
     const { builder, brokerRequests } = this.#options
     const { name, partitions } = route.topic.image

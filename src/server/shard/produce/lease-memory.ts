@@ -3,7 +3,8 @@
 //
 //   byte 0   float64   the wall-clock time until which the metadata is trusted     written by the control thread
 //   byte 8   int32     1 while the broker holds its lease                          written by the control thread
-//   byte 12  int32     1 if a shard has had a use for the lease                    set by shards, cleared by the control thread
+//   byte 12  int32     1 if a shard has had a use for the lease                    set by shards, cleared by the
+//                      control thread
 //   byte 16  int32     1 once a controlled shutdown has begun                      written by the control thread
 //
 // The time is the wall clock's, because a monotonic clock may stand still while a virtual machine is suspended. A step
@@ -51,7 +52,9 @@ export class LeaseMemory {
     this.#trustedUntil[0] = trustedUntilWallMs
   }
 
-  /** It writes only if the flag is clear, so that the shards do not take the cache line from each other for each batch. */
+  /**
+   * It writes only if the flag is clear, so that the shards do not take the cache line from each other for each batch.
+   */
   markUsed(): void {
     if (this.#flags[USED] === 0) Atomics.store(this.#flags, USED, 1)
   }

@@ -1,7 +1,8 @@
-// Routes each partition's batch to `Appends` on this shard, or to the shard that owns the partition. Batches from other shards and the
-// broker's internal batches enter here too.
+// Routes each partition's batch to `Appends` on this shard, or to the shard that owns the partition. Batches from other
+// shards and the broker's internal batches enter here too.
 //
-// Owner: the shard. Whoever hands over a batch holds its block. That hold ends in `Appends`, or with the result from another shard.
+// Owner: the shard. Whoever hands over a batch holds its block. That hold ends in `Appends`, or with the result from
+// another shard.
 
 import { LIMITS } from '../../../base/config/limits.ts'
 import type { TopicSettings } from '../../../base/config/topic-configs.ts'
@@ -215,8 +216,8 @@ export class Produces implements ProduceContext {
   }
 
   /**
-   * Appends an internal batch with acks=all: a coordinator's records, or a marker. The caller holds its block. `timeoutMs` limits the wait
-   * for replication.
+   * Appends an internal batch with acks=all: a coordinator's records, or a marker. The caller holds its block.
+   * `timeoutMs` limits the wait for replication.
    */
   appendInternal(
     caller: AppendCaller,
@@ -253,7 +254,10 @@ export class Produces implements ProduceContext {
     return this.#verifications.verify(log, producer)
   }
 
-  /** Calls `caller.onAppended(resultIndex, …)` once everything in the log is committed, or with an error after `timeoutMs`. */
+  /**
+   * Calls `caller.onAppended(resultIndex, …)` once everything in the log is committed, or with an error after
+   * `timeoutMs`.
+   */
   awaitCommitted(caller: AppendCaller, resultIndex: number, route: PartitionRoute, timeoutMs: number): void {
     const log = this.routes.logOf(route)
     const append = this.#appends.take()
@@ -299,7 +303,10 @@ export class Produces implements ProduceContext {
     else this.#queue(append, route, true)
   }
 
-  /** Rejects the append if the log is not on this shard. With `mayAwaitElection` it can wait for this node to become the leader. */
+  /**
+   * Rejects the append if the log is not on this shard. With `mayAwaitElection` it can wait for this node to become the
+   * leader.
+   */
   #queue(append: Append, route: PartitionRoute | undefined, mayAwaitElection = false): void {
     const log = this.routes.logOf(route)
     if (log === null || this.#isClosed) this.#appends.reject(append, ErrorCode.NotLeaderOrFollower)
@@ -309,7 +316,10 @@ export class Produces implements ProduceContext {
     }
   }
 
-  /** The message carries a hold on the block. The shard that appends or rejects the batch releases it (see `Appends.reject`). */
+  /**
+   * The message carries a hold on the block. The shard that appends or rejects the batch releases it (see
+   * `Appends.reject`).
+   */
   #forward(
     call: Producing,
     resultIndex: number,

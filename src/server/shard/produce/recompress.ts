@@ -1,5 +1,6 @@
-// Decompresses a client's batch, validates each record, and compresses it with the topic's `compression.type`. The add-on validates most
-// compressed batches faster (see `Decompressions`). This path is for those that need another codec, or that the add-on cannot decompress.
+// Decompresses a client's batch, validates each record, and compresses it with the topic's `compression.type`. The
+// add-on validates most compressed batches faster (see `Decompressions`). This path is for those that need another
+// codec, or that the add-on cannot decompress.
 //
 // Thread: usually a background thread. Stateless.
 import { CorruptCompressionError, DecompressedTooLongError } from '../../../base/compression/errors.ts'
@@ -90,8 +91,8 @@ export function recompress(batch: Uint8Array, rules: RecompressionRules, crc32c:
 }
 
 /**
- * Returns null if a record is too long, or if the offset deltas are not 0, 1, 2 and so on. Throws a DecodeError if the records are corrupt
- * or their count is wrong.
+ * Returns null if a record is too long, or if the offset deltas are not 0, 1, 2 and so on. Throws a DecodeError if the
+ * records are corrupt or their count is wrong.
  */
 function readRecords(batch: Uint8Array, recordBytesMax = batch.length): RecordsSummary | null {
   const view = new DataView(batch.buffer, batch.byteOffset, batch.length)

@@ -1,10 +1,11 @@
-// Has background threads recompress the batches whose topic has another codec, and validate those that the add-on cannot decompress. See
-// recompress.ts. The batches of a topic with schema validation pass here too, and then wait for `SchemaValidation`.
+// Has background threads recompress the batches whose topic has another codec, and validate those that the add-on
+// cannot decompress. See recompress.ts. The batches of a topic with schema validation pass here too, and then wait for
+// `SchemaValidation`.
 //
 // Owner: the shard.
 // Order: a log has one job at a time. Later batches of the log wait behind it, whether they need a job or not.
-// Memory: batches wait where they were received. The number of jobs is bounded, and so is the size of a job's results, except for its
-// first batch. A job counts until its results have found room in the arena.
+// Memory: batches wait where they were received. The number of jobs is bounded, and so is the size of a job's results,
+// except for its first batch. A job counts until its results have found room in the arena.
 import { LIMITS } from '../../../base/config/limits.ts'
 import type { Arena, ArenaView } from '../../../base/memory/arena.ts'
 import { Pieces } from '../../../base/memory/pieces.ts'
@@ -156,7 +157,10 @@ export class Recompressions {
     return true
   }
 
-  /** Overwrites the old batch if the new one is no longer. Otherwise allocates in this shard's arena, and returns false if it is full. */
+  /**
+   * Overwrites the old batch if the new one is no longer. Otherwise allocates in this shard's arena, and returns false
+   * if it is full.
+   */
   #place(append: Append, batch: Uint8Array): boolean {
     const { shardIndex, arena, arenas } = this.#options
     const before = arenas[append.arena]!

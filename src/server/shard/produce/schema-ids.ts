@@ -1,4 +1,5 @@
-// Finds the schema ids in a batch of a topic with `confluent.key.schema.validation` or `confluent.value.schema.validation`.
+// Finds the schema ids in a batch of a topic with `confluent.key.schema.validation` or
+// `confluent.value.schema.validation`.
 //
 // Thread: usually a background thread. Stateless.
 import { RecordCursor } from '../../../base/wire/record-cursor.ts'

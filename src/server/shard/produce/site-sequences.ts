@@ -4,9 +4,9 @@
 //
 // - A producer that outlives a failover retries the batches that the old site did not acknowledge. A mirror may have
 //   copied them, and must not append them again.
-// - An id outside the site ranges (base/model/producer-ids.ts) may belong to two live producers, one of each site. No error
-//   makes Java's producer ask for another id, and it raises its epoch only once for a batch. So when a second producer
-//   shows itself, by another batch with known sequences or by an older epoch, the id's sequences are no longer
+// - An id outside the site ranges (base/model/producer-ids.ts) may belong to two live producers, one of each site. No
+//   error makes Java's producer ask for another id, and it raises its epoch only once for a batch. So when a second
+//   producer shows itself, by another batch with known sequences or by an older epoch, the id's sequences are no longer
 //   enforced. A retry of these two may then be doubled or out of order, as without idempotence, but it is never lost.
 //
 // Invariant: a batch with such an id is acknowledged as a duplicate only if the log has this very batch.

@@ -1,10 +1,10 @@
 // Verifies the first batch of each transaction with the coordinator before the partition appends it (KIP-890).
 //
-// Owner: the shard of the partition. While the request is in flight, the producer's transactional batches for that partition wait here in
-// order, and their memory is held. Other producers are not delayed.
+// Owner: the shard of the partition. While the request is in flight, the producer's transactional batches for that
+// partition wait here in order, and their memory is held. Other producers are not delayed.
 //
-// A verification is also a guard, like Kafka's VerificationGuard. It ends with the first appended batch, or with the transaction's marker.
-// Otherwise a late response could let a batch of an ended transaction into the next one.
+// A verification is also a guard, like Kafka's VerificationGuard. It ends with the first appended batch, or with the
+// transaction's marker. Otherwise a late response could let a batch of an ended transaction into the next one.
 import { LIMITS } from '../../../base/config/limits.ts'
 import { nextBackoffMs } from '../../../base/lib/backoff.ts'
 import { Deadlines, type Timed } from '../../../base/lib/deadlines.ts'
@@ -16,12 +16,15 @@ import { lastEpochOf } from '../../../storage/log/producers/transaction-marker.t
 import type { Append } from './append.ts'
 import type { VerificationRequests } from './verification-requests.ts'
 
-/** From this version of Produce on, the first batch adds the partition to the transaction. Older clients add it themselves. */
+/**
+ * From this version of Produce on, the first batch adds the partition to the transaction. Older clients add it
+ * themselves.
+ */
 const ADDS_FROM = 12
 const ABORTABLE_FROM = 11
 /**
- * The previous transaction is often still ending when the next one begins, and a retry here is cheaper than one by the client. Usually
- * only two fsyncs remain, so the first backoff is short. It doubles up to the limit.
+ * The previous transaction is often still ending when the next one begins, and a retry here is cheaper than one by the
+ * client. Usually only two fsyncs remain, so the first backoff is short. It doubles up to the limit.
  */
 const BACKOFF_MS_MIN = 2
 const BACKOFF_MS_MAX = 20
@@ -111,7 +114,10 @@ export class TransactionVerifications {
     return this.#waiting === 0
   }
 
-  /** Returns None if the transactional batch may proceed to `validate`, VERIFYING if it waits here, or else the error that rejects it. */
+  /**
+   * Returns None if the transactional batch may proceed to `validate`, VERIFYING if it waits here, or else the error
+   * that rejects it.
+   */
   admit(append: Append, producerId: number, producerEpoch: number, baseSequence: number): number {
     if (append.isAdmitted) return ErrorCode.None
     if (append.transactionalId === null) return ErrorCode.TransactionalIdAuthorizationFailed
@@ -144,8 +150,8 @@ export class TransactionVerifications {
   }
 
   /**
-   * Validates an admitted batch just before its append: it must belong to an open transaction, or be the first of a verified one.
-   * Duplicates do not get here.
+   * Validates an admitted batch just before its append: it must belong to an open transaction, or be the first of a
+   * verified one. Duplicates do not get here.
    */
   validate({ log, verification }: Append, producerId: number, producerEpoch: number, baseSequence: number): ErrorCode {
     if (isOpen(log!, producerId, producerEpoch)) return ErrorCode.None
@@ -187,14 +193,15 @@ export class TransactionVerifications {
   onMarker(log: PartitionLog, producerId: number, producerEpoch: number): void {
     const verification = this.#find(log, producerId)
     if (verification === undefined) return
-    // In transaction version 2 the next transaction has the marker's epoch, and its verification may already be waiting.
+    // In transaction version 2 the next transaction has the marker's epoch, and its verification may already be
+    // waiting.
     const endedEpoch = verification.addsPartition ? producerEpoch - 1 : producerEpoch
     if (verification.producerEpoch <= endedEpoch) this.#drop(verification)
   }
 
   /**
-   * Rejects the batches whose verification has failed, and returns the others in order, to be appended first. A result does not apply to
-   * batches of another epoch, which are verified separately. Runs once a tick.
+   * Rejects the batches whose verification has failed, and returns the others in order, to be appended first. A result
+   * does not apply to batches of another epoch, which are verified separately. Runs once a tick.
    */
   run(): readonly Append[] {
     for (let due = this.#retries.popDue(this.nowMs); due !== undefined; due = this.#retries.popDue(this.nowMs)) {

@@ -1,5 +1,5 @@
-// Sends AddPartitionsToTxn to transaction coordinators on behalf of partition leaders. The partitions that are verified at the same time
-// share one request for each other broker, and one for each transaction on this broker.
+// Sends AddPartitionsToTxn to transaction coordinators on behalf of partition leaders. The partitions that are verified
+// at the same time share one request for each other broker, and one for each transaction on this broker.
 //
 // Owner: the shard of the partition.
 
@@ -47,7 +47,9 @@ export class VerificationRequests {
     this.#options = options
   }
 
-  /** Adds the partition to the open transaction, or verifies it. Resolves to the coordinator's error, and never rejects. */
+  /**
+   * Adds the partition to the open transaction, or verifies it. Resolves to the coordinator's error, and never rejects.
+   */
   addPartition(verification: PartitionVerification): Promise<ErrorCode> {
     return new Promise((resolve) => {
       if (this.#gathered.size === 0) queueMicrotask(() => this.#flush())

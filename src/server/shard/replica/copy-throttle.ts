@@ -1,4 +1,5 @@
-// Throttles the replicas that reassignments add to this broker, without any topic config. An operator's own throttle takes its place.
+// Throttles the replicas that reassignments add to this broker, without any topic config. An operator's own throttle
+// takes its place.
 //
 // Owner: the shard. The rate is the broker's, so all shards share one count.
 
@@ -12,7 +13,10 @@ import type { ShardCore } from '../shard-core.ts'
 import type { FollowedPartition } from './followed-partition.ts'
 import type { ReplicationThrottles } from './replication-throttles.ts'
 
-/** In-sync partitions share a response and its fsync with the copies. So the copies of one request get only this much of a second's bytes. */
+/**
+ * In-sync partitions share a response and its fsync with the copies. So the copies of one request get only this much of
+ * a second's bytes.
+ */
 const REQUEST_SHARE = 1 / 200
 const PARTITION_BYTES_MIN = 16 << 10
 
@@ -48,7 +52,10 @@ export class CopyThrottle implements ImageListener {
     return Math.max(pauseMs, this.#limit.waitMs(totals.get(COUNTER.backlogBytes), this.#bytesPerSecond, nowMs()))
   }
 
-  /** Notes a request. Each further copy of a request gets half as much, so that few are slow and many are bounded. `place` counts from 0. */
+  /**
+   * Notes a request. Each further copy of a request gets half as much, so that few are slow and many are bounded.
+   * `place` counts from 0.
+   */
   bytesFor(partition: FollowedPartition, place: number): number {
     partition.copy ??= new CopyProgress()
     partition.copy.requestedMs = this.#options.nowMs()

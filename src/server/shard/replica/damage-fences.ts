@@ -83,7 +83,9 @@ export class DamageFences implements ImageListener {
     this.#checkMs = this.#watched.size > 0 ? nowMs + CHECK_MS : Number.POSITIVE_INFINITY
   }
 
-  /** Returns whether to ask for a mark or for its removal; null for neither. Forgets a replica that needs no watching. */
+  /**
+   * Returns whether to ask for a mark or for its removal; null for neither. Forgets a replica that needs no watching.
+   */
   #wantedChange(route: PartitionRoute): boolean | null {
     const log = this.#options.routes.logOf(route)
     const state = stateOf(route)

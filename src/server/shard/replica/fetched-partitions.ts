@@ -1,7 +1,8 @@
 // The partitions that are fetched from one leader, and what the next Fetch request says about them.
 //
-// Owner: the leader's fetcher. A partition that backs off, or whose log is being changed, is suspended: it leaves the fetch session, so it
-// delays no other. An incremental request lists only the partitions that have changed, which are marked dirty for it.
+// Owner: the leader's fetcher. A partition that backs off, or whose log is being changed, is suspended: it leaves the
+// fetch session, so it delays no other. An incremental request lists only the partitions that have changed, which are
+// marked dirty for it.
 import { Deadlines } from '../../../base/lib/deadlines.ts'
 import { List } from '../../../base/lib/list.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
@@ -11,9 +12,13 @@ import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
 import type { CopyThrottle } from './copy-throttle.ts'
 import type { FollowedPartition } from './followed-partition.ts'
 
-/** The longest wait of a fetch at the leader while a log is being changed, because that log is to be fetched again soon. */
+/**
+ * The longest wait of a fetch at the leader while a log is being changed, because that log is to be fetched again soon.
+ */
 const CHANGE_WAIT_MS = 20
-/** A partition counts as being consumed for this long after a read. An active consumer returns sooner, or is waiting. */
+/**
+ * A partition counts as being consumed for this long after a read. An active consumer returns sooner, or is waiting.
+ */
 const READ_MS = 1000
 /** The longest time before a throttled partition is checked again. */
 const THROTTLE_MS_MAX = 500
@@ -54,7 +59,9 @@ export class FetchedPartitions {
     return this.#all.size === 0
   }
 
-  /** Whether the next request may be sent. It acknowledges the records of the last response, so they must be durable. */
+  /**
+   * Whether the next request may be sent. It acknowledges the records of the last response, so they must be durable.
+   */
   get areReady(): boolean {
     return this.#suspendedCount < this.#all.size && this.#areSafe()
   }
@@ -158,7 +165,10 @@ export class FetchedPartitions {
     }
   }
 
-  /** Whether the leadership left and returned between two requests. A leader forgets a partition that a request both lists and removes. */
+  /**
+   * Whether the leadership left and returned between two requests. A leader forgets a partition that a request both
+   * lists and removes.
+   */
   #isBack({ isGone, route }: FollowedPartition): boolean {
     return isGone && this.#all.get(route)?.mayBeFetched === true
   }

@@ -50,7 +50,10 @@ export class FollowedPartition implements Timed {
     this.leaderId = leaderId
   }
 
-  /** The whole log is as durable as the topic promises. Only then may the next offset be fetched, which acknowledges the earlier ones. */
+  /**
+   * The whole log is as durable as the topic promises. Only then may the next offset be fetched, which acknowledges the
+   * earlier ones.
+   */
   get isSafe(): boolean {
     return !this.isSyncing && this.log.promisedOffset === this.log.endOffset
   }

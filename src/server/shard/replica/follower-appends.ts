@@ -1,7 +1,7 @@
 // Appends batches as a follower, exactly as the leader has them: with their offsets, epochs and timestamps.
 //
-// Owner: the shard of the log. A leader may send what producers may not: control batches, gaps, compacted batches. Each batch is still
-// validated, and is rejected if it begins before the log end.
+// Owner: the shard of the log. A leader may send what producers may not: control batches, gaps, compacted batches. Each
+// batch is still validated, and is rejected if it begins before the log end.
 import { fromWords } from '../../../base/lib/int64.ts'
 import type { Pool } from '../../../base/lib/pool.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
@@ -73,14 +73,14 @@ export class FollowerAppends {
   }
 
   /**
-   * Appends the batches at `offset` in this shard's arena. The caller holds their `block`, and each batch takes another hold. A partial
-   * batch at the end is skipped, because a leader may end a response anywhere.
+   * Appends the batches at `offset` in this shard's arena. The caller holds their `block`, and each batch takes another
+   * hold. A partial batch at the end is skipped, because a leader may end a response anywhere.
    *
-   * Returns the error that stopped it, or None. Earlier batches stay appended, up to `log.endOffset`. NotLeaderOrFollower means that the
-   * log cannot take the next batch yet, but soon will.
+   * Returns the error that stopped it, or None. Earlier batches stay appended, up to `log.endOffset`.
+   * NotLeaderOrFollower means that the log cannot take the next batch yet, but soon will.
    *
-   * A follower passes `confirmedGap`, the offset from which its leader has confirmed that records are missing. Any other
-   * gap that the response does not prove stops it with OffsetNotAvailable.
+   * A follower passes `confirmedGap`, the offset from which its leader has confirmed that records are missing. Any
+   * other gap that the response does not prove stops it with OffsetNotAvailable.
    */
   append(
     log: PartitionLog,
@@ -113,8 +113,8 @@ export class FollowerAppends {
   }
 
   /**
-   * Appends a batch without records in the current epoch, as compaction leaves one, to mark the end of a gap. Returns false
-   * if the log cannot take it now. A read-only mirror needs none, because its next offsets are its source's.
+   * Appends a batch without records in the current epoch, as compaction leaves one, to mark the end of a gap. Returns
+   * false if the log cannot take it now. A read-only mirror needs none, because its next offsets are its source's.
    */
   appendEmpty(log: PartitionLog): boolean {
     const { arena, native, wallMs } = this.#options
@@ -135,8 +135,8 @@ export class FollowerAppends {
   }
 
   /**
-   * No CRC covers a batch's base offset or its leader epoch. Where either jumps, the next batch must continue from there.
-   * A log without gaps takes its first one only on the leader's word.
+   * No CRC covers a batch's base offset or its leader epoch. Where either jumps, the next batch must continue from
+   * there. A log without gaps takes its first one only on the leader's word.
    */
   #doubt(log: PartitionLog, at: number, end: number, confirmedGap: number): ErrorCode {
     const rows = this.#rows
@@ -170,7 +170,8 @@ export class FollowerAppends {
     const recordCount = rows[at + BATCH_RECORD_COUNT]!
     if (log.isDirect) {
       const isSparse = baseOffset > log.endOffset || recordCount < offsets
-      // A segment that begins after a large gap would hide a loss before it, so everything before it must be durable first.
+      // A segment that begins after a large gap would hide a loss before it, so everything before it must be durable
+      // first.
       const isFar = baseOffset - log.endOffset > SEGMENT_GAP_MAX
       if ((isSparse && !log.checkpoint.hasSparseRow) || (isFar && log.durableOffset < log.endOffset)) {
         directWrites.onSparse(log)

@@ -1,4 +1,5 @@
-// Runs the slow changes that a leader's responses require of a follower's log: truncation, full truncation, a new log start, an fsync.
+// Runs the slow changes that a leader's responses require of a follower's log: truncation, full truncation, a new log
+// start, an fsync.
 //
 // Owner: the shard. No method rejects: a disk failure is reported elsewhere, and closes the log.
 
@@ -65,7 +66,10 @@ export class FollowerChanges {
     return this.#run(() => this.#options.tier().replicas.catchUp(log, highWatermark))
   }
 
-  /** Apache Kafka serves its own tier only to consumers, so this fetches once as a consumer. Resolves to the appended bytes. */
+  /**
+   * Apache Kafka serves its own tier only to consumers, so this fetches once as a consumer. Resolves to the appended
+   * bytes.
+   */
   async copyAsConsumer(partition: FollowedPartition): Promise<number> {
     const { arena, replicas, followerAppends } = this.#options
     const { log, leaderId, requestedEpoch, requestedOffset } = partition
@@ -89,7 +93,10 @@ export class FollowerChanges {
     return (await this.#options.replicas.verify(leaderId, log, endOffset)) === endOffset
   }
 
-  /** Whether the batch at `offset` in the arena was rejected only because the log is empty, and starts within that batch. */
+  /**
+   * Whether the batch at `offset` in the arena was rejected only because the log is empty, and starts within that
+   * batch.
+   */
   startsWithinBatch(log: PartitionLog, offset: number): boolean {
     const { view } = this.#options.arena
     const { localStartOffset, endOffset } = log
@@ -98,8 +105,9 @@ export class FollowerChanges {
   }
 
   /**
-   * Truncates the log fully to the base offset of the batch in which its start lies, and appends from that batch on. The leader would not
-   * send the batches again, so their bytes are held meanwhile. See `FollowerAppends.append` for the parameters.
+   * Truncates the log fully to the base offset of the batch in which its start lies, and appends from that batch on.
+   * The leader would not send the batches again, so their bytes are held meanwhile. See `FollowerAppends.append` for
+   * the parameters.
    */
   truncateFullyAndAppend(
     log: PartitionLog,
@@ -157,7 +165,8 @@ export class FollowerChanges {
   }
 
   /**
-   * `change` first drains the records before `offset`, which needs space. On a full disk the segments are deleted before that, to free it.
+   * `change` first drains the records before `offset`, which needs space. On a full disk the segments are deleted
+   * before that, to free it.
    */
   #deleteBefore(log: PartitionLog, offset: number, change: () => Promise<unknown>): Promise<void> {
     const { isDiskFull, starts } = this.#options

@@ -1,7 +1,8 @@
 // Proposes ISR expansions and shrinks to the controller, for the partitions that this shard leads.
 //
-// Owner: the shard. A partition costs time only when a replica outside its ISR fetches, and periodically while one inside it lags. The
-// control thread sends the AlterPartition requests: server/broker/lifecycle/alter-partition-manager.ts.
+// Owner: the shard. A partition costs time only when a replica outside its ISR fetches, and periodically while one
+// inside it lags. The control thread sends the AlterPartition requests:
+// server/broker/lifecycle/alter-partition-manager.ts.
 
 import { NO_BROKER } from '../../../base/model/ids.ts'
 import { COUNTER } from '../../../base/observe/counters.ts'
@@ -41,9 +42,15 @@ export class IsrChanges implements IsrContext {
   readonly #behind = new Set<PartitionLog>()
   /** Logs whose high watermark waits for a replica outside the ISR. */
   readonly #joining = new Set<PartitionLog>()
-  /** The logs whose ISR may lack the slow broker. It fetches an idle one no more, so nothing else would let it join again. */
+  /**
+   * The logs whose ISR may lack the slow broker. It fetches an idle one no more, so nothing else would let it join
+   * again.
+   */
   readonly #spared = new Set<PartitionLog>()
-  /** The epoch of each broker that may join an ISR, as of the last metadata; -1 if it may not. Empty while no replica is joining. */
+  /**
+   * The epoch of each broker that may join an ISR, as of the last metadata; -1 if it may not. Empty while no replica is
+   * joining.
+   */
   readonly #eligibleEpochs = new Map<number, number>()
   /** The logs of the current round that are still to be checked. */
   #due: PartitionLog[] = []
@@ -185,7 +192,8 @@ export class IsrChanges implements IsrContext {
     if (log.isMoving || log.isClosed) return
     if (tracker.others.all.includes(this.slowId)) this.#spared.add(log)
 
-    // While acknowledgements run ahead of the followers, the leadership does not move, and no follower could keep up with them.
+    // While acknowledgements run ahead of the followers, the leadership does not move, and no follower could keep up
+    // with them.
     const { acknowledgedEnd, isBeingRemoved } = log.partition
     const runsAhead = acknowledgedEnd > 0 && !isBeingRemoved && this.#options.lease.isHeld
     const members = tracker.propose(log, this, runsAhead ? 0 : acknowledgedEnd)

@@ -1,5 +1,5 @@
-// Makes DeleteRecords wait for the low watermark (KIP-107): until the other replicas have deleted the records too. One that still had them
-// could bring them back as the next leader. Replicas on brokers that are down are not waited for.
+// Makes DeleteRecords wait for the low watermark (KIP-107): until the other replicas have deleted the records too. One
+// that still had them could bring them back as the next leader. Replicas on brokers that are down are not waited for.
 //
 // Owner: the shard. A follower sends its log start offset with each fetch. That is used only while a request waits.
 

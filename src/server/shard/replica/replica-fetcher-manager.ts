@@ -112,7 +112,10 @@ export class ReplicaFetcherManager implements ImageListener {
     if (this.#isOpen) this.#reconcile(topic.image, partition)
   }
 
-  /** If the partition is here now, its fetcher reconnects: the fetch in flight does not list it, and may wait long at the leader. */
+  /**
+   * If the partition is here now, its fetcher reconnects: the fetch in flight does not list it, and may wait long at
+   * the leader.
+   */
   onMoved({ topic, partition }: PartitionRoute): void {
     if (!this.#isOpen) return
     this.#reconcile(topic.image, partition)
@@ -210,7 +213,10 @@ export class ReplicaFetcherManager implements ImageListener {
     return this.#followed.get(topicId)?.[partition]
   }
 
-  /** Offset commits and transactions continue on full disks. They wait for the ISR of the internal topics, so its members keep copying. */
+  /**
+   * Offset commits and transactions continue on full disks. They wait for the ISR of the internal topics, so its
+   * members keep copying.
+   */
   #hasRoom({ route }: FollowedPartition): boolean {
     const { isDiskFull, nodeId } = this.#options
     if (!isDiskFull()) return true

@@ -1,10 +1,11 @@
-// Fetches this shard's partitions from one leader, with one request in flight at a time, and appends the batches unchanged.
+// Fetches this shard's partitions from one leader, with one request in flight at a time, and appends the batches
+// unchanged.
 //
-// Owner: the shard. A response, an fsync and the next fetch follow each other. The next fetch acknowledges the last response, so it waits
-// until those records are as durable as their topics promise.
+// Owner: the shard. A response, an fsync and the next fetch follow each other. The next fetch acknowledges the last
+// response, so it waits until those records are as durable as their topics promise.
 //
-// While the disk is full, records are dropped, and each partition is fetched once a backoff. The responses still tell what the leader has
-// deleted, which frees room here.
+// While the disk is full, records are dropped, and each partition is fetched once a backoff. The responses still tell
+// what the leader has deleted, which frees room here.
 //
 // Invariant: a response is applied to a partition only if it was requested in the partition's current leader epoch.
 import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
@@ -95,7 +96,10 @@ export class ReplicaFetcher implements LinkUser {
   #address = ''
   /** The kind of the request in flight. */
   #inFlight: RequestKind = 'none'
-  /** The partitions that got OFFSET_OUT_OF_RANGE; and, in the same order, the leader's log end offsets once they are known. */
+  /**
+   * The partitions that got OFFSET_OUT_OF_RANGE; and, in the same order, the leader's log end offsets once they are
+   * known.
+   */
   #outOfRange: FollowedPartition[] = []
   #leaderEndOffsets: number[] = []
   /** The end of a backoff of the whole fetcher; Infinity if there is none. */
@@ -140,7 +144,10 @@ export class ReplicaFetcher implements LinkUser {
     this.#partitions.remove(partition)
   }
 
-  /** Metadata has changed the partition, but not its leader. In a new leader epoch, an earlier error may no longer apply. */
+  /**
+   * Metadata has changed the partition, but not its leader. In a new leader epoch, an earlier error may no longer
+   * apply.
+   */
   onChanged(partition: FollowedPartition): void {
     if (partition.requestedEpoch === partition.log.partition.leaderEpoch) return
     partition.failures = 0
@@ -154,7 +161,9 @@ export class ReplicaFetcher implements LinkUser {
     if (!partition.isRead) this.#partitions.markDirty(partition)
   }
 
-  /** Truncates the log, so that it is fetched again from `offset` on. Resolves to false if it is being changed already. */
+  /**
+   * Truncates the log, so that it is fetched again from `offset` on. Resolves to false if it is being changed already.
+   */
   async refetch(partition: FollowedPartition, offset: number): Promise<boolean> {
     if (partition.heapIndex >= 0) this.#partitions.resume(partition)
     const { log, isSuspended } = partition
@@ -309,10 +318,12 @@ export class ReplicaFetcher implements LinkUser {
   }
 
   /**
-   * Committed transactions survive a power cut in every topic. A coordinator has the ISR fsync before it commits, and forgets the
-   * transaction once its markers are acknowledged. So a follower fsyncs markers, and all that it copies while it is outside the ISR.
+   * Committed transactions survive a power cut in every topic. A coordinator has the ISR fsync before it commits, and
+   * forgets the transaction once its markers are acknowledged. So a follower fsyncs markers, and all that it copies
+   * while it is outside the ISR.
    *
-   * A replica that a reassignment adds fsyncs its copy too, because it takes the place of one that has long had those records on disk.
+   * A replica that a reassignment adds fsyncs its copy too, because it takes the place of one that has long had those
+   * records on disk.
    */
   #needsSync({ route, log }: FollowedPartition, { recordsOffset, recordsLength }: PartitionData): boolean {
     const { nodeId, changes } = this.#options

@@ -1,5 +1,5 @@
-// The leader's side of a follower's fetch: validates that it comes from a replica, and records that replica's progress. A follower
-// acknowledges everything before its fetch offset.
+// The leader's side of a follower's fetch: validates that it comes from a replica, and records that replica's progress.
+// A follower acknowledges everything before its fetch offset.
 //
 // Owner: the shard of the partition, whose metadata decides.
 
@@ -10,8 +10,8 @@ import type { PartitionFetch } from '../cross-shard/partition-fetch.ts'
 import type { Replication } from './replication.ts'
 
 /**
- * Returns the error for a broker that is not a follower of the partition. That broker may have newer metadata, so the error is retriable:
- * UNKNOWN_LEADER_EPOCH, or NOT_LEADER_OR_FOLLOWER if it sent no epoch.
+ * Returns the error for a broker that is not a follower of the partition. That broker may have newer metadata, so the
+ * error is retriable: UNKNOWN_LEADER_EPOCH, or NOT_LEADER_OR_FOLLOWER if it sent no epoch.
  */
 export function validateReplica(image: MetadataImage, { identity }: PartitionLog, fetch: PartitionFetch): ErrorCode {
   const partition = image.topics.byId(identity.topicId)?.partitions[identity.partition]
@@ -22,8 +22,8 @@ export function validateReplica(image: MetadataImage, { identity }: PartitionLog
 }
 
 /**
- * Records the replica's offset, on a fetch's first read only: the replica may have restarted with fewer records while the fetch waited.
- * Rejects a fetch with a stale broker epoch (KIP-903).
+ * Records the replica's offset, on a fetch's first read only: the replica may have restarted with fewer records while
+ * the fetch waited. Rejects a fetch with a stale broker epoch (KIP-903).
  */
 export function countReplica(
   { brokers }: MetadataImage,

@@ -1,8 +1,8 @@
-// Throttles replication during reassignments, to leave bandwidth for clients (KIP-73). Operators list the replicas in topic configs, and
-// set a rate for each broker, dynamically.
+// Throttles replication during reassignments, to leave bandwidth for clients (KIP-73). Operators list the replicas in
+// topic configs, and set a rate for each broker, dynamically.
 //
-// Owner: the shard. A replica in the ISR is never throttled, because producers wait for it. The rate is the broker's, so all shards share
-// one count.
+// Owner: the shard. A replica in the ISR is never throttled, because producers wait for it. The rate is the broker's,
+// so all shards share one count.
 import { FOLLOWER_RATE, LEADER_RATE } from '../../../base/config/replication-rates.ts'
 import { COUNTER } from '../../../base/observe/counters.ts'
 import { RESOURCE_BROKER, RESOURCE_TOPIC } from '../../../cluster/metadata/configs.ts'

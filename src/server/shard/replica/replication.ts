@@ -12,7 +12,10 @@ import { ReplicaFetcherManager } from './replica-fetcher-manager.ts'
 import { ReplicationThrottles } from './replication-throttles.ts'
 import { SlowReplicas } from './slow-replicas.ts'
 
-/** Probes have their own connections, so that they never wait behind another request. A login across the globe takes about 2 s. */
+/**
+ * Probes have their own connections, so that they never wait behind another request. A login across the globe takes
+ * about 2 s.
+ */
 const PROBE_LIMITS = { timeoutMs: 5000, idleMsMax: 1000 }
 
 export type Replication = Readonly<ReturnType<typeof assembleReplication>>

@@ -1,8 +1,8 @@
 // Reports the consumer lag of the groups that a shard coordinates, and the time until retention overtakes them.
 //
 // Owner: the shard. Committed offsets are read from the coordinators, and all else is requested from the leader of
-// each partition, on another shard or another broker. The lag of a share partition is reported by its share coordinator, so it is
-// known while no member fetches.
+// each partition, on another shard or another broker. The lag of a share partition is reported by its share
+// coordinator, so it is known while no member fetches.
 
 import type { TopicSettings } from '../../../base/config/topic-configs.ts'
 import { LATEST } from '../../../base/model/offset-marks.ts'
@@ -58,7 +58,9 @@ export async function groupLags(options: GroupLagsOptions, countMax: number, kep
   return { lags: await lagsAt(positions, options, kept, deadlineMs), leftOut: Math.max(0, count - positions.length) }
 }
 
-/** It takes half of the report's time at most, so that a leader that hangs leaves time for the forecasts of the others. */
+/**
+ * It takes half of the report's time at most, so that a leader that hangs leaves time for the forecasts of the others.
+ */
 async function worstPositions(options: GroupLagsOptions, countMax: number): Promise<Position[]> {
   const leaders = new LeaderOffsets(options, options.clock.nowMs() + REPORT_MS_MAX / 2)
   const ends = new Map<string, Map<number, EndOffset>>()

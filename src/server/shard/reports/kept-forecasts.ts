@@ -1,5 +1,5 @@
-// Keeps the forecasts for groups that stand still from one scrape to the next. Abandoned groups are common, and each of their partitions
-// would cost every scrape a search of the log.
+// Keeps the forecasts for groups that stand still from one scrape to the next. Abandoned groups are common, and each of
+// their partitions would cost every scrape a search of the log.
 //
 // Owner: the shard. It holds only what the last scrape has used.
 

@@ -1,4 +1,5 @@
-// Looks up offsets at the leaders of partitions, for one report. Equal look-ups are sent once, and those that come together share requests.
+// Looks up offsets at the leaders of partitions, for one report. Equal look-ups are sent once, and those that come
+// together share requests.
 //
 // Owner: the shard.
 

@@ -1,5 +1,5 @@
-// Forecasts when retention may delete a record that a group has not consumed, if the group keeps its pace. Pure: the partition's leader
-// is asked through `lookUp`.
+// Forecasts when retention may delete a record that a group has not consumed, if the group keeps its pace. Pure: the
+// partition's leader is asked through `lookUp`.
 //
 // The forecast is the earliest such time. Retention deletes whole segments, and only at its next check.
 import type { TopicSettings } from '../../../base/config/topic-configs.ts'
@@ -20,12 +20,18 @@ export interface Reader {
   readonly recordsPerSecond: number
 }
 
-/** Resolves to the result of ListOffsets, whose offset is -1 if no record is that late. Rejects if the leader does not tell. */
+/**
+ * Resolves to the result of ListOffsets, whose offset is -1 if no record is that late. Rejects if the leader does not
+ * tell.
+ */
 export type LookUp = (timestamp: number) => Promise<{ readonly offset: number; readonly timestamp: number }>
 
 type Retention = Pick<TopicSettings, 'cleanupPolicy' | 'retentionMs' | 'retentionBytes' | 'retentionHold'>
 
-/** Resolves to seconds: 0 if records are lost already, and Infinity if none will be. A retention hold has its own metrics. */
+/**
+ * Resolves to seconds: 0 if records are lost already, and Infinity if none will be. A retention hold has its own
+ * metrics.
+ */
 export async function secondsToLoss(
   reader: Reader,
   retention: Retention,

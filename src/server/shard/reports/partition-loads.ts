@@ -7,7 +7,10 @@ export interface PartitionLoad {
   readonly records: number
 }
 
-/** Resolves to the `countMax` partitions that grow most during `wait`. It visits all logs twice, which is cheap if it is rare. */
+/**
+ * Resolves to the `countMax` partitions that grow most during `wait`. It visits all logs twice, which is cheap if it is
+ * rare.
+ */
 export async function partitionLoads(
   logs: ReadonlySet<PartitionLog>,
   countMax: number,

@@ -1,4 +1,5 @@
-// Reports the durable offset, high watermark, log end offset and follower lags of a shard's partitions, for metrics. Owner: the shard.
+// Reports the durable offset, high watermark, log end offset and follower lags of a shard's partitions, for metrics.
+// Owner: the shard.
 import type { LogSummary } from '../../../storage/log/log-summary.ts'
 
 export interface PartitionOffsets {

@@ -1,7 +1,7 @@
 // Chooses the lags that the metrics show when there are too many. Pure.
 //
-// Every group's largest lag comes first, then every group's second largest, and so on. So a wide group cannot hide another from its alerts.
-// An unknown lag counts as the smallest, and offsets without lag fill what is left.
+// Every group's largest lag comes first, then every group's second largest, and so on. So a wide group cannot hide
+// another from its alerts. An unknown lag counts as the smallest, and offsets without lag fill what is left.
 
 const UNKNOWN = 0.5
 
@@ -13,7 +13,10 @@ interface Progress {
   readonly settledCount?: number
 }
 
-/** Returns null if the lag is unknown. A group that was reset past the end, or whose partition was truncated, is not behind. */
+/**
+ * Returns null if the lag is unknown. A group that was reset past the end, or whose partition was truncated, is not
+ * behind.
+ */
 export function recordsBehind({ committedOffset, settledCount = 0 }: Progress, endOffset: EndOffset): number | null {
   return typeof endOffset === 'number' && settledCount >= 0
     ? Math.max(0, endOffset - committedOffset - settledCount)

@@ -1,4 +1,5 @@
-// Acquires records of one share partition, and fills a slice table with their batches. A batch from which nothing is acquired is left out.
+// Acquires records of one share partition, and fills a slice table with their batches. A batch from which nothing is
+// acquired is left out.
 //
 // Owner: the shard.
 

@@ -1,5 +1,5 @@
-// Finds a log's batches for one share partition, without waiting: in the tail, or in the runs that have been read from its files. What it
-// lacks it reads in the background, and then calls back.
+// Finds a log's batches for one share partition, without waiting: in the tail, or in the runs that have been read from
+// its files. What it lacks it reads in the background, and then calls back.
 //
 // Owner: the shard. The cursor describes the batch that `seek` has found, until the next await.
 
@@ -129,7 +129,10 @@ export class BatchCursor {
     return bytes
   }
 
-  /** Resolves to a copy of the first batch that ends at or after `offset`, or to null if the log has none. Rejects if it cannot be read now. */
+  /**
+   * Resolves to a copy of the first batch that ends at or after `offset`, or to null if the log has none. Rejects if it
+   * cannot be read now.
+   */
   async copyOf(offset: number): Promise<Uint8Array | null> {
     const log = this.#log
     for (let from = Math.max(offset, log.logStartOffset); from < log.endOffset; ) {

@@ -1,4 +1,5 @@
-// Builds the records of a dead-letter topic, with the headers and messages of Apache Kafka 4.4 (KIP-1191). Owner: the shard.
+// Builds the records of a dead-letter topic, with the headers and messages of Apache Kafka 4.4 (KIP-1191). Owner: the
+// shard.
 
 import { DEAD_LETTER_HEADER } from '../../../base/config/groups/dead-letter-topics.ts'
 import { BATCH_HEADER_BYTES, batchLastOffset } from '../../../base/wire/record-batch.ts'

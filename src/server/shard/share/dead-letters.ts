@@ -1,5 +1,6 @@
 // Appends rejected records, and those at the delivery count limit, to their group's dead-letter topic (KIP-1191). It
-// retries for as long as it takes, so a record may arrive twice. Meanwhile the record stays open, and a notice says why.
+// retries for as long as it takes, so a record may arrive twice. Meanwhile the record stays open, and a notice says
+// why.
 //
 // Owner: the shard. Each share partition has one append in flight.
 
@@ -29,7 +30,10 @@ const QUIET_MS = 1000
 
 /** One share partition. It must be the same object in every call. */
 export interface DeadLetterSource extends Origin {
-  /** Returns the group's current configs. With null it has no dead-letter topic any more, and its letters count as appended. */
+  /**
+   * Returns the group's current configs. With null it has no dead-letter topic any more, and its letters count as
+   * appended.
+   */
   target(): { readonly topic: string; readonly copiesRecords: boolean } | null
   /** Once the share partition is dropped, its letters are forgotten. */
   isDropped(): boolean

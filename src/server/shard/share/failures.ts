@@ -1,5 +1,5 @@
-// Remembers the errors that workers have reported, for the console and for dead letters. They are not stored, so another leader
-// does not know them.
+// Remembers the errors that workers have reported, for the console and for dead letters. They are not stored, so
+// another leader does not know them.
 //
 // Owner: the shard.
 import { FAILURE_CHARACTERS_MAX } from '../../../base/model/open-records.ts'

@@ -1,5 +1,5 @@
-// Reads runs of batches from segment files, and keeps the latest. A fetch needs only the place where it begins, but a share fetch
-// must know each batch before it sends it. The records stay in memory only where batches are opened.
+// Reads runs of batches from segment files, and keeps the latest. A fetch needs only the place where it begins, but a
+// share fetch must know each batch before it sends it. The records stay in memory only where batches are opened.
 //
 // Invariant: every batch of a run was intact when it was read. A delivery counts even if the client cannot decode the
 // record, so a corrupt batch would be given up although other replicas have it.
@@ -31,7 +31,9 @@ const HEADER_BYTES = 128
 
 export type RunHeader = Omit<BatchHeader, 'leaderEpoch' | 'maxTimestamp'>
 
-/** A run has every batch with an offset in [from, to). It has none if compaction has removed the rest of the segment. */
+/**
+ * A run has every batch with an offset in [from, to). It has none if compaction has removed the rest of the segment.
+ */
 export interface Run {
   /** Evicted batches lie in a chunk of the tier. */
   readonly segment: Segment | Lease
@@ -93,7 +95,10 @@ export class FileRuns {
     else tables.addFile(files.fileOf(segment)!.descriptor, files.holderOf(segment), position, length)
   }
 
-  /** `offset` must be drained. Resolves to null if the segment is gone, or if slow readers hold too many files. A lone run is short. */
+  /**
+   * `offset` must be drained. Resolves to null if the segment is gone, or if slow readers hold too many files. A lone
+   * run is short.
+   */
   async read(log: PartitionLog, offset: number, withBytes: boolean, isLone: boolean): Promise<Run | null> {
     if (offset < log.localStartOffset && log.tier !== null) return this.#readEvicted(log, offset, withBytes)
     const { files, holds, crc32c } = this.#options
@@ -187,7 +192,9 @@ async function readBatches(segment: Segment, file: DiskFile, start: number, want
   return { headers, bytes }
 }
 
-/** No CRC covers a base offset, so in a log without gaps each batch must have `firstOffset` or follow the one before. */
+/**
+ * No CRC covers a base offset, so in a log without gaps each batch must have `firstOffset` or follow the one before.
+ */
 function countIntact(
   headers: readonly RunHeader[],
   bytes: Uint8Array,

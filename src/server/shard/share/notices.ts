@@ -1,4 +1,5 @@
-// Collects what holds up a shard's share partitions, and what they have lost: for the log, `group describe`, `status` and the metrics.
+// Collects what holds up a shard's share partitions, and what they have lost: for the log, `group describe`, `status`
+// and the metrics.
 //
 // Owner: the shard. A notice ends by itself unless it is raised again, so none outlives its cause for long.
 import type { Clock } from '../../../base/lib/env.ts'

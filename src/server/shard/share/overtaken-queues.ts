@@ -1,5 +1,5 @@
-// Finds the share partitions whose unsettled records retention has deleted. Their leader notices that only while the group has a worker, so
-// their coordinator looks as often as retention runs.
+// Finds the share partitions whose unsettled records retention has deleted. Their leader notices that only while the
+// group has a worker, so their coordinator looks as often as retention runs.
 //
 // Owner: the shard of the share coordinators.
 import type { Settings } from '../../../base/config/settings.ts'

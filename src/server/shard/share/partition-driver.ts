@@ -1,10 +1,11 @@
 // Drives one share partition (groups/share/share-partition.ts) for as long as this broker leads its log in one epoch.
 //
-// Owner: the shard of the log. Whatever may have changed something marks the driver, and `step` follows once: it serves the waiting fetches,
-// starts the write and the dead letters, and sets the timer.
+// Owner: the shard of the log. Whatever may have changed something marks the driver, and `step` follows once: it serves
+// the waiting fetches, starts the write and the dead letters, and sets the timer.
 //
-// A driver ends when no member with a session has fetched from it, and no record waits. Nothing tells it that the group has been reset or
-// deleted, so it asks the coordinator before it serves a new member, and whenever it has not heard from it for a while.
+// A driver ends when no member with a session has fetched from it, and no record waits. Nothing tells it that the group
+// has been reset or deleted, so it asks the coordinator before it serves a new member, and whenever it has not heard
+// from it for a while.
 
 import type { Timed } from '../../../base/lib/deadlines.ts'
 import type { Clock } from '../../../base/lib/env.ts'

@@ -85,7 +85,10 @@ export class PartitionReports {
     this.#notices.raise(this.#subject, 'limit', text, LASTING_MS)
   }
 
-  /** `leftCount` is the number of offsets that have yet to enter while no record is ready. A new leader reads all waiting ones again. */
+  /**
+   * `leftCount` is the number of offsets that have yet to enter while no record is ready. A new leader reads all
+   * waiting ones again.
+   */
   onReading(leftCount: number, nowMs: number): void {
     if (leftCount <= 0 && this.#reading !== null) this.#notices.clear(this.#subject, 'reading')
     this.#reading = leftCount > 0 ? (this.#reading ?? { sinceMs: nowMs, leftCount }) : null

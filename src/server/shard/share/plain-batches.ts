@@ -1,5 +1,5 @@
-// Keeps the compressed batches that were opened last in their plain form. Workers that take one record at a time would otherwise have the
-// whole batch decompressed for each. Owner: the shard.
+// Keeps the compressed batches that were opened last in their plain form. Workers that take one record at a time would
+// otherwise have the whole batch decompressed for each. Owner: the shard.
 import { Codec } from '../../../base/model/codec.ts'
 import { batchBaseOffset, batchCompression, batchCrc } from '../../../base/wire/record-batch.ts'
 import { plainBatch, viewOf } from './batch-records.ts'

@@ -1,4 +1,5 @@
-// Reads what key order and delays need from a batch: a hash of each key, and each record's header `millrace-deliver-at`.
+// Reads what key order and delays need from a batch: a hash of each key, and each record's header
+// `millrace-deliver-at`.
 //
 // Owner: the shard. A record that cannot be read has no key and no delay, since no worker can read it either.
 import { DELIVER_AT_HEADER } from '../../../base/model/acknowledge-type.ts'

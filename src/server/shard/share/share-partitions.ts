@@ -1,4 +1,5 @@
-// The share partitions of the logs that this shard owns, and the fetches that wait on them. Requests reach them through `ShareShard`.
+// The share partitions of the logs that this shard owns, and the fetches that wait on them. Requests reach them through
+// `ShareShard`.
 //
 // Owner: the shard. A log with a share partition does not move to another shard, and a log that is moving gets none.
 

@@ -1,6 +1,8 @@
-// Batches the calls to the share coordinators of other brokers. A request names one group, so each broker, API and group has a queue.
+// Batches the calls to the share coordinators of other brokers. A request names one group, so each broker, API and
+// group has a queue.
 //
-// Owner: the shard. A queue has one request in flight. The calls of one tick, and those that arrive meanwhile, share the next.
+// Owner: the shard. A queue has one request in flight. The calls of one tick, and those that arrive meanwhile, share
+// the next.
 import type {
   PartitionRow,
   SharePartitionKey,
@@ -65,7 +67,10 @@ export class ShareStateRequests {
   }
 }
 
-/** Takes calls from the head of the queue until a partition repeats, because a response identifies results by the partition alone. */
+/**
+ * Takes calls from the head of the queue until a partition repeats, because a response identifies results by the
+ * partition alone.
+ */
 function takeDistinct(queue: Call[]): Map<string, Call> {
   const calls = new Map<string, Call>()
   for (const call of queue) {

@@ -1,8 +1,9 @@
-// Reaches the share coordinator of a share partition: on this shard as objects, on another shard by a message, and on another broker,
-// which may be Apache Kafka's, over a connection.
+// Reaches the share coordinator of a share partition: on this shard as objects, on another shard by a message, and on
+// another broker, which may be Apache Kafka's, over a connection.
 //
-// Owner: the shard. Each method resolves to the partition's result, and never rejects. It creates __share_group_state if that is missing,
-// and retries while the coordinator moves or loads. A change that ends with an error may be stored all the same.
+// Owner: the shard. Each method resolves to the partition's result, and never rejects. It creates __share_group_state
+// if that is missing, and retries while the coordinator moves or loads. A change that ends with an error may be stored
+// all the same.
 
 import { nextBackoffMs } from '../../../base/lib/backoff.ts'
 import type { Clock } from '../../../base/lib/env.ts'
@@ -94,7 +95,10 @@ export class ShareStates {
     return this.#call(readStateSummary, key, { partition: key.partition, leaderEpoch })
   }
 
-  /** Resolves to -1 if the share partition has no start offset, and to null if its coordinator does not tell at the first attempt. */
+  /**
+   * Resolves to -1 if the share partition has no start offset, and to null if its coordinator does not tell at the
+   * first attempt.
+   */
   async startOffsetOf(key: SharePartitionKey): Promise<number | null> {
     if (this.#options.image.topics.byName(SHARE_STATE_TOPIC) === undefined) return -1
     const { errorCode, startOffset } = await this.#call(

@@ -1,4 +1,5 @@
-// One fetch's order to the share partitions of one shard. It waits until they have records, and acquires them in the same step.
+// One fetch's order to the share partitions of one shard. It waits until they have records, and acquires them in the
+// same step.
 //
 // Owner: the shard of the partitions.
 

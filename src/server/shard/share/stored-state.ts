@@ -42,8 +42,9 @@ export class StateStore {
   }
 
   /**
-   * Resolves to the state, or to the error for a client. A start that `reset` decides is stored first: otherwise the records between two
-   * idle sessions would be skipped. An earlier offset that a member proposes takes the place of `latest`.
+   * Resolves to the state, or to the error for a client. A start that `reset` decides is stored first: otherwise the
+   * records between two idle sessions would be skipped. An earlier offset that a member proposes takes the place of
+   * `latest`.
    */
   async load(reset: ShareGroupConfigs['autoOffsetReset'], proposed: () => number): Promise<LoadedState | number> {
     let page = await this.#read(0)

@@ -1,4 +1,5 @@
-// Compares a replica's records with its tier's. Leader epochs cannot do that alone: a node that was restored from a backup uses its epochs again.
+// Compares a replica's records with its tier's. Leader epochs cannot do that alone: a node that was restored from a
+// backup uses its epochs again.
 //
 // Owner: the shard. Logs that agree on one batch are taken to agree on all before it.
 import type { Disk } from '../../../base/lib/env.ts'

@@ -18,8 +18,8 @@ export interface Sealed {
 }
 
 /**
- * Returns the offset up to which the sealed segments have reached their copy lag. A disk that is short of space does not wait, and neither
- * does a segment with a timestamp in the future.
+ * Returns the offset up to which the sealed segments have reached their copy lag. A disk that is short of space does
+ * not wait, and neither does a segment with a timestamp in the future.
  */
 export function dueEnd(log: PartitionLog, wallMs: number, isShort: boolean): number {
   const { segments, tier, active } = log
@@ -36,8 +36,8 @@ export function dueEnd(log: PartitionLog, wallMs: number, isShort: boolean): num
 }
 
 /**
- * Returns the next sealed segments below the last stable offset, and before any damage. The first begins at `from`, which may lie
- * within it.
+ * Returns the next sealed segments below the last stable offset, and before any damage. The first begins at `from`,
+ * which may lie within it.
  */
 export function uploadable(log: PartitionLog, from: number): Sealed[] {
   const { segments, lastStableOffset, damage } = log
@@ -67,8 +67,8 @@ export function sealedWithin({ segments }: PartitionLog, from: number, to: numbe
 }
 
 /**
- * Returns the first damaged run that the log can upload again, or none. The compacted runs after it come along, because they may have
- * lost the tombstones of values that the log still has.
+ * Returns the first damaged run that the log can upload again, or none. The compacted runs after it come along, because
+ * they may have lost the tombstones of values that the log still has.
  */
 export function replaceable(
   log: PartitionLog,
@@ -79,7 +79,10 @@ export function replaceable(
   return first === undefined ? [] : runsWithin(runs, first.baseOffset, Math.max(first.endOffset, cleanOffset))
 }
 
-/** Returns the local start that local retention asks for, up to `endMax`. A disk that is short of space keeps nothing that the tier has. */
+/**
+ * Returns the local start that local retention asks for, up to `endMax`. A disk that is short of space keeps nothing
+ * that the tier has.
+ */
 export function evictableEnd(log: PartitionLog, endMax: number, timeMs: number, isShort: boolean): number {
   const { segments, tier, config } = log
   const limit = config.tiering.copies ? Math.min(tier!.endOffset, log.lastStableOffset, endMax) : 0

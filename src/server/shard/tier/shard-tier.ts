@@ -1,4 +1,5 @@
-// Assembles a shard's parts for tiered storage, and is all that the rest of the shard sees of them. The first tiered log builds them.
+// Assembles a shard's parts for tiered storage, and is all that the rest of the shard sees of them. The first tiered
+// log builds them.
 
 import { cleanerSettings } from '../../../cluster/metadata/cleaner-settings.ts'
 import { type TierReport, totalOf } from '../../../services/tier/contract.ts'

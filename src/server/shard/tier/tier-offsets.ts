@@ -29,8 +29,8 @@ export class TierOffsets {
   }
 
   /**
-   * A null timestamp stands for the largest. `local` is what the disk has. That is searched first, so that a segment which is evicted
-   * meanwhile is not missed.
+   * A null timestamp stands for the largest. `local` is what the disk has. That is searched first, so that a segment
+   * which is evicted meanwhile is not missed.
    */
   async find(log: PartitionLog, timestamp: number | null, local: TimedOffset | null, timeoutMs: number): Found {
     const from = log.logStartOffset

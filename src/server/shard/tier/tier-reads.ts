@@ -1,4 +1,5 @@
-// Serves evicted offsets from the chunks of the node's cache. A miss returns nothing, and the chunk's arrival wakes the log's readers.
+// Serves evicted offsets from the chunks of the node's cache. A miss returns nothing, and the chunk's arrival wakes the
+// log's readers.
 //
 // Owner: the shard. A lease is one hold on a cached chunk, which keeps the chunk until its reader has had it.
 
@@ -8,7 +9,10 @@ import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import { ABORTED_PER_RESPONSE_MAX } from '../../../storage/log/read/aborted-search.ts'
 import type { ShardCore } from '../shard-core.ts'
 
-/** A lease lasts this long after a read within its chunk, and after one up to its end, which a full response may have left out. */
+/**
+ * A lease lasts this long after a read within its chunk, and after one up to its end, which a full response may have
+ * left out.
+ */
 const READING_MS = 5000
 const READ_MS = 250
 const SWEEP_MS = 50
@@ -23,7 +27,10 @@ export interface Lease extends LoadedChunk {
   untilMs: number
   /** A response has had its last batch, and ended at this offset. The fetch that follows ends the lease. */
   readTo: number
-  /** Its reader goes on in order, so the first read leases the next chunk. Otherwise each chunk would begin with an empty response. */
+  /**
+   * Its reader goes on in order, so the first read leases the next chunk. Otherwise each chunk would begin with an
+   * empty response.
+   */
   wantsNext: boolean
   isGone: boolean
 }
@@ -104,7 +111,10 @@ export class TierReads {
     return failure !== null && this.#options.clock.nowMs() - failure.sinceMs > FAILING_MS_MAX
   }
 
-  /** A share partition reads by itself, and asks again when the lease is gone. Resolves to null if the chunk cannot be had now. */
+  /**
+   * A share partition reads by itself, and asks again when the lease is gone. Resolves to null if the chunk cannot be
+   * had now.
+   */
   async lease(log: PartitionLog, offset: number): Promise<Lease | null> {
     const lease = this.#find(log, offset) ?? (await this.#load(log, offset))
     if (lease !== null) lease.untilMs = this.#options.clock.nowMs() + READ_MS

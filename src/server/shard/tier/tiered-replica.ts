@@ -1,7 +1,8 @@
-// Keeps one replica in step with its tier. A leader uploads and compacts, every replica evicts, and one that is behind is truncated fully.
+// Keeps one replica in step with its tier. A leader uploads and compacts, every replica evicts, and one that is behind
+// is truncated fully.
 //
-// Owner: the shard. Invariant: a segment is evicted only after a manifest that was read in the same round has shown its offsets, epochs and records,
-// and the store has shown their objects.
+// Owner: the shard. Invariant: a segment is evicted only after a manifest that was read in the same round has shown its
+// offsets, epochs and records, and the store has shown their objects.
 
 import { isDeepStrictEqual } from 'node:util'
 import type { Clock } from '../../../base/lib/env.ts'
@@ -158,7 +159,8 @@ export class TieredReplica {
     const still = guardOf(this.log, this.#options.storage)
     const manifest = still(await call('claim', this.#place, this.#leader, this.#isFromBackup))
     const hasDiverged = divergenceOf(manifest, this.#range) !== null
-    // Records of a later epoch were acknowledged after those of the tier. They stay, and the next round reports the conflict.
+    // Records of a later epoch were acknowledged after those of the tier. They stay, and the next round reports the
+    // conflict.
     const isNewer = this.log.lastRecordEpoch > epochAt(manifest.epochs, manifest.endOffset)
     if (hasDiverged ? !isNewer : manifest.endOffset > this.log.endOffset) await this.#beginAt(manifest, call, still)
     this.#isFromBackup = false
@@ -219,7 +221,10 @@ export class TieredReplica {
     this.#options.manager.leadAfterClaim(log)
   }
 
-  /** Checks the marked runs, and uploads one again whose records this log still has. Resolves to the manifest after that. */
+  /**
+   * Checks the marked runs, and uploads one again whose records this log still has. Resolves to the manifest after
+   * that.
+   */
   async #mend(manifest: Manifest, still: Guard): Promise<Manifest> {
     const { log } = this
     const { call } = this.#options
@@ -361,7 +366,10 @@ export class TieredReplica {
     this.log.tier!.endOffset = manifest === null ? 0 : confirmedEnd(manifest, this.#range)
   }
 
-  /** The disk keeps the records of a marked run. A leader also keeps those that a repair has given up, until it has uploaded them again. */
+  /**
+   * The disk keeps the records of a marked run. A leader also keeps those that a repair has given up, until it has
+   * uploaded them again.
+   */
   #evictableEnd(checkedEnd = Number.POSITIVE_INFINITY): number {
     const { log } = this
     const { trustedMs, storage } = this.#options

@@ -1,4 +1,5 @@
-// Schedules the rounds of a shard's tiered replicas, and retries those that fail. Without a tiered log it has no deadline.
+// Schedules the rounds of a shard's tiered replicas, and retries those that fail. Without a tiered log it has no
+// deadline.
 //
 // Owner: the shard. A shutdown waits for changes to the disk, and never for the store.
 

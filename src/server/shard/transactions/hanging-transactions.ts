@@ -1,10 +1,12 @@
-// Reports the transactions that block read_committed consumers: the oldest open one of each partition, once it has been open for a while.
+// Reports the transactions that block read_committed consumers: the oldest open one of each partition, once it has been
+// open for a while.
 //
-// A coordinator aborts the transaction of a producer that does not return. But a log from Apache Kafka, or one that lost records, may have
-// a transaction that no coordinator knows (KIP-664). Such a hanging transaction is logged with the command that aborts it.
+// A coordinator aborts the transaction of a producer that does not return. But a log from Apache Kafka, or one that
+// lost records, may have a transaction that no coordinator knows (KIP-664). Such a hanging transaction is logged with
+// the command that aborts it.
 //
-// Owner: the shard that leads the partition. Age counts from when the shard first saw the transaction, because clients choose the
-// timestamps of their records.
+// Owner: the shard that leads the partition. Age counts from when the shard first saw the transaction, because clients
+// choose the timestamps of their records.
 
 import { isReadOnly } from '../../../base/model/mirror.ts'
 import type { Log } from '../../../base/observe/log.ts'
@@ -39,7 +41,10 @@ export interface HeldPartition {
   readonly producerId: number
   /** Null if it is unknown. */
   readonly transactionalId: string | null
-  /** The state at the coordinator. It is Hanging if no coordinator knows the transaction, and Unknown if some did not respond. */
+  /**
+   * The state at the coordinator. It is Hanging if no coordinator knows the transaction, and Unknown if some did not
+   * respond.
+   */
   readonly state: string
   readonly ms: number
 }
@@ -87,8 +92,8 @@ export class HangingTransactions {
   }
 
   /**
-   * Returns when `run` is due at the latest. An idle shard may sleep: a blocked consumer keeps fetching, and each fetch runs a tick that
-   * can find the transaction.
+   * Returns when `run` is due at the latest. An idle shard may sleep: a blocked consumer keeps fetching, and each fetch
+   * runs a tick that can find the transaction.
    */
   nextDeadlineMs(): number {
     return this.#oldest.size === 0 ? Number.POSITIVE_INFINITY : this.#nextMs

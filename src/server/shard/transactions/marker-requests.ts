@@ -12,7 +12,10 @@ export interface MarkerBatch {
   readonly partitions: readonly TopicPartition[]
 }
 
-/** Version 1 of WriteTxnMarkers omits the transaction version, so a broker that knows no other accepts any epoch that is not too low. */
+/**
+ * Version 1 of WriteTxnMarkers omits the transaction version, so a broker that knows no other accepts any epoch that is
+ * not too low.
+ */
 export function writableMarker({ marker, partitions }: MarkerBatch): WritableTxnMarker {
   const byTopic = new Map<string, number[]>()
   for (const { topic, partition } of partitions) {

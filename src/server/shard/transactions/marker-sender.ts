@@ -1,8 +1,10 @@
 // Sends transaction markers to the leaders of their partitions, and retries for as long as it takes.
 //
-// Owner: the shard of the coordinators. Markers are queued by leader. Another broker gets one request at a time, with all that was
-// queued meanwhile. A retry looks up the leader again, so it outlasts an election, a partition without a leader and a lost connection.
-// Memory: a queued marker only refers to state that its coordinator keeps and limits anyway. The markers in flight are bounded here.
+// Owner: the shard of the coordinators. Markers are queued by leader. Another broker gets one request at a time, with
+// all that was queued meanwhile. A retry looks up the leader again, so it outlasts an election, a partition without a
+// leader and a lost connection.
+// Memory: a queued marker only refers to state that its coordinator keeps and limits anyway. The markers in flight are
+// bounded here.
 
 import { nextBackoffMs } from '../../../base/lib/backoff.ts'
 import { Deadlines, type Timed } from '../../../base/lib/deadlines.ts'
@@ -197,7 +199,10 @@ export class MarkerSender {
     this.#options.wake()
   }
 
-  /** The transactional id stays blocked until the transaction is no longer open in the partition. An operator may have ended it. */
+  /**
+   * The transactional id stays blocked until the transaction is no longer open in the partition. An operator may have
+   * ended it.
+   */
   async #onFenced(batch: PendingBatch, at: TopicPartition, error: ErrorCode): Promise<void> {
     const hasEnded = await this.#hasEnded(batch.marker.producerId, at)
     if (hasEnded || !batch.isFenced) batch.requester.onMarked(batch.ticket, at, hasEnded ? ErrorCode.None : error)

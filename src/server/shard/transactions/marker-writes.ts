@@ -67,8 +67,9 @@ export class MarkerWrites {
   }
 
   /**
-   * Serves WriteTxnMarkers for this broker's coordinators. All markers are written at once, so that they share fsyncs. A fencing error is
-   * dropped if the partition has no open transaction of the producer, because then it needs no marker.
+   * Serves WriteTxnMarkers for this broker's coordinators. All markers are written at once, so that they share fsyncs.
+   * A fencing error is dropped if the partition has no open transaction of the producer, because then it needs no
+   * marker.
    */
   async writeAll({ markers }: WriteTxnMarkersRequest): Promise<WriteTxnMarkersResponse> {
     const writes: Promise<void>[] = []

@@ -1,9 +1,10 @@
-// Has a transaction's partitions fsynced before it commits, if their topics acknowledge before an fsync (`millrace.durability=os`).
-// Otherwise a power cut could lose part of a committed transaction.
+// Has a transaction's partitions fsynced before it commits, if their topics acknowledge before an fsync
+// (`millrace.durability=os`). Otherwise a power cut could lose part of a committed transaction.
 //
-// Owner: the shard of the coordinators. Every replica in the ISR gets the request, because any of them may lead after a power cut. The
-// request is ListOffsets with a special timestamp of millrace's. Apache Kafka's brokers reject it and fsync on their own schedule, so
-// their replicas count as fsynced. A replica that joins the ISR later fsyncs by itself: see `ReplicaFetcher`.
+// Owner: the shard of the coordinators. Every replica in the ISR gets the request, because any of them may lead after a
+// power cut. The request is ListOffsets with a special timestamp of millrace's. Apache Kafka's brokers reject it and
+// fsync on their own schedule, so their replicas count as fsynced. A replica that joins the ISR later fsyncs by itself:
+// see `ReplicaFetcher`.
 
 import type { Clock } from '../../../base/lib/env.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
@@ -33,8 +34,8 @@ interface Replica extends TopicPartition {
 }
 
 /**
- * The replicas that have fsynced, each with the time up to which it may have lost records, by this node's wall clock. Negative for no
- * loss.
+ * The replicas that have fsynced, each with the time up to which it may have lost records, by this node's wall clock.
+ * Negative for no loss.
  */
 type Synced = Map<string, number>
 
@@ -48,8 +49,8 @@ export class PartitionSyncs {
   }
 
   /**
-   * The transaction wrote to the partitions since `sinceMs`. Resolves to TRANSACTION_ABORTABLE if a power cut since then may have lost
-   * some of it, and to another error if a replica does not respond in time. Never rejects.
+   * The transaction wrote to the partitions since `sinceMs`. Resolves to TRANSACTION_ABORTABLE if a power cut since
+   * then may have lost some of it, and to another error if a replica does not respond in time. Never rejects.
    */
   async sync(partitions: readonly TopicPartition[], sinceMs: number): Promise<ErrorCode> {
     const { clock, isDurable } = this.#options
@@ -88,7 +89,10 @@ export class PartitionSyncs {
     return Array.from(new Set([leader, ...isr]), (broker) => ({ ...at, broker, leads: broker === leader }))
   }
 
-  /** The replicas are on one broker. If it runs an earlier release, it gets that release's request for the partitions that it leads. */
+  /**
+   * The replicas are on one broker. If it runs an earlier release, it gets that release's request for the partitions
+   * that it leads.
+   */
   async #request(replicas: readonly Replica[], synced: Synced, mark = REPLICA_SYNCED): Promise<void> {
     const { nodeId, brokerRequests } = this.#options
     const { broker } = replicas[0]!

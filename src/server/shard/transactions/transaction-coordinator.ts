@@ -26,7 +26,10 @@ export interface TransactionServices {
   takeProducerId(): Promise<number>
   /** See `TransactionEffects`. Never rejects. */
   sync(partitions: readonly TopicPartition[], sinceMs: number): Promise<ErrorCode>
-  /** Writes the marker to every partition, and retries as long as it takes. `requester` is never called within this call. */
+  /**
+   * Writes the marker to every partition, and retries as long as it takes. `requester` is never called within this
+   * call.
+   */
   mark(requester: MarkerRequester, ticket: number, marker: Marker, partitions: readonly TopicPartition[]): void
 }
 

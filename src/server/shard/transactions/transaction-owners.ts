@@ -1,5 +1,5 @@
-// Looks up the open transactions of producer ids in the whole cluster. A partition knows only producer ids, and only the coordinators
-// know transactional ids.
+// Looks up the open transactions of producer ids in the whole cluster. A partition knows only producer ids, and only
+// the coordinators know transactional ids.
 //
 // Owner: the shard of the partitions.
 
@@ -27,7 +27,10 @@ export class TransactionOwners {
     this.#options = options
   }
 
-  /** Resolves to the producers' open transactions, each with the partitions that lack a marker. Null if any coordinator fails to respond. */
+  /**
+   * Resolves to the producers' open transactions, each with the partitions that lack a marker. Null if any coordinator
+   * fails to respond.
+   */
   async of(producerIds: readonly number[]): Promise<readonly TransactionState[] | null> {
     const { nodeId, image } = this.#options
     const coordinators = image.topics.byName(TRANSACTIONS_TOPIC)?.partitions ?? []

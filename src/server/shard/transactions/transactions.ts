@@ -1,5 +1,5 @@
-// Assembles a shard's parts for transactions: its coordinators, their markers and fsyncs, and the requests that its partitions send to the
-// coordinators of other ids.
+// Assembles a shard's parts for transactions: its coordinators, their markers and fsyncs, and the requests that its
+// partitions send to the coordinators of other ids.
 //
 // Owner: the shard.
 
@@ -31,7 +31,9 @@ export class Transactions {
   readonly verificationRequests: VerificationRequests
   readonly hanging: HangingTransactions
   readonly #markers: MarkerSender
-  /** Markers and fsyncs wait for disks and replicas, so they do not share connections with the requests to coordinators. */
+  /**
+   * Markers and fsyncs wait for disks and replicas, so they do not share connections with the requests to coordinators.
+   */
   readonly #toCoordinators: BrokersPart
   readonly #toReplicas: BrokersPart
   #isOpen = false

@@ -55,7 +55,10 @@ export class AvroCheck {
     return found
   }
 
-  /** Returns the branches whose names let them read the writer's type, so that long unions are not compared pair by pair. */
+  /**
+   * Returns the branches whose names let them read the writer's type, so that long unions are not compared pair by
+   * pair.
+   */
   #branchesFor(branches: readonly Type[], writer: Type): Type[] {
     if (!this.#unions.has(branches)) {
       const namesOf = (each: Type) => ('name' in each ? [each.name, shortName(each.name), ...each.aliases] : [''])

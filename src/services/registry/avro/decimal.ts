@@ -1,4 +1,5 @@
-// Avro's decimals: an unscaled integer in two's complement. They are shown as strings, whose digits every JSON reader keeps. Pure.
+// Avro's decimals: an unscaled integer in two's complement. They are shown as strings, whose digits every JSON reader
+// keeps. Pure.
 import { digitsOf, type JsonObject } from '../format/json.ts'
 import { invalid } from '../format/schema.ts'
 import { step } from '../format/steps.ts'

@@ -1,4 +1,5 @@
-// Encodes parsed JSON, or a program's value, as Avro's binary. Bytes may be strings of the characters 0 to 255, as in Avro's own JSON. Pure.
+// Encodes parsed JSON, or a program's value, as Avro's binary. Bytes may be strings of the characters 0 to 255, as in
+// Avro's own JSON. Pure.
 import { digitsOf, excerpt, isObject, type JsonObject } from '../format/json.ts'
 import { DEPTH_MAX, invalid, SchemaError } from '../format/schema.ts'
 import { counted, step } from '../format/steps.ts'

@@ -1,4 +1,5 @@
-// Converts Avro's logical types between the JSON that people read and write, and the underlying value. Nothing is rounded. Pure.
+// Converts Avro's logical types between the JSON that people read and write, and the underlying value. Nothing is
+// rounded. Pure.
 
 import { guidText } from '../../../base/wire/schema-id.ts'
 import { digitsOf, isObject } from '../format/json.ts'

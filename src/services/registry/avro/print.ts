@@ -5,8 +5,8 @@ import { checkDefault } from './encode.ts'
 import { type Field, type Named, namespaceOf, shortName, type Type } from './types.ts'
 
 /**
- * The types that `known` names are printed by name. `isSorted` sorts properties and aliases. `isTrimmed` leaves out what Confluent's
- * registry loses when it normalizes: empty docs, invalid defaults, and that a record is an error.
+ * The types that `known` names are printed by name. `isSorted` sorts properties and aliases. `isTrimmed` leaves out
+ * what Confluent's registry loses when it normalizes: empty docs, invalid defaults, and that a record is an error.
  */
 export function printAvro(root: Type, known: Iterable<string>, isSorted: boolean, isTrimmed = false): string {
   const printed = new Set(known)

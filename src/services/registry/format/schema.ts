@@ -24,8 +24,8 @@ export interface SchemaSource {
 }
 
 /**
- * Only a `new` schema is validated. A `stored` one was accepted once, perhaps by another registry, and an `offered` one may be the same.
- * For those, only what makes them unusable is an error.
+ * Only a `new` schema is validated. A `stored` one was accepted once, perhaps by another registry, and an `offered` one
+ * may be the same. For those, only what makes them unusable is an error.
  */
 export type Origin = 'new' | 'offered' | 'stored'
 

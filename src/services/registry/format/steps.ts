@@ -1,6 +1,7 @@
 // Bounds the work on a client's schema or record by counting it. A step is about the work of parsing one character.
 //
-// Owner: the thread. Invariant: a count depends only on the input, so whatever fills a cache is counted apart or not at all.
+// Owner: the thread. Invariant: a count depends only on the input, so whatever fills a cache is counted apart or not at
+// all.
 import { invalid } from './schema.ts'
 
 export const STEPS_MAX = 10_000_000

@@ -1,12 +1,13 @@
-// Turns a program's value into a tree that the formats encode. It refuses what it could only store as something else. Pure.
+// Turns a program's value into a tree that the formats encode. It refuses what it could only store as something else.
+// Pure.
 import { digitsOf } from './json.ts'
 import { DEPTH_MAX, invalid } from './schema.ts'
 
 const KEY_TYPES = ['string', 'number', 'bigint', 'boolean']
 
 /**
- * Returns a tree of null, booleans, strings, numbers, bigints, bytes, arrays and objects. A Map becomes an object. As in JSON,
- * `toJSON` is heeded, and a field that is undefined or a function is left out.
+ * Returns a tree of null, booleans, strings, numbers, bigints, bytes, arrays and objects. A Map becomes an object. As
+ * in JSON, `toJSON` is heeded, and a field that is undefined or a function is left out.
  */
 export function treeOf(value: unknown, path = 'the value', depth = 0): unknown {
   if (depth > DEPTH_MAX) invalid(`it is nested deeper than ${DEPTH_MAX} levels`)

@@ -1,4 +1,5 @@
-// Searches the branches of an anyOf, a oneOf or an allOf, the likeliest first, so that two long lists are not compared pair by pair. Pure.
+// Searches the branches of an anyOf, a oneOf or an allOf, the likeliest first, so that two long lists are not compared
+// pair by pair. Pure.
 import { counted, step } from '../format/steps.ts'
 import type { Rules } from './rules.ts'
 import { Written } from './written.ts'
@@ -34,7 +35,9 @@ export class Branches {
   }
 }
 
-/** Yields what tends to tell branches apart: their values, the names of their properties, and the constants of those. */
+/**
+ * Yields what tends to tell branches apart: their values, the names of their properties, and the constants of those.
+ */
 export function* marksOf({ all }: Written): Generator<string> {
   for (const { values, members } of all) {
     step(values?.size ?? 0)

@@ -1,7 +1,8 @@
 // Decides whether a reader's JSON Schema takes every value that a writer's allows. Pure.
 //
-// Invariant: without the lenient policy it accepts only what it can prove, so it refuses some harmless changes, such as another pattern.
-// Two exceptions are Confluent's: a value may match several branches of a oneOf, and a default stands in for a required property.
+// Invariant: without the lenient policy it accepts only what it can prove, so it refuses some harmless changes, such as
+// another pattern. Two exceptions are Confluent's: a value may match several branches of a oneOf, and a default stands
+// in for a required property.
 import { excerpt } from '../format/json.ts'
 import { PROBLEMS_MAX, type Problem } from '../format/schema.ts'
 import { step } from '../format/steps.ts'
@@ -30,7 +31,9 @@ type Problems = Generator<Problem>
 
 export class JsonCheck {
   readonly #isLenient: boolean
-  /** The comparisons of nested values that hold or are in progress, by the reader's rules and the last of the writer's. */
+  /**
+   * The comparisons of nested values that hold or are in progress, by the reader's rules and the last of the writer's.
+   */
   readonly #assumed = new Map<Rules, Map<Rules | undefined, Written[]>>()
   /** The list of each, in the order of their beginning. One that fails takes along all that may rest on it. */
   readonly #trail: Written[][] = []

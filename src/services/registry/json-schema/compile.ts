@@ -1,4 +1,5 @@
-// Turns a JSON Schema document into its rules. A `$ref` resolves within the document or its references, and is never fetched. Pure.
+// Turns a JSON Schema document into its rules. A `$ref` resolves within the document or its references, and is never
+// fetched. Pure.
 import { isObject, type JsonObject } from '../format/json.ts'
 import { invalid } from '../format/schema.ts'
 import { counted, step } from '../format/steps.ts'

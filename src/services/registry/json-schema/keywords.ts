@@ -1,6 +1,7 @@
 // Checks that the keywords of a JSON Schema have values of the right kind. Pure.
 //
-// Like Confluent's registry it asks less than the meta-schemas: lists may be empty or repeat a value, and unused definitions are not read.
+// Like Confluent's registry it asks less than the meta-schemas: lists may be empty or repeat a value, and unused
+// definitions are not read.
 import { excerpt, isObject, type JsonObject } from '../format/json.ts'
 import { invalid } from '../format/schema.ts'
 import { LIMITS } from './rules.ts'

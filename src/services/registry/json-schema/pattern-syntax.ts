@@ -1,4 +1,5 @@
-// Parses a pattern of JSON Schema. JavaScript's own engine checks the syntax, and is given only single characters to match.
+// Parses a pattern of JSON Schema. JavaScript's own engine checks the syntax, and is given only single characters to
+// match.
 import { excerpt } from '../format/json.ts'
 import { invalid } from '../format/schema.ts'
 

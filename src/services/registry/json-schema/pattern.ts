@@ -1,6 +1,8 @@
-// Matches the patterns of JSON Schema in time linear in the text. They have JavaScript's syntax and often look ahead, which RE2 cannot.
+// Matches the patterns of JSON Schema in time linear in the text. They have JavaScript's syntax and often look ahead,
+// which RE2 cannot.
 //
-// All states of the automaton advance together. A lookaround is a pass of its own, which gives its verdict for every position at once.
+// All states of the automaton advance together. A lookaround is a pass of its own, which gives its verdict for every
+// position at once.
 import { excerpt } from '../format/json.ts'
 import { once } from '../format/libraries.ts'
 import { invalid } from '../format/schema.ts'

@@ -30,7 +30,9 @@ export interface Members {
   readonly others: Rules
 }
 
-/** It marks rules whose schema has a `default`. That asserts nothing, so it is a symbol, which comparisons pass over. */
+/**
+ * It marks rules whose schema has a `default`. That asserts nothing, so it is a symbol, which comparisons pass over.
+ */
 export const HAS_DEFAULT = Symbol('default')
 
 /** Invariant: each member asserts something by itself, so rules without some of their members allow more. */
@@ -54,7 +56,10 @@ export interface Rules {
   oneOf?: readonly Rules[]
   not?: Rules
   condition?: { readonly test: Rules; readonly met: Rules; readonly unmet: Rules }
-  /** An assertion that is not evaluated here. It is compatible only while what it depends on stays the same, and `beside` declares no less. */
+  /**
+   * An assertion that is not evaluated here. It is compatible only while what it depends on stays the same, and
+   * `beside` declares no less.
+   */
   opaque?: { readonly keyword: string; readonly dependsOn: unknown; readonly beside?: Rules }
 }
 

@@ -1,4 +1,5 @@
-// Compares `unevaluatedProperties` and `unevaluatedItems` beside other schemas, which decide what counts as evaluated. Pure.
+// Compares `unevaluatedProperties` and `unevaluatedItems` beside other schemas, which decide what counts as evaluated.
+// Pure.
 import { counted } from '../format/steps.ts'
 import { ANYTHING, type Rules } from './rules.ts'
 

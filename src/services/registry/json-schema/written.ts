@@ -34,7 +34,8 @@ export class Written {
     const [shortest] = this.all.flatMap(({ values }) => values ?? []).sort((a, b) => a.size - b.size)
     const listed = isFew ? [null, true, false] : shortest?.values()
     if (listed === undefined) return null
-    // `all` has the members of each `allOf` and the branch of each decided union, so those are not gone through for every value.
+    // `all` has the members of each `allOf` and the branch of each decided union, so those are not gone through for
+    // every value.
     const isOpen = ([key, value]: [string, unknown]) => key !== 'allOf' && !this.#decided.includes(value)
     const open: Rules[] = this.all.map((rules) => Object.fromEntries(Object.entries(rules).filter(isOpen)))
     step(3 * open.length)

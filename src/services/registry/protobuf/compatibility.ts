@@ -1,4 +1,5 @@
-// Decides whether one Protobuf schema reads the data of another. Fields are matched by number, so their names may change. Pure.
+// Decides whether one Protobuf schema reads the data of another. Fields are matched by number, so their names may
+// change. Pure.
 import { groupBy } from '../../../base/lib/group-by.ts'
 import type { Problem } from '../format/schema.ts'
 import { step } from '../format/steps.ts'
@@ -24,7 +25,8 @@ export function* protobufProblems(reader: LinkedFile, writer: LinkedFile): Gener
     const cause = `the reader's is '${reader.file.package}', and the writer's '${writer.file.package}'`
     return yield { path: 'package', rule: 'PACKAGE_CHANGED', cause, remedy: 'keep the package, or use a new subject' }
   }
-  // The map grows while it is read, by the imported messages that both sides use. It has the reader's and the writer's name of each.
+  // The map grows while it is read, by the imported messages that both sides use. It has the reader's and the writer's
+  // name of each.
   const pairs = new Map<string, [string, string]>()
   const compareLater = (...names: [string, string]) => pairs.set(names.join(' '), names)
   for (const { name, message } of messagesOf(writer.file)) if (!message.options?.mapEntry) compareLater(name, name)
@@ -63,7 +65,8 @@ export function* protobufProblems(reader: LinkedFile, writer: LinkedFile): Gener
   function* ofField(read: Field, written: Field, path: string): Generator<Problem> {
     const cause = `field ${read.number} is ${typeOf(read)} for the reader, and ${typeOf(written)} for the writer`
     const group = groupOf(written)
-    const [one, other] = [reader.types.get(read.typeName), writer.types.get(written.typeName)] as Message[]
+    const one = reader.types.get(read.typeName) as Message | undefined
+    const other = writer.types.get(written.typeName) as Message | undefined
     if (group === undefined) {
       if (one?.options?.mapEntry && other?.options?.mapEntry) yield* ofMessage(one, other, path)
       else if (read.type !== written.type || !isSameName(read.typeName, written.typeName))

@@ -1,5 +1,6 @@
-// Describes a linked file without what registries and serializers print differently: how maps, options and reserved numbers are
-// written, and where oneofs, nested types and extensions stand. Messages keep their order, since records name them by it. Pure.
+// Describes a linked file without what registries and serializers print differently: how maps, options and reserved
+// numbers are written, and where oneofs, nested types and extensions stand. Messages keep their order, since records
+// name them by it. Pure.
 import { counted } from '../format/steps.ts'
 import { type Element, type Enum, type Field, isSet, type Message, type Option, oneofOf, Type } from './descriptors.ts'
 import type { LinkedFile } from './linked-file.ts'

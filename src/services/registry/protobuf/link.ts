@@ -52,7 +52,10 @@ export function link(file: File, types: Types): UnknownType[] {
   return unknown
 }
 
-/** A file that only protoc refuses is taken, as Java and Confluent's registry take it: two enums may have a value of one name, for example. */
+/**
+ * A file that only protoc refuses is taken, as Java and Confluent's registry take it: two enums may have a value of one
+ * name, for example.
+ */
 export function checkFile(file: File): void {
   const names = new Set<string>()
   const claim = (name: string) =>

@@ -1,4 +1,5 @@
-// A parsed file among the files that it imports. Each is loaded into the library at most once, and its importers share that. Pure.
+// A parsed file among the files that it imports. Each is loaded into the library at most once, and its importers share
+// that. Pure.
 import type { DescFile, FileRegistry } from '@bufbuild/protobuf'
 import { once, protobuf, wellKnown } from '../format/libraries.ts'
 import { orInvalid } from '../format/schema.ts'
@@ -10,7 +11,9 @@ import { Parser } from './parse.ts'
 
 export class LinkedFile {
   readonly file: File
-  /** The files that this one reaches, directly or not, with their paths. Of two types with one name, the later counts. */
+  /**
+   * The files that this one reaches, directly or not, with their paths. Of two types with one name, the later counts.
+   */
   readonly imported = new Map<LinkedFile, string>()
   readonly unknownTypes: readonly UnknownType[] = []
   /** The paths of the built-in files whose types are used without an import. */
@@ -19,7 +22,9 @@ export class LinkedFile {
   #types: Types
   #loaded: DescFile | undefined
 
-  /** As in Confluent's registry, a file sees all its references and the built-in types, and an import may lead nowhere. */
+  /**
+   * As in Confluent's registry, a file sees all its references and the built-in types, and an import may lead nowhere.
+   */
   constructor(file: File, references: readonly (readonly [string, LinkedFile])[], loaded?: DescFile) {
     this.file = file
     this.#loaded = loaded
@@ -53,7 +58,8 @@ export class LinkedFile {
 
   /** Throws a `SchemaError` for a file with an unknown type, or with names that only a parser takes. */
   registry(): FileRegistry {
-    // The library follows every path to an import, so it gets each file once, under a number and without its own imports.
+    // The library follows every path to an import, so it gets each file once, under a number and without its own
+    // imports.
     const files = Array.from(this.imported.keys(), (each, i): DescFile => {
       each.#loaded ??= each.registry().getFile(each.file.name)!
       return { ...each.#loaded, proto: altered(each.file, { name: `${i}` }), dependencies: [] }

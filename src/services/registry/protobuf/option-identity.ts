@@ -1,4 +1,5 @@
-// Gives options one spelling without knowing their types: `(a).b = 1, (a).b = 2` is the same as `(a) = { b: [1, 2] }`. Pure.
+// Gives options one spelling without knowing their types: `(a).b = 1, (a).b = 2` is the same as `(a) = { b: [1, 2] }`.
+// Pure.
 import { counted } from '../format/steps.ts'
 import type { Option } from './descriptors.ts'
 import { decimal, Tokens } from './tokens.ts'

@@ -11,7 +11,10 @@ type ByElement = ReadonlyMap<Element, WrittenOptions>
 
 const OPTION_STEPS = 50
 
-/** Sets options in the descriptor, and returns the rest: those that the registry does not define, or whose value does not fit. */
+/**
+ * Sets options in the descriptor, and returns the rest: those that the registry does not define, or whose value does
+ * not fit.
+ */
 export function setOptions(options: ByElement, packageScope: string, registry?: Registry): ByElement {
   const rest = new Map<Element, WrittenOptions>()
   for (const [element, { scope, list }] of options) {

@@ -1,4 +1,5 @@
-// Parses a .proto file into a FileDescriptorProto, in protoc's order. Type names and options stay as they are written. Pure.
+// Parses a .proto file into a FileDescriptorProto, in protoc's order. Type names and options stay as they are written.
+// Pure.
 import { protobuf, wellKnown } from '../format/libraries.ts'
 import { counted, step } from '../format/steps.ts'
 import {

@@ -1,7 +1,8 @@
 // A record names its message by positions, and clients disagree on whether the entry of a map has one. Pure.
 //
-// A descriptor has every entry as a nested message. Java counts the `message` blocks of the text, so it counts only an entry that is
-// written out. Invariant: an entry that comes before a nested message is served as it was sent, written out or as `map<…>`.
+// A descriptor has every entry as a nested message. Java counts the `message` blocks of the text, so it counts only an
+// entry that is written out. Invariant: an entry that comes before a nested message is served as it was sent, written
+// out or as `map<…>`.
 import { type File, type Message, messagesOf } from './descriptors.ts'
 
 export function isEntry(message: Message): boolean {

@@ -1,6 +1,7 @@
 // Prints a FileDescriptorProto as a .proto file. Pure.
 //
-// Invariant: parsing the text gives the nested messages in the same order, map entries included, since records name them by position.
+// Invariant: parsing the text gives the nested messages in the same order, map entries included, since records name
+// them by position.
 
 import { groupBy } from '../../../base/lib/group-by.ts'
 import { counted } from '../format/steps.ts'

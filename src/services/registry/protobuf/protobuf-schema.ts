@@ -23,7 +23,10 @@ export class ProtobufSchema implements Schema {
   readonly #linked: LinkedFile
   readonly #isFromDescriptor: boolean
   readonly #writtenOut: ReadonlySet<Message>
-  /** Sets the custom options in the descriptor, and returns all of an element. Those that no import defines stay as they were written. */
+  /**
+   * Sets the custom options in the descriptor, and returns all of an element. Those that no import defines stay as they
+   * were written.
+   */
   readonly #options: () => (element: Element) => Option[]
   readonly #records: () => ProtobufRecords
 
@@ -38,7 +41,8 @@ export class ProtobufSchema implements Schema {
     const leading = leadingEntries(file)
     this.#writtenOut = new Set(leading.filter((each) => !impliedEntries.has(each)))
     const printed = once(() => reprinted(source))
-    // Confluent's registry prints fields before nested messages, whatever their order was, and serves their entries last.
+    // Confluent's registry prints fields before nested messages, whatever their order was, and serves their entries
+    // last.
     const isForeign = origin === 'stored' && leading.length > this.#writtenOut.size && printed() !== source
     if (isForeign)
       for (const { message } of messagesOf(file)) message.nestedType = withLast(message.nestedType, impliedEntries)
@@ -115,7 +119,10 @@ export class ProtobufSchema implements Schema {
     return this.#records().encodeValue(tree, message)
   }
 
-  /** Java's serializer counts no entry if it asks to normalize. The clients that send descriptors count them all the same. */
+  /**
+   * Java's serializer counts no entry if it asks to normalize. The clients that send descriptors count them all the
+   * same.
+   */
   #skipsEntries(asksToNormalize: boolean): boolean {
     return asksToNormalize && !this.#isFromDescriptor
   }

@@ -1,4 +1,5 @@
-// Converts records between Protobuf's binary and its JSON. The binary begins with the positions of its message in the file. Pure.
+// Converts records between Protobuf's binary and its JSON. The binary begins with the positions of its message in the
+// file. Pure.
 import type { DescMessage, JsonValue, Registry } from '@bufbuild/protobuf'
 import { parseJson } from '../format/json.ts'
 import { losslessJson, protobuf } from '../format/libraries.ts'
@@ -99,7 +100,9 @@ export class ProtobufRecords {
     }
   }
 
-  /** Returns the message at these positions of the descriptor, and that among the blocks of the text if it is another. */
+  /**
+   * Returns the message at these positions of the descriptor, and that among the blocks of the text if it is another.
+   */
   #namesAt(positions: readonly number[]): string[] {
     const names = [true, false].flatMap((countsAll) => {
       let name = packageScope(this.#file)

@@ -1,4 +1,5 @@
-// Converts between a program's value and Protobuf's JSON mapping, in which long integers, bytes and NaN are strings. Pure.
+// Converts between a program's value and Protobuf's JSON mapping, in which long integers, bytes and NaN are strings.
+// Pure.
 import type { DescField, DescMessage, JsonValue } from '@bufbuild/protobuf'
 import { digitsOf, isObject } from '../format/json.ts'
 import { protobuf } from '../format/libraries.ts'

@@ -1,4 +1,5 @@
-// Finds out who sends a request, and what they may do. A subject has the ACLs of its topic, and the control thread judges them.
+// Finds out who sends a request, and what they may do. A subject has the ACLs of its topic, and the control thread
+// judges them.
 import { createHash } from 'node:crypto'
 import { hasToken } from '../../../base/http/bearer.ts'
 import { javaAddress } from '../../../base/lib/ip-address.ts'

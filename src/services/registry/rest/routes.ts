@@ -1,6 +1,7 @@
 // The routes of the REST API, and the right that each needs.
 //
-// A known id is served from memory. Every other response first reads `_schemas` to its end, so it has what any node has acknowledged.
+// A known id is served from memory. Every other response first reads `_schemas` to its end, so it has what any node has
+// acknowledged.
 import { nextTurn } from '../../../base/lib/timers.ts'
 import { Operation } from '../../../base/model/acl.ts'
 import { SCHEMA_TYPES } from '../format/schema.ts'
@@ -205,7 +206,10 @@ function latestWithMetadata(call: Call, subject: string) {
   return entityOf(call, found ?? refuse(Code.NoSchema, 'Schema not found'))
 }
 
-/** Returns the request's subject or context, or null for the default context. Refuses a subject without a setting of its own. */
+/**
+ * Returns the request's subject or context, or null for the default context. Refuses a subject without a setting of its
+ * own.
+ */
 function configured({ request, state }: Call, settings: 'configs' | 'modes', code: number): string | null {
   const subject = request.subject || null
   if (subject === null || subject === GLOBAL_CONTEXT || state[settings].has(subject) || request.flag('defaultToGlobal'))

@@ -64,7 +64,10 @@ export class Candidate {
     beginTurn()
   }
 
-  /** Returns the last version that is this schema, however it is printed. `hasShifts` can allow other positions of its messages. */
+  /**
+   * Returns the last version that is this schema, however it is printed. `hasShifts` can allow other positions of its
+   * messages.
+   */
   findIn(
     versions: readonly Version[],
     extras: Extras | null,

@@ -1,4 +1,5 @@
-// Decides deletions, and changes of configs and modes. Pure: a decision changes the state only when its records are read back.
+// Decides deletions, and changes of configs and modes. Pure: a decision changes the state only when its records are
+// read back.
 import { COMPATIBILITY_LEVELS } from '../../../base/model/compatibility.ts'
 import { nameOfContext, scopesOf, withoutContext } from './contexts.ts'
 import { Code, refuse } from './errors.ts'

@@ -1,4 +1,5 @@
-// The names of subjects in contexts. `:.team:orders` is `orders` in the context `.team`, in which an id may stand for another schema. Pure.
+// The names of subjects in contexts. `:.team:orders` is `orders` in the context `.team`, in which an id may stand for
+// another schema. Pure.
 //
 // Here a context is the prefix of its subjects: `:.team:`, and nothing for the default one.
 
@@ -30,7 +31,9 @@ export function nameOfContext(context: string): string {
   return context.slice(1, -1) || '.'
 }
 
-/** Returns the keys of the settings that apply to a subject, the strongest last. Null is the key of the default context. */
+/**
+ * Returns the keys of the settings that apply to a subject, the strongest last. Null is the key of the default context.
+ */
 export function scopesOf(subject: string | null): (string | null)[] {
   return [GLOBAL_CONTEXT, contextOf(subject ?? '') || null, subject]
 }

@@ -17,7 +17,10 @@ export function extraOf(value: unknown, name: string): object | undefined {
   return invalid(`"${name}" must be an object of at most ${EXTRAS_CHARACTERS_MAX} characters`)
 }
 
-/** A part that is not given comes from the latest version. The config's defaults lie below that, and its overrides above. */
+/**
+ * A part that is not given comes from the latest version. The config's defaults lie below that, and its overrides
+ * above.
+ */
 export function inherited(given: Extras, latest: Extras | undefined, config: Config): Extras {
   const metadata = given.metadata ?? withVersion(latest?.metadata, undefined)
   return {
@@ -32,7 +35,10 @@ export function withVersion(metadata: Extras['metadata'], version: number | unde
   return { ...metadata, properties: { ...metadata!.properties, [VERSION]: version?.toString() } }
 }
 
-/** Returns the test of whether a version has these extras. Clients differ in whether they send members that are empty or false. */
+/**
+ * Returns the test of whether a version has these extras. Clients differ in whether they send members that are empty or
+ * false.
+ */
 export function havingExtras(wanted: Extras): (stored: Version) => boolean {
   const textOf = ({ metadata, ruleSet }: Extras) =>
     JSON.stringify(withSortedKeys([pruned(withVersion(metadata, undefined)), ruleSet && (pruned(ruleSet) ?? {})]))

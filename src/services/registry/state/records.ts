@@ -1,4 +1,5 @@
-// The records of `_schemas`, in Confluent's format. Compaction compares the bytes of keys, so the order of their members matters. Pure.
+// The records of `_schemas`, in Confluent's format. Compaction compares the bytes of keys, so the order of their
+// members matters. Pure.
 import { createHash } from 'node:crypto'
 import { guidText } from '../../../base/wire/schema-id.ts'
 import { withSortedKeys } from '../format/json.ts'
@@ -74,7 +75,9 @@ export function guidOf(definition: Definition): string {
   return guidText(hash.update(extrasOf(definition)).digest('hex'))
 }
 
-/** Returns the metadata and the rules as text that does not depend on the order of members. It is empty without them. */
+/**
+ * Returns the metadata and the rules as text that does not depend on the order of members. It is empty without them.
+ */
 function extrasOf({ metadata, ruleSet }: Definition): string {
   return metadata === undefined && ruleSet === undefined ? '' : JSON.stringify(withSortedKeys([metadata, ruleSet]))
 }

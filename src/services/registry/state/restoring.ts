@@ -3,7 +3,10 @@
 import { contextOf } from './contexts.ts'
 import { HIGHEST_ID_KEY, isSameDefinition, type StoredRecord, type Version } from './records.ts'
 
-/** Schemas may have been registered after the save. Their ids are skipped, so that their records are never read under a new schema. */
+/**
+ * Schemas may have been registered after the save. Their ids are skipped, so that their records are never read under a
+ * new schema.
+ */
 const SKIPPED_IDS = 1000
 
 /** Returns what has one meaning in the saved registry and another in the present one, or null. */

@@ -1,6 +1,7 @@
 // The subjects, configs and modes that the records of `_schemas` add up to. Pure.
 //
-// Invariants: the state is the same after any compaction of the records. `highestId` never falls. No schema is parsed here.
+// Invariants: the state is the same after any compaction of the records. `highestId` never falls. No schema is parsed
+// here.
 import { isDeeperThan } from '../../../base/model/json-depth.ts'
 import { DEPTH_MAX, type Reference } from '../format/schema.ts'
 import { contextNamed, contextOf, GLOBAL_CONTEXT, qualified, withoutContext } from './contexts.ts'
@@ -61,7 +62,10 @@ export class State {
   readonly byPlainSubject = new Index(({ subject }) => (contextOf(subject) === '' ? NONE : [withoutContext(subject)]))
   /** An id may stand for another schema in each context. */
   readonly byId = new Index(({ id }) => [id])
-  /** A version is under its stored guid and under the one that `guidOf` gives, which differ if another registry has hashed its rules. */
+  /**
+   * A version is under its stored guid and under the one that `guidOf` gives, which differ if another registry has
+   * hashed its rules.
+   */
   readonly byGuid = new Index((version) => [...new Set([version.guid, guidOf(version)])])
   readonly #byReference = new Index(({ subject, references }) =>
     references.map((each) => schemaKey({ ...each, subject: qualified(each.subject, subject) })),

@@ -48,7 +48,8 @@ export class Subjects {
     const found =
       candidate.findIn(versions, offer) ??
       candidate.findIn(versions, extras) ??
-      // Confluent's registry normalizes the positions of map entries away, and its producers must go on finding their schemas.
+      // Confluent's registry normalizes the positions of map entries away, and its producers must go on finding their
+      // schemas.
       (candidate.isNormalized ? candidate.findIn(versions, extras, (shifts) => shifts === '') : undefined)
     if (found !== undefined) return found
     const shifted = candidate.findIn(versions, extras, () => true)
@@ -60,7 +61,10 @@ export class Subjects {
     )
   }
 
-  /** Returns the reasons why the schema is incompatible: with one version, or with those that a registration is checked against. */
+  /**
+   * Returns the reasons why the schema is incompatible: with one version, or with those that a registration is checked
+   * against.
+   */
   check(offer: Offer, wanted: number | null): string[] {
     const versions = live(this.#state.bySubject.of(offer.subject))
     if (versions.length === 0 && wanted !== null && wanted !== LATEST)
@@ -80,7 +84,8 @@ export class Subjects {
     const eligible = versions.filter(
       (each) => (id ?? each.id) === each.id && (version ?? each.version) === each.version,
     )
-    // A version that is just as it is offered will not do if the config adds rules, or if the offer is a change of the latest.
+    // A version that is just as it is offered will not do if the config adds rules, or if the offer is a change of the
+    // latest.
     const asOffered = offer.schema === '' || EXTRAS_CONFIGS.some((name) => config[name]) ? [] : eligible
     const verbatim = findVerbatim(offer, asOffered)
     if (verbatim !== undefined) return { records: [], result: verbatim }

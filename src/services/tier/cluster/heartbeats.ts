@@ -1,4 +1,5 @@
-// Each broker with tiered topics keeps a heartbeat in the store, so that a restore can tell a cluster that runs from one that is lost.
+// Each broker with tiered topics keeps a heartbeat in the store, so that a restore can tell a cluster that runs from
+// one that is lost.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { realClock } from '../../../base/lib/real-env.ts'
 import { damageOf, decodeDocument, encodeDocument } from '../format/documents.ts'

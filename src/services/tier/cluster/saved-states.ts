@@ -1,6 +1,7 @@
 // Keeps the states of clusters in the store, each as one gzipped document.
 //
-// Invariant: a broker writes only under the name of its own disk, so a cluster on new disks never replaces the state that it is to get.
+// Invariant: a broker writes only under the name of its own disk, so a cluster on new disks never replaces the state
+// that it is to get.
 import { promisify } from 'node:util'
 import { gunzip, gzip } from 'node:zlib'
 import { Cluster } from '../../../client/admin/cluster.ts'
@@ -34,7 +35,8 @@ export class SavedStates {
     this.#link = this.#link?.renewed(route) ?? new NodeLink(route, { clientId: 'millrace-state' })
     const state = await readState(await Cluster.through(this.#link, NO_TIMEOUT), this.#last?.schemas)
     const last = this.#last ?? (await this.#read(name).catch((error) => damageOf(error) && null))
-    // Schemas go back when their topic is deleted, or the disk comes from a backup. Records in the store may still need them.
+    // Schemas go back when their topic is deleted, or the disk comes from a backup. Records in the store may still need
+    // them.
     if (
       last?.schemas &&
       (last.schemas.topicId !== state.schemas?.topicId || last.schemas.endOffset > state.schemas.endOffset)
@@ -78,7 +80,10 @@ export function encodeState(state: ClusterState): Buffer {
   return bytes
 }
 
-/** Returns the newest state of each cluster, from a list that begins with the newest. States are of one cluster if they share a topic id. */
+/**
+ * Returns the newest state of each cluster, from a list that begins with the newest. States are of one cluster if they
+ * share a topic id.
+ */
 export function newestOfEach(states: readonly NamedState[]): NamedState[] {
   const seen = new Set<string>()
   return states.filter(({ topicIds }) => {

@@ -1,4 +1,5 @@
-// The headers of a cached chunk's batches, as rows of numbers, so that a shard finds a batch without reading the file. Pure.
+// The headers of a cached chunk's batches, as rows of numbers, so that a shard finds a batch without reading the file.
+// Pure.
 import {
   BATCH_HEADER_BYTES,
   batchAttributes,
@@ -12,7 +13,9 @@ import { indexAfter } from './manifest.ts'
 const COLUMNS = { baseOffset: 0, endOffset: 1, position: 2, endPosition: 3, attributes: 4, producerId: 5 } as const
 const WIDTH = 6
 
-/** `bytes` has whole batches. With `firstPosition` it has only the headers of batches that lie in a file from there on. */
+/**
+ * `bytes` has whole batches. With `firstPosition` it has only the headers of batches that lie in a file from there on.
+ */
 export function batchTableOf(
   bytes: Uint8Array,
   chunkBytes: number,

@@ -14,7 +14,9 @@ import type { EpochStarts, TieredRun } from '../../../storage/log/tier-state.ts'
 
 export const SEE_CONFLICTS = 'see "A log and its tier differ" in docs/tiered-storage.md'
 
-/** A run is what a leader has uploaded of one segment, or what compaction has left of several. Its objects never change. */
+/**
+ * A run is what a leader has uploaded of one segment, or what compaction has left of several. Its objects never change.
+ */
 export interface Run extends TieredRun {
   /** `<base offset>-<leader epoch>-<random>`. The names of its objects begin with it and a dot. */
   readonly name: string
@@ -30,7 +32,10 @@ export interface TopicDescription {
   readonly partitions: number
   readonly replicationFactor: number
   readonly configs: Readonly<Record<string, string>>
-  /** The values that it takes from the broker's settings, and not from the built-in defaults. Earlier releases did not store them. */
+  /**
+   * The values that it takes from the broker's settings, and not from the built-in defaults. Earlier releases did not
+   * store them.
+   */
   readonly inherited?: Readonly<Record<string, string>>
 }
 
@@ -118,7 +123,10 @@ export function replacing(manifest: Manifest, old: readonly Run[], runs: readonl
   return { ...manifest, runs: manifest.runs.toSpliced(at, old.length, ...runs) }
 }
 
-/** Returns the batch's CRC, which is the same on all replicas. Returns null if the batch lacks the offset, or if compaction has changed it. */
+/**
+ * Returns the batch's CRC, which is the same on all replicas. Returns null if the batch lacks the offset, or if
+ * compaction has changed it.
+ */
 export function fingerprintOf(header: DataView, offset: number): number | null {
   const first = batchBaseOffset(header, 0)
   const last = batchLastOffset(header, 0)

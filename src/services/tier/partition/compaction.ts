@@ -1,7 +1,8 @@
-// Compacts the runs of a partition, from the oldest on, with the rules of the local cleaner. One manifest write swaps each group.
-// Uploads go on meanwhile, because only that write takes a turn.
+// Compacts the runs of a partition, from the oldest on, with the rules of the local cleaner. One manifest write swaps
+// each group. Uploads go on meanwhile, because only that write takes a turn.
 //
-// Only this pass removes the tombstones and markers of a tiered topic: the local cleaner cannot see the older values in the tier.
+// Only this pass removes the tombstones and markers of a tiered topic: the local cleaner cannot see the older values in
+// the tier.
 
 import {
   batchBaseOffset,

@@ -1,5 +1,5 @@
-// Marks damaged runs in the store itself, so that a finding outlives its node. Any reader may mark a run. The partition's leader reports it,
-// and removes the mark when the run is intact again, or gone.
+// Marks damaged runs in the store itself, so that a finding outlives its node. Any reader may mark a run. The
+// partition's leader reports it, and removes the mark when the run is intact again, or gone.
 
 import type { Damaged } from '../format/documents.ts'
 import { CLUSTER_FOLDER, type Store } from '../stores/store.ts'

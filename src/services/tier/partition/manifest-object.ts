@@ -117,7 +117,10 @@ export class ManifestObject {
     })
   }
 
-  /** Like `read`, for a writer. A manifest is written before any run, so runs without one are all that is left of a history. */
+  /**
+   * Like `read`, for a writer. A manifest is written before any run, so runs without one are all that is left of a
+   * history.
+   */
   async readOrRequireEmpty(): Promise<Revision | null> {
     const revision = await this.read()
     if (revision === null && (await this.list()).some(({ logs }) => logs.length > 0))

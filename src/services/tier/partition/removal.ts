@@ -1,4 +1,5 @@
-// Ends the tier of a deleted topic's partition. The emptied manifest stays, and fences leaders that have not heard of the deletion.
+// Ends the tier of a deleted topic's partition. The emptied manifest stays, and fences leaders that have not heard of
+// the deletion.
 import { type Manifest, startingAt } from '../format/manifest.ts'
 import type { ManifestObject, Revision } from './manifest-object.ts'
 
@@ -6,8 +7,8 @@ import type { ManifestObject, Revision } from './manifest-object.ts'
 export const REMOVED_EPOCH = 2 ** 31
 
 /**
- * Marks the manifest as deleted, and with `isDue` removes its objects. `deleted` stands in for a missing manifest. Resolves to true if
- * nothing was left to do, which is also so for the manifest of another owner.
+ * Marks the manifest as deleted, and with `isDue` removes its objects. `deleted` stands in for a missing manifest.
+ * Resolves to true if nothing was left to do, which is also so for the manifest of another owner.
  */
 export async function removePartition(object: ManifestObject, deleted: Manifest, isDue: boolean): Promise<boolean> {
   const before = await object.readOrRequireEmpty()

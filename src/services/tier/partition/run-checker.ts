@@ -40,7 +40,9 @@ export class RunChecker {
     }
   }
 
-  /** Resolves to the offset after the last batch of a run that may have no index, or to Infinity if that cannot be read. */
+  /**
+   * Resolves to the offset after the last batch of a run that may have no index, or to Infinity if that cannot be read.
+   */
   async endOf({ logs, baseOffset }: Named): Promise<number> {
     const found = await this.#object.store.get(logs.at(-1)!)
     if (found === null) return baseOffset

@@ -128,7 +128,10 @@ export class RunReader {
     return null
   }
 
-  /** The record with a run's largest timestamp may be deleted or compacted, so the search halves the range of times until it hits one. */
+  /**
+   * The record with a run's largest timestamp may be deleted or compacted, so the search halves the range of times
+   * until it hits one.
+   */
   async findLargest(runs: readonly Run[], from: number): Promise<TimedOffset | null> {
     let best: TimedOffset | null = null
     let high = runs.reduce((largest, run) => Math.max(largest, run.largestTimestamp), -1)

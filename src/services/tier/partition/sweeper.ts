@@ -1,6 +1,7 @@
 // Removes the objects that a partition's manifest does not list, as far as it can account for them.
 //
-// Invariant: objects are removed only after a manifest write of this leader has succeeded, and only if one of these holds:
+// Invariant: objects are removed only after a manifest write of this leader has succeeded, and only if one of these
+// holds:
 //   - they have no records;
 //   - this leader has dropped their run from the manifest, or has failed to add it;
 //   - each of their offsets lies before the start, or in a listed run that was just read and found intact.
@@ -53,7 +54,10 @@ export class Sweeper {
     this.isDue ||= this.#discarded.size > 0
   }
 
-  /** A log that goes on at `offset` will have other records than the unlisted runs beyond it, so the returned manifest keeps those. */
+  /**
+   * A log that goes on at `offset` will have other records than the unlisted runs beyond it, so the returned manifest
+   * keeps those.
+   */
   async keepingBeyond(manifest: Manifest, offset: number): Promise<Manifest> {
     const kept = [...(manifest.kept ?? [])]
     for (const named of await this.#unlisted(manifest))

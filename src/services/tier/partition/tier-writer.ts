@@ -64,7 +64,9 @@ export class TierWriter {
     })
   }
 
-  /** Removes the records from `offset` on, which a mirror is about to truncate. The disk may have evicted some of them. */
+  /**
+   * Removes the records from `offset` on, which a mirror is about to truncate. The disk may have evicted some of them.
+   */
   discard(leader: Leader, offset: number): Promise<Manifest> {
     return this.change({ ...leader, localStartOffset: Math.min(leader.localStartOffset, offset) }, async (manifest) =>
       manifest.endOffset <= offset
@@ -100,7 +102,10 @@ export class TierWriter {
     })
   }
 
-  /** Uploads the offsets of adjacent runs again. The log on disk is compacted less than the tier, so they count as dirty. */
+  /**
+   * Uploads the offsets of adjacent runs again. The log on disk is compacted less than the tier, so they count as
+   * dirty.
+   */
   replace<Upload extends Span>(
     leader: Leader,
     old: readonly Run[],

@@ -22,7 +22,10 @@ export function lossesOf({ baseOffset, endOffset, listed, scan }: Piece): Loss[]
     .filter(({ from, to }) => from < to)
 }
 
-/** Returns adjacent pieces from the manifest's start up to `requiredEnd`, and beyond it for as long as nothing is missing. */
+/**
+ * Returns adjacent pieces from the manifest's start up to `requiredEnd`, and beyond it for as long as nothing is
+ * missing.
+ */
 export function choosePieces(
   manifest: Manifest,
   candidates: readonly Piece[],

@@ -1,6 +1,7 @@
 // Carries out the plan of a survey: in the partition's own folder, or as a copy in another.
 //
-// Invariant: it removes and replaces no object but the manifest. What is left of a damaged run goes into a new one, and the old one is kept.
+// Invariant: it removes and replaces no object but the manifest. What is left of a damaged run goes into a new one, and
+// the old one is kept.
 import { forEachLimited } from '../../../base/lib/limited.ts'
 import { realClock } from '../../../base/lib/real-env.ts'
 import {
@@ -57,7 +58,10 @@ export function keepingAll(manifest: Manifest, objects: readonly Named[]): Manif
   }
 }
 
-/** Returns the manifest that the repair will write. A run that it has yet to write has the size and the dates of the damaged one. */
+/**
+ * Returns the manifest that the repair will write. A run that it has yet to write has the size and the dates of the
+ * damaged one.
+ */
 export function planned({ manifest, pieces, objects, needsRepair }: Survey): Manifest {
   const leaderEpoch = objects.reduce((last, each) => Math.max(last, each.leaderEpoch), manifest.leaderEpoch)
   if (!needsRepair) return { ...manifest, leaderEpoch }

@@ -52,7 +52,9 @@ export async function scanRun(named: Named, source: Source): Promise<Scan> {
   const epochs = [] as [number, number][]
   const losses = [] as Loss[]
   const hidden = [...(index?.aborted ?? [])]
-  /** Without the index only markers tell an outcome. This has the first offset of each open transaction, by producer. */
+  /**
+   * Without the index only markers tell an outcome. This has the first offset of each open transaction, by producer.
+   */
   const open = new Map<number, number>()
   let next = named.baseOffset
   let damage = indexDamage

@@ -80,7 +80,8 @@ export async function surveyPartition(options: SurveyOptions): Promise<Survey> {
     })),
     ...others.map((scan) => ({ baseOffset: scan.baseOffset, endOffset: scan.endOffset, scan })),
   ]
-  // A run without its index may be an upload that never ended, and one from before the last records' epoch is of a log that was lost.
+  // A run without its index may be an upload that never ended, and one from before the last records' epoch is of a log
+  // that was lost.
   const lastEpoch = [manifest, ...others].reduce((last, { epochs }) => Math.max(last, epochs.at(-1)?.[0] ?? 0), 0)
   const ends = others.flatMap(({ index, endOffset, leaderEpoch }) =>
     isGrowing || index === null || leaderEpoch < lastEpoch ? [] : endOffset,

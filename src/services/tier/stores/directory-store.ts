@@ -1,4 +1,5 @@
-// A store in a directory, which several nodes may share. A put is fsynced with its name, and a conditional one holds a file lock.
+// A store in a directory, which several nodes may share. A put is fsynced with its name, and a conditional one holds a
+// file lock.
 
 import { createHash, randomUUID } from 'node:crypto'
 import { dirname } from 'node:path'

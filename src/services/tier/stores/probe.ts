@@ -1,6 +1,7 @@
 // Checks that a store's conditional writes can fence.
 //
-// A race shows a flaw only some of the time. So a store that was caught once stays refused, by a note in the store itself.
+// A race shows a flaw only some of the time. So a store that was caught once stays refused, by a note in the store
+// itself.
 import { randomUUID } from 'node:crypto'
 import { CLUSTER_FOLDER, type Store } from './store.ts'
 
@@ -21,7 +22,10 @@ export function probeKey(id: string): string {
   return `${CLUSTER_FOLDER}probe-${id}`
 }
 
-/** Rejects with a `StoreRefused` if the store ignores a condition, or lets several writers win. Any other error may pass. */
+/**
+ * Rejects with a `StoreRefused` if the store ignores a condition, or lets several writers win. Any other error may
+ * pass.
+ */
 export async function probeConditions(store: Store, name: string): Promise<void> {
   if ((await store.get(REFUSED)) !== null) throw new StoreRefused(name)
   const key = probeKey(randomUUID())

@@ -1,4 +1,5 @@
-// Signs and sends requests to a bucket, and retries those that may succeed the next time. No error has a key or a signature.
+// Signs and sends requests to a bucket, and retries those that may succeed the next time. No error has a key or a
+// signature.
 import { randomInt } from 'node:crypto'
 import { once } from 'node:events'
 import type { Agent, IncomingMessage } from 'node:http'

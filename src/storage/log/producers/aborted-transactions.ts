@@ -1,5 +1,5 @@
-// Kafka's `.txnindex` beside a segment: the aborted transactions whose markers are in the segment, in the order of the markers,
-// big-endian, 34 bytes each. A segment without any has no such file.
+// Kafka's `.txnindex` beside a segment: the aborted transactions whose markers are in the segment, in the order of the
+// markers, big-endian, 34 bytes each. A segment without any has no such file.
 //
 //   0  i16  version     2  i64  producer id     10  i64  first offset     18  i64  last offset, the marker's
 //                                               26  i64  last stable offset after it

@@ -1,12 +1,15 @@
-// Tracks the epoch and the last batches of each idempotent producer of a partition, to recognise a retry and to reject a gap in the
-// sequence (KIP-98, KIP-360).
+// Tracks the epoch and the last batches of each idempotent producer of a partition, to recognise a retry and to reject
+// a gap in the sequence (KIP-98, KIP-360).
 //
-// Pure. Owner: the shard of the partition. Call `check` before an append, and `record` after it and on replay. The state at an earlier
-// offset is this one without the later batches.
+// Pure. Owner: the shard of the partition. Call `check` before an append, and `record` after it and on replay. The
+// state at an earlier offset is this one without the later batches.
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { Transactions } from './transactions.ts'
 
-/** A producer has at most this many batches in flight. Apache Kafka recognises a retry of any of them, and so does `check`. */
+/**
+ * A producer has at most this many batches in flight. Apache Kafka recognises a retry of any of them, and so does
+ * `check`.
+ */
 const BATCHES_RECOGNISED = 5
 /** A truncation may remove all batches that were in flight. The one before them then gives the next sequence. */
 const BATCHES_REMEMBERED = BATCHES_RECOGNISED + 1
@@ -38,7 +41,10 @@ interface Producer {
   lastTimestamp: number
   /** Oldest first. */
   batches: ProducerBatch[]
-  /** The epoch began with a marker, so its first sequence must be 0. Otherwise a producer without batches may send any sequence. */
+  /**
+   * The epoch began with a marker, so its first sequence must be 0. Otherwise a producer without batches may send any
+   * sequence.
+   */
   beganWithMarker: boolean
   /** Two producers use this id: see server/shard/produce/site-sequences.ts. Only the leader's memory has this. */
   isShared?: boolean
@@ -143,8 +149,8 @@ export class ProducerState {
   }
 
   /**
-   * Records a transaction marker. A new epoch restarts the sequences. The producer may be unknown here. A replay may bring markers of
-   * epochs that are fenced already: see `asOf`.
+   * Records a transaction marker. A new epoch restarts the sequences. The producer may be unknown here. A replay may
+   * bring markers of epochs that are fenced already: see `asOf`.
    */
   recordMarker(producerId: number, epoch: number, nowMs: number): void {
     const producer = this.#producers.get(producerId)
@@ -177,7 +183,10 @@ export class ProducerState {
     }
   }
 
-  /** Copies the batches before `offset` from `other`, a state of the same log. A snapshot has only each producer's newest batch. */
+  /**
+   * Copies the batches before `offset` from `other`, a state of the same log. A snapshot has only each producer's
+   * newest batch.
+   */
   recall(other: ProducerState, offset: number): void {
     for (const { producerId, epoch, batches } of other.asOf(offset)) {
       const producer = this.#producers.get(producerId)
@@ -185,7 +194,10 @@ export class ProducerState {
     }
   }
 
-  /** Whether this state has each producer's last batch before `offset`. A producer's very first batch has no predecessor. */
+  /**
+   * Whether this state has each producer's last batch before `offset`. A producer's very first batch has no
+   * predecessor.
+   */
   reachesBefore(offset: number): boolean {
     for (const { epoch, batches } of this.#producers.values()) {
       const oldest = batches[0]
@@ -210,8 +222,8 @@ export class ProducerState {
   }
 
   /**
-   * Copies the state without the batches from `endOffset` on. A producer that is left with none keeps its epoch, because older epochs stay
-   * fenced whatever is lost.
+   * Copies the state without the batches from `endOffset` on. A producer that is left with none keeps its epoch,
+   * because older epochs stay fenced whatever is lost.
    */
   *asOf(
     endOffset: number,

@@ -41,7 +41,10 @@ export interface RequestedMarker {
   readonly coordinatorEpoch: number
   /** From version 2 on, each transaction has its own producer epoch, and its marker has the next one (KIP-890). */
   readonly transactionVersion: number
-  /** The highest epoch that a coordinator can have had. A marker with a higher one would fence the real coordinators for ever. */
+  /**
+   * The highest epoch that a coordinator can have had. A marker with a higher one would fence the real coordinators for
+   * ever.
+   */
   readonly coordinatorEpochMax: number
 }
 
@@ -54,12 +57,18 @@ export interface KnownProducers {
   } | null
 }
 
-/** Returns the producer's last epoch here, or -1. Coordinators' records have no sequences, so only `transactions` knows them. */
+/**
+ * Returns the producer's last epoch here, or -1. Coordinators' records have no sequences, so only `transactions` knows
+ * them.
+ */
 export function lastEpochOf({ producers, transactions }: KnownProducers, producerId: number): number {
   return Math.max(producers?.epochOf(producerId) ?? -1, transactions?.producer(producerId)?.epoch ?? -1)
 }
 
-/** Returns the error that rejects the marker, or ErrorCode.None. A marker without an open transaction is valid: it may be a retry. */
+/**
+ * Returns the error that rejects the marker, or ErrorCode.None. A marker without an open transaction is valid: it may
+ * be a retry.
+ */
 export function validateMarker(
   known: KnownProducers,
   { producerId, producerEpoch, coordinatorEpoch, transactionVersion, coordinatorEpochMax }: RequestedMarker,

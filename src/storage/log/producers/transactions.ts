@@ -1,8 +1,9 @@
-// Tracks the transactions of one partition from its batches in log order: which are open, which were aborted, and where the last stable
-// offset is.
+// Tracks the transactions of one partition from its batches in log order: which are open, which were aborted, and where
+// the last stable offset is.
 //
-// Pure. Owner: the shard of the partition. A marker is settled once it is below the high watermark and in a segment. Until then consumers
-// and checkpoints must see its transaction as open, so the producer's state before the marker is kept.
+// Pure. Owner: the shard of the partition. A marker is settled once it is below the high watermark and in a segment.
+// Until then consumers and checkpoints must see its transaction as open, so the producer's state before the marker is
+// kept.
 //
 // Invariants: `#open` is in the order of first offsets, and `#markers` in the order of the log.
 import {
@@ -81,7 +82,10 @@ export class Transactions {
     return null
   }
 
-  /** Returns the first offset of the oldest transaction that has no marker below `highWatermark`; Infinity if there is none. */
+  /**
+   * Returns the first offset of the oldest transaction that has no marker below `highWatermark`; Infinity if there is
+   * none.
+   */
   firstUnstableOffset(highWatermark: number): number {
     let first = this.#firstOpenOffset()
     for (let i = this.#markers.length - 1; i >= 0 && this.#markers[i]!.offset >= highWatermark; i--) {

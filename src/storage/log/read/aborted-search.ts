@@ -1,5 +1,5 @@
-// Finds the aborted transactions that a read_committed fetch must list. If there are more than fit one response, the fetch ends where the
-// list is still complete.
+// Finds the aborted transactions that a read_committed fetch must list. If there are more than fit one response, the
+// fetch ends where the list is still complete.
 //
 // Owner: the shard. One object serves all fetches; its results are valid until the next search.
 import type { Disk } from '../../../base/lib/env.ts'

@@ -10,7 +10,10 @@ export interface BatchVisitor {
   onBatch(bytes: Uint8Array, view: DataView, at: number): boolean
 }
 
-/** Visits the file's batches from `start` on, while lengths are valid and the visitor accepts. Resolves to the end of the last accepted. */
+/**
+ * Visits the file's batches from `start` on, while lengths are valid and the visitor accepts. Resolves to the end of
+ * the last accepted.
+ */
 export async function forEachBatch(
   file: Pick<DiskFile, 'read'>,
   start: number,

@@ -1,5 +1,5 @@
-// Finds where a fetch must stop for its isolation (Kafka's FetchIsolation), as an offset and as a position in a segment's file. `LogReader`
-// returns nothing beyond it.
+// Finds where a fetch must stop for its isolation (Kafka's FetchIsolation), as an offset and as a position in a
+// segment's file. `LogReader` returns nothing beyond it.
 
 import { LOG_END_TIMESTAMP, offsetToVerifyOf, REPLICA_SYNCED } from '../../../base/model/offset-marks.ts'
 import type { GrowthWatchers } from '../growth-watchers.ts'
@@ -41,12 +41,17 @@ export function awaitsSync({ highWatermark, endOffset, isClosed, partition }: Pa
   return highWatermark < endOffset && partition.isAlone && partition.isLeader && !isClosed
 }
 
-/** A new leader's high watermark may lag the previous leader's until it reaches the start of the new epoch (KIP-207). */
+/**
+ * A new leader's high watermark may lag the previous leader's until it reaches the start of the new epoch (KIP-207).
+ */
 export function isHighWatermarkStale({ highWatermark, leaderEpochs }: PartitionLog): boolean {
   return highWatermark < leaderEpochs.latestStartOffset
 }
 
-/** Returns the watchers that wake when the reader's limit moves. A follower that waited for the high watermark would wait for itself. */
+/**
+ * Returns the watchers that wake when the reader's limit moves. A follower that waited for the high watermark would
+ * wait for itself.
+ */
 export function watchersOf(log: PartitionLog, kind: FetchIsolation): GrowthWatchers {
   if (kind === LOG_END_PROMPT) return log.waits.promptFollowers
   return kind === LOG_END ? log.waits.followers : log.waits.consumers
@@ -71,8 +76,8 @@ export function positionOf({ writes }: PartitionLog, segment: Segment, offset: n
 }
 
 /**
- * Whether a follower serves this ListOffsets request too: to show an operator its lag, to fsync for a coordinator, or to
- * check bytes for a reader.
+ * Whether a follower serves this ListOffsets request too: to show an operator its lag, to fsync for a coordinator, or
+ * to check bytes for a reader.
  */
 export function isServedByFollowers(timestamp: number, isolation: FetchIsolation): boolean {
   if (offsetToVerifyOf(timestamp) >= 0) return true

@@ -1,5 +1,5 @@
-// Rebuilds a log's producer state at an offset as Apache Kafka does: from the newest snapshot at or below it, and the batches since. A
-// truncation needs this, because it may remove all the batches that memory has of a producer.
+// Rebuilds a log's producer state at an offset as Apache Kafka does: from the newest snapshot at or below it, and the
+// batches since. A truncation needs this, because it may remove all the batches that memory has of a producer.
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
 import { type Disk, DiskError } from '../../../base/lib/env.ts'
 import { batchBaseOffset } from '../../../base/wire/record-batch.ts'

@@ -1,5 +1,5 @@
-// Finds the bytes for a fetch response: in memory near the log end, otherwise in a segment file. It parses no records. In a file it reads
-// only batch headers, to find the batch that holds the offset.
+// Finds the bytes for a fetch response: in memory near the log end, otherwise in a segment file. It parses no records.
+// In a file it reads only batch headers, to find the batch that holds the offset.
 //
 // Owner: the shard of the partition. Results are slice tables (base/memory/slices.ts), whose holds pass to the caller.
 import type { Disk, DiskFile } from '../../../base/lib/env.ts'
@@ -59,8 +59,8 @@ export class LogReader {
   }
 
   /**
-   * Fills a table with whole batches, from the one that holds `offset` up to the reader's limit and `bytesMax`. The first batch is included
-   * whatever its size (KIP-74). Returns false if the arena has no block for the table.
+   * Fills a table with whole batches, from the one that holds `offset` up to the reader's limit and `bytesMax`. The
+   * first batch is included whatever its size (KIP-74). Returns false if the arena has no block for the table.
    */
   readMemory(log: PartitionLog, offset: number, bytesMax: number, kind: FetchIsolation | StableRead): boolean {
     const tail = log.tail!
@@ -81,8 +81,9 @@ export class LogReader {
   }
 
   /**
-   * As `readMemory`, from a segment file, if that needs no I/O: the file is open, and the index or a recent write has the position of
-   * `offset`. That is usual for a consumer that continues where its last response ended. Returns false if it needs `readFile`.
+   * As `readMemory`, from a segment file, if that needs no I/O: the file is open, and the index or a recent write has
+   * the position of `offset`. That is usual for a consumer that continues where its last response ended. Returns false
+   * if it needs `readFile`.
    */
   readOpenFile(log: PartitionLog, offset: number, bytesMax: number, kind: FetchIsolation | StableRead): boolean {
     const segment = log.segmentOf(offset)
@@ -105,9 +106,9 @@ export class LogReader {
   }
 
   /**
-   * As `readMemory`, from a segment file; the response ends on a batch boundary that the index knows. `onTable` is called while the table
-   * is the open one. Also resolves to false if the log was closed meanwhile, or if slow readers hold too many files. Rejects with an
-   * UnreadableOffsetError if the batch at `offset` is damaged.
+   * As `readMemory`, from a segment file; the response ends on a batch boundary that the index knows. `onTable` is
+   * called while the table is the open one. Also resolves to false if the log was closed meanwhile, or if slow readers
+   * hold too many files. Rejects with an UnreadableOffsetError if the batch at `offset` is damaged.
    */
   async readFile(
     log: PartitionLog,

@@ -16,7 +16,9 @@ export interface TimedOffset {
   timestamp: number
 }
 
-/** A search for the first record of `batch` whose timestamp is at least `timestamp`, and whose offset at least `from`. */
+/**
+ * A search for the first record of `batch` whose timestamp is at least `timestamp`, and whose offset at least `from`.
+ */
 export interface RecordSearch {
   readonly batch: Uint8Array
   readonly timestamp: number

@@ -1,8 +1,8 @@
 // Recovers the batches that only a log's segments have, by validating them one by one.
 //
-// Used at startup only. A journaled log must be intact up to its last reference, and is walked up to its last intent. For a direct log, or one without a
-// checkpoint row, nothing says where it ends. It is truncated at the first batch that is torn, or does not begin where the previous one
-// ended. The remainder is fsynced before it is served.
+// Used at startup only. A journaled log must be intact up to its last reference, and is walked up to its last intent.
+// For a direct log, or one without a checkpoint row, nothing says where it ends. It is truncated at the first batch
+// that is torn, or does not begin where the previous one ended. The remainder is fsynced before it is served.
 //
 // Where no crash can explain a bad or missing batch, it is damage. The walk records that, and goes on after it.
 import type { TopicSettings } from '../../../base/config/topic-configs.ts'
@@ -45,24 +45,36 @@ export interface WalkOptions {
   identity: LogIdentity
   config: TopicSettings
   crc32c: Crc32c
-  /** The log was truncated to this batch boundary, or further, and the journal has what came after. Infinity if it was not. */
+  /**
+   * The log was truncated to this batch boundary, or further, and the journal has what came after. Infinity if it was
+   * not.
+   */
   truncationOffset: number
-  /** Offsets may be missing, because another broker compacted these segments. This broker's compaction leaves walked segments alone. */
+  /**
+   * Offsets may be missing, because another broker compacted these segments. This broker's compaction leaves walked
+   * segments alone.
+   */
   mayHaveGaps: boolean
   /**
-   * Offsets may be missing between the batches of a segment, as a leader sent them. But each segment begins where the previous one ended,
-   * so a missing segment is detected. It is not set together with `mayHaveGaps`.
+   * Offsets may be missing between the batches of a segment, as a leader sent them. But each segment begins where the
+   * previous one ended, so a missing segment is detected. It is not set together with `mayHaveGaps`.
    */
   isSparse?: boolean
   /** Everything before this offset is known to be fsynced, so a bad batch there is corrupt, not torn. 0 if unknown. */
   syncedOffset: number
   /** The kernel has kept running since the segments were written, so only their very last batch can be incomplete. */
   isUntorn?: boolean
-  /** It gets the damage that the walk finds. Without it the walk fails instead, as it must in another broker's files. */
+  /**
+   * It gets the damage that the walk finds. Without it the walk fails instead, as it must in another broker's files.
+   */
   damage?: Damage
-  /** No batch from this offset on was committed by being in the segments, whatever they have. Absent if that is unknown. */
+  /**
+   * No batch from this offset on was committed by being in the segments, whatever they have. Absent if that is unknown.
+   */
   committedEndMax?: number
-  /** The journal has every committed batch from `syncedOffset` on, so nothing is lost wherever the walk ends after that. */
+  /**
+   * The journal has every committed batch from `syncedOffset` on, so nothing is lost wherever the walk ends after that.
+   */
   isRestJournaled?: boolean
   /** The partition's leader epoch in metadata that is as new as the segments. Absent if that is unknown. */
   leaderEpochMax?: number
@@ -88,8 +100,8 @@ export interface Walked {
 }
 
 /**
- * Walks the segments that begin at `bases`, in order. The first may be partly known: it is then the last of `walked.segments`, with its
- * indexes loaded, and the walk continues after its drained part.
+ * Walks the segments that begin at `bases`, in order. The first may be partly known: it is then the last of
+ * `walked.segments`, with its indexes loaded, and the walk continues after its drained part.
  */
 export async function walkSegments(options: WalkOptions, walked: Walked, bases: readonly number[]): Promise<void> {
   const { disk, identity } = options
@@ -151,7 +163,10 @@ function untornEndOf(options: WalkOptions): number {
   return options.isUntorn ? limitOf(options) : options.syncedOffset
 }
 
-/** Whether the offsets between the walk's end and this segment are lost. An empty file may be left over from a truncation. */
+/**
+ * Whether the offsets between the walk's end and this segment are lost. An empty file may be left over from a
+ * truncation.
+ */
 async function followsLoss(options: WalkOptions, walked: Walked, base: number): Promise<boolean> {
   if (base <= walked.endOffset || base > untornEndOf(options) || canBegin(options, walked, base)) return false
   return (await options.disk.sizeOf(segmentPath(options.identity.directory, base, 'log'))) > 0
@@ -164,13 +179,19 @@ function skipHole({ damage }: WalkOptions, walked: Walked, offset: number): void
   walked.endOffset = offset
 }
 
-/** Returns an upper bound for a segment's offsets. No CRC covers them, so in a log with gaps only this detects one that is too large. */
+/**
+ * Returns an upper bound for a segment's offsets. No CRC covers them, so in a log with gaps only this detects one that
+ * is too large.
+ */
 function endOf({ mayHaveGaps, isSparse, syncedOffset }: WalkOptions, nextBase: number | undefined): number {
   if (!mayHaveGaps) return (isSparse ? nextBase : undefined) ?? Number.POSITIVE_INFINITY
   return nextBase ?? (syncedOffset > 0 ? syncedOffset : Number.POSITIVE_INFINITY)
 }
 
-/** Throws if the walk ends before the offset that is known to be fsynced. With gaps, offsets cannot prove that nothing is missing. */
+/**
+ * Throws if the walk ends before the offset that is known to be fsynced. With gaps, offsets cannot prove that nothing
+ * is missing.
+ */
 export function checkEnd(
   { syncedOffset, mayHaveGaps, damage }: WalkOptions,
   { endOffset }: Walked,
@@ -217,7 +238,10 @@ async function reportDiscarded(options: WalkOptions, walked: Walked, path: strin
   }
 }
 
-/** Whether the file ends with the beginning of a write, which a killed process may leave, and which nobody was told about. */
+/**
+ * Whether the file ends with the beginning of a write, which a killed process may leave, and which nobody was told
+ * about.
+ */
 async function isUnfinished(
   { crc32c }: WalkOptions,
   file: DiskFile,
@@ -234,8 +258,8 @@ async function isUnfinished(
 }
 
 /**
- * Applies every valid batch of the last of `walked.segments`, and truncates the file after the last. Returns false if the log
- * cannot go on in a later segment.
+ * Applies every valid batch of the last of `walked.segments`, and truncates the file after the last. Returns false if
+ * the log cannot go on in a later segment.
  */
 async function walkSegment(options: WalkOptions, walked: Walked, nextBase: number | undefined): Promise<boolean> {
   const segment = walked.segments.at(-1)!
@@ -360,8 +384,8 @@ function take(
 }
 
 /**
- * No CRC covers a batch's leader epoch. One batch that jumps ahead of both its neighbours is not believed, because the cache
- * would ignore every true epoch after it. An inspection corrects its header from the cache.
+ * No CRC covers a batch's leader epoch. One batch that jumps ahead of both its neighbours is not believed, because the
+ * cache would ignore every true epoch after it. An inspection corrects its header from the cache.
  */
 function takeEpoch(walked: Walked, epoch: number, baseOffset: number): void {
   const { leaderEpochs, loneEpochOffset } = walked

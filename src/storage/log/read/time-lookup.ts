@@ -1,7 +1,7 @@
 // Finds offsets by time (ListOffsets): the first record whose timestamp is not below a target.
 //
-// Owner: the shard of the partition. A background thread decompresses batches. If one cannot be decompressed, the result is its first
-// offset and its largest timestamp.
+// Owner: the shard of the partition. A background thread decompresses batches. If one cannot be decompressed, the
+// result is its first offset and its largest timestamp.
 import { LIMITS } from '../../../base/config/limits.ts'
 import type { Disk, DiskFile } from '../../../base/lib/env.ts'
 import { Limited } from '../../../base/lib/limited.ts'
@@ -48,8 +48,8 @@ export class TimeLookup {
   }
 
   /**
-   * The first record with a timestamp of at least `timestamp`, from the log's start on; null if there is none. It may be
-   * beyond the high watermark.
+   * The first record with a timestamp of at least `timestamp`, from the log's start on; null if there is none. It may
+   * be beyond the high watermark.
    */
   find(log: PartitionLog, timestamp: number): Promise<TimedOffset | null> {
     return this.#lookups.run(() => this.#undisturbed(log, () => this.#find(log, timestamp)))
@@ -95,7 +95,10 @@ export class TimeLookup {
     return largest < 0 ? null : this.#find(log, largest)
   }
 
-  /** Finds the largest timestamp between the log start and `end` in a segment whose overall largest may be outside that range. */
+  /**
+   * Finds the largest timestamp between the log start and `end` in a segment whose overall largest may be outside that
+   * range.
+   */
   async #largestBefore(log: PartitionLog, end: number, segment: Segment, { offsets }: Indexes): Promise<number> {
     const from = log.localStartOffset
     let largest = -1

@@ -3,8 +3,8 @@ import type { DiskFile } from '../../../base/lib/env.ts'
 import { BATCH_HEADER_BYTES, batchBytes } from '../../../base/wire/record-batch.ts'
 
 /**
- * Reads the batches between `position`, where one begins, and `end` that fit `buffer`. A first batch that is longer than `buffer` gets an
- * array of its own. Rejects if there is no batch.
+ * Reads the batches between `position`, where one begins, and `end` that fit `buffer`. A first batch that is longer
+ * than `buffer` gets an array of its own. Rejects if there is no batch.
  */
 export async function readWholeBatches(
   file: DiskFile,

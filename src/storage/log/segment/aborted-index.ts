@@ -1,10 +1,10 @@
 // Stores and loads the `.txnindex` of a segment.
 //
-// read_committed consumers rely on it, and it is not validated against the log on each read. So it is fsynced before a checkpoint covers
-// its markers, and it is rebuilt if it is missing or corrupt.
+// read_committed consumers rely on it, and it is not validated against the log on each read. So it is fsynced before a
+// checkpoint covers its markers, and it is rebuilt if it is missing or corrupt.
 //
-// Kafka's format has no checksum, so `<base>.txnsum` has the length and the CRC-32 of the entries that were last fsynced.
-// It needs no fsync: without it the index goes unchecked, and a stale one costs a rebuild at worst.
+// Kafka's format has no checksum, so `<base>.txnsum` has the length and the CRC-32 of the entries that were last
+// fsynced. It needs no fsync: without it the index goes unchecked, and a stale one costs a rebuild at worst.
 import { crc32 } from 'node:zlib'
 import { checkedJson, parseCheckedJson } from '../../../base/lib/checked-json.ts'
 import type { Disk } from '../../../base/lib/env.ts'
@@ -99,7 +99,10 @@ async function readAborted(disk: Disk, segment: Segment): Promise<readonly Abort
   }
 }
 
-/** Loads the index for further appends, and durably removes the entries of markers from `endOffset` on. False if the file is corrupt. */
+/**
+ * Loads the index for further appends, and durably removes the entries of markers from `endOffset` on. False if the
+ * file is corrupt.
+ */
 export function reopenAborted(disk: Disk, segment: Segment, endOffset: number): Promise<boolean> {
   return indexTurns.run(segment, async () => {
     if (segment.isGone) return true
@@ -113,7 +116,10 @@ export function reopenAborted(disk: Disk, segment: Segment, endOffset: number): 
   })
 }
 
-/** Removes the index of a segment without aborted transactions: the file's entries are beyond its end, or predate a truncation. */
+/**
+ * Removes the index of a segment without aborted transactions: the file's entries are beyond its end, or predate a
+ * truncation.
+ */
 export function dropAborted(disk: Disk, segment: Segment): Promise<void> {
   return inTurn(segment, () => {
     segment.aborted = NONE_ABORTED

@@ -1,6 +1,7 @@
 // Finds the batches of a segment whose leader epoch contradicts the epoch cache. No CRC covers that field. Pure.
 //
-// Several in a row that agree with each other are believed, because the cache of a log from Apache Kafka may lack epochs.
+// Several in a row that agree with each other are believed, because the cache of a log from Apache Kafka may lack
+// epochs.
 import type { LeaderEpochs } from '../../../cluster/replication/leader-epochs.ts'
 
 export class EpochCheck {

@@ -1,9 +1,9 @@
 // Stores and loads the index files of segments. They can be rebuilt from the log, so they are fsynced only once the
 // segment is sealed. That is for Apache Kafka, which would take a time index that ends in zeros for one from 1970.
 //
-// A loaded index is trusted only if it ascends, stays inside the log, and its last entry agrees with the batch that it points to. Otherwise
-// it is rebuilt from the batch headers, so a power cut may leave any part of it. But stale entries that were once valid pass this check. So
-// their removal is made durable before others replace them.
+// A loaded index is trusted only if it ascends, stays inside the log, and its last entry agrees with the batch that it
+// points to. Otherwise it is rebuilt from the batch headers, so a power cut may leave any part of it. But stale entries
+// that were once valid pass this check. So their removal is made durable before others replace them.
 import type { Disk, DiskFile } from '../../../base/lib/env.ts'
 import { fromWords } from '../../../base/lib/int64.ts'
 import { storeAborted } from './aborted-index.ts'
@@ -15,8 +15,8 @@ import { TimeIndex } from './time-index.ts'
 const NOTHING = new Uint8Array(0)
 
 /**
- * Appends the missing entries of drained batches to the files. Recovery would have to remove entries of later batches again. A segment
- * always has both files, even empty ones, as Kafka's tools expect.
+ * Appends the missing entries of drained batches to the files. Recovery would have to remove entries of later batches
+ * again. A segment always has both files, even empty ones, as Kafka's tools expect.
  */
 export async function storeIndexes(disk: Disk, segment: Segment): Promise<void> {
   await indexTurns.run(segment, () => appendEntries(disk, segment))
@@ -60,9 +60,10 @@ export interface FoundIndexes extends Indexes {
 }
 
 /**
- * Loads both indexes of a segment, or rebuilds them from the batch headers of the drained part, which the caller knows to be intact.
- * Entries from `endOffset` on, where the drained part ends, belong to batches that a crash lost; null means that there never were any.
- * Resolves when the segment has its indexes and its largest timestamp, and the files agree.
+ * Loads both indexes of a segment, or rebuilds them from the batch headers of the drained part, which the caller knows
+ * to be intact. Entries from `endOffset` on, where the drained part ends, belong to batches that a crash lost; null
+ * means that there never were any. Resolves when the segment has its indexes and its largest timestamp, and the files
+ * agree.
  */
 export function loadIndexes(
   disk: Disk,
@@ -75,8 +76,8 @@ export function loadIndexes(
 }
 
 /**
- * As `loadIndexes`, for `rest`, which a truncation at `endOffset` will leave of `whole`. The files belong to `whole` until then, so
- * they stay as they are. `storeTruncatedIndexes` follows.
+ * As `loadIndexes`, for `rest`, which a truncation at `endOffset` will leave of `whole`. The files belong to `whole`
+ * until then, so they stay as they are. `storeTruncatedIndexes` follows.
  */
 export function loadTruncatedIndexes(
   disk: Disk,
@@ -89,7 +90,9 @@ export function loadTruncatedIndexes(
   return indexTurns.run(whole, () => findIndexes(disk, rest, file, intervalBytes, endOffset))
 }
 
-/** Stores the indexes of `rest`, durably, after it has replaced the truncated segment and before anything is appended. */
+/**
+ * Stores the indexes of `rest`, durably, after it has replaced the truncated segment and before anything is appended.
+ */
 export function storeTruncatedIndexes(disk: Disk, rest: Segment, found: FoundIndexes): Promise<void> {
   return indexTurns.run(rest, async () => {
     if (!rest.isGone) await rewriteIndexes(disk, rest, found)
@@ -139,7 +142,10 @@ function give(segment: Segment, indexes: Indexes): Indexes {
   return indexes
 }
 
-/** Loads a segment's largest timestamp. Retention needs it for every log's oldest segment, so the indexes do not stay in memory. */
+/**
+ * Loads a segment's largest timestamp. Retention needs it for every log's oldest segment, so the indexes do not stay in
+ * memory.
+ */
 export async function loadLargestTimestamp(
   disk: Disk,
   segment: Segment,
@@ -172,8 +178,8 @@ export async function loadFirstTimestamp(segment: Segment, file: DiskFile): Prom
 }
 
 /**
- * Sets the segment's largest timestamp, if unknown, from the last time index entry and the batches since. Returns false if the log
- * contradicts that entry.
+ * Sets the segment's largest timestamp, if unknown, from the last time index entry and the batches since. Returns false
+ * if the log contradicts that entry.
  */
 async function completeTimestamps(
   segment: Segment,
@@ -214,7 +220,10 @@ async function rebuildIndexes(segment: Segment, file: DiskFile, intervalBytes: n
   return give(segment, { offsets: walked.offsetIndex!, times: walked.timeIndex! })
 }
 
-/** Sets the final value in one step: a largest timestamp that is still too small would make the segment look old to retention. */
+/**
+ * Sets the final value in one step: a largest timestamp that is still too small would make the segment look old to
+ * retention.
+ */
 function takeTimestamps(segment: Segment, { largestTimestamp, largestTimestampOffset }: Segment): void {
   segment.largestTimestamp = largestTimestamp
   segment.largestTimestampOffset = largestTimestampOffset
@@ -247,8 +256,9 @@ const LENGTH_OVERHEAD = 12
 const READ_BYTES = 64 << 10
 
 /**
- * Yields the batch headers of a segment file from `start`, where a batch begins, to `end`. It stops at the first invalid length, so the
- * caller compares the last position with `end`. `readBytes` is the size of a read: small for one or two headers, larger for a scan.
+ * Yields the batch headers of a segment file from `start`, where a batch begins, to `end`. It stops at the first
+ * invalid length, so the caller compares the last position with `end`. `readBytes` is the size of a read: small for one
+ * or two headers, larger for a scan.
  */
 export async function* batchHeaders(
   file: Pick<DiskFile, 'read'>,

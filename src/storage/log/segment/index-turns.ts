@@ -1,5 +1,5 @@
-// Gives one task at a time the index files of a segment: `.index`, `.timeindex` and `.txnindex`. Checkpoints append to them, truncations
-// shorten them, and a reader that finds them corrupt rebuilds them.
+// Gives one task at a time the index files of a segment: `.index`, `.timeindex` and `.txnindex`. Checkpoints append to
+// them, truncations shorten them, and a reader that finds them corrupt rebuilds them.
 //
 // Owner: the shard of the segment.
 //

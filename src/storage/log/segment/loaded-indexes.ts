@@ -1,6 +1,8 @@
-// Keeps the indexes of sealed segments in memory, within a limit. The others are loaded from their files when they are read.
+// Keeps the indexes of sealed segments in memory, within a limit. The others are loaded from their files when they are
+// read.
 //
-// Owner: the shard. Code that uses indexes across an await keeps them in variables, because the segment's fields may become null.
+// Owner: the shard. Code that uses indexes across an await keeps them in variables, because the segment's fields may
+// become null.
 import type { Disk, DiskFile } from '../../../base/lib/env.ts'
 import { NONE_ABORTED } from '../producers/aborted-transactions.ts'
 import { type Indexes, loadIndexes } from './index-files.ts'

@@ -1,9 +1,9 @@
 // The sparse index of one segment: about every `intervalBytes` of log, the last offset of a batch and the position
-// where that batch begins. In memory it is the index file's content as numbers; on disk it is Kafka's format, big-endian
-// (relative offset, position) pairs.
+// where that batch begins. In memory it is the index file's content as numbers; on disk it is Kafka's format,
+// big-endian (relative offset, position) pairs.
 //
-// The index can be rebuilt from the log, and a file is validated against the batch that it points to. For batches that this process indexed
-// itself, it also has the base offsets, which the file lacks.
+// The index can be rebuilt from the log, and a file is validated against the batch that it points to. For batches that
+// this process indexed itself, it also has the base offsets, which the file lacks.
 
 const ENTRY_BYTES = 8
 const NOTHING = new Int32Array(0)
@@ -74,7 +74,10 @@ export class OffsetIndex {
     return index < this.#count && this.#starts[index] === relativeStart ? this.#entries[index * 2 + 1]! : -1
   }
 
-  /** The greatest indexed batch position at or before `position`, or 0. A response can end there without splitting a batch. */
+  /**
+   * The greatest indexed batch position at or before `position`, or 0. A response can end there without splitting a
+   * batch.
+   */
   floorBoundary(position: number): number {
     const index = this.#lastAtMost(position, 1)
     return index < 0 ? 0 : this.#entries[index * 2 + 1]!

@@ -1,7 +1,8 @@
 // Kafka's `<offset>.snapshot`: a log's producer state at that offset. Big-endian:
 //
 //   0  i16  version               then for each producer, 46 bytes:
-//   2  u32  CRC-32C of the rest    0  i64  producer id         22  i32  offset delta: its first record lies so far before
+//   2  u32  CRC-32C of the rest    0  i64  producer id         22  i32  offset delta: its first record lies so far
+//                                                              before
 //   6  i32  producers              8  i16  epoch               26  i64  timestamp
 //                                 10  i32  last sequence       34  i32  coordinator epoch, -1 for none
 //                                 14  i64  last offset         38  i64  first offset of its transaction, -1 for none
@@ -111,7 +112,10 @@ function withTransactions(rows: readonly SnapshotProducer[], { producers }: Tran
   return [...all.values()]
 }
 
-/** Restores the producer state from a snapshot. Record timestamps may be arbitrarily old, so every producer counts as active now. */
+/**
+ * Restores the producer state from a snapshot. Record timestamps may be arbitrarily old, so every producer counts as
+ * active now.
+ */
 export function stateOf(rows: readonly SnapshotProducer[], nowMs: number): ProducerState {
   const producers = new ProducerState()
   for (const { producerId, epoch, lastSequence, lastOffset, offsetDelta, timestamp } of rows) {
@@ -126,8 +130,8 @@ export function stateOf(rows: readonly SnapshotProducer[], nowMs: number): Produ
 }
 
 /**
- * Stores the producer state at the segment's base offset, once. A later truncation rebuilds the state from there. There is no fsync,
- * because a torn snapshot costs no more than a missing one.
+ * Stores the producer state at the segment's base offset, once. A later truncation rebuilds the state from there. There
+ * is no fsync, because a torn snapshot costs no more than a missing one.
  */
 export async function storeSegmentSnapshot(disk: Disk, segment: Segment, crc32c: Crc32c): Promise<void> {
   const { producers, baseOffset, identity } = segment
@@ -136,7 +140,9 @@ export async function storeSegmentSnapshot(disk: Disk, segment: Segment, crc32c:
   await writeSnapshot(disk, segmentPath(identity.directory, baseOffset, 'snapshot'), producers, crc32c)
 }
 
-/** Stores the producer state of an idle, fully drained log. Apache Kafka loads this snapshot before it reads batches. */
+/**
+ * Stores the producer state of an idle, fully drained log. Apache Kafka loads this snapshot before it reads batches.
+ */
 export async function storeProducerSnapshot(disk: Disk, log: SnapshotSource, crc32c: Crc32c): Promise<void> {
   const { identity, producers, transactions, endOffset, segments } = log
   // Where a promoted mirror ends, a snapshot must say that there are no producers. Without one, Apache Kafka would find
@@ -154,8 +160,8 @@ export async function storeProducerSnapshot(disk: Disk, log: SnapshotSource, crc
 }
 
 /**
- * Removes the snapshots beyond `endOffset`: other batches will take those offsets, and a snapshot must never describe batches that are not
- * in the log. `names` lists the directory.
+ * Removes the snapshots beyond `endOffset`: other batches will take those offsets, and a snapshot must never describe
+ * batches that are not in the log. `names` lists the directory.
  */
 export async function removeLaterSnapshots(
   disk: Disk,

@@ -7,8 +7,8 @@ const OFFSET_ENTRY_BYTES = 8
 const TIME_ENTRY_BYTES = 12
 
 /**
- * Whether the batch, which ends at `lastOffset`, needs a new segment. The time is passed in an object, because V8 would allocate to pass so
- * large a number by itself.
+ * Whether the batch, which ends at `lastOffset`, needs a new segment. The time is passed in an object, because V8 would
+ * allocate to pass so large a number by itself.
  */
 export function mustRoll(
   segment: Segment,

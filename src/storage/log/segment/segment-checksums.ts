@@ -1,5 +1,5 @@
-// The sidecar of a sealed segment, `<base offset>.checksums`: a checksum for each block, which also detects corruption of the bytes that a
-// batch's CRC does not cover. Little-endian:
+// The sidecar of a sealed segment, `<base offset>.checksums`: a checksum for each block, which also detects corruption
+// of the bytes that a batch's CRC does not cover. Little-endian:
 //
 //    0  u32  magic "MSUM"                        24  i64  when the segment's file was last changed, ms since 1970
 //    4  u32  CRC-32C of all that follows         32  i64  when it was last read and found intact
@@ -7,8 +7,8 @@
 //   12  u32  bytes of a block
 //   16  u64  bytes of the segment
 //
-// Like an index, it is written without fsync, and rebuilt if it is torn or describes another file. Apache Kafka ignores files with this
-// extension.
+// Like an index, it is written without fsync, and rebuilt if it is torn or describes another file. Apache Kafka ignores
+// files with this extension.
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
 import type { Disk } from '../../../base/lib/env.ts'
 import { getInt64Little, setInt64Little } from '../../../base/lib/int64.ts'
@@ -50,7 +50,9 @@ export function checksumsPath({ identity, baseOffset }: Segment): string {
   return segmentPath(identity.directory, baseOffset, 'checksums')
 }
 
-/** Resolves to null if there are no checksums for the segment's current file, whose modification time is `modifiedMs`. */
+/**
+ * Resolves to null if there are no checksums for the segment's current file, whose modification time is `modifiedMs`.
+ */
 export async function readChecksums(
   disk: Disk,
   segment: Segment,
@@ -87,7 +89,9 @@ export function decodeChecksums(bytes: Uint8Array, crc32c: Crc32c): SegmentCheck
   return { segmentBytes, modifiedMs: getInt64Little(view, 24), checkedMs: getInt64Little(view, 32), blocks }
 }
 
-/** Computes the block checksums of a segment that is read from its beginning, in pieces of any length that may overlap. */
+/**
+ * Computes the block checksums of a segment that is read from its beginning, in pieces of any length that may overlap.
+ */
 export class BlockSums {
   readonly blocks: Uint32Array
   readonly #segmentBytes: number

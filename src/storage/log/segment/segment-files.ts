@@ -1,5 +1,6 @@
-// The open files of one shard's segments. They are opened lazily, at most `slots` at a time. The least recently used one is closed first,
-// but never while a response, a write or an fsync in flight holds it (see base/memory/descriptor-holds.ts).
+// The open files of one shard's segments. They are opened lazily, at most `slots` at a time. The least recently used
+// one is closed first, but never while a response, a write or an fsync in flight holds it (see
+// base/memory/descriptor-holds.ts).
 //
 // Owner: the shard.
 import type { Disk, DiskFile } from '../../../base/lib/env.ts'
@@ -7,7 +8,10 @@ import { Limited } from '../../../base/lib/limited.ts'
 import type { DescriptorHolds } from '../../../base/memory/descriptor-holds.ts'
 import { type Segment, segmentPath } from './segment.ts'
 
-/** Concurrent opens are limited to this, and to a quarter of the slots, so that no file is evicted before its opener has used it. */
+/**
+ * Concurrent opens are limited to this, and to a quarter of the slots, so that no file is evicted before its opener has
+ * used it.
+ */
 const OPENED_AT_ONCE = 64
 const SLOT_RETRY_MS = 5
 const SLOT_WAIT_MS_MAX = 60_000
@@ -19,7 +23,10 @@ export async function removeSegmentFiles(disk: Disk, directory: string, baseOffs
   }
 }
 
-/** Removes the files of all segments durably, because later segments may have the same names. `names` lists the directory. */
+/**
+ * Removes the files of all segments durably, because later segments may have the same names. `names` lists the
+ * directory.
+ */
 export async function removeAllSegments(disk: Disk, directory: string, names: readonly string[]): Promise<void> {
   const numbers = names.filter((name) => /^\d{20}\.(log|snapshot)$/.test(name)).map((name) => Number(name.slice(0, 20)))
   for (const number of new Set(numbers)) await removeSegmentFiles(disk, directory, number)
@@ -66,7 +73,10 @@ export class SegmentFiles {
     this.#opens = new Limited(Math.min(OPENED_AT_ONCE, Math.ceil(options.slots / 4)))
   }
 
-  /** Returns the segment's file if it is open. It is valid until the next await, or longer under a hold of `holderOf(segment)`. */
+  /**
+   * Returns the segment's file if it is open. It is valid until the next await, or longer under a hold of
+   * `holderOf(segment)`.
+   */
   fileOf(segment: Segment): DiskFile | null {
     if (segment.slot < 0) return null
     const slot = this.#slots[segment.slot]!
@@ -78,7 +88,10 @@ export class SegmentFiles {
     return this.#options.firstHolder + segment.slot
   }
 
-  /** Whether a response may hold the segment's file. Responses hold at most half of the slots, so they never block the drain. */
+  /**
+   * Whether a response may hold the segment's file. Responses hold at most half of the slots, so they never block the
+   * drain.
+   */
   mayHold(segment: Segment): boolean {
     if (segment.slot >= 0 && this.#options.holds.isHeld(this.holderOf(segment))) return true
     const taken = this.#slots.length / 2 + this.#openingToRead
@@ -130,7 +143,9 @@ export class SegmentFiles {
     }
   }
 
-  /** Closes the least recently used file, for a caller that is out of file descriptors. Returns false if all are in use. */
+  /**
+   * Closes the least recently used file, for a caller that is out of file descriptors. Returns false if all are in use.
+   */
   async closeOldest(): Promise<boolean> {
     const index = this.#oldestUnheld()
     if (index < 0) return false
@@ -184,7 +199,10 @@ export class SegmentFiles {
     throw new Error(`all ${this.#slots.length} segment files of the shard have been in use for a minute`)
   }
 
-  /** Fsyncs before closing, because the kernel reports a failed writeback only to a file descriptor that was open at the time. */
+  /**
+   * Fsyncs before closing, because the kernel reports a failed writeback only to a file descriptor that was open at the
+   * time.
+   */
   async #evict({ file, segment }: Slot): Promise<void> {
     segment.slot = -1
     try {

@@ -1,4 +1,5 @@
-// The segments of one log, oldest first. There is at least one. The last is the active segment, which takes the appends.
+// The segments of one log, oldest first. There is at least one. The last is the active segment, which takes the
+// appends.
 //
 // Owner: the shard of the partition. Methods that remove segments return them, and the caller owns their files.
 import { assert } from '../../../base/lib/assert.ts'
@@ -121,7 +122,8 @@ export class SegmentList {
     active.openedAtMs = this.#rolls.wallMs
     active.rollChance = this.#rolls.chance()
     if (active.appendedBytes > 0) return
-    // An empty segment counts as checked, so that the scrubber does not read its batches both now and when it is sealed.
+    // An empty segment counts as checked, so that the scrubber does not read its batches both now and when it is
+    // sealed.
     active.checkedMs = this.#rolls.wallMs
     active.awaitsChecksums = true
   }

@@ -12,7 +12,9 @@ import { TimeIndex } from './time-index.ts'
 /** The approximate memory that one aborted transaction takes. */
 const HELD_ABORTED_BYTES = 100
 
-/** The largest gap before a batch within a segment, whose indexes store offsets relative to its base offset in 31 bits. */
+/**
+ * The largest gap before a batch within a segment, whose indexes store offsets relative to its base offset in 31 bits.
+ */
 export const SEGMENT_GAP_MAX = 2 ** 30
 
 /** The measures of a batch that a segment counts. */
@@ -57,7 +59,9 @@ export class Segment {
   largestTimestampOffset = 0
   /** The first batch's timestamp, from which the time to roll counts; -1 if it has none. */
   firstTimestamp = -1
-  /** The time at which this process began the segment. segment.ms counts from here if the first batch has no timestamp. */
+  /**
+   * The time at which this process began the segment. segment.ms counts from here if the first batch has no timestamp.
+   */
   openedAtMs = 0
   /** The part of `segment.jitter.ms` by which the segment rolls early, from 0 to 1. */
   rollChance = 0
@@ -71,7 +75,10 @@ export class Segment {
   awaitsChecksums = false
   /** Whether the file's name survives a power cut: the directory was fsynced after the file was created. */
   isNameDurable: boolean
-  /** For a segment that replaces others, this resolves when its file has its final name. Null after that, and for all others. */
+  /**
+   * For a segment that replaces others, this resolves when its file has its final name. Null after that, and for all
+   * others.
+   */
   arrival: Promise<void> | null = null
   /** The producer state at the base offset. Null once the snapshot is stored, and in a log's first segment. */
   producers: readonly SnapshotProducer[] | null = null
@@ -115,8 +122,8 @@ export class Segment {
   }
 
   /**
-   * Accounts for a batch, adds index entries as Kafka does, and returns the batch's position. It takes the batch as an object, because V8
-   * may allocate to pass a timestamp by itself.
+   * Accounts for a batch, adds index entries as Kafka does, and returns the batch's position. It takes the batch as an
+   * object, because V8 may allocate to pass a timestamp by itself.
    */
   append(lastOffset: number, batch: BatchMeasures, indexIntervalBytes: number): number {
     const { baseOffset, length, maxTimestamp } = batch
@@ -143,7 +150,9 @@ export class Segment {
     return isOffsetStored || isTimeStored
   }
 
-  /** Removes the batch at `offset` and `position`, and all later ones. `times` has the timestamps of the earlier ones. */
+  /**
+   * Removes the batch at `offset` and `position`, and all later ones. `times` has the timestamps of the earlier ones.
+   */
   truncateTo(position: number, offset: number, times: Segment): void {
     this.appendedBytes = position
     const index = this.offsetIndex!
@@ -154,7 +163,10 @@ export class Segment {
     this.largestTimestampOffset = times.largestTimestampOffset
   }
 
-  /** Adds a transaction whose abort marker is the segment's last batch. The segment's transaction index must be in memory. */
+  /**
+   * Adds a transaction whose abort marker is the segment's last batch. The segment's transaction index must be in
+   * memory.
+   */
   addAborted(transaction: AbortedTransaction): void {
     if (this.aborted === NONE_ABORTED) this.aborted = []
     ;(this.aborted as AbortedTransaction[]).push(transaction)

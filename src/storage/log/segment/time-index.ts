@@ -1,5 +1,5 @@
-// The time index of one segment: the largest timestamp so far and its offset, both ascending. On disk it has Kafka's format, big-endian
-// (int64 timestamp, int32 relative offset). Like the offset index, it can be rebuilt from the log.
+// The time index of one segment: the largest timestamp so far and its offset, both ascending. On disk it has Kafka's
+// format, big-endian (int64 timestamp, int32 relative offset). Like the offset index, it can be rebuilt from the log.
 import { fromWords, highWord, lowWord } from '../../../base/lib/int64.ts'
 
 const ENTRY_BYTES = 12

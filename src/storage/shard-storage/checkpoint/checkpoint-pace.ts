@@ -1,5 +1,5 @@
-// Makes a checkpoint due after enough bytes have gone straight to segments. Those bytes fill no journal file, so nothing
-// else would ask for one, and a start after a crash has to read all that were written since the last.
+// Makes a checkpoint due after enough bytes have gone straight to segments. Those bytes fill no journal file, so
+// nothing else would ask for one, and a start after a crash has to read all that were written since the last.
 //
 // Pure.
 import { LIMITS } from '../../../base/config/limits.ts'

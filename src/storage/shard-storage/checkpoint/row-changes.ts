@@ -35,8 +35,8 @@ export class RowChanges {
   }
 
   /**
-   * Begins a snapshot of the logs that have changed since the last one, or of `all` and the rows of `sleeping` logs. There is one at a
-   * time.
+   * Begins a snapshot of the logs that have changed since the last one, or of `all` and the rows of `sleeping` logs.
+   * There is one at a time.
    */
   begin(all: Iterable<PartitionLog> | null, sleeping: Iterable<PartitionCheckpoint> = []): RowSnapshot {
     const changed = this.#changed
@@ -108,8 +108,8 @@ export class RowSnapshot implements CheckpointRows {
 
 /**
  * Whether recovery must keep all intact batches of the log's segments. It must if the log is direct or may become so
- * (storage/shard-storage/write/direct-writes.ts). A truncation in flight rules that out, because the files may still have the
- * truncated records.
+ * (storage/shard-storage/write/direct-writes.ts). A truncation in flight rules that out, because the files may still
+ * have the truncated records.
  */
 function isWalked(log: PartitionLog): boolean {
   return log.isDirect || log.wantsDirect

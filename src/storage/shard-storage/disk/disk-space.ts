@@ -70,7 +70,10 @@ export class DiskSpace {
     return !this.isShort && (await disk.freeBytes(directory)) - bytes >= reserveBytes
   }
 
-  /** `appendedBytes` is the total since startup, from producers and from leaders. `undrainedBytes` of them are in memory. */
+  /**
+   * `appendedBytes` is the total since startup, from producers and from leaders. `undrainedBytes` of them are in
+   * memory.
+   */
   run(nowMs: number, appendedBytes: number, undrainedBytes: number): void {
     const { reserveBytes, undrainedBytesReserved, onChange, onStuck } = this.#options
     const appended = appendedBytes - this.#checkedAppended

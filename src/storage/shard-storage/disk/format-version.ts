@@ -1,5 +1,5 @@
-// Records the format of a log directory in `millrace.format`, so that a release refuses a directory that a later one has
-// written instead of misreading it.
+// Records the format of a log directory in `millrace.format`, so that a release refuses a directory that a later one
+// has written instead of misreading it.
 //
 // Thread: control. Formats 1 to 4 have no such file. The changelog gives the format of each release.
 import { checkedJson, parseCheckedJson } from '../../../base/lib/checked-json.ts'

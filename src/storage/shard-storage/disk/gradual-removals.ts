@@ -10,11 +10,15 @@ import { close, ftruncate, lstat, open, readdir } from '../../../base/lib/node-f
 import type { Native } from '../../../base/native/contract.ts'
 import { DELETE_SUFFIX } from './renamed-directories.ts'
 
-/** Files are cut at multiples of the largest folio. A cut within one would zero bytes that a socket is still sending. */
+/**
+ * Files are cut at multiples of the largest folio. A cut within one would zero bytes that a socket is still sending.
+ */
 const STEP_BYTES = 2 << 20
 /** The pause after a step is this many times as long as the step. */
 const PAUSE_FACTOR = 3
-/** A step grows, and its pause shrinks, with each so many files that wait, so that removals keep up with any producer. */
+/**
+ * A step grows, and its pause shrinks, with each so many files that wait, so that removals keep up with any producer.
+ */
 const FILES_A_STEP = 16
 const READER_RETRY_MS = 100
 const READER_WAIT_MS_MAX = 10_000

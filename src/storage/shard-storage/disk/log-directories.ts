@@ -14,7 +14,8 @@ const encoder = new TextEncoder()
 
 /**
  * Sets the directory aside if it belongs to another topic of the same name, which metadata may not know. Returns
- * whether it did. If the partition is known to have records there, the other id can only be damage, and the directory stays.
+ * whether it did. If the partition is known to have records there, the other id can only be damage, and the directory
+ * stays.
  */
 export async function clearOtherTopic(
   disk: Disk,
@@ -73,8 +74,8 @@ export class LogDirectories {
   }
 
   /**
-   * Writes Kafka's `leader-epoch-checkpoint`, if the epochs have changed and this run uses the directory. A partition that
-   * was only elected since the start keeps its file, so that a restart costs no write for each idle partition.
+   * Writes Kafka's `leader-epoch-checkpoint`, if the epochs have changed and this run uses the directory. A partition
+   * that was only elected since the start keeps its file, so that a restart costs no write for each idle partition.
    */
   async storeLeaderEpochs(log: PartitionLog): Promise<void> {
     const { identity, leaderEpochs } = log

@@ -38,8 +38,8 @@ export class OffsetCheckpoint {
   #next: Promise<void> | null = null
 
   /**
-   * Drops the lines of partitions that no longer exist. `topicIdOf` returns undefined for an unknown topic. With `onMalformed`
-   * a malformed file is replaced by an empty one, and otherwise it is rejected.
+   * Drops the lines of partitions that no longer exist. `topicIdOf` returns undefined for an unknown topic. With
+   * `onMalformed` a malformed file is replaced by an empty one, and otherwise it is rejected.
    */
   static async open(
     disk: Disk,

@@ -25,8 +25,8 @@ export async function topicIdIn(disk: Disk, directory: string): Promise<string |
 }
 
 /**
- * Whether the id that a directory names is that of another topic. The file has no checksum, but random ids are equally long, and
- * never differ in a single bit.
+ * Whether the id that a directory names is that of another topic. The file has no checksum, but random ids are equally
+ * long, and never differ in a single bit.
  */
 export function isOtherTopicId(written: string, topicId: Uuid): boolean {
   if (written.length !== topicId.length) return false

@@ -1,6 +1,7 @@
 // Keeps the bytes that a repair or a recovery cuts out of a file, for someone who wants to rescue records by hand.
 //
-// They are plain files in the log directory, which Apache Kafka ignores. storage/upkeep/repair/set-aside-expiry.ts removes them.
+// They are plain files in the log directory, which Apache Kafka ignores. storage/upkeep/repair/set-aside-expiry.ts
+// removes them.
 import type { Disk, DiskFile } from '../../../base/lib/env.ts'
 import { dirname } from '../../../base/lib/paths.ts'
 import { isWithoutRoom } from '../../../base/lib/patient-disk.ts'

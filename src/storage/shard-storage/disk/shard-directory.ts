@@ -1,5 +1,5 @@
-// The log directory of a shard. With several directories each shard has one of them (storage/shard-storage/routes.ts). If it fails, the shard goes on
-// without it; only the directory with the metadata log ends the broker.
+// The log directory of a shard. With several directories each shard has one of them (storage/shard-storage/routes.ts).
+// If it fails, the shard goes on without it; only the directory with the metadata log ends the broker.
 //
 // Owner: the shard.
 import { DiskError } from '../../../base/lib/env.ts'

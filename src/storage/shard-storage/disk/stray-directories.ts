@@ -4,7 +4,8 @@
 //
 //   t-0                                       the partition's own name
 //   t-0.<topic id, letters and digits>-stray  set aside; the journals of the last run may have more of it
-//   t-0.<32 hexadecimal digits>-stray         complete; the digits are a version 7 UUID with the time when its day began
+//   t-0.<32 hexadecimal digits>-stray         complete; the digits are a version 7 UUID with the time when its day
+//                                             began
 //
 // Strays that Apache Kafka has named have a UUID of another version, and are left alone.
 //
@@ -26,7 +27,10 @@ export const STRAYS_KEPT_MS = 86_400_000
 export interface KnownPartitions {
   /** Whether the partition exists, in any log directory. */
   has(topic: string, partition: number): boolean
-  /** Where the partition of the topic with this id belongs; null if there is none, or if it belongs to another log directory. */
+  /**
+   * Where the partition of the topic with this id belongs; null if there is none, or if it belongs to another log
+   * directory.
+   */
   pathOf(topicId: Uuid, partition: number): string | null
   /** Whether metadata has the topic's deletion. */
   isDeleted(topicId: Uuid): boolean
@@ -92,8 +96,9 @@ export async function settleStrays(disk: Disk, root: string, known: KnownPartiti
 }
 
 /**
- * Removes a directory that was set aside and does not name its topic; returns whether it did. The process that made the directory was
- * killed before partition.metadata was fsynced, and then the power was cut. No record was written there yet.
+ * Removes a directory that was set aside and does not name its topic; returns whether it did. The process that made the
+ * directory was killed before partition.metadata was fsynced, and then the power was cut. No record was written there
+ * yet.
  */
 async function removeNameless(disk: Disk, path: string): Promise<boolean> {
   if ((await topicIdIn(disk, path)) !== null) return false

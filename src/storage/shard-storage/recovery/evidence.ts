@@ -42,7 +42,8 @@ export function knownOf(identity: LogIdentity, evidence: Evidence) {
 /**
  * Returns the offset before which the log's records were deleted since its row. Kafka's file has no checksum, and one
  * flipped digit there would delete records. So it counts only where rows and journals may not know better: for a log
- * without a row, after a lost journal write, and after a release before format 5. It may also predate a full truncation.
+ * without a row, after a lost journal write, and after a release before format 5. It may also predate a full
+ * truncation.
  */
 export function startOffsetOf({ topic, topicId, partition }: LogIdentity, evidence: Evidence): number {
   const { journals, rows, journalEntries, starts } = evidence

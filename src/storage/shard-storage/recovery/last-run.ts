@@ -8,8 +8,8 @@
 //
 // For this, `millrace.last-run` in each log directory names the run, the machine's boot id, and the topics that the run
 // acknowledges before an fsync. A standalone node writes it only if it has such topics.
-// server/broker/directories/run-record.ts keeps it up to date. A run that ends before it opens a log has acknowledged nothing.
-// It has registered all the same, so it adds its incarnation id to the previous run's record.
+// server/broker/directories/run-record.ts keeps it up to date. A run that ends before it opens a log has acknowledged
+// nothing. It has registered all the same, so it adds its incarnation id to the previous run's record.
 //
 // Thread: control.
 import type { Disk } from '../../../base/lib/env.ts'

@@ -3,7 +3,8 @@
 // With a row, the files are trusted up to `drainedOffset`, because everything before it was fsynced. The bytes beyond
 // are
 //
-// - walked for a journaled log up to its last intent or reference, and truncated there, since the journal has the later batches;
+// - walked for a journaled log up to its last intent or reference, and truncated there, since the journal has the later
+//   batches;
 // - walked for a direct log, and kept as far as the batches are intact;
 // - truncated to where the log was, if the journal has a truncation that is newer than the row. It has the later
 //   batches too.
@@ -49,9 +50,13 @@ export interface RecoveryOptions extends Omit<WalkOptions, 'damage'> {
   hasFirstBatch?: boolean
   /** It is false if the row is from a clean shutdown or a move, so that even a direct log has no batch after it. */
   mayHaveGrown?: boolean
-  /** Another broker has written the files. They may have formats that only look like damage, so recovery fails at any. */
+  /**
+   * Another broker has written the files. They may have formats that only look like damage, so recovery fails at any.
+   */
   isForeign?: boolean
-  /** A lost journal write may have had a reference, or batches that were drained since. So all intact batches are kept. */
+  /**
+   * A lost journal write may have had a reference, or batches that were drained since. So all intact batches are kept.
+   */
   mayLackEntries?: boolean
   /** Called for a file that is missing or damaged, and that recovery can do without. */
   onDamagedFile?: (path: string) => void
@@ -96,7 +101,9 @@ async function recoverDirectory(options: Recovery): Promise<RecoveredLog> {
   return checkpointRow?.isSparse ? { ...recovered, isSparse: true } : recovered
 }
 
-/** Without its tier state, a replica would take its local start for the log start, and delete the history as a leader. */
+/**
+ * Without its tier state, a replica would take its local start for the log start, and delete the history as a leader.
+ */
 async function recoverTier(options: RecoveryOptions, names: readonly string[]): Promise<StoredTier | undefined> {
   const { disk, identity, checkpointRow, fullTruncationOffset } = options
   const hasFile = names.includes(TIER_FILE)
@@ -332,8 +339,8 @@ async function recoverOnward(
   const walked: Walked = { endOffset: drainedOffset, segments: [], leaderEpochs, producers, transactions: null }
   let from = segmentBaseOffset
   if (logStartOffset >= drainedOffset) {
-    // The segment was deleted later, with all its records, and perhaps later segments too. A power cut may have brought back one of
-    // them and not the next.
+    // The segment was deleted later, with all its records, and perhaps later segments too. A power cut may have brought
+    // back one of them and not the next.
     const later = bases.findLast((base) => base > segmentBaseOffset && base <= logStartOffset)
     if (later !== undefined) from = later
     else if (!isThere) from = logStartOffset

@@ -1,8 +1,8 @@
 // Decides what a journal's lost writes mean for each log, and lets a log go on whose end is lost.
 //
-// A lost write may have had anything for any partition of its shard: batches, or a truncation that makes earlier batches
-// void. A replica that has a leader to ask fetches everything again that it does not know to be committed. An only replica
-// keeps all that it has. If its end is unknown, it skips so many offsets that it uses none twice.
+// A lost write may have had anything for any partition of its shard: batches, or a truncation that makes earlier
+// batches void. A replica that has a leader to ask fetches everything again that it does not know to be committed. An
+// only replica keeps all that it has. If its end is unknown, it skips so many offsets that it uses none twice.
 
 import { SKIPPED_OFFSETS } from '../../../base/model/damage.ts'
 import { PartitionMap } from '../../../base/model/partition-map.ts'

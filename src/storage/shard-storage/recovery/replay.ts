@@ -6,8 +6,8 @@
 // The journal may hold a batch twice and out of order, because the carrier copies old batches forward. A batch is
 // appended only if it starts at its log's end, and skipped otherwise. A batch that was truncated later is skipped too.
 //
-// If a log still ends before a batch that was skipped, the batches between are lost. They become a hole, and another pass
-// goes on after it. lost-ends.ts deals with what a damaged journal leaves unknown.
+// If a log still ends before a batch that was skipped, the batches between are lost. They become a hole, and another
+// pass goes on after it. lost-ends.ts deals with what a damaged journal leaves unknown.
 
 import type { Disk } from '../../../base/lib/env.ts'
 import { Pieces } from '../../../base/memory/pieces.ts'

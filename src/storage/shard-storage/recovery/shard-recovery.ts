@@ -167,7 +167,8 @@ async function settleDamage(
   const shortReplicas: DamageMark[] = []
   for (const log of manager.logs) {
     if (log.damage === null) continue
-    // A log that was kept in memory before its damage showed is drained too, because a row cannot end with a hole there.
+    // A log that was kept in memory before its damage showed is drained too, because a row cannot end with a hole
+    // there.
     await drainer.drainTo(log, log.endOffset)
     settleEnd(log, manager.isOnlyReplica(log))
     const { topicId, partition } = log.identity
@@ -178,8 +179,8 @@ async function settleDamage(
 }
 
 /**
- * Reads the checkpoints of the last run, with the partitions that are wanted. Throws if they are too old for a journal, or for
- * the run that the directory needs.
+ * Reads the checkpoints of the last run, with the partitions that are wanted. Throws if they are too old for a journal,
+ * or for the run that the directory needs.
  */
 export async function trustedCheckpoints(
   disk: Disk,
@@ -260,8 +261,8 @@ function takeLastEpoch(
 }
 
 /**
- * No checksum covers a batch's leader epoch. If one at the boundary of two epochs is damaged, the segments say that an epoch began
- * elsewhere, and a follower of this replica would truncate too little. The journal knows better.
+ * No checksum covers a batch's leader epoch. If one at the boundary of two epochs is damaged, the segments say that an
+ * epoch began elsewhere, and a follower of this replica would truncate too little. The journal knows better.
  */
 function correctEpochStarts(log: PartitionLog, { leaderEpochs }: JournalEntries): void {
   for (const [epoch, startOffset] of leaderEpochs) {

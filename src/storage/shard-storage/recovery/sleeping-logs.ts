@@ -32,7 +32,9 @@ interface Piece {
   readonly before: Piece | null
 }
 
-/** A log may sleep if it is durable, and if no coordinator, cleaner, tier or retention hold needs it without a request. */
+/**
+ * A log may sleep if it is durable, and if no coordinator, cleaner, tier or retention hold needs it without a request.
+ */
 export function maySleep(
   { topic }: PartitionRoute,
   { durable, cleanupPolicy, retentionHold, tiering }: TopicSettings,

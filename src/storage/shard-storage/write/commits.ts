@@ -132,8 +132,9 @@ export class Commits {
   }
 
   /**
-   * The size of the log's last write counts too. Otherwise the first batches of each burst would go inline, and the rest
-   * would wait for them. A log without a suitable checkpoint row stays inline, unless a batch is too long for that.
+   * The size of the log's last write counts too. Otherwise the first batches of each burst would go inline, and the
+   * rest would wait for them. A log without a suitable checkpoint row stays inline, unless a batch is too long for
+   * that.
    */
   #deservesOnce(log: PartitionLog): boolean {
     const { threshold, inlineBytesMax } = this.#options

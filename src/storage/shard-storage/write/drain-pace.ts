@@ -1,8 +1,8 @@
 // Paces the drains by the journal's writes, each of which waits for whatever the disk was given before it.
 //
 // Pure. A drain is about as large as a few journal writes, so it is short under a light load, and cheap under a heavy
-// one. Evenly loaded logs fill up in the same moment. So a drain is due only when the journal has taken half of its size
-// since the last one, which spreads them out and still lets them catch up.
+// one. Evenly loaded logs fill up in the same moment. So a drain is due only when the journal has taken half of its
+// size since the last one, which spreads them out and still lets them catch up.
 import { LIMITS } from '../../../base/config/limits.ts'
 
 const WRITES_A_DRAIN = 4

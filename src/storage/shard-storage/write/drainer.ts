@@ -7,8 +7,8 @@
 // - memory runs short: then all logs are.
 //
 // Until then a log with few batches costs no file and no write. In the first two cases a log that is being read keeps
-// its newest batches, so that readers at its end need no file. A log that is written once (commits.ts) is drained by that
-// write. direct-writes.ts writes direct logs; they are only fsynced here.
+// its newest batches, so that readers at its end need no file. A log that is written once (commits.ts) is drained by
+// that write. direct-writes.ts writes direct logs; they are only fsynced here.
 import { type DrainBounds, LIMITS } from '../../../base/config/limits.ts'
 import { assert } from '../../../base/lib/assert.ts'
 import type { Crc32c } from '../../../base/lib/crc32c.ts'

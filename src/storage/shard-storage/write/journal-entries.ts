@@ -1,4 +1,5 @@
-// Sums up the journal entries that have no batch: log start offsets, intents, references, truncations and leader epochs.
+// Sums up the journal entries that have no batch: log start offsets, intents, references, truncations and leader
+// epochs.
 //
 // Recovery reads them before anything else, since they say what to ignore in files and journals.
 

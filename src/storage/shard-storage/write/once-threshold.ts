@@ -5,8 +5,8 @@
 // writes that the shard does anyway, in windows during which the disk was busy:
 //
 //   - The journal's large writes and their drains show the speed.
-//   - The segment writes of commits.ts show what an fsync costs beyond the time for its bytes. That is much on a spinning disk,
-//     and on a volume that allows few operations.
+//   - The segment writes of commits.ts show what an fsync costs beyond the time for its bytes. That is much on a
+//     spinning disk, and on a volume that allows few operations.
 //
 // A measurement expires, because the way of writing that it leads to may never show that the disk has changed.
 import { KIB } from '../../../base/lib/units.ts'

@@ -1,8 +1,8 @@
 // Decides what a segment write leaves in the page cache, and when its bytes go to the disk.
 //
 // Owner: the shard. The records of a log with consumers stay in the page cache, so that one that was away catches up
-// from memory. So do records that a follower has yet to copy. Other records do not: a fresh page costs more CPU than the
-// rest of a byte's path, and would evict one that is read.
+// from memory. So do records that a follower has yet to copy. Other records do not: a fresh page costs more CPU than
+// the rest of a byte's path, and would evict one that is read.
 import { type DrainBounds, LIMITS } from '../../../base/config/limits.ts'
 import { DISK_EVICT, DISK_UNCACHED, DISK_WRITE_BACK } from '../../../base/native/contract.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
@@ -35,8 +35,8 @@ export class PageCacheUse {
   }
 
   /**
-   * The disk queue's flags for a write of `bytes` to the log; `isSynced` if its fsync comes with it. A long drain goes to
-   * the disk at once, because acknowledgements would wait behind an fsync that finds much to write.
+   * The disk queue's flags for a write of `bytes` to the log; `isSynced` if its fsync comes with it. A long drain goes
+   * to the disk at once, because acknowledgements would wait behind an fsync that finds much to write.
    */
   flagsOf(log: PartitionLog, bytes: number, isSynced: boolean, isWanted: boolean): number {
     const { bounds, isOnlyMemory } = this.#options

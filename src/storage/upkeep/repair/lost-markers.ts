@@ -1,7 +1,7 @@
 // Makes the abort markers anew that a leader's segment has lost, from its index of aborted transactions.
 //
-// A consumer takes a producer's records for aborted until it meets the marker. Without it, it would drop that producer's
-// next transaction too, and a replica that copies the log would show the aborted one.
+// A consumer takes a producer's records for aborted until it meets the marker. Without it, it would drop that
+// producer's next transaction too, and a replica that copies the log would show the aborted one.
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
 import type { Disk } from '../../../base/lib/env.ts'
 import type { OffsetRange } from '../../../base/model/damage.ts'

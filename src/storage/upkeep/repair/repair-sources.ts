@@ -1,7 +1,7 @@
 // Takes the records that a damaged replica lacks from the other replicas, and trusts none of them blindly.
 //
-// Any replica will do, in the ISR or not. It may have other records at the same offsets, after an unclean election or beyond
-// its high watermark, but those have another leader epoch.
+// Any replica will do, in the ISR or not. It may have other records at the same offsets, after an unclean election or
+// beyond its high watermark, but those have another leader epoch.
 //
 // A replica learns of a commit only from its leader, so committed records may lie beyond its high watermark. They are
 // read last, and only where the damaged log still knows their epoch.
@@ -39,7 +39,9 @@ export interface PeerRequests {
   absentOf(log: PartitionLog): readonly number[]
   /** Resolves to the log end offset of any replica, or to null. */
   endOffset(brokerId: number, log: PartitionLog): Promise<number | null>
-  /** Fetches whole batches, starting with the one that contains `offset`. Resolves to null if the broker returns none. */
+  /**
+   * Fetches whole batches, starting with the one that contains `offset`. Resolves to null if the broker returns none.
+   */
   read(brokerId: number, log: PartitionLog, offset: number, reach: Reach): Promise<Uint8Array | null>
   /** Whether an ACL has denied the last read. The other replicas may have the records then. */
   isDenied(log: PartitionLog): boolean

@@ -24,7 +24,9 @@ import { giveUpEnd } from '../../shard-storage/recovery/lost-ends.ts'
 import { type Peer, type PeerRequests, RepairSources } from './repair-sources.ts'
 import { SegmentRewrite, type SegmentRewriteOptions } from './segment-rewrite.ts'
 
-/** The backoff doubles after each step that achieves nothing. The longest bounds how late a returned replica is noticed. */
+/**
+ * The backoff doubles after each step that achieves nothing. The longest bounds how late a returned replica is noticed.
+ */
 const BACKOFF_MS_MIN = 100
 const BACKOFF_MS_MAX = 10_000
 /** A replica that waits for the controller or for its leader is looked at this often. */
@@ -410,7 +412,10 @@ function noneCanLead(peers: readonly Peer[]): boolean {
   return !peers.some(({ isLeader, canLead }) => isLeader || canLead)
 }
 
-/** A leader steps aside only when its followers have all that it has acknowledged, which they cannot fetch across a hole. */
+/**
+ * A leader steps aside only when its followers have all that it has acknowledged, which they cannot fetch across a
+ * hole.
+ */
 function blocksFollowers({ partition }: PartitionLog, { holes }: Damage): boolean {
   return holes.some(({ from, to }) => from < partition.acknowledgedEnd && !partition.isReplicatedTo(to))
 }

@@ -92,7 +92,9 @@ export class SegmentRewrite {
     this.#setAside = new SetAside(disk, dirname(identity.directory), origin, wallMs())
   }
 
-  /** Resolves to null if the segment is gone, or cannot be replaced at the moment. Rejects once the signal is aborted. */
+  /**
+   * Resolves to null if the segment is gone, or cannot be replaced at the moment. Rejects once the signal is aborted.
+   */
   async run(): Promise<Rewritten | null> {
     const { disk, hasRoom, ensureDirectory } = this.#options
     const { identity, baseOffset, appendedBytes } = this.#segment

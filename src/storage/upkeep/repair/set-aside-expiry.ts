@@ -1,4 +1,5 @@
-// Limits the age and the size of the files that hold bytes which were set aside: see storage/shard-storage/disk/set-aside.ts.
+// Limits the age and the size of the files that hold bytes which were set aside: see
+// storage/shard-storage/disk/set-aside.ts.
 //
 // The shards of a directory share the limit without a lock, so it may be exceeded by one file for each shard.
 import type { Disk } from '../../../base/lib/env.ts'

@@ -1,4 +1,5 @@
-// What `millrace apply` and the dry runs do to a cluster with an authorizer. A script runs the same against Apache Kafka.
+// What `millrace apply` and the dry runs do to a cluster with an authorizer. A script runs the same against Apache
+// Kafka.
 import { match, ok, deepStrictEqual as same } from 'node:assert'
 import { writeFileSync } from 'node:fs'
 import { parseBlocks } from '../../../docs/manual.ts'

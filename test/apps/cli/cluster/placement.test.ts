@@ -2,7 +2,10 @@ import { expect, test } from 'vitest'
 import { findPlacement } from '../../../../src/apps/cli/cluster/placement.ts'
 import type { Client } from '../../../../src/client/client.ts'
 
-/** A partition is reassigned from broker 1 to broker 4. That completes after the first ListPartitionReassignments response. */
+/**
+ * A partition is reassigned from broker 1 to broker 4. That completes after the first ListPartitionReassignments
+ * response.
+ */
 function clientOf(): Pick<Client, 'request'> {
   let isReassigning = true
   const reassignment = { partitionIndex: 0, replicas: [4, 2, 3, 1], addingReplicas: [4], removingReplicas: [1] }

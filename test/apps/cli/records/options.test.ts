@@ -1,4 +1,5 @@
-// The formats and ranges of `millrace produce` and `millrace consume`, and `millrace perf`, against a cluster in memory.
+// The formats and ranges of `millrace produce` and `millrace consume`, and `millrace perf`, against a cluster in
+// memory.
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'

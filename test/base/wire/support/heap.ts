@@ -17,8 +17,8 @@ export function retainedBytes(make: () => unknown): number {
 }
 
 /**
- * Bytes allocated by one call of `run` once it is warm: the median over slices of a thousand calls in which no collection
- * freed more than they made, so that neither that nor the optimising compiler at work counts.
+ * Bytes allocated by one call of `run` once it is warm: the median over slices of a thousand calls in which no
+ * collection freed more than they made, so that neither that nor the optimising compiler at work counts.
  */
 export function allocatedBytesPerRun(run: () => void): number {
   const slice = 1000

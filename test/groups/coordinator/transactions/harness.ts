@@ -1,4 +1,5 @@
-// A transaction machine whose clock, log, partitions and clients are the test's. Its effects succeed at once unless they are held.
+// A transaction machine whose clock, log, partitions and clients are the test's. Its effects succeed at once unless
+// they are held.
 
 import type { ErrorCode } from '../../../../src/base/model/error-codes.ts'
 import type { CoordinatorRecord, Marker } from '../../../../src/groups/coordinator/contract.ts'
@@ -191,7 +192,10 @@ export class Bench {
     return response?.resultsByTransaction[0].topicResults[0].resultsByPartition[0].partitionErrorCode
   }
 
-  /** Adds partitions as a leader on the coordinator's broker does. The returned function gives the error once there is a response. */
+  /**
+   * Adds partitions as a leader on the coordinator's broker does. The returned function gives the error once there is a
+   * response.
+   */
   addLocally(producer: Producer, partitions: number[], id = 'id'): () => number | undefined {
     const topics = [{ name: 'orders', partitions }]
     const transactions = [{ ...producer, transactionalId: id, verifyOnly: false, topics }]

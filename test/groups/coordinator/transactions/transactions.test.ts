@@ -1,4 +1,5 @@
-// A transaction at its coordinator: a producer starts, adds partitions and ends it, and the partitions get their markers.
+// A transaction at its coordinator: a producer starts, adds partitions and ends it, and the partitions get their
+// markers.
 import { expect, test } from 'vitest'
 import { ErrorCode } from '../../../../src/base/model/error-codes.ts'
 import { Status } from '../../../../src/groups/coordinator/transactions/transaction-state.ts'

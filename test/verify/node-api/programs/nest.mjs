@@ -1,4 +1,5 @@
-// A NestJS microservice on the transport, called by Nest's own Kafka client. It prints what its handlers and the client have seen.
+// A NestJS microservice on the transport, called by Nest's own Kafka client. It prints what its handlers and the client
+// have seen.
 //
 // The decorators are applied by hand, so that no compiler is needed.
 import 'reflect-metadata'

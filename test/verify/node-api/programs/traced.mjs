@@ -1,4 +1,5 @@
-// Sends a record inside a span of the OpenTelemetry SDK, and prints all spans once its handler and a worker's have ended.
+// Sends a record inside a span of the OpenTelemetry SDK, and prints all spans once its handler and a worker's have
+// ended.
 import * as api from '@opentelemetry/api'
 import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-node'
 import { connect, traceWithOpenTelemetry } from 'millrace/client'

@@ -1,4 +1,5 @@
-// The balancer on the overview: each broker's share, and the moves with their reasons. What blocks one is among the advice above.
+// The balancer on the overview: each broker's share, and the moves with their reasons. What blocks one is among the
+// advice above.
 import type { Balance } from '../../../../client/admin/health/report.ts'
 import { element } from '../dom.ts'
 import { bytes, count, plural, UNKNOWN } from '../format.ts'

@@ -1,4 +1,5 @@
-// Turns samples of the brokers' counters into the lines of plots. A value that includes an unknown broker is unknown. Pure.
+// Turns samples of the brokers' counters into the lines of plots. A value that includes an unknown broker is unknown.
+// Pure.
 import type { ClusterLoad, Load } from '../../responses.ts'
 import type { Samples } from '../samples.ts'
 import { quantileOf } from './quantiles.ts'

@@ -1,4 +1,5 @@
-// Shows JSON as a tree of <details>, which a keyboard opens and closes. A branch gets its elements when it is first opened.
+// Shows JSON as a tree of <details>, which a keyboard opens and closes. A branch gets its elements when it is first
+// opened.
 import { button, element } from '../dom.ts'
 import { count, plural } from '../format.ts'
 import type { JsonBranch, JsonNode } from '../json-text.ts'

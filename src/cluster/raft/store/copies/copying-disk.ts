@@ -1,8 +1,9 @@
 // Keeps a second copy of the files that hold the metadata: the log's segments, the snapshots and quorum-state. A node
 // cannot do without any byte of them, and they are small. mending.ts repairs a damaged file from its copy.
 //
-// Invariant: a copy has no bytes that its original has given up, since a start would bring them back. So it is truncated
-// and removed first, and written second. A segment's copy is not fsynced for an append, so a power cut may leave it short.
+// Invariant: a copy has no bytes that its original has given up, since a start would bring them back. So it is
+// truncated and removed first, and written second. A segment's copy is not fsynced for an append, so a power cut may
+// leave it short.
 import type { Disk, DiskFile, OpenMode } from '../../../../base/lib/env.ts'
 
 export const COPY_SUFFIX = '.copy'

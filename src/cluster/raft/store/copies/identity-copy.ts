@@ -1,8 +1,8 @@
 // Keeps a copy of `meta.properties`. Kafka's format has no checksum, and with one wrong character in the directory id a
 // node would take itself for one with a new disk.
 //
-// Apache Kafka and operators may rewrite the file. So it counts as damaged only if it is missing, is malformed, or differs
-// from the copy in a single character, as after a flipped bit.
+// Apache Kafka and operators may rewrite the file. So it counts as damaged only if it is missing, is malformed, or
+// differs from the copy in a single character, as after a flipped bit.
 import { checkedJson, parseCheckedJson } from '../../../../base/lib/checked-json.ts'
 import { type Disk, DiskError } from '../../../../base/lib/env.ts'
 import { readSmallFile, replaceSmallFile } from '../../../../base/lib/files.ts'
@@ -19,7 +19,9 @@ export async function copyIdentity(disk: Disk, directory: string): Promise<void>
   }
 }
 
-/** Resolves to the paths of the files that it has mended. `nodeId` is that of the settings, or null if they are unknown. */
+/**
+ * Resolves to the paths of the files that it has mended. `nodeId` is that of the settings, or null if they are unknown.
+ */
 export async function mendIdentities(
   disk: Disk,
   directories: readonly string[],

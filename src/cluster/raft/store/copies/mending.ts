@@ -1,7 +1,7 @@
 // Repairs the files of the metadata log from their copies (copying-disk.ts), and the copies from their originals.
 //
-// Apache Kafka and earlier releases keep no copies, so one may be stale. It is believed only where it is intact for longer
-// than its original. The disk here is the plain one. Nothing may be truncated or removed meanwhile.
+// Apache Kafka and earlier releases keep no copies, so one may be stale. It is believed only where it is intact for
+// longer than its original. The disk here is the plain one. Nothing may be truncated or removed meanwhile.
 
 import type { Crc32c } from '../../../../base/lib/crc32c.ts'
 import type { Disk } from '../../../../base/lib/env.ts'

@@ -1,11 +1,12 @@
-// The state of a classic group: its members, their protocol and its generation. Responses and appends are left to rebalance.ts and the
-// files beside it.
+// The state of a classic group: its members, their protocol and its generation. Responses and appends are left to
+// rebalance.ts and the files beside it.
 //
-// Invariants: `awaitingJoinCount` members have a JoinGroup waiting. `#supporters` counts the members that offer each protocol. The leader,
-//             if there is one, is a member. An Empty group has no members. Every change here also updates `memory`.
+// Invariants: `awaitingJoinCount` members have a JoinGroup waiting. `#supporters` counts the members that offer each
+//             protocol. The leader, if there is one, is a member. An Empty group has no members. Every change here also
+//             updates `memory`.
 //
-//   Empty → PreparingRebalance → CompletingRebalance → Stable. The last two lead back to PreparingRebalance, which leads to Empty
-//   when no member is left. An Empty group is Dead while its tombstones are being written.
+//   Empty → PreparingRebalance → CompletingRebalance → Stable. The last two lead back to PreparingRebalance, which
+//   leads to Empty when no member is left. An Empty group is Dead while its tombstones are being written.
 
 import { assert } from '../../../../base/lib/assert.ts'
 import { ErrorCode } from '../../../../base/model/error-codes.ts'
@@ -123,7 +124,10 @@ export class ClassicGroup extends Group {
     this.updateSubscriptions()
   }
 
-  /** Returns why this is not a member of the group, or None. A static member's id must also match its instance id (KIP-345). */
+  /**
+   * Returns why this is not a member of the group, or None. A static member's id must also match its instance id
+   * (KIP-345).
+   */
   validateMember(memberId: string, instanceId: string | null): ErrorCode {
     if (instanceId !== null) {
       const current = this.memberIdOfInstance.get(instanceId)
@@ -133,7 +137,9 @@ export class ClassicGroup extends Group {
     return this.members.has(memberId) ? ErrorCode.None : ErrorCode.UnknownMemberId
   }
 
-  /** In a transaction, a rebalance in progress is no error, because clients would treat it as fatal for the producer. */
+  /**
+   * In a transaction, a rebalance in progress is no error, because clients would treat it as fatal for the producer.
+   */
   validateCommit({ memberId, instanceId, epoch, isTransactional }: Committer): ErrorCode {
     if (this.state === 'Dead') return ErrorCode.CoordinatorNotAvailable
     if (epoch < 0 && this.state === 'Empty') return ErrorCode.None

@@ -16,7 +16,10 @@ import type { ClassicGroup } from './group.ts'
 import { type GroupMember, type MemberOptions, memberBytes, protocolsBytes, type WaitingRequest } from './member.ts'
 import { causeBy, currentGeneration, type JoinFields, joinResponse, type Rebalances } from './rebalance.ts'
 
-/** From this version on, a new member first gets its id and then joins with it, so that a retry adds no second member (KIP-394). */
+/**
+ * From this version on, a new member first gets its id and then joins with it, so that a retry adds no second member
+ * (KIP-394).
+ */
 export const MEMBER_ID_REQUIRED_FROM = 4
 /** From this version on, a static leader that rejoins a stable group can be told to skip the assignment (KIP-814). */
 const SKIP_ASSIGNMENT_FROM = 9
@@ -75,8 +78,8 @@ export class Joins {
   }
 
   /**
-   * Applies `group.max.size`. During PreparingRebalance only members that have rejoined count, so the last members of an oversized group
-   * are rejected.
+   * Applies `group.max.size`. During PreparingRebalance only members that have rejoined count, so the last members of
+   * an oversized group are rejected.
    */
   #hasRoomFor(group: ClassicGroup, memberId: string): boolean {
     const { groupMaxSize } = this.#options.settings
@@ -86,7 +89,9 @@ export class Joins {
     return member !== undefined || group.members.size < groupMaxSize
   }
 
-  /** A member may rejoin with larger metadata. If there is no memory for that, the request fails and the member stays. */
+  /**
+   * A member may rejoin with larger metadata. If there is no memory for that, the request fails and the member stays.
+   */
   #mayGrow(group: ClassicGroup, request: JoinGroupRequest): boolean {
     const { protocols } = request
     const known = group.members.get(knownIdOf(group, request))
@@ -135,7 +140,8 @@ export class Joins {
     }
     const member = group.members.get(memberId)!
     const isLeader = group.leaderId === memberId
-    // The leader of a stable group rejoins to trigger a new assignment. Any other unchanged member has only missed a response.
+    // The leader of a stable group rejoins to trigger a new assignment. Any other unchanged member has only missed a
+    // response.
     if (group.state === 'CompletingRebalance' && member.supportsSame(protocols))
       this.#respond(event, currentGeneration(group, member, isLeader))
     else if (group.state === 'Stable' && !isLeader && member.supportsSame(protocols))
@@ -205,7 +211,8 @@ export class Joins {
         this.#rebalances.respondToJoin(group, member, {
           ...currentGeneration(group, member, skips && isLeader),
           skipAssignment: skips && isLeader,
-          // A client that cannot skip the assignment must not learn that it is the leader, or it would compute a new one.
+          // A client that cannot skip the assignment must not learn that it is the leader, or it would compute a new
+          // one.
           leader: (skips ? group.leaderId : oldLeaderId) ?? '',
         })
       },
@@ -242,7 +249,10 @@ function haveOtherTopics(...members: Pick<GroupMember, 'protocols'>[]): boolean 
   return one !== undefined && other !== undefined && one !== other
 }
 
-/** Returns the member id, which for a restarted static member is looked up by its instance id. It is empty for an unknown member. */
+/**
+ * Returns the member id, which for a restarted static member is looked up by its instance id. It is empty for an
+ * unknown member.
+ */
 function knownIdOf(group: ClassicGroup, { memberId, groupInstanceId }: JoinGroupRequest): string {
   return memberId === '' ? (group.memberIdOfInstance.get(groupInstanceId ?? '') ?? '') : memberId
 }

@@ -1,9 +1,10 @@
-// The rebalance of a classic group: members rejoin (PreparingRebalance), learn the new generation (CompletingRebalance), and receive the
-// leader's assignment (Stable, see syncs.ts).
+// The rebalance of a classic group: members rejoin (PreparingRebalance), learn the new generation
+// (CompletingRebalance), and receive the leader's assignment (Stable, see syncs.ts).
 //
-// The rules are Kafka's. A group's first rebalance waits `group.initial.rebalance.delay.ms` for more members, and again as long as they
-// keep coming (KIP-134). A later rebalance waits until every member has rejoined, at most for the longest rebalance timeout. Then the
-// missing dynamic members are removed, while static members stay until their sessions expire.
+// The rules are Kafka's. A group's first rebalance waits `group.initial.rebalance.delay.ms` for more members, and again
+// as long as they keep coming (KIP-134). A later rebalance waits until every member has rejoined, at most for the
+// longest rebalance timeout. Then the missing dynamic members are removed, while static members stay until their
+// sessions expire.
 
 import { ErrorCode } from '../../../../base/model/error-codes.ts'
 import type { Unthrottled } from '../../../../base/wire/codec.ts'
@@ -286,7 +287,9 @@ export class Rebalances {
     this.#turn.schedule(group.timers.sync, group.rebalanceTimeoutMs())
   }
 
-  /** No response depends on this record. If it is lost, the earlier members are loaded again and their sessions expire. */
+  /**
+   * No response depends on this record. If it is lost, the earlier members are loaded again and their sessions expire.
+   */
   #writeEmpty(group: ClassicGroup): void {
     this.onSettled(group)
     this.store(

@@ -1,7 +1,7 @@
 // Serves the classic protocol in a consumer group, so that an application can change its protocol instance by instance.
 //
-// JoinGroup is a member's heartbeat, and its response has no leader. The generation is the member epoch, and SyncGroup returns the
-// member's assignment. Heartbeat tells a member to rejoin whenever the coordinator has news for it.
+// JoinGroup is a member's heartbeat, and its response has no leader. The generation is the member epoch, and SyncGroup
+// returns the member's assignment. Heartbeat tells a member to rejoin whenever the coordinator has news for it.
 
 import { ErrorCode } from '../../../../base/model/error-codes.ts'
 import { assignmentBytes, readSubscription } from '../../../../base/wire/consumer-protocol.ts'

@@ -1,6 +1,8 @@
-// Turns a classic group into a consumer group while its members run, and back (KIP-848). The committed offsets stay with the id.
+// Turns a classic group into a consumer group while its members run, and back (KIP-848). The committed offsets stay
+// with the id.
 //
-// Invariant: a conversion changes no member's generation, since a client that is fenced loses its partitions and its last commit.
+// Invariant: a conversion changes no member's generation, since a client that is fenced loses its partitions and its
+// last commit.
 import { assignmentBytes, readAssignment, readSubscription } from '../../../../base/wire/consumer-protocol.ts'
 import type { NamedPartitions } from '../../../../base/wire/generated/consumer-protocol.ts'
 import type { Change } from '../change.ts'
@@ -98,8 +100,8 @@ export class Conversions {
   }
 
   /**
-   * The group has only classic members. They rebalance even if all have their targets: until then none knows that it leads, and so
-   * none watches for new partitions.
+   * The group has only classic members. They rebalance even if all have their targets: until then none knows that it
+   * leads, and so none watches for new partitions.
    */
   downgrade(group: ConsumerGroup, change: Change, cause: Cause | null): ClassicGroup {
     const classic = this.#rebalances.newGroup(group.home)

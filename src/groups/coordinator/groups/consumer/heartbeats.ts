@@ -1,5 +1,5 @@
-// ConsumerGroupHeartbeat: a member joins, reports what it owns, learns its assignment, and leaves. The response waits until the group's
-// records are committed.
+// ConsumerGroupHeartbeat: a member joins, reports what it owns, learns its assignment, and leaves. The response waits
+// until the group's records are committed.
 import { ErrorCode } from '../../../../base/model/error-codes.ts'
 import type { Unthrottled } from '../../../../base/wire/codec.ts'
 import type {

@@ -30,7 +30,10 @@ export class Membership extends ModernMembership<ConsumerGroup, Edit> {
     return new Edit(group, this.options, change)
   }
 
-  /** Gives a member its subscription, and adds it if it is new. A regular expression causes an epoch only once it is resolved. */
+  /**
+   * Gives a member its subscription, and adds it if it is new. A regular expression causes an epoch only once it is
+   * resolved.
+   */
   subscribe(edit: Edit, id: string, subscription: Subscription): void {
     const { group } = edit
     const old = group.members.get(id)?.subscription
@@ -55,7 +58,9 @@ export class Membership extends ModernMembership<ConsumerGroup, Edit> {
     return subscription.classicMemberMetadata?.sessionTimeoutMs ?? this.settingsOf(group).sessionTimeoutMs
   }
 
-  /** A group that has lost its last member of the new protocol becomes classic in the same batch, if its records fit. */
+  /**
+   * A group that has lost its last member of the new protocol becomes classic in the same batch, if its records fit.
+   */
   protected override conversionAfter({ group, change, before, causes }: Edit): Change | null {
     const hasLostMember = [...before].some(
       ([id, old]) =>

@@ -1,6 +1,7 @@
 // Encodes and decodes the records of consumer groups, which are Apache Kafka's.
 //
-// Kafka refuses to load a partition whose tombstones come in another order than `memberTombstones` and `groupTombstones` give them.
+// Kafka refuses to load a partition whose tombstones come in another order than `memberTombstones` and
+// `groupTombstones` give them.
 import * as values from '../../../../base/wire/generated/consumer-group-records.ts'
 import { Reader } from '../../../../base/wire/reader.ts'
 import type { CoordinatorRecord } from '../../contract.ts'

@@ -1,7 +1,8 @@
 // Resolves the regular expressions that members subscribe to, in slices that do not hold up the shard.
 //
-// An expression matches only the topics that its last subscriber to send a heartbeat may describe. It is resolved again when a topic is
-// created or deleted, and after `group.consumer.regex.refresh.interval.ms`, which is when changed ACLs take effect.
+// An expression matches only the topics that its last subscriber to send a heartbeat may describe. It is resolved again
+// when a topic is created or deleted, and after `group.consumer.regex.refresh.interval.ms`, which is when changed ACLs
+// take effect.
 import { type LinearPattern, linearPattern } from '../../../../base/lib/linear-pattern.ts'
 import { isSameValue } from '../../../../base/lib/same-value.ts'
 import type { Caller } from '../../../../base/model/caller.ts'

@@ -1,4 +1,5 @@
-// The steps by which a group changes. Each changes the state at once, and adds its record and its undoing to one `Change`.
+// The steps by which a group changes. Each changes the state at once, and adds its record and its undoing to one
+// `Change`.
 import { isSameValue } from '../../../../base/lib/same-value.ts'
 import type { Change } from '../change.ts'
 import type { GroupTopics } from '../contract.ts'
@@ -28,7 +29,9 @@ export abstract class ModernEdit<Of extends ModernGroup = ModernGroup> {
     this.#format = format
   }
 
-  /** Returns a target for each member. Where it has a choice, it gives work to the first and takes work from the first. */
+  /**
+   * Returns a target for each member. Where it has a choice, it gives work to the first and takes work from the first.
+   */
   protected abstract targetsOf(members: readonly MemberOf<Of>[]): readonly Partitions[]
 
   member(id: string): MemberOf<Of> {
@@ -87,8 +90,8 @@ export abstract class ModernEdit<Of extends ModernGroup = ModernGroup> {
   }
 
   /**
-   * Computes the targets for the group epoch, at most once an assignment interval. A member learns of its target only at its next
-   * heartbeat, so where the assignor has a choice, it takes the members whose heartbeats are due first.
+   * Computes the targets for the group epoch, at most once an assignment interval. A member learns of its target only
+   * at its next heartbeat, so where the assignor has a choice, it takes the members whose heartbeats are due first.
    */
   advanceTarget(assignmentIntervalMs: number, wallMs: number, heartbeatDueMs: (id: string) => number): void {
     const { group, change } = this

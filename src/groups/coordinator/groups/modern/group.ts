@@ -4,7 +4,8 @@
 //   target epoch   the group epoch for which the members' targets were computed
 //   member epoch   the target epoch that a member has reached, having given up what is no longer its own
 //
-// Invariant: a partition has one owner at most, who has it as assigned or as being revoked. In a share group it has none, and sharers.
+// Invariant: a partition has one owner at most, who has it as assigned or as being revoked. In a share group it has
+// none, and sharers.
 import { ErrorCode } from '../../../../base/model/error-codes.ts'
 import type { Uuid } from '../../../../base/model/uuid.ts'
 import { EMPTY_HASH } from '../contract.ts'
@@ -66,7 +67,9 @@ export abstract class ModernGroup<Subscription extends BaseSubscription = BaseSu
     return 'Stable'
   }
 
-  /** Whether every partition is where it should be. Members that keep all theirs may not have heard of the epoch yet. */
+  /**
+   * Whether every partition is where it should be. Members that keep all theirs may not have heard of the epoch yet.
+   */
   get isSettled(): boolean {
     return this.#members.size === 0 || (this.epochs.epoch === this.epochs.targetEpoch && this.#unsettled.size === 0)
   }
@@ -84,7 +87,9 @@ export abstract class ModernGroup<Subscription extends BaseSubscription = BaseSu
     return false
   }
 
-  /** Returns what the member claims with a partition under this key. No two members have the same claim to a partition. */
+  /**
+   * Returns what the member claims with a partition under this key. No two members have the same claim to a partition.
+   */
   claimOf(_: ModernMember<Subscription>, key: string): string {
     return key
   }
@@ -126,7 +131,10 @@ export abstract class ModernGroup<Subscription extends BaseSubscription = BaseSu
     this.memory.add((member ? baseBytes(member) : 0) - (old ? baseBytes(old) : 0))
   }
 
-  /** The current epoch may commit any partition. An older one may commit those that the member has held since then (KIP-1251). */
+  /**
+   * The current epoch may commit any partition. An older one may commit those that the member has held since then
+   * (KIP-1251).
+   */
   validateCommit(committer: Committer): ErrorCode {
     const { memberId, instanceId, epoch, isTransactional, apiVersion } = committer
     if (epoch < 0 && this.#members.size === 0) return ErrorCode.None

@@ -1,5 +1,5 @@
-// Collects the records of one kind of group during a load. Compaction leaves them in any order, so each key's last value is kept, and
-// the groups are built at the end.
+// Collects the records of one kind of group during a load. Compaction leaves them in any order, so each key's last
+// value is kept, and the groups are built at the end.
 import type { ModernGroup } from './group.ts'
 import type { ModernMember } from './member.ts'
 import type { ModernRecord, ReadRecord } from './records.ts'

@@ -1,4 +1,5 @@
-// Accepts the edits of one kind of group, and keeps what lives beside their state: the members' timers, and the pace of their heartbeats.
+// Accepts the edits of one kind of group, and keeps what lives beside their state: the members' timers, and the pace of
+// their heartbeats.
 import { ErrorCode } from '../../../../base/model/error-codes.ts'
 import { Timer, type Turn } from '../../turn.ts'
 import type { Change } from '../change.ts'
@@ -82,7 +83,10 @@ export abstract class ModernMembership<Of extends ModernGroup, Edit extends Mode
     edit.advanceTarget(this.settingsOf(group).assignmentIntervalMs, wallMs, dueMs)
   }
 
-  /** Accepts the edit and writes its records, or undoes it and returns why. `heldBytes` is the group's memory before the edit. */
+  /**
+   * Accepts the edit and writes its records, or undoes it and returns why. `heldBytes` is the group's memory before the
+   * edit.
+   */
   commit(edit: Edit, heldBytes: number): ErrorCode {
     const { group, change, before } = edit
     const { memory } = group.home
@@ -133,7 +137,10 @@ export abstract class ModernMembership<Of extends ModernGroup, Edit extends Mode
     this.#turn.schedule(this.#presenceOf(group, member.id).session, this.sessionTimeoutMsOf(group, member))
   }
 
-  /** Returns the interval until the member's next heartbeat. `isWaiting` says that it waits for something that the group's state does not show. */
+  /**
+   * Returns the interval until the member's next heartbeat. `isWaiting` says that it waits for something that the
+   * group's state does not show.
+   */
   nextHeartbeatMs(group: Of, member: ModernMember, isWaiting: boolean): number {
     const { nowMs } = this.#turn
     const { heartbeatIntervalMs } = this.settingsOf(group)

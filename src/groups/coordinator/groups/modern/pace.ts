@@ -1,5 +1,6 @@
-// Chooses heartbeat intervals. A member learns of a change only at its next heartbeat, and clients obey the interval of each response. So
-// members get a short one while their group rebalances, as far as the shard's budget of heartbeats allows.
+// Chooses heartbeat intervals. A member learns of a change only at its next heartbeat, and clients obey the interval of
+// each response. So members get a short one while their group rebalances, as far as the shard's budget of heartbeats
+// allows.
 //
 // Owner: the shard. All its machines share one.
 

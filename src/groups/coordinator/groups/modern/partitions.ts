@@ -1,7 +1,10 @@
 // Sets of partitions, which never change once they are made.
 import type { Uuid } from '../../../../base/model/uuid.ts'
 
-/** Partitions by topic id, or the tasks of a streams group by role and subtopology. For a member's own partitions the value is the epoch since which it has held each (KIP-1251). Elsewhere it is 0, unless its user gives it a meaning. */
+/**
+ * Partitions by topic id, or the tasks of a streams group by role and subtopology. For a member's own partitions the
+ * value is the epoch since which it has held each (KIP-1251). Elsewhere it is 0, unless its user gives it a meaning.
+ */
 export type Partitions = ReadonlyMap<Uuid, ReadonlyMap<number, number>>
 export type Partition = readonly [topicId: Uuid, partition: number, sinceEpoch: number]
 

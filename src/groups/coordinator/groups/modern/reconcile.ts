@@ -1,13 +1,16 @@
 // Takes a member one step towards its target. Pure.
 //
-// A member first gives up what is no longer its own, and keeps its epoch meanwhile. Then it gets the target's epoch, with every partition
-// of its target that nobody else holds.
+// A member first gives up what is no longer its own, and keeps its epoch meanwhile. Then it gets the target's epoch,
+// with every partition of its target that nobody else holds.
 import type { Uuid } from '../../../../base/model/uuid.ts'
 import type { ModernGroup } from './group.ts'
 import { type Assignment, MemberState, type ModernMember } from './member.ts'
 import { areSame, filter, has, NO_PARTITIONS, type Partitions, since, some, union } from './partitions.ts'
 
-/** `owned` is what the member says it has. Null confirms no revocation. Returns the member's own assignment if nothing changes. */
+/**
+ * `owned` is what the member says it has. Null confirms no revocation. Returns the member's own assignment if nothing
+ * changes.
+ */
 export function reconcile(
   group: ModernGroup,
   member: ModernMember,

@@ -1,5 +1,5 @@
-// The assignor `simple`. Among the members with the same topics, every partition gets ⌈members / partitions⌉ members, their numbers of
-// partitions differ by one at most, and each keeps as many of its own as that allows. Pure.
+// The assignor `simple`. Among the members with the same topics, every partition gets ⌈members / partitions⌉ members,
+// their numbers of partitions differ by one at most, and each keeps as many of its own as that allows. Pure.
 import type { Uuid } from '../../../../base/model/uuid.ts'
 import { each, type Partition, type Partitions, partitionsOf } from '../modern/partitions.ts'
 import { poolsOf } from '../modern/pools.ts'

@@ -1,5 +1,5 @@
-// The state of a share group (KIP-932) beyond that in modern/group.ts. Any number of members may have one partition, so none ever gives
-// one up. The group's progress is not in committed offsets, but in the share coordinators.
+// The state of a share group (KIP-932) beyond that in modern/group.ts. Any number of members may have one partition, so
+// none ever gives one up. The group's progress is not in committed offsets, but in the share coordinators.
 import { ErrorCode } from '../../../../base/model/error-codes.ts'
 import type { Uuid } from '../../../../base/model/uuid.ts'
 import { textBytes } from '../../memory.ts'

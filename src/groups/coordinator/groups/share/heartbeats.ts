@@ -1,4 +1,5 @@
-// ShareGroupHeartbeat: a member joins, learns its assignment, and leaves. The response waits until the group's records are committed.
+// ShareGroupHeartbeat: a member joins, learns its assignment, and leaves. The response waits until the group's records
+// are committed.
 import { ErrorCode } from '../../../../base/model/error-codes.ts'
 import { MEMBER_ID_LENGTH_MAX } from '../../../../base/model/protocol-values.ts'
 import type { Unthrottled } from '../../../../base/wire/codec.ts'

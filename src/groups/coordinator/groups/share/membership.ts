@@ -14,7 +14,10 @@ export class ShareMembership extends ModernMembership<ShareGroup, ShareEdit> {
     return new ShareEdit(group, this.options.topics, change)
   }
 
-  /** Finds the group, or creates it as part of `change` if the id is unused. No other kind of group ever becomes a share group. */
+  /**
+   * Finds the group, or creates it as part of `change` if the id is unused. No other kind of group ever becomes a share
+   * group.
+   */
   admit(groups: Groups, groupId: string, change: Change): ShareGroup | Rejection {
     const known = groups.admit(groupId)
     if (known === undefined) return NO_MEMORY

@@ -1,5 +1,6 @@
-// AlterShareGroupOffsets, DeleteShareGroupOffsets and the deletion of a share group's state for DeleteGroups. Each needs an empty group,
-// and no member can join until it is done. The handlers have left out the topics that the caller may not read.
+// AlterShareGroupOffsets, DeleteShareGroupOffsets and the deletion of a share group's state for DeleteGroups. Each
+// needs an empty group, and no member can join until it is done. The handlers have left out the topics that the caller
+// may not read.
 import { ErrorCode } from '../../../../base/model/error-codes.ts'
 import { ZERO_UUID } from '../../../../base/model/uuid.ts'
 import type {

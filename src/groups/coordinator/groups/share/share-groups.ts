@@ -1,4 +1,5 @@
-// The share groups of a group machine, as the machine sees them: their requests, their start after a load, and changes of topics.
+// The share groups of a group machine, as the machine sees them: their requests, their start after a load, and changes
+// of topics.
 import type { Uuid } from '../../../../base/model/uuid.ts'
 import { shareGroupHeartbeatCodec } from '../../../../base/wire/generated/76-share-group-heartbeat.ts'
 import { alterShareGroupOffsetsCodec } from '../../../../base/wire/generated/91-alter-share-group-offsets.ts'

@@ -1,7 +1,9 @@
-// Initializes and deletes a share group's partitions in the share coordinators. Each takes three steps: the intent is committed to the
-// group's log, the share coordinators are called, and what has succeeded is committed. So the next coordinator can finish what this one began.
+// Initializes and deletes a share group's partitions in the share coordinators. Each takes three steps: the intent is
+// committed to the group's log, the share coordinators are called, and what has succeeded is committed. So the next
+// coordinator can finish what this one began.
 //
-// Invariant: a group has one such task at a time. Otherwise a deletion could overtake an initialization of the same partition.
+// Invariant: a group has one such task at a time. Otherwise a deletion could overtake an initialization of the same
+// partition.
 
 import { nextBackoffMs } from '../../../../base/lib/backoff.ts'
 import { ErrorCode, errorName } from '../../../../base/model/error-codes.ts'
@@ -49,7 +51,10 @@ interface Agenda {
   awaited: ReadonlySet<string>
 }
 
-/** `error` is that of the group's own log. Without one, `failed` has the error of each partition that a share coordinator has refused. */
+/**
+ * `error` is that of the group's own log. Without one, `failed` has the error of each partition that a share
+ * coordinator has refused.
+ */
 export type Outcome = (error: number, failed: Partitions) => void
 
 export interface ShareParts {
@@ -73,7 +78,10 @@ export class StateChanges {
     if (this.#agendaOf(group).tasks.push(task) === 1) this.#runNext(group)
   }
 
-  /** Initializes the subscribed and the added partitions that have no state, or else finishes the deletions that have begun. */
+  /**
+   * Initializes the subscribed and the added partitions that have no state, or else finishes the deletions that have
+   * begun.
+   */
   tend(group: ShareGroup): void {
     const { turn, groups, membership, options } = this.#parts
     const agenda = this.#agendaOf(group)
@@ -128,7 +136,10 @@ export class StateChanges {
     })
   }
 
-  /** Deletes the state of all partitions of these topics. The share coordinators delete that of a deleted topic by themselves. */
+  /**
+   * Deletes the state of all partitions of these topics. The share coordinators delete that of a deleted topic by
+   * themselves.
+   */
   delete(group: ShareGroup, topicIds: ReadonlySet<Uuid>, onOutcome: Outcome): void {
     const { turn, membership, options } = this.#parts
     const names = [...topicIds].flatMap((topicId) => options.topics.nameOf(topicId) ?? [])
@@ -140,7 +151,10 @@ export class StateChanges {
     })
   }
 
-  /** Drops topics that no longer exist. If the record cannot be written now, the next check for expired offsets drops them. */
+  /**
+   * Drops topics that no longer exist. If the record cannot be written now, the next check for expired offsets drops
+   * them.
+   */
   forgetTopics(group: ShareGroup, isGone: (topicId: Uuid) => boolean): void {
     const gone = new Set([...group.stateTopics.names.keys()].filter(isGone))
     if (gone.size === 0) return

@@ -1,7 +1,8 @@
-// The partitions for which a share group has state in the share coordinators, or may have. It is a value, and one record in the log.
+// The partitions for which a share group has state in the share coordinators, or may have. It is a value, and one
+// record in the log.
 //
-// Invariants: a partition is listed before its state is created, and its topic stays listed until the state is deleted. So no state is
-//             forgotten. Only initialized partitions are assigned.
+// Invariants: a partition is listed before its state is created, and its topic stays listed until the state is deleted.
+//             So no state is forgotten. Only initialized partitions are assigned.
 import type { Uuid } from '../../../../base/model/uuid.ts'
 import { textBytes, VALUE_BYTES } from '../../memory.ts'
 import { PARTITION_BYTES } from '../modern/member.ts'

@@ -1,7 +1,8 @@
 // The `sticky` assignor of streams groups. Pure.
 //
-// Members differ by one active task at most. Within that a task stays where it was, or goes where a standby has its state. A standby goes
-// to a process that does not hold its task yet, so a group with too few processes has fewer standbys.
+// Members differ by one active task at most. Within that a task stays where it was, or goes where a standby has its
+// state. A standby goes to a process that does not hold its task yet, so a group with too few processes has fewer
+// standbys.
 import { each, type Partition, type Partitions, partitionsOf } from '../modern/partitions.ts'
 import { ACTIVE, STANDBY } from './tasks.ts'
 

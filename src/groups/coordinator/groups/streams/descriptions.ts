@@ -64,7 +64,10 @@ export function undescribedStreams(
   }
 }
 
-/** Returns the partitions of each member that has an endpoint. A task has none in a source that is smaller than the others. */
+/**
+ * Returns the partitions of each member that has an endpoint. A task has none in a source that is smaller than the
+ * others.
+ */
 export function endpointsOf({ topology, members }: StreamsGroup, topics: GroupTopics): EndpointToPartitions[] {
   const sources = new Map(topology!.subtopologies.map((each) => [each.subtopologyId, sourcesOf(each)]))
   const partitionsOf = ({ subtopologyId, partitions }: TaskIds) =>

@@ -1,4 +1,5 @@
-// The state of a streams group (KIP-1071) beyond that in modern/group.ts: its topology, and the roles in which processes hold tasks.
+// The state of a streams group (KIP-1071) beyond that in modern/group.ts: its topology, and the roles in which
+// processes hold tasks.
 //
 // Invariant: a task is active on one member at most, and no process holds it twice.
 import type { Uuid } from '../../../../base/model/uuid.ts'

@@ -1,5 +1,5 @@
-// StreamsGroupHeartbeat: a member joins with its topology, reports its tasks, learns its next ones, and leaves. Trouble with the
-// topology's topics is a status, and not an error. The response waits until the group's records are committed.
+// StreamsGroupHeartbeat: a member joins with its topology, reports its tasks, learns its next ones, and leaves. Trouble
+// with the topology's topics is a status, and not an error. The response waits until the group's records are committed.
 import { isSameValue } from '../../../../base/lib/same-value.ts'
 import { ErrorCode } from '../../../../base/model/error-codes.ts'
 import type { Unthrottled } from '../../../../base/wire/codec.ts'

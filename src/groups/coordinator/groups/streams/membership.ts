@@ -15,7 +15,10 @@ export class StreamsMembership extends ModernMembership<StreamsGroup, StreamsEdi
     return new StreamsEdit(group, this.options, change)
   }
 
-  /** Adds the member if it is new. Whatever a member changes about itself causes an epoch, but a static one may change its address. */
+  /**
+   * Adds the member if it is new. Whatever a member changes about itself causes an epoch, but a static one may change
+   * its address.
+   */
   subscribe(edit: StreamsEdit, id: string, subscription: Subscription): void {
     const old = edit.group.members.get(id)?.subscription
     if (old !== undefined && isSameValue(old, subscription)) return

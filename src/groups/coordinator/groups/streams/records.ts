@@ -1,6 +1,7 @@
 // Encodes and decodes the records of streams groups, which are Apache Kafka's.
 //
-// Kafka refuses to load a partition whose tombstones come in another order than `memberTombstones` and `groupTombstones` give them.
+// Kafka refuses to load a partition whose tombstones come in another order than `memberTombstones` and
+// `groupTombstones` give them.
 import type { TaskIds, Topology } from '../../../../base/wire/generated/88-streams-group-heartbeat.ts'
 import * as values from '../../../../base/wire/generated/streams-group-records.ts'
 import { Reader } from '../../../../base/wire/reader.ts'

@@ -1,13 +1,17 @@
 // Changes the role in which a member holds a task. Pure.
 //
-// Invariant: every assignment on the way has the task in one of its roles, because a client closes the stores of a task that is missing.
+// Invariant: every assignment on the way has the task in one of its roles, because a client closes the stores of a task
+// that is missing.
 import type { Assignment } from '../modern/member.ts'
 import { each, filter, has, type Partitions, partitionsOf, union } from '../modern/partitions.ts'
 import { reconcile, stepTo } from '../modern/reconcile.ts'
 import type { Member, StreamsGroup } from './group.ts'
 import { ACTIVE, STANDBY } from './tasks.ts'
 
-/** Works like `reconcile`. A standby stays until it becomes active, and an active task becomes a standby as it is revoked. */
+/**
+ * Works like `reconcile`. A standby stays until it becomes active, and an active task becomes a standby as it is
+ * revoked.
+ */
 export function reconcileTasks(group: StreamsGroup, member: Member, owned: Partitions | null): Assignment {
   const { current, target } = member
   const promoted = common(current.assigned, recast(target, ACTIVE, STANDBY))

@@ -1,5 +1,5 @@
-// Holds the tasks of a streams group as `Partitions`, so that they are reconciled like those of a consumer group. A key is a role's
-// digit, followed by the subtopology's id.
+// Holds the tasks of a streams group as `Partitions`, so that they are reconciled like those of a consumer group. A key
+// is a role's digit, followed by the subtopology's id.
 import type { TaskIds } from '../../../../base/wire/generated/88-streams-group-heartbeat.ts'
 import { type Partitions, partitionsOf } from '../modern/partitions.ts'
 

@@ -1,7 +1,8 @@
-// Sizes a topology for the topics that exist: the tasks of each subtopology, and the partitions of the internal topics. Pure.
+// Sizes a topology for the topics that exist: the tasks of each subtopology, and the partitions of the internal topics.
+// Pure.
 //
-// A repartition topic is as large as the largest source of its writer, unless its size is fixed or it is co-partitioned with other
-// topics. A changelog has a partition for each task.
+// A repartition topic is as large as the largest source of its writer, unless its size is fixed or it is co-partitioned
+// with other topics. A changelog has a partition for each task.
 import type {
   Status,
   Subtopology,

@@ -1,5 +1,5 @@
-// A request for a group or transaction coordinator on another shard, and its response. Each lends its bytes from the sender's
-// arena. A JoinGroup may wait for minutes, so these requests spend no credit.
+// A request for a group or transaction coordinator on another shard, and its response. Each lends its bytes from the
+// sender's arena. A JoinGroup may wait for minutes, so these requests spend no credit.
 
 import { COORDINATOR_CANCEL, COORDINATOR_REQUEST, COORDINATOR_RESPONSE } from './kinds.ts'
 import type { Message, Request } from './message.ts'

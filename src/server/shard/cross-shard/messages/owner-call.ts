@@ -1,5 +1,5 @@
-// A call of `OwnerCalls`, and its result. Word 4 is the method, and each field of the argument or the result follows as a double.
-// Nothing is lent, so a call also gets through while the arena is full.
+// A call of `OwnerCalls`, and its result. Word 4 is the method, and each field of the argument or the result follows as
+// a double. Nothing is lent, so a call also gets through while the arena is full.
 
 import { assert } from '../../../../base/lib/assert.ts'
 import { MESSAGE_WORDS } from '../../../../base/ring/descriptor.ts'

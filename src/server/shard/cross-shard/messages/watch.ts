@@ -1,4 +1,5 @@
-// A caught-up fetch waits for new records in a partition of another shard. That may take long, so the request spends no credit.
+// A caught-up fetch waits for new records in a partition of another shard. That may take long, so the request spends no
+// credit.
 import { fromWords, highWord, lowWord } from '../../../../base/lib/int64.ts'
 import { HIGH_WATERMARK } from '../../../../storage/log/read/commit-limit.ts'
 import { CANCEL, WATCH, WATCH_RESPONSE } from './kinds.ts'

@@ -1,4 +1,5 @@
-// A transaction marker for a partition of another shard. The response waits for the disk, so the request spends no credit.
+// A transaction marker for a partition of another shard. The response waits for the disk, so the request spends no
+// credit.
 import { fromWords, highWord, lowWord } from '../../../../base/lib/int64.ts'
 import { WRITE_MARKER, WRITE_MARKER_RESPONSE } from './kinds.ts'
 import type { Message, Request } from './message.ts'

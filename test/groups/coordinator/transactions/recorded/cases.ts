@@ -1,5 +1,5 @@
-// The cases that are run against our transaction coordinator and Apache Kafka's, so that the responses can be compared: every request in
-// every state of an id, with every kind of epoch. A case's name is its key in responses.jsonl.
+// The cases that are run against our transaction coordinator and Apache Kafka's, so that the responses can be compared:
+// every request in every state of an id, with every kind of epoch. A case's name is its key in responses.jsonl.
 import type { CoordinatorRecord } from '../../../../../src/groups/coordinator/contract.ts'
 import { stateRecord } from '../../../../../src/groups/coordinator/transactions/transaction-records.ts'
 import {
@@ -169,7 +169,10 @@ export function table(level: number): Case[] {
   return cases
 }
 
-/** Removes what differs between clusters: transactional ids (which are the cases' names), producer ids, times and the order of topics. */
+/**
+ * Removes what differs between clusters: transactional ids (which are the cases' names), producer ids, times and the
+ * order of topics.
+ */
 export function comparable(responses: Response[]): Response[] {
   const producerIds = new Map<unknown, string>()
   const labelOf = (producerId: unknown): unknown => {

@@ -1,4 +1,5 @@
-// Our transaction coordinator responds as Apache Kafka's does. scripts/record-transactions.ts records responses.jsonl from Kafka 4.3.1.
+// Our transaction coordinator responds as Apache Kafka's does. scripts/record-transactions.ts records responses.jsonl
+// from Kafka 4.3.1.
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { ErrorCode } from '../../../../../src/base/model/error-codes.ts'
@@ -76,8 +77,8 @@ const statesOf = ({ records = [] }: Recorded) =>
   records.map((value) => readStateRecord(Uint8Array.of(0, 0, 0, 0), Buffer.from(value, 'base64'))!.state)
 
 /**
- * Apache Kafka mistakes this request for a retry by the producer whose transaction has ended, and returns the current epoch. But the
- * producer is fenced, and from then on writes into its successor's transactions.
+ * Apache Kafka mistakes this request for a retry by the producer whose transaction has ended, and returns the current
+ * epoch. But the producer is fenced, and from then on writes into its successor's transactions.
  */
 const LETS_IN_AGAIN = /Complete.* of version 1: EndTxn 5 .*, epoch before$/
 const FENCED = { errorCode: ErrorCode.ProducerFenced, producerId: -1, producerEpoch: -1 }
