@@ -7,7 +7,7 @@ import { realClock } from '../../base/lib/real-env.ts'
 import { clearTimeout, setTimeout } from '../../base/lib/timers.ts'
 import { untilAborted } from '../../base/lib/until-aborted.ts'
 import type { FetchBudget } from '../../client/consumer/fetcher.ts'
-import type { Start } from '../../client/consumer/positions.ts'
+import type { OffsetSpec } from '../../client/consumer/positions.ts'
 import { EngineClosedError, LogReadError, UnsupportedError } from '../../client/log/errors.ts'
 import { nameOf } from '../../client/partitions.ts'
 import type { Accumulator } from '../../client/producer/accumulator.ts'
@@ -75,7 +75,7 @@ export interface Driver {
   /** Returns the error for an end that the brokers have not confirmed in time, or null if nothing depends on them. */
   overdueError(): Error | null
   setPartitionPaused?(name: string, isPaused: boolean): void
-  seek?(name: string, start: Start): void
+  seek?(name: string, start: OffsetSpec): void
 }
 
 /** @internal */
@@ -312,7 +312,7 @@ export function notAssigned(name: string): Error {
   )
 }
 
-function startOf(to: ReadFrom | 'beginning' | 'end'): Start {
+function startOf(to: ReadFrom | 'beginning' | 'end'): OffsetSpec {
   if (typeof to === 'object') return { timestampMs: timeOf(to) }
   if (typeof to !== 'number') {
     checkChoice('the place', to, ['beginning', 'end'])

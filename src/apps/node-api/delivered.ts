@@ -2,7 +2,7 @@
 // offset.
 import type { AssignedPartition } from '../../client/consumer/assigned-partition.ts'
 import type { GroupReading } from '../../client/consumer/group-reading.ts'
-import type { Mark } from '../../client/consumer/partition-work.ts'
+import type { OffsetAndEpoch } from '../../client/consumer/positions.ts'
 import type { LogHeader, LogRecord } from '../../client/log/records.ts'
 
 /** A record that a group has delivered. Its key and value share the memory of what was fetched with them. */
@@ -60,10 +60,10 @@ export class Delivered implements ConsumedRecord {
   }
 
   /** Returns the offset after a record or a batch that a handler was given, or null for anything else. */
-  static after(given: object): (Source & Mark) | null {
+  static after(given: object): (Source & OffsetAndEpoch) | null {
     if (given instanceof Delivered) return { ...given.#source, offset: given.offset + 1 }
     return batchEnds.get(given) ?? null
   }
 }
 
-const batchEnds = new WeakMap<object, Source & Mark>()
+const batchEnds = new WeakMap<object, Source & OffsetAndEpoch>()

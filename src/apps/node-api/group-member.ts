@@ -8,8 +8,8 @@ import { batchLeaderEpoch } from '../../base/wire/record-batch.ts'
 import { throwIfError } from '../../client/client.ts'
 import type { AssignedPartition } from '../../client/consumer/assigned-partition.ts'
 import { GroupReading } from '../../client/consumer/group-reading.ts'
-import type { Order, Task } from '../../client/consumer/partition-work.ts'
-import { ISOLATION_LEVELS, type Start } from '../../client/consumer/positions.ts'
+import type { HandlerOrder, Task } from '../../client/consumer/partition-work.ts'
+import { ISOLATION_LEVELS, type OffsetSpec } from '../../client/consumer/positions.ts'
 import { Reading } from '../../client/consumer/reading.ts'
 import { UnsupportedError } from '../../client/log/errors.ts'
 import { forEachRecord } from '../../client/log/log-batch.ts'
@@ -61,7 +61,7 @@ export interface StoredOffsets {
 
 /** @internal How the records of a task get to the handler. */
 export interface Handling {
-  readonly order: Order
+  readonly order: HandlerOrder
   readonly hasOwnSignals: boolean
   readonly offsets?: StoredOffsets | undefined
   /** `onFinished` counts records that a batch handler has finished before its end. */
@@ -124,7 +124,7 @@ export function joinGroup(
 }
 
 interface GroupSettings extends MemberSettings, Handling {
-  readonly start: Start
+  readonly start: OffsetSpec
   readonly isolation: NonNullable<GroupOptions['isolation']>
   readonly protocol: GroupOptions['protocol']
   readonly instanceId: string | undefined
@@ -184,7 +184,7 @@ class GroupMember implements Driver {
     this.#reading.setPartitionPaused(name, isPaused)
   }
 
-  seek(name: string, start: Start): void {
+  seek(name: string, start: OffsetSpec): void {
     if (this.#settings.offsets) throw new UnsupportedError('seek: with offsets, load says where a partition goes on')
     if (!this.#group.seek(name, start)) throw notAssigned(name)
   }
@@ -224,7 +224,7 @@ class GroupMember implements Driver {
     const ends = (await Promise.all(asking)).flat()
     return ends.sort(inOrder).map(({ topic, partition, errorCode, offset: end }) => {
       throwIfError(errorCode)
-      const offset = partitions.get(`${topic}-${partition}`)?.mark?.offset ?? null
+      const offset = partitions.get(`${topic}-${partition}`)?.resumePoint?.offset ?? null
       return { topic, partition, offset, lag: offset === null ? null : Math.max(0, end - offset) }
     })
   }

@@ -6,7 +6,7 @@ import { realClock } from '../../base/lib/real-env.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { alterShareOffsets, shareOffsetsAt } from '../../client/admin/share-groups.ts'
 import { type Client, hasCode, throwIfError } from '../../client/client.ts'
-import { boundsOf, type Start } from '../../client/consumer/positions.ts'
+import { boundsOf, type OffsetSpec } from '../../client/consumer/positions.ts'
 import { nameOf, type TopicPartition } from '../../client/partitions.ts'
 import type { Accumulator } from '../../client/producer/accumulator.ts'
 import { CoordinatorConnection } from '../../client/routing/coordinator-connection.ts'
@@ -155,7 +155,7 @@ async function startOffsetsAt(coordinator: Client, group: string) {
   return offsets.filter(({ offset }) => offset >= 0)
 }
 
-async function offsetsAt(leaders: TopicLeaders, place: Start): Promise<StartOffset[]> {
+async function offsetsAt(leaders: TopicLeaders, place: OffsetSpec): Promise<StartOffset[]> {
   const range = { start: place, isolation: 'read_uncommitted' } as const
   const byLeader = groupBy(
     Array(leaders.partitionCount).keys(),

@@ -6,7 +6,7 @@ import { Limited } from '../../base/lib/limited.ts'
 import { clearTimeout, setTimeout } from '../../base/lib/timers.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { hasCode } from '../../client/client.ts'
-import type { Mark } from '../../client/consumer/partition-work.ts'
+import type { OffsetAndEpoch } from '../../client/consumer/positions.ts'
 import { type EngineError, FencedError, inDoubt, TransactionError } from '../../client/log/errors.ts'
 import type { RecordInput, SentRecord } from '../../client/log/records.ts'
 import { Sender, type SenderOptions } from '../../client/producer/sender.ts'
@@ -121,7 +121,7 @@ export class TransactionalProducer {
       }
       const owner = { groupId: group.groupId, coordinator: group.coordinator, identity }
       const rows = all.map(({ of: { topic, partition }, offset, epoch }) => ({ topic, partition, offset, epoch }))
-      await group.committed()
+      await group.waitForCommit()
       await retrying({ timeoutMs: STALE_EPOCH_MS, mayRetry }, () => this.#session.addOffsets(owner, rows))
     }
   }
@@ -139,7 +139,7 @@ class OpenTransaction implements Transaction {
   isOpen = true
   /** The error of the first send that has failed. */
   failure: unknown = null
-  readonly offsets = new Map<Source['of'], Source & Mark>()
+  readonly offsets = new Map<Source['of'], Source & OffsetAndEpoch>()
   readonly #openTopic: (name: string) => Promise<Topic>
   readonly #topics = new Map<string, Promise<Topic>>()
   #pendingCount = 0

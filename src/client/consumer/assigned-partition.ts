@@ -1,49 +1,73 @@
-// A partition from its assignment to its revocation. The next assignment of the same partition is another object.
+// The state of one partition from its assignment to its release. `Reading` creates it, and shares it with the fetcher,
+// `HandlerFailures`, `GroupReading` and the Node API, all on the consumer's thread. It does no I/O.
+//
+// A partition goes through these states, and never back:
+// 1. It waits for its origin, such as the group's committed offset. `position` is null.
+// 2. It is fetched and handled.
+// 3. It is *stopping*: nothing more is fetched, and no handler begins.
+// 4. It is *drained*: its handlers have ended too, so its offset can be committed for the last time.
+// 5. It is *lost*: the result of a handler no longer counts. Every released partition ends here, and one whose member
+//    is fenced comes here at once.
+//
+// To move a partition, as for a seek, the consumer *restarts* it: it stops and releases this object, and creates
+// another. So a late response or handler can only touch the old object, and nothing has to be reset.
 import { setMaxListeners } from 'node:events'
 import { nameOf, type TopicPartition } from '../partitions.ts'
 import type { TopicLeaders } from '../routing/topic-leaders.ts'
 import type { PartitionPosition } from './partition-position.ts'
-import { type Decode, type Item, type Mark, type Order, PartitionWork } from './partition-work.ts'
+import { type BatchDecoder, type DecodedRecord, type HandlerOrder, PartitionWork } from './partition-work.ts'
+import type { OffsetAndEpoch } from './positions.ts'
 
-export class AssignedPartition<Each extends Item> implements TopicPartition {
+/** OffsetFetch reports this for a partition without a committed offset. */
+export const NO_COMMITTED_OFFSET = -1
+
+export class AssignedPartition<Decoded extends DecodedRecord> implements TopicPartition {
   readonly leaders: TopicLeaders
   readonly topic: string
-  /** A topic that is created again has another id, and other partitions. */
+  /** This is the id at the time of the assignment. If `leaders` has another, the topic was created again. */
   readonly topicId: string
   readonly partition: number
+  /** The name has the form `topic-partition`. It is the key of the consumer's maps, and appears in messages. */
   readonly name: string
-  readonly work: PartitionWork<Each>
-  /** It is aborted when no handler's result counts any more. */
-  readonly losing = new AbortController()
-  readonly signal: AbortSignal = this.losing.signal
-  /** It is null until the offset to begin at is known. */
+  readonly work: PartitionWork<Decoded>
+  readonly #lossController = new AbortController()
+  /** This signal is aborted when the partition is lost. */
+  readonly signal: AbortSignal = this.#lossController.signal
   position: PartitionPosition | null = null
-  /** The group's committed offset, as this member last saw it. */
-  committed = -1
-  /** The offset that the program has stored, if it stores them. */
+
+  /** This is the group's committed offset, as this member has last read or written it. */
+  committedOffset = NO_COMMITTED_OFFSET
+  /** This is the offset that the program has stored with its results, or null if it relies on the group's offsets. */
   stored: number | null = null
   /**
-   * The group is to go on here, after a seek or a record that is given up. It is set only while the partition stops.
+   * If this is set, the group is to resume here, however far the handlers have come. It is set only on a partition that
+   * is stopping: by stage 3 of a seek (see `seeks.ts`), or to pass a record that a transactional handler has given up.
    */
-  resumeMark: Mark | null = null
-  /** Transactions commit its offsets, so a commit of the member could only set them back. */
+  resumeOverride: OffsetAndEpoch | null = null
+  /** This becomes true when a transaction of the program first takes on one of the partition's offsets. */
   isTransactional = false
-  /** No further handler begins. */
+
   isStopping = false
   isLost = false
+  /** A paused partition is neither fetched nor handled, but keeps the records that it has. */
   isPaused = false
-  /** With the order `batch`, each record before this offset gets a call of its own, which shows the one that fails. */
+  /**
+   * With the order `batch`, each record before this offset gets a call of the handler to itself. That is how
+   * `HandlerFailures` finds the record that makes a batch fail.
+   */
   aloneUntil = 0
+  /** This is true while the partition is in `Reading`'s queue of partitions that may have a task to run. */
   isQueued = false
+  /** This counts the running tasks, and the records that are just being given up. */
   runningCount = 0
-  /** Its part of the memory budget. */
+  /** The fetcher has added this much to the memory budget for the partition. */
   chargedBytes = 0
 
   constructor(
     leaders: TopicLeaders,
     partition: number,
-    order: Order,
-    decoderOf: (of: AssignedPartition<Each>) => Decode<Each>,
+    order: HandlerOrder,
+    decoderOf: (partition: AssignedPartition<Decoded>) => BatchDecoder<Decoded>,
   ) {
     this.leaders = leaders
     this.topic = leaders.topic
@@ -51,33 +75,46 @@ export class AssignedPartition<Each extends Item> implements TopicPartition {
     this.partition = partition
     this.name = nameOf(this)
     this.work = new PartitionWork(order, decoderOf(this))
+    // Each handler and each backoff may listen to the signal, and Node would warn of a leak after ten listeners.
     setMaxListeners(0, this.signal)
   }
 
+  /** This is true if no handler has to be waited for, and none will begin. */
   get isDrained(): boolean {
     return this.isLost || (this.isStopping && this.runningCount === 0)
   }
 
+  /** This is true when a consumer that stops at the end has fetched and finished all of the partition's records. */
   get isDone(): boolean {
     return this.position?.isDone === true && this.work.heldBytes === 0
   }
 
-  /** Everything before it is finished. */
-  get mark(): Mark | null {
-    if (this.resumeMark !== null) return this.resumeMark
-    const offset = this.position?.committable ?? null
-    return offset === null ? null : (this.work.mark ?? { offset, epoch: this.position!.lastEpoch })
+  /**
+   * This is where the group should resume if the partition were released now. Every record before it is finished, or is
+   * passed on purpose. It is null while there is no such offset yet.
+   */
+  get resumePoint(): OffsetAndEpoch | null {
+    if (this.resumeOverride !== null) return this.resumeOverride
+    if (this.position === null) return null
+
+    const { committable, lastEpoch } = this.position
+    if (committable === null) return null
+    return this.work.firstUnfinished ?? { offset: committable, epoch: lastEpoch }
   }
 
-  /** The member has to commit this mark. It is null if nothing is due. */
-  get uncommitted(): Mark | null {
-    const { mark } = this
-    const isOwnToCommit = !this.isTransactional || this.resumeMark !== null
-    return isOwnToCommit && mark?.offset !== this.committed ? mark : null
+  /** This is the resume point if the member has to commit it, and otherwise null. */
+  get dueCommit(): OffsetAndEpoch | null {
+    // Where transactions commit the offsets, a commit of the member could only set them back.
+    const isLeftToTransactions = this.isTransactional && this.resumeOverride === null
+    if (isLeftToTransactions) return null
+
+    const { resumePoint } = this
+    return resumePoint?.offset === this.committedOffset ? null : resumePoint
   }
 
   lose(reason?: unknown): void {
-    this.isStopping = this.isLost = true
-    this.losing.abort(reason)
+    this.isLost = true
+    this.isStopping = true
+    this.#lossController.abort(reason)
   }
 }

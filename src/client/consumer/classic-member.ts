@@ -1,5 +1,14 @@
-// A member in the classic protocol, with the `range` assignor, which all clients support. A rebalance stops all of its
-// partitions.
+// A group member in the classic protocol: JoinGroup, SyncGroup, Heartbeat and LeaveGroup. `GroupReading` drives it
+// through the `Member` interface, on the consumer's thread. It assigns by ranges, which all clients support.
+//
+// Rebalances are eager, which means that they stop all of the member's partitions:
+// 1. A heartbeat finds a reason to rebalance, and sets `assignment` to null.
+// 2. `GroupReading` waits for the running handlers, commits, and releases the partitions. Heartbeats go on meanwhile,
+//    so that the session does not expire.
+// 3. When the member owns nothing, the next call of `heartbeat` joins and syncs, and sets the new assignment.
+//
+// Invariant: the member never joins while it owns a partition, because the join lets the group give that partition to
+// another member.
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { readAssignment, subscribedTopicsOf } from '../../base/wire/consumer-protocol.ts'
 import type { JoinGroupResponseMember } from '../../base/wire/generated/11-join-group.ts'
@@ -9,144 +18,207 @@ import { type Client, throwIfError } from '../client.ts'
 import type { TopicPartition } from '../partitions.ts'
 import type { CoordinatorConnection } from '../routing/coordinator-connection.ts'
 import { partitionsOf } from '../routing/metadata.ts'
-import type { Member, MemberOptions } from './member.ts'
-import { assignmentOf, assignRanges, subscriptionTo } from './range-assignor.ts'
+import type { Member, MembershipOptions } from './member.ts'
+import { assignRanges, encodeAssignment, encodeSubscription } from './range-assignor.ts'
 
 const PROTOCOL_TYPE = 'consumer'
-/** kafkajs offers only the second name. The group's leader alone assigns, so it may do so by ranges under either. */
-const PROTOCOLS = ['range', 'RoundRobinAssigner']
-const SESSION_MS = 30_000
-const HEARTBEAT_MS = 1000
-/** A join that waits longer for other members is sent again. */
-const JOIN_MS = 30_000
+/**
+ * All members of a group need one assignor name in common, and kafkajs offers only the second one. This member assigns
+ * by ranges under either name. That does no harm, because only the leader assigns and the others accept the result.
+ */
+const ASSIGNOR_NAMES = ['range', 'RoundRobinAssigner']
+/**
+ * A shorter session frees the partitions of a killed member sooner, but also expels a member whose event loop is
+ * blocked for that long. The value was chosen, not measured.
+ */
+const SESSION_TIMEOUT_MS = 30_000
+/**
+ * A member learns of a rebalance only from a heartbeat, and the whole group waits for it. The value trades that delay
+ * against requests, and was chosen, not measured.
+ */
+const HEARTBEAT_INTERVAL_MS = 1000
+/**
+ * A join that takes longer is abandoned and sent again, because waiting for other members cannot be told from a
+ * coordinator that hangs. The value was chosen, not measured.
+ */
+const JOIN_TIMEOUT_MS = 30_000
 
-export class ClassicMember implements Member {
-  memberId = ''
-  epoch = -1
-  target: readonly TopicPartition[] | null = null
-  intervalMs = 0
-  isJoining = false
-  readonly #options: MemberOptions
-  readonly #coordinator: CoordinatorConnection
-  /** The topics with which it has last joined. */
-  #topics: readonly string[] = []
-  /** The subscribed topics and the number of assigned partitions, if this member is the group leader. */
-  #assigned: { readonly topics: ReadonlySet<string>; readonly partitionCount: number } | null = null
-
-  constructor(options: MemberOptions) {
-    this.#options = options
-    this.#coordinator = options.coordinator
-  }
-
-  async isSettled(): Promise<boolean> {
-    return this.target !== null
-  }
-
-  /** It joins once it has given up its partitions. Until then its heartbeats keep its session. */
-  async heartbeat(owned: readonly TopicPartition[]): Promise<boolean> {
-    let isMember = true
-    if (this.target === null && owned.length === 0) await this.#join()
-    else isMember = await this.#coordinator.request((coordinator) => this.#heartbeat(coordinator))
-    this.intervalMs = this.target === null && (owned.length === 0 || !isMember) ? 0 : HEARTBEAT_MS
-    return isMember
-  }
-
-  async #heartbeat(coordinator: Client): Promise<boolean> {
-    const { errorCode } = await coordinator.request(heartbeat, { ...this.#self, generationId: this.epoch })
-    const hasOtherTopics = `${[...this.#options.topics.keys()]}` !== `${this.#topics}`
-    if (!isCurrent(errorCode) || hasOtherTopics || (await this.#findsOtherPartitions(coordinator))) this.target = null
-    return errorCode === ErrorCode.None || errorCode === ErrorCode.RebalanceInProgress
-  }
-
-  async #join(): Promise<void> {
-    this.isJoining = true
-    const joining = this.#coordinator.request((coordinator) => this.#joinOnce(coordinator), JOIN_MS)
-    const assigned = await joining.finally(() => (this.isJoining = false))
-    const subscribed = assigned?.filter(({ topic }) => this.#topics.includes(topic))
-    this.target =
-      subscribed?.flatMap(({ topic, partitions }) => partitions.map((partition) => ({ topic, partition }))) ?? null
-  }
-
-  /** Resolves to whether partitions were added since this member assigned them. */
-  async #findsOtherPartitions(coordinator: Client): Promise<boolean> {
-    if (this.#assigned === null) return false
-    const { topics, partitionCount } = this.#assigned
-    return countOf(await partitionsOf(coordinator, topics)) !== partitionCount
-  }
-
-  async leave(): Promise<void> {
-    const { groupId, memberId, groupInstanceId } = this.#self
-    if (memberId === '' || groupInstanceId !== null) return
-    const request = { groupId, memberId, members: [{ memberId, groupInstanceId, reason: null }] }
-    await this.#coordinator.request(async (coordinator) =>
-      isCurrent((await coordinator.request(leaveGroup, request)).errorCode),
-    )
-  }
-
-  /** Resolves to null if it has to join again. */
-  async #joinOnce(coordinator: Client): Promise<readonly NamedPartitions[] | null> {
-    this.#assigned = null
-    this.#topics = [...this.#options.topics.keys()]
-    const joined = await coordinator.request(joinGroup, {
-      ...this.#self,
-      sessionTimeoutMs: SESSION_MS,
-      rebalanceTimeoutMs: this.#options.rebalanceTimeoutMs,
-      protocolType: PROTOCOL_TYPE,
-      protocols: PROTOCOLS.map((name) => ({ name, metadata: subscriptionTo(this.#topics) })),
-      reason: null,
-    })
-    if (joined.errorCode === ErrorCode.UnknownMemberId) this.memberId = ''
-    else this.memberId = joined.memberId || this.memberId
-    if (!isCurrent(joined.errorCode)) return null
-    this.epoch = joined.generationId
-    // A static leader that returns leaves the assignment as it is, and still watches for added partitions.
-    const assignments = joined.leader === joined.memberId ? await this.#assign(coordinator, joined.members) : []
-    const synced = await coordinator.request(syncGroup, {
-      ...this.#self,
-      generationId: this.epoch,
-      protocolType: PROTOCOL_TYPE,
-      protocolName: joined.protocolName,
-      assignments: joined.skipAssignment ? [] : assignments,
-    })
-    if (!isCurrent(synced.errorCode)) return null
-    return readAssignment(synced.assignment)?.assignedPartitions ?? []
-  }
-
-  /** The group's leader assigns every topic that some member subscribes to. */
-  async #assign(coordinator: Client, members: readonly JoinGroupResponseMember[]) {
-    const subscriptions = members.map(({ memberId, metadata }) => ({
-      memberId,
-      topics: subscribedTopicsOf(metadata) ?? [],
-    }))
-    const topics = new Set(subscriptions.flatMap(({ topics }) => topics))
-    const partitions = await partitionsOf(coordinator, topics)
-    this.#assigned = { topics, partitionCount: countOf(partitions) }
-    return Array.from(assignRanges(subscriptions, partitions), ([memberId, assigned]) => ({
-      memberId,
-      assignment: assignmentOf(assigned),
-    }))
-  }
-
-  get #self() {
-    const { groupId, instanceId } = this.#options
-    return { groupId, memberId: this.memberId, groupInstanceId: instanceId }
-  }
-}
-
-function countOf(partitions: ReadonlyMap<string, readonly number[]>): number {
-  return [...partitions.values()].reduce((sum, { length }) => sum + length, 0)
-}
-
-/** Returns false if there is a newer generation, or the group has forgotten the member. Throws any other error. */
-function isCurrent(code: number): boolean {
-  if (rejoining.has(code)) return false
-  throwIfError(code)
-  return true
-}
-
-const rejoining: ReadonlySet<number> = new Set([
+/** These errors are normal steps of the protocol, and the answer to each is to join again. */
+const REJOIN_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode.MemberIdRequired,
   ErrorCode.UnknownMemberId,
   ErrorCode.IllegalGeneration,
   ErrorCode.RebalanceInProgress,
 ])
+
+/** The group's leader remembers what it has divided among the members, so that it notices added partitions. */
+interface AssignedTopics {
+  readonly topics: ReadonlySet<string>
+  readonly partitionCount: number
+}
+
+export class ClassicMember implements Member {
+  /** This is empty until the coordinator has given the member an id. */
+  memberId = ''
+  epoch = -1
+  assignment: readonly TopicPartition[] | null = null
+  heartbeatIntervalMs = 0
+  isJoining = false
+  readonly #options: MembershipOptions
+  readonly #coordinator: CoordinatorConnection
+  /** The member has subscribed to these topics in its last JoinGroup request. */
+  #joinedTopics: readonly string[] = []
+  /** This is null unless the member is the group's leader. */
+  #assignedAsLeader: AssignedTopics | null = null
+
+  constructor(options: MembershipOptions) {
+    this.#options = options
+    this.#coordinator = options.coordinator
+  }
+
+  /** SyncGroup delivers the whole assignment at once, so any assignment is complete. */
+  async isSettled(): Promise<boolean> {
+    return this.assignment !== null
+  }
+
+  async heartbeat(owned: readonly TopicPartition[]): Promise<boolean> {
+    let isMember = true
+    if (this.assignment === null && owned.length === 0) {
+      await this.#join()
+    } else {
+      isMember = await this.#coordinator.request((coordinator) => this.#sendHeartbeat(coordinator))
+    }
+
+    // The caller releases the partitions of a fenced member at once, so such a member need not wait to join either.
+    const canJoinNow = this.assignment === null && (owned.length === 0 || !isMember)
+    this.heartbeatIntervalMs = canJoinNow ? 0 : HEARTBEAT_INTERVAL_MS
+    return isMember
+  }
+
+  async leave(): Promise<void> {
+    const { groupId, memberId, groupInstanceId } = this.#identity
+    // A static member sends no LeaveGroup, so that its restart causes no rebalance.
+    const isStatic = groupInstanceId !== null
+    if (memberId === '' || isStatic) return
+
+    const request = { groupId, memberId, members: [{ memberId, groupInstanceId, reason: null }] }
+    await this.#coordinator.request(async (coordinator) => {
+      const { errorCode } = await coordinator.request(leaveGroup, request)
+      if (!REJOIN_ERRORS.has(errorCode)) throwIfError(errorCode)
+    })
+  }
+
+  get #identity() {
+    const { groupId, instanceId } = this.#options
+    return { groupId, memberId: this.memberId, groupInstanceId: instanceId }
+  }
+
+  /** Drops the assignment if a rebalance is needed. Resolves to false if the member is fenced. */
+  async #sendHeartbeat(coordinator: Client): Promise<boolean> {
+    const { errorCode } = await coordinator.request(heartbeat, { ...this.#identity, generationId: this.epoch })
+
+    const needsRebalance =
+      mustRejoinAfter(errorCode) ||
+      this.#hasSubscriptionChanged() ||
+      (await this.#hasPartitionCountChanged(coordinator))
+    if (needsRebalance) this.assignment = null
+
+    // During a rebalance the member still owns its partitions, and may commit their offsets.
+    return errorCode === ErrorCode.None || errorCode === ErrorCode.RebalanceInProgress
+  }
+
+  #hasSubscriptionChanged(): boolean {
+    const topics = [...this.#options.topics.keys()]
+    if (topics.length !== this.#joinedTopics.length) return true
+    return topics.some((topic, index) => topic !== this.#joinedTopics[index])
+  }
+
+  /** The coordinator of a classic group does not watch topics, so the leader has to notice new partitions. */
+  async #hasPartitionCountChanged(coordinator: Client): Promise<boolean> {
+    if (this.#assignedAsLeader === null) return false
+
+    const { topics, partitionCount } = this.#assignedAsLeader
+    const partitionsByTopic = await partitionsOf(coordinator, topics)
+    return countPartitions(partitionsByTopic) !== partitionCount
+  }
+
+  /** Makes one attempt to join. `assignment` stays null if another one is needed. */
+  async #join(): Promise<void> {
+    this.isJoining = true
+    const joining = this.#coordinator.request((coordinator) => this.#joinAndSync(coordinator), JOIN_TIMEOUT_MS)
+    const assigned = await joining.finally(() => {
+      this.isJoining = false
+    })
+    if (assigned === null) {
+      this.assignment = null
+      return
+    }
+
+    // The assignment may have other topics, for example if a static member has returned with a new subscription.
+    const subscribed = assigned.filter(({ topic }) => this.#joinedTopics.includes(topic))
+    this.assignment = subscribed.flatMap(({ topic, partitions }) =>
+      partitions.map((partition) => ({ topic, partition })),
+    )
+  }
+
+  /** Resolves to the member's partitions, or to null if it has to join again. */
+  async #joinAndSync(coordinator: Client): Promise<readonly NamedPartitions[] | null> {
+    this.#assignedAsLeader = null
+    this.#joinedTopics = [...this.#options.topics.keys()]
+    const joined = await coordinator.request(joinGroup, {
+      ...this.#identity,
+      sessionTimeoutMs: SESSION_TIMEOUT_MS,
+      rebalanceTimeoutMs: this.#options.rebalanceTimeoutMs,
+      protocolType: PROTOCOL_TYPE,
+      protocols: ASSIGNOR_NAMES.map((name) => ({ name, metadata: encodeSubscription(this.#joinedTopics) })),
+      reason: null,
+    })
+
+    // The id is taken before the error is checked, because it also comes with MEMBER_ID_REQUIRED (KIP-394).
+    if (joined.errorCode === ErrorCode.UnknownMemberId) this.memberId = ''
+    else if (joined.memberId) this.memberId = joined.memberId
+    if (mustRejoinAfter(joined.errorCode)) return null
+    this.epoch = joined.generationId
+
+    // A static leader that returns is told to skip the assignment (KIP-814). It computes one all the same, because that
+    // makes it watch for added partitions.
+    const isLeader = joined.leader === joined.memberId
+    const assignments = isLeader ? await this.#assignAsLeader(coordinator, joined.members) : []
+    const synced = await coordinator.request(syncGroup, {
+      ...this.#identity,
+      generationId: this.epoch,
+      protocolType: PROTOCOL_TYPE,
+      protocolName: joined.protocolName,
+      assignments: joined.skipAssignment ? [] : assignments,
+    })
+    if (mustRejoinAfter(synced.errorCode)) return null
+    return readAssignment(synced.assignment)?.assignedPartitions ?? []
+  }
+
+  /** Assigns every topic that any member subscribes to, including those that this member does not read. */
+  async #assignAsLeader(coordinator: Client, members: readonly JoinGroupResponseMember[]) {
+    const subscriptions = members.map(({ memberId, metadata }) => ({
+      memberId,
+      topics: subscribedTopicsOf(metadata) ?? [],
+    }))
+    const topics = new Set(subscriptions.flatMap((subscription) => subscription.topics))
+    const partitionsByTopic = await partitionsOf(coordinator, topics)
+    this.#assignedAsLeader = { topics, partitionCount: countPartitions(partitionsByTopic) }
+
+    const assignments = assignRanges(subscriptions, partitionsByTopic)
+    return Array.from(assignments, ([memberId, partitions]) => ({ memberId, assignment: encodeAssignment(partitions) }))
+  }
+}
+
+function countPartitions(partitionsByTopic: ReadonlyMap<string, readonly number[]>): number {
+  let count = 0
+  for (const partitions of partitionsByTopic.values()) count += partitions.length
+  return count
+}
+
+/** Returns true for an error that asks for a new join, and false if there is no error. Throws any other error. */
+function mustRejoinAfter(errorCode: number): boolean {
+  if (REJOIN_ERRORS.has(errorCode)) return true
+  throwIfError(errorCode)
+  return false
+}

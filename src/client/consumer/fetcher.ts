@@ -1,14 +1,29 @@
-// Fetches a consumer's partitions ahead of its handlers, within the memory that its client allows.
+// Fetches a consumer's partitions ahead of its handlers, within the memory that its client allows. `Reading` owns it,
+// on the consumer's thread, and calls `run` after each round, whenever memory is freed, and from a timer.
+//
+// The shared `FetchLoop` gives each leader one *round* at a time. In a round this file does the following:
+// 1. If a batch has arrived damaged, it asks the leader to check that batch.
+// 2. If partitions do not know their offsets, it *locates* them with ListOffsets, and the round ends.
+// 3. Otherwise it sends a Fetch request. It adds each partition's batches to its `PartitionWork`, still encoded, and
+//    advances its `PartitionPosition`.
+// Rounds are a hot path.
+//
+// Invariants:
+// - A partition is in at most one request at a time, even if its leader changes. So a response always continues at the
+//   partition's position.
+// - The budget counts what partitions hold and what the requests in flight may bring, so that several leaders cannot
+//   each be promised the same memory.
 import { freeIfAlone } from '../../base/lib/free-now.ts'
 import { groupBy } from '../../base/lib/group-by.ts'
 import { realClock } from '../../base/lib/real-env.ts'
+import { KIB, MIB } from '../../base/lib/units.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { FRAME_SIZE_BYTES } from '../../base/model/protocol-values.ts'
 import type { PartitionData } from '../../base/wire/generated/01-fetch.ts'
 import { batchBaseOffset, batchLastOffset } from '../../base/wire/record-batch.ts'
 import { listOf } from '../../base/wire/rows.ts'
 import { type Client, RefusedError } from '../client.ts'
-import { type FetchLane, FetchLoop } from '../fetch/fetch-loop.ts'
+import { type FetchLane, FetchLoop, type FetchResults } from '../fetch/fetch-loop.ts'
 import type { Wanted } from '../fetch/fetch-session.ts'
 import { keepHeapSlackFor } from '../fetch/heap-slack.ts'
 import { scanBatches } from '../fetched-batches.ts'
@@ -19,285 +34,435 @@ import { OVERDUE_MS } from '../routing/topic-leaders.ts'
 import { isDamagedAt, plausiblePartOf } from '../suspect-batches.ts'
 import { unreadable } from '../unreadable.ts'
 import type { AssignedPartition } from './assigned-partition.ts'
-import type { Item } from './partition-work.ts'
-import { boundsOf, ISOLATION_LEVELS, type Range } from './positions.ts'
+import type { PartitionPosition } from './partition-position.ts'
+import type { DecodedRecord } from './partition-work.ts'
+import { boundsOf, ISOLATION_LEVELS, type ReadRange } from './positions.ts'
 
-const WAIT_MS = 500
-const RESPONSE_BYTES_MIN = 64 << 10
-const RESPONSE_BYTES_MAX = 4 << 20
-const PARTITION_BYTES = 1 << 20
-/** The budget counts this much for the objects of a chunk, and of each of its batches. */
+/** A leader waits at most this long for records. It equals the default of Kafka's `fetch.max.wait.ms`. */
+const FETCH_WAIT_MS_MAX = 500
+/** A partition gets this much of a response. It equals the default of Kafka's `max.partition.fetch.bytes`. */
+const PARTITION_BYTES_MAX = MIB
+/**
+ * A request asks for a size between these two. The lower limit keeps a request worth its round trip when the budget is
+ * nearly used up. The upper one limits what is allocated and checked in one go. Both were chosen, not measured.
+ */
+const RESPONSE_BYTES_MIN = 64 * KIB
+const RESPONSE_BYTES_MAX = 4 * MIB
+/**
+ * One request reserves this share of the free budget, which leaves room for the requests to other leaders. The value
+ * was chosen, not measured.
+ */
+const REQUEST_SHARE_OF_FREE_BUDGET = 1 / 4
+/**
+ * A consumer's partitions divide this share of the budget among them, and each is fetched while it holds less than its
+ * part. The rest is room for the responses that then arrive, and for other consumers. It was chosen, not measured.
+ */
+const PREFETCH_SHARE_OF_BUDGET = 1 / 4
+/**
+ * The budget counts this much for the JavaScript objects of a chunk and of each of its batches. Otherwise tiny batches
+ * would take far more memory than it shows. Both are estimates.
+ */
 const CHUNK_OVERHEAD_BYTES = 512
 const BATCH_OVERHEAD_BYTES = 100
 
-/** The memory for fetched records, which all consumers of a client share. */
+/**
+ * This is the memory for fetched records, which all consumers and workers of a client share. It is a soft limit: no
+ * request is cut short for it, and `Fetcher.run` has an exception.
+ */
 export interface FetchBudget {
   readonly bytesMax: number
   usedBytes: number
 }
 
-export interface FetcherOptions<Each extends Item> {
+export interface FetcherOptions<Decoded extends DecodedRecord> {
   readonly router: Router
-  readonly range: Range
+  readonly range: ReadRange
   readonly budget: FetchBudget
-  /** How long a partition may fail. */
+  /** If a partition has had retriable errors for this long, the fetcher fails. */
   readonly outageMs: number
-  onFetched(partitions: readonly AssignedPartition<Each>[]): void
+  /** This is called after each round, with the partitions that may have new records. */
+  onFetched(partitions: readonly AssignedPartition<Decoded>[]): void
+  /** This is called with an error that the consumer cannot get past. */
   onFailure(error: unknown): void
 }
 
-interface Source<Each extends Item> {
-  readonly of: AssignedPartition<Each>
+/** The fetcher keeps this state for each partition. The fetch loop hands it back as `Wanted.source`. */
+interface FetchState<Decoded extends DecodedRecord> {
+  readonly assigned: AssignedPartition<Decoded>
+  /** This is `assigned.position`, which is set before the partition is added, and never replaced. */
+  readonly position: PartitionPosition
   readonly failures: Failures
-  /** The broker that has a request for it in flight. */
-  askedOf: number | null
-  /** When it was last part of a request. */
-  askedMs: number
+  /** This broker has a request for the partition in flight. It is null between rounds. */
+  inFlightBrokerId: number | null
+  /** The partition was last part of a request at this time. */
+  lastRequestMs: number
+  /** After an error, the partition is not due before this time. */
   retryAtMs: number
-  /** The batch at this offset has arrived corrupt, and the leader is yet to be asked to check it. */
+  /** The batch at this offset has arrived corrupt or with an implausible offset. The leader is yet to check it. */
   suspectOffset: number | null
-  /** The leader has checked the batch at this offset, and will not repair it. */
+  /** The leader has checked the batch at this offset and found no damage, so it will not repair it. */
   checkedOffset: number | null
 }
 
-export class Fetcher<Each extends Item> {
-  readonly #options: FetcherOptions<Each>
-  readonly #lane: string
-  /** By name. A partition that got records moves to the end, so that the others come first in the next response. */
-  readonly #sources = new Map<string, Source<Each>>()
-  readonly #loop: FetchLoop<Source<Each>>
+export class Fetcher<Decoded extends DecodedRecord> {
+  readonly #options: FetcherOptions<Decoded>
+  /**
+   * The router keeps connections under names, and this prefix gives the fetcher its own. A Fetch request that waits for
+   * records would hold up any other request on its connection.
+   */
+  readonly #connectionPrefix: string
+  /**
+   * Requests list the partitions in the order of this map. A partition that got records moves to the end, so that it
+   * cannot fill every response and starve the others.
+   */
+  readonly #statesByName = new Map<string, FetchState<Decoded>>()
+  readonly #loop: FetchLoop<FetchState<Decoded>>
 
-  constructor(options: FetcherOptions<Each>) {
+  constructor(options: FetcherOptions<Decoded>) {
     this.#options = options
-    this.#lane = options.router.newLane()
-    this.#loop = new FetchLoop<Source<Each>>({
-      sources: () => [...this.#sources.values()].filter(isFetchable),
+    this.#connectionPrefix = options.router.newLane()
+    this.#loop = new FetchLoop<FetchState<Decoded>>({
+      sources: () => [...this.#statesByName.values()].filter(isFetchable),
       leaderOf,
-      isDue: ({ of, retryAtMs }, nowMs) => retryAtMs <= nowMs && this.#wantsMore(of),
-      round: (lane, due, resting) => this.#round(lane, due, resting),
-      onRoundEnded: (due) => options.onFetched(due.map(({ of }) => of)),
+      isDue: (state, nowMs) => state.retryAtMs <= nowMs && this.#wantsMore(state),
+      round: (lane, due, resting) => this.#runRound(lane, due, resting),
+      onRoundEnded: (due) => options.onFetched(due.map(({ assigned }) => assigned)),
       onFailure: (error) => options.onFailure(error),
     })
   }
 
-  add(of: AssignedPartition<Each>): void {
+  add(assigned: AssignedPartition<Decoded>, position: PartitionPosition): void {
     const { router, outageMs } = this.#options
-    const failures = new Failures(of.name, router.notify, outageMs)
-    this.#sources.set(of.name, {
-      of,
-      failures,
-      askedOf: null,
-      askedMs: 0,
+    this.#statesByName.set(assigned.name, {
+      assigned,
+      position,
+      failures: new Failures(assigned.name, router.notify, outageMs),
+      inFlightBrokerId: null,
+      lastRequestMs: 0,
       retryAtMs: 0,
       suspectOffset: null,
       checkedOffset: null,
     })
   }
 
-  remove(of: AssignedPartition<Each>): void {
-    this.#sources.delete(of.name)
-    this.charge(of)
+  /** The partition must be lost already, so that all of its memory returns to the budget. */
+  remove(assigned: AssignedPartition<Decoded>): void {
+    this.#statesByName.delete(assigned.name)
+    this.updateBudget(assigned)
   }
 
-  /** Brings the budget up to date. Returns whether the partition has freed memory. */
-  charge(of: AssignedPartition<Each>): boolean {
-    const added = (of.isLost ? 0 : of.work.heldBytes) - of.chargedBytes
-    of.chargedBytes += added
-    this.#options.budget.usedBytes += added
-    return added < 0
+  /** Charges the budget with what the partition holds now. Returns true if that is less than before. */
+  updateBudget(assigned: AssignedPartition<Decoded>): boolean {
+    const heldBytes = assigned.isLost ? 0 : assigned.work.heldBytes
+    const addedBytes = heldBytes - assigned.chargedBytes
+    assigned.chargedBytes += addedBytes
+    this.#options.budget.usedBytes += addedBytes
+    return addedBytes < 0
   }
 
-  /** Abandons the requests to brokers that are no longer leaders. */
-  watch(nowMs: number): void {
-    for (const source of this.#sources.values()) {
-      const { of, askedOf, askedMs } = source
-      if (askedOf === null) continue
-      if (askedOf !== leaderOf(source)) this.#drop(askedOf, 'it is no longer the leader')
-      else if (nowMs - askedMs > OVERDUE_MS) of.leaders.refreshSoon()
+  /**
+   * Keeps a broker that hangs from holding up a partition until the request times out. An overdue request makes the
+   * metadata refresh, and a request is abandoned once the metadata names another leader.
+   */
+  checkRequestsInFlight(nowMs: number): void {
+    for (const state of this.#statesByName.values()) {
+      const { assigned, inFlightBrokerId, lastRequestMs } = state
+      if (inFlightBrokerId === null) continue
+
+      if (inFlightBrokerId !== leaderOf(state)) this.#disconnect(inFlightBrokerId, 'it is no longer the leader')
+      else if (nowMs - lastRequestMs > OVERDUE_MS) assigned.leaders.refreshSoon()
     }
   }
 
   close(): void {
-    for (const leaderId of this.#loop.leaderIds) this.#drop(leaderId, 'the consumer is closed')
+    for (const leaderId of this.#loop.leaderIds) this.#disconnect(leaderId, 'the consumer is closed')
   }
 
-  /** Sends the requests that are due. */
+  /**
+   * Begins the rounds that are due, if the budget has room. A consumer that has nothing to handle may fetch even if it
+   * has not. Otherwise a stuck consumer of the same client, or paused partitions, could stop it for ever.
+   */
   run(): void {
     const { bytesMax, usedBytes } = this.#options.budget
-    // A consumer that has nothing to handle may always fetch, so that neither a stuck one nor a paused partition stops
-    // it.
-    if (usedBytes < bytesMax || !this.#holdsWork()) this.#loop.run()
+    if (usedBytes < bytesMax || !this.#hasRecordsToHandle()) this.#loop.run()
   }
 
-  #holdsWork(): boolean {
-    for (const { of } of this.#sources.values()) if (of.chargedBytes > 0 && !of.isPaused) return true
+  #hasRecordsToHandle(): boolean {
+    for (const { assigned } of this.#statesByName.values()) {
+      if (assigned.chargedBytes > 0 && !assigned.isPaused) return true
+    }
     return false
   }
 
-  /** A paused partition only has to learn where it begins. */
-  #wantsMore({ isPaused, position, work }: AssignedPartition<Each>): boolean {
-    const aheadBytes = Math.min(PARTITION_BYTES, this.#options.budget.bytesMax / 4 / this.#sources.size)
-    return (!isPaused || position!.needsBounds) && work.heldBytes < aheadBytes
+  /** Each partition has a limit of its own, so that a slow one cannot take the whole budget from the others. */
+  #wantsMore({ assigned, position }: FetchState<Decoded>): boolean {
+    // A paused partition is not fetched, but it is located, because the consumer is not ready before that.
+    if (assigned.isPaused && !position.needsBounds) return false
+
+    const shareBytes = (this.#options.budget.bytesMax * PREFETCH_SHARE_OF_BUDGET) / this.#statesByName.size
+    return assigned.work.heldBytes < Math.min(PARTITION_BYTES_MAX, shareBytes)
   }
 
-  async #round(lane: FetchLane<Source<Each>>, due: Source<Each>[], resting: Source<Each>[]): Promise<void> {
+  /** Backs the partitions off after a retriable error. Any other error is thrown, and ends the consumer. */
+  async #runRound(
+    lane: FetchLane<FetchState<Decoded>>,
+    due: FetchState<Decoded>[],
+    resting: FetchState<Decoded>[],
+  ): Promise<void> {
     const { leaderId } = lane
     const nowMs = realClock.nowMs()
-    // The longer a partition has been left out, the less likely it is to want records soon.
-    const waitMs = Math.ceil(resting.reduce((ms, { askedMs }) => Math.min(ms, (nowMs - askedMs) / 2), WAIT_MS))
-    const unlocated = due.filter(({ of }) => of.position!.needsBounds)
-    const sources = unlocated.length > 0 ? unlocated : due
-    for (const source of sources) {
-      source.askedOf = leaderId
-      source.askedMs = nowMs
+    const maxWaitMs = fetchWaitMsOf(resting, nowMs)
+
+    // A round either locates or fetches. Located partitions are left to the next round, which follows at once.
+    const unlocated = due.filter(({ position }) => position.needsBounds)
+    const isLocating = unlocated.length > 0
+    const requested = isLocating ? unlocated : due
+    for (const state of requested) {
+      state.inFlightBrokerId = leaderId
+      state.lastRequestMs = nowMs
     }
+
     try {
-      for (const source of sources) if (source.suspectOffset !== null) await this.#reportCorrupt(leaderId, source)
-      await (unlocated.length > 0 ? this.#locate(leaderId, sources) : this.#fetch(lane, sources, waitMs))
+      for (const state of requested) {
+        if (state.suspectOffset !== null) await this.#askLeaderToCheck(leaderId, state, state.suspectOffset)
+      }
+      if (isLocating) await this.#locate(leaderId, requested)
+      else await this.#fetch(lane, requested, maxWaitMs)
     } catch (error) {
       if (!isTransient(error)) throw error
-      for (const source of sources) this.#backOff(source, error)
+      for (const state of requested) this.#backOff(state, error)
     }
-    for (const source of sources) source.askedOf = null
+
+    for (const state of requested) state.inFlightBrokerId = null
   }
 
-  async #locate(leaderId: number, all: readonly Source<Each>[]): Promise<void> {
-    // A partition that the program has moved has its own start.
-    for (const sources of groupBy(all, ({ of }) => (of.position!.sought === undefined ? of.leaders : of)).values()) {
-      const { leaders, position } = sources[0]!.of
-      const range = { ...this.#options.range, ...(position!.sought && { start: position!.sought }) }
-      const indexes = sources.map(({ of }) => of.partition)
-      const found = await this.#at(leaderId, (leader) => boundsOf(leader, leaders, indexes, range))
-      for (const [i, bounds] of found.entries()) {
-        if (bounds.errorCode !== ErrorCode.None) this.#backOff(sources[i]!, new RefusedError(bounds.errorCode, null))
-        else if (!sources[i]!.of.isStopping) sources[i]!.of.position!.locate(bounds)
+  /** Asks the leader for the bounds of the partitions, and sets their positions. */
+  async #locate(leaderId: number, unlocated: readonly FetchState<Decoded>[]): Promise<void> {
+    // The partitions of a topic share their requests. One with a seek has a start of its own, so it goes alone.
+    const requestGroups = groupBy(unlocated, ({ assigned, position }) =>
+      position.seekTarget === undefined ? assigned.leaders : assigned,
+    )
+
+    for (const states of requestGroups.values()) {
+      const first = states[0]!
+      const { leaders } = first.assigned
+      const { seekTarget } = first.position
+      const range = seekTarget === undefined ? this.#options.range : { ...this.#options.range, start: seekTarget }
+      const partitions = states.map(({ assigned }) => assigned.partition)
+      const allBounds = await this.#sendTo(leaderId, (leader) => boundsOf(leader, leaders, partitions, range))
+
+      for (const [index, bounds] of allBounds.entries()) {
+        const state = states[index]!
+        if (bounds.errorCode !== ErrorCode.None) this.#backOff(state, new RefusedError(bounds.errorCode, null))
+        else if (!state.assigned.isStopping) state.position.locate(bounds)
       }
     }
   }
 
-  /** A broker sends its files unread. One that finds them damaged repairs them, or hands the partition to another. */
-  async #reportCorrupt(leaderId: number, source: Source<Each>): Promise<void> {
-    const { leaders, partition } = source.of
-    const offset = source.suspectOffset!
-    const isDamaged = await this.#at(leaderId, (leader) =>
-      isDamagedAt(leader, { topic: leaders.topic, partition }, offset),
-    )
-    source.suspectOffset = null
-    source.checkedOffset = isDamaged ? null : offset
+  /**
+   * A broker sends its files without reading them, so a consumer may be the first to see damage. If the leader confirms
+   * it, the leader repairs it or hands the partition to another replica, and a later fetch gets an intact batch.
+   */
+  async #askLeaderToCheck(leaderId: number, state: FetchState<Decoded>, offset: number): Promise<void> {
+    const { topic, partition } = state.assigned
+    const isDamaged = await this.#sendTo(leaderId, (leader) => isDamagedAt(leader, { topic, partition }, offset))
+    state.suspectOffset = null
+    state.checkedOffset = isDamaged ? null : offset
   }
 
-  async #fetch(lane: FetchLane<Source<Each>>, sources: readonly Source<Each>[], maxWaitMs: number): Promise<void> {
+  async #fetch(
+    lane: FetchLane<FetchState<Decoded>>,
+    states: readonly FetchState<Decoded>[],
+    maxWaitMs: number,
+  ): Promise<void> {
     const { budget, range } = this.#options
-    const shareBytes = Math.floor((budget.bytesMax - budget.usedBytes) / 4)
+    const shareBytes = Math.floor((budget.bytesMax - budget.usedBytes) * REQUEST_SHARE_OF_FREE_BUDGET)
     const maxBytes = Math.max(RESPONSE_BYTES_MIN, Math.min(shareBytes, RESPONSE_BYTES_MAX))
-    const bounds = { maxWaitMs, maxBytes, isolationLevel: ISOLATION_LEVELS[range.isolation] }
-    const wanted = sources.map(wantedOf)
+    const limits = { maxWaitMs, maxBytes, isolationLevel: ISOLATION_LEVELS[range.isolation] }
+    const wanted = states.map(wantedOf)
+
+    // The size of the response is reserved while the request is in flight.
     budget.usedBytes += maxBytes
-    const responded = this.#at(lane.leaderId, (leader) => lane.fetch(leader, wanted, bounds))
-    const { bytes, results } = await responded.finally(() => (budget.usedBytes -= maxBytes))
+    const responding = this.#sendTo(lane.leaderId, (leader) => lane.fetch(leader, wanted, limits))
+    const response = await responding.finally(() => {
+      budget.usedBytes -= maxBytes
+    })
 
+    this.#onResponse(response)
+  }
+
+  /**
+   * Hands each partition its records. A view into the response would avoid a copy, but then one slow partition would
+   * keep the memory of all the others alive, unseen by the budget. So records are copied, unless they are nearly all of
+   * the response's buffer.
+   */
+  #onResponse({ bytes, results }: FetchResults<FetchState<Decoded>>): void {
     keepHeapSlackFor(bytes.length)
-    let isKept = false
+
+    let isBufferInUse = false
     for (const { wanted, data } of results) {
-      const { source } = wanted
-      if (this.#sources.get(source.of.name) !== source || source.of.isStopping) continue
-      if (data === null) source.failures.clear()
-      if (data === null || !this.#hasRecords(source, data)) continue
-      const records = bytes.subarray(data.recordsOffset, data.recordsOffset + data.recordsLength)
-      // A partition that is slow must not keep the memory of the others.
-      const isAlone = bytes.buffer.byteLength - records.length < CHUNK_OVERHEAD_BYTES
-      this.#take(source, isAlone ? records : copyOf(records), data)
-      isKept ||= isAlone
+      const state = wanted.source
+      // The partition may have been stopped, or even restarted, while the request was in flight.
+      const isCurrent = this.#statesByName.get(state.assigned.name) === state
+      if (!isCurrent || state.assigned.isStopping) continue
+
+      if (data !== null && data.errorCode !== ErrorCode.None) {
+        this.#onPartitionError(state, data.errorCode)
+        continue
+      }
+      state.failures.clear()
+      // The fetch session reports a partition without news as null.
+      if (data === null) continue
+
+      const { divergingEpoch, recordsOffset, recordsLength } = data
+      if (divergingEpoch.endOffset >= 0) {
+        state.position.truncate(divergingEpoch.endOffset, divergingEpoch.epoch)
+      } else if (recordsLength > 0) {
+        const records = bytes.subarray(recordsOffset, recordsOffset + recordsLength)
+        const fillsBuffer = bytes.buffer.byteLength - records.length < CHUNK_OVERHEAD_BYTES
+        this.#addRecords(state, fillsBuffer ? records : copyOf(records), data)
+        if (fillsBuffer) isBufferInUse = true
+      }
     }
-    if (!isKept) freeIfAlone(bytes, FRAME_SIZE_BYTES)
+
+    if (!isBufferInUse) freeIfAlone(bytes, FRAME_SIZE_BYTES)
   }
 
-  #hasRecords(source: Source<Each>, { errorCode, divergingEpoch, recordsLength }: PartitionData): boolean {
-    const position = source.of.position!
-    if (errorCode === ErrorCode.OffsetOutOfRange) {
-      position.needsBounds = true
-      source.retryAtMs = realClock.nowMs() + BACKOFF_MS
-    } else if (errorCode === ErrorCode.CorruptMessage) {
-      this.#giveUp(source, new Error('it is corrupt on the broker, and no replica has it: see millrace status'))
-    } else if (errorCode === ErrorCode.TopicAuthorizationFailed) {
-      this.#backOff(source, new RefusedError(errorCode, source.of.topic))
-    } else if (errorCode !== ErrorCode.None) this.#backOff(source, new RefusedError(errorCode, null))
-    else {
-      source.failures.clear()
-      if (divergingEpoch.endOffset < 0) return recordsLength > 0
-      position.truncate(divergingEpoch.endOffset, divergingEpoch.epoch)
+  #onPartitionError(state: FetchState<Decoded>, errorCode: number): void {
+    switch (errorCode) {
+      case ErrorCode.OffsetOutOfRange:
+        state.position.needsBounds = true
+        state.retryAtMs = realClock.nowMs() + BACKOFF_MS
+        break
+      case ErrorCode.CorruptMessage:
+        this.#onUnreadable(state, new Error('it is corrupt on the broker, and no replica has it: see millrace status'))
+        break
+      case ErrorCode.TopicAuthorizationFailed:
+        this.#backOff(state, new RefusedError(errorCode, state.assigned.topic))
+        break
+      default:
+        this.#backOff(state, new RefusedError(errorCode, null))
     }
-    return false
   }
 
-  #take(source: Source<Each>, records: Uint8Array, { abortedTransactions }: PartitionData): void {
-    const { of } = source
-    const position = of.position!
-    const { from, to } = position.wanted
+  /** Checks the fetched batches, queues those that handlers are to get, and advances the position past all of them. */
+  #addRecords(state: FetchState<Decoded>, records: Uint8Array, { abortedTransactions }: PartitionData): void {
+    const { assigned, position } = state
+    const { locatedOffset: fetchOffset, firstWantedOffset, endOffset } = position
+
+    // No checksum covers a batch's base offset, so the batches are taken only as far as their offsets fit together.
+    const isCheckedByLeader = state.checkedOffset === fetchOffset
+    const plausible = plausiblePartOf(records, fetchOffset, isCheckedByLeader)
+    state.suspectOffset = plausible.suspectOffset
+
     const batches: Uint8Array[] = []
-    const isChecked = source.checkedOffset === position.offset
-    const { length, suspectOffset } = plausiblePartOf(records, position.offset!, isChecked)
-    source.suspectOffset = suspectOffset
     try {
-      const end = scanBatches(records.subarray(0, length), listOf(abortedTransactions), (batch, view) => {
-        if (batchLastOffset(view, 0) >= from && batchBaseOffset(view, 0) < to) batches.push(batch)
+      const plausibleRecords = records.subarray(0, plausible.length)
+      const batchesEnd = scanBatches(plausibleRecords, listOf(abortedTransactions), (batch, view) => {
+        const hasWantedOffsets = batchLastOffset(view, 0) >= firstWantedOffset && batchBaseOffset(view, 0) < endOffset
+        if (hasWantedOffsets) batches.push(batch)
       })
-      if (end === null) return
-      position.advance(end)
+      if (batchesEnd === null) return
+      position.advance(batchesEnd)
     } catch (error) {
-      if (isChecked) this.#giveUp(source, error)
-      else source.suspectOffset = position.offset
+      // The first batch is corrupt. The leader gets a chance to repair it before the consumer fails.
+      if (isCheckedByLeader) this.#onUnreadable(state, error)
+      else state.suspectOffset = fetchOffset
       return
     }
-    const bytes = records.length + CHUNK_OVERHEAD_BYTES + batches.length * BATCH_OVERHEAD_BYTES
-    if (batches.length > 0) of.work.add({ batches, from, to: position.offset!, bytes })
-    this.charge(of)
-    this.#sources.delete(of.name)
-    this.#sources.set(of.name, source)
+
+    if (batches.length > 0) {
+      const bytes = records.length + CHUNK_OVERHEAD_BYTES + batches.length * BATCH_OVERHEAD_BYTES
+      assigned.work.add({ batches, startOffset: firstWantedOffset, endOffset: position.locatedOffset, bytes })
+    }
+    this.updateBudget(assigned)
+
+    // Inserting the partition again moves it behind the others.
+    this.#statesByName.delete(assigned.name)
+    this.#statesByName.set(assigned.name, state)
   }
 
-  /** Throws once the records before the unreadable batch are handled. */
-  #giveUp(source: Source<Each>, cause: unknown): void {
-    const { name, work, position } = source.of
-    if (work.heldBytes === 0) throw unreadable(name, position!.offset!, cause)
-    source.retryAtMs = realClock.nowMs() + WAIT_MS
+  /**
+   * Throws for a batch that cannot be read, which ends the consumer. While records before that batch are unfinished, it
+   * only puts off the next fetch, so that they are handled first.
+   */
+  #onUnreadable(state: FetchState<Decoded>, cause: unknown): void {
+    const { assigned, position } = state
+    if (assigned.work.heldBytes === 0) throw unreadable(assigned.name, position.locatedOffset, cause)
+    state.retryAtMs = realClock.nowMs() + FETCH_WAIT_MS_MAX
   }
 
-  #at<Response>(leaderId: number, send: (leader: Client) => Promise<Response>): Promise<Response> {
+  /** Delays the partition and refreshes its metadata. Throws if the error is not retriable, or has lasted too long. */
+  #backOff(state: FetchState<Decoded>, error: Error): void {
+    const { assigned, failures } = state
+    if (assigned.isStopping) return
+
+    failures.add(error)
+    state.retryAtMs = realClock.nowMs() + failures.backoffMs
+    assigned.leaders.refreshSoon()
+  }
+
+  /** Calls `send` with the fetcher's connection to the leader. Without a leader it rejects with a retriable error. */
+  #sendTo<Response>(leaderId: number, send: (leader: Client) => Promise<Response>): Promise<Response> {
     const { router } = this.#options
-    if (leaderId === NO_LEADER)
+    if (leaderId === NO_LEADER) {
       return Promise.reject(new RefusedError(ErrorCode.LeaderNotAvailable, 'it has no leader'))
-    return router.use(`${this.#lane} ${leaderId}`, router.addressOf(leaderId)!, send)
+    }
+    // `TopicLeaders` reports a leader whose address is unknown as `NO_LEADER`.
+    const address = router.addressOf(leaderId)!
+    return router.use(this.#connectionNameOf(leaderId), address, send)
   }
 
-  #drop(leaderId: number, reason: string): void {
-    this.#options.router.drop(`${this.#lane} ${leaderId}`, reason)
+  /** The request in flight rejects with a retriable error that gives `reason`. */
+  #disconnect(brokerId: number, reason: string): void {
+    this.#options.router.drop(this.#connectionNameOf(brokerId), reason)
   }
 
-  /** Throws the error if it is not retriable. */
-  #backOff(source: Source<Each>, error: Error): void {
-    if (source.of.isStopping) return
-    source.failures.add(error)
-    source.retryAtMs = realClock.nowMs() + source.failures.backoffMs
-    source.of.leaders.refreshSoon()
+  #connectionNameOf(brokerId: number): string {
+    return `${this.#connectionPrefix} ${brokerId}`
   }
 }
 
-function isFetchable<Each extends Item>({ of, askedOf }: Source<Each>): boolean {
-  return askedOf === null && !of.isStopping && !of.position!.isDone
+/**
+ * Returns how long the leader may wait for records. `resting` has its partitions that are left out of the request,
+ * because they hold enough, are paused or back off. None of them can be fetched until the request returns.
+ *
+ * The full wait would stall a busy partition whose handlers are about to need more. A short fixed wait would poll the
+ * broker for as long as one partition is paused or stuck. So the wait grows with the time that a partition has rested:
+ * the longer that is, the less likely it is to want records soon. The factor of one half was chosen, not measured.
+ */
+function fetchWaitMsOf<Decoded extends DecodedRecord>(resting: readonly FetchState<Decoded>[], nowMs: number): number {
+  let waitMs = FETCH_WAIT_MS_MAX
+  for (const { lastRequestMs } of resting) {
+    const restedMs = nowMs - lastRequestMs
+    waitMs = Math.min(waitMs, restedMs / 2)
+  }
+  return Math.ceil(waitMs)
 }
 
-function wantedOf<Each extends Item>(source: Source<Each>): Wanted<Source<Each>> {
-  const { topic, topicId, partition, position, leaders } = source.of
-  const { leaderEpoch } = leaders.leadershipOf(partition)
-  const { offset, lastEpoch } = position!
-  return { source, topic, topicId, partition, leaderEpoch, offset: offset!, lastEpoch, maxBytes: PARTITION_BYTES }
+function isFetchable<Decoded extends DecodedRecord>(state: FetchState<Decoded>): boolean {
+  return state.inFlightBrokerId === null && !state.assigned.isStopping && !state.position.isDone
 }
 
-function leaderOf<Each extends Item>({ of }: Source<Each>): number {
-  return of.leaders.leadershipOf(of.partition).leaderId
+function wantedOf<Decoded extends DecodedRecord>(state: FetchState<Decoded>): Wanted<FetchState<Decoded>> {
+  const { topic, topicId, partition, leaders } = state.assigned
+  return {
+    source: state,
+    topic,
+    topicId,
+    partition,
+    leaderEpoch: leaders.leadershipOf(partition).leaderEpoch,
+    offset: state.position.locatedOffset,
+    lastEpoch: state.position.lastEpoch,
+    maxBytes: PARTITION_BYTES_MAX,
+  }
 }
 
+function leaderOf<Decoded extends DecodedRecord>({ assigned }: FetchState<Decoded>): number {
+  return assigned.leaders.leadershipOf(assigned.partition).leaderId
+}
+
+/** The copy is not taken from Node's buffer pool, where it would keep a whole slab alive. */
 function copyOf(bytes: Uint8Array): Buffer {
   const copy = Buffer.allocUnsafeSlow(bytes.length)
   copy.set(bytes)

@@ -1,173 +1,241 @@
-// Keeps a reading's partitions equal to what its group assigns, and commits their offsets. It runs beside the handlers.
+// Makes a `Reading` a member of a consumer group: it keeps the reading's partitions equal to what the group assigns,
+// and commits their offsets. The Node API's consumers and `millrace consume --group` create it, and call `run`.
 //
-// Invariants: An offset is committed only after the records before it are finished.
-//             A partition is given up only after its handlers have ended and its offset is committed, unless the member
-//             is fenced.
+// `run` is a loop on the consumer's thread. It goes on beside the handlers, so a slow handler delays no heartbeat. Each
+// step does what is due, in this order:
+// 1. It drops the partitions of deleted topics.
+// 2. It commits, and releases the partitions that are drained: they are stopping, and their handlers have ended.
+// 3. It sends a heartbeat, stops the partitions that are no longer assigned, and adds the new ones.
+// 4. It fetches the committed offsets of the new partitions, and begins them.
+//
+// A partition that is released while it is still assigned is added again at once. That is a *restart*, which seeks and
+// some failures of handlers bring about by setting `isStopping`.
+//
+// Invariants:
+// - An offset is committed only after the records before it are finished, unless a seek passes them. So a crash repeats
+//   records, and skips none.
+// - A partition is released only after its handlers have ended and its offset is committed, so that its next owner
+//   repeats nothing. The exceptions are those where no commit can succeed: the member is fenced, a classic member's
+//   generation is over, or the topic is deleted.
 import { realClock } from '../../base/lib/real-env.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
-import { NO_EPOCH } from '../../base/model/ids.ts'
-import { hasCode, throwIfError } from '../client.ts'
+import { type Client, hasCode, throwIfError } from '../client.ts'
 import { ConnectionError } from '../connection.ts'
 import { stableOffsetsOf } from '../offset-requests.ts'
-import { nameOf, type TopicPartition } from '../partitions.ts'
+import { nameOf } from '../partitions.ts'
 import { CoordinatorConnection } from '../routing/coordinator-connection.ts'
 import { BACKOFF_MS, Failures, ignoreTransient, pause } from '../routing/retries.ts'
 import { recreatedError, type Topics } from '../routing/topic-leaders.ts'
 import type { AssignedPartition } from './assigned-partition.ts'
+import { AssignmentEvents, type AssignmentListener } from './assignment-events.ts'
 import { ClassicMember } from './classic-member.ts'
 import { ConsumerMember } from './consumer-member.ts'
-import type { Member } from './member.ts'
-import { commitAsMember } from './member-commits.ts'
-import type { Origin } from './partition-position.ts'
-import type { Item, Mark } from './partition-work.ts'
-import { offsetWithinLog, type Start } from './positions.ts'
+import type { Member, MemberPartition } from './member.ts'
+import { commitAsMember, type OffsetToCommit } from './member-commits.ts'
+import { PartitionOrigins } from './partition-origins.ts'
+import type { DecodedRecord } from './partition-work.ts'
+import type { OffsetSpec } from './positions.ts'
 import type { Reading } from './reading.ts'
+import { PendingSeeks } from './seeks.ts'
 
-/** This bounds what is handled twice after a crash. */
-const COMMIT_MS = 1000
-const OUTDATED: ReadonlySet<number> = new Set([
+/**
+ * After a crash, the records that were finished within about this time are handled again. The value trades that against
+ * the load on the coordinator, and was chosen, not measured.
+ */
+const COMMIT_INTERVAL_MS = 1000
+
+/** A commit fails with one of these if the group has moved on from the member's epoch or generation. */
+const OUTDATED_MEMBER_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode.StaleMemberEpoch,
   ErrorCode.UnknownMemberId,
   ErrorCode.IllegalGeneration,
   ErrorCode.RebalanceInProgress,
   ErrorCode.GroupIdNotFound,
 ])
-const TOPIC_GONE: ReadonlySet<number> = new Set([ErrorCode.UnknownTopicId, ErrorCode.UnknownTopicOrPartition])
+const DELETED_TOPIC_ERRORS: ReadonlySet<number> = new Set([ErrorCode.UnknownTopicId, ErrorCode.UnknownTopicOrPartition])
 
-export interface GroupOptions<Each extends Item> {
+/** A loader resolves to the offset that the program has stored for a partition. */
+type OffsetLoader<Decoded extends DecodedRecord> = (partition: AssignedPartition<Decoded>) => Promise<number>
+
+export interface GroupReadingOptions<Decoded extends DecodedRecord> {
   readonly groupId: string
   readonly instanceId?: string | undefined
+  /** This is the subscription. With a pattern, its owner adds and removes topics while the member runs. */
   readonly topics: Topics
-  /** Without it, the classic protocol is used only where the broker or the group refuses the other. */
+  /** By default the member tries the consumer protocol, and falls back if the broker or the group refuses that. */
   readonly protocol?: 'consumer' | 'classic' | undefined
   readonly rebalanceTimeoutMs: number
-  /** Resolves to the offset that the program has stored, which takes the place of the group's. */
-  readonly load?: ((partition: AssignedPartition<Each>) => Promise<number>) | undefined
-  /** Partitions are revoked after their last commit, and assigned before their first handler. */
-  readonly onChange?: (change: 'assigned' | 'revoked', partitions: TopicPartition[]) => void
+  /** If this is set, partitions begin at the program's stored offsets. The group's offsets then only show the lag. */
+  readonly load?: OffsetLoader<Decoded> | undefined
+  /** It hears of revoked partitions after their last commit, and of assigned ones before their first handler. */
+  readonly onChange?: AssignmentListener
 }
 
-export class GroupReading<Each extends Item> {
+interface PartitionCommit<Decoded extends DecodedRecord> extends OffsetToCommit {
+  readonly assigned: AssignedPartition<Decoded>
+}
+
+export class GroupReading<Decoded extends DecodedRecord> {
+  // Transactions use these four fields to commit offsets in the member's name.
   readonly groupId: string
   readonly instanceId: string | null
   readonly coordinator: CoordinatorConnection
+  /** The member is replaced if it falls back to the classic protocol. */
   member: Member
-  readonly #reading: Reading<Each>
-  readonly #options: GroupOptions<Each>
-  /**
-   * By topic id. Partitions from this number on were added since the reading began, as are all of a topic that is not
-   * here.
-   */
-  readonly #firstAdded: ReadonlyMap<string, number>
-  /** By name, the partitions that the program knows as its own. One that begins again stays among them. */
-  readonly #announced = new Map<string, TopicPartition>()
-  /** By name, where the program wants a partition to go on. */
-  readonly #sought = new Map<string, Start>()
-  /**
-   * By name, how far a former partition had come. It counts if the partition returns with the same committed offset.
-   */
-  readonly #carried = new Map<string, { readonly topicId: string; readonly committed: number; readonly mark: Mark }>()
-  #committing: Promise<unknown> = Promise.resolve()
-  #commitAtMs = 0
-  #heartbeatAtMs = 0
 
-  constructor(reading: Reading<Each>, options: GroupOptions<Each>) {
-    const { groupId, topics, protocol } = options
+  readonly #reading: Reading<Decoded>
+  readonly #options: GroupReadingOptions<Decoded>
+  readonly #seeks: PendingSeeks<Decoded>
+  readonly #origins: PartitionOrigins<Decoded>
+  readonly #events: AssignmentEvents
+  #lastCommit: Promise<unknown> = Promise.resolve()
+  /** Setting one of these two times to 0 makes the next step commit, or send a heartbeat. */
+  #nextCommitMs = 0
+  #nextHeartbeatMs = 0
+
+  constructor(reading: Reading<Decoded>, options: GroupReadingOptions<Decoded>) {
+    const { groupId, topics, protocol, onChange } = options
     this.#reading = reading
     this.#options = options
+    this.#seeks = new PendingSeeks(reading.options.isolation)
+    this.#origins = new PartitionOrigins(topics)
+    this.#events = new AssignmentEvents({ onChange, beforeRevoked: (name) => this.#dropSeek(name) })
+
     this.groupId = groupId
     this.instanceId = options.instanceId ?? null
-    this.#firstAdded = new Map(Array.from(topics.values(), ({ topicId, partitionCount }) => [topicId, partitionCount]))
     this.coordinator = new CoordinatorConnection(groupId, reading.options.router)
-    this.member = this.#memberOf(protocol === 'classic' ? ClassicMember : ConsumerMember)
+    this.member = this.#createMember(protocol === 'classic' ? ClassicMember : ConsumerMember)
   }
 
-  /** Runs until the reading is over. Then it commits and leaves, and retries that until `givingUp`. */
-  async run(givingUp: AbortSignal): Promise<void> {
+  /**
+   * Runs until the reading has stopped and its handlers have ended. Then it commits and leaves the group. It stops
+   * retrying that last commit when `closeDeadline` is aborted. Rejects with the error that has stopped the reading.
+   */
+  async run(closeDeadline: AbortSignal): Promise<void> {
     const reading = this.#reading
     const failures = new Failures(`group ${this.groupId}`, reading.options.router.notify, reading.outageMs)
-    reading.stopped.addEventListener('abort', () => this.member.isJoining && this.coordinator.abandon())
+    // A join may wait long for other members, and a consumer that is closing should not wait with it.
+    reading.stopped.addEventListener('abort', () => {
+      if (this.member.isJoining) this.coordinator.abandon()
+    })
+
     while (!reading.isOver) {
       try {
-        await this.#step().then(
-          () => failures.clear(),
-          (error) => {
-            failures.add(error)
-            return pause(failures.backoffMs)
-          },
-        )
+        await this.#stepOrBackOff(failures)
       } catch (error) {
+        // The loop goes on after a fatal error, because the running handlers still need heartbeats.
         reading.fail(error)
         await pause(BACKOFF_MS)
       }
-      if (this.member.target !== null && reading.isDone && !reading.stopped.aborted) reading.stop()
-      const dueMs = Math.min(this.#heartbeatAtMs, this.#commitAtMs) - realClock.nowMs()
-      if (!reading.isOver) await reading.alarm.wait(this.#unlocated.length > 0 ? Math.min(dueMs, BACKOFF_MS) : dueMs)
+
+      // A reading without partitions counts as done, which means nothing while the member waits for an assignment.
+      const hasReachedEnd = this.member.assignment !== null && reading.isDone
+      if (hasReachedEnd && !reading.stopped.aborted) reading.stop()
+      if (!reading.isOver) await reading.alarm.wait(this.#msUntilNextStep())
     }
-    await this.#commitAndLeave(givingUp).catch(reading.fail)
+
+    await this.#commitAndLeave(closeDeadline).catch(reading.fail)
     this.coordinator.abandon()
-    this.#announce([])
+    this.#events.announce([])
     reading.end()
   }
 
   /**
-   * Resolves to whether the member has all that the group has in store for it, and knows where each partition begins.
+   * Resolves to true if the member has its complete assignment, and the starting offset of each partition is fixed. The
+   * caller polls it.
    */
   async isReady(): Promise<boolean> {
     if (this.#options.topics.size === 0) return true
-    const isLocated = () =>
-      this.#sought.size === 0 &&
-      this.#owned.filter(({ position }) => position?.needsBounds === false).length === this.member.target?.length
-    if (!isLocated()) return false
-    // Until its start is committed, a group that begins at the end would begin at a later end after a crash.
-    if (
-      this.#owned.some(({ committed, uncommitted, stored }) => committed < 0 && uncommitted !== null && stored === null)
-    ) {
-      this.#commitAtMs = 0
+    if (!this.#isAssignmentLocated()) return false
+
+    // Until its first commit, a group that begins at the end would begin at a later end after a crash.
+    const lacksFirstCommit = this.#ownedPartitions.some(
+      (partition) => partition.committedOffset < 0 && dependsOnDueCommit(partition),
+    )
+    if (lacksFirstCommit) {
+      this.#nextCommitMs = 0
       this.#reading.alarm.ring()
       return false
     }
-    return (await this.member.isSettled()) && isLocated()
+
+    const isSettled = await this.member.isSettled()
+    // The assignment may have changed during that request.
+    return isSettled && this.#isAssignmentLocated()
   }
 
   /**
-   * The partition goes on at `start` once its running handlers have ended. Returns false if it is not this member's.
+   * Makes the partition go on at `target` once its running handlers have ended. Returns false if this member does not
+   * own it. `seeks.ts` explains the stages that follow.
    */
-  seek(name: string, start: Start): boolean {
+  seek(name: string, target: OffsetSpec): boolean {
     const partition = this.#reading.partitions.get(name)
     if (partition === undefined) return false
-    this.#sought.set(name, start)
-    partition.isStopping ||= partition.position !== null
+
+    this.#seeks.request(partition, target)
     this.#reading.alarm.ring()
     return true
   }
 
-  /** The error for offsets that are finished and not committed; null if there are none. */
+  /** Returns an error that gives `reason` if finished records are not committed, and otherwise null. */
   uncommittedError(reason: string): Error | null {
-    const isLeft = ({ uncommitted, stored, leaders }: AssignedPartition<Each>) =>
-      uncommitted !== null && stored === null && !leaders.isMissing
-    if (!this.#owned.some(isLeft)) return null
+    const hasUncommitted = this.#ownedPartitions.some(
+      (partition) => dependsOnDueCommit(partition) && !partition.leaders.isMissing,
+    )
+    if (!hasUncommitted) return null
+
     return new ConnectionError(
       `group ${this.groupId}: the last offsets are not committed, so their records will be read again: ${reason}`,
     )
   }
 
-  /** Resolves when no commit is in flight. */
-  async committed(): Promise<void> {
-    await this.#committing.catch(() => undefined)
+  /**
+   * Resolves when the commit in flight has succeeded or failed. A transaction waits for that, so that the member's
+   * older offsets cannot arrive after its own.
+   */
+  async waitForCommit(): Promise<void> {
+    await this.#lastCommit.catch(() => undefined)
   }
 
+  /** A transaction calls this when its offsets are refused, because a heartbeat brings the member's current epoch. */
   heartbeatSoon(): void {
-    this.#heartbeatAtMs = 0
+    this.#nextHeartbeatMs = 0
     this.#reading.alarm.ring()
   }
 
-  get #owned(): AssignedPartition<Each>[] {
+  /** This is a copy, so partitions may be removed while it is iterated. It includes those that are stopping. */
+  get #ownedPartitions(): AssignedPartition<Decoded>[] {
     return [...this.#reading.partitions.values()]
   }
 
-  get #unlocated(): AssignedPartition<Each>[] {
-    return this.#options.load ? [] : this.#owned.filter(({ position, isStopping }) => position === null && !isStopping)
+  /** These partitions cannot begin until the group's committed offset is fetched. */
+  get #partitionsAwaitingOffset(): AssignedPartition<Decoded>[] {
+    if (this.#options.load !== undefined) return []
+    return this.#ownedPartitions.filter(({ position, isStopping }) => position === null && !isStopping)
+  }
+
+  /** Returns whether every assigned partition knows its offset, and no seek is about to change one. */
+  #isAssignmentLocated(): boolean {
+    if (!this.#seeks.isEmpty) return false
+    const located = this.#ownedPartitions.filter(({ position }) => position?.needsBounds === false)
+    return located.length === this.member.assignment?.length
+  }
+
+  #msUntilNextStep(): number {
+    const untilDueMs = Math.min(this.#nextHeartbeatMs, this.#nextCommitMs) - realClock.nowMs()
+    // Nothing announces the end of a transaction that holds back a committed offset, so that offset is polled.
+    const isPolling = this.#partitionsAwaitingOffset.length > 0
+    return isPolling ? Math.min(untilDueMs, BACKOFF_MS) : untilDueMs
+  }
+
+  /** Runs one step, and waits after a retriable error. Rejects for any other error, or if an outage lasts too long. */
+  #stepOrBackOff(failures: Failures): Promise<void> {
+    return this.#step().then(
+      () => failures.clear(),
+      (error) => {
+        failures.add(error)
+        return pause(failures.backoffMs)
+      },
+    )
   }
 
   async #step(): Promise<void> {
@@ -175,214 +243,258 @@ export class GroupReading<Each extends Item> {
     try {
       await this.#commitAndRelease()
     } finally {
-      if (realClock.nowMs() >= this.#heartbeatAtMs) await this.#heartbeat()
+      // Commits that keep failing must not cost the member its session.
+      if (realClock.nowMs() >= this.#nextHeartbeatMs) await this.#heartbeat()
     }
-    await this.#locate()
+    await this.#beginAtCommittedOffsets()
   }
 
-  /** The offsets of a deleted topic mean nothing any more, so its partitions go without a commit. */
+  /**
+   * Removes the partitions of topics that have left the subscription, or were created again. The offsets of a deleted
+   * topic mean nothing any more, so they are not committed.
+   */
   #dropFormerTopics(): void {
     const { topics, load } = this.#options
-    const former = this.#owned.filter(({ topic, topicId }) => topics.get(topic)?.topicId !== topicId)
+    const former = this.#ownedPartitions.filter(({ topic, topicId }) => topics.get(topic)?.topicId !== topicId)
     for (const partition of former) this.#reading.remove(partition)
-    for (const topic of new Set(former.map(({ topic }) => topic))) {
-      this.#heartbeatAtMs = 0
-      if (!topics.has(topic)) continue
-      // Only the program can reset the offsets that it has stored.
+
+    const formerTopics = new Set(former.map(({ topic }) => topic))
+    for (const topic of formerTopics) {
+      this.#nextHeartbeatMs = 0
+      const isRecreated = topics.has(topic)
+      if (!isRecreated) continue
+
+      // Stored offsets belong to the deleted topic, and only the program can reset them.
       if (load !== undefined) throw recreatedError(topic)
-      this.#reading.options.router.notify(`group ${this.groupId}: ${recreatedError(topic).message}: beginning it anew`)
+      this.#notify(`${recreatedError(topic).message}: beginning it anew`)
     }
   }
 
+  /** Commits if the interval has passed or a partition is drained, and then releases the drained partitions. */
   async #commitAndRelease(): Promise<void> {
-    const drained = this.#reading.stopped.aborted ? [] : this.#owned.filter(({ isDrained }) => isDrained)
-    if (drained.length === 0 && realClock.nowMs() < this.#commitAtMs) return
-    this.#commitAtMs = realClock.nowMs() + COMMIT_MS
-    const staying = new Set(drained.length === 0 ? [] : this.member.target?.map(nameOf))
-    await this.#markSeeks(drained.filter(({ name }) => !staying.has(name)))
+    // A reading that has stopped keeps its partitions for `#commitAndLeave`.
+    const drained = this.#reading.stopped.aborted ? [] : this.#ownedPartitions.filter(({ isDrained }) => isDrained)
+    if (drained.length === 0 && realClock.nowMs() < this.#nextCommitMs) return
+    this.#nextCommitMs = realClock.nowMs() + COMMIT_INTERVAL_MS
+
+    await this.#seeks.prepareCommits(this.#withoutAssigned(drained))
     const isCommitted = await this.#commit()
-    if (!isCommitted || drained.length > 0) this.#heartbeatAtMs = 0
-    // The next heartbeat brings a consumer member's new epoch. A classic one has to join for it.
+
+    // A heartbeat tells the coordinator what is released, and tells an outdated member what has happened.
+    if (!isCommitted || drained.length > 0) this.#nextHeartbeatMs = 0
+    // In the consumer protocol that heartbeat brings the new epoch, so the member keeps its partitions and commits
+    // again. A classic member gets a new generation only by joining, for which it has to release them.
     if (!isCommitted && this.member instanceof ConsumerMember) return
+
     for (const partition of drained) this.#release(partition)
     this.#reconcile()
   }
 
-  /**
-   * Returns the place that the program has sought, if the partition has not begun there, and it is not committed
-   * either.
-   */
-  #pendingSeekOf({ name, position, resumeMark, committed }: AssignedPartition<Each>): Start | undefined {
-    if (this.#sought.has(name)) return this.#sought.get(name)
-    if (resumeMark !== null) return resumeMark.offset === committed ? undefined : { offset: resumeMark.offset }
-    return position?.offset === null ? position.sought : undefined
-  }
-
-  /**
-   * The next owner learns of a seek only by the commit. One that cannot be looked up stays pending, and is reported as
-   * dropped.
-   */
-  async #markSeeks(leaving: readonly AssignedPartition<Each>[]): Promise<void> {
-    const marking = leaving.map(async (partition) => {
-      const start = this.#pendingSeekOf(partition)
-      if (start === undefined) return
-      const { isolation } = this.#reading.options
-      const offset = await offsetWithinLog(partition.leaders, partition.partition, { start, isolation })
-      partition.resumeMark = { offset, epoch: NO_EPOCH }
-      // A transaction may have committed since this member last did.
-      partition.committed = -1
-      if (this.#sought.get(partition.name) === start) this.#sought.delete(partition.name)
-    })
-    await Promise.all(marking.map((each) => each.catch(ignoreTransient)))
+  /** Returns those of `partitions` that are leaving this member, as opposed to being restarted. */
+  #withoutAssigned(partitions: readonly AssignedPartition<Decoded>[]): AssignedPartition<Decoded>[] {
+    if (partitions.length === 0) return []
+    const assignedNames = new Set(this.member.assignment?.map(nameOf))
+    return partitions.filter(({ name }) => !assignedNames.has(name))
   }
 
   async #heartbeat(): Promise<void> {
     try {
       if (this.#reading.isOver) return
-      // A group takes no member without topics, and a pattern may match none yet.
-      if (this.#options.topics.size === 0 && this.member.epoch <= 0) {
-        this.#heartbeatAtMs = realClock.nowMs() + COMMIT_MS
+      // A group accepts no member without topics, and a pattern may match none yet. So the join is put off.
+      const hasJoined = this.member.epoch > 0
+      if (this.#options.topics.size === 0 && !hasJoined) {
+        this.#nextHeartbeatMs = realClock.nowMs() + COMMIT_INTERVAL_MS
         return
       }
-      const isMember = await this.member.heartbeat(this.#owned)
-      this.#heartbeatAtMs = realClock.nowMs() + this.member.intervalMs
-      // While the reading stops, its partitions stay, so that its end reports what is not committed.
-      if (!isMember && this.#reading.stopped.aborted) this.#reading.abandon(undefined)
-      else if (!isMember) for (const partition of this.#owned) this.#release(partition)
+
+      const isMember = await this.member.heartbeat(this.#ownedPartitions)
+      this.#nextHeartbeatMs = realClock.nowMs() + this.member.heartbeatIntervalMs
+      if (!isMember) this.#onFenced()
       this.#reconcile()
     } catch (error) {
-      const mayFallBack = this.#options.protocol === undefined && this.member instanceof ConsumerMember
-      if (!mayFallBack || !hasCode(error, ErrorCode.UnsupportedVersion, ErrorCode.GroupIdNotFound)) throw error
-      for (const partition of this.#owned) this.#release(partition)
-      this.member = this.#memberOf(ClassicMember)
+      if (!this.#shouldFallBackToClassic(error)) throw error
+      this.#releaseAll()
+      this.member = this.#createMember(ClassicMember)
     }
   }
 
-  #memberOf(Kind: typeof ClassicMember | typeof ConsumerMember): Member {
-    return new Kind({ ...this.#options, coordinator: this.coordinator, instanceId: this.instanceId })
+  /** Aborts the running handlers, because their partitions may have other owners by now. */
+  #onFenced(): void {
+    // A reading that has stopped keeps its partitions, so that its end can report what is not committed.
+    if (this.#reading.stopped.aborted) this.#reading.abandon(undefined)
+    else this.#releaseAll()
   }
 
+  /** The first code comes from a broker without the consumer protocol, and the second from a group that refuses it. */
+  #shouldFallBackToClassic(error: unknown): boolean {
+    const mayFallBack = this.#options.protocol === undefined && this.member instanceof ConsumerMember
+    return mayFallBack && hasCode(error, ErrorCode.UnsupportedVersion, ErrorCode.GroupIdNotFound)
+  }
+
+  #createMember(MemberClass: typeof ClassicMember | typeof ConsumerMember): Member {
+    return new MemberClass({ ...this.#options, coordinator: this.coordinator, instanceId: this.instanceId })
+  }
+
+  /** Stops the partitions that are no longer assigned, adds those that are missing, and tells the program. */
   #reconcile(): void {
     const reading = this.#reading
     const { topics, load } = this.#options
-    const present = this.member.target?.filter(({ topic, topicId }) => {
-      const leaders = topics.get(topic)
-      return leaders !== undefined && (topicId === undefined || topicId === leaders.topicId)
-    })
-    const target = new Map(present?.map((each) => [nameOf(each), each]))
-    for (const partition of this.#owned) {
-      if (target.delete(partition.name) || partition.isStopping) continue
+    const assignedByName = this.#readableAssignment()
+
+    for (const partition of this.#ownedPartitions) {
+      if (assignedByName.has(partition.name) || partition.isStopping) continue
       partition.isStopping = true
       reading.alarm.ring()
     }
-    const added = Array.from(target.values(), ({ topic, partition }) => reading.add(topics.get(topic)!, partition))
-    this.#announce(this.#owned)
-    if (load !== undefined) for (const partition of added) void this.#load(partition)
-  }
 
-  #announce(owned: readonly AssignedPartition<Each>[]): void {
-    const names = new Set(owned.map(({ name }) => name))
-    const revoked = [...this.#announced.values()].filter((each) => !names.has(nameOf(each)))
-    const assigned = owned
-      .filter(({ name }) => !this.#announced.has(name))
-      .map(({ topic, partition }) => ({ topic, partition }))
-    for (const name of revoked.map(nameOf)) {
-      this.#announced.delete(name)
-      if (!this.#sought.delete(name)) continue
-      this.#reading.options.router.notify(`group ${this.groupId}: ${name} is revoked before its seek has taken effect`)
+    // An assigned partition that is still stopping is added by a later call, after its release.
+    const added: AssignedPartition<Decoded>[] = []
+    for (const [name, { topic, partition }] of assignedByName) {
+      if (!reading.partitions.has(name)) added.push(reading.add(topics.get(topic)!, partition))
     }
-    // The program gets objects that it may change.
-    for (const each of assigned) this.#announced.set(nameOf(each), { ...each })
-    if (revoked.length > 0) this.#options.onChange?.('revoked', revoked)
-    if (assigned.length > 0) this.#options.onChange?.('assigned', assigned)
+    this.#events.announce(this.#ownedPartitions)
+
+    if (load === undefined) return
+    // The loads are not awaited, so that the program's database cannot delay a heartbeat.
+    for (const partition of added) this.#beginAtStoredOffset(partition, load)
   }
 
-  #release(partition: AssignedPartition<Each>): void {
-    const { name, topicId, committed, mark } = partition
-    const sought = this.#pendingSeekOf(partition)
-    if (mark !== null) this.#carried.set(name, { topicId, committed, mark })
-    if (sought !== undefined) this.#sought.set(name, sought)
+  /** Returns the assignment by name, without topics that have since left the subscription or were created again. */
+  #readableAssignment(): Map<string, MemberPartition> {
+    const assignedByName = new Map<string, MemberPartition>()
+    for (const partition of this.member.assignment ?? []) {
+      const leaders = this.#options.topics.get(partition.topic)
+      if (leaders === undefined) continue
+
+      const isSameTopic = partition.topicId === undefined || partition.topicId === leaders.topicId
+      if (isSameTopic) assignedByName.set(nameOf(partition), partition)
+    }
+    return assignedByName
+  }
+
+  /** Removes the partition from the reading, and keeps what it will need if it is assigned again. */
+  #release(partition: AssignedPartition<Decoded>): void {
+    this.#origins.rememberProgress(partition)
+    this.#seeks.keepUnfinished(partition)
     this.#reading.remove(partition)
   }
 
-  async #load(partition: AssignedPartition<Each>): Promise<void> {
+  #releaseAll(): void {
+    for (const partition of this.#ownedPartitions) this.#release(partition)
+  }
+
+  #dropSeek(name: string): void {
+    const hadSeek = this.#seeks.drop(name)
+    if (hadSeek) this.#notify(`${name} is revoked before its seek has taken effect`)
+  }
+
+  /** Retries until the program has returned the offset, or the partition stops. It never rejects. */
+  async #beginAtStoredOffset(partition: AssignedPartition<Decoded>, load: OffsetLoader<Decoded>): Promise<void> {
     while (!partition.isStopping) {
       try {
-        partition.stored = await this.#options.load!(partition)
-        return this.#reading.begin(partition, { committed: partition.stored, storedFor: partition.name })
+        partition.stored = await load(partition)
+        this.#reading.begin(partition, { committed: partition.stored, storedFor: partition.name })
+        return
       } catch (error) {
-        await this.#reading.backOff(error, partition)
+        await this.#reading.reportAndBackOff(error, partition)
       }
     }
   }
 
-  async #locate(): Promise<void> {
-    const unlocated = this.#unlocated
-    if (unlocated.length === 0) return
-    const found = await this.coordinator.request((coordinator) => stableOffsetsOf(coordinator, this.groupId, unlocated))
-    for (const partition of unlocated) {
-      const committed = found.get(partition.name)
-      if (committed !== undefined) this.#reading.begin(partition, this.#originOf(partition, committed))
+  async #beginAtCommittedOffsets(): Promise<void> {
+    const waiting = this.#partitionsAwaitingOffset
+    if (waiting.length === 0) return
+
+    const committedByName = await this.coordinator.request((client) => stableOffsetsOf(client, this.groupId, waiting))
+    for (const partition of waiting) {
+      const committed = committedByName.get(partition.name)
+      // The offset is missing while an open transaction may replace it (KIP-447). The next step asks again.
+      if (committed === undefined) continue
+
+      partition.committedOffset = committed.offset
+      const seekTarget = this.#seeks.take(partition.name)
+      const origin = this.#origins.choose(partition, committed, seekTarget)
+      this.#reading.begin(partition, origin)
     }
   }
 
-  #originOf(partition: AssignedPartition<Each>, committed: Mark): Origin {
-    const { name, topicId } = partition
-    const carried = this.#carried.get(name)
-    const sought = this.#sought.get(name)
-    this.#carried.delete(name)
-    this.#sought.delete(name)
-    partition.committed = committed.offset
-    if (sought !== undefined) return { sought }
-    const { offset, epoch } =
-      carried?.committed === committed.offset && carried.topicId === topicId ? carried.mark : committed
-    if (offset >= 0) return { committed: offset, epoch }
-    return partition.partition >= (this.#firstAdded.get(topicId) ?? 0) ? 'added' : 'from'
-  }
-
-  /** Resolves to false if the member's epoch is outdated. */
+  /** Commits every offset that is due. Resolves to false if the member's epoch is outdated. */
   async #commit(): Promise<boolean> {
-    const offsets = this.#owned.flatMap((owner) => {
-      const { topic, topicId, partition, uncommitted } = owner
-      return uncommitted === null ? [] : { owner, topic, topicId, partition, ...uncommitted }
-    })
-    if (offsets.length === 0) return true
-    const committing = this.coordinator.request(async (coordinator) => {
-      const { memberId, epoch } = this.member
-      const member = {
-        groupId: this.groupId,
-        memberId,
-        groupInstanceId: this.instanceId,
-        generationIdOrMemberEpoch: epoch,
-      }
-      const errorCodes = await commitAsMember(coordinator, member, offsets)
-      for (const [i, { owner, offset }] of offsets.entries()) {
-        const errorCode = errorCodes[i]!
-        if (OUTDATED.has(errorCode)) return false
-        // A deleted topic must not hold up the commits of the others.
-        if (TOPIC_GONE.has(errorCode)) owner.leaders.refreshSoon()
-        else throwIfError(errorCode, errorCode === ErrorCode.TopicAuthorizationFailed ? owner.topic : null)
-        if (errorCode === ErrorCode.None) owner.committed = offset
-      }
-      return true
-    })
-    this.#committing = committing
+    const commits: PartitionCommit<Decoded>[] = []
+    for (const assigned of this.#ownedPartitions) {
+      const { topic, topicId, partition, dueCommit } = assigned
+      if (dueCommit !== null) commits.push({ assigned, topic, topicId, partition, ...dueCommit })
+    }
+    if (commits.length === 0) return true
+
+    const committing = this.coordinator.request((client) => this.#sendCommit(client, commits))
+    this.#lastCommit = committing
     return committing
   }
 
-  async #commitAndLeave(givingUp: AbortSignal): Promise<void> {
-    const subject = `group ${this.groupId}`
+  async #sendCommit(coordinator: Client, commits: readonly PartitionCommit<Decoded>[]): Promise<boolean> {
+    const member = {
+      groupId: this.groupId,
+      memberId: this.member.memberId,
+      groupInstanceId: this.instanceId,
+      generationIdOrMemberEpoch: this.member.epoch,
+    }
+    const errorCodes = await commitAsMember(coordinator, member, commits)
+
+    for (const [index, { assigned, offset }] of commits.entries()) {
+      const errorCode = errorCodes[index]!
+      if (OUTDATED_MEMBER_ERRORS.has(errorCode)) return false
+
+      if (errorCode === ErrorCode.None) {
+        assigned.committedOffset = offset
+      } else if (DELETED_TOPIC_ERRORS.has(errorCode)) {
+        // A deleted topic must not hold up the commits of the others, so this is no error.
+        assigned.leaders.refreshSoon()
+      } else {
+        const detail = errorCode === ErrorCode.TopicAuthorizationFailed ? assigned.topic : null
+        throwIfError(errorCode, detail)
+      }
+    }
+    return true
+  }
+
+  /** Leaves the group even if the last commit fails, and throws afterwards if records will be read again for that. */
+  async #commitAndLeave(closeDeadline: AbortSignal): Promise<void> {
+    await this.#seeks.prepareCommits(this.#ownedPartitions)
+
+    // This is the reason if offsets stay uncommitted although no request has thrown.
     let reason = 'the group has rebalanced, or their topic is deleted'
-    await this.#markSeeks(this.#owned)
-    const commit = async () =>
-      (await this.#commit()) ||
-      (this.member.target !== null && (await this.member.heartbeat(this.#owned)) && this.#commit())
-    await new Failures(subject, this.#reading.options.router.notify).retry(givingUp, commit).catch((error) => {
-      reason = error.message
-    })
+    const failures = new Failures(`group ${this.groupId}`, this.#reading.options.router.notify)
+    await failures
+      .retry(closeDeadline, () => this.#commitWithCurrentEpoch())
+      .catch((error) => {
+        reason = error.message
+      })
+
     // If leaving fails, the session timeout removes the member.
     await this.member.leave().catch(ignoreTransient)
     const error = this.uncommittedError(reason)
     if (error !== null) throw error
   }
+
+  /** Commits. If the member's epoch is outdated, it gets the current one with a heartbeat and commits once more. */
+  async #commitWithCurrentEpoch(): Promise<boolean> {
+    const isCommitted = await this.#commit()
+    if (isCommitted) return true
+    // A member without an assignment would have to join again, which costs it its partitions.
+    if (this.member.assignment === null) return false
+
+    const isMember = await this.member.heartbeat(this.#ownedPartitions)
+    if (!isMember) return false
+    return this.#commit()
+  }
+
+  #notify(message: string): void {
+    this.#reading.options.router.notify(`group ${this.groupId}: ${message}`)
+  }
+}
+
+/** Returns whether a commit is due and matters. With stored offsets it does not, because nobody resumes from it. */
+function dependsOnDueCommit<Decoded extends DecodedRecord>(partition: AssignedPartition<Decoded>): boolean {
+  return partition.dueCommit !== null && partition.stored === null
 }

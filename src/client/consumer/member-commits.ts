@@ -1,4 +1,12 @@
-// Commits a member's offsets so that they cannot count for a topic that was created again under the same name.
+// Sends a group member's OffsetCommit request. `GroupReading` calls it on the consumer's thread, and decides what to
+// commit and what the errors mean. This file keeps no state.
+//
+// If a topic is deleted and created again under the same name, an offset of the old topic must not be committed for the
+// new one, or the group would skip its records. How well that is prevented depends on the broker:
+// - From version 10 on, the request names topics by id, and the coordinator refuses an old id.
+// - An older coordinator goes by names. So the ids are first checked with a Metadata request, which leaves only one
+//   round trip in which the topic can be replaced unnoticed.
+// - If the cluster has no topic ids, nothing can be checked.
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { ZERO_UUID } from '../../base/model/uuid.ts'
 import { offsetCommitApi } from '../../base/wire/generated/08-offset-commit.ts'
@@ -6,10 +14,12 @@ import type { Client } from '../client.ts'
 import { topicRows } from '../partitions.ts'
 import { metadataOf } from '../routing/metadata.ts'
 import type { MemberPartition } from './member.ts'
-import type { Mark } from './partition-work.ts'
+import type { OffsetAndEpoch } from './positions.ts'
 
-const TOPIC_IDS_FROM = 10
+const FIRST_VERSION_WITH_TOPIC_IDS = 10
+const OFFSET_COMMIT_BY_NAME = { ...offsetCommitApi, maxVersion: FIRST_VERSION_WITH_TOPIC_IDS - 1 }
 
+/** These fields of the request let the coordinator refuse the commit of a member that is fenced. */
 export interface CommittingMember {
   readonly groupId: string
   readonly memberId: string
@@ -17,43 +27,57 @@ export interface CommittingMember {
   readonly generationIdOrMemberEpoch: number
 }
 
-export type OffsetToCommit = Required<MemberPartition> & Mark
+export type OffsetToCommit = Required<MemberPartition> & OffsetAndEpoch
 
-/** Resolves to the error code of each offset, in their order. */
+/**
+ * Resolves to an error code for each of `offsets`, in their order. An offset that was not sent because its topic is
+ * gone gets UNKNOWN_TOPIC_ID, as it would from a coordinator that knows ids.
+ */
 export async function commitAsMember(
   coordinator: Client,
   member: CommittingMember,
   offsets: readonly OffsetToCommit[],
 ): Promise<number[]> {
-  const hasIds = offsets.every(({ topicId }) => topicId !== ZERO_UUID)
-  const isById = hasIds && coordinator.versionOf(offsetCommitApi) >= TOPIC_IDS_FROM
-  const sent = isById || !hasIds ? offsets : await ofPresentTopics(coordinator, offsets)
-  const topicIds = new Map(sent.map(({ topic, topicId }) => [topic, topicId]))
-  const topics = topicRows(sent, ({ offset, epoch }) => ({
-    committedOffset: offset,
-    committedLeaderEpoch: epoch,
-    committedMetadata: '',
-  })).map((row) => ({ ...row, topicId: topicIds.get(row.name)! }))
+  const hasTopicIds = offsets.every(({ topicId }) => topicId !== ZERO_UUID)
+  const isById = hasTopicIds && coordinator.versionOf(offsetCommitApi) >= FIRST_VERSION_WITH_TOPIC_IDS
+  const mustCheckIds = hasTopicIds && !isById
+  const offsetsToSend = mustCheckIds ? await withoutDeletedTopics(coordinator, offsets) : offsets
 
-  const api = isById ? offsetCommitApi : { ...offsetCommitApi, maxVersion: TOPIC_IDS_FROM - 1 }
+  const api = isById ? offsetCommitApi : OFFSET_COMMIT_BY_NAME
+  const topics = requestTopicsOf(offsetsToSend)
   const response = await coordinator.request(api, { ...member, retentionTimeMs: -1, topics })
-  const codes = new Map<string, number>()
+
+  // The response names its topics in the same way as the request.
+  const keyOf = (topic: string, topicId: string, partition: number) => `${isById ? topicId : topic} ${partition}`
+  const errorCodes = new Map<string, number>()
   for (const { name, topicId, partitions } of response.topics) {
-    for (const { partitionIndex, errorCode } of partitions)
-      codes.set(`${isById ? topicId : name} ${partitionIndex}`, errorCode)
+    for (const { partitionIndex, errorCode } of partitions) {
+      errorCodes.set(keyOf(name, topicId, partitionIndex), errorCode)
+    }
   }
   return offsets.map(
-    ({ topic, topicId, partition }) =>
-      codes.get(`${isById ? topicId : topic} ${partition}`) ?? ErrorCode.UnknownTopicId,
+    ({ topic, topicId, partition }) => errorCodes.get(keyOf(topic, topicId, partition)) ?? ErrorCode.UnknownTopicId,
   )
 }
 
-/**
- * An older coordinator goes by names. Asking it for the ids first leaves only one round trip in which a topic can be
- * replaced.
- */
-async function ofPresentTopics(coordinator: Client, offsets: readonly OffsetToCommit[]): Promise<OffsetToCommit[]> {
-  const { topics } = await metadataOf(coordinator, new Set(offsets.map(({ topic }) => topic)))
-  const presentIds = new Set(topics.map(({ topicId }) => topicId))
-  return offsets.filter(({ topicId }) => presentIds.has(topicId))
+/** Each topic gets both its name and its id. The codec writes the one that the request's version has. */
+function requestTopicsOf(offsets: readonly OffsetToCommit[]) {
+  const topicIdsByName = new Map(offsets.map(({ topic, topicId }) => [topic, topicId]))
+  const topics = topicRows(offsets, ({ offset, epoch }) => ({
+    committedOffset: offset,
+    committedLeaderEpoch: epoch,
+    committedMetadata: '',
+  }))
+  return topics.map((topic) => ({ ...topic, topicId: topicIdsByName.get(topic.name)! }))
+}
+
+/** Resolves to the offsets whose topic still has the id under which its records were read. */
+async function withoutDeletedTopics(
+  coordinator: Client,
+  offsets: readonly OffsetToCommit[],
+): Promise<OffsetToCommit[]> {
+  const topicNames = new Set(offsets.map(({ topic }) => topic))
+  const { topics } = await metadataOf(coordinator, topicNames)
+  const currentTopicIds = new Set(topics.map(({ topicId }) => topicId))
+  return offsets.filter(({ topicId }) => currentTopicIds.has(topicId))
 }

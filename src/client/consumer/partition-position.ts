@@ -1,140 +1,221 @@
-// The position of a reader in one partition. Pure: the reader passes in the leader's responses.
+// The fetch position of one assigned partition: where it begins, where the next fetch goes on, and where it ends.
+// Pure: the fetcher sends the requests, and passes in what the leader has responded.
 //
-// Invariant: every record before `offset` was fetched, was not requested, or was reported to the user as gone.
-
+// - `locate` sets the position from the partition's bounds. It comes first, and again after OFFSET_OUT_OF_RANGE.
+// - `advance` moves it past fetched batches.
+// - `truncate` moves it back if the leader's log has lost records that were fetched.
+//
+// The position runs ahead of the handlers. `PartitionWork` knows which of the fetched records are finished.
+//
+// Invariant: every record before `offset` was fetched, was not asked for, or was reported to the user as gone. So the
+// consumer never skips a record silently.
+import { assert } from '../../base/lib/assert.ts'
 import { NO_EPOCH } from '../../base/model/ids.ts'
 import type { BatchesEnd } from '../fetched-batches.ts'
 import { OffsetOutOfRangeError } from '../log/errors.ts'
 import type { Notify } from '../routing/retries.ts'
-import type { Bounds, Start } from './positions.ts'
+import type { OffsetSpec, PartitionBounds } from './positions.ts'
 
-/**
- * The reader begins at the start of its range, at the start of a partition that was added since, at a place that the
- * program has sought, or at a group's committed offset.
- */
+/** An origin says where a newly assigned partition begins. */
 export type Origin =
+  /** It begins at `ReadRange.start`, which users set with the option `from`. */
   | 'from'
+  /** It was added while the consumer ran. All of its records are new, so it begins at its log start. */
   | 'added'
-  | { readonly sought: Start }
-  | {
-      readonly committed: number
-      readonly epoch?: number
-      /** The partition's name, if the program has stored the offset. Such an offset is never reset. */
-      readonly storedFor?: string
-    }
+  | SeekOrigin
+  | CommittedOrigin
+
+/** The partition begins at the place that the program has passed to `seek`. */
+interface SeekOrigin {
+  readonly seekTarget: OffsetSpec
+}
+
+/** The partition resumes at the group's committed offset, or at one that the program has stored itself. */
+interface CommittedOrigin {
+  readonly committed: number
+  /** This is the leader epoch that was committed with the offset. */
+  readonly epoch?: number
+  /**
+   * This is set only if the program has stored the offset, and is the partition's name for the error message. Such an
+   * offset is not reset if it is past the end, because only the program can change what it has stored.
+   */
+  readonly storedFor?: string
+}
 
 export class PartitionPosition {
-  /** It takes the place of the range's start. */
-  readonly sought: Start | undefined
-  readonly #origin: Exclude<Origin, { sought: Start }>
-  readonly #untilEnd: boolean
-  readonly #notify: Notify
-  #first = 0
-  /** Records before it are read and not shown: the range starts at an offset that was not there yet. */
-  #firstShown = 0
-  #end = Number.POSITIVE_INFINITY
-  /** The next offset to fetch; null before the first `locate`. */
+  /** If this is set, the fetcher looks it up instead of `ReadRange.start`. It is stage 2 of a seek: see `seeks.ts`. */
+  readonly seekTarget: OffsetSpec | undefined
+  /** This is the next offset to fetch. It is null until the first `locate`, and never again afterwards. */
   offset: number | null = null
   /**
-   * The leader epoch of the batch before `offset`. With it the leader detects that records which were read are lost
-   * (KIP-320).
+   * This is the leader epoch of the batch before `offset`. Each fetch carries it, so that the leader can tell if its
+   * log has lost records that were fetched (KIP-320).
    */
   lastEpoch = NO_EPOCH
-  /** It is true at first, and after the leader has found `offset` out of range. */
+  /** While this is true, the fetcher has to call `locate` before it fetches. */
   needsBounds = true
+  readonly #origin: Exclude<Origin, SeekOrigin>
+  /** This is true if the consumer stops at the end that it first finds, instead of waiting for new records. */
+  readonly #untilEnd: boolean
+  readonly #notify: Notify
+  /** The first `locate` has chosen this offset. Only `progress` needs it. */
+  #initialOffset = 0
+  /**
+   * The user may ask to start at an offset that the log has not reached. A fetch there would be out of range, so the
+   * consumer fetches from the high watermark, and drops the records before this offset.
+   */
+  #skipUntilOffset = 0
+  #endOffset = Number.POSITIVE_INFINITY
 
   constructor(origin: Origin, untilEnd: boolean, notify: Notify) {
-    const isSought = typeof origin === 'object' && 'sought' in origin
-    this.sought = isSought ? origin.sought : undefined
-    this.#origin = isSought ? 'from' : origin
+    if (typeof origin === 'object' && 'seekTarget' in origin) {
+      // The bounds will have the seek's offset as their `start`, so from here on a seek is treated like `from`.
+      this.seekTarget = origin.seekTarget
+      this.#origin = 'from'
+    } else {
+      this.seekTarget = undefined
+      this.#origin = origin
+    }
     this.#untilEnd = untilEnd
     this.#notify = notify
   }
 
+  /** Returns `offset`, for callers that run only after the first `locate`. */
+  get locatedOffset(): number {
+    assert(this.offset !== null, 'a partition is located before it is fetched')
+    return this.offset
+  }
+
+  /** A fetch returns whole batches, so it may bring records before this offset. No handler gets those. */
+  get firstWantedOffset(): number {
+    return Math.max(this.locatedOffset, this.#skipUntilOffset)
+  }
+
+  /** No handler gets the records from this offset on. It is infinite unless the consumer stops at the end. */
+  get endOffset(): number {
+    return this.#endOffset
+  }
+
+  /** This is true when nothing is left to fetch. */
   get isDone(): boolean {
-    return this.offset !== null && Math.max(this.offset, this.#firstShown) >= this.#end
+    return this.offset !== null && this.firstWantedOffset >= this.#endOffset
   }
 
-  /** A group that resumes at this offset misses nothing, and gets nothing from before the range. */
+  /**
+   * This is the offset to commit once all fetched records are finished. It is null while records are being skipped,
+   * because a group that resumed there would get records from before the start that the user has asked for.
+   */
   get committable(): number | null {
-    return this.offset !== null && this.offset >= this.#firstShown ? this.offset : null
+    if (this.offset === null || this.offset < this.#skipUntilOffset) return null
+    return this.offset
   }
 
-  /** Both count offsets, and not each offset has a record. */
+  /** Both numbers count offsets. There may be fewer records, because of compaction and transaction markers. */
   get progress(): { readonly done: number; readonly total: number } {
-    const total = Math.max(0, this.#end - this.#first)
-    return { done: Math.max(0, (this.offset ?? 0) - this.#first), total }
+    const done = Math.max(0, (this.offset ?? 0) - this.#initialOffset)
+    const total = Math.max(0, this.#endOffset - this.#initialOffset)
+    return { done, total }
   }
 
-  locate(bounds: Bounds): void {
-    const { logStart, highWatermark, end, until = end } = bounds
+  /** Puts the position within the log. Throws if an offset that the program has stored is past the log's end. */
+  locate(bounds: PartitionBounds): void {
+    const { logStart, highWatermark } = bounds
     const isFirst = this.offset === null
-    const { committed = null, epoch = NO_EPOCH } = typeof this.#origin === 'object' ? this.#origin : {}
-    // With its epoch the leader checks a committed offset. Only one that it finds out of range is reset.
-    const isChecked =
-      isFirst && epoch !== NO_EPOCH && committed! >= logStart && (committed! <= highWatermark || !this.#untilEnd)
-    let offset = isChecked
-      ? committed!
-      : isFirst || this.offset === committed
-        ? this.#firstOffset(bounds)
-        : this.offset!
+
+    const checkable = isFirst ? this.#commitThatLeaderCanCheck(bounds) : null
+    let offset = checkable === null ? this.#uncheckedOffset(bounds) : checkable.committed
     if (offset < logStart) {
       this.#notify(`offsets ${offset} to ${logStart - 1} are deleted: resuming at ${logStart}`)
       offset = logStart
     }
+
     this.offset = offset
-    this.lastEpoch = isChecked ? epoch : NO_EPOCH
+    this.lastEpoch = checkable?.epoch ?? NO_EPOCH
     this.needsBounds = false
-    if (offset > highWatermark && !isChecked) this.truncate(highWatermark, NO_EPOCH)
+    if (offset > highWatermark && checkable === null) this.truncate(highWatermark, NO_EPOCH)
+
     if (!isFirst) return
-    this.#first = offset
-    if (!this.#untilEnd) return
-    this.#end = Math.min(end, until)
-    if (end < highWatermark && end <= until)
-      this.#notify(`a transaction is open: reading ends before it, at offset ${end}`)
+    this.#initialOffset = offset
+    if (this.#untilEnd) this.#setEndOffset(bounds)
   }
 
-  /** The log has lost its records from `offset` on, as after an unclean election. */
+  /** Records that the log has lost its records from `offset` on, as after an unclean leader election. */
   truncate(offset: number, epoch: number): void {
-    if (offset < this.offset!) {
+    if (offset < this.locatedOffset) {
       this.#notify(`the log was truncated to offset ${offset}, after it was read up to ${this.offset}: resuming there`)
       this.offset = offset
-      // The end that was found before may never be reached again.
-      if (this.#untilEnd) this.#end = Math.min(this.#end, offset)
+      // The log may never grow back to the end that was found before.
+      if (this.#untilEnd) this.#endOffset = Math.min(this.#endOffset, offset)
     }
     this.lastEpoch = epoch
   }
 
-  /** A batch may begin before the position, and extend past the end. */
-  get wanted(): { readonly from: number; readonly to: number } {
-    return { from: Math.max(this.offset!, this.#firstShown), to: this.#end }
-  }
-
-  /** Advances past the batches, including markers and aborted records. */
+  /** Advances past fetched batches, including transaction markers and aborted records, but not past `endOffset`. */
   advance({ nextOffset, leaderEpoch }: BatchesEnd): void {
-    this.offset = Math.max(this.offset!, Math.min(nextOffset, this.#end))
+    this.offset = Math.max(this.locatedOffset, Math.min(nextOffset, this.#endOffset))
+    // The epoch is that of the last batch, so it fits only a position directly after that batch.
     this.lastEpoch = this.offset === nextOffset ? leaderEpoch : NO_EPOCH
   }
 
-  #firstOffset({ logStart, highWatermark, start }: Bounds): number {
+  /**
+   * Returns the origin if it is a committed offset that the first fetch should try as it is, and otherwise null.
+   *
+   * A committed offset past the high watermark need not be wrong, because the high watermark of a new leader may lag.
+   * Resetting it at once could skip or repeat many records. If it has a leader epoch, the leader can judge it: the
+   * fetch succeeds, or says where the log has diverged, or is out of range. Only the last case resets the offset.
+   *
+   * A consumer that stops at the end would send no fetch from past the end, so it cannot leave that to the leader.
+   */
+  #commitThatLeaderCanCheck({ logStart, highWatermark }: PartitionBounds): CommittedOrigin | null {
     const origin = this.#origin
-    if (origin === 'added') return logStart
-    if (origin !== 'from') {
-      if (origin.committed <= highWatermark) return origin.committed
-      if (origin.storedFor !== undefined)
-        throw new OffsetOutOfRangeError(
-          `${origin.storedFor} ends at ${highWatermark}, before its stored offset ${origin.committed}`,
-        )
-      // Kafka's consumers apply auto.offset.reset here.
-      const reset = Math.min(start, highWatermark)
-      this.#notify(`the committed offset ${origin.committed} is past the end, ${highWatermark}: resuming at ${reset}`)
-      return reset
-    }
+    if (typeof origin !== 'object') return null
+
+    const { committed, epoch = NO_EPOCH } = origin
+    const willBeFetched = committed >= logStart && (committed <= highWatermark || !this.#untilEnd)
+    return epoch !== NO_EPOCH && willBeFetched ? origin : null
+  }
+
+  /** Returns the offset to go on at. The caller still has to move it into the log. */
+  #uncheckedOffset(bounds: PartitionBounds): number {
+    if (this.offset === null) return this.#offsetOfOrigin(bounds)
+
+    // A fetch was out of range. If it was at the committed offset, the rules for committed offsets apply to it.
+    const isAtCommitted = typeof this.#origin === 'object' && this.offset === this.#origin.committed
+    return isAtCommitted ? this.#offsetOfOrigin(bounds) : this.offset
+  }
+
+  #offsetOfOrigin(bounds: PartitionBounds): number {
+    const origin = this.#origin
+    if (origin === 'added') return bounds.logStart
+    if (origin === 'from') return this.#beginAtRangeStart(bounds)
+    return this.#resumeAtCommitted(origin, bounds)
+  }
+
+  #beginAtRangeStart({ start, highWatermark }: PartitionBounds): number {
     if (start <= highWatermark) return start
-    this.#notify(
-      `it ends at offset ${highWatermark}: ${this.#untilEnd ? 'there is no' : 'waiting for'} offset ${start}`,
-    )
-    this.#firstShown = start
+
+    const consequence = this.#untilEnd ? 'there is no' : 'waiting for'
+    this.#notify(`it ends at offset ${highWatermark}: ${consequence} offset ${start}`)
+    this.#skipUntilOffset = start
     return highWatermark
+  }
+
+  #resumeAtCommitted({ committed, storedFor }: CommittedOrigin, { start, highWatermark }: PartitionBounds): number {
+    if (committed <= highWatermark) return committed
+    if (storedFor !== undefined) {
+      throw new OffsetOutOfRangeError(`${storedFor} ends at ${highWatermark}, before its stored offset ${committed}`)
+    }
+
+    // The range's start plays the part of `auto.offset.reset` in Kafka's consumers.
+    const resetOffset = Math.min(start, highWatermark)
+    this.#notify(`the committed offset ${committed} is past the end, ${highWatermark}: resuming at ${resetOffset}`)
+    return resetOffset
+  }
+
+  #setEndOffset({ highWatermark, end, until = end }: PartitionBounds): void {
+    this.#endOffset = Math.min(end, until)
+
+    const endsAtOpenTransaction = end < highWatermark && end <= until
+    if (endsAtOpenTransaction) this.#notify(`a transaction is open: reading ends before it, at offset ${end}`)
   }
 }

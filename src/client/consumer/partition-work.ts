@@ -1,200 +1,297 @@
-// The fetched records of one partition, until their handlers have finished. Pure.
+// Holds the fetched records of one partition until their handlers have finished, and decides which may be handled next.
+// Pure. This is a hot path: it runs for every batch, and with the order `key` for every record.
 //
-// Batches are decoded only when a handler is free for them.
-// Invariants: Every record before `mark` is finished. Tasks of one key, or without keys all tasks, run one after the
-// other.
+// 1. The fetcher calls `add` with a *chunk*, which is the partition's batches from one Fetch response.
+// 2. `Reading` calls `take` when a handler is free. Only then are batches decompressed and decoded, because a backlog
+//    takes far more memory as objects than as bytes. Their records become *tasks*.
+// 3. `Reading` runs the handler, and then calls `finish`, or `giveBack` if the task has records left.
+//
+// Invariants:
+// - Every record before `firstUnfinished` is finished, so that offset is safe to commit.
+// - With the order `key`, the tasks of one key run one after the other. With the other orders, all tasks do.
 import { Queue } from '../../base/lib/queue.ts'
+import { MIB } from '../../base/lib/units.ts'
+import { NO_EPOCH } from '../../base/model/ids.ts'
 import { batchBaseOffset, batchLastOffset, batchLeaderEpoch } from '../../base/wire/record-batch.ts'
 import { plainBatch, viewOf } from '../records.ts'
+import type { OffsetAndEpoch } from './positions.ts'
 
-/** Short batches are decoded together up to this many records. */
-const RUN_RECORDS = 256
-/** With order by key, handlers get this far past an unfinished record. */
-const AHEAD_RECORDS = 10_000
-/** No further batch is decoded while decompression has added this much. */
-const INFLATED_BYTES_MAX = 8 << 20
+/**
+ * Short batches are decoded together until they have this many records, so that they share the cost of a task. More
+ * would keep more objects alive at once. The value was chosen, not measured.
+ */
+const DECODED_TOGETHER_RECORDS = 256
+/**
+ * With the order `key`, handlers get about this many records past an unfinished one. More would let other keys go on
+ * for longer behind a stuck record, but those records stay in memory, and are handled again after a crash. The value
+ * was chosen, not measured.
+ */
+const KEY_ORDER_AHEAD_RECORDS = 10_000
+/**
+ * No further batch is decoded while decompressed batches take this much. The fetcher cannot limit that memory, because
+ * it sees only compressed sizes. The value trades memory against the size of tasks, and was chosen, not measured.
+ */
+const DECOMPRESSED_BYTES_MAX = 8 * MIB
+/** `#decodeBatch` returns this instead of a size. */
+const MALFORMED = -1
 
-/** With `batch`, a task has all that is fetched. */
-export type Order = 'partition' | 'key' | 'batch'
+/**
+ * The order says which records of a partition wait for each other, and so what a task is:
+ * - `partition`: A task has the records of a few batches, and only one task runs at a time.
+ * - `key`: Each record is a task. It waits only for earlier records with its key, and for none if it has no key.
+ * - `batch`: A task has all that is fetched, up to `DECOMPRESSED_BYTES_MAX`, and only one task runs at a time.
+ */
+export type HandlerOrder = 'partition' | 'key' | 'batch'
 
-/** An offset to resume at, and the leader epoch by which a leader tells whether the log before it has changed. */
-export interface Mark {
-  readonly offset: number
-  readonly epoch: number
-}
-
-/** A partition's part of a fetch response. It has a batch, and its records from `from` to before `to` are wanted. */
-export interface Chunk {
+/** A chunk is one partition's part of a Fetch response, without transaction markers and aborted batches. */
+export interface FetchedChunk {
+  /** There is at least one batch. */
   readonly batches: readonly Uint8Array[]
-  readonly from: number
-  readonly to: number
+  /** The first batch may have records before this offset, which are dropped. */
+  readonly startOffset: number
+  /** This is the fetch position after the chunk. The last batch may have records from here on, which are dropped. */
+  readonly endOffset: number
+  /** The chunk counts as this much memory. */
   readonly bytes: number
 }
 
-export interface Item {
+/** The caller chooses the class of its records, which is the type parameter `Decoded`. It needs these fields. */
+export interface DecodedRecord {
   readonly offset: number
   readonly key: Uint8Array | null
 }
 
-/** Adds the records of an uncompressed batch. */
-export type Decode<Each> = (records: Each[], batch: Uint8Array) => void
+/** A decoder appends the records of an uncompressed batch to `records`. It throws if the batch is malformed. */
+export type BatchDecoder<Decoded> = (records: Decoded[], batch: Uint8Array) => void
 
-export class Task<Each> {
-  readonly records: Each[]
-  /** The leader epoch of its first record. Only a task of the order `batch` may have several. */
+/**
+ * A task is a list of consecutive records that are handled in order. It takes one unit of the consumer's concurrency
+ * while it runs, and may need many calls of the handler.
+ */
+export class Task<Decoded extends DecodedRecord> {
+  readonly records: Decoded[]
+  /** This is the leader epoch of the first record. Only with the order `batch` can later records have another. */
   readonly epoch: number
-  /** The records before this one are finished. */
+
+  // The code that runs the handler writes the following fields.
+
+  /** This is the index of the first unfinished record. */
   index = 0
-  /** With the order `batch`, the offset after the task, and after the markers and aborted records that follow it. */
-  next = 0
-  /** With the order `batch`, the present call of the handler has the records before this one. */
+  /** With the order `batch`, the current call of the handler has the records from `index` to before this index. */
   end = 0
+  /** The handler has failed this many times in a row at `index`. */
   failureCount = 0
-  /** It aborts the present call of the handler, if that has a signal of its own. */
-  aborting: AbortController | null = null
-  /** When its present handler was called. */
+  /** This aborts the current call of the handler, if that call has a signal of its own. */
+  abortController: AbortController | null = null
+  /** The handler's timeout counts from this time. It is infinite while the task waits for something else. */
   beganMs = 0
+
+  // `PartitionWork` writes the following fields.
+
+  /**
+   * With the order `batch`, this is the offset to resume at after the task. It also passes the transaction markers and
+   * aborted records at the end of a chunk.
+   */
+  next = 0
+  /** With the order `key`, this is the record's key, if it has one. */
   key: string | null = null
-  successor: Task<Each> | null = null
-  /** The memory that is free when this task and all before it are finished. */
-  bytes = 0
-  inflatedBytes = 0
+  /** This is the next task with the same key, which waits for this one. */
+  successor: Task<Decoded> | null = null
+  /** These two amounts of memory become free when this task and all tasks before it are finished. */
+  chunkBytes = 0
+  decompressedBytes = 0
   isFinished = false
 
-  constructor(records: Each[], epoch: number) {
+  constructor(records: Decoded[], epoch: number) {
     this.records = records
     this.epoch = epoch
   }
+
+  /**
+   * Errors name this offset. It is that of the first unfinished record, or that of the last record if a batch handler
+   * has marked all of them as finished and still runs.
+   */
+  get offsetToReport(): number {
+    const record = this.records[this.index] ?? this.records.at(-1)!
+    return record.offset
+  }
 }
 
-export class PartitionWork<Each extends Item> {
-  /** The fetched bytes, and what decompression has added to them. */
+export class PartitionWork<Decoded extends DecodedRecord> {
+  /** This is the memory of the chunks and decompressed batches that are still needed. It is 0 when all is finished. */
   heldBytes = 0
-  readonly #order: Order
-  readonly #decode: Decode<Each>
-  readonly #chunks = new Queue<Chunk>()
-  readonly #unfinished = new Queue<Task<Each>>()
-  readonly #ready = new Queue<Task<Each>>()
-  readonly #lastOfKey = new Map<string, Task<Each>>()
-  /** The next batch of the first chunk. */
+  readonly #order: HandlerOrder
+  readonly #decode: BatchDecoder<Decoded>
+  /** Each of these chunks has a batch that is not decoded yet. */
+  readonly #chunks = new Queue<FetchedChunk>()
+  /** This is the index of the next batch to decode, within the first chunk. */
   #batchIndex = 0
-  #inflatedBytes = 0
+  /** This has all tasks from the first unfinished one on, in the order of their offsets. Later ones may be finished. */
+  readonly #tasks = new Queue<Task<Decoded>>()
+  /** These tasks are not running, and wait for no other task. */
+  readonly #readyTasks = new Queue<Task<Decoded>>()
+  /** With the order `key`, this has the newest unfinished task of each key. */
+  readonly #lastTaskByKey = new Map<string, Task<Decoded>>()
+  /** This is the part of `heldBytes` that decompressed batches take. */
+  #decompressedBytes = 0
 
-  constructor(order: Order, decode: Decode<Each>) {
+  constructor(order: HandlerOrder, decode: BatchDecoder<Decoded>) {
     this.#order = order
     this.#decode = decode
   }
 
-  /** The first unfinished record; null if there is none. */
-  get mark(): Mark | null {
-    const task = this.#unfinished.peek()
+  /** This is the place of the first unfinished record, or null if all that was fetched is finished. */
+  get firstUnfinished(): OffsetAndEpoch | null {
+    const task = this.#tasks.peek()
     if (task !== undefined) {
       const { records, index, epoch } = task
-      return { offset: records[index]?.offset ?? records.at(-1)!.offset + 1, epoch }
+      // A batch handler can mark all of its records as finished while its task still runs.
+      const offset = records[index]?.offset ?? records.at(-1)!.offset + 1
+      return { offset, epoch }
     }
+
     const chunk = this.#chunks.peek()
     if (chunk === undefined) return null
     const view = viewOf(chunk.batches[this.#batchIndex]!)
-    return { offset: Math.max(chunk.from, batchBaseOffset(view, 0)), epoch: batchLeaderEpoch(view, 0) }
+    return { offset: Math.max(chunk.startOffset, batchBaseOffset(view, 0)), epoch: batchLeaderEpoch(view, 0) }
   }
 
-  add(chunk: Chunk): void {
+  add(chunk: FetchedChunk): void {
     this.#chunks.push(chunk)
     this.heldBytes += chunk.bytes
   }
 
-  /** Returns a task that may run now. Throws if its batch is malformed. */
-  take(): Task<Each> | undefined {
-    const aheadMax = this.#order === 'key' ? AHEAD_RECORDS : 1
-    while (this.#ready.length === 0 && this.#unfinished.length < aheadMax && this.#mayDecode) this.#decodeRun()
-    return this.#ready.shift()
+  /** Returns a task that may run now, if there is one. Throws if the next batch is malformed, and keeps that batch. */
+  take(): Task<Decoded> | undefined {
+    // A limit of one task is what keeps the records of a partition in order.
+    const tasksMax = this.#order === 'key' ? KEY_ORDER_AHEAD_RECORDS : 1
+    while (this.#readyTasks.length === 0 && this.#tasks.length < tasksMax && this.#mayDecode) {
+      this.#decodeIntoTasks()
+    }
+    return this.#readyTasks.shift()
   }
 
-  /** Takes back a task that has unfinished records. */
-  giveBack(task: Task<Each>): void {
-    this.#ready.push(task)
+  /** Takes back a task that has unfinished records, so that `take` returns it again. */
+  giveBack(task: Task<Decoded>): void {
+    this.#readyTasks.push(task)
   }
 
-  finish(task: Task<Each>): void {
+  finish(task: Task<Decoded>): void {
     task.isFinished = true
-    if (task.successor !== null) this.#ready.push(task.successor)
-    else if (task.key !== null) this.#lastOfKey.delete(task.key)
-    while (this.#unfinished.peek()?.isFinished) {
-      const { bytes, inflatedBytes } = this.#unfinished.shift()!
-      this.heldBytes -= bytes + inflatedBytes
-      this.#inflatedBytes -= inflatedBytes
+    if (task.successor !== null) this.#readyTasks.push(task.successor)
+    else if (task.key !== null) this.#lastTaskByKey.delete(task.key)
+
+    // Records share the memory of their chunk, so it becomes free only in the order of offsets.
+    while (this.#tasks.peek()?.isFinished) {
+      const { chunkBytes, decompressedBytes } = this.#tasks.shift()!
+      this.heldBytes -= chunkBytes + decompressedBytes
+      this.#decompressedBytes -= decompressedBytes
     }
   }
 
   get #mayDecode(): boolean {
-    return this.#chunks.length > 0 && this.#inflatedBytes < INFLATED_BYTES_MAX
+    return this.#chunks.length > 0 && this.#decompressedBytes < DECOMPRESSED_BYTES_MAX
   }
 
-  #decodeRun(): void {
-    const records: Each[] = []
-    let epoch = -1
-    let next = 0
-    let bytes = 0
-    let inflatedBytes = 0
+  /** Decodes the next batch and those that may go with it, and queues their records. `#mayDecode` must be true. */
+  #decodeIntoTasks(): void {
+    const records: Decoded[] = []
+    let epoch = NO_EPOCH
+    let nextOffset = 0
+    let chunkBytes = 0
+    let decompressedBytes = 0
+
     do {
       const chunk = this.#chunks.peek()!
       const batch = chunk.batches[this.#batchIndex]!
       const view = viewOf(batch)
-      if (records.length === 0) epoch = batchLeaderEpoch(view, 0)
-      else if (this.#order !== 'batch' && (epoch !== batchLeaderEpoch(view, 0) || records.length >= RUN_RECORDS)) break
+      const batchEpoch = batchLeaderEpoch(view, 0)
+      if (records.length === 0) epoch = batchEpoch
+      else if (!this.#mayAddBatch(records.length, epoch, batchEpoch)) break
+
       const addedBytes = this.#decodeBatch(records, batch, chunk)
-      if (addedBytes < 0) break
-      inflatedBytes += addedBytes
-      this.#inflatedBytes += addedBytes
-      next = batchLastOffset(view, 0) + 1
-      if (++this.#batchIndex < chunk.batches.length) continue
-      this.#batchIndex = 0
-      bytes += this.#chunks.shift()!.bytes
-      next = chunk.to
+      if (addedBytes === MALFORMED) break
+      decompressedBytes += addedBytes
+      this.#decompressedBytes += addedBytes
+
+      this.#batchIndex++
+      if (this.#batchIndex < chunk.batches.length) {
+        nextOffset = batchLastOffset(view, 0) + 1
+      } else {
+        this.#chunks.shift()
+        this.#batchIndex = 0
+        chunkBytes += chunk.bytes
+        nextOffset = chunk.endOffset
+      }
     } while (this.#mayDecode)
-    this.heldBytes += inflatedBytes
-    const last = Object.assign(this.#queue(records, epoch), { next, bytes, inflatedBytes })
-    if (records.length === 0) this.finish(last)
+    this.heldBytes += decompressedBytes
+
+    // The memory is needed until all of these records are finished, so the last task accounts for it.
+    const isByKey = this.#order === 'key' && records.length > 0
+    const lastTask = isByKey ? this.#queueTaskPerRecord(records, epoch) : this.#queueOneTask(records, epoch)
+    lastTask.next = nextOffset
+    lastTask.chunkBytes = chunkBytes
+    lastTask.decompressedBytes = decompressedBytes
+    // The batches may have had no wanted record. Their empty task only frees their memory in its turn.
+    if (records.length === 0) this.finish(lastTask)
   }
 
   /**
-   * Returns the bytes that decompression has taken. The records before a malformed batch are handled first: then it
-   * returns -1.
+   * Returns whether another batch may join the `recordCount` records that are decoded. They get one leader epoch for
+   * their commits, so another epoch ends them. The order `batch` accepts that inaccuracy to hand over all that it has.
    */
-  #decodeBatch(records: Each[], batch: Uint8Array, { from, to }: Chunk): number {
-    const first = records.length
+  #mayAddBatch(recordCount: number, epoch: number, batchEpoch: number): boolean {
+    if (this.#order === 'batch') return true
+    return batchEpoch === epoch && recordCount < DECODED_TOGETHER_RECORDS
+  }
+
+  /**
+   * Appends the batch's wanted records, and returns its decompressed size, or 0 if it was not compressed.
+   *
+   * A malformed batch throws only if `records` is empty. Otherwise this returns `MALFORMED`, so that the records before
+   * it get their tasks. The batch is then the first of a later call, which throws.
+   */
+  #decodeBatch(records: Decoded[], batch: Uint8Array, { startOffset, endOffset }: FetchedChunk): number {
+    const countBefore = records.length
     try {
-      const plain = plainBatch(batch)
-      this.#decode(records, plain)
-      while (records.length > first && records.at(-1)!.offset >= to) records.pop()
-      let wanted = first
-      while (wanted < records.length && records[wanted]!.offset < from) wanted++
-      if (wanted > first) records.splice(first, wanted - first)
-      return plain === batch ? 0 : plain.length
+      const uncompressed = plainBatch(batch)
+      this.#decode(records, uncompressed)
+
+      while (records.length > countBefore && records.at(-1)!.offset >= endOffset) records.pop()
+      let firstWanted = countBefore
+      while (firstWanted < records.length && records[firstWanted]!.offset < startOffset) firstWanted++
+      if (firstWanted > countBefore) records.splice(countBefore, firstWanted - countBefore)
+
+      return uncompressed === batch ? 0 : uncompressed.length
     } catch (error) {
-      if (first === 0) throw error
-      records.length = first
-      return -1
+      if (countBefore === 0) throw error
+      records.length = countBefore
+      return MALFORMED
     }
   }
 
-  /** Returns the last of the new tasks. */
-  #queue(records: Each[], epoch: number): Task<Each> {
-    let task = new Task(records, epoch)
-    if (this.#order !== 'key' || records.length === 0) {
-      this.#unfinished.push(task)
-      if (records.length > 0) this.#ready.push(task)
-      return task
-    }
+  #queueOneTask(records: Decoded[], epoch: number): Task<Decoded> {
+    const task = new Task(records, epoch)
+    this.#tasks.push(task)
+    if (records.length > 0) this.#readyTasks.push(task)
+    return task
+  }
+
+  /** Puts each record behind the last one with its key, and returns the last task. `records` must not be empty. */
+  #queueTaskPerRecord(records: Decoded[], epoch: number): Task<Decoded> {
+    let task: Task<Decoded> | undefined
     for (const record of records) {
       task = new Task([record], epoch)
-      task.key = record.key && (record.key as Buffer).toString('latin1')
-      const earlier = task.key === null ? undefined : this.#lastOfKey.get(task.key)
-      if (earlier === undefined) this.#ready.push(task)
-      else earlier.successor = task
-      if (task.key !== null) this.#lastOfKey.set(task.key, task)
-      this.#unfinished.push(task)
+      // Latin-1 maps each byte to one character, so keys that are not text stay distinct.
+      task.key = record.key === null ? null : (record.key as Buffer).toString('latin1')
+
+      const predecessor = task.key === null ? undefined : this.#lastTaskByKey.get(task.key)
+      if (predecessor === undefined) this.#readyTasks.push(task)
+      else predecessor.successor = task
+
+      if (task.key !== null) this.#lastTaskByKey.set(task.key, task)
+      this.#tasks.push(task)
     }
-    return task
+    return task!
   }
 }

@@ -1,9 +1,13 @@
-// Kafka's `range` assignor: the members that subscribe to a topic share its partitions in ranges of equal length.
+// Kafka's `range` assignor, with the encoding of its input and output for JoinGroup and SyncGroup. Pure.
+//
+// In the classic protocol the group's leader assigns the partitions, so `ClassicMember` calls `assignRanges` when it is
+// the leader. Each topic is divided by itself. Its subscribers are sorted by member id, and each gets a range of
+// consecutive partitions. If the division leaves a remainder, the first subscribers get one partition more.
 import { type NamedPartitions, writeConsumerProtocolAssignment } from '../../base/wire/generated/consumer-protocol.ts'
 import { Writer } from '../../base/wire/writer.ts'
 
-const VERSION = 0
-/** Subscriptions and assignments carry no user data. */
+/** Every client reads version 0 of subscriptions and assignments, and this assignor needs no later field. */
+const FORMAT_VERSION = 0
 const NO_USER_DATA = Buffer.alloc(0)
 
 export interface Subscription {
@@ -11,40 +15,48 @@ export interface Subscription {
   readonly topics: readonly string[]
 }
 
-/** Returns the assignment by member. `partitions` is by topic, and a topic that it lacks is assigned to nobody. */
+/**
+ * Returns the assignment of every member by its id, even if it is empty. A topic that `partitionsByTopic` lacks is
+ * assigned to nobody.
+ */
 export function assignRanges(
   subscriptions: readonly Subscription[],
-  partitions: ReadonlyMap<string, readonly number[]>,
+  partitionsByTopic: ReadonlyMap<string, readonly number[]>,
 ): ReadonlyMap<string, NamedPartitions[]> {
-  const assigned = new Map<string, NamedPartitions[]>(subscriptions.map(({ memberId }) => [memberId, []]))
-  for (const [topic, all] of partitions) {
-    const readers = subscriptions
+  const assignments = new Map<string, NamedPartitions[]>(subscriptions.map(({ memberId }) => [memberId, []]))
+
+  for (const [topic, partitions] of partitionsByTopic) {
+    const subscriberIds = subscriptions
       .filter(({ topics }) => topics.includes(topic))
       .map(({ memberId }) => memberId)
       .sort()
-    const least = Math.floor(all.length / readers.length)
-    const longer = all.length % readers.length
-    readers.forEach((memberId, i) => {
-      const from = i * least + Math.min(i, longer)
-      const range = all.slice(from, from + least + (i < longer ? 1 : 0))
-      if (range.length > 0) assigned.get(memberId)!.push({ topic, partitions: range })
-    })
+    const partitionsPerMember = Math.floor(partitions.length / subscriberIds.length)
+    const remainder = partitions.length % subscriberIds.length
+
+    for (const [rank, memberId] of subscriberIds.entries()) {
+      const start = rank * partitionsPerMember + Math.min(rank, remainder)
+      const length = rank < remainder ? partitionsPerMember + 1 : partitionsPerMember
+      const range = partitions.slice(start, start + length)
+      if (range.length > 0) assignments.get(memberId)!.push({ topic, partitions: range })
+    }
   }
-  return assigned
+  return assignments
 }
 
-export function subscriptionTo(topics: readonly string[]): Uint8Array {
+/** Returns the protocol metadata that a member sends in JoinGroup. */
+export function encodeSubscription(topics: readonly string[]): Uint8Array {
   const writer = new Writer()
-  writer.writeInt16(VERSION)
+  writer.writeInt16(FORMAT_VERSION)
   writer.writeArrayCount(topics.length, false)
   writer.writeStrings(topics, false)
   writer.writeBytes(NO_USER_DATA, false)
   return writer.written()
 }
 
-export function assignmentOf(assignedPartitions: NamedPartitions[]): Uint8Array {
+/** Returns one member's assignment as the leader sends it in SyncGroup. */
+export function encodeAssignment(assignedPartitions: NamedPartitions[]): Uint8Array {
   const writer = new Writer()
-  writer.writeInt16(VERSION)
-  writeConsumerProtocolAssignment(writer, VERSION, { assignedPartitions, userData: NO_USER_DATA })
+  writer.writeInt16(FORMAT_VERSION)
+  writeConsumerProtocolAssignment(writer, FORMAT_VERSION, { assignedPartitions, userData: NO_USER_DATA })
   return writer.written()
 }

@@ -1,5 +1,20 @@
-// Runs the handlers of a set of partitions: the driver of their `PartitionWork`. A group, or the caller, chooses the
-// set.
+// A *reading* is the part of a consumer that fetches a set of partitions and runs the program's handler on their
+// records. It knows nothing of groups. Its owner chooses the partitions with `add`, `begin` and `remove`, and calls
+// `end` at last. That owner is `GroupReading`, or `millrace consume` when it reads without a group.
+//
+// Everything runs on the thread that has created the reading, which is usually the program's main thread:
+// 1. The `Fetcher` adds fetched batches to each partition's `PartitionWork`.
+// 2. `#dispatch` lets the partitions take turns. It takes one *task*, which is a list of records, from each, until
+//    `concurrency` tasks run.
+// 3. `#runTask` calls the handler for the task's records. Its loop runs for every record, and must not allocate or
+//    await more than it has to.
+// 4. If the handler throws, `HandlerFailures` decides how the task goes on.
+//
+// There are three ways to stop. `stop` lets the running handlers end, `fail` does the same and keeps an error for `end`
+// to throw, and `abandon` aborts the handlers and does not wait for them.
+//
+// Invariant: a handler that returns after its partition is lost finishes no record, because it may have returned early
+// for its aborted signal.
 import { Alarm } from '../../base/lib/alarm.ts'
 import { Queue } from '../../base/lib/queue.ts'
 import { realClock } from '../../base/lib/real-env.ts'
@@ -13,162 +28,197 @@ import { TimeSlice } from '../time-slice.ts'
 import { unreadable } from '../unreadable.ts'
 import { AssignedPartition } from './assigned-partition.ts'
 import { type FetchBudget, Fetcher } from './fetcher.ts'
-import { type GivingUp, HandlerFailures, RESTART_MS } from './handler-failures.ts'
+import { FIXED_BACKOFF_MS, type GivingUp, HandlerFailures } from './handler-failures.ts'
 import { type Origin, PartitionPosition } from './partition-position.ts'
-import type { Decode, Item, Order, Task } from './partition-work.ts'
-import type { Range } from './positions.ts'
+import type { BatchDecoder, DecodedRecord, HandlerOrder, Task } from './partition-work.ts'
+import type { ReadRange } from './positions.ts'
 
-export interface ReadingOptions<Each extends Item> extends Range {
+/** The timer is what resumes a partition after a fetch error, so it runs as often as the shortest backoff lasts. */
+const TIMER_INTERVAL_MS = BACKOFF_MS
+
+export interface ReadingOptions<Decoded extends DecodedRecord> extends ReadRange {
   readonly router: Router
   readonly budget: FetchBudget
+  /** If this is true, each partition is read up to the end that it has at first. Otherwise new records are awaited. */
   readonly untilEnd: boolean
-  readonly order: Order
+  readonly order: HandlerOrder
+  /** At most this many tasks run at once, over all partitions. */
   readonly concurrency: number
+  /** If one call of the handler takes longer, the whole reading fails. */
   readonly handlerTimeoutMs: number
-  /** `handle` takes all of a task's records, and resolves to how many it has finished. */
-  readonly isBulk: boolean
-  decoderOf(partition: AssignedPartition<Each>): Decode<Each>
   /**
-   * Each call of `handle` gets a signal of its own, which costs more than a short handler. Otherwise it gets its
-   * partition's.
+   * If this is true, `handle` may take several records, and returns or resolves to how many it has finished. Otherwise
+   * each call finishes one record.
+   */
+  readonly isBulk: boolean
+  /**
+   * If this is true, each call of `handle` gets an abort signal of its own. That costs more than a short handler does,
+   * so by default all calls share their partition's signal.
    */
   readonly hasOwnSignals?: boolean
-  /** Without it, a record that fails is retried for ever. */
-  readonly givingUp?: GivingUp<Each> | undefined
-  /** Handles the task's record at its `index`. */
-  handle(task: Task<Each>, partition: AssignedPartition<Each>, signal: AbortSignal): unknown
-  /** The handler is retried, unless this throws. */
-  onError(error: unknown, partition: AssignedPartition<Each>, offset: number | null): void
+  /** Without this, a record that fails is retried for ever. */
+  readonly givingUp?: GivingUp<Decoded> | undefined
+  decoderOf(partition: AssignedPartition<Decoded>): BatchDecoder<Decoded>
+  /** Handles the record at `task.index`, or with `isBulk` the records from there on. It may return a promise. */
+  handle(task: Task<Decoded>, partition: AssignedPartition<Decoded>, signal: AbortSignal): unknown
+  /**
+   * Hears of each error of the program's code. `offset` is null if the error belongs to no record. If this throws or
+   * rejects, the reading fails, and otherwise it goes on.
+   */
+  onError(error: unknown, partition: AssignedPartition<Decoded>, offset: number | null): void
 }
 
-export class Reading<Each extends Item> {
-  readonly options: ReadingOptions<Each>
+export class Reading<Decoded extends DecodedRecord> {
+  readonly options: ReadingOptions<Decoded>
+  /** Retriable errors of brokers fail the reading after they have lasted this long. */
   readonly outageMs: number
-  /** By name. */
-  readonly partitions = new Map<string, AssignedPartition<Each>>()
-  /** It rings when a partition is drained or done, and when the reading stops. */
+  /** The key is the partition's name. */
+  readonly partitions = new Map<string, AssignedPartition<Decoded>>()
+  /** The owner's loop waits on this alarm. It rings when a partition is drained or done, and when the reading stops. */
   readonly alarm = new Alarm()
-  readonly #stopping = new AbortController()
-  readonly stopped: AbortSignal = this.#stopping.signal
-  readonly #fetcher: Fetcher<Each>
-  readonly #runnable = new Queue<AssignedPartition<Each>>()
-  readonly #running = new Map<Task<Each>, AssignedPartition<Each>>()
-  /** The number of records whose handlers have returned. */
+  readonly #stopController = new AbortController()
+  /** This signal is aborted once no further handler will begin. */
+  readonly stopped: AbortSignal = this.#stopController.signal
+  /** This counts the records that handlers have finished. */
   handledCount = 0
-  readonly #slice: TimeSlice
+
+  readonly #fetcher: Fetcher<Decoded>
+  readonly #handlerFailures: HandlerFailures<Decoded>
+  /** This makes handlers yield to the event loop, so that heartbeats and commits get their turn. */
+  readonly #timeSlice: TimeSlice
+  /** This lowers the concurrency while all handlers fail. */
   readonly #cooling: Cooling
-  readonly #failures: HandlerFailures<Each>
-  /** The names of the partitions that the program has paused. A pause outlasts the assignment. */
+  /** These partitions may have a task to run. Each is in the queue at most once. */
+  readonly #dispatchQueue = new Queue<AssignedPartition<Decoded>>()
+  readonly #runningTasks = new Map<Task<Decoded>, AssignedPartition<Decoded>>()
+  /** The program has paused these partitions. They are kept by name, because a pause outlasts the assignment. */
   readonly #pausedNames = new Set<string>()
-  readonly #timer = setInterval(() => this.#tick(), BACKOFF_MS)
+  readonly #timer = setInterval(() => this.#onTimer(), TIMER_INTERVAL_MS)
+  /** This has the first fatal error. It is wrapped, because a program can throw null or undefined too. */
   #failure: { readonly error: unknown } | null = null
   #isPaused = false
   #isDispatching = false
-  #isFetchDue = false
+  #isFetchScheduled = false
 
-  constructor(options: ReadingOptions<Each>) {
+  constructor(options: ReadingOptions<Decoded>) {
     this.options = options
-    this.#slice = new TimeSlice(options.router)
-    this.#cooling = new Cooling(options.concurrency, () => this.#dispatch())
-    this.#failures = new HandlerFailures({ ...options, cooling: this.#cooling, report: this.#report })
-    // A reader that follows a topic waits for an offline partition as long as it takes.
+    // A consumer that waits for new records also waits for an offline partition, however long that takes.
     this.outageMs = options.untilEnd ? RETRY_TIMEOUT_MS : Number.POSITIVE_INFINITY
-    const onFetched = (partitions: readonly AssignedPartition<Each>[]) => {
-      this.#slice.begin()
-      for (const partition of partitions) this.#offer(partition)
-      this.#fetchSoon()
-      this.#dispatch()
-    }
+    this.#timeSlice = new TimeSlice(options.router)
+    this.#cooling = new Cooling(options.concurrency, () => this.#dispatch())
+    this.#handlerFailures = new HandlerFailures({
+      isBulk: options.isBulk,
+      givingUp: options.givingUp,
+      cooling: this.#cooling,
+      report: (error, partition, offset) => this.#report(error, partition, offset),
+    })
     this.#fetcher = new Fetcher({
-      ...options,
+      router: options.router,
       range: options,
+      budget: options.budget,
       outageMs: this.outageMs,
-      onFetched,
+      onFetched: (partitions) => this.#onFetched(partitions),
       onFailure: this.fail,
     })
   }
 
+  /** With `untilEnd`, this is true when every partition is handled up to its end. The owner then stops the reading. */
   get isDone(): boolean {
     return this.options.untilEnd && [...this.partitions.values()].every(({ isDone }) => isDone)
   }
 
-  /** It has stopped, and no handler is awaited. */
+  /** This is true when the reading has stopped for any reason, and no handler has to be waited for. */
   get isOver(): boolean {
     return this.stopped.aborted && [...this.partitions.values()].every(({ isDrained }) => isDrained)
   }
 
-  /** The error that has stopped the reading, or null. */
+  /** This is the error that has stopped the reading, or null. */
   get failure(): Error | null {
     return (this.#failure?.error as Error) ?? null
   }
 
   get runningCount(): number {
-    return this.#running.size
+    return this.#runningTasks.size
   }
 
-  /** The total is null while the end of a partition is unknown. */
+  /** Counts the offsets that are fetched, and those to fetch in all. The total is null while an end is unknown. */
   get progress(): { done: number; total: number | null } {
-    const all = [...this.partitions.values()].flatMap(({ position }) => position?.progress ?? [])
-    const total = all.reduce((sum, { total }) => sum + total, 0)
-    return { done: all.reduce((sum, { done }) => sum + done, 0), total: Number.isFinite(total) ? total : null }
+    let done = 0
+    let total = 0
+    for (const { position } of this.partitions.values()) {
+      if (position === null) continue
+      const { progress } = position
+      done += progress.done
+      total += progress.total
+    }
+    return { done, total: Number.isFinite(total) ? total : null }
   }
 
-  add(leaders: TopicLeaders, index: number): AssignedPartition<Each> {
-    const partition = new AssignedPartition(leaders, index, this.options.order, this.options.decoderOf)
+  /** Adds a partition. It is not fetched until `begin` says where it starts. */
+  add(leaders: TopicLeaders, partitionIndex: number): AssignedPartition<Decoded> {
+    const partition = new AssignedPartition(leaders, partitionIndex, this.options.order, this.options.decoderOf)
     partition.isStopping = this.stopped.aborted
     partition.isPaused = this.#pausedNames.has(partition.name)
-    partition.aloneUntil = this.#failures.aloneUntilOf(partition.name)
+    partition.aloneUntil = this.#handlerFailures.aloneUntilOf(partition.name)
     this.partitions.set(partition.name, partition)
     return partition
   }
 
-  begin(partition: AssignedPartition<Each>, origin: Origin): void {
+  /** Starts to fetch an added partition, unless it is stopping by now. It is called at most once for each. */
+  begin(partition: AssignedPartition<Decoded>, origin: Origin): void {
     if (partition.isStopping) return
+
     const { untilEnd, router } = this.options
-    partition.position = new PartitionPosition(origin, untilEnd, (text) => router.notify(`${partition.name}: ${text}`))
-    this.#fetcher.add(partition)
+    const notify = (message: string) => router.notify(`${partition.name}: ${message}`)
+    partition.position = new PartitionPosition(origin, untilEnd, notify)
+    this.#fetcher.add(partition, partition.position)
     this.#fetchSoon()
   }
 
-  remove(partition: AssignedPartition<Each>): void {
+  /** Removes a partition at once, and aborts its running handlers. To let them end, wait until it is drained. */
+  remove(partition: AssignedPartition<Decoded>): void {
     this.#lose(partition)
     this.partitions.delete(partition.name)
     this.#fetcher.remove(partition)
   }
 
+  /** While the reading is paused no handler begins. Fetching goes on until each partition holds enough. */
   setPaused(isPaused: boolean): void {
     this.#isPaused = isPaused
     this.#dispatch()
   }
 
+  /** The partition need not be assigned at present. */
   setPartitionPaused(name: string, isPaused: boolean): void {
     if (isPaused) this.#pausedNames.add(name)
     else this.#pausedNames.delete(name)
+
     const partition = this.partitions.get(name)
     if (partition === undefined) return
     partition.isPaused = isPaused
-    this.#advance(partition)
+    this.#reschedule(partition)
   }
 
-  /** Begins no further handler. */
+  /** Begins no further handler, and lets the running ones end. */
   readonly stop = (): void => {
     for (const partition of this.partitions.values()) partition.isStopping = true
-    this.#stopping.abort()
+    this.#stopController.abort()
     this.alarm.ring()
   }
 
-  /** Also aborts the running handlers, and no longer waits for them. */
+  /** Stops, aborts the running handlers with `reason`, and no longer waits for them. */
   abandon(reason: unknown): void {
     for (const partition of this.partitions.values()) this.#lose(partition, reason)
     this.stop()
   }
 
+  /** Stops, and makes `end` throw the error, unless an earlier one has stopped the reading. */
   readonly fail = (error: unknown): void => {
-    this.#failure ??= { error }
+    if (this.#failure === null) this.#failure = { error }
     this.stop()
   }
 
-  /** Releases everything, and throws the error that has stopped the reading. */
+  /** Frees the timer, the partitions and the connections. Then it throws the error that has stopped the reading. */
   end(): void {
     clearInterval(this.#timer)
     for (const partition of this.partitions.values()) this.remove(partition)
@@ -176,148 +226,205 @@ export class Reading<Each extends Item> {
     if (this.#failure !== null) throw this.#failure.error
   }
 
-  /** Reports a failure of the program's code, and resolves when it may be repeated. */
-  async backOff(error: unknown, partition: AssignedPartition<Each>): Promise<void> {
+  /** Reports an error of the program's code outside of a handler, and resolves when that code may be called again. */
+  async reportAndBackOff(error: unknown, partition: AssignedPartition<Decoded>): Promise<void> {
     await this.#report(error, partition, null)
-    await pause(RESTART_MS, partition.signal)
+    await pause(FIXED_BACKOFF_MS, partition.signal)
   }
 
-  /** Gives other code of the program as long as a handler. */
-  withinTimeout<Result>(what: string, running: Result | Promise<Result>): Promise<Result> {
-    const timer = setTimeout(() => this.#timeOut(what), this.options.handlerTimeoutMs).unref()
+  /**
+   * Applies the handlers' timeout to other code of the program, which `subject` names in the error. A timeout fails the
+   * reading, but does not settle the returned promise.
+   */
+  withinTimeout<Result>(subject: string, running: Result | Promise<Result>): Promise<Result> {
+    const timer = setTimeout(() => this.#failForTimeout(subject), this.options.handlerTimeoutMs).unref()
     return Promise.resolve(running).finally(() => clearTimeout(timer))
   }
 
-  /** Resolves to false if the reading ends for the error, or has lost the partition. */
-  readonly #report = async (error: unknown, partition: AssignedPartition<Each>, offset: number | null) => {
+  /** Tells the program of an error. Resolves to false if the reading fails for it, or has lost the partition. */
+  async #report(error: unknown, partition: AssignedPartition<Decoded>, offset: number | null): Promise<boolean> {
     try {
+      // The error of a lost partition is not reported, because it is most likely the abort itself.
       if (!partition.isLost) await this.options.onError(error, partition, offset)
       return !partition.isLost
-    } catch (fatal) {
-      this.fail(fatal)
+    } catch (fatalError) {
+      this.fail(fatalError)
       return false
     }
   }
 
-  #lose(partition: AssignedPartition<Each>, reason?: unknown): void {
+  /** Aborts the partition's signal, and the signals that its running handlers have to themselves. */
+  #lose(partition: AssignedPartition<Decoded>, reason?: unknown): void {
     partition.lose(reason)
     if (partition.runningCount === 0) return
-    for (const [task, owner] of this.#running) if (owner === partition) task.aborting?.abort(reason)
+
+    for (const [task, taskPartition] of this.#runningTasks) {
+      if (taskPartition === partition) task.abortController?.abort(reason)
+    }
   }
 
-  #offer(partition: AssignedPartition<Each>): void {
-    if (!partition.isQueued) this.#runnable.push(partition)
+  #onFetched(partitions: readonly AssignedPartition<Decoded>[]): void {
+    // A round has just ended, so the event loop has had its turn.
+    this.#timeSlice.begin()
+    for (const partition of partitions) this.#enqueue(partition)
+    this.#fetchSoon()
+    this.#dispatch()
+  }
+
+  #enqueue(partition: AssignedPartition<Decoded>): void {
+    if (!partition.isQueued) this.#dispatchQueue.push(partition)
     partition.isQueued = true
   }
 
+  /** Starts tasks until the concurrency is used up, or no partition has one. */
   #dispatch(): void {
+    // A task with a synchronous handler ends within this loop, and calls `#dispatch` again. Without the guard the stack
+    // would grow with each such task.
     if (this.#isDispatching) return
     this.#isDispatching = true
-    const { concurrency } = this.options
-    while (this.#running.size + this.#cooling.count < concurrency && !this.#isPaused && this.#runnable.length > 0) {
-      const partition = this.#runnable.shift()!
+
+    while (this.#mayStartTask() && this.#dispatchQueue.length > 0) {
+      const partition = this.#dispatchQueue.shift()!
       partition.isQueued = false
-      const task = partition.isStopping || partition.isPaused ? undefined : this.#take(partition)
+      const task = this.#takeTask(partition)
       this.#onProgress(partition)
+      // A partition without a task leaves the queue. A fetch, the end of a task or a resume puts it back.
       if (task === undefined) continue
-      this.#offer(partition)
-      this.#run(task, partition).catch(this.fail)
+
+      // The partition may have more tasks, for which it waits behind the other partitions.
+      this.#enqueue(partition)
+      this.#runTask(task, partition).catch(this.fail)
     }
+
     this.#isDispatching = false
   }
 
-  #take({ work, name }: AssignedPartition<Each>): Task<Each> | undefined {
+  #mayStartTask(): boolean {
+    const usedConcurrency = this.#runningTasks.size + this.#cooling.count
+    return usedConcurrency < this.options.concurrency && !this.#isPaused
+  }
+
+  /** Returns the partition's next task, if it may run one. A malformed batch fails the reading. */
+  #takeTask({ work, name, isStopping, isPaused }: AssignedPartition<Decoded>): Task<Decoded> | undefined {
+    if (isStopping || isPaused) return undefined
+
     try {
       return work.take()
     } catch (error) {
-      return void this.fail(unreadable(name, work.mark!.offset, error))
+      // `work` keeps the malformed batch, so something is unfinished.
+      const { offset } = work.firstUnfinished!
+      this.fail(unreadable(name, offset, error))
+      return undefined
     }
   }
 
-  #mayRun({ isStopping, isPaused }: AssignedPartition<Each>): boolean {
+  #mayCallHandler({ isStopping, isPaused }: AssignedPartition<Decoded>): boolean {
     return !isStopping && !isPaused && !this.#isPaused
   }
 
-  async #run(task: Task<Each>, partition: AssignedPartition<Each>): Promise<void> {
+  /**
+   * Calls the handler until the task is finished, the handler throws, or the partition is stopped or paused. The loop
+   * is one function on purpose, because an async helper would cost a promise for every record.
+   */
+  async #runTask(task: Task<Decoded>, partition: AssignedPartition<Decoded>): Promise<void> {
     const { handle, isBulk, hasOwnSignals } = this.options
-    this.#running.set(task, partition)
+    this.#runningTasks.set(task, partition)
     partition.runningCount++
+
     try {
-      while (task.index < task.records.length && this.#mayRun(partition)) {
+      while (task.index < task.records.length && this.#mayCallHandler(partition)) {
         task.beganMs = realClock.nowMs()
-        if (task.beganMs > this.#slice.endMs) {
-          // The wait for its turn is not the handler's time.
+        if (task.beganMs > this.#timeSlice.endMs) {
+          // The wait for the next time slice does not count towards the handler's timeout.
           task.beganMs = Number.POSITIVE_INFINITY
-          await this.#slice.next()
-          if (!this.#mayRun(partition)) break
+          await this.#timeSlice.next()
+          if (!this.#mayCallHandler(partition)) break
           task.beganMs = realClock.nowMs()
         }
-        if (hasOwnSignals) task.aborting = new AbortController()
-        let result = handle(task, partition, task.aborting?.signal ?? partition.signal)
+
+        if (hasOwnSignals) task.abortController = new AbortController()
+        const signal = task.abortController?.signal ?? partition.signal
+        let result = handle(task, partition, signal)
+        // Only an object is awaited, because it may be a promise. That spares a synchronous handler the microtask.
         if (typeof result === 'object') result = await result
-        task.aborting = null
-        // A handler may return early when it is aborted.
+        task.abortController = null
+        // The handler may have returned early because it was aborted, so its records do not count as finished.
         if (partition.isLost) break
-        const count = isBulk ? (result as number) : 1
-        task.index += count
-        this.handledCount += count
+
+        const finishedCount = isBulk ? (result as number) : 1
+        task.index += finishedCount
+        this.handledCount += finishedCount
         task.failureCount = 0
         this.#cooling.streak = 0
       }
-      this.#settle(task, partition)
+      this.#finishOrGiveBack(task, partition)
     } catch (error) {
-      task.aborting = null
+      task.abortController = null
+      // The recovery is not awaited, so that other tasks can run during this one's backoff.
       this.#recover(task, partition, error).catch(this.fail)
     }
+
     partition.runningCount--
-    this.#running.delete(task)
-    this.#advance(partition)
+    this.#runningTasks.delete(task)
+    this.#reschedule(partition)
   }
 
-  async #recover(task: Task<Each>, partition: AssignedPartition<Each>, error: unknown): Promise<void> {
-    await this.#failures.handle(task, partition, error)
-    this.#settle(task, partition)
-    this.#advance(partition)
+  /** The failed task is held back until this ends, and so are the records that have to come after it. */
+  async #recover(task: Task<Decoded>, partition: AssignedPartition<Decoded>, error: unknown): Promise<void> {
+    await this.#handlerFailures.handle(task, partition, error)
+    this.#finishOrGiveBack(task, partition)
+    this.#reschedule(partition)
   }
 
-  #settle(task: Task<Each>, { work }: AssignedPartition<Each>): void {
+  #finishOrGiveBack(task: Task<Decoded>, { work }: AssignedPartition<Decoded>): void {
     if (task.index === task.records.length) work.finish(task)
     else work.giveBack(task)
   }
 
-  #advance(partition: AssignedPartition<Each>): void {
+  /** Gives the partition another turn, after something has happened that may let a task of it run. */
+  #reschedule(partition: AssignedPartition<Decoded>): void {
     this.#onProgress(partition)
-    this.#offer(partition)
+    this.#enqueue(partition)
     this.#dispatch()
   }
 
-  #onProgress(partition: AssignedPartition<Each>): void {
-    if (this.#fetcher.charge(partition)) this.#fetchSoon()
+  /** Wakes the fetcher and the owner, if the partition's new state gives them something to do. */
+  #onProgress(partition: AssignedPartition<Decoded>): void {
+    const hasFreedMemory = this.#fetcher.updateBudget(partition)
+    if (hasFreedMemory) this.#fetchSoon()
     if (partition.isDrained || partition.isDone) this.alarm.ring()
   }
 
+  /**
+   * Runs the fetcher in a microtask. Running it at once would send a request for the first partition that becomes due,
+   * and those that become due in the same pass would have to wait for its response.
+   */
   #fetchSoon(): void {
-    if (this.#isFetchDue) return
-    this.#isFetchDue = true
-    void Promise.resolve().then(() => {
-      this.#isFetchDue = false
+    if (this.#isFetchScheduled) return
+    this.#isFetchScheduled = true
+
+    Promise.resolve().then(() => {
+      this.#isFetchScheduled = false
       this.#fetcher.run()
     })
   }
 
-  #tick(): void {
+  /** One timer checks the timeouts of all handlers, because a timer for each call would cost too much. */
+  #onTimer(): void {
     const { handlerTimeoutMs } = this.options
     const nowMs = realClock.nowMs()
-    this.#fetcher.watch(nowMs)
+    this.#fetcher.checkRequestsInFlight(nowMs)
     this.#fetcher.run()
-    for (const [{ beganMs, records, index }, { name }] of this.#running) {
-      if (nowMs - beganMs > handlerTimeoutMs)
-        this.#timeOut(`${name}: the handler of offset ${(records[index] ?? records.at(-1)!).offset}`)
+
+    for (const [task, partition] of this.#runningTasks) {
+      const isOverdue = nowMs - task.beganMs > handlerTimeoutMs
+      if (isOverdue) this.#failForTimeout(`${partition.name}: the handler of offset ${task.offsetToReport}`)
     }
   }
 
-  #timeOut(what: string): void {
-    const error = new HandlerTimeoutError(`${what} has run for over ${this.options.handlerTimeoutMs} ms`)
+  /** Code that hangs cannot be ended, and a retry would run beside it. So the whole reading fails. */
+  #failForTimeout(subject: string): void {
+    const error = new HandlerTimeoutError(`${subject} has run for over ${this.options.handlerTimeoutMs} ms`)
     this.fail(error)
     this.abandon(error)
   }

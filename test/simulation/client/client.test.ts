@@ -68,7 +68,12 @@ testCanaries(
         return Object.assign(giveUp(), { isInDoubt: true })
       },
     ),
-    'the fetch position is committed': canary(/passes an unfinished/, PartitionWork.prototype, 'mark', () => null),
+    'the fetch position is committed': canary(
+      /passes an unfinished/,
+      PartitionWork.prototype,
+      'firstUnfinished',
+      () => null,
+    ),
     'a failed record lets the next of its key go ahead': canary(
       /handled out of order/,
       PartitionWork.prototype,

@@ -1,6 +1,6 @@
 // A partition's handlers finish, fail and crash in any order, in a log with gaps and several leader epochs.
 import { ok } from 'node:assert'
-import { type Item, PartitionWork, type Task } from '../../../src/client/consumer/partition-work.ts'
+import { type DecodedRecord, PartitionWork, type Task } from '../../../src/client/consumer/partition-work.ts'
 import { forEachRecord } from '../../../src/client/log/log-batch.ts'
 import { batchOf } from '../../../src/client/records.ts'
 import type { Random } from '../../kit/random.ts'
@@ -24,16 +24,21 @@ export function consume(random: Random) {
   }
   const counts = { handled: 0, crashes: -1 }
   for (let committed = 0; committed < log.at(-1)!.next; counts.crashes++) {
-    const work = new PartitionWork<Item>(order, (into, batch) =>
+    const work = new PartitionWork<DecodedRecord>(order, (into, batch) =>
       forEachRecord(batch, (offset, _, key) => into.push({ offset, key })),
     )
-    const running: Task<Item>[] = []
+    const running: Task<DecodedRecord>[] = []
     const left = records.filter(({ offset }) => offset >= committed)
     for (let position = committed, step = 0; left.length > 0 && (counts.crashes > 3 || !random.chance(60)); step++) {
       ok(step < 10_000, 'a record is never handled')
       const fetched = log.filter(({ next }) => next > position).slice(0, random.chance(4) ? 1 + random.below(3) : 0)
       if (fetched.length > 0)
-        work.add({ batches: fetched.map(({ bytes }) => bytes), from: position, to: fetched.at(-1)!.next, bytes: 1 })
+        work.add({
+          batches: fetched.map(({ bytes }) => bytes),
+          startOffset: position,
+          endOffset: fetched.at(-1)!.next,
+          bytes: 1,
+        })
       position = fetched.at(-1)?.next ?? position
       const taken = running.length < 4 ? work.take() : undefined
       if (taken !== undefined) running.push(taken)
@@ -51,7 +56,7 @@ export function consume(random: Random) {
         if (task.index === task.records.length) work.finish(task)
         else work.giveBack(task)
       }
-      const { mark } = work
+      const mark = work.firstUnfinished
       committed = mark?.offset ?? position
       ok(left.length === 0 || committed <= left[0]!.offset, `the commit ${committed} passes an unfinished record`)
       ok(

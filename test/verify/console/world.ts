@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { apis, produceRecords } from '../../../src/apps/node-api/index.ts'
 import { ZERO_UUID } from '../../../src/base/model/uuid.ts'
 import { throwIfError } from '../../../src/client/client.ts'
-import { assignmentOf, subscriptionTo } from '../../../src/client/consumer/range-assignor.ts'
+import { encodeAssignment, encodeSubscription } from '../../../src/client/consumer/range-assignor.ts'
 import { connect, createTopics } from '../../kit/admin.ts'
 
 export const MARKUP = '<img src=x onerror="document.title=\'taken\'"><script>alert(1)</script>'
@@ -104,14 +104,14 @@ async function join(port: number, groupId: string, clientId: string, topic: stri
     rebalanceTimeoutMs: 300_000,
     protocolType: 'consumer',
     reason: null,
-    protocols: [{ name: 'range', metadata: subscriptionTo([topic]) }],
+    protocols: [{ name: 'range', metadata: encodeSubscription([topic]) }],
   }
   const first = await client.request(apis.joinGroup, { ...self, ...joining })
   self.memberId = first.memberId
   const { generationId, errorCode } = await client.request(apis.joinGroup, { ...self, ...joining })
   throwIfError(errorCode, 'JoinGroup')
   const partitions = topic === HOSTILE_TOPIC ? [0] : Array.from({ length: PARTITIONS }, (_, i) => i)
-  const assignments = [{ memberId: self.memberId, assignment: assignmentOf([{ topic, partitions }]) }]
+  const assignments = [{ memberId: self.memberId, assignment: encodeAssignment([{ topic, partitions }]) }]
   const member = { ...self, generationId, protocolType: 'consumer', protocolName: 'range' }
   await client.request(apis.syncGroup, { ...member, assignments })
   return {

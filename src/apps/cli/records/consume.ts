@@ -1,7 +1,7 @@
 // `millrace consume`: prints the records of topics, one per line.
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { AcknowledgeType } from '../../../base/model/acknowledge-type.ts'
-import { ISOLATION_LEVELS, type IsolationLevel, type Start } from '../../../client/consumer/positions.ts'
+import { ISOLATION_LEVELS, type IsolationLevel, type OffsetSpec } from '../../../client/consumer/positions.ts'
 import type { TopicChoice } from '../../../client/partitions.ts'
 import { TopicLeaders } from '../../../client/routing/topic-leaders.ts'
 import { parseDatetime, parseOffset, parseTopicChoice } from '../arguments.ts'
@@ -20,8 +20,8 @@ import { FIELDS, type Field } from './record-text.ts'
 interface ConsumeOptions extends RegistryOptions, OutputOptions {
   readonly decode?: boolean
   readonly logicalTypes?: boolean
-  readonly from?: Start
-  readonly until?: Start
+  readonly from?: OffsetSpec
+  readonly until?: OffsetSpec
   readonly untilEnd?: boolean
   readonly group?: string
   readonly share?: string
@@ -163,7 +163,7 @@ function collectTopic(text: string, earlier: readonly TopicChoice[] = []): Topic
   return [...earlier, choice]
 }
 
-function parseStart(text: string): Start {
+function parseStart(text: string): OffsetSpec {
   if (text === 'beginning' || text === 'end') return text
   if (/^-?\d+$/.test(text)) {
     const number = Number(text)

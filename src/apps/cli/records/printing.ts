@@ -2,7 +2,7 @@
 
 import { AcknowledgeType } from '../../../base/model/acknowledge-type.ts'
 import { GroupReading } from '../../../client/consumer/group-reading.ts'
-import type { Range } from '../../../client/consumer/positions.ts'
+import type { ReadRange } from '../../../client/consumer/positions.ts'
 import { Reading } from '../../../client/consumer/reading.ts'
 import { addRecords, type FetchedRecord } from '../../../client/records.ts'
 import { BACKOFF_MS, onAbort } from '../../../client/routing/retries.ts'
@@ -21,7 +21,7 @@ export interface Printing {
   readonly stopped: AbortSignal
 }
 
-export function readingOf({ topics, output, untilEnd, stopped }: Printing, range: Range): Reading<FetchedRecord> {
+export function readingOf({ topics, output, untilEnd, stopped }: Printing, range: ReadRange): Reading<FetchedRecord> {
   const reading = new Reading<FetchedRecord>({
     ...range,
     untilEnd,

@@ -1,0 +1,55 @@
+// Chooses where a partition begins when a group assigns it to this member. Pure: `GroupReading` fetches the committed
+// offset, and passes the result to the partition's `PartitionPosition`.
+//
+// The first of these that applies is chosen:
+// 1. The target of a pending seek.
+// 2. The offset that this member had reached when it last released the partition, if the group's committed offset is
+//    still the same as then. The member's last commit may have been refused in a rebalance, and the records since the
+//    commit before would otherwise be handled twice.
+// 3. The group's committed offset.
+// 4. The log start, if the partition was added while the consumer ran. A consumer that begins at the end would
+//    otherwise miss what was written before it noticed the partition.
+// 5. The start of the consumer's range, which corresponds to Kafka's `auto.offset.reset`.
+import type { Topics } from '../routing/topic-leaders.ts'
+import type { AssignedPartition } from './assigned-partition.ts'
+import type { Origin } from './partition-position.ts'
+import type { DecodedRecord } from './partition-work.ts'
+import type { OffsetAndEpoch, OffsetSpec } from './positions.ts'
+
+/** This is the state of a partition at the time of its release. */
+interface ReleasedPartition {
+  readonly topicId: string
+  readonly committedOffset: number
+  readonly resumePoint: OffsetAndEpoch
+}
+
+export class PartitionOrigins<Decoded extends DecodedRecord> {
+  /** This has the number of partitions that each topic had when the consumer began, by topic id. */
+  readonly #initialPartitionCounts = new Map<string, number>()
+  readonly #releasedByName = new Map<string, ReleasedPartition>()
+
+  constructor(topics: Topics) {
+    for (const { topicId, partitionCount } of topics.values()) this.#initialPartitionCounts.set(topicId, partitionCount)
+  }
+
+  /** Remembers how far a partition has come that is being released, in case it returns. */
+  rememberProgress({ name, topicId, committedOffset, resumePoint }: AssignedPartition<Decoded>): void {
+    if (resumePoint !== null) this.#releasedByName.set(name, { topicId, committedOffset, resumePoint })
+  }
+
+  /** Returns the origin, and forgets the partition's earlier progress. `committed.offset` is -1 if there is none. */
+  choose(partition: AssignedPartition<Decoded>, committed: OffsetAndEpoch, seekTarget: OffsetSpec | undefined): Origin {
+    const { name, topicId } = partition
+    const released = this.#releasedByName.get(name)
+    this.#releasedByName.delete(name)
+    if (seekTarget !== undefined) return { seekTarget }
+
+    const isProgressValid = released?.committedOffset === committed.offset && released.topicId === topicId
+    const { offset, epoch } = isProgressValid ? released.resumePoint : committed
+    if (offset >= 0) return { committed: offset, epoch }
+
+    // All partitions count as added if their topic is new, or was created again.
+    const initialPartitionCount = this.#initialPartitionCounts.get(topicId) ?? 0
+    return partition.partition >= initialPartitionCount ? 'added' : 'from'
+  }
+}
