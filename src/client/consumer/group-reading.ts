@@ -412,6 +412,9 @@ export class GroupReading<Decoded extends DecodedRecord> {
       if (committed === undefined) continue
 
       partition.committedOffset = committed.offset
+      // A partition that has stopped during the request does not begin, so its seek must stay for the last commit.
+      if (partition.isStopping) continue
+
       const seekTarget = this.#seeks.take(partition.name)
       const origin = this.#origins.choose(partition, committed, seekTarget)
       this.#reading.begin(partition, origin)

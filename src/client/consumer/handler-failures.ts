@@ -47,6 +47,8 @@ export interface HandlerFailuresOptions<Decoded extends DecodedRecord> {
 
 /** A restart replaces the partition's object and its tasks. This state has to survive, or no limit would be reached. */
 interface StateBeforeRestart {
+  /** A topic that is created again must not inherit the state. */
+  readonly topicId: string
   /** This is the offset of the record that has failed. */
   readonly offset: number
   readonly failureCount: number
@@ -62,8 +64,8 @@ export class HandlerFailures<Decoded extends DecodedRecord> {
   }
 
   /** Returns `aloneUntil` for a new object of the partition, so that it goes on isolating after a restart. */
-  aloneUntilOf(name: string): number {
-    return this.#restartsByName.get(name)?.aloneUntil ?? 0
+  aloneUntilOf(partition: AssignedPartition<Decoded>): number {
+    return this.#stateBeforeRestartOf(partition)?.aloneUntil ?? 0
   }
 
   /** Resolves when the task may be scheduled again. If its record was given up, `task.index` has moved past it. */
@@ -90,9 +92,14 @@ export class HandlerFailures<Decoded extends DecodedRecord> {
     else await this.#retryOrRestart(task, partition)
   }
 
+  #stateBeforeRestartOf({ name, topicId }: AssignedPartition<Decoded>): StateBeforeRestart | undefined {
+    const state = this.#restartsByName.get(name)
+    return state?.topicId === topicId ? state : undefined
+  }
+
   /** Counts this failure, on top of those that the same record had before a restart. */
   #countFailure(task: Task<Decoded>, partition: AssignedPartition<Decoded>, offset: number): void {
-    const beforeRestart = this.#restartsByName.get(partition.name)
+    const beforeRestart = this.#stateBeforeRestartOf(partition)
     this.#restartsByName.delete(partition.name)
     if (beforeRestart?.offset === offset) task.failureCount = Math.max(task.failureCount, beforeRestart.failureCount)
     task.failureCount++
@@ -108,7 +115,8 @@ export class HandlerFailures<Decoded extends DecodedRecord> {
 
     await pause(FIXED_BACKOFF_MS, partition.signal)
     const { offset } = records[index]!
-    this.#restartsByName.set(partition.name, { offset, failureCount, aloneUntil: partition.aloneUntil })
+    const { name, topicId, aloneUntil } = partition
+    this.#restartsByName.set(name, { topicId, offset, failureCount, aloneUntil })
     partition.isStopping = true
   }
 

@@ -159,7 +159,7 @@ export class Reading<Decoded extends DecodedRecord> {
     const partition = new AssignedPartition(leaders, partitionIndex, this.options.order, this.options.decoderOf)
     partition.isStopping = this.stopped.aborted
     partition.isPaused = this.#pausedNames.has(partition.name)
-    partition.aloneUntil = this.#handlerFailures.aloneUntilOf(partition.name)
+    partition.aloneUntil = this.#handlerFailures.aloneUntilOf(partition)
     this.partitions.set(partition.name, partition)
     return partition
   }

@@ -352,3 +352,14 @@ test('of workers that start together, the earliest call decides where the group 
   log.work(member, handler)
   await expect.poll(() => seen).toEqual(['between the calls'])
 })
+
+test('close commits a seek that has come while the committed offset was being fetched', async () => {
+  const { log, name, topic, member } = await fresh()
+  await fill(topic, 5)
+  const delay = await cluster.delayNext('OffsetFetch', 1000)
+  const consumer = log.consume(member, () => {})
+  await until(() => delay.hits === 1)
+  consumer.seek({ topic: name, partition: 0 }, 3)
+  await consumer.close()
+  expect((await log.admin.describeGroup(name)).offsets).toMatchObject([{ partition: 0, offset: 3 }])
+})
