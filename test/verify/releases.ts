@@ -60,7 +60,7 @@ await verify('releases', {}, async ({ small }, report) => {
     copyFileSync(join(ROOT, 'package.json'), join(folder, 'package.json'))
     for (const name of ['dist', 'build', 'node_modules']) symlinkSync(join(ROOT, name), join(folder, name))
     await checkTests("tests of its users' programs", folder, small ? ['embedded-broker'] : PROGRAM_TESTS, {}, report)
-    copyFileSync(COMMAND, join(folder, 'test/apps/cli/millrace.ts'))
+    copyFileSync(COMMAND, join(folder, 'test/cli/millrace.ts'))
     await checkTests(
       'tests of its command lines',
       folder,

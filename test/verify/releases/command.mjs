@@ -1,4 +1,4 @@
-// Replaces `test/apps/cli/millrace.ts` in a release's tests, so that their command lines run this package's command.
+// Replaces `test/cli/millrace.ts` in a release's tests, so that their command lines run this package's command.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { text } from 'node:stream/consumers'
