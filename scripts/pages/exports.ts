@@ -8,6 +8,8 @@ interface Export {
   readonly kind: string
   /** The first paragraph of its comment. */
   readonly summary: string
+  /** The URL of the file that declares it. */
+  readonly file: string
 }
 
 /** The file in src/ behind each name that a program can import. */
@@ -17,15 +19,53 @@ export const ENTRIES = {
   'millrace/pino': 'apps/engine/pino.ts',
 }
 
+/** The tables under each heading, in the order of the page. An export goes to the one that `groupOf` names. */
+const GROUPS = ['Classes and functions', 'Errors', 'Types', 'APIs for `Client.request`'] as const
+
 export function exportTables(): Record<string, string> {
-  const parts = Object.entries(ENTRIES).map(([entry, file]) => {
-    const rows = exportsOf(new URL(`../../src/${file}`, import.meta.url)).map(({ name, kind, summary }) => {
-      if (summary === '') throw new Error(`${name} of ${entry} has no comment to describe it`)
-      return [code(name), kind, summary]
-    })
-    return `## ${code(entry)}\n\n${table(['Export', 'Kind', 'Description'], rows)}`
+  const main = exportsOfEntry('millrace')
+  const client = exportsOfEntry('millrace/client')
+  const shared = main.filter((each) => includes(client, each))
+  const withoutShared = (all: Export[]) => all.filter((each) => !includes(shared, each))
+
+  const sections = [
+    section('`millrace`', withoutShared(main)),
+    section('`millrace/client`', withoutShared(client)),
+    section('Both `millrace` and `millrace/client`', shared),
+    section('`millrace/pino`', exportsOfEntry('millrace/pino')),
+  ]
+  return { exports: sections.join('\n\n') }
+}
+
+function exportsOfEntry(entry: keyof typeof ENTRIES): Export[] {
+  const all = exportsOf(new URL(`../../src/${ENTRIES[entry]}`, import.meta.url))
+  for (const { name, summary } of all) {
+    if (summary === '') throw new Error(`${name} of ${entry} has no comment to describe it`)
+  }
+  return all
+}
+
+/** Two entries may export different things under one name, so the declaring file must match too. */
+function includes(all: readonly Export[], { name, file }: Export): boolean {
+  return all.some((each) => each.name === name && each.file === file)
+}
+
+/** Rows are sorted by name, so that the page does not depend on the order of the export statements. */
+function section(title: string, all: readonly Export[]): string {
+  const sorted = all.toSorted((a, b) => a.name.localeCompare(b.name, 'en'))
+  const tables = GROUPS.flatMap((group) => {
+    const rows = sorted
+      .filter((each) => groupOf(each) === group)
+      .map(({ name, kind, summary }) => [code(name), kind, summary])
+    return rows.length === 0 ? [] : [`### ${group}\n\n${table(['Export', 'Kind', 'Description'], rows)}`]
   })
-  return { exports: parts.join('\n\n') }
+  return [`## ${title}`, ...tables].join('\n\n')
+}
+
+function groupOf({ name, kind }: Export): (typeof GROUPS)[number] {
+  if (name.startsWith('apis.')) return 'APIs for `Client.request`'
+  if (kind === 'type') return 'Types'
+  return name.endsWith('Error') ? 'Errors' : 'Classes and functions'
 }
 
 /** It follows the syntax alone, because the type checker would load the whole broker. */
@@ -47,7 +87,8 @@ function declared(declaration: ts.NamedDeclaration, kind: string): Export[] {
   if (!(flags & ts.ModifierFlags.Export)) return []
   const name = flags & ts.ModifierFlags.Default ? 'default' : declaration.name!.getText()
   const comment = ts.getTextOfJSDocComment(ts.getJSDocCommentsAndTags(declaration).at(-1)?.comment) ?? ''
-  return [{ name, kind, summary: comment.split('\n\n')[0]!.replaceAll('\n', ' ') }]
+  const summary = comment.split('\n\n')[0]!.replaceAll('\n', ' ')
+  return [{ name, kind, summary, file: declaration.getSourceFile().fileName }]
 }
 
 /** A name that is not found in the other file gets no summary. */
@@ -58,7 +99,7 @@ function reExported({ moduleSpecifier, exportClause, isTypeOnly }: ts.ExportDecl
     return all.map((each) => ({ ...each, name: `${exportClause.name.text}.${each.name}` }))
   return exportClause.elements.map((element) => {
     const original = (element.propertyName ?? element.name).text
-    const { kind = '', summary = '' } = all.find(({ name }) => name === original) ?? {}
-    return { name: element.name.text, kind: isTypeOnly || element.isTypeOnly ? 'type' : kind, summary }
+    const found = all.find(({ name }) => name === original) ?? { kind: '', summary: '', file: '' }
+    return { ...found, name: element.name.text, kind: isTypeOnly || element.isTypeOnly ? 'type' : found.kind }
   })
 }

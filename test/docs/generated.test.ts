@@ -31,6 +31,11 @@ test('the page of exports has every entry of the package', () => {
   expect([...Object.keys(ENTRIES), 'millrace/package.json'].sort()).toEqual(entries.sort())
 })
 
+test('the page of exports has no row twice', () => {
+  const rows = readPage('docs/exports.md').match(/^\| `.*/gm)!
+  expect(rows.filter((row, index) => rows.indexOf(row) !== index)).toEqual([])
+})
+
 test('every setting and topic config has one row, with its default', () => {
   const page = readPage('docs/settings.md')
   const rows = page.slice(0, page.indexOf('<!-- end of topic configs')).match(/^\| `[a-z0-9.]+` \|[^|]*\|/gm)!
