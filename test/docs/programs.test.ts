@@ -13,8 +13,8 @@ import { PAGES, parseBlocks, ROOT, readPage } from './manual.ts'
 const AROUND = [
   `import { Engine } from 'millrace'
 const engine = await Engine.open({ dir: './around' })
-const log = await engine.topic('events', { partitions: 4 })
-await log.appendMany(0, [{ value: 'a' }, { value: 'b' }])
+const topic = await engine.topic('events', { partitions: 4 })
+await topic.appendMany(0, [{ value: 'a' }, { value: 'b' }])
 `,
   '\nawait engine.close()\n',
 ]

@@ -91,10 +91,10 @@ export interface LostRecords {
  * import { Engine } from 'millrace'
  *
  * const engine = await Engine.open({ dir: './events' })
- * const log = await engine.topic('events', { partitions: 4, durability: 'os' })
- * while (!log.append(0, { value: 'hello' })) await engine.ready()
- * await log.flush()
- * for await (const batch of log.read(0)) for (const record of batch) console.log(`${record.value}`)
+ * const topic = await engine.topic('events', { partitions: 4, durability: 'os' })
+ * while (!topic.append(0, { value: 'hello' })) await engine.ready()
+ * await topic.flush()
+ * for await (const batch of topic.read(0)) for (const record of batch) console.log(`${record.value}`)
  * await engine.close()
  * ```
  *

@@ -203,7 +203,7 @@ export class Topic<Value = Uint8Array | string> {
    * acknowledged by then is there. About `bytesMax` bytes are held at a time, and nothing is read ahead.
    *
    * ```ts
-   * for await (const batch of log.read(0)) for (const { offset, value } of batch) console.log(offset, `${value}`)
+   * for await (const batch of topic.read(0)) for (const { offset, value } of batch) console.log(offset, `${value}`)
    * ```
    *
    * Throws an `OffsetOutOfRangeError` if `from` is not in the log, a `LogReadError` for corrupt records.
