@@ -133,17 +133,28 @@ test.concurrent('a restore brings back records, configs and committed offsets as
   expect(await records('orders-restored')).toBe(before)
 })
 
-test.concurrent('a queue delivers, rejects and delays records', async () => {
-  const { type, play } = await session('docs/queues.md')
+test.concurrent('a queue delivers, rejects, delays and orders records', async () => {
+  const { terminal, type, play } = await session('docs/queues.md')
+  mkdirSync(join(terminal.directory, 'node_modules'))
+  symlinkSync(ROOT, join(terminal.directory, 'node_modules/millrace'))
   await type('millrace start')
   await play()
+  expect(await type('millrace consume dlq.jobs --count 2 --from beginning')).toBe('one\nsix\n')
+})
+
+test.concurrent('a group has a forecast, a history and configs, and a topic has a hot key', async () => {
+  await (await session('docs/groups.md')).play()
+})
+
+test.runIf(hasTools).concurrent('a scrape has the lag of a group', async () => {
+  await (await session('docs/metrics.md')).play()
 })
 
 test.runIf(hasTools).concurrent('the console takes its token and serves its API', async () => {
   await (await session('docs/console.md')).play()
 })
 
-test.concurrent('an option overrides the sample server.properties', async () => {
+test.concurrent('an option overrides the sample server.properties, and a setting changes at runtime', async () => {
   const { type, play } = await session('docs/settings.md')
   await play()
   expect(await type('millrace config describe --broker 1')).toMatch(/^log\.retention\.hours +24 /m)
