@@ -50,12 +50,18 @@ export function leadersBy(cluster: Cluster, id: number, topic: string): Promise<
 }
 
 /** Resolves when every replica of the topics is in the ISR. */
-export async function untilInSync(cluster: Cluster, id: number, topics: readonly string[]): Promise<void> {
+export async function untilInSync(
+  cluster: Cluster,
+  id: number,
+  topics: readonly string[],
+  timeoutMs = TIMEOUT_MS,
+): Promise<void> {
   for (const topic of topics) {
-    await waitFor(`all replicas of ${topic} are in the ISR`, async () => {
+    const isInSync = async () => {
       const partitions = await partitionsBy(cluster, id, topic)
       return partitions.length > 0 && partitions.every((each) => each.isrNodes.length === each.replicaNodes.length)
-    })
+    }
+    await until(isInSync, timeoutMs, `all replicas of ${topic} are in the ISR`)
   }
 }
 

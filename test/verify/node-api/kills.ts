@@ -13,6 +13,8 @@ import { type Report, ROOT } from '../lib/verify.ts'
 import { startPostgres } from './postgres.ts'
 
 const PARTITIONS = 6
+/** A broker that keeps freezing is marked as slow, and then stays out of the ISRs for up to ten minutes. */
+const IN_SYNC_TIMEOUT_MS = 660_000
 const ROLES = ['producer', 'consumer', 'worker', 'copier', 'postgres', 'postgres', 'consumer']
 
 export async function kills({ directory, say, check }: Report, isSmall: boolean, seed: number): Promise<void> {
@@ -47,7 +49,7 @@ export async function kills({ directory, say, check }: Report, isSmall: boolean,
   const rounds = isSmall ? 4 : 20
   say(`seed ${seed}: ${rounds} faults of nodes, ${rounds / 2} of clients`)
   for (const round of upTo(rounds)) {
-    await untilInSync(cluster, 1, ['orders', 'copies', '__consumer_offsets'])
+    await untilInSync(cluster, 1, ['orders', 'copies', '__consumer_offsets'], IN_SYNC_TIMEOUT_MS)
     const group = random.oneOf(ROLES.slice(1))
     const id = random.chance(2)
       ? await retry(() => coordinatorOf(cluster, 1, group))
@@ -64,7 +66,7 @@ export async function kills({ directory, say, check }: Report, isSmall: boolean,
     'no client has ended, and no send has failed',
   )
 
-  await untilInSync(cluster, 1, ['orders'])
+  await untilInSync(cluster, 1, ['orders'], IN_SYNC_TIMEOUT_MS)
   const partitions = [...(await recordsOf(cluster, 1, 'orders'))]
     .sort()
     .map(([, records]) => records.map(([, value]) => value))
