@@ -6,7 +6,7 @@
 //   npm run verify -- releases [--small]     needs a clone with its history, a JDK, and Maven once
 //
 // With `--small` each release ends in only one of the two ways, and only two files of the last release's tests run.
-import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
+import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type BrokerProcess, startBroker } from '../kit/broker-process.ts'
 import { alterTopic, Client } from '../kit/client.ts'
@@ -59,6 +59,7 @@ await verify('releases', {}, async ({ small }, report) => {
     unpackRelease(commit, folder)
     copyFileSync(join(ROOT, 'package.json'), join(folder, 'package.json'))
     for (const name of ['dist', 'build', 'node_modules']) symlinkSync(join(ROOT, name), join(folder, name))
+    if (format === 1) followPinoExport(folder)
     await checkTests("tests of its users' programs", folder, small ? ['embedded-broker'] : PROGRAM_TESTS, {}, report)
     copyFileSync(COMMAND, join(folder, 'test/cli/millrace.ts'))
     await checkTests(
@@ -71,6 +72,12 @@ await verify('releases', {}, async ({ small }, report) => {
     rmSync(folder, { recursive: true })
   }
 })
+
+/** A test of the first release names the file behind `millrace/pino`, where a user's program names the export. */
+function followPinoExport(folder: string): void {
+  const logger = join(folder, 'test/engine/logger.mjs')
+  writeFileSync(logger, readFileSync(logger, 'utf8').replace('dist/engine/pino.js', 'dist/esm/pino.js'))
+}
 
 async function checkBroker(release: string, directory: string, end: End, report: Report): Promise<void> {
   const contents = async ({ port }: BrokerProcess, task: 'fill' | 'read', ...parameters: string[]) => {
