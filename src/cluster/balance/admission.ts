@@ -1,80 +1,160 @@
-// Limits the moves that run at once. Pure.
+// Limits how many moves run at once. Pure. schedule.ts creates one `Admission` for each round, and offers it the moves
+// that are due, the most important first. A move that is refused is planned again by the next round.
+//
+// The throttle already limits the bytes per second of a broker's copies. But if all copies began together they would
+// share that rate, and all finish late. So a broker works on few large copies at a time. One fixed small number would
+// not do, because a broker would then move only a few nearly empty partitions in each round. Small copies therefore
+// have a higher limit.
+//
+// All numbers in this file were chosen, not measured.
 
 import { LEAVING_AT_ONCE } from '../../base/config/balance-definitions.ts'
+import { assert } from '../../base/lib/assert.ts'
 import { UNHURRIED_GOALS } from '../metadata/move-notes.ts'
 import { storedTopicDefault } from '../metadata/topic-defaults.ts'
 import { isReassigned } from '../metadata/topics.ts'
 import type { Move, Plan } from './plan.ts'
 
-const LEADERS_PER_ROUND = 2000
-/** A broker sends or receives this many copies at once, and small ones up to the second number. */
+/**
+ * A round begins this many elections and cancellations. That bounds the metadata which the brokers must apply at once,
+ * and still moves ten thousand leaderships in five rounds.
+ */
+const ELECTIONS_PER_ROUND_MAX = 2000
+
+/**
+ * A broker sends this many copies at once, and receives as many. With two, one goes on while the next is being begun.
+ */
 const LARGE_COPIES_MAX = 2
-const COPIES_MAX = 100
-/** Copies are small while together they take less than this. */
-const SMALL_SECONDS = 5
+/** This limit applies instead while the copies are small. */
+const SMALL_COPIES_MAX = 100
+/** Copies are small while together they take less than this at the throttle's rate, which is 250 MB by default. */
+const SMALL_COPIES_SECONDS = 5
+
+/** Counts reassignments that are running or have been admitted. */
+interface CopyTally {
+  count: number
+  bytes: number
+}
+
+/** One reassignment counts in these three tallies. */
+interface MoveTallies {
+  /** This has the replicas that leave the move's source. */
+  readonly removals: CopyTally
+  /** This has the copies that the partition's leader sends. A new replica fetches from there, not from the source. */
+  readonly sent: CopyTally
+  /** This has the copies that the move's target receives. */
+  readonly received: CopyTally
+}
 
 export class Admission {
   readonly #plan: Plan
-  readonly #lanes = new Map<string, { count: number; bytes: number }>()
-  /** Moves that were not admitted would have relieved the first brokers, and filled the second. */
-  readonly #unrelieved = new Set<number>()
-  readonly #unfilled = new Set<number>()
-  #leaderCount = 0
+  readonly #tallies = new Map<string, CopyTally>()
+  /** These brokers are the sources of deferred moves, so they have more load than the layout shows. */
+  readonly #deferredSourceIds = new Set<number>()
+  /** These brokers are the targets of deferred moves, so they have less load than the layout shows. */
+  readonly #deferredTargetIds = new Set<number>()
+  #electionCount = 0
 
-  /** An operator's reassignments do not count: they may have a throttle that lets them take days. */
   constructor(plan: Plan) {
     this.#plan = plan
-    for (const move of plan.advancing) this.#count(move)
+    // An operator's reassignments do not count, because they may have a throttle that lets them take days.
+    for (const move of plan.copyingMoves) this.#addToTallies(move)
   }
 
   /**
-   * A move that evens out waits for the earlier ones that it counts on. Without them it could make things worse, and be
-   * undone.
+   * Returns whether the move may begin, and if so counts it against the limits.
+   *
+   * A move for traffic or counts was planned on a layout that includes the moves before it. If it takes from a broker
+   * that a deferred move was to fill, or gives to one that a deferred move was to relieve, it waits too. On its own it
+   * could make things worse, and be undone later.
    */
   admit(move: Move): boolean {
-    if (move.goal !== 'traffic' && move.goal !== 'counts') return this.#take(move)
-    if (!this.#unfilled.has(move.from[0]!) && !this.#unrelieved.has(move.to[0]!) && this.#take(move)) return true
+    if (!isForTrafficOrCounts(move)) return this.#admitWithinLimits(move)
+
+    const { sourceId, targetId } = brokersOf(move)
+    const dependsOnDeferredMove = this.#deferredTargetIds.has(sourceId) || this.#deferredSourceIds.has(targetId)
+    if (!dependsOnDeferredMove && this.#admitWithinLimits(move)) return true
+
     this.defer(move)
     return false
   }
 
-  /** The move does not begin in this round. */
-  defer({ goal, from, to }: Move): void {
-    if (goal !== 'traffic' && goal !== 'counts') return
-    this.#unrelieved.add(from[0]!)
-    this.#unfilled.add(to[0]!)
+  /** Records that the move does not begin in this round, so that the moves which depend on it wait too. */
+  defer(move: Move): void {
+    if (!isForTrafficOrCounts(move)) return
+
+    const { sourceId, targetId } = brokersOf(move)
+    this.#deferredSourceIds.add(sourceId)
+    this.#deferredTargetIds.add(targetId)
   }
 
-  #take(move: Move): boolean {
-    if (move.kind !== 'replica') return this.#leaderCount++ < LEADERS_PER_ROUND
-    // A running move that gets another purpose begins no further copy.
-    if (isReassigned(move.of.state)) return true
-    const { settings, image } = this.#plan
-    const [leaving, ...lanes] = this.#lanesOf(move)
-    const atOnce =
-      move.goal === 'leaving'
-        ? storedTopicDefault(image.configs, move.from[0] ?? -1, LEAVING_AT_ONCE)?.value
-        : undefined
-    if (atOnce !== undefined && leaving!.count >= Number(atOnce)) return false
-    const smallBytes = SMALL_SECONDS * settings.bytesPerSecond - move.of.sizeBytes
-    if (lanes.some(({ count, bytes }) => count >= (bytes < smallBytes ? COPIES_MAX : LARGE_COPIES_MAX))) return false
-    this.#count(move)
+  #admitWithinLimits(move: Move): boolean {
+    if (move.kind !== 'replica') {
+      this.#electionCount++
+      return this.#electionCount <= ELECTIONS_PER_ROUND_MAX
+    }
+
+    // This only gives a running move another purpose (see running-moves.ts), and begins no further copy.
+    if (isReassigned(move.partition.state)) return true
+
+    const { removals, sent, received } = this.#talliesOf(move)
+    if (this.#isAtOperatorsLimit(move, removals)) return false
+    if (this.#isAtCopyLimit(move, sent) || this.#isAtCopyLimit(move, received)) return false
+
+    this.#addToTallies(move)
     return true
   }
 
-  #count(move: Move): void {
-    for (const lane of this.#lanesOf(move)) {
-      lane.count++
-      if (move.to.length > 0) lane.bytes += move.of.sizeBytes
+  /** An operator who removes a broker may limit how many of its partitions are reassigned at a time. */
+  #isAtOperatorsLimit({ goal, sourceIds }: Move, removals: CopyTally): boolean {
+    if (goal !== 'leaving') return false
+
+    const limit = storedTopicDefault(this.#plan.image.configs, sourceIds[0] ?? -1, LEAVING_AT_ONCE)?.value
+    return limit !== undefined && removals.count >= Number(limit)
+  }
+
+  #isAtCopyLimit({ partition }: Move, tally: CopyTally): boolean {
+    const smallBytesMax = SMALL_COPIES_SECONDS * this.#plan.settings.bytesPerSecond
+    const staysSmall = tally.bytes < smallBytesMax - partition.sizeBytes
+    return tally.count >= (staysSmall ? SMALL_COPIES_MAX : LARGE_COPIES_MAX)
+  }
+
+  #addToTallies(move: Move): void {
+    const { removals, sent, received } = this.#talliesOf(move)
+    for (const tally of [removals, sent, received]) {
+      tally.count++
+      // A move that lowers the replication factor has no target, and copies nothing.
+      if (move.targetIds.length > 0) tally.bytes += move.partition.sizeBytes
     }
   }
 
-  /** An urgent move never waits for one that only evens out. */
-  #lanesOf({ goal, from, to, of }: Move) {
-    const urgency = UNHURRIED_GOALS.has(goal) ? 'even' : 'urgent'
-    return [`off ${from[0]}`, `${urgency} from ${of.state.leader}`, `${urgency} to ${to[0]}`].map((name) => {
-      if (!this.#lanes.has(name)) this.#lanes.set(name, { count: 0, bytes: 0 })
-      return this.#lanes.get(name)!
-    })
+  /** Copies that only even out are tallied apart from the urgent ones, so that a repair never waits for them. */
+  #talliesOf({ goal, sourceIds, targetIds, partition }: Move): MoveTallies {
+    const urgency = UNHURRIED_GOALS.has(goal) ? 'unhurried' : 'urgent'
+    return {
+      removals: this.#tally(`removed from ${sourceIds[0]}`),
+      sent: this.#tally(`${urgency} sent by ${partition.state.leader}`),
+      received: this.#tally(`${urgency} received by ${targetIds[0]}`),
+    }
   }
+
+  #tally(key: string): CopyTally {
+    let tally = this.#tallies.get(key)
+    if (tally === undefined) {
+      tally = { count: 0, bytes: 0 }
+      this.#tallies.set(key, tally)
+    }
+    return tally
+  }
+}
+
+function isForTrafficOrCounts({ goal }: Move): boolean {
+  return goal === 'traffic' || goal === 'counts'
+}
+
+function brokersOf({ sourceIds, targetIds }: Move): { sourceId: number; targetId: number } {
+  const sourceId = sourceIds[0]
+  const targetId = targetIds[0]
+  assert(sourceId !== undefined && targetId !== undefined, 'a move for traffic or counts has a source and a target')
+  return { sourceId, targetId }
 }

@@ -1,47 +1,63 @@
-// Decides, in each round, what every broker may be given, from its heartbeats and from those of its peers. Pure.
+// Follows the brokers' heartbeats, and decides in each round which brokers are ready for replicas and for leaderships.
+// Pure. The `Planner` calls `assess` after the survey has built the plan, and before any goal runs.
+//
+// The metadata only says that a broker is unfenced. That is not enough to give it work: it may still be catching up
+// after a restart, its peers may be unable to connect to it, or it may lack the settings to lead a mirror topic.
 
 import type { BrokerHeartbeatRequest } from '../../base/wire/generated/63-broker-heartbeat.ts'
 import { isApacheKafka } from '../controller/features.ts'
 import { avoidanceOf } from '../metadata/balance-state.ts'
 import type { MetadataImage } from '../metadata/image.ts'
-import type { Durations } from './durations.ts'
-import type { Broker } from './layout.ts'
+import { conditions, type Durations } from './durations.ts'
 import type { Plan } from './plan.ts'
-import { reachOf } from './reach.ts'
+import { type Reach, reachOf } from './reach.ts'
 import type { Survey } from './survey.ts'
 
-/** A broker counts as recovered after this time, even if one of its replicas never catches up. */
+/**
+ * A broker counts as recovered after this time, even if one of its replicas has not caught up. Evening out waits for
+ * all recovering brokers, so one stuck replica would otherwise stop it for good. The time was chosen, not measured. A
+ * shorter one would give leaderships to a broker that is still busy catching up.
+ */
 const RECOVERY_MS_MAX = 1_800_000
-/** A broker without a heartbeat for this long is no longer known to have the disks that it reported. */
+
+/**
+ * The planner drops the load report of a broker that has sent no heartbeat for this long, and waits this long for a
+ * broker's first report. The time was chosen, not measured. It is fifteen heartbeats at the default interval.
+ */
 const SILENT_MS = 30_000
 
 export type Heartbeat = Pick<BrokerHeartbeatRequest, 'brokerId' | 'slowBroker' | 'loads' | 'leaseClaims'>
 
+/** A broker is `unreachable` if its peers cannot connect to it, and `unconfigured` if it lacks a mirror's source. */
 type Unfitness = 'unreachable' | 'unconfigured'
 
-/** The open brokers that cannot take their full share yet. */
-export interface Judgement {
-  /** These have not been in all their ISRs since they started. */
+/** The ids of the open brokers that cannot take their full share yet. */
+export interface BrokerReadiness {
+  /** These have not been in all their ISRs since they started, or since they were last avoided. */
   readonly recovering: readonly number[]
-  /** These would fail as leaders: their peers cannot reach them, or their settings lack a mirror's source. */
+  /** These would fail as leaders. */
   readonly unfit: ReadonlyMap<number, Unfitness>
-  /** The peers of these have not tried yet. */
+  /** No peer has reported yet whether it can connect to these. */
   readonly untried: readonly number[]
 }
 
-interface Heard {
-  readonly atMs: number
-  readonly hasBalancer: boolean
-  readonly hasLease: boolean
+/** The tagged fields that a heartbeat has tell which features the broker's release has. */
+interface LastHeartbeat {
+  readonly receivedMs: number
+  readonly supportsBalancer: boolean
+  readonly supportsLeases: boolean
 }
 
 export class BrokerStates {
   readonly #image: MetadataImage
   readonly #survey: Survey
   readonly #durations: Durations
-  readonly #heard = new Map<number, Heard>()
-  /** By broker, the epoch in which it has been in all its ISRs since it was last open. */
-  readonly #recovered = new Map<number, number>()
+  readonly #lastHeartbeats = new Map<number, LastHeartbeat>()
+  /**
+   * By broker, this is the broker epoch in which it has recovered. A broker that later drops out of an ISR stays
+   * recovered, until it restarts or stops being open.
+   */
+  readonly #recoveredEpochs = new Map<number, number>()
 
   constructor(image: MetadataImage, survey: Survey, durations: Durations) {
     this.#image = image
@@ -50,95 +66,128 @@ export class BrokerStates {
   }
 
   onHeartbeat({ brokerId, slowBroker, loads, leaseClaims }: Heartbeat, nowMs: number): void {
-    this.#heard.set(brokerId, {
-      atMs: nowMs,
-      hasBalancer: slowBroker !== undefined,
-      hasLease: leaseClaims !== undefined,
+    this.#lastHeartbeats.set(brokerId, {
+      receivedMs: nowMs,
+      supportsBalancer: slowBroker !== undefined,
+      supportsLeases: leaseClaims !== undefined,
     })
-    if (loads?.[0] === undefined) this.#survey.forget(brokerId)
-    else this.#survey.onReport(brokerId, loads[0])
+
+    const report = loads?.[0]
+    if (report === undefined) this.#survey.forgetReport(brokerId)
+    else this.#survey.onReport(brokerId, report)
   }
 
-  forgetSilent(nowMs: number): void {
-    for (const [id, { atMs }] of this.#heard) if (nowMs - atMs > SILENT_MS) this.#survey.forget(id)
+  /** Drops the load reports of silent brokers, whose disks may have changed since. */
+  forgetSilentBrokers(nowMs: number): void {
+    for (const [id, { receivedMs }] of this.#lastHeartbeats) {
+      if (nowMs - receivedMs > SILENT_MS) this.#survey.forgetReport(id)
+    }
   }
 
-  /** Returns why the balancer could lose records or overload a broker by moving anything, or null. */
+  /**
+   * Names a broker whose release makes unasked moves unsafe, or returns null. Without the balancer's throttle a copy
+   * could overload a broker, and without leader leases an election could lose records with acks=1.
+   */
   get incompatibility(): string | null {
     for (const { id, fenced } of this.#image.brokers.all()) {
-      if (this.#isForeign(id)) return `broker ${id} is Apache Kafka, or millrace before 0.3`
-      if (!fenced && this.#heard.get(id)?.hasLease === false) return `broker ${id} has not been upgraded yet`
+      if (this.#lacksBalancer(id)) return `broker ${id} is Apache Kafka, or millrace before 0.3`
+
+      const lacksLeases = this.#lastHeartbeats.get(id)?.supportsLeases === false
+      if (!fenced && lacksLeases) return `broker ${id} has not been upgraded yet`
     }
     return null
   }
 
-  /** A broker whose own file switches the balancer off never reports. */
-  readonly isKnown = (id: number): boolean =>
-    this.#survey.hasReportOf(id) || this.#isForeign(id) || this.#durations.holds(`unreported ${id}`) > SILENT_MS
+  /**
+   * Returns whether the broker has sent a load report, or is not worth waiting for. The wait has a limit, because a
+   * broker whose own settings file switches the balancer off never reports.
+   */
+  readonly isAccountedFor = (brokerId: number): boolean => {
+    if (this.#survey.hasReportOf(brokerId) || this.#lacksBalancer(brokerId)) return true
+    return this.#durations.observe(`unreported ${brokerId}`) > SILENT_MS
+  }
 
-  /** Sets `takesReplicas` and `takesLeaders` of the plan's brokers. */
-  judge(plan: Plan): Judgement {
+  /** Sets `takesReplicas` and `takesLeaders` of the plan's open brokers, and adds an obstacle for each unfit one. */
+  assess(plan: Plan): BrokerReadiness {
     for (const { id, isOpen, isServing } of plan.brokers) {
-      if (!isServing && avoidanceOf(plan.image, id) !== 'drained') this.#durations.holds(`down ${id}`)
-      if (!isOpen) this.#recovered.delete(id)
+      // The time until a broker counts as lost must also run in rounds in which no repair is planned.
+      const isDown = !isServing && avoidanceOf(plan.image, id) !== 'drained'
+      if (isDown) this.#durations.observe(conditions.brokerDown(id))
+      if (!isOpen) this.#recoveredEpochs.delete(id)
     }
 
     const recovering: number[] = []
     const unfit = new Map<number, Unfitness>()
     const untried: number[] = []
-    for (const broker of plan.open) {
+    for (const broker of plan.openBrokers) {
       const { id } = broker
-      const isRecovered = this.#isRecovered(id)
+      const isRecovered = this.#checkRecovered(id)
       if (!isRecovered) recovering.push(id)
 
-      const reach = this.#reachOf(plan, broker)
+      const reach = this.#checkReach(plan, id)
       if (reach === 'unknown') untried.push(id)
       if (reach === 'unreached') unfit.set(id, 'unreachable')
-      else if (this.#lacksSource(plan, id)) unfit.set(id, 'unconfigured')
+      else if (this.#detectMissingMirrorSource(plan, id)) unfit.set(id, 'unconfigured')
       const isFit = reach === 'reached' && !unfit.has(id)
 
-      // A broker that is being filled would get too many leaders for the replicas that are still to come.
-      broker.takesLeaders = isRecovered && isFit && this.#durations.held(`filled ${id}`) < 0
-      broker.takesReplicas &&= isFit && (plan.settings.mode === 'off' || this.isKnown(id))
+      // Some of the replicas that are still to come bring their leadership along, so a broker that is being filled
+      // would end up with too many.
+      const isBeingFilled = this.#durations.heldLastRound(conditions.brokerBeingFilled(id))
+      broker.takesLeaders = isRecovered && isFit && !isBeingFilled
+
+      // A new replica waits for the report of its target's disks, except in mode `off`, in which nobody reports.
+      if (broker.takesReplicas) {
+        broker.takesReplicas = isFit && (plan.settings.mode === 'off' || this.isAccountedFor(id))
+      }
     }
     return { recovering, unfit, untried }
   }
 
-  #isRecovered(id: number): boolean {
-    const epoch = this.#image.brokers.get(id)?.epoch ?? -1
-    const isLagging = this.#survey.lagging.has(id) && this.#durations.holds(`lagging ${id} ${epoch}`) <= RECOVERY_MS_MAX
-    if (!isLagging) this.#recovered.set(id, epoch)
-    return this.#recovered.get(id) === epoch
+  #checkRecovered(brokerId: number): boolean {
+    const epoch = this.#image.brokers.get(brokerId)?.epoch ?? -1
+    const isCatchingUp =
+      this.#survey.laggingBrokerIds.has(brokerId) &&
+      this.#durations.observe(`lagging ${brokerId} ${epoch}`) <= RECOVERY_MS_MAX
+
+    if (!isCatchingUp) this.#recoveredEpochs.set(brokerId, epoch)
+    return this.#recoveredEpochs.get(brokerId) === epoch
   }
 
-  #reachOf(plan: Plan, { id }: Broker): 'reached' | 'unreached' | 'unknown' {
+  #checkReach(plan: Plan, brokerId: number): Reach['state'] {
+    // In mode `off` the brokers do not try each other.
     if (plan.settings.mode === 'off') return 'reached'
-    const reach = reachOf(plan, this.#survey.reports, this.isKnown, id)
+
+    const reach = reachOf(plan, this.#survey.reports, this.isAccountedFor, brokerId)
     if (reach.state === 'unreached') {
-      const peers = `broker${reach.by.length > 1 ? 's' : ''} ${reach.by.join(', ')}`
-      plan.block(
-        `broker ${id} gets no replicas, because ${peers} cannot reach it: check its advertised.listeners and its firewall`,
+      const { failedPeerIds } = reach
+      const peers = `${failedPeerIds.length > 1 ? 'brokers' : 'broker'} ${failedPeerIds.join(', ')}`
+      plan.addObstacle(
+        `broker ${brokerId} gets no replicas, because ${peers} cannot reach it: check its advertised.listeners and its firewall`,
       )
     }
     return reach.state
   }
 
-  /** A source that every broker lacks counts against none, because no other leader would copy from it either. */
-  #lacksSource(plan: Plan, id: number): boolean {
+  /**
+   * The leader of a mirror topic copies it from a source cluster, which the broker's own settings have to name. A
+   * source that every broker lacks counts against none, because no other leader could copy from it either.
+   */
+  #detectMissingMirrorSource(plan: Plan, brokerId: number): boolean {
     const { reports } = this.#survey
-    const isElsewhere = (source: string) =>
+    const isConfiguredElsewhere = (source: string) =>
       [...reports.values()].some(({ missingSources }) => !missingSources?.includes(source))
-    const source = reports.get(id)?.missingSources?.find(isElsewhere)
+    const source = reports.get(brokerId)?.missingSources?.find(isConfiguredElsewhere)
     if (source === undefined) return false
 
-    plan.block(
-      `broker ${id} gets no replicas, because it has no millrace.mirror.source.${source}.bootstrap.servers: add it, and run \`millrace mirror reload ${source}\``,
+    plan.addObstacle(
+      `broker ${brokerId} gets no replicas, because it has no millrace.mirror.source.${source}.bootstrap.servers: add it, and run \`millrace mirror reload ${source}\``,
     )
     return true
   }
 
-  /** Such a broker neither reports nor throttles. */
-  #isForeign(id: number): boolean {
-    return isApacheKafka(this.#image.brokers.get(id)?.features ?? []) || this.#heard.get(id)?.hasBalancer === false
+  /** Apache Kafka and millrace before 0.3 neither report their load nor throttle the balancer's copies. */
+  #lacksBalancer(brokerId: number): boolean {
+    const features = this.#image.brokers.get(brokerId)?.features ?? []
+    return isApacheKafka(features) || this.#lastHeartbeats.get(brokerId)?.supportsBalancer === false
   }
 }

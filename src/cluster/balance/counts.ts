@@ -1,140 +1,163 @@
-// Evens out the numbers of replicas and of leaders: within each topic, and then over all topics. Pure.
+// Evens out how many replicas, or how many leaders, the open brokers have. Pure. `LoadGoals` calls it in the planner,
+// where it is what fills a new broker, and `millrace cluster spread` calls it on the command line.
 //
-// Invariant: a move makes its topic more even, or leaves that as it is and makes the totals more even. So the moves
-// come to an end.
-import { type Broker, type Layout, type Partition, type Steps, UNFIT } from './layout.ts'
+// Each topic is evened out by itself, and the totals only come second. Even totals alone would allow one broker to have
+// all partitions of a topic, and with them all of the load once that topic becomes busy.
+//
+// Invariant: a move makes its topic more even, or leaves the topic as even as it was and makes the totals more even. So
+// no layout can come back, and the search ends.
+import type { Broker, Layout, Partition } from './layout.ts'
+import { pickLeaderMove, pickReplicaMove } from './pick-move.ts'
+import type { Steps } from './steps.ts'
 
-export type Counted = 'replicaCount' | 'leaderCount'
+/** Names the count of a `Broker` that is evened out. */
+export type CountField = 'replicaCount' | 'leaderCount'
 
-export interface CountRules<Each> {
-  allows(partition: Each, from: Broker, to: Broker): boolean
-  move(partition: Each, replicas: readonly Broker[], from: Broker, to: Broker): void
+/** The caller decides which moves are allowed, and carries them out. */
+export interface CountRules<PartitionType> {
+  allows(partition: PartitionType, source: Broker, target: Broker): boolean
+  /** This must give the partition the new `replicas` in the layout. */
+  move(partition: PartitionType, replicas: readonly Broker[], source: Broker, target: Broker): void
 }
 
-/** The counts are uneven if they differ by this share of their mean. */
-const TOLERANCE = 0.2
+/**
+ * Counts are uneven once the highest and the lowest differ by this share of their mean. The share was chosen, not
+ * measured. A lower one would have a large cluster copy replicas for a difference that nobody notices.
+ */
+const UNEVEN_SHARE = 0.2
+/** Totals that differ by one cannot be improved. */
+const UNEVEN_TOTALS_MIN = 2
+/** The placement of a new topic may differ by two between brokers, and that is not worth a copy. */
+const UNEVEN_IN_TOPIC_MIN = 3
+/** This exceeds any total, so a broker's rank is decided by its count in the topic, and only then by its total. */
+const TOPIC_COUNT_WEIGHT = 2 ** 30
 
-export function* evenCounts<Each extends Partition>(
-  layout: Layout<Each>,
-  counted: Counted,
-  rules: CountRules<Each>,
+/** Makes moves until no allowed move improves the counts. */
+export function* evenCounts<PartitionType extends Partition>(
+  layout: Layout<PartitionType>,
+  field: CountField,
+  rules: CountRules<PartitionType>,
 ): Steps {
-  // Moves across the mean come first, because no later one has to make up for them.
-  for (const isAcross of [true, false]) {
-    for (let hasMoved = true; hasMoved; ) {
+  // Moves from a broker above the mean to one below it come first, because no later move has to make up for them.
+  for (const mustCrossMean of [true, false]) {
+    let hasMoved = true
+    while (hasMoved) {
       hasMoved = false
-      for (const partitions of layout.topics)
-        if (yield* evenTopic(layout, partitions, counted, rules, isAcross)) hasMoved = true
+      for (const partitions of layout.topics) {
+        const hasTopicMoved = yield* evenTopic(layout, partitions, field, rules, mustCrossMean)
+        if (hasTopicMoved) hasMoved = true
+      }
     }
   }
 }
 
-/** A new topic's placement may differ by two between brokers, which is worth no copy. */
+/**
+ * Returns whether replicas or leaders are uneven enough to start moving them, in total or in any topic. This tolerates
+ * more than `evenCounts` leaves behind, so a small change after a rebalance does not start the next one.
+ */
 export function* areCountsUneven(layout: Layout<Partition>): Steps<boolean> {
-  const differ = (field: Counted | 'topicCount', least: number) =>
-    spreadOf(layout, field) >= Math.max(least, TOLERANCE * meanOf(layout, field))
-  for (const counted of ['replicaCount', 'leaderCount'] as const) {
-    if (differ(counted, 2)) return true
+  const isUneven = (field: CountField | 'countInTopic', spreadMin: number) =>
+    spreadOf(layout, field) >= Math.max(spreadMin, UNEVEN_SHARE * meanOf(layout, field))
+
+  for (const field of ['replicaCount', 'leaderCount'] as const) {
+    if (isUneven(field, UNEVEN_TOTALS_MIN)) return true
+
     for (const partitions of layout.topics) {
-      if (partitions.length < 3) continue
-      yield* countTopic(layout, partitions, counted)
-      if (differ('topicCount', 3)) return true
+      // A broker has at most one replica of each partition, so a smaller topic cannot differ by enough.
+      if (partitions.length < UNEVEN_IN_TOPIC_MIN) continue
+      yield* countTopic(layout, partitions, field)
+      if (isUneven('countInTopic', UNEVEN_IN_TOPIC_MIN)) return true
     }
   }
   return false
 }
 
-export function meanOf({ open }: Pick<Layout, 'open'>, field: Counted | 'topicCount' | 'load'): number {
-  return open.reduce((sum, broker) => sum + broker[field], 0) / Math.max(1, open.length)
+/** Returns the mean over the open brokers, or 0 if there are none. */
+export function meanOf(
+  { openBrokers }: Pick<Layout, 'openBrokers'>,
+  field: CountField | 'countInTopic' | 'load',
+): number {
+  const total = openBrokers.reduce((sum, broker) => sum + broker[field], 0)
+  return total / Math.max(1, openBrokers.length)
 }
 
-function spreadOf({ open }: Pick<Layout, 'open'>, field: Counted | 'topicCount'): number {
-  const counts = open.map((broker) => broker[field])
+/** Returns the difference between the highest and the lowest count of the open brokers. */
+function spreadOf({ openBrokers }: Pick<Layout, 'openBrokers'>, field: CountField | 'countInTopic'): number {
+  const counts = openBrokers.map((broker) => broker[field])
   return Math.max(...counts) - Math.min(...counts)
 }
 
-function* countTopic<Each extends Partition>(
-  layout: Layout<Each>,
-  partitions: readonly Each[],
-  counted: Counted,
+/** Sets `countInTopic` of the open brokers for the topic with these partitions. */
+function* countTopic<PartitionType extends Partition>(
+  layout: Layout<PartitionType>,
+  partitions: readonly PartitionType[],
+  field: CountField,
 ): Steps {
-  for (const broker of layout.open) broker.topicCount = 0
+  for (const broker of layout.openBrokers) broker.countInTopic = 0
+
   for (const { replicas, leader } of partitions) {
-    for (const broker of replicas) if (counted === 'replicaCount' || broker === leader) broker.topicCount++
+    for (const broker of replicas) {
+      if (field === 'replicaCount' || broker === leader) broker.countInTopic++
+    }
     if (layout.endsStep()) yield
   }
 }
 
-function* evenTopic<Each extends Partition>(
-  layout: Layout<Each>,
-  partitions: readonly Each[],
-  counted: Counted,
-  rules: CountRules<Each>,
-  isAcross: boolean,
+/** Passes once over the partitions of a topic, and returns whether any has moved. */
+function* evenTopic<PartitionType extends Partition>(
+  layout: Layout<PartitionType>,
+  partitions: readonly PartitionType[],
+  field: CountField,
+  rules: CountRules<PartitionType>,
+  mustCrossMean: boolean,
 ): Steps<boolean> {
-  yield* countTopic(layout, partitions, counted)
-  const topicMean = meanOf(layout, 'topicCount')
-  const mean = meanOf(layout, counted)
-  const improves = (from: Broker, to: Broker) => {
-    if (from.topicCount - to.topicCount > 1)
-      return !isAcross || (from.topicCount > topicMean && to.topicCount < topicMean)
-    return (
-      from.topicCount > to.topicCount &&
-      from[counted] - to[counted] > 1 &&
-      (!isAcross || (from[counted] > mean && to[counted] < mean))
-    )
+  yield* countTopic(layout, partitions, field)
+  const topicMean = meanOf(layout, 'countInTopic')
+  const totalMean = meanOf(layout, field)
+
+  const improves = (source: Broker, target: Broker) => {
+    const gapInTopic = source.countInTopic - target.countInTopic
+    if (gapInTopic > 1) {
+      return !mustCrossMean || (source.countInTopic > topicMean && target.countInTopic < topicMean)
+    }
+
+    // With a gap of one the two brokers swap their counts in the topic, so the move is judged by their totals.
+    const improvesTotals = gapInTopic === 1 && source[field] - target[field] > 1
+    return improvesTotals && (!mustCrossMean || (source[field] > totalMean && target[field] < totalMean))
   }
-  const rankOf = (broker: Broker) => broker.topicCount * 2 ** 30 + broker[counted]
-  // Trying all pairs of brokers pays only for a topic with many partitions.
-  const { open } = layout
-  const isEven = () =>
-    partitions.length > open.length
-      ? !open.some((to) => open.some((from) => improves(from, to)))
-      : spreadOf(layout, 'topicCount') + Number(spreadOf(layout, counted) > 1) <= 1
+
+  // This test only saves work, by ending the pass early. Trying all pairs of brokers is exact, but it pays only for a
+  // topic with many partitions. For a small topic the spreads are a cheaper test, which may miss that it is done.
+  const { openBrokers } = layout
+  const isDone = () => {
+    if (partitions.length > openBrokers.length) {
+      return !openBrokers.some((target) => openBrokers.some((source) => improves(source, target)))
+    }
+    const spreadInTopic = spreadOf(layout, 'countInTopic')
+    return spreadInTopic < 1 || (spreadInTopic === 1 && spreadOf(layout, field) <= 1)
+  }
+  if (isDone()) return false
+
+  const movesReplicas = field === 'replicaCount'
+  const rankOf = (broker: Broker) => broker.countInTopic * TOPIC_COUNT_WEIGHT + broker[field]
   let hasMoved = false
-  for (const partition of isEven() ? [] : partitions) {
+  for (const partition of partitions) {
     if (layout.endsStep()) yield
-    const fits = (from: Broker, to: Broker) => improves(from, to) && rules.allows(partition, from, to)
-    const found =
-      counted === 'replicaCount' ? copyOf(layout, partition, rankOf, fits) : handoverOf(partition, rankOf, fits)
-    if (found === null) continue
-    const [from, to] = found
-    rules.move(partition, counted === 'replicaCount' ? partition.replacing(from, to) : partition.ledBy(to), from, to)
-    from.topicCount--
-    to.topicCount++
+
+    const accepts = (source: Broker, target: Broker) =>
+      improves(source, target) && rules.allows(partition, source, target)
+    const pair = movesReplicas
+      ? pickReplicaMove(layout, partition, rankOf, accepts)
+      : pickLeaderMove(partition, rankOf, accepts)
+    if (pair === null) continue
+
+    const [source, target] = pair
+    const replicas = movesReplicas ? partition.replacing(source, target) : partition.ledBy(target)
+    rules.move(partition, replicas, source, target)
+    source.countInTopic--
+    target.countInTopic++
     hasMoved = true
-    if (isEven()) break
+    if (isDone()) break
   }
   return hasMoved
-}
-
-type Rank = (broker: Broker) => number
-type Fits = (from: Broker, to: Broker) => boolean
-
-/** Picks the replica of the highest rank that can move, and its target of the lowest. Among equals the leader stays. */
-export function copyOf<Each extends Partition>(
-  layout: Layout<Each>,
-  partition: Each,
-  rankOf: Rank,
-  fits: Fits,
-): [Broker, Broker] | null {
-  let best: [Broker, Broker] | null = null
-  if (!partition.mayCopy) return null
-  for (const from of partition.replicas) {
-    if (!from.isOpen || (best !== null && rankOf(from) < rankOf(best[0]))) continue
-    const to = layout.equalTargetFor(partition, from, (each) => (fits(from, each) ? rankOf(each) : UNFIT))
-    if (to !== null) best = [from, to]
-  }
-  return best
-}
-
-/** Picks the follower of the lowest rank that can take the leadership. */
-export function handoverOf(partition: Partition, rankOf: Rank, fits: Fits): [Broker, Broker] | null {
-  const [from] = partition.replicas
-  let best: Broker | null = null
-  if (!partition.mayReorder || !from?.isOpen) return null
-  for (const to of partition.replicas)
-    if (to !== from && partition.mayBeLedBy(to) && fits(from, to) && (best === null || rankOf(to) < rankOf(best)))
-      best = to
-  return best && [from, best]
 }

@@ -1,24 +1,43 @@
-// Estimates the bytes of a disk that deleted logs still take. Pure.
+// Estimates how many bytes of a disk are taken by logs that have been deleted, but whose space is not free yet. Pure.
+// Unlike the rest of this folder it runs on every broker: `LoadReporter` has one for each log directory.
 //
-// Their files go after a delay, and in steps. Without this estimate a relieved disk would look as full as before, and
-// lose further replicas.
+// When a replica has moved away, its files are removed after a delay, and in steps. Until then the file system reports
+// the disk as full as before. The planner would conclude that its moves were not enough, and take further replicas.
+//
+// The estimate needs no list of deleted files. A disk's used bytes are those of live logs plus other bytes. When the
+// logs shrink and the other bytes grow at the same time, the difference is a deleted log. When the other bytes shrink,
+// its space is taken to have been freed.
+
+/**
+ * The estimate is dropped this long after the last deletion, because foreign files that grew at the same moment would
+ * otherwise be hidden for good. The time was chosen, not measured. It has to outlast the removal of a large log.
+ */
 const DELETION_MS_MAX = 300_000
 
 export class FreedSpace {
-  #logBytes = 0
-  #otherBytes = 0
+  #lastLogBytes = 0
+  #lastOtherBytes = 0
+  /** Deleted logs are estimated to take this many bytes. */
   #pendingBytes = 0
-  #deletedMs = 0
+  #lastDeletionMs = 0
 
-  /** Returns the bytes that stay in use. */
+  /**
+   * Returns the bytes that will still be in use when the pending deletions have finished. `usedBytes` comes from the
+   * file system, and `logBytes` is the size of the live logs on it.
+   */
   measure(usedBytes: number, logBytes: number, nowMs: number): number {
     const otherBytes = usedBytes - logBytes
-    // Deleted logs count as other files until their space is freed, so the pending bytes rise and fall with those.
-    const change = Math.min(otherBytes - this.#otherBytes, Math.max(0, this.#logBytes - logBytes))
-    if (change > 0) this.#deletedMs = nowMs
-    this.#pendingBytes = nowMs - this.#deletedMs > DELETION_MS_MAX ? 0 : Math.max(0, this.#pendingBytes + change)
-    this.#logBytes = logBytes
-    this.#otherBytes = otherBytes
+    const otherGrowthBytes = otherBytes - this.#lastOtherBytes
+    const logShrinkageBytes = Math.max(0, this.#lastLogBytes - logBytes)
+    this.#lastLogBytes = logBytes
+    this.#lastOtherBytes = otherBytes
+
+    // The change is positive for a new deletion, and negative when space has been freed.
+    const changeBytes = Math.min(otherGrowthBytes, logShrinkageBytes)
+    if (changeBytes > 0) this.#lastDeletionMs = nowMs
+
+    const hasExpired = nowMs - this.#lastDeletionMs > DELETION_MS_MAX
+    this.#pendingBytes = hasExpired ? 0 : Math.max(0, this.#pendingBytes + changeBytes)
     return usedBytes - this.#pendingBytes
   }
 }

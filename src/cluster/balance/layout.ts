@@ -1,86 +1,124 @@
-// The cluster as it will be when all reassignments, begun or planned, are complete. The goals change it one after the
-// other. Pure.
+// The layout is a model of the cluster as it will be once all reassignments, running or planned, have completed: which
+// broker has which replicas, and what load and disk use follow from that. It also picks the broker for a new replica.
 //
-// A broker's load is the sum over its partitions here, and never its own reported total. So a move counts at once,
-// however late the reports are.
+// Pure. `Survey` builds a new layout for each round of the planner, as a `Plan`, and the goals change it one after the
+// other. `millrace cluster spread` builds one too, without traffic or disks.
+//
+// Invariant: a broker's counts and load are the sums over its partitions in this model, and never a total that the
+// broker has reported. Reports arrive late. If their totals were used, a broker would still look overloaded after the
+// move that relieves it, and the planner would correct the same imbalance twice.
 import type { Uuid } from '../../base/model/uuid.ts'
+import type { Steps } from './steps.ts'
 
-/** A long computation yields often, so that its driver can turn to other work. */
-export type Steps<Result = void> = Generator<void, Result>
+/**
+ * A loop yields after this many partitions. The number was chosen, not measured: fewer would cost more yields, and more
+ * would delay heartbeats. The `scale` check of `npm run verify -- balance` limits the longest step.
+ */
+const PARTITIONS_PER_STEP = 500
 
-const STEP_ITEMS = 500
+/** `heaviestFirst` treats weights as equal that lie within a factor of 2 ** (1 / 4), which is about 19 %. */
+const BUCKETS_PER_DOUBLING = 4
 
+/** These weights pack three criteria into one number. Each exceeds all that the later criteria can add up to. */
+const NOT_SERVING_WEIGHT = 2 ** 50
+const SHARED_RACK_WEIGHT = 2 ** 30
+
+/** Ranks a broker as the target of a move. The lowest rank wins, and `UNFIT` rules the broker out. */
+export type BrokerRank = (broker: Broker) => number
+
+export const UNFIT = Number.POSITIVE_INFINITY
+
+/** A replica or a leadership moves from the source to the target. */
+export type BrokerPair = [source: Broker, target: Broker]
+
+/** The file system of one log directory, as its broker last reported it. */
 export interface Disk {
+  /** This is the id of the log directory. */
   readonly id: Uuid
   readonly totalBytes: number
   readonly usedBytes: number
   readonly isCordoned: boolean
+  /** Moves will add these bytes, which `usedBytes` may not include yet. */
   arrivingBytes: number
+  /** Moves will remove these bytes, which `usedBytes` still includes. */
   leavingBytes: number
 }
 
-/** Other files may also fill the reserve, which is no part of the total. */
-export function percentOf({ usedBytes, totalBytes }: Disk): number {
+/** The result is capped, because `totalBytes` leaves out the journals' reserve, which other files can fill too. */
+export function usedPercentOf({ usedBytes, totalBytes }: Disk): number {
   return Math.min(100, Math.round((100 * usedBytes) / totalBytes))
+}
+
+/** Leaving bytes are not subtracted, because they make room only after their move has completed. */
+function usedShareAfterAdding({ usedBytes, arrivingBytes, totalBytes }: Disk, bytes: number): number {
+  return (usedBytes + arrivingBytes + bytes) / totalBytes
 }
 
 export class Broker {
   readonly id: number
   readonly rack: string | null
+  /** A serving broker is registered, and is neither fenced nor in a controlled shutdown. */
   readonly isServing: boolean
-  /** It has a share of the load: it serves, and is neither drained, leaving nor slow. */
+  /** An open broker is meant to carry a share of the load: it serves, and is neither drained, leaving nor slow. */
   readonly isOpen: boolean
-  /** All its log directories are cordoned. */
+  /** This is true if all of the broker's log directories are cordoned. */
   isCordoned = false
+  /** These two begin as `isOpen`. Whoever builds the layout clears them for an open broker that is not ready. */
   takesReplicas: boolean
   takesLeaders: boolean
-  /** It is empty while they are unknown. */
+  /** The list is empty if the broker has not reported its disks. */
   disks: readonly Disk[] = []
   replicaCount = 0
   leaderCount = 0
-  /** The bytes a second that come in and go out, replication included. */
+  /** The load is the bytes per second that the broker receives and sends, replication included. */
   load = 0
-  /** Its replicas or leaders in the topic that is being evened. */
-  topicCount = 0
+  /** counts.ts keeps here how many replicas or leaders the broker has of the topic that it is working on. */
+  countInTopic = 0
 
   constructor(id: number, rack: string | null, isServing: boolean, isOpen: boolean) {
     this.id = id
     this.rack = rack
     this.isServing = isServing
-    this.isOpen = this.takesReplicas = this.takesLeaders = isOpen
+    this.isOpen = isOpen
+    this.takesReplicas = isOpen
+    this.takesLeaders = isOpen
   }
 
-  /** Returns the disk that would be the least full with these bytes. */
+  /** Returns the uncordoned disk that would be the least full after receiving `bytes`. */
   diskFor(bytes: number): Disk | undefined {
     let best: Disk | undefined
-    for (const disk of this.disks)
-      if (!disk.isCordoned && (best === undefined || shareWith(disk, bytes) < shareWith(best, bytes))) best = disk
+    for (const disk of this.disks) {
+      if (disk.isCordoned) continue
+      if (best === undefined || usedShareAfterAdding(disk, bytes) < usedShareAfterAdding(best, bytes)) best = disk
+    }
     return best
   }
 
-  hasRoom(bytes: number, shareMax: number): boolean {
+  /**
+   * Returns whether a disk can receive `bytes` and stay within `usedShareMax`. A broker whose disks are unknown counts
+   * as having room, so that replicas can be placed without any load report.
+   */
+  hasRoom(bytes: number, usedShareMax: number): boolean {
     const disk = this.diskFor(bytes)
-    return disk === undefined || shareWith(disk, bytes) <= shareMax
+    return disk === undefined || usedShareAfterAdding(disk, bytes) <= usedShareMax
   }
-}
-
-/** Bytes that are about to leave make no room yet. */
-function shareWith({ usedBytes, arrivingBytes, totalBytes }: Disk, bytes: number): number {
-  return (usedBytes + arrivingBytes + bytes) / totalBytes
 }
 
 export class Partition {
   readonly topic: string
   readonly partition: number
+  /** These are the target replicas, with the preferred leader first. `Layout.assign` changes them. */
   replicas: readonly Broker[] = []
-  /** It leads if the first replica is not open, for as long as it is a replica. */
-  standIn: Broker | undefined
+  /** This is the leader in the metadata. It is undefined if the partition is offline, or the leader is not known. */
+  currentLeader: Broker | undefined
   sizeBytes = 0
-  /** The bytes a second from producers, and to consumers. */
+  /** Producers write this many bytes per second. */
   inRate = 0
+  /** Consumers read this many bytes per second. */
   outRate = 0
-  /** The goals that only improve a healthy partition may change these. */
+  /** The goals that only even out (racks, traffic and counts) may move one of its replicas. */
   mayCopy = true
+  /** Those goals may give it another preferred leader. */
   mayReorder = true
 
   constructor(topic: string, partition: number) {
@@ -88,17 +126,24 @@ export class Partition {
     this.partition = partition
   }
 
+  /**
+   * Returns the broker that is expected to lead, and so carries `leaderLoad`. That is the preferred leader if it is
+   * open. Otherwise the current leader goes on leading, unless it loses its replica: then the first open replica leads.
+   */
   get leader(): Broker | undefined {
-    const { replicas, standIn } = this
-    if (replicas[0]?.isOpen || standIn === undefined) return replicas[0]
-    return replicas.includes(standIn) ? standIn : (replicas.find(({ isOpen }) => isOpen) ?? replicas[0])
+    const { replicas, currentLeader } = this
+    const preferredLeader = replicas[0]
+    if (preferredLeader?.isOpen || currentLeader === undefined) return preferredLeader
+    if (replicas.includes(currentLeader)) return currentLeader
+    return replicas.find(({ isOpen }) => isOpen) ?? preferredLeader
   }
 
-  /** The leader has this much more load than a follower. */
+  /** Every replica receives `inRate`. The leader also sends this much, to its followers and to the consumers. */
   get leaderLoad(): number {
     return this.inRate * (this.replicas.length - 1) + this.outRate
   }
 
+  /** Returns the load that the partition puts on one of its replicas. */
   loadOn(broker: Broker): number {
     return this.inRate + (broker === this.leader ? this.leaderLoad : 0)
   }
@@ -107,57 +152,88 @@ export class Partition {
     return broker.takesLeaders
   }
 
-  /** Counts the replicas in the broker's rack, other than `except`. */
-  inRackOf({ rack }: Broker, except: Broker | null): number {
+  /** Counts the replicas in the broker's rack, apart from `ignored`. A broker without a rack shares it with none. */
+  countInRackOf({ rack }: Broker, ignored: Broker | null): number {
+    if (rack === null) return 0
+
     let count = 0
-    if (rack !== null) for (const each of this.replicas) if (each !== except && each.rack === rack) count++
+    for (const replica of this.replicas) {
+      if (replica !== ignored && replica.rack === rack) count++
+    }
     return count
   }
 
-  replacing(from: Broker, to: Broker): Broker[] {
-    return this.replicas.map((each) => (each === from ? to : each))
+  /** Returns a replica list in which `target` has the position of `source`. */
+  replacing(source: Broker, target: Broker): Broker[] {
+    return this.replicas.map((replica) => (replica === source ? target : replica))
   }
 
+  /** Returns a replica list with the same brokers, in which `leader` is the preferred leader. */
   ledBy(leader: Broker): Broker[] {
-    return [leader, ...this.replicas.filter((each) => each !== leader)]
+    return [leader, ...this.replicas.filter((replica) => replica !== leader)]
   }
 
-  /** Returns the `count` replicas that are best kept when one leaves. */
+  /**
+   * Returns a replica list without `leaving`, cut down to `count` replicas. Brokers that do not serve are dropped
+   * first, then those that share a rack, and then those with the most replicas. Among equals the last in the list is
+   * dropped.
+   */
   keeping(count: number, leaving: Broker | null): Broker[] {
-    const kept = this.replicas.filter((each) => each !== leaving)
-    const sharing = ({ rack }: Broker) => (rack === null ? 1 : kept.filter((each) => each.rack === rack).length)
-    const rankOf = (each: Broker) => (each.isServing ? 0 : 2 ** 50) + sharing(each) * 2 ** 30 + each.replicaCount
-    while (kept.length > count)
-      kept.splice(kept.indexOf(kept.reduce((worst, each) => (rankOf(each) >= rankOf(worst) ? each : worst))), 1)
+    const kept = this.replicas.filter((replica) => replica !== leaving)
+    const dispensabilityOf = ({ isServing, rack, replicaCount }: Broker) => {
+      const countInRack = rack === null ? 1 : kept.filter((replica) => replica.rack === rack).length
+      return (isServing ? 0 : NOT_SERVING_WEIGHT) + countInRack * SHARED_RACK_WEIGHT + replicaCount
+    }
+
+    while (kept.length > count) {
+      const dropped = kept.reduce((worst, replica) =>
+        dispensabilityOf(replica) >= dispensabilityOf(worst) ? replica : worst,
+      )
+      kept.splice(kept.indexOf(dropped), 1)
+    }
     return kept
   }
 }
 
-export class Layout<Each extends Partition = Partition> {
-  readonly open: readonly Broker[]
-  readonly topics: (readonly Each[])[] = []
+export class Layout<PartitionType extends Partition = Partition> {
+  /** These are in the order of their ids, so that ties between brokers are always decided in the same way. */
+  readonly openBrokers: readonly Broker[]
+  /** Each element has the partitions of one topic. */
+  readonly topics: (readonly PartitionType[])[] = []
   readonly #brokers: Map<number, Broker>
-  #itemCount = 0
+  #visitCount = 0
 
   constructor(brokers: readonly Broker[]) {
     this.#brokers = new Map(brokers.map((broker) => [broker.id, broker]))
-    this.open = brokers.filter(({ isOpen }) => isOpen).sort((a, b) => a.id - b.id)
+    this.openBrokers = brokers.filter(({ isOpen }) => isOpen).sort((a, b) => a.id - b.id)
   }
 
+  /** Returns a new list of all brokers, open or not. */
   get brokers(): Broker[] {
     return [...this.#brokers.values()]
   }
 
-  /** A partition may name a broker that is no longer registered. */
-  readonly broker = (id: number): Broker =>
-    this.#brokers.get(id) ?? this.#brokers.set(id, new Broker(id, null, false, false)).get(id)!
-
-  /** A loop calls this for each item, and yields if it returns true. */
-  endsStep(): boolean {
-    return ++this.#itemCount % STEP_ITEMS === 0
+  /**
+   * Returns the broker with this id. A partition may name a broker that is no longer registered. Such a broker is added
+   * to the layout here, as one that does not serve.
+   */
+  readonly broker = (id: number): Broker => {
+    let broker = this.#brokers.get(id)
+    if (broker === undefined) {
+      broker = new Broker(id, null, false, false)
+      this.#brokers.set(id, broker)
+    }
+    return broker
   }
 
-  *each(visit: (partition: Each) => void, lists = this.topics): Steps {
+  /** Counts one iteration of a long loop, and returns whether the loop should yield now. */
+  endsStep(): boolean {
+    this.#visitCount++
+    return this.#visitCount % PARTITIONS_PER_STEP === 0
+  }
+
+  /** Visits the partitions in `lists`, which by default are all partitions. */
+  *forEachPartition(visit: (partition: PartitionType) => void, lists = this.topics): Steps {
     for (const partitions of lists) {
       for (const partition of partitions) {
         visit(partition)
@@ -166,79 +242,95 @@ export class Layout<Each extends Partition = Partition> {
     }
   }
 
-  count({ replicas, leader, inRate, leaderLoad }: Each, sign: 1 | -1): void {
+  /** Adds the partition to the counts and loads of its brokers. With a `sign` of -1 it takes the partition out. */
+  addToTotals({ replicas, leader, inRate, leaderLoad }: PartitionType, sign: 1 | -1): void {
     for (const broker of replicas) {
       broker.replicaCount += sign
       broker.load += sign * inRate
     }
+
     if (leader === undefined) return
     leader.leaderCount += sign
     leader.load += sign * leaderLoad
   }
 
-  assign(partition: Each, replicas: readonly Broker[]): void {
-    this.count(partition, -1)
+  /** Gives the partition other replicas, and keeps the totals of the brokers in step. */
+  assign(partition: PartitionType, replicas: readonly Broker[]): void {
+    this.addToTotals(partition, -1)
     partition.replicas = replicas
-    this.count(partition, 1)
+    this.addToTotals(partition, 1)
   }
 
   /**
-   * Picks the broker for a replica, in the rack with the fewest of the others. `rankOf` decides there, and is Infinity
-   * for an unfit one.
+   * Picks the broker for a new replica, which replaces the one on `source`, or is an additional one if that is null.
+   * Racks come first: the winner is the broker whose rack has the fewest of the partition's other replicas. The rank
+   * only decides among those. Returns null if no broker is fit.
    */
-  targetFor(partition: Each, from: Broker | null, rankOf: (broker: Broker) => number): Broker | null {
+  targetFor(partition: PartitionType, source: Broker | null, rankOf: BrokerRank): Broker | null {
     let best: Broker | null = null
-    let bestSharing = Number.POSITIVE_INFINITY
+    let bestCountInRack = Number.POSITIVE_INFINITY
     let bestRank = 0
-    for (const broker of this.open) {
+
+    for (const broker of this.openBrokers) {
       if (!broker.takesReplicas || partition.replicas.includes(broker)) continue
       const rank = rankOf(broker)
       if (rank === UNFIT) continue
-      const sharing = partition.inRackOf(broker, from)
-      if (sharing > bestSharing || (sharing === bestSharing && rank >= bestRank)) continue
+
+      const countInRack = partition.countInRackOf(broker, source)
+      const isNoBetter = countInRack > bestCountInRack || (countInRack === bestCountInRack && rank >= bestRank)
+      if (isNoBetter) continue
+
       best = broker
-      bestSharing = sharing
+      bestCountInRack = countInRack
       bestRank = rank
     }
     return best
   }
 
-  /** Works like `targetFor`, and never puts more replicas into one rack. */
-  equalTargetFor(partition: Each, from: Broker, rankOf: (broker: Broker) => number): Broker | null {
-    const to = this.targetFor(partition, from, rankOf)
-    return to !== null && partition.inRackOf(to, from) <= partition.inRackOf(from, from) ? to : null
+  /**
+   * Works like `targetFor`, but returns null if the replica would share its rack with more replicas than it does now.
+   */
+  rackSafeTargetFor(partition: PartitionType, source: Broker, rankOf: BrokerRank): Broker | null {
+    const target = this.targetFor(partition, source, rankOf)
+    if (target === null) return null
+
+    const keepsRacksApart = partition.countInRackOf(target, source) <= partition.countInRackOf(source, source)
+    return keepsRacksApart ? target : null
   }
 
-  /** Returns a move that takes a replica out of a rack that has several, or null. The preferred leader moves last. */
-  rackMoveOf(partition: Each, rankOf: (broker: Broker) => number): [from: Broker, to: Broker] | null {
+  /**
+   * Returns a move that takes a replica from a shared rack to a less crowded one, or null. The replicas are tried from
+   * the last to the first, so that the preferred leader moves only if no follower can.
+   */
+  rackMoveOf(partition: PartitionType, rankOf: BrokerRank): BrokerPair | null {
     for (let i = partition.replicas.length - 1; i >= 0; i--) {
-      const from = partition.replicas[i]!
-      const sharing = partition.inRackOf(from, from)
-      const to = sharing === 0 ? null : this.targetFor(partition, from, rankOf)
-      if (to !== null && partition.inRackOf(to, from) < sharing) return [from, to]
+      const source = partition.replicas[i]!
+      const othersInRack = partition.countInRackOf(source, source)
+      if (othersInRack === 0) continue
+
+      const target = this.targetFor(partition, source, rankOf)
+      if (target !== null && partition.countInRackOf(target, source) < othersInRack) return [source, target]
     }
     return null
   }
 
-  /** Returns lists of the partitions with a weight of 1 or more, the heaviest first. A sort could not yield. */
-  *heaviestFirst(weightOf: (partition: Each) => number): Steps<Each[][]> {
-    const classes: Each[][] = []
-    yield* this.each((partition) => {
+  /**
+   * Groups the partitions into buckets of similar weight, and returns the heaviest bucket first. Partitions with a
+   * weight below 1 are left out. A sort would give the exact order, but it could not yield, and the goals only need to
+   * meet the heavy partitions early.
+   */
+  *heaviestFirst(weightOf: (partition: PartitionType) => number): Steps<PartitionType[][]> {
+    const buckets: PartitionType[][] = []
+    yield* this.forEachPartition((partition) => {
       const weight = weightOf(partition)
-      if (!(weight >= 1)) return
-      const index = Math.floor(4 * Math.log2(weight))
-      classes[index] ??= []
-      classes[index].push(partition)
+      if (weight >= 1) {
+        const index = Math.floor(BUCKETS_PER_DOUBLING * Math.log2(weight))
+        buckets[index] ??= []
+        buckets[index].push(partition)
+      }
     })
-    return classes.filter(Boolean).reverse()
-  }
-}
 
-export const UNFIT = Number.POSITIVE_INFINITY
-
-export function runToEnd<Result>(steps: Steps<Result>): Result {
-  for (;;) {
-    const { done, value } = steps.next()
-    if (done) return value
+    // The array has holes where no partition has that weight.
+    return buckets.filter((bucket) => bucket !== undefined).reverse()
   }
 }

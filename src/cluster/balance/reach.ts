@@ -1,40 +1,59 @@
-// Decides from the brokers' reports whether a broker can be reached by its peers. Pure.
+// Decides whether a broker can be reached by its peers. Pure. `BrokerStates` asks this for each open broker in each
+// round.
 //
-// A broker with a wrong advertised address or a closed firewall registers and copies like any other, because it opens
-// those connections itself. It fails only once it leads, so it must not get that far.
+// A broker with a wrong advertised address or a closed firewall registers, sends heartbeats and copies replicas like
+// any other, because it opens those connections itself. It fails only once it leads, so it must not get that far.
+// Therefore each broker connects to every peer that has started, and lists in its load report which of them it has
+// reached.
 import type { LoadReport } from '../../base/wire/generated/63-broker-heartbeat.ts'
 import type { Plan } from './plan.ts'
 
+/** The state is `unknown` while no peer has a result, and some peer is still expected to send one. */
 export type Reach =
   | { readonly state: 'reached' | 'unknown' }
-  | { readonly state: 'unreached'; readonly by: readonly number[] }
+  | { readonly state: 'unreached'; readonly failedPeerIds: readonly number[] }
 
-/** `isKnown` says whether a broker has reported, or is not expected to. */
+interface FailedPeer {
+  readonly id: number
+  readonly reachesOthers: boolean
+}
+
+/**
+ * A broker that no peer is going to try counts as reached, so that a single broker, or one among brokers of an earlier
+ * release, can still get replicas. `isAccountedFor` says whether a peer has reported, or is not expected to.
+ */
 export function reachOf(
   { brokers, image }: Plan,
   reports: ReadonlyMap<number, LoadReport>,
-  isKnown: (brokerId: number) => boolean,
+  isAccountedFor: (brokerId: number) => boolean,
   brokerId: number,
 ): Reach {
-  const epoch = image.brokers.get(brokerId)?.epoch ?? -1
+  // A broker's epoch is the offset of its registration in the metadata log.
+  const registeredOffset = image.brokers.get(brokerId)?.epoch ?? -1
   const peers = brokers.filter(({ id }) => id !== brokerId && (image.brokers.isAlive(id) || reports.has(id)))
 
-  const failing: { readonly id: number; readonly reachesOthers: boolean }[] = []
-  let isReached = false
-  let isAwaited = false
+  const failedPeers: FailedPeer[] = []
+  let isReachedByAny = false
+  let isResultPending = false
   for (const { id } of peers) {
     const report = reports.get(id)
-    // A broker of an earlier release, or one whose balancer is off, tries nobody.
-    if (report?.reachedBrokers === undefined) isAwaited ||= !isKnown(id)
-    else if (report.toOffset < epoch) isAwaited = true
-    else if (report.reachedBrokers.includes(brokerId)) isReached = true
-    else if (report.unreachedBrokers?.includes(brokerId))
-      failing.push({ id, reachesOthers: report.reachedBrokers.length > 0 })
-    else isAwaited = true
+    if (report?.reachedBrokers === undefined) {
+      // The peer has not reported yet, or it tries nobody, because it runs an earlier release or its balancer is off.
+      isResultPending ||= !isAccountedFor(id)
+    } else if (report.toOffset < registeredOffset) {
+      // The report is older than the broker's registration, so it is about an earlier process.
+      isResultPending = true
+    } else if (report.reachedBrokers.includes(brokerId)) {
+      isReachedByAny = true
+    } else if (report.unreachedBrokers?.includes(brokerId)) {
+      failedPeers.push({ id, reachesOthers: report.reachedBrokers.length > 0 })
+    } else {
+      isResultPending = true
+    }
   }
 
-  // A peer that reaches nobody has a fault of its own, and counts only if no other peer knows better.
-  const by = failing.filter(({ reachesOthers }) => reachesOthers || !isReached).map(({ id }) => id)
-  if (by.length > 0) return { state: 'unreached', by }
-  return { state: isReached || !isAwaited ? 'reached' : 'unknown' }
+  // A peer that reaches nobody probably has a fault of its own, so it counts only if no other peer has succeeded.
+  const failedPeerIds = failedPeers.filter(({ reachesOthers }) => reachesOthers || !isReachedByAny).map(({ id }) => id)
+  if (failedPeerIds.length > 0) return { state: 'unreached', failedPeerIds }
+  return { state: isReachedByAny || !isResultPending ? 'reached' : 'unknown' }
 }

@@ -1,117 +1,170 @@
-// The goals that need no measurement: replicas on lost and leaving brokers, and leaders on avoided ones. Pure.
+// The two goals that take replicas off brokers that are gone or going. Pure. The `Planner` runs them before any other
+// goal that copies replicas.
+//
+//   - `lost` rebuilds a replica whose broker or log directory has been offline for `millrace.balance.lost.ms`. Such a
+//     move is called a repair.
+//   - `leaving` empties a broker that an operator is removing from the cluster.
+//
+// Both choose their targets by rack, replica count and disk space, and not by traffic. So they need no history of the
+// load, and the goal for traffic corrects the result later if it has to.
 import { BALANCE_EXCLUDE, LEAVING_FACTOR } from '../../base/config/balance-definitions.ts'
 import { avoidanceOf } from '../metadata/balance-state.ts'
 import type { Goal } from '../metadata/move-notes.ts'
 import { storedTopicDefault } from '../metadata/topic-defaults.ts'
-import type { Durations } from './durations.ts'
-import type { Broker, Disk, Steps } from './layout.ts'
-import { byCountWithin, type Plan, type TrackedPartition } from './plan.ts'
+import { conditions, type Durations } from './durations.ts'
+import type { Broker, Disk } from './layout.ts'
+import { type Plan, rankByReplicaCount, type TrackedPartition } from './plan.ts'
+import type { Steps } from './steps.ts'
 
-/** A missing copy is worth a fuller disk than any other move, if no other disk has room. */
+/**
+ * If no disk has room within `millrace.balance.disk.percent`, these goals may fill one to this share, because a missing
+ * replica is worse than a crowded disk. The share was chosen, not measured. The rest is room for the logs to grow.
+ */
 const REPAIR_SHARE_MAX = 0.95
 
-/** Returns for how long the replica's broker has been fenced, or its log directory offline; -1 if it is online. */
-export function offlineMs(
+/** `heaviestFirst` drops weights below 1. This one is divided by the size of an ISR, and stays above that. */
+const EMPTY_ISR_WEIGHT = 2 ** 16
+
+/**
+ * Returns for how long the replica on `broker` has been offline, because the broker does not serve or its log directory
+ * has failed. Returns -1 if it is online. The call also keeps that duration running for the next round.
+ */
+export function observeOfflineMs(
   { image }: Plan,
   durations: Durations,
   partition: TrackedPartition,
-  { id, isServing }: Broker,
+  broker: Broker,
 ): number {
-  if (!isServing) return durations.holds(`down ${id}`)
-  const directory = partition.directoryOn(id)
-  return image.brokers.hasDirectory(id, directory) ? -1 : durations.holds(`down ${id} ${directory}`)
+  if (!broker.isServing) return durations.observe(conditions.brokerDown(broker.id))
+
+  const directory = partition.directoryOn(broker.id)
+  if (image.brokers.hasDirectory(broker.id, directory)) return -1
+  return durations.observe(`down ${broker.id} ${directory}`)
 }
 
 /**
- * So many fenced brokers are more likely cut off than dead, and their replicas would overwhelm the others. A broker
- * that has had itself fenced because its disk is full is neither.
+ * Returns whether more than a third of the brokers are fenced, and if so adds an obstacle. So many brokers are more
+ * likely cut off than dead, and copies of all their replicas would overwhelm the others. The fraction was chosen, not
+ * measured. It lets a cluster that spans three equal racks rebuild the loss of one.
  */
-export function isWideOutage(plan: Plan): boolean {
-  const counted = plan.brokers.filter(
-    ({ id, isServing, replicaCount }) => isServing || (replicaCount > 0 && plan.image.brokers.get(id)),
+export function detectWideOutage(plan: Plan): boolean {
+  const { image } = plan
+
+  // A broker that is down counts only while it is registered and has replicas.
+  const members = plan.brokers.filter(
+    ({ id, isServing, replicaCount }) => isServing || (replicaCount > 0 && image.brokers.get(id) !== undefined),
   )
-  const fenced = counted.filter(
-    ({ id, isServing, disks }) => !isServing && avoidanceOf(plan.image, id) === null && !disks.some(isFull),
+  // The absence of a drained or leaving broker is explained, and so is that of one that is fenced for its full disk.
+  const fenced = members.filter(
+    ({ id, isServing, disks }) => !isServing && avoidanceOf(image, id) === null && !disks.some(isDiskFull),
   )
-  if (fenced.length * 3 <= counted.length) return false
-  plan.block(
-    `${fenced.length} of ${counted.length} brokers are fenced, so no replica is rebuilt: start them, or use millrace cluster remove`,
+  if (fenced.length * 3 <= members.length) return false
+
+  plan.addObstacle(
+    `${fenced.length} of ${members.length} brokers are fenced, so no replica is rebuilt: start them, or use millrace cluster remove`,
   )
   return true
 }
 
-export function isFull({ usedBytes, totalBytes }: Disk): boolean {
+/** Returns whether the disk is too full even for a repair. */
+export function isDiskFull({ usedBytes, totalBytes }: Disk): boolean {
   return usedBytes > REPAIR_SHARE_MAX * totalBytes
 }
 
-/** The partitions with the fewest copies come first. */
+/** Plans the repairs. The partitions with the smallest ISR come first, because they are closest to losing data. */
 export function* rebuildLost(plan: Plan, durations: Durations): Steps {
   const { image, settings } = plan
-  const spared = new Set(plan.brokers.filter(({ id }) => (avoidanceOf(image, id) ?? 'slow') !== 'slow'))
-  const lacking = yield* plan.heaviestFirst(({ state: { isr, replicas, leader } }) =>
-    isr.length < replicas.length || leader < 0 ? 2 ** 16 / (isr.length + 1) : 0,
+
+  // A drained broker is down for maintenance and expected back. A leaving one is handled by `emptyLeaving`.
+  const neverLost = new Set(
+    plan.brokers.filter(({ id }) => {
+      const avoidance = avoidanceOf(image, id)
+      return avoidance !== null && avoidance !== 'slow'
+    }),
   )
-  yield* plan.each((partition) => {
+
+  const smallestIsrFirst = yield* plan.heaviestFirst(({ state }) => {
+    const lacksReplica = state.isr.length < state.replicas.length || state.leader < 0
+    return lacksReplica ? EMPTY_ISR_WEIGHT / (state.isr.length + 1) : 0
+  })
+
+  yield* plan.forEachPartition((partition) => {
     for (const broker of partition.replicas) {
-      const forMs = spared.has(broker) ? -1 : offlineMs(plan, durations, partition, broker)
-      if (forMs < 0 || partition.isMoving) continue
-      const what = `${broker.isServing ? 'a log directory of ' : ''}broker ${broker.id}`
-      if (forMs < settings.lostMs)
-        plan.notices.add(`${what} is offline, and counts as lost in ${Math.ceil((settings.lostMs - forMs) / 1000)} s`)
-      else if (partition.isExcluded) plan.block(`${what} is lost, but ${BALANCE_EXCLUDE} is set`, partition)
-      else replace(plan, partition, broker, 'lost', `${what} is lost`)
+      if (neverLost.has(broker)) continue
+      // The duration is observed for a moving partition too, so that it keeps running.
+      const offlineMs = observeOfflineMs(plan, durations, partition, broker)
+      if (offlineMs < 0 || partition.isMoving) continue
+
+      const subject = broker.isServing ? `a log directory of broker ${broker.id}` : `broker ${broker.id}`
+      if (offlineMs < settings.lostMs) {
+        const remainingSeconds = Math.ceil((settings.lostMs - offlineMs) / 1000)
+        plan.notices.add(`${subject} is offline, and counts as lost in ${remainingSeconds} s`)
+      } else if (partition.isExcluded) {
+        plan.addObstacle(`${subject} is lost, but ${BALANCE_EXCLUDE} is set`, partition)
+      } else {
+        planNewReplica(plan, partition, broker, 'lost', `${subject} is lost`)
+      }
     }
-  }, lacking)
+  }, smallestIsrFirst)
 }
 
+/** Plans a move for each replica of a leaving broker. The operator may have asked for a new replication factor too. */
 export function* emptyLeaving(plan: Plan): Steps {
-  for (const broker of plan.brokers.filter(({ id }) => avoidanceOf(plan.image, id) === 'leaving')) {
+  const leavingBrokers = plan.brokers.filter(({ id }) => avoidanceOf(plan.image, id) === 'leaving')
+
+  for (const broker of leavingBrokers) {
     const reason = `broker ${broker.id} is leaving`
-    const factor = storedTopicDefault(plan.image.configs, broker.id, LEAVING_FACTOR)?.value
-    yield* plan.each((partition) => {
-      const { replicas, isMoving, state } = partition
+    const requestedFactor = storedTopicDefault(plan.image.configs, broker.id, LEAVING_FACTOR)?.value
+
+    yield* plan.forEachPartition((partition) => {
+      const { replicas, isMoving } = partition
       if (isMoving || !replicas.includes(broker)) return
-      const count = Number(factor ?? replicas.length)
-      if (count >= replicas.length)
-        return replace(plan, partition, count > replicas.length ? null : broker, 'leaving', reason)
-      const kept = partition.keeping(count, broker)
-      if (kept.every(({ id, isServing }) => isServing && state.isr.includes(id)))
-        plan.reassign(partition, kept, 'leaving', reason)
-      else plan.block(`${reason}, but the replicas that stay are not in sync`, partition)
+
+      const replicationFactor = Number(requestedFactor ?? replicas.length)
+      if (replicationFactor > replicas.length) {
+        // A move adds only one replica, so the partition grows first, and a later round replaces the leaving replica.
+        planNewReplica(plan, partition, null, 'leaving', reason)
+      } else if (replicationFactor === replicas.length) {
+        planNewReplica(plan, partition, broker, 'leaving', reason)
+      } else {
+        planFewerReplicas(plan, partition, partition.keeping(replicationFactor, broker), reason)
+      }
     })
   }
 }
 
-/** Without `from`, it adds a replica. */
-function replace(plan: Plan, partition: TrackedPartition, from: Broker | null, goal: Goal, reason: string): void {
-  const within = (share: number) => plan.targetFor(partition, from, byCountWithin(share, partition))
-  const to = within(Math.min(plan.settings.diskShare, REPAIR_SHARE_MAX)) ?? within(REPAIR_SHARE_MAX)
-  if (partition.state.leader < 0) plan.block(`${reason}, but there is no leader to copy from`, partition)
-  else if (to !== null)
-    plan.reassign(partition, from === null ? [...partition.replicas, to] : partition.replacing(from, to), goal, reason)
-  else
-    plan.block(
-      `${reason}, but no other broker ${within(Number.POSITIVE_INFINITY) === null ? 'can take' : 'has room for'} a replica`,
-      partition,
-    )
+/**
+ * Plans a replica that replaces the one on `source`, or an additional one if that is null. Failing that, it says why.
+ */
+function planNewReplica(
+  plan: Plan,
+  partition: TrackedPartition,
+  source: Broker | null,
+  goal: Goal,
+  reason: string,
+): void {
+  if (partition.state.leader < 0) {
+    plan.addObstacle(`${reason}, but there is no leader to copy from`, partition)
+    return
+  }
+
+  const targetWithin = (usedShareMax: number) =>
+    plan.targetFor(partition, source, rankByReplicaCount(usedShareMax, partition))
+  const target = targetWithin(Math.min(plan.settings.diskShare, REPAIR_SHARE_MAX)) ?? targetWithin(REPAIR_SHARE_MAX)
+  if (target === null) {
+    const lacksOnlyRoom = targetWithin(Number.POSITIVE_INFINITY) !== null
+    const shortage = lacksOnlyRoom ? 'has room for' : 'can take'
+    plan.addObstacle(`${reason}, but no other broker ${shortage} a replica`, partition)
+    return
+  }
+
+  const replicas = source === null ? [...partition.replicas, target] : partition.replacing(source, target)
+  plan.reassign(partition, replicas, goal, reason)
 }
 
-/** The order of the replicas stays, so the `returning` brokers get back what they led. */
-export function* moveAvoidedLeaders(plan: Plan, returning: ReadonlySet<Broker>): Steps {
-  if (returning.size === 0 && plan.brokers.every(({ isOpen, isServing }) => isOpen === isServing)) return
-  const planned = new Set(plan.moves.map(({ of }) => of))
-  yield* plan.each((partition) => {
-    const { standIn: leader, state, replicas, isMoving } = partition
-    if (!leader?.isServing || planned.has(partition) || (leader.isOpen && leader === replicas[0])) return
-    const to = state.replicas.find((id) => state.isr.includes(id) && plan.broker(id).isOpen)
-    if (leader.isOpen) {
-      if (to !== leader.id && to === replicas[0]!.id && returning.has(replicas[0]!) && !isMoving)
-        plan.elect(partition, to, 'returned', `broker ${to} is the preferred leader`)
-      return
-    }
-    const avoidance = avoidanceOf(plan.image, leader.id)
-    if (to !== undefined) plan.elect(partition, to, 'avoided', `broker ${leader.id} is ${avoidance}`)
-    else if (avoidance === 'drained')
-      plan.block(`broker ${leader.id} is drained, but no other replica can lead`, partition)
-  })
+/** Nothing is copied here, so the replicas that are `kept` must be in sync already. */
+function planFewerReplicas(plan: Plan, partition: TrackedPartition, kept: readonly Broker[], reason: string): void {
+  const areKeptInSync = kept.every(({ id, isServing }) => isServing && partition.state.isr.includes(id))
+  if (areKeptInSync) plan.reassign(partition, kept, 'leaving', reason)
+  else plan.addObstacle(`${reason}, but the replicas that stay are not in sync`, partition)
 }

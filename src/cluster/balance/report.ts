@@ -1,4 +1,8 @@
-// Describes a round for `millrace cluster balance`, the console and the metrics. Pure. Its size is bounded.
+// Describes a round for `millrace cluster balance`, the console and the metrics. Pure. The `Planner` builds the rows of
+// the brokers before the goals run, and the rest of the report at the end of the round.
+//
+// The report travels in a tagged field of the ListPartitionReassignments response. A round can plan a move for every
+// partition, so the lists of moves and messages are cut off. The counts and totals cover everything.
 
 import type {
   BalancedBroker,
@@ -6,120 +10,145 @@ import type {
   BalanceReport,
 } from '../../base/wire/generated/46-list-partition-reassignments.ts'
 import { avoidanceOf } from '../metadata/balance-state.ts'
-import type { Judgement } from './broker-states.ts'
-import { type Broker, percentOf, type Steps } from './layout.ts'
-import { type MovesProgress, UNKNOWN } from './move-progress.ts'
+import type { BrokerReadiness } from './broker-states.ts'
+import { type Broker, usedPercentOf } from './layout.ts'
+import { type ProgressTracker, UNKNOWN } from './move-progress.ts'
 import type { Move, Plan } from './plan.ts'
+import type { Schedule } from './schedule.ts'
+import type { Steps } from './steps.ts'
 import type { Survey } from './survey.ts'
 
-const MOVES_MAX = 100
-const LINES_MAX = 20
+/** The report lists this many running moves, and as many waiting ones. The limits are what a person will still read. */
+const LISTED_MOVES_MAX = 100
+/** It lists this many obstacles, and as many notices. */
+const LISTED_MESSAGES_MAX = 20
 
-/** The rows show the brokers as they are now, not as they will be. */
-export function* brokerRows(plan: Plan, survey: Survey, judgement: Judgement): Steps<BalancedBroker[]> {
+/**
+ * Returns a row for each broker, in the order of their ids. The totals of the layout already include the running moves.
+ * The rows show the cluster as it is now, so they are summed up again from the metadata.
+ */
+export function* brokerRowsOf(plan: Plan, survey: Survey, readiness: BrokerReadiness): Steps<BalancedBroker[]> {
   const rows = new Map<number, BalancedBroker>()
   for (const broker of plan.brokers.sort((a, b) => a.id - b.id)) {
-    const { id, rack, disks } = broker
-    const refusal = refusalOf(plan, broker, judgement)
-    rows.set(id, {
-      id,
-      rack,
-      state: stateOf(plan, broker, judgement),
-      diskPercent: Math.max(UNKNOWN, ...disks.map(percentOf)),
-      replicaCount: 0,
-      leaderCount: 0,
-      sizeBytes: 0,
-      inRate: 0,
-      outRate: 0,
-      ...(refusal !== null && { refusal }),
-    })
+    rows.set(broker.id, emptyRowOf(plan, broker, readiness))
   }
 
-  const unmeasured = new Set<BalancedBroker>()
-  yield* plan.each(({ state: { replicas, leader }, sizeBytes, evictableBytes, inRate, leaderLoad }) => {
+  // Only its leader reports a partition, so a leader without a report leaves the totals of all its replicas unknown.
+  const incompleteRows = new Set<BalancedBroker>()
+  yield* plan.forEachPartition(({ state, sizeBytes, evictableBytes, inRate, leaderLoad }) => {
+    const { replicas, leader } = state
     for (const id of replicas) {
       const row = rows.get(id)
       if (row === undefined) continue
-      if (leader >= 0 && !survey.hasReportOf(leader)) unmeasured.add(row)
+      if (leader >= 0 && !survey.hasReportOf(leader)) incompleteRows.add(row)
+
       row.replicaCount++
       row.sizeBytes += sizeBytes + evictableBytes
       row.inRate += inRate
-      if (id !== leader) continue
-      row.leaderCount++
-      row.outRate += leaderLoad
+      if (id === leader) {
+        row.leaderCount++
+        row.outRate += leaderLoad
+      }
     }
   })
+
   for (const row of rows.values()) {
-    const isKnown = plan.broker(row.id).isServing && !unmeasured.has(row)
-    for (const field of ['sizeBytes', 'inRate', 'outRate'] as const)
-      row[field] = isKnown ? Math.round(row[field]) : UNKNOWN
+    const areTotalsKnown = plan.broker(row.id).isServing && !incompleteRows.has(row)
+    for (const field of ['sizeBytes', 'inRate', 'outRate'] as const) {
+      row[field] = areTotalsKnown ? Math.round(row[field]) : UNKNOWN
+    }
   }
   return [...rows.values()]
 }
 
-function stateOf({ image }: Plan, { id, isServing }: Broker, { recovering, unfit }: Judgement): string {
+function emptyRowOf(plan: Plan, broker: Broker, readiness: BrokerReadiness): BalancedBroker {
+  const refusal = refusalOf(plan, broker, readiness)
+  return {
+    id: broker.id,
+    rack: broker.rack,
+    state: stateOf(plan, broker, readiness),
+    diskPercent: Math.max(UNKNOWN, ...broker.disks.map(usedPercentOf)),
+    replicaCount: 0,
+    leaderCount: 0,
+    sizeBytes: 0,
+    inRate: 0,
+    outRate: 0,
+    ...(refusal !== null && { refusal }),
+  }
+}
+
+function stateOf({ image }: Plan, { id, isServing }: Broker, { recovering, unfit }: BrokerReadiness): string {
   const avoidance = avoidanceOf(image, id)
   if (avoidance !== null) return avoidance
   if (!isServing) return 'fenced'
-  return unfit.get(id) ?? (recovering.includes(id) ? 'recovering' : 'serves')
+
+  const unfitness = unfit.get(id)
+  if (unfitness !== undefined) return unfitness
+  return recovering.includes(id) ? 'recovering' : 'serves'
 }
 
-/** Returns why a command should give the broker no new replica, or null. */
-function refusalOf({ image, settings }: Plan, broker: Broker, { unfit }: Judgement): string | null {
+/** Returns why a command such as `millrace cluster spread` should give the broker no new replica, or null. */
+function refusalOf({ image, settings }: Plan, broker: Broker, { unfit }: BrokerReadiness): string | null {
   const state = avoidanceOf(image, broker.id) ?? unfit.get(broker.id)
   if (state !== undefined) return state
   if (broker.isCordoned) return 'cordoned'
   return broker.hasRoom(0, settings.diskShare) ? null : 'full'
 }
 
-export interface RoundFacts {
-  readonly brokers: BalancedBroker[]
+/** What the report needs to know of a round, besides its plan. */
+export interface RoundOutcome {
+  readonly brokerRows: BalancedBroker[]
+  /** This says why the balancer may not move anything unasked, and is null if it may. */
   readonly restraint: string | null
-  readonly begun: readonly Move[]
-  readonly waiting: readonly [Move, string][]
-  readonly progress: MovesProgress
+  readonly schedule: Schedule
+  readonly progress: ProgressTracker
 }
 
-export function reportOf(plan: Plan, { brokers, restraint, begun, waiting, progress }: RoundFacts): BalanceReport {
+export function reportOf(plan: Plan, { brokerRows, restraint, schedule, progress }: RoundOutcome): BalanceReport {
   const { mode, paused } = plan.settings
-  const running = [...plan.running, ...begun]
+  const { begun, waiting } = schedule
+  const running = [...plan.runningMoves, ...begun]
 
   let idleMsMax = 0
   let remainingBytes = 0
-  for (const move of running.filter(({ kind }) => kind === 'replica')) {
-    const { idleMs, copiedBytes } = progress.of(move)
+  for (const move of running) {
+    if (move.kind !== 'replica') continue
+    const { idleMs, copiedBytes } = progress.progressOf(move)
+    const knownCopiedBytes = Math.max(0, copiedBytes)
     idleMsMax = Math.max(idleMsMax, idleMs)
-    remainingBytes += Math.max(0, move.of.sizeBytes - Math.max(0, copiedBytes))
+    remainingBytes += Math.max(0, move.partition.sizeBytes - knownCopiedBytes)
   }
 
-  const runningRows = running.slice(0, MOVES_MAX).map((move) => ({
-    ...moveRow(move, 'running'),
-    ...(move.kind === 'replica' && { progress: [progress.of(move)] }),
+  const runningRows = running.slice(0, LISTED_MOVES_MAX).map((move) => ({
+    ...moveRowOf(move, 'running'),
+    ...(move.kind === 'replica' && { progress: [progress.progressOf(move)] }),
   }))
+  const waitingRows = waiting.slice(0, LISTED_MOVES_MAX).map(({ move, state }) => moveRowOf(move, state))
+
   return {
     mode,
     restraint,
     ...(paused !== null && { paused }),
-    brokers,
+    brokers: brokerRows,
     runningCount: running.length,
     waitingCount: waiting.length,
     idleMsMax,
     remainingBytes,
-    moves: [...runningRows, ...waiting.slice(0, MOVES_MAX).map(([move, state]) => moveRow(move, state))],
-    obstacles: plan.obstacles.slice(0, LINES_MAX),
-    notices: [...plan.notices].slice(0, LINES_MAX),
+    moves: [...runningRows, ...waitingRows],
+    obstacles: plan.obstacles.slice(0, LISTED_MESSAGES_MAX),
+    notices: [...plan.notices].slice(0, LISTED_MESSAGES_MAX),
   }
 }
 
-function moveRow(move: Move, state: string): BalanceMove {
-  const { kind, from, to, reason } = move
-  const { topic, partition, sizeBytes } = move.of
+function moveRowOf(move: Move, state: string): BalanceMove {
+  const { kind, sourceIds, targetIds, reason } = move
+  const { topic, partition, sizeBytes } = move.partition
   return {
     topic,
     partition,
     kind,
-    from: [...from],
-    to: [...to],
+    from: [...sourceIds],
+    to: [...targetIds],
     sizeBytes: kind === 'replica' ? sizeBytes : 0,
     state,
     reason,

@@ -1,25 +1,72 @@
-// Decides which broker is marked as slow, from what the leaders report of their replicas. Pure.
+// Decides which broker the controller marks as slow, and when the mark is removed. Pure. The `Planner` holds one
+// instance, and `BalanceDriver` calls it for each heartbeat and before each round, and submits the changes of the mark.
 //
-// Invariant: one broker at most is slow. Leaders go on watching it, and it returns when none has reported it for its
-// backoff.
+// With acks=all every in-sync replica has to fsync a record, so one broker with a failing disk delays all producers
+// whose partitions it replicates. Kafka's own rule does not help soon: a follower leaves the ISR only after
+// `replica.lag.time.max.ms`, and never if it is slow but keeps catching up. A marked broker loses its leaderships, and
+// the leaders drop it from each ISR that can spare it.
+//
+// This file does not measure anything. Leaders compare their replicas (replication/lag-sampler.ts), and name a slow one
+// in their heartbeats, which is called a report here. Brokers do not judge themselves, because a frozen or cut-off
+// broker could not say so. One report is enough for the mark, because the leader has already waited out short stalls,
+// and producers are waiting in the meantime.
+//
+// Removing the mark is the harder decision. Leaders go on watching a marked broker, but it has less work, so it may
+// look healthy only because it is marked. Removing the mark as soon as the reports stop would make it flap, with
+// elections and a stall each time. Keeping the mark until an operator removes it would leave partitions short of an
+// in-sync replica after every hiccup. So the broker must go unreported for a backoff, which is short at first, and
+// doubles with each relapse.
+//
+// Invariant: at most one broker is marked. The mark trades an in-sync replica for latency, and that must not spread
+// over the cluster when many brokers are slow for a common cause.
+//
+// The mark is in the metadata, but the backoff is not. A new controller begins with the shortest.
 
 import { nextBackoffMs } from '../../base/lib/backoff.ts'
 import { NO_BROKER } from '../../base/model/ids.ts'
 import { slowBrokerOf } from '../metadata/balance-state.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 
-/** The backoff doubles each time that a broker is slow again within `RELAPSE_MS`. */
+/**
+ * This is the backoff of a broker that has not been slow lately. It was chosen, not measured. It spans five heartbeats
+ * at the default interval, so a few late ones do not end the mark, and a single stall costs an in-sync replica only
+ * briefly.
+ */
 const BACKOFF_MS_MIN = 10_000
+
+/**
+ * The backoff reaches this limit with the sixth relapse. It was chosen, not measured. A broker that stays faulty stalls
+ * the producers at most once in this time, and one that has been repaired waits at most this long.
+ */
 const BACKOFF_MS_MAX = 600_000
+
+/**
+ * A broker relapses if it is slow again within this time after its mark was removed. It was chosen, not measured. A
+ * longer time would catch faults that recur more rarely, and would also hold unrelated stalls against a broker.
+ */
 const RELAPSE_MS = 1_800_000
-/** A marked broker without a report for this long, two heartbeats by default, gives way to one that is slow now. */
+
+/**
+ * A marked broker that has gone unreported for this long gives up the mark to a broker that is slow now. Otherwise a
+ * recovered broker could occupy the only mark for its whole backoff. Leaders repeat a report in every heartbeat while
+ * it holds, and this is two heartbeats at the default `broker.heartbeat.interval.ms`.
+ */
 const RECOVERED_MS = 4000
+
+/** The last time that a broker's mark was removed. */
+interface MarkRemoval {
+  readonly removedMs: number
+  /** The broker gets this backoff if it relapses. */
+  readonly relapseBackoffMs: number
+}
 
 export class SlowBroker {
   readonly #image: MetadataImage
   readonly #startedMs: number
-  readonly #reportedMs = new Map<number, number>()
-  readonly #returns = new Map<number, { readonly atMs: number; readonly nextBackoffMs: number }>()
+  /** Both maps are keyed by broker id. */
+  readonly #lastReportedMs = new Map<number, number>()
+  readonly #lastRemovals = new Map<number, MarkRemoval>()
+  /** This is the backoff of the marked broker. */
   #backoffMs = BACKOFF_MS_MIN
 
   constructor(image: MetadataImage, nowMs: number) {
@@ -27,41 +74,52 @@ export class SlowBroker {
     this.#startedMs = nowMs
   }
 
-  /** Returns whether the broker is to be marked now. */
-  onReported(id: number, nowMs: number): boolean {
-    if (!this.#image.brokers.isAlive(id)) return false
-    this.#reportedMs.set(id, nowMs)
+  /**
+   * Records that a leader has reported this broker, and returns whether it should be marked now, in place of any other.
+   * The id may be `NO_BROKER`, which is ignored.
+   */
+  onReported(brokerId: number, nowMs: number): boolean {
+    if (!this.#image.brokers.isAlive(brokerId)) return false
+    this.#lastReportedMs.set(brokerId, nowMs)
 
     const markedId = slowBrokerOf(this.#image)
     if (markedId !== NO_BROKER) {
-      if (this.#image.brokers.isAlive(markedId) && this.#unreportedMs(markedId, nowMs) < RECOVERED_MS) return false
-      this.#noteReturn(markedId, nowMs)
+      if (this.#isAliveAndReportedWithin(markedId, RECOVERED_MS, nowMs)) return false
+      this.#recordRemoval(markedId, nowMs)
     }
 
-    const last = this.#returns.get(id)
-    this.#backoffMs = last !== undefined && nowMs - last.atMs < RELAPSE_MS ? last.nextBackoffMs : BACKOFF_MS_MIN
+    const removal = this.#lastRemovals.get(brokerId)
+    const isRelapse = removal !== undefined && nowMs - removal.removedMs < RELAPSE_MS
+    this.#backoffMs = isRelapse ? removal.relapseBackoffMs : BACKOFF_MS_MIN
     return true
   }
 
-  /** Returns whether the mark is to be removed now. A fenced broker needs none, and leaves it to the next. */
+  /**
+   * Returns whether the mark should be removed now, and if so records the removal. A fenced broker loses the mark at
+   * once, because it delays nobody, and another broker may need the mark.
+   */
   hasEnded(nowMs: number): boolean {
-    const id = slowBrokerOf(this.#image)
-    if (this.#image.brokers.isAlive(id) && this.#unreportedMs(id, nowMs) < this.#backoffMs) return false
-    this.#noteReturn(id, nowMs)
+    const markedId = slowBrokerOf(this.#image)
+    if (this.#isAliveAndReportedWithin(markedId, this.#backoffMs, nowMs)) return false
+
+    this.#recordRemoval(markedId, nowMs)
     return true
   }
 
-  reported(nowMs: number): number[] {
-    return [...this.#reportedMs].flatMap(([id, atMs]) =>
-      nowMs - atMs < BACKOFF_MS_MIN && this.#image.brokers.isAlive(id) ? id : [],
-    )
+  /** Returns the live brokers that have been reported within the shortest backoff, whether they are marked or not. */
+  recentlyReportedIds(nowMs: number): number[] {
+    const reportedIds = [...this.#lastReportedMs.keys()]
+    return reportedIds.filter((id) => this.#isAliveAndReportedWithin(id, BACKOFF_MS_MIN, nowMs))
   }
 
-  #unreportedMs(id: number, nowMs: number): number {
-    return nowMs - (this.#reportedMs.get(id) ?? this.#startedMs)
+  #isAliveAndReportedWithin(brokerId: number, windowMs: number, nowMs: number): boolean {
+    // A broker that an earlier controller has marked counts as reported when this one took over.
+    const reportedMs = this.#lastReportedMs.get(brokerId) ?? this.#startedMs
+    return this.#image.brokers.isAlive(brokerId) && nowMs - reportedMs < windowMs
   }
 
-  #noteReturn(id: number, nowMs: number): void {
-    this.#returns.set(id, { atMs: nowMs, nextBackoffMs: nextBackoffMs(this.#backoffMs, BACKOFF_MS_MAX) })
+  #recordRemoval(brokerId: number, nowMs: number): void {
+    const relapseBackoffMs = nextBackoffMs(this.#backoffMs, BACKOFF_MS_MAX)
+    this.#lastRemovals.set(brokerId, { removedMs: nowMs, relapseBackoffMs })
   }
 }

@@ -1,7 +1,15 @@
-// Builds the layout of a round from the metadata and the brokers' load reports. Pure.
+// Keeps the brokers' load reports, and builds from them and the metadata the `Plan` with which each round begins. Pure.
+// The `Planner` owns one survey for as long as its controller is active.
 //
-// Each report names the metadata offsets between which it was measured. So its age never has to be guessed: it has a
-// partition's traffic if the broker led that throughout, and it has a move's bytes if the move had ended.
+// A load report comes with a heartbeat. It has the broker's disks, and the size and traffic of the partitions that it
+// leads. To bound its size, it lists only the busiest and the largest of those, and gives the means of all others.
+//
+// Reports arrive late, and acting on a stale one would correct the same imbalance twice. Waiting a fixed time after
+// each move would only be a guess at that delay. Instead each report names the two offsets of the metadata log between
+// which it was measured, and two exact rules follow:
+//
+//   - A partition's traffic is taken from a report only if the broker led it from the first offset on.
+//   - A move's bytes are added to the reported disks until a report's second offset is past the end of the move.
 import { BALANCE_EXCLUDE } from '../../base/config/balance-definitions.ts'
 import { isTrue } from '../../base/config/tier/topic-tiering.ts'
 import type { Uuid } from '../../base/model/uuid.ts'
@@ -11,45 +19,63 @@ import type { BrokerImage } from '../metadata/brokers.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import { moveNoteOf } from '../metadata/move-notes.ts'
 import { isReassigned, type PartitionImage } from '../metadata/topics.ts'
-import { Broker, type Steps } from './layout.ts'
+import { Broker } from './layout.ts'
 import { type Move, Plan, type RunningMove, TrackedPartition } from './plan.ts'
+import type { Steps } from './steps.ts'
 
-/** Rates are averaged over this share of `millrace.balance.imbalance.ms`. */
+/**
+ * Rates are exponential moving averages, whose time constant is this share of `millrace.balance.imbalance.ms`, or one
+ * minute by default. The share was chosen, not measured. It damps bursts, and still lets the average follow a lasting
+ * change almost fully within the time for which an imbalance has to last.
+ */
 const SMOOTHING_SHARE = 0.2
+
 const NO_CONFIGS: ReadonlyMap<string, string> = new Map()
 
-interface Report extends LoadReport {
+interface IndexedReport extends LoadReport {
+  /** This has the listed partitions, by topic id and partition index. */
   readonly byTopic: ReadonlyMap<Uuid, ReadonlyMap<number, PartitionTraffic>>
 }
 
-/** The bytes that a move adds to a disk, or with a minus takes from it. */
-interface Transfer {
+/** The effect of a move on one disk, which the broker's reports do not show yet. */
+interface DiskTransfer {
   readonly brokerId: number
   readonly diskId: Uuid
+  /** The number is positive on the target of the move, and negative on its source. */
   readonly bytes: number
+  /** The move had ended by this offset of the metadata log. It is infinite while the move runs. */
   endedOffset: number
 }
 
 export class Survey {
-  /** These brokers are missing from an ISR. */
-  readonly lagging = new Set<number>()
+  /**
+   * In the last plan, these brokers were missing from the ISR of an online partition. Replicas being added do not
+   * count.
+   */
+  readonly laggingBrokerIds = new Set<number>()
   readonly #image: MetadataImage
+  /** The metadata log was at this offset when this controller began to plan. */
   readonly #firstOffset: number
-  readonly #reports = new Map<number, Report>()
-  readonly #topics = new Map<Uuid, TrackedPartition[]>()
-  readonly #transfers = new Map<string, Transfer>()
+  readonly #reports = new Map<number, IndexedReport>()
+  readonly #partitionsByTopic = new Map<Uuid, TrackedPartition[]>()
+  /** The key is made of the partition and the broker. */
+  readonly #transfers = new Map<string, DiskTransfer>()
 
   constructor(image: MetadataImage) {
     this.#image = image
     this.#firstOffset = image.offset
   }
 
-  /** An older report may lack a move that has ended under the last controller. */
   onReport(brokerId: number, report: LoadReport): void {
+    // Such a report may lack a move that ended under the last controller, and this one has no transfer to correct it.
     if (report.toOffset < this.#firstOffset) return
+
     const byTopic = new Map<Uuid, Map<number, PartitionTraffic>>()
-    for (const each of report.partitions)
-      byTopic.set(each.topicId, (byTopic.get(each.topicId) ?? new Map()).set(each.partition, each))
+    for (const traffic of report.partitions) {
+      const byPartition = byTopic.get(traffic.topicId) ?? new Map<number, PartitionTraffic>()
+      byPartition.set(traffic.partition, traffic)
+      byTopic.set(traffic.topicId, byPartition)
+    }
     this.#reports.set(brokerId, { ...report, byTopic })
   }
 
@@ -57,127 +83,197 @@ export class Survey {
     return this.#reports.has(brokerId)
   }
 
-  /** The last report of each broker that sends them. */
+  /** Returns the last report of each broker that sends them. */
   get reports(): ReadonlyMap<number, LoadReport> {
     return this.#reports
   }
 
-  forget(brokerId: number): void {
+  forgetReport(brokerId: number): void {
     this.#reports.delete(brokerId)
   }
 
-  *plan(settings: BalanceSettings, nowMs: number): Steps<Plan> {
+  /** Returns a plan without new moves, whose layout is the cluster as the running reassignments will leave it. */
+  *buildPlan(settings: BalanceSettings, nowMs: number): Steps<Plan> {
     const image = this.#image
-    for (const id of this.#reports.keys()) if (image.brokers.get(id) === undefined) this.forget(id)
+    this.#forgetRemovedBrokersAndTopics()
+    this.laggingBrokerIds.clear()
+
+    // Heartbeats arrive between the steps, so the plan is built from a copy of the reports.
     const reports = new Map(this.#reports)
-    const plan = new Plan(
-      Array.from(image.brokers.all(), (each) => brokerOf(image, each, reports.get(each.id))),
-      image,
-      settings,
-      nowMs,
-    )
-    this.lagging.clear()
-    for (const topicId of this.#topics.keys())
-      if (image.topics.byId(topicId) === undefined) this.#topics.delete(topicId)
-    // Partitions in the same state share their list of replicas.
-    const lists = new Map<PartitionImage, readonly Broker[]>()
+    const brokers = Array.from(image.brokers.all(), (broker) => brokerOf(image, broker, reports.get(broker.id)))
+    const plan = new Plan(brokers, image, settings, nowMs)
+
+    // The image shares one object among partitions in the same state, so these can share their list of replicas too.
+    const replicasByState = new Map<PartitionImage, readonly Broker[]>()
     for (const { name, topicId, partitions } of image.topics.all()) {
-      const tracked = this.#topics.get(topicId) ?? []
+      const trackedPartitions = this.#partitionsByTopic.get(topicId) ?? []
       const isExcluded = isTrue(image.configs.ofTopic(name) ?? NO_CONFIGS, BALANCE_EXCLUDE)
+
       for (const [index, state] of partitions.entries()) {
-        if (!lists.has(state)) lists.set(state, this.#replicasOf(plan, state))
-        tracked[index] ??= new TrackedPartition(name, topicId, index)
-        tracked[index].isExcluded = isExcluded
-        tracked[index].replicas = lists.get(state)!
-        this.#track(plan, tracked[index], state, reports.get(state.leader))
+        let replicas = replicasByState.get(state)
+        if (replicas === undefined) {
+          this.#recordLaggingBrokers(state)
+          replicas = targetReplicasOf(plan, state)
+          replicasByState.set(state, replicas)
+        }
+
+        trackedPartitions[index] ??= new TrackedPartition(name, topicId, index)
+        const partition = trackedPartitions[index]
+        partition.isExcluded = isExcluded
+        partition.replicas = replicas
+        this.#addPartition(plan, partition, state, reports.get(state.leader))
         if (plan.endsStep()) yield
       }
-      this.#topics.set(topicId, tracked)
-      plan.topics.push(tracked)
+
+      this.#partitionsByTopic.set(topicId, trackedPartitions)
+      plan.topics.push(trackedPartitions)
     }
-    this.#countTransfers(plan, reports)
+
+    this.#applyTransfers(plan, reports)
     return plan
   }
 
-  /** A move may begin and end between two rounds, so the planner names those that it begins. */
-  onMoving(plan: Plan, { of, from, to, directory }: Move): void {
-    for (const brokerId of [...from, ...to]) {
-      const isAdded = to.includes(brokerId)
-      const diskId = (isAdded ? directory : null) ?? of.diskOn(plan.broker(brokerId))?.id
-      const bytes = isAdded ? of.sizeBytes : -of.sizeBytes
-      if (diskId !== undefined)
-        this.#transfers.set(`${of.name} ${brokerId}`, {
-          brokerId,
-          diskId,
-          bytes,
-          endedOffset: Number.POSITIVE_INFINITY,
-        })
+  /**
+   * Remembers the bytes that a reassignment shifts between disks. A move can begin and end between two rounds, and is
+   * then never seen running. So schedule.ts calls this for each reassignment that it begins.
+   */
+  recordTransfers(plan: Plan, { partition, sourceIds, targetIds, directory }: Move): void {
+    for (const brokerId of [...sourceIds, ...targetIds]) {
+      const isTarget = targetIds.includes(brokerId)
+      const plannedDiskId = isTarget ? directory : null
+      const diskId = plannedDiskId ?? partition.diskOn(plan.broker(brokerId))?.id
+      if (diskId === undefined) continue
+
+      this.#transfers.set(`${partition.name} ${brokerId}`, {
+        brokerId,
+        diskId,
+        bytes: isTarget ? partition.sizeBytes : -partition.sizeBytes,
+        endedOffset: Number.POSITIVE_INFINITY,
+      })
     }
   }
 
-  /** A replica that is being copied counts whole, although a part of it is on the disk already. */
-  #countTransfers(plan: Plan, reports: ReadonlyMap<number, LoadReport>): void {
-    for (const each of this.#transfers.values()) each.endedOffset = Math.min(each.endedOffset, this.#image.offset)
-    for (const move of plan.running) this.onMoving(plan, move)
+  #forgetRemovedBrokersAndTopics(): void {
+    const { brokers, topics } = this.#image
+    for (const id of this.#reports.keys()) {
+      if (brokers.get(id) === undefined) this.forgetReport(id)
+    }
+    for (const topicId of this.#partitionsByTopic.keys()) {
+      if (topics.byId(topicId) === undefined) this.#partitionsByTopic.delete(topicId)
+    }
+  }
+
+  #recordLaggingBrokers({ replicas, addingReplicas, isr, leader }: PartitionImage): void {
+    // Without a leader nobody can catch up.
+    if (leader < 0) return
+
+    for (const id of replicas) {
+      if (!isr.includes(id) && !addingReplicas.includes(id)) this.laggingBrokerIds.add(id)
+    }
+  }
+
+  /** Refreshes the partition from the metadata and its leader's report, and adds it to the totals of its brokers. */
+  #addPartition(
+    plan: Plan,
+    partition: TrackedPartition,
+    state: PartitionImage,
+    leaderReport: IndexedReport | undefined,
+  ): void {
+    const isOnline = state.leader >= 0
+
+    // A partition that is seen for the first time has no state yet.
+    const hasNewLeaderEpoch = partition.state?.leaderEpoch !== state.leaderEpoch
+    if (hasNewLeaderEpoch) partition.ledSinceOffset = this.#image.offset
+    partition.state = state
+    partition.currentLeader = isOnline ? plan.broker(state.leader) : undefined
+    partition.isMoving = isReassigned(state)
+
+    if (leaderReport !== undefined) applyReport(partition, leaderReport, plan)
+    if (!isOnline) {
+      // Nobody reports an offline partition, so its last traffic would otherwise count for good.
+      partition.inRate = 0
+      partition.outRate = 0
+    }
+
+    // A partition whose traffic is about to be reported stays, because it could be a busy one that only looks idle.
+    const awaitsMeasurement = leaderReport !== undefined && partition.measuredMs === Number.NEGATIVE_INFINITY
+    partition.mayReorder = !awaitsMeasurement && !partition.isMoving && !partition.isExcluded && isOnline
+    partition.mayCopy = partition.mayReorder && state.isr.length === state.replicas.length
+
+    plan.addToTotals(partition, 1)
+    if (partition.isMoving) plan.runningMoves.push(runningMoveOf(this.#image, partition))
+  }
+
+  /**
+   * Sets `arrivingBytes` and `leavingBytes` of the plan's disks. A replica that is being copied counts in full,
+   * although the report includes the part that has arrived. That errs on the side of a fuller disk.
+   */
+  #applyTransfers(plan: Plan, reports: ReadonlyMap<number, LoadReport>): void {
+    // Every transfer is first taken to have ended by now. Those of the running moves are then recorded afresh.
+    for (const transfer of this.#transfers.values()) {
+      transfer.endedOffset = Math.min(transfer.endedOffset, this.#image.offset)
+    }
+    for (const move of plan.runningMoves) this.recordTransfers(plan, move)
+
     for (const [key, { brokerId, diskId, bytes, endedOffset }] of this.#transfers) {
       const disk = plan.broker(brokerId).disks.find(({ id }) => id === diskId)
-      if (disk === undefined || reports.get(brokerId)!.toOffset >= endedOffset) this.#transfers.delete(key)
+      const report = reports.get(brokerId)
+      const isInReport = report !== undefined && report.toOffset >= endedOffset
+
+      if (disk === undefined || isInReport) this.#transfers.delete(key)
       else if (bytes > 0) disk.arrivingBytes += bytes
       else disk.leavingBytes -= bytes
     }
   }
-
-  #replicasOf(plan: Plan, { replicas, removingReplicas, addingReplicas, isr, leader }: PartitionImage): Broker[] {
-    // Even a broker that is being replaced gets its row in the report.
-    for (const id of removingReplicas) plan.broker(id)
-    if (leader >= 0)
-      for (const id of replicas) if (!isr.includes(id) && !addingReplicas.includes(id)) this.lagging.add(id)
-    return replicas.filter((id) => !removingReplicas.includes(id)).map(plan.broker)
-  }
-
-  #track(plan: Plan, partition: TrackedPartition, state: PartitionImage, report: Report | undefined): void {
-    if (partition.state?.leaderEpoch !== state.leaderEpoch) partition.ledSinceOffset = this.#image.offset
-    partition.state = state
-    partition.standIn = state.leader < 0 ? undefined : plan.broker(state.leader)
-    partition.isMoving = isReassigned(state)
-    if (report !== undefined) measure(partition, report, plan)
-    // Nobody reports an offline partition, whose last traffic would otherwise count for good.
-    if (state.leader < 0) partition.inRate = partition.outRate = 0
-    const isKnown = report === undefined || partition.measuredMs > Number.NEGATIVE_INFINITY
-    partition.mayReorder = isKnown && !partition.isMoving && !partition.isExcluded && state.leader >= 0
-    partition.mayCopy = partition.mayReorder && state.isr.length === state.replicas.length
-    plan.count(partition, 1)
-    if (partition.isMoving) plan.running.push(runningMoveOf(this.#image, partition))
-  }
 }
 
-function brokerOf(image: MetadataImage, registered: BrokerImage, report: Report | undefined): Broker {
-  const { id, rack, fenced, inControlledShutdown, logDirs, cordonedLogDirs } = registered
+function brokerOf(image: MetadataImage, registration: BrokerImage, report: LoadReport | undefined): Broker {
+  const { id, rack, fenced, inControlledShutdown, logDirs, cordonedLogDirs } = registration
   const isServing = !fenced && !inControlledShutdown
-  const broker = new Broker(id, rack, isServing, isServing && avoidanceOf(image, id) === null)
-  broker.disks = (report?.disks ?? [])
-    .filter((disk) => disk.totalBytes > 0 && logDirs.includes(disk.id))
-    .map((disk) => ({
-      ...disk,
-      isCordoned: cordonedLogDirs?.includes(disk.id) === true,
-      arrivingBytes: 0,
-      leavingBytes: 0,
-    }))
-  broker.isCordoned = logDirs.every((each) => cordonedLogDirs?.includes(each))
-  broker.takesReplicas &&= !broker.isCordoned
+  const isOpen = isServing && avoidanceOf(image, id) === null
+  const broker = new Broker(id, rack, isServing, isOpen)
+
+  const isCordoned = (directory: Uuid) => cordonedLogDirs?.includes(directory) === true
+  const onlineDisks = (report?.disks ?? []).filter((disk) => disk.totalBytes > 0 && logDirs.includes(disk.id))
+  broker.disks = onlineDisks.map((disk) => ({
+    ...disk,
+    isCordoned: isCordoned(disk.id),
+    arrivingBytes: 0,
+    leavingBytes: 0,
+  }))
+
+  broker.isCordoned = logDirs.every(isCordoned)
+  if (broker.isCordoned) broker.takesReplicas = false
   return broker
 }
 
-function measure(partition: TrackedPartition, report: Report, { nowMs, settings }: Plan): void {
+/** Returns the replicas that the partition will have when its reassignment, if it has one, has completed. */
+function targetReplicasOf(plan: Plan, { replicas, removingReplicas }: PartitionImage): Broker[] {
+  // The lookup adds an unregistered broker to the plan, so that it keeps its row in the report while it is being
+  // replaced.
+  for (const id of removingReplicas) plan.broker(id)
+
+  return replicas.filter((id) => !removingReplicas.includes(id)).map(plan.broker)
+}
+
+/** Updates the size and the rates of the partition from the report of its leader. */
+function applyReport(partition: TrackedPartition, report: IndexedReport, { nowMs, settings }: Plan): void {
+  // The report's own fields are the means of the partitions that it does not list.
   const listed = report.byTopic.get(partition.topicId)?.get(partition.partition)
   const { sizeBytes, evictableBytes = 0, inRate, outRate } = listed ?? report
-  const isWhole = report.fromOffset >= partition.ledSinceOffset
-  if (isWhole || listed !== undefined || partition.sizeBytes === 0) {
+  const wasLedThroughout = report.fromOffset >= partition.ledSinceOffset
+
+  // A listed size is right however briefly the broker has led. A mean that may not include the partition is used only
+  // if no size is known.
+  if (wasLedThroughout || listed !== undefined || partition.sizeBytes === 0) {
     partition.sizeBytes = sizeBytes - evictableBytes
     partition.evictableBytes = evictableBytes
   }
-  if (!isWhole) return
-  const weight = 1 - Math.exp((partition.measuredMs - nowMs) / (settings.imbalanceMs * SMOOTHING_SHARE))
+  if (!wasLedThroughout) return
+
+  // The weight grows with the time since the last update, because rounds are irregular. It is 1 for the first update.
+  const elapsedMs = nowMs - partition.measuredMs
+  const weight = 1 - Math.exp(-elapsedMs / (settings.imbalanceMs * SMOOTHING_SHARE))
   partition.inRate += (inRate - partition.inRate) * weight
   partition.outRate += (outRate - partition.outRate) * weight
   partition.measuredMs = nowMs
@@ -187,13 +283,13 @@ function runningMoveOf(image: MetadataImage, partition: TrackedPartition): Runni
   const { topicId, state } = partition
   const note = moveNoteOf(image, topicId, partition.partition, state)
   return {
-    of: partition,
+    partition,
     kind: 'replica',
     note,
     goal: note?.goal ?? null,
     reason: note?.reason ?? 'an operator has requested it',
-    from: state.removingReplicas,
-    to: state.addingReplicas,
+    sourceIds: state.removingReplicas,
+    targetIds: state.addingReplicas,
     replicas: partition.replicas.map(({ id }) => id),
     directory: null,
   }

@@ -47,9 +47,9 @@ test.each([0, 10])(
     const model = Object.assign(new ClusterModel(3), { delay })
     model.addTopic(18, inTurn(3), (partition) => (partition % 3 === 0 ? busy() : {}))
     const moves = model.run(120 * MINUTE)
-    expect(moves.filter(({ of }) => of.inRate > 0).map(({ kind, from }) => `${kind} ${from}`)).toEqual(
-      Array(4).fill('leader 1'),
-    )
+    expect(
+      moves.filter(({ partition }) => partition.inRate > 0).map(({ kind, sourceIds }) => `${kind} ${sourceIds}`),
+    ).toEqual(Array(4).fill('leader 1'))
     expectEven(model.loads())
   },
 )

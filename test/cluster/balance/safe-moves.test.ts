@@ -232,7 +232,7 @@ test('a new broker relieves brokers that have had themselves fenced with full di
   }
   model.brokers.get(model.addBroker())!.totalBytes = 5000 * GB
   model.run(2 * MINUTE)
-  expect(model.moves.map(({ goal, to }) => `${goal} ${to}`)).toContain('disk 4')
+  expect(model.moves.map(({ goal, targetIds }) => `${goal} ${targetIds}`)).toContain('disk 4')
   expect(model.report.obstacles).toEqual([])
 })
 

@@ -22,16 +22,16 @@ testCanaries(
     'a replica is removed before its successor is added': canary(
       /lowered the in-sync/,
       Plan.prototype,
-      'add',
+      'addMove',
       (add, _, move) =>
         add(
           move.kind === 'replica'
-            ? { ...move, replicas: move.replicas.filter((id: number) => id !== move.to[0]) }
+            ? { ...move, replicas: move.replicas.filter((id: number) => id !== move.targetIds[0]) }
             : move,
         ),
     ),
     'counts are evened out whatever the traffic': canary(/rest/, LoadGoals.prototype, 'keepsTrafficEven', () => true),
-    'an obstacle is not reported': canary(/no obstacle is named/, Plan.prototype, 'block', () => {}),
+    'an obstacle is not reported': canary(/no obstacle is named/, Plan.prototype, 'addObstacle', () => {}),
     'a stale move is carried out': canary(
       /operator's reassignment|lowered/,
       ClusterPlay.prototype,

@@ -4,9 +4,9 @@
 import { BROKER_STATE } from '../../../src/base/config/balance-definitions.ts'
 import type { LoadReport } from '../../../src/base/wire/generated/63-broker-heartbeat.ts'
 import { FreedSpace } from '../../../src/cluster/balance/freed-space.ts'
-import { runToEnd } from '../../../src/cluster/balance/layout.ts'
 import type { Move } from '../../../src/cluster/balance/plan.ts'
 import { Planner, type Round } from '../../../src/cluster/balance/planner.ts'
+import { runToEnd } from '../../../src/cluster/balance/steps.ts'
 import { registeredFeatures } from '../../../src/cluster/controller/features.ts'
 import { storedPause } from '../../../src/cluster/metadata/balance-pause.ts'
 import type { BalanceSettings } from '../../../src/cluster/metadata/balance-state.ts'
@@ -172,8 +172,8 @@ export class ClusterModel {
     return this.moves.slice(first)
   }
 
-  partitionOf({ of }: Move): ModelPartition {
-    return this.partitions.find((each) => each.topicId === of.topicId && each.partition === of.partition)!
+  partitionOf({ partition: moved }: Move): ModelPartition {
+    return this.partitions.find((each) => each.topicId === moved.topicId && each.partition === moved.partition)!
   }
 
   replicaCounts(): number[] {
@@ -220,8 +220,8 @@ export class ClusterModel {
     const results = this.#checked(begun.length > 0 ? this.partitions : [], () => play.do('apply-moves', command).result)
     const applied = begun.filter((_, i) => results[i])
     for (const move of applied) {
-      const { kind, to, of: seen } = move
-      const inSyncCount = seen.state.isr.filter((id) => !to.includes(id)).length
+      const { kind, targetIds, partition: seen } = move
+      const inSyncCount = seen.state.isr.filter((id) => !targetIds.includes(id)).length
       if (kind !== 'leader') this.partitionOf(move).inSyncAtMove = kind === 'replica' ? inSyncCount : 0
     }
     this.moves.push(...applied)

@@ -94,15 +94,17 @@ export class World {
   #step(): void {
     const model = this.#model
     for (const move of model.run(30_000, 30_000)) {
-      const { of, kind, goal, to } = move
+      const { partition: seen, kind, goal, targetIds } = move
       const partition = model.partitionOf(move)
       const target = this.#requested.get(partition)
       // The planner saw either the finished reassignment, or one that it had no right to change.
-      if (target !== undefined && goal !== 'avoided' && `${of.state.replicas}` !== target)
-        throw new Error(`an operator's reassignment to ${target} was changed: ${kind} ${goal} of ${of.state.replicas}`)
+      if (target !== undefined && goal !== 'avoided' && `${seen.state.replicas}` !== target)
+        throw new Error(
+          `an operator's reassignment to ${target} was changed: ${kind} ${goal} of ${seen.state.replicas}`,
+        )
       if (goal !== 'avoided') this.#requested.delete(partition)
-      const isNewCopy = kind === 'replica' && !of.state.replicas.includes(to[0]!)
-      if (isNewCopy && avoidanceOf(model.play.committed, to[0]!) !== null)
+      const isNewCopy = kind === 'replica' && !seen.state.replicas.includes(targetIds[0]!)
+      if (isNewCopy && avoidanceOf(model.play.committed, targetIds[0]!) !== null)
         throw new Error('a replica moves to a drained or leaving broker')
     }
   }

@@ -7,7 +7,8 @@
 
 import { groupBy } from '../../../base/lib/group-by.ts'
 import { evenCounts } from '../../../cluster/balance/counts.ts'
-import { Broker, Layout, Partition, runToEnd, UNFIT } from '../../../cluster/balance/layout.ts'
+import { Broker, Layout, Partition, UNFIT } from '../../../cluster/balance/layout.ts'
+import { runToEnd } from '../../../cluster/balance/steps.ts'
 import { isSameList } from '../../../cluster/metadata/topics.ts'
 
 export interface PlannedBroker {
