@@ -1,42 +1,60 @@
-// A shard's own message port to the tier's thread, so that no read waits for the control thread.
+// The shard's end of its own message port to the tier thread, which does the I/O with the object store. If the control
+// thread relayed the calls instead, every read of evicted records would wait for whatever that thread is doing. It only
+// passes the other end of the port on, once.
 //
-// Owner: the shard. Its first call opens the port, and calls wait in it until the tier's thread has started. When that
-// thread ends, the calls in flight fail, and the next one opens a new port.
+// Owner: the shard (server/broker/threads/shard-thread.ts creates it).
+//
+// The first call opens the port, and calls queue up in it until the tier thread has started. If the port closes, or
+// cannot be passed on, all calls in flight reject, so none waits for ever. The next call then opens a new port.
 import { MessageChannel, type MessagePort } from 'node:worker_threads'
 import { ThreadCalls } from '../../base/lib/thread-calls.ts'
 import type { RelayToTier } from './contract.ts'
 
+/** The port has a single method, which carries any of the calls of `TierApi` by name. */
 export interface TierPortApi {
   call: RelayToTier
 }
 
 /**
- * Passes a port on to the tier's thread, and starts that if need be. Rejects if the node has no store, or has closed
- * it.
+ * Passes a port on to the tier thread, and starts that thread if it is not running yet. Rejects if the node has no
+ * store, or has closed it.
  */
 export type ConnectTier = (port: MessagePort) => Promise<void>
 
-export function tierPort(connect: ConnectTier): TierPortApi & { close(): void } {
-  let current: { readonly port: MessagePort; readonly calls: ThreadCalls<TierPortApi> } | null = null
+interface TierConnection {
+  readonly port: MessagePort
+  readonly tierThread: ThreadCalls<TierPortApi>
+}
 
-  function open() {
-    const { port1: port, port2 } = new MessageChannel()
-    const calls = new ThreadCalls<TierPortApi>(port, {})
-    const end = (reason: Error) => {
-      if (current?.port === port) current = null
-      port.close()
-      calls.rejectAll(reason)
+export function tierPort(connect: ConnectTier): TierPortApi & { close(): void } {
+  let connection: TierConnection | null = null
+
+  function openConnection(): TierConnection {
+    const { port1: shardPort, port2: tierThreadPort } = new MessageChannel()
+    const tierThread = new ThreadCalls<TierPortApi>(shardPort, {})
+
+    const disconnect = (reason: Error) => {
+      // This may be called twice for one port, and a newer connection may have replaced it by then.
+      if (connection?.port === shardPort) connection = null
+      shardPort.close()
+      tierThread.rejectAll(reason)
     }
-    port.on('close', () => end(new Error("the port to the tier's thread is closed"))).unref()
-    connect(port2).catch(end)
-    return { port, calls }
+    shardPort.on('close', () => disconnect(new Error("the port to the tier's thread is closed")))
+    // An open port must not keep the shard's thread from ending.
+    shardPort.unref()
+
+    connect(tierThreadPort).catch(disconnect)
+    return { port: shardPort, tierThread }
   }
 
   return {
     call(name, args) {
-      current ??= open()
-      return current.calls.call.call(name, args)
+      connection ??= openConnection()
+      const remoteApi = connection.tierThread.call
+      return remoteApi.call(name, args)
     },
-    close: () => current?.port.close(),
+    close() {
+      connection?.port.close()
+    },
   }
 }

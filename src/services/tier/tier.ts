@@ -1,6 +1,14 @@
-// Serves the calls of contract.ts with a node's store and its cache.
+// Implements the calls that shards and the control thread make to the tier thread. contract.ts describes each of them.
+// This class keeps the state of each partition, applies the node's limits on concurrency and bandwidth, and passes the
+// work on: changes to partition/tier-writer.ts, and reads to evicted-reads.ts. A run, here as everywhere in tiered
+// storage, is a stored range of batches, and a partition's manifest lists its runs.
 //
-// Thread: the tier's. The changes of a partition take turns, and its reads do not wait for them.
+// Owner: the tier thread, which has one instance (tier-worker.ts). Calls are served concurrently. Only the manifest
+// changes of one partition wait for each other, and reads never wait for them.
+//
+// Invariants:
+// - No manifest is written before the store has passed the test of its conditional writes, on which all fencing rests.
+// - A topic writes only to its own default folder, or to one that a restore has handed over to it: see `#ownsFolder`.
 
 import type { Settings } from '../../base/config/settings.ts'
 import { defaultFolder } from '../../base/config/tier/topic-tiering.ts'
@@ -11,28 +19,37 @@ import type { Native } from '../../base/native/contract.ts'
 import type { NodeRoute } from '../../client/routing/node-link.ts'
 import { KeyHash } from '../../storage/cleaner/key-hash.ts'
 import { Throttle } from '../../storage/cleaner/throttle.ts'
-import type { ChunkCache, Wanted } from './chunk-cache.ts'
+import type { SnapshotProducer } from '../../storage/log/producers/producer-state.ts'
+import type { TimedOffset } from '../../storage/log/read/record-search.ts'
+import type { ChunkCache } from './chunk-cache.ts'
 import { type Heartbeat, writeHeartbeat } from './cluster/heartbeats.ts'
 import { SavedStates } from './cluster/saved-states.ts'
-import type { Evicted, LoadedChunk, Place, TierApi } from './contract.ts'
-import { Damaged } from './format/documents.ts'
-import { fingerprintOf, type Manifest, type Run } from './format/manifest.ts'
-import { type Compaction, type CompactionWorld, compactRuns } from './partition/compaction.ts'
+import type { Evicted, LoadedChunk, Place, TierApi, TierTraffic } from './contract.ts'
+import { EvictedReads } from './evicted-reads.ts'
+import type { Manifest, Run } from './format/manifest.ts'
+import { type Compaction, type CompactionMemory, compactRuns } from './partition/compaction.ts'
 import { DamageMarks } from './partition/damage-marks.ts'
-import { ManifestObject, nameIn } from './partition/manifest-object.ts'
+import { IndexCache } from './partition/index-cache.ts'
+import { PartitionFolder } from './partition/partition-folder.ts'
 import { removePartition } from './partition/removal.ts'
-import { RunChecker } from './partition/run-checker.ts'
-import { Indexes, type Located, RunReader } from './partition/run-reader.ts'
+import { type CheckDepth, RunChecker } from './partition/run-checker.ts'
+import { RunReader } from './partition/run-reader.ts'
 import { RunWriter, type Transfers } from './partition/run-writer.ts'
-import { type Leader, requireOwner, TierWriter } from './partition/tier-writer.ts'
+import { type Leader, requireOwner, TierWriter, type UploadRun } from './partition/tier-writer.ts'
 import { type Upload, uploadSegment } from './partition/upload.ts'
 import { probeConditions, probeKey, StoreRefused } from './stores/probe.ts'
 import type { Store } from './stores/store.ts'
 
-/** Each upload has one object in memory, and each search or check one chunk. */
-const AT_ONCE = 8
-/** With the next chunk, which its shard leases, a reader has four ahead. */
-const CHUNKS_AHEAD = 3
+// Concurrency hides the store's latency, and costs memory and connections. These limits were chosen, not measured.
+
+/** Each upload has one object of 16 MiB in memory. */
+const UPLOADS_AT_ONCE = 8
+/** Each check has one chunk of 4 MiB in memory. */
+const CHECKS_AT_ONCE = 8
+/** This many partitions of a deleted topic are removed at a time. */
+const REMOVALS_AT_ONCE = 8
+/** Each compaction has an offset map, which may take the whole of `log.cleaner.dedupe.buffer.size`. */
+const COMPACTIONS_AT_ONCE = 1
 
 export interface TierOptions {
   readonly settings: Settings
@@ -41,11 +58,13 @@ export interface TierOptions {
   readonly cache: ChunkCache
   readonly crc32c: Crc32c
   readonly scanFile: Native['scanFile']
+  /** Writes the message to the broker's log as an error. */
   onError(message: string): void
 }
 
-interface Partition {
-  readonly object: ManifestObject
+/** The tier thread's state for one partition. It is created at the first call, and stays until the topic is deleted. */
+interface TieredPartition {
+  readonly folder: PartitionFolder
   readonly writer: TierWriter
   readonly reader: RunReader
   readonly checker: RunChecker
@@ -54,81 +73,116 @@ interface Partition {
 export class Tier implements TierApi {
   readonly #options: TierOptions
   readonly #transfers: Transfers
-  readonly #partitions = new Map<string, Partition>()
-  readonly #indexes = new Indexes()
-  readonly #states: SavedStates
+  /** The keys come from `partitionKey`. */
+  readonly #partitions = new Map<string, TieredPartition>()
+  readonly #indexes = new IndexCache()
+  readonly #savedStates: SavedStates
   readonly #marks: DamageMarks
-  readonly #checks = new Limited(AT_ONCE)
-  readonly #uploads = new Limited(AT_ONCE)
-  readonly #searches = new Limited(AT_ONCE)
-  readonly #compactions = new Limited(1)
-  readonly #traffic = { uploaded: 0, downloaded: 0 }
-  #probe: Promise<void> | null = null
+  readonly #reads: EvictedReads
+  readonly #checks = new Limited(CHECKS_AT_ONCE)
+  readonly #uploads = new Limited(UPLOADS_AT_ONCE)
+  readonly #compactions = new Limited(COMPACTIONS_AT_ONCE)
+  readonly #transferredBytes = { uploaded: 0, downloaded: 0 }
+  /** The test of the store's conditional writes, while it is under way or once it has given a verdict. */
+  #storeProbe: Promise<void> | null = null
 
   constructor(options: TierOptions) {
-    const { settings, env, crc32c } = options
+    const { settings, env, store, cache, crc32c, scanFile } = options
+    this.#options = options
+    this.#savedStates = new SavedStates(store)
+    this.#marks = new DamageMarks(store)
+    this.#reads = new EvictedReads({
+      cache,
+      marks: this.#marks,
+      scanFile,
+      partitionAt: (place) => this.#partitionAt(place),
+    })
+
     const throttles = {
       uploaded: new Throttle(env.clock, settings['remote.log.manager.copy.max.bytes.per.second']),
       downloaded: new Throttle(env.clock, settings['remote.log.manager.fetch.max.bytes.per.second']),
     }
-    this.#options = options
-    this.#states = new SavedStates(options.store)
-    this.#marks = new DamageMarks(options.store)
     this.#transfers = {
       crc32c,
       pace: async (direction, bytes) => {
         const waitMs = throttles[direction].take(bytes)
         if (waitMs > 0) await env.clock.sleep(waitMs)
-        this.#traffic[direction] += bytes
+        this.#transferredBytes[direction] += bytes
       },
     }
   }
 
   async read(place: Place): Promise<Manifest | null> {
-    const { object } = this.#of(place)
-    const manifest = (await object.read())?.manifest ?? null
-    if (manifest !== null) requireOwner(manifest, place.topicId, object.folder)
-    return manifest
+    const { folder } = this.#partitionAt(place)
+    const revision = await folder.readManifest()
+    if (revision === null) return null
+
+    requireOwner(revision.manifest, place.topicId, folder.path)
+    return revision.manifest
   }
 
   claim(place: Place, leader: Leader, forgetsProducers: boolean): Promise<Manifest> {
-    return this.#change(place, leader, ({ writer }) => writer.claim(leader, forgetsProducers))
+    return this.#changeAsLeader(place, leader, ({ writer }) => writer.claim(leader, forgetsProducers))
   }
 
   align(place: Place, leader: Leader, mayTruncate: boolean): Promise<Manifest> {
-    const onTruncated = (offset: number) =>
+    const logTruncation = (offset: number) => {
       this.#options.onError(
         `${leader.topic.name}-${place.partition}: the tier differs from this leader's log, and is truncated to offset ${offset}`,
       )
-    return this.#change(place, leader, ({ writer }) => writer.align(leader, mayTruncate ? onTruncated : null))
+    }
+    return this.#changeAsLeader(place, leader, ({ writer }) => writer.align(leader, mayTruncate ? logTruncation : null))
   }
 
   clear(place: Place, leader: Leader): Promise<Manifest> {
-    return this.#change(place, leader, ({ writer }) => writer.clear(leader))
+    return this.#changeAsLeader(place, leader, ({ writer }) => writer.clear(leader))
   }
 
   discard(place: Place, leader: Leader, offset: number): Promise<Manifest> {
-    return this.#change(place, leader, ({ writer }) => writer.discard(leader, offset))
+    return this.#changeAsLeader(place, leader, ({ writer }) => writer.discard(leader, offset))
   }
 
   upload(place: Place, leader: Leader, uploads: readonly Upload[]): Promise<Manifest> {
-    return this.#change(place, leader, ({ object, writer }) => writer.append(leader, uploads, this.#put(object)))
+    return this.#changeAsLeader(place, leader, ({ folder, writer }) =>
+      writer.append(leader, uploads, this.#uploaderFor(folder)),
+    )
   }
 
-  replace(place: Place, leader: Leader, old: readonly Run[], uploads: readonly Upload[]): Promise<Manifest> {
-    return this.#change(place, leader, ({ object, writer }) => writer.replace(leader, old, uploads, this.#put(object)))
+  replace(place: Place, leader: Leader, oldRuns: readonly Run[], uploads: readonly Upload[]): Promise<Manifest> {
+    return this.#changeAsLeader(place, leader, ({ folder, writer }) =>
+      writer.replace(leader, oldRuns, uploads, this.#uploaderFor(folder)),
+    )
+  }
+
+  compact(place: Place, leader: Leader, job: Compaction, currentMemory?: CompactionMemory): Promise<void> {
+    const { settings, env } = this.#options
+    const memory = currentMemory ?? {
+      mapBytes: settings['log.cleaner.dedupe.buffer.size'],
+      mapLoadFactor: settings['log.cleaner.io.buffer.load.factor'],
+    }
+    const hash = new KeyHash(env.random)
+
+    const compactPartition = ({ folder, writer, reader }: TieredPartition) => {
+      const context = { writer, reader, transfers: this.#transfers, hash, memory }
+      return compactRuns(leader, job, context).catch((error) => this.#marks.markAndRethrow(folder, error))
+    }
+    return this.#compactions.run(() => this.#changeAsLeader(place, leader, compactPartition))
   }
 
   async check(place: Place, runs: readonly Run[]): Promise<Map<string, string>> {
-    const { object, checker } = this.#of(place)
+    const { folder, checker } = this.#partitionAt(place)
     const damages = new Map<string, string>()
-    await forEachLimited(runs, AT_ONCE, async (run) => {
-      // A bucket guards its objects with checksums of its own, and may charge for each byte that leaves it.
-      const depth = this.#options.settings.tier!.kind === 's3' && !this.#marks.has(run.name) ? 'quick' : 'full'
+
+    await forEachLimited(runs, CHECKS_AT_ONCE, async (run) => {
+      const depth = this.#checkDepthFor(run)
       const damage = await this.#checks.run(() => checker.check(run, depth))
-      if (damage === null) return depth === 'full' && this.#marks.remove(run.name)
-      damages.set(run.name, damage.message)
-      return this.#mark(object, damage)
+      if (damage !== null) {
+        damages.set(run.name, damage.message)
+        await this.#marks.addIfListed(folder, damage)
+      } else if (depth === 'full') {
+        // Only a full check proves that a marked run is intact again.
+        await this.#marks.remove(run.name)
+      }
     })
     return damages
   }
@@ -137,68 +191,44 @@ export class Tier implements TierApi {
     return this.#marks.list()
   }
 
-  /** `given` replaces the memory of the broker's file. */
-  compact(place: Place, leader: Leader, job: Compaction, given?: CompactionWorld['memory']): Promise<void> {
-    const { settings, env } = this.#options
-    const memory = given ?? {
-      mapBytes: settings['log.cleaner.dedupe.buffer.size'],
-      mapLoadFactor: settings['log.cleaner.io.buffer.load.factor'],
-    }
-    const world = { memory, hash: new KeyHash(env.random), transfers: this.#transfers }
-    return this.#compactions.run(() =>
-      this.#change(place, leader, (partition) =>
-        compactRuns(leader, job, { ...partition, ...world }).catch((error) =>
-          this.#markAndThrow(partition.object, error),
-        ),
-      ),
-    )
-  }
-
-  producersAt(place: Place, offset: number) {
-    return this.#reading(place, { from: offset - 1, to: offset }, async (reader, runs) => {
-      if (runs.at(-1)?.endOffset !== offset) throw new Error(`no run ends at offset ${offset} any more`)
-      return (await reader.indexOf(runs.at(-1)!)).producers
-    })
+  producersAt(place: Place, offset: number): Promise<readonly SnapshotProducer[]> {
+    return this.#reads.producersAt(place, offset)
   }
 
   fingerprintAt(place: Place, offset: number): Promise<number | null> {
-    return this.#searches.run(() =>
-      this.#reading(place, { from: offset, to: offset + 1 }, async (reader, runs) => {
-        const { value } = await reader.batches(runs, offset).next()
-        return value ? fingerprintOf(value.view, offset) : null
-      }),
-    )
+    return this.#reads.fingerprintAt(place, offset)
   }
 
-  async chunk(place: Place, evicted: Evicted, readsAhead: boolean): Promise<LoadedChunk> {
-    return (await this.#chunk(place, evicted, readsAhead, () => true))!
+  chunk(place: Place, evicted: Evicted, readsAhead: boolean): Promise<LoadedChunk> {
+    return this.#reads.chunk(place, evicted, readsAhead)
   }
 
   nextChunk(place: Place, evicted: Evicted): Promise<LoadedChunk | null> {
-    return this.#chunk(place, evicted, true, (wanted) => this.#options.cache.readAhead(wanted))
+    return this.#reads.nextChunk(place, evicted)
   }
 
   copy(holder: number, position: number, length: number): Promise<Uint8Array> {
     return this.#options.cache.copy(holder, position, length)
   }
 
-  findTime(place: Place, evicted: Evicted, timestamp: number | null) {
-    return this.#searches.run(() =>
-      this.#reading(place, evicted, (reader, runs) =>
-        timestamp === null ? reader.findLargest(runs, evicted.from) : reader.findTime(runs, evicted.from, timestamp),
-      ),
-    )
+  findTime(place: Place, evicted: Evicted, timestamp: number | null): Promise<TimedOffset | null> {
+    return this.#reads.findTime(place, evicted, timestamp)
   }
 
-  async removeTopic(folder: string, deleted: Manifest, isDue: boolean): Promise<boolean> {
-    const first = { folder, partition: 0, topicId: deleted.owner }
-    if (!(await this.#ownsFolder(first, deleted.topic.name))) return true
-    await this.#probed()
+  async removeTopic(topicFolder: string, deleted: Manifest, isDue: boolean): Promise<boolean> {
+    const topicId = deleted.owner
+    const ownsFolder = await this.#ownsFolder({ folder: topicFolder, partition: 0, topicId }, deleted.topic.name)
+    if (!ownsFolder) return true
+    await this.#requireSoundStore()
+
     let isDone = true
-    await forEachLimited(Array(deleted.topic.partitions).keys(), AT_ONCE, async (index) => {
-      const partition = this.#of({ ...first, partition: index })
-      if (!(await partition.writer.turns.run(() => removePartition(partition.object, deleted, isDue)))) isDone = false
-      this.#partitions.delete(`${deleted.owner} ${index}`)
+    const partitions = Array(deleted.topic.partitions).keys()
+    await forEachLimited(partitions, REMOVALS_AT_ONCE, async (partition) => {
+      const place = { folder: topicFolder, partition, topicId }
+      const { folder, writer } = this.#partitionAt(place)
+      const isPartitionDone = await writer.changeQueue.run(() => removePartition(folder, deleted, isDue))
+      if (!isPartitionDone) isDone = false
+      this.#partitions.delete(partitionKey(place))
     })
     return isDone
   }
@@ -208,169 +238,109 @@ export class Tier implements TierApi {
   }
 
   saveState(name: string, route: NodeRoute): Promise<void> {
-    return this.#states.save(name, route)
+    return this.#savedStates.save(name, route)
   }
 
   async seesProbe(id: string): Promise<boolean> {
-    return (await this.#options.store.get(probeKey(id))) !== null
+    const probe = await this.#options.store.get(probeKey(id))
+    return probe !== null
   }
 
   async shrinkCache(): Promise<void> {
     this.#options.cache.shrink()
   }
 
-  async traffic() {
-    return { ...this.#traffic, cached: this.#options.cache.bytes }
+  async traffic(): Promise<TierTraffic> {
+    return { ...this.#transferredBytes, cached: this.#options.cache.bytes }
   }
 
-  #of({ folder, partition, topicId }: Place): Partition {
-    const key = `${topicId} ${partition}`
-    if (!this.#partitions.has(key)) {
-      const object = new ManifestObject(this.#options.store, folder, partition, this.#options.env.random)
-      const checker = new RunChecker(object, this.#options.crc32c)
-      this.#partitions.set(key, {
-        object,
-        checker,
-        writer: new TierWriter(object, checker),
-        reader: new RunReader(object, this.#indexes, this.#transfers),
-      })
-    }
-    return this.#partitions.get(key)!
+  #partitionAt(place: Place): TieredPartition {
+    const key = partitionKey(place)
+    const existing = this.#partitions.get(key)
+    if (existing !== undefined) return existing
+
+    const { store, env, crc32c } = this.#options
+    const folder = new PartitionFolder(store, place.folder, place.partition, env.random)
+    const checker = new RunChecker(folder, crc32c)
+    const writer = new TierWriter(folder, checker)
+    const reader = new RunReader(folder, this.#indexes, this.#transfers)
+
+    const partition = { folder, checker, writer, reader }
+    this.#partitions.set(key, partition)
+    return partition
   }
 
-  #probed(): Promise<void> {
-    this.#probe ??= probeConditions(
-      this.#options.store,
-      this.#options.settings['millrace.tier.url'] ?? 'the store',
-    ).catch((error) => {
-      if (!(error instanceof StoreRefused)) this.#probe = null
-      throw error
-    })
-    return this.#probe
-  }
-
-  /**
-   * Anybody who may create a topic can name a folder, but only a restore, with the store's keys, hands over its first
-   * manifest.
-   */
-  async #ownsFolder(place: Place, topic: string): Promise<boolean> {
-    const { object } = this.#of({ ...place, partition: 0 })
-    if (place.folder === defaultFolder(topic, place.topicId) || object.known?.manifest.owner === place.topicId)
-      return true
-    return (await object.read())?.manifest.owner === place.topicId
-  }
-
-  async #change<Result>(
+  /** Calls `change` once the two invariants at the head of this file are established. */
+  async #changeAsLeader<Result>(
     place: Place,
     leader: Leader,
-    change: (partition: Partition) => Promise<Result>,
+    change: (partition: TieredPartition) => Promise<Result>,
   ): Promise<Result> {
-    const partition = this.#of(place)
-    await this.#probed()
-    if (!(await this.#ownsFolder(place, leader.topic.name)))
-      throw new Error(`${place.folder} waits for \`millrace tier restore\` to hand it over`)
-    const marked = partition.object.known?.manifest.runs.filter(({ name }) => this.#marks.has(name)) ?? []
+    const partition = this.#partitionAt(place)
+    await this.#requireSoundStore()
+    const ownsFolder = await this.#ownsFolder(place, leader.topic.name)
+    if (!ownsFolder) throw new Error(`${place.folder} waits for \`millrace tier restore\` to hand it over`)
+
+    // Nobody checks a run after it has left the manifest, so the change that drops a marked run removes its mark too.
+    const { folder } = partition
+    const markedRuns = folder.lastSeen?.manifest.runs.filter((run) => this.#marks.has(run.name)) ?? []
     const result = await change(partition)
-    for (const { name } of marked) if (!lists(partition.object, name)) await this.#marks.remove(name)
+    for (const run of markedRuns) await this.#marks.removeIfUnlisted(folder, run.name)
     return result
   }
 
-  #put(object: ManifestObject) {
-    const { env } = this.#options
-    const transfers = this.#transfers
-    return (upload: Upload, name: string) =>
-      this.#uploads.run(() =>
-        uploadSegment(upload, new RunWriter(object, name, transfers, upload.bytes), env, transfers),
-      )
-  }
-
-  /** An object is rightly missing if the leader has dropped its run meanwhile. */
-  async #mark(object: ManifestObject, damage: Damaged): Promise<void> {
-    if (this.#marks.has(nameIn(damage.key))) return
-    await object.read()
-    if (lists(object, nameIn(damage.key))) await this.#marks.add(damage)
-  }
-
-  async #markAndThrow(object: ManifestObject, error: unknown): Promise<never> {
-    if (error instanceof Damaged) await this.#mark(object, error).catch(() => undefined)
-    throw error
+  /**
+   * Resolves once the store has passed the test of stores/probe.ts. A pass and a refusal both last until the thread
+   * ends. After any other failure, such as an outage, the next call repeats the test.
+   */
+  #requireSoundStore(): Promise<void> {
+    if (this.#storeProbe === null) {
+      const { store, settings } = this.#options
+      const storeName = settings['millrace.tier.url'] ?? 'the store'
+      this.#storeProbe = probeConditions(store, storeName).catch((error) => {
+        if (!(error instanceof StoreRefused)) this.#storeProbe = null
+        throw error
+      })
+    }
+    return this.#storeProbe
   }
 
   /**
-   * `read` gets the runs with evicted offsets, and all runs. After a failure it is tried with a fresh manifest: objects
-   * may have been replaced.
+   * Whether the topic may write to the folder that it names. Anybody who may create a topic can name any folder in its
+   * config, so the name proves nothing unless it is the default one, which contains the topic's id. For any other
+   * folder, the manifest of partition 0 must name the topic as its owner. Only a restore, which needs the store's
+   * credentials, can bring that about.
    */
-  async #reading<Result>(
-    place: Place,
-    { from, to }: Evicted,
-    read: (reader: RunReader, evicted: readonly Run[], all: readonly Run[]) => Promise<Result>,
-  ): Promise<Result> {
-    const { object, reader } = this.#of(place)
-    const attempt = async (manifest: Manifest | undefined) => {
-      if (manifest === undefined || from < manifest.startOffset || to > manifest.endOffset)
-        throw new Error(`${object.folder} lacks some of the offsets from ${from} to ${to - 1}`)
-      return read(
-        reader,
-        manifest.runs.filter(({ baseOffset }) => baseOffset < to),
-        manifest.runs,
-      )
-    }
-    return attempt(object.known?.manifest)
-      .catch(async () => attempt((await object.read())?.manifest))
-      .catch((error) => this.#markAndThrow(object, error))
+  async #ownsFolder(place: Place, topicName: string): Promise<boolean> {
+    const { folder: firstPartition } = this.#partitionAt({ ...place, partition: 0 })
+    if (place.folder === defaultFolder(topicName, place.topicId)) return true
+    if (firstPartition.lastSeen?.manifest.owner === place.topicId) return true
+
+    const revision = await firstPartition.readManifest()
+    return revision?.manifest.owner === place.topicId
   }
 
-  #chunk(
-    place: Place,
-    evicted: Evicted,
-    readsAhead: boolean,
-    mayTake: (wanted: Wanted) => boolean,
-  ): Promise<LoadedChunk | null> {
-    return this.#reading(place, evicted, async (reader, _, runs) => {
-      const chunks = reader.chunks(runs, evicted.from)
-      const { value: located } = await chunks.next()
-      if (located === undefined) throw new Error(`the tier has no batch from offset ${evicted.from} on`)
-      const wanted = wantedOf(reader, located, this.#options)
-      if (!mayTake(wanted)) return null
-      const cached = this.#options.cache.take(wanted)
-      // The reader reports a failure when it gets there.
-      if (readsAhead && located.endOffset < evicted.to)
-        this.#readAhead(reader, chunks, evicted.to).catch(() => undefined)
-      return {
-        ...(await cached),
-        aborted: located.index.aborted.filter(
-          ({ firstOffset, lastOffset }) => firstOffset < located.endOffset && lastOffset >= evicted.from,
-        ),
-      }
-    })
+  /**
+   * A bucket guards its objects with checksums of its own, and may charge for each byte that leaves it. So a run in a
+   * bucket is read in full only if somebody has marked it as damaged. A directory has no such checksums.
+   */
+  #checkDepthFor(run: Run): CheckDepth {
+    const isBucket = this.#options.settings.tier!.kind === 's3'
+    return isBucket && !this.#marks.has(run.name) ? 'quick' : 'full'
   }
 
-  async #readAhead(reader: RunReader, chunks: AsyncIterable<Located>, to: number): Promise<void> {
-    let count = 0
-    for await (const located of chunks)
-      if (
-        !this.#options.cache.readAhead(wantedOf(reader, located, this.#options)) ||
-        located.endOffset >= to ||
-        ++count === CHUNKS_AHEAD
-      )
-        return
+  #uploaderFor(folder: PartitionFolder): UploadRun<Upload> {
+    const { env } = this.#options
+    const transfers = this.#transfers
+    return (upload, runName) =>
+      this.#uploads.run(() => {
+        // The writer allocates its buffer, so it is created only when the upload's turn has come.
+        const runWriter = new RunWriter(folder, runName, transfers, upload.bytes)
+        return uploadSegment(upload, runWriter, env, transfers)
+      })
   }
 }
 
-function lists({ known }: ManifestObject, name: string): boolean {
-  return known?.manifest.runs.some((run) => run.name === name) ?? false
-}
-
-/** A run's name is unique, also across partitions. */
-function wantedOf(reader: RunReader, located: Located, { scanFile }: TierOptions): Wanted {
-  const { run, chunk, endOffset } = located
-  return {
-    key: `${run.name} ${endOffset}`,
-    length: chunk.length,
-    endOffset,
-    position: chunk.position,
-    openLocal: () => reader.openLocal(located),
-    scan: ({ descriptor }) => reader.verified(located, () => scanFile(descriptor, chunk.position, chunk.length)),
-    download: () => reader.download(located),
-  }
+function partitionKey({ topicId, partition }: Place): string {
+  return `${topicId} ${partition}`
 }

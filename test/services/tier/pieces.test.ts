@@ -13,7 +13,7 @@ const found = (baseOffset: number, endOffset: number, leaderEpoch = 2) => ({
 const damaged = {
   ...listed(0, 20),
   name: 'damaged',
-  scan: { damage: 'crc', losses: [{ from: 5, to: 15 }] },
+  scan: { damage: 'crc', losses: [{ baseOffset: 5, endOffset: 15 }] },
 } as unknown as Piece
 
 test.each([
@@ -33,9 +33,9 @@ test.each([
 })
 
 test('a piece reports only the losses within it, and a gap is lost as a whole', () => {
-  expect(lossesOf({ ...damaged, endOffset: 10 })).toEqual([{ from: 5, to: 10 }])
+  expect(lossesOf({ ...damaged, endOffset: 10 })).toEqual([{ baseOffset: 5, endOffset: 10 }])
   expect(lossesOf({ ...damaged, baseOffset: 15 })).toEqual([])
-  expect(lossesOf({ baseOffset: 3, endOffset: 4 })).toMatchObject([{ from: 3, to: 4 }])
+  expect(lossesOf({ baseOffset: 3, endOffset: 4 })).toMatchObject([{ baseOffset: 3, endOffset: 4 }])
 })
 
 test('an aborted transaction covers its own producer from its first record to its marker', () => {

@@ -4,7 +4,7 @@ import { realRandom } from '../../../src/base/lib/real-env.ts'
 import { crc32c } from '../../../src/base/native/stand-in/crc32c.ts'
 import { emptyBatchAt } from '../../../src/base/wire/record-batch-builder.ts'
 import { emptyManifest, extended } from '../../../src/services/tier/format/manifest.ts'
-import { ManifestObject } from '../../../src/services/tier/partition/manifest-object.ts'
+import { PartitionFolder } from '../../../src/services/tier/partition/partition-folder.ts'
 import { RunChecker } from '../../../src/services/tier/partition/run-checker.ts'
 import { RunWriter, UNPACED } from '../../../src/services/tier/partition/run-writer.ts'
 import { TierWriter } from '../../../src/services/tier/partition/tier-writer.ts'
@@ -26,29 +26,38 @@ const leader = (endOffset: number) => ({
 })
 
 function partition() {
-  const object = new ManifestObject(new MemoryStore(), 't', 0, realRandom)
-  const writer = new TierWriter(object, new RunChecker(object, crc32c))
+  const folder = new PartitionFolder(new MemoryStore(), 't', 0, realRandom)
+  const writer = new TierWriter(folder, new RunChecker(folder, crc32c))
   async function upload(
     baseOffset: number,
     endOffset: number,
     uploader = 0,
     epoch = 0,
-    name = object.newName(baseOffset, uploader),
+    name = folder.newName(baseOffset, uploader),
   ) {
-    const run = new RunWriter(object, name, { crc32c, pace: UNPACED }, 200)
+    const run = new RunWriter(folder, name, { crc32c, pace: UNPACED }, 200)
     for (const offset of numbers(baseOffset, endOffset)) await run.add(emptyBatchAt(offset, epoch, crc32c))
     return run.finish({ baseOffset, endOffset, writtenMs: 1 }, { aborted: [], producers: [] })
   }
   return {
-    object,
+    folder,
     writer,
     upload,
-    list: async (...runs: Awaited<ReturnType<typeof upload>>[]) => object.write(null, extended(empty, runs, [[0, 0]])),
+    list: async (...runs: Awaited<ReturnType<typeof upload>>[]) =>
+      folder.writeManifest(null, extended(empty, runs, [[0, 0]])),
     append: (baseOffset: number, endOffset: number) =>
       writer.append(leader(100), [{ baseOffset, endOffset }], (_, name) => upload(baseOffset, endOffset, 5, 0, name)),
-    has: async ({ name }: { name: string }) => (await object.list()).some((each) => each.name === name),
+    has: async ({ name }: { name: string }) => (await folder.listGroups()).some((each) => each.name === name),
     survey: (isInUse = false) =>
-      surveyPartition({ object, crc32c, empty, isInUse, hasGaps: false, depth: 'full', expected: null }),
+      surveyPartition({
+        folder,
+        crc32c,
+        fallbackManifest: empty,
+        isInUse,
+        hasGaps: false,
+        depth: 'full',
+        savedRange: null,
+      }),
   }
 }
 
@@ -73,9 +82,9 @@ test.each(['claim', 'shorter log'])('it stays after a %s, although new records g
 })
 
 test('a manifest from before a compaction costs no compacted run, and a repair lists that', async () => {
-  const { object, upload, list, append, has, survey } = partition()
+  const { folder, upload, list, append, has, survey } = partition()
   await list(await upload(0, 10), await upload(10, 20))
-  await object.remove((await object.list()).slice(1))
+  await folder.removeGroups((await folder.listGroups()).slice(1))
   const compacted = await upload(0, 20)
   await append(20, 30)
   expect(await has(compacted)).toBe(true)
@@ -142,11 +151,11 @@ test('uploads in flight are no gap while their leader runs', async () => {
 })
 
 test('a run of several objects loses only the one that is missing, also without its index', async () => {
-  const { object, upload, list, survey } = partition()
+  const { folder, upload, list, survey } = partition()
   const run = await upload(0, 12)
   await list(run)
   for (const extension of ['1.log', 'index']) {
-    await object.store.remove(object.keyOf(run.name, extension))
+    await folder.store.remove(folder.keyOf(run.name, extension))
     expect((await survey()).findings.flatMap(({ offsets = [] }) => offsets)).toEqual([3, 6])
   }
 })

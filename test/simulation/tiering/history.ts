@@ -7,7 +7,7 @@ import assert from 'node:assert/strict'
 import { setImmediate as settled } from 'node:timers/promises'
 import { Damaged } from '../../../src/services/tier/format/documents.ts'
 import { confirmedEnd, epochAt, type Manifest } from '../../../src/services/tier/format/manifest.ts'
-import { ManifestObject } from '../../../src/services/tier/partition/manifest-object.ts'
+import { PartitionFolder } from '../../../src/services/tier/partition/partition-folder.ts'
 import { type Leader, type Span, TierWriter } from '../../../src/services/tier/partition/tier-writer.ts'
 import { MemoryStore } from '../../../src/services/tier/stores/memory-store.ts'
 import type { Store } from '../../../src/services/tier/stores/store.ts'
@@ -29,14 +29,15 @@ export async function runHistory(seed: number, bug?: Bug): Promise<number> {
   }
   const memory = new MemoryStore()
   const inFlight = [] as (() => void)[]
-  const objectIn = (store: Store) => new ManifestObject(store, 't', 0, names, PAGE_RUNS)
+  const folderIn = (store: Store) => new PartitionFolder(store, 't', 0, names, PAGE_RUNS)
   const writerTo = (store: Store) =>
-    new TierWriter(objectIn(store), {
-      endOf: async ({ baseOffset, logs }) => baseOffset + ((await store.get(logs[0]!))?.bytes.length ?? 0),
+    new TierWriter(folderIn(store), {
+      readEndOffset: async ({ baseOffset, logKeys }) =>
+        baseOffset + ((await store.get(logKeys[0]!))?.bytes.length ?? 0),
       check: async ({ name }) =>
         (await store.get(observer.keyOf(name, '0.log'))) ? null : new Damaged(name, 'is missing'),
     })
-  const observer = objectIn(memory)
+  const observer = folderIn(memory)
   let committed = 0
   let evicted = 0
 
@@ -79,13 +80,13 @@ export async function runHistory(seed: number, bug?: Bug): Promise<number> {
     for (let at = from; at < limit && spans.length < 3; at = spans.at(-1)!.endOffset)
       spans.push({ baseOffset: at, endOffset: Math.min(limit, at + 1 + random.below(6)) })
     return writer.append(leader, spans, async (span, name) => {
-      await writer.object.store.put(writer.object.keyOf(name, '0.log'), recordsOf(leader.epochs, span))
+      await writer.folder.store.put(writer.folder.keyOf(name, '0.log'), recordsOf(leader.epochs, span))
       return { ...span, name, bytes: 1, largestTimestamp: 0, writtenMs: 0 }
     })
   }
 
   async function check(): Promise<string[]> {
-    const revision = await observer.read()
+    const revision = await observer.readManifest()
     const leader = leaders.at(-1)!
     if (revision === null) return []
     const { manifest, pages } = revision
@@ -135,7 +136,7 @@ export async function runHistory(seed: number, bug?: Bug): Promise<number> {
   }
   for (; inFlight.length > 0; await check()) await settled(deliver())
   const writer = writerTo(memory)
-  while (evicted < committed || writer.object.known === null)
+  while (evicted < committed || writer.folder.lastSeen === null)
     await round(writer, leaders.at(-1)!, committed).then(check)
   assert.equal(memory.objects.size, (await check()).length + 1, 'an orphan is left')
   return evicted

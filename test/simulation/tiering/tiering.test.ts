@@ -21,7 +21,7 @@ test('no evicted record is lost, and no orphan stays', { timeout: 180_000 + SEED
 const canaries: Record<string, Canary<never, Bug>> = {
   'a write without condition': {
     breaks: /evicted records are not in the manifest/,
-    bug: ({ object: { store } }) => {
+    bug: ({ folder: { store } }) => {
       const { put } = store
       store.put = (key, bytes) => put(key, bytes)
     },
@@ -30,29 +30,29 @@ const canaries: Record<string, Canary<never, Bug>> = {
     breaks: /evicted records are not in the manifest/,
     seed: 14,
     bug: (writer) => {
-      writer.requireRight = () => undefined
+      writer.requireMayWrite = () => undefined
     },
   },
   'an object removed after a timeout': {
     breaks: /an object is missing/,
     seed: 2,
-    bug: ({ object }) => {
-      const write = object.write.bind(object)
-      object.write = (before, manifest) =>
+    bug: ({ folder }) => {
+      const write = folder.writeManifest.bind(folder)
+      folder.writeManifest = (before, manifest) =>
         write(before, manifest).catch(async (error) => {
           const last = manifest.runs.at(-1)
-          if (last && !before?.manifest.runs.includes(last)) await object.store.remove(object.keyOf(last.name, '0.log'))
+          if (last && !before?.manifest.runs.includes(last)) await folder.store.remove(folder.keyOf(last.name, '0.log'))
           throw error
         })
     },
   },
   'objects removed before the manifest': {
     breaks: /an object is missing/,
-    bug: ({ object }) => {
-      const write = object.write.bind(object)
-      object.write = async (before, manifest) => {
+    bug: ({ folder }) => {
+      const write = folder.writeManifest.bind(folder)
+      folder.writeManifest = async (before, manifest) => {
         for (const run of before?.manifest.runs ?? [])
-          if (!manifest.runs.includes(run)) await object.store.remove(object.keyOf(run.name, '0.log'))
+          if (!manifest.runs.includes(run)) await folder.store.remove(folder.keyOf(run.name, '0.log'))
         return write(before, manifest)
       }
     },
@@ -60,9 +60,9 @@ const canaries: Record<string, Canary<never, Bug>> = {
   'a sweep without a write': {
     breaks: /is missing/,
     seed: 3,
-    bug: ({ object, sweeper }) => {
-      const read = object.read.bind(object)
-      object.read = async () => {
+    bug: ({ folder, sweeper }) => {
+      const read = folder.readManifest.bind(folder)
+      folder.readManifest = async () => {
         const revision = await read()
         if (revision !== null) await sweeper.sweep(revision)
         return revision

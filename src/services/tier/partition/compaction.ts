@@ -1,8 +1,19 @@
-// Compacts the runs of a partition, from the oldest on, with the rules of the local cleaner. One manifest write swaps
-// each group. Uploads go on meanwhile, because only that write takes a turn.
+// Compacts the records that a partition has in the store. They lie in runs, which are stored ranges of batches, and
+// which play the part that segments play in Kafka's log cleaner. The rules for a batch are those of the local cleaner.
 //
-// Only this pass removes the tombstones and markers of a tiered topic: the local cleaner cannot see the older values in
-// the tier.
+// A pass has three steps:
+// 1. It reads the dirty records, and maps each key to its latest offset.
+// 2. It rewrites the runs from the oldest on, in groups of about a segment's size. One manifest write swaps each group.
+// 3. It advances the manifest's clean offset.
+//
+// Thread: the tier's. The leader's shard decides when a pass is due (server/shard/tier/plans.ts), and tier.ts starts
+// it. A pass may take hours. Uploads go on meanwhile, because only its manifest writes enter the partition's change
+// queue.
+//
+// Invariants:
+// - Only this pass removes the tombstones and transaction markers of a tiered topic. The local cleaner cannot see the
+//   older values in the tier, which would come back without their tombstone.
+// - Groups are swapped oldest first. So a pass that stops halfway never leaves a value whose tombstone is gone.
 
 import {
   batchBaseOffset,
@@ -18,115 +29,164 @@ import { type Run, replacing } from '../format/manifest.ts'
 import { isAborted, type RunIndex } from '../format/run-index.ts'
 import type { RunReader } from './run-reader.ts'
 import { RunWriter, type Transfers } from './run-writer.ts'
+import type { NewRunName } from './sweeper.ts'
 import type { Leader, TierWriter } from './tier-writer.ts'
 
+/** The shard's description of one pass. */
 export interface Compaction {
-  /** The runs that end here or earlier are compacted. */
+  /** The runs that end at this offset or earlier are compacted. */
   readonly endOffset: number
-  /** Tombstones and markers from this offset on stay, however old. */
+  /** Tombstones and markers from this offset on stay however old they are, since a replica or a group may need them. */
   readonly keptOffset: number
+  /** The wall-clock time by which tombstones and markers expire. */
   readonly timeMs: number
+  /** The topic's `delete.retention.ms`. */
   readonly deleteRetentionMs: number
-  /** Adjacent runs are merged up to this size. */
+  /** Adjacent runs are merged into one as long as their sizes before compaction add up to at most this. */
   readonly groupBytes: number
 }
 
-export interface CompactionWorld {
+/** The size and the load factor of the offset map. */
+export type CompactionMemory = Pick<CleaningMemory, 'mapBytes' | 'mapLoadFactor'>
+
+export interface CompactionContext {
   readonly writer: TierWriter
   readonly reader: RunReader
   readonly transfers: Transfers
   readonly hash: KeyHash
-  readonly memory: Pick<CleaningMemory, 'mapBytes' | 'mapLoadFactor'>
+  readonly memory: CompactionMemory
 }
 
-export async function compactRuns(leader: Leader, job: Compaction, world: CompactionWorld): Promise<void> {
-  const { writer, reader, transfers } = world
-  const before = await writer.change(leader, async (manifest) => manifest)
-  const runs = before.runs.filter(({ endOffset }) => endOffset <= job.endOffset)
-  const { map, mappedEndOffset } = await mapDirty(
-    runs,
-    Math.max(before.cleanOffset, before.startOffset),
-    job.endOffset,
-    world,
-  )
-  let current: RunIndex
-  const rules: CleaningRules = {
-    ...job,
-    map,
-    mappedEndOffset,
-    keepsTombstones: false,
-    crc32c: transfers.crc32c,
-    // The indexes have the producers, so no empty batch has to stay for one.
-    producers: new Map(),
-    aborted: { has: (producerId, offset) => isAborted(current, producerId, offset) },
-    hold: { keeps: (offset) => offset >= job.keptOffset },
-  }
-  const cleaner = new BatchCleaner(rules)
+/** `map` has the latest offset of each key among the dirty records before `mappedEndOffset`. */
+type MappedKeys = Pick<CleaningRules, 'map' | 'mappedEndOffset'>
 
-  /** Resolves to null if a single run stays as it is. */
-  async function rewrite(group: readonly Run[], newName: (baseOffset: number) => string): Promise<Run | null> {
-    const { baseOffset } = group[0]!
-    const last = group.at(-1)!
-    const begin = () => new RunWriter(writer.object, newName(baseOffset), transfers, job.groupBytes)
-    let output = group.length > 1 ? begin() : null
-    for await (const { batch, view, index } of reader.batches(group, 0)) {
-      current = index
-      const left = cleaner.clean(batch)
-      if (output === null && left !== batch) {
-        output = begin()
-        for await (const kept of reader.batches([{ ...last, endOffset: batchBaseOffset(view, 0) }], 0))
-          await output.add(kept.batch)
-      }
-      if (left !== null) await output?.add(left)
-    }
-    // No aborted record is left, and an entry whose marker is gone would hide its producer's later records.
-    return (
-      output?.finish({ ...last, baseOffset }, { aborted: [], producers: (await reader.indexOf(last)).producers }) ??
-      null
-    )
-  }
+/** Carries out one pass. If it rejects, the groups that were swapped until then stay compacted. */
+export async function compactRuns(leader: Leader, job: Compaction, context: CompactionContext): Promise<void> {
+  const { writer } = context
 
-  for (const group of groupsOf(
-    runs.filter(({ baseOffset }) => baseOffset < mappedEndOffset),
-    job.groupBytes,
-  )) {
-    await writer.sweeper.sparing(leader.leaderEpoch, async (newName) => {
-      const run = await rewrite(group, newName)
-      if (run !== null) await writer.change(leader, async (manifest) => replacing(manifest, group, [run]))
+  // This change alters no run. It gets the current manifest, and stops a fenced leader before it downloads anything.
+  const initial = await writer.change(leader, async (manifest) => manifest)
+  const cleanableRuns = initial.runs.filter((run) => run.endOffset <= job.endOffset)
+  const dirtyOffset = Math.max(initial.cleanOffset, initial.startOffset)
+
+  const mappedKeys = await mapDirtyKeys(cleanableRuns, dirtyOffset, job.endOffset, context)
+  const { mappedEndOffset } = mappedKeys
+  const mappedRuns = cleanableRuns.filter((run) => run.baseOffset < mappedEndOffset)
+
+  const rewriter = new GroupRewriter(job, mappedKeys, context)
+  for (const group of groupBySize(mappedRuns, job.groupBytes)) {
+    await writer.sweeper.protectUploads(leader.leaderEpoch, async (newRunName) => {
+      const newRun = await rewriter.rewrite(group, newRunName)
+      if (newRun !== null) await writer.change(leader, async (manifest) => replacing(manifest, group, [newRun]))
     })
   }
+
   await writer.change(leader, async (manifest) => ({
     ...manifest,
     cleanOffset: Math.min(mappedEndOffset, manifest.endOffset),
   }))
 }
 
-async function mapDirty(runs: readonly Run[], dirtyOffset: number, endOffset: number, world: CompactionWorld) {
+/** If the map fills up before `endOffset`, the pass ends there, and a later one continues. */
+async function mapDirtyKeys(
+  runs: readonly Run[],
+  dirtyOffset: number,
+  endOffset: number,
+  context: CompactionContext,
+): Promise<MappedKeys> {
   const cursor = new RecordCursor()
-  const map = newOffsetMap({ dirtyOffset, endOffset }, world)
-  for await (const { batch, view, index } of world.reader.batches(runs, dirtyOffset)) {
+  const map = newOffsetMap({ dirtyOffset, endOffset }, context)
+
+  for await (const { batch, view, index } of context.reader.batches(runs, dirtyOffset)) {
+    if (batchIsControl(view, 0)) continue
+
+    // An aborted record must not supersede the committed value of its key.
     const baseOffset = batchBaseOffset(view, 0)
-    if (
-      batchIsControl(view, 0) ||
-      (batchIsTransactional(view, 0) && isAborted(index, batchProducerId(view, 0), baseOffset))
-    )
-      continue
-    const fullAt = mapKeys(map, batch, view, dirtyOffset, cursor)
-    if (fullAt !== null) return { map, mappedEndOffset: Math.max(fullAt, baseOffset) }
+    if (batchIsTransactional(view, 0) && isAborted(index, batchProducerId(view, 0), baseOffset)) continue
+
+    const fullAtOffset = mapKeys(map, batch, view, dirtyOffset, cursor)
+    if (fullAtOffset !== null) return { map, mappedEndOffset: Math.max(fullAtOffset, baseOffset) }
   }
   return { map, mappedEndOffset: endOffset }
 }
 
-function groupsOf(runs: readonly Run[], bytesMax: number): Run[][] {
+/** Divides the runs into groups of adjacent ones with at most `bytesMax`. A larger run forms a group of its own. */
+function groupBySize(runs: readonly Run[], bytesMax: number): Run[][] {
   const groups: Run[][] = []
-  let bytes = Number.POSITIVE_INFINITY
+  let groupBytes = 0
   for (const run of runs) {
-    if (bytes + run.bytes > bytesMax) {
-      groups.push([])
-      bytes = 0
+    const lastGroup = groups.at(-1)
+    if (lastGroup === undefined || groupBytes + run.bytes > bytesMax) {
+      groups.push([run])
+      groupBytes = run.bytes
+    } else {
+      lastGroup.push(run)
+      groupBytes += run.bytes
     }
-    groups.at(-1)!.push(run)
-    bytes += run.bytes
   }
   return groups
+}
+
+/** Rewrites the groups of one pass. They must come in order, because the cleaner follows transactions across them. */
+class GroupRewriter {
+  readonly #context: CompactionContext
+  readonly #groupBytes: number
+  readonly #cleaner: BatchCleaner
+  /** The index of the run whose batch is being cleaned. The cleaner looks up aborted transactions in it. */
+  #currentIndex: Pick<RunIndex, 'aborted'> = { aborted: [] }
+
+  constructor(job: Compaction, { map, mappedEndOffset }: MappedKeys, context: CompactionContext) {
+    this.#context = context
+    this.#groupBytes = job.groupBytes
+    this.#cleaner = new BatchCleaner({
+      map,
+      mappedEndOffset,
+      endOffset: job.endOffset,
+      timeMs: job.timeMs,
+      deleteRetentionMs: job.deleteRetentionMs,
+      keepsTombstones: false,
+      crc32c: context.transfers.crc32c,
+      // The local cleaner keeps each producer's last batch, even if it is empty, so that the producer state can be
+      // rebuilt. Here each run's index has that state, so no batch has to stay for it.
+      producers: new Map(),
+      aborted: { has: (producerId, offset) => isAborted(this.#currentIndex, producerId, offset) },
+      hold: { keeps: (offset) => offset >= job.keptOffset },
+    })
+  }
+
+  /**
+   * Uploads what is left of the group as one new run. Resolves to null if the group is a single run in which nothing
+   * changes. To save that upload, a single run is rewritten only once its first changed batch has turned up.
+   */
+  async rewrite(group: readonly Run[], newRunName: NewRunName): Promise<Run | null> {
+    const { writer, reader, transfers } = this.#context
+    const { baseOffset } = group[0]!
+    const lastRun = group.at(-1)!
+    const beginOutput = () => new RunWriter(writer.folder, newRunName(baseOffset), transfers, this.#groupBytes)
+
+    let output = group.length > 1 ? beginOutput() : null
+    for await (const { batch, view, index } of reader.batches(group, 0)) {
+      // The cleaner returns the batch itself if it is unchanged, and null if nothing of it remains.
+      this.#currentIndex = index
+      const cleaned = this.#cleaner.clean(batch)
+
+      if (output === null && cleaned !== batch) {
+        output = beginOutput()
+        await this.#copyBatchesBefore(batchBaseOffset(view, 0), lastRun, output)
+      }
+      if (output !== null && cleaned !== null) await output.add(cleaned)
+    }
+    if (output === null) return null
+
+    // The new index lists no aborted transactions. Their records are gone, and their markers may be gone too. A
+    // consumer that is told of such a transaction but never sees its marker would drop the producer's later records.
+    const { producers } = await reader.indexOf(lastRun)
+    const { endOffset, writtenMs } = lastRun
+    return output.finish({ baseOffset, endOffset, writtenMs }, { aborted: [], producers })
+  }
+
+  /** The unchanged batches before the first change were not kept in memory, so they are downloaded again. */
+  async #copyBatchesBefore(endOffset: number, run: Run, output: RunWriter): Promise<void> {
+    for await (const { batch } of this.#context.reader.batches([{ ...run, endOffset }], 0)) await output.add(batch)
+  }
 }

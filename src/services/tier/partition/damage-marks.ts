@@ -1,37 +1,80 @@
-// Marks damaged runs in the store itself, so that a finding outlives its node. Any reader may mark a run. The
-// partition's leader reports it, and removes the mark when the run is intact again, or gone.
+// Records which runs (stored ranges of batches) have a missing or corrupt object. A mark is a small object
+// `.cluster/damaged/<run name>` with the error message. It lies in the store, so that a finding outlives the node that
+// made it, and so that a follower or `millrace tier verify` can tell the partition's leader.
+//
+// Anybody who reads a run may mark it. Shards poll the marks, and the leader reports the damage, and uploads the run
+// again if its disk still has the records. The mark is removed when the run is found intact, or has left the manifest.
+//
+// Owner: the tier thread, which has one instance for all partitions, or a `millrace tier` command.
 
-import type { Damaged } from '../format/documents.ts'
+import { Damaged } from '../format/documents.ts'
 import { CLUSTER_FOLDER, type Store } from '../stores/store.ts'
-import { nameIn } from './manifest-object.ts'
+import { groupNameOf, type PartitionFolder } from './partition-folder.ts'
 
-const FOLDER = `${CLUSTER_FOLDER}damaged/`
+const MARKS_FOLDER = `${CLUSTER_FOLDER}damaged/`
 
 export class DamageMarks {
   readonly #store: Store
-  /** The names of the marked runs, as far as this process knows. A run's name is unique, also across partitions. */
-  #known = new Set<string>()
+  /**
+   * The names of the marked runs, as of the last `list` and this instance's changes since. A run's name is unique
+   * across partitions, so it needs no folder.
+   */
+  #markedNames = new Set<string>()
 
   constructor(store: Store) {
     this.#store = store
   }
 
+  /** Reads the names of all marked runs from the store. This is how the instance learns of others' marks. */
   async list(): Promise<string[]> {
-    this.#known = new Set(await this.#store.list(FOLDER))
-    return [...this.#known]
+    this.#markedNames = new Set(await this.#store.list(MARKS_FOLDER))
+    return [...this.#markedNames]
   }
 
-  has(name: string): boolean {
-    return this.#known.has(name)
+  /** Answers from memory, without a request. */
+  has(runName: string): boolean {
+    return this.#markedNames.has(runName)
   }
 
+  /** Marks the run that the damaged object belongs to. */
   async add({ key, message }: Damaged): Promise<void> {
-    if (!this.has(nameIn(key))) await this.#store.put(FOLDER + nameIn(key), Buffer.from(message))
-    this.#known.add(nameIn(key))
+    const runName = groupNameOf(key)
+    if (!this.has(runName)) await this.#store.put(MARKS_FOLDER + runName, Buffer.from(message))
+    this.#markedNames.add(runName)
   }
 
-  async remove(name: string): Promise<void> {
-    if (this.has(name)) await this.#store.remove(FOLDER + name)
-    this.#known.delete(name)
+  /**
+   * Like `add`, but only if a fresh manifest still lists the run. The leader may have dropped the run while the caller
+   * was reading it, and its objects are then rightly missing.
+   */
+  async addIfListed(folder: PartitionFolder, damage: Damaged): Promise<void> {
+    const runName = groupNameOf(damage.key)
+    if (this.has(runName)) return
+
+    await folder.readManifest()
+    if (isListed(folder, runName)) await this.add(damage)
   }
+
+  /**
+   * Throws `error`, after marking its run if it is a `Damaged`. A failure to write the mark must not hide the error.
+   */
+  async markAndRethrow(folder: PartitionFolder, error: unknown): Promise<never> {
+    if (error instanceof Damaged) await this.addIfListed(folder, error).catch(() => undefined)
+    throw error
+  }
+
+  /** Removes the run's mark if this instance knows of one. */
+  async remove(runName: string): Promise<void> {
+    if (this.has(runName)) await this.#store.remove(MARKS_FOLDER + runName)
+    this.#markedNames.delete(runName)
+  }
+
+  /** Removes the run's mark if the manifest that `folder` has seen last no longer lists the run. */
+  async removeIfUnlisted(folder: PartitionFolder, runName: string): Promise<void> {
+    if (!isListed(folder, runName)) await this.remove(runName)
+  }
+}
+
+function isListed(folder: PartitionFolder, runName: string): boolean {
+  return folder.lastSeen?.manifest.runs.some((run) => run.name === runName) ?? false
 }

@@ -1,39 +1,57 @@
-// Checks that the store still has the objects of a run. It uses no cache, and the limit on downloads does not apply.
+// Checks that the store still has the objects of a run, which is a stored range of a partition's batches. A replica
+// asks for that before it deletes its local copy, the sweeper before it removes a duplicate, and `millrace tier verify`
+// for every run.
+//
+// Owner: the tier thread, which has one instance for each partition, or a `millrace tier` command.
+//
+// Invariant: a check reads from the store itself, never from a cache, because a cached copy would hide a loss. The rate
+// limit on downloads does not apply to it.
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
 import { freeIfAlone } from '../../../base/lib/free-now.ts'
 import { BATCH_HEADER_BYTES, batchBytes, batchLastOffset, isBatchIntact } from '../../../base/wire/record-batch.ts'
 import { Damaged, damageOf } from '../format/documents.ts'
 import type { Run } from '../format/manifest.ts'
 import type { Chunk, RunIndex } from '../format/run-index.ts'
-import type { ManifestObject, Named } from './manifest-object.ts'
-import { Indexes, RunReader } from './run-reader.ts'
+import { IndexCache } from './index-cache.ts'
+import type { ObjectGroup, PartitionFolder } from './partition-folder.ts'
+import { RunReader } from './run-reader.ts'
 import { UNPACED } from './run-writer.ts'
 
-/** A quick check reads the index, and the last byte of each object. A full one reads all, and compares the CRCs. */
-export type Depth = 'quick' | 'full'
+/**
+ * Both kinds of check read the index. A quick one then reads only the last byte of each object, which finds one that is
+ * missing or cut short. A full one downloads every chunk, and compares its CRC.
+ */
+export type CheckDepth = 'quick' | 'full'
+
+export interface BatchWithView {
+  readonly batch: Uint8Array
+  /** The view begins at the batch's first byte. */
+  readonly view: DataView
+}
 
 export class RunChecker {
-  readonly #object: ManifestObject
+  readonly #folder: PartitionFolder
   readonly #crc32c: Crc32c
   readonly #reader: RunReader
-  /** The next check of a damaged run begins with the chunk that has failed. */
-  readonly #failed = new Map<string, Chunk>()
+  /**
+   * The chunk at which the last full check of a run has failed, by the run's name. A damaged run is checked again and
+   * again. Beginning with that chunk saves downloading all the intact ones before it each time.
+   */
+  readonly #failedChunks = new Map<string, Chunk>()
 
-  constructor(object: ManifestObject, crc32c: Crc32c) {
-    this.#object = object
+  constructor(folder: PartitionFolder, crc32c: Crc32c) {
+    this.#folder = folder
     this.#crc32c = crc32c
-    this.#reader = new RunReader(object, new Indexes(), { crc32c, pace: UNPACED })
+    this.#reader = new RunReader(folder, new IndexCache(), { crc32c, pace: UNPACED })
   }
 
-  /** Resolves to the first damage, or to null. */
-  async check(run: Run, depth: Depth): Promise<Damaged | null> {
+  /** Resolves to the first damage that it finds, or to null. Rejects if the store fails, which proves no damage. */
+  async check(run: Run, depth: CheckDepth): Promise<Damaged | null> {
     try {
-      const all = (await this.#object.document<RunIndex>(run.name, 'index')).chunks
-      const chunks = all.filter((_, i) => i === 0 || all[i - 1]!.endOffset < run.endOffset)
-      if (depth === 'full') await this.#readAll(run, chunks)
-      else
-        for (const [i, chunk] of chunks.entries())
-          if (chunks[i + 1]?.object !== chunk.object) await this.#readEnd(run, chunk)
+      const index = await this.#folder.readDocument<RunIndex>(run.name, 'index')
+      const chunks = chunksBefore(run.endOffset, index.chunks)
+      if (depth === 'full') await this.#checkContents(run, chunks)
+      else await this.#checkLengths(run, chunks)
       return null
     } catch (error) {
       return damageOf(error)
@@ -41,41 +59,68 @@ export class RunChecker {
   }
 
   /**
-   * Resolves to the offset after the last batch of a run that may have no index, or to Infinity if that cannot be read.
+   * Resolves to the offset after the last batch of a run that the manifest does not list. Such a run may lack its
+   * index, so this reads its last `.log` object, of which it must have one.
+   *
+   * If that object is corrupt, the result is Infinity, so that the sweeper never takes the run for a duplicate. If the
+   * object has been removed since the listing, the run counts as empty.
    */
-  async endOf({ logs, baseOffset }: Named): Promise<number> {
-    const found = await this.#object.store.get(logs.at(-1)!)
-    if (found === null) return baseOffset
-    const { batches, isWhole } = intactBatchesIn(found.bytes, this.#crc32c)
-    return isWhole ? batchLastOffset(batches.at(-1)!.view, 0) + 1 : Number.POSITIVE_INFINITY
+  async readEndOffset({ logKeys, baseOffset }: ObjectGroup): Promise<number> {
+    const lastObject = await this.#folder.store.get(logKeys.at(-1)!)
+    if (lastObject === null) return baseOffset
+
+    const { batches, isWhole } = intactBatchesIn(lastObject.bytes, this.#crc32c)
+    if (!isWhole) return Number.POSITIVE_INFINITY
+    return batchLastOffset(batches.at(-1)!.view, 0) + 1
   }
 
-  async #readAll(run: Run, chunks: readonly Chunk[]): Promise<void> {
-    for (const chunk of [this.#failed.get(run.name) ?? [], chunks].flat()) {
-      this.#failed.set(run.name, chunk)
+  async #checkContents(run: Run, chunks: readonly Chunk[]): Promise<void> {
+    const failedChunk = this.#failedChunks.get(run.name)
+    const chunksToRead = failedChunk === undefined ? chunks : [failedChunk, ...chunks]
+
+    for (const chunk of chunksToRead) {
+      // The chunk is noted beforehand, so the note stays if the download throws.
+      this.#failedChunks.set(run.name, chunk)
       freeIfAlone(await this.#reader.download({ run, chunk }))
     }
-    this.#failed.delete(run.name)
+    this.#failedChunks.delete(run.name)
   }
 
-  async #readEnd({ name }: Run, { object, position, length }: Chunk): Promise<void> {
-    const key = this.#object.keyOf(name, `${object}.log`)
-    const found = await this.#object.store.get(key, { position: position + length - 1, length: 1 })
-    if (!found?.bytes.length) throw new Damaged(key, found === null ? 'is missing' : 'is cut short')
+  async #checkLengths(run: Run, chunks: readonly Chunk[]): Promise<void> {
+    for (const [chunkNumber, chunk] of chunks.entries()) {
+      const isLastOfObject = chunks[chunkNumber + 1]?.object !== chunk.object
+      if (!isLastOfObject) continue
+
+      const key = this.#folder.keyOf(run.name, `${chunk.object}.log`)
+      const lastByte = await this.#folder.store.get(key, { position: chunk.position + chunk.length - 1, length: 1 })
+      if (lastByte === null) throw new Damaged(key, 'is missing')
+      if (lastByte.bytes.length === 0) throw new Damaged(key, 'is cut short')
+    }
   }
 }
 
-/** Returns the batches of an object up to the first that is corrupt. */
-export function intactBatchesIn(bytes: Uint8Array, crc32c: Crc32c) {
-  const batches: { readonly batch: Uint8Array; readonly view: DataView }[] = []
-  let rest = bytes
-  while (rest.length >= BATCH_HEADER_BYTES) {
-    const view = new DataView(rest.buffer, rest.byteOffset, rest.length)
+/** Returns the chunks that begin before `endOffset`. A truncated run has later ones, which nobody reads any more. */
+function chunksBefore(endOffset: number, chunks: readonly Chunk[]): Chunk[] {
+  return chunks.filter((_chunk, chunkNumber) => chunkNumber === 0 || chunks[chunkNumber - 1]!.endOffset < endOffset)
+}
+
+/**
+ * Returns the batches of a `.log` object up to the first that is corrupt, judging by their own CRCs. `isWhole` says
+ * that they fill the object, and that there is at least one: no run is written with an empty object.
+ */
+export function intactBatchesIn(bytes: Uint8Array, crc32c: Crc32c): { batches: BatchWithView[]; isWhole: boolean } {
+  const batches: BatchWithView[] = []
+  let unread = bytes
+  while (unread.length >= BATCH_HEADER_BYTES) {
+    const view = new DataView(unread.buffer, unread.byteOffset, unread.length)
     const length = batchBytes(view, 0)
-    const batch = rest.subarray(0, batchBytes(view, 0))
-    if (length < BATCH_HEADER_BYTES || length > rest.length || !isBatchIntact(batch, crc32c)) break
+    if (length < BATCH_HEADER_BYTES || length > unread.length) break
+
+    const batch = unread.subarray(0, length)
+    if (!isBatchIntact(batch, crc32c)) break
+
     batches.push({ batch, view })
-    rest = rest.subarray(length)
+    unread = unread.subarray(length)
   }
-  return { batches, isWhole: rest.length === 0 && batches.length > 0 }
+  return { batches, isWhole: unread.length === 0 && batches.length > 0 }
 }

@@ -1,102 +1,146 @@
-// Removes the objects that a partition's manifest does not list, as far as it can account for them.
+// Removes the objects in a partition's folder that are no longer needed. Retention and compaction drop runs (stored
+// ranges of batches) from the manifest, and failed uploads leave runs that it never listed. A sweep lists the folder,
+// and removes such objects. tier-writer.ts starts it after writing the manifest.
 //
-// Invariant: objects are removed only after a manifest write of this leader has succeeded, and only if one of these
-// holds:
-//   - they have no records;
-//   - this leader has dropped their run from the manifest, or has failed to add it;
-//   - each of their offsets lies before the start, or in a listed run that was just read and found intact.
-// A manifest may be stale, so that it merely lacks a run proves nothing.
+// Owner: the tier thread, with one instance for each partition.
+//
+// It would be simpler to remove everything that the manifest does not list. But the manifest may be an old copy that
+// somebody has put back, and an unlisted run may then be the only copy of its records. So each removal needs a reason.
+//
+// Invariant: objects are removed only after a manifest write of this leader has succeeded, which proves that it was not
+// fenced, and only if one of these holds:
+// - They have no records, like an old page of the manifest.
+// - This leader has itself dropped their run from the manifest, or has failed to add it.
+// - Each of their offsets lies before the log start, or in a listed run that was just read and found intact.
 import { runsWithin } from '../../../storage/log/tier-state.ts'
 import type { Manifest } from '../format/manifest.ts'
-import type { ManifestObject, Named, Revision } from './manifest-object.ts'
+import type { ObjectGroup, PartitionFolder, Revision } from './partition-folder.ts'
 import type { RunChecker } from './run-checker.ts'
 
-export type Checker = Pick<RunChecker, 'check' | 'endOf'>
+export type SweepChecker = Pick<RunChecker, 'check' | 'readEndOffset'>
+
+/** Returns the name for a new run that begins at `baseOffset`. */
+export type NewRunName = (baseOffset: number) => string
 
 export class Sweeper {
-  /** This process has not swept yet, or has left objects behind since. */
+  /**
+   * Whether there may be something to remove. A sweep costs a listing, so it is skipped otherwise. The flag begins as
+   * true, because an earlier process may have left objects behind.
+   */
   isDue = true
-  readonly #object: ManifestObject
-  readonly #checker: Checker
+  readonly #folder: PartitionFolder
+  readonly #checker: SweepChecker
+  /** The names of the runs that are being uploaded, and that the manifest cannot list yet. */
   readonly #uploading = new Set<string>()
-  readonly #discarded = new Set<string>()
-  /** The manifest covers another unlisted run once it reaches this offset. */
-  #awaitedOffset = Number.POSITIVE_INFINITY
+  /** The names of the runs that this leader has dropped from the manifest, or has failed to add. */
+  readonly #abandoned = new Set<string>()
+  /**
+   * The lowest end offset among the unlisted runs that reached beyond the manifest in the last sweep. Once the manifest
+   * ends there or later, another sweep is worthwhile.
+   */
+  #nextSweepOffset = Number.POSITIVE_INFINITY
 
-  constructor(object: ManifestObject, checker: Checker) {
-    this.#object = object
+  constructor(folder: PartitionFolder, checker: SweepChecker) {
+    this.#folder = folder
     this.#checker = checker
   }
 
-  /** `upload` names its runs by its argument, and adds them to the manifest. Sweeps spare them until it ends. */
-  async sparing<Result>(
+  /**
+   * Calls `uploadAndList`, which uploads runs and adds them to the manifest. It must get their names from its argument.
+   * Sweeps leave those runs alone until it ends. Any that the manifest does not list by then are abandoned.
+   */
+  async protectUploads<Result>(
     leaderEpoch: number,
-    upload: (newName: (baseOffset: number) => string) => Promise<Result>,
+    uploadAndList: (newRunName: NewRunName) => Promise<Result>,
   ): Promise<Result> {
     const names: string[] = []
+    const newRunName: NewRunName = (baseOffset) => {
+      const name = this.#folder.newName(baseOffset, leaderEpoch)
+      names.push(name)
+      this.#uploading.add(name)
+      return name
+    }
+
     try {
-      return await upload((baseOffset) => {
-        const name = this.#object.newName(baseOffset, leaderEpoch)
-        names.push(name)
-        this.#uploading.add(name)
-        return name
-      })
+      return await uploadAndList(newRunName)
     } finally {
       for (const name of names) this.#uploading.delete(name)
-      this.discard(names, this.#object.known?.manifest)
+      this.abandonUnlessListed(names, this.#folder.lastSeen?.manifest)
     }
-  }
-
-  /** The leader gives up these runs, except for those that the manifest lists. */
-  discard(names: readonly string[], manifest: Manifest | undefined): void {
-    for (const name of names) this.#discarded.add(name)
-    for (const { name } of manifest?.runs ?? []) this.#discarded.delete(name)
-    this.isDue ||= this.#discarded.size > 0
   }
 
   /**
-   * A log that goes on at `offset` will have other records than the unlisted runs beyond it, so the returned manifest
-   * keeps those.
+   * Gives up the runs with these names, so that the next sweep removes them. Every run that `manifest` lists is exempt,
+   * even if it was abandoned earlier: a write that seemed to fail may have succeeded after all.
    */
-  async keepingBeyond(manifest: Manifest, offset: number): Promise<Manifest> {
+  abandonUnlessListed(names: readonly string[], manifest: Manifest | undefined): void {
+    for (const name of names) this.#abandoned.add(name)
+    for (const run of manifest?.runs ?? []) this.#abandoned.delete(run.name)
+    if (this.#abandoned.size > 0) this.isDue = true
+  }
+
+  /**
+   * Returns the manifest with every unlisted run that ends after `offset` added to `kept`. The leader's log continues
+   * at `offset`, so it will put other records at those offsets. Once they are uploaded, a sweep would take the old runs
+   * for duplicates, and remove the only copy of their records.
+   */
+  async keepUnlistedBeyond(manifest: Manifest, offset: number): Promise<Manifest> {
     const kept = [...(manifest.kept ?? [])]
-    for (const named of await this.#unlisted(manifest))
-      if (named.logs.length > 0 && !this.#discarded.has(named.name) && (await this.#checker.endOf(named)) > offset)
-        kept.push(named.name)
+    for (const group of await this.#findUnlisted(manifest)) {
+      if (group.logKeys.length === 0 || this.#abandoned.has(group.name)) continue
+
+      const endOffset = await this.#checker.readEndOffset(group)
+      if (endOffset > offset) kept.push(group.name)
+    }
     return kept.length === 0 ? manifest : { ...manifest, kept }
   }
 
-  /** The revision is the result of the caller's own write. */
+  /** The revision must be the result of the caller's own write: see the invariant above. */
   async sweep({ manifest, pages }: Revision): Promise<void> {
-    if (!this.isDue && manifest.endOffset < this.#awaitedOffset) return
-    const discarded = new Set(this.#discarded)
-    const removable: Named[] = []
-    this.#awaitedOffset = Number.POSITIVE_INFINITY
-    for (const named of await this.#unlisted(manifest)) {
-      if (pages.has(named.name)) continue
-      if (named.logs.length === 0 || discarded.has(named.name) || (await this.#isCovered(named, manifest)))
-        removable.push(named)
+    if (!this.isDue && manifest.endOffset < this.#nextSweepOffset) return
+    this.#nextSweepOffset = Number.POSITIVE_INFINITY
+
+    // Runs that are abandoned while this sweep is under way may be missing from its listing. They wait for the next
+    // one.
+    const abandoned = new Set(this.#abandoned)
+    const removable: ObjectGroup[] = []
+    for (const group of await this.#findUnlisted(manifest)) {
+      if (pages.has(group.name)) continue
+
+      const isUnwanted = group.logKeys.length === 0 || abandoned.has(group.name)
+      if (isUnwanted || (await this.#isRedundant(group, manifest))) removable.push(group)
     }
-    await this.#object.remove(removable)
-    for (const name of discarded) this.#discarded.delete(name)
-    this.isDue = this.#discarded.size > 0
+    await this.#folder.removeGroups(removable)
+
+    for (const name of abandoned) this.#abandoned.delete(name)
+    this.isDue = this.#abandoned.size > 0
   }
 
-  /** Objects of a later epoch may be a successor's uploads. */
-  async #unlisted({ runs, kept = [], leaderEpoch }: Manifest): Promise<Named[]> {
-    const all = await this.#object.list()
-    const spared = new Set([...runs.map(({ name }) => name), ...kept, ...this.#uploading])
-    return all.filter((each) => !spared.has(each.name) && each.leaderEpoch <= leaderEpoch)
+  /**
+   * Resolves to the groups that are neither listed runs, nor kept, nor being uploaded. It also leaves out those of a
+   * later leader epoch, which a successor may be uploading right now.
+   */
+  async #findUnlisted({ runs, kept = [], leaderEpoch }: Manifest): Promise<ObjectGroup[]> {
+    const groups = await this.#folder.listGroups()
+    const protectedNames = new Set([...runs.map((run) => run.name), ...kept, ...this.#uploading])
+    return groups.filter((group) => !protectedNames.has(group.name) && group.leaderEpoch <= leaderEpoch)
   }
 
-  async #isCovered(named: Named, { runs, endOffset }: Manifest): Promise<boolean> {
-    const end = await this.#checker.endOf(named)
-    if (end > endOffset) {
-      this.#awaitedOffset = Math.min(this.#awaitedOffset, end)
+  /**
+   * Whether all offsets of an unlisted run lie before the log start, or in listed runs that are complete and intact.
+   */
+  async #isRedundant(group: ObjectGroup, manifest: Manifest): Promise<boolean> {
+    const endOffset = await this.#checker.readEndOffset(group)
+    if (endOffset > manifest.endOffset) {
+      this.#nextSweepOffset = Math.min(this.#nextSweepOffset, endOffset)
       return false
     }
-    for (const run of runsWithin(runs, named.baseOffset, end))
-      if (run.isPartial || (await this.#checker.check(run, 'full')) !== null) return false
+
+    for (const run of runsWithin(manifest.runs, group.baseOffset, endOffset)) {
+      if (run.isPartial) return false
+      const damage = await this.#checker.check(run, 'full')
+      if (damage !== null) return false
+    }
     return true
   }
 }

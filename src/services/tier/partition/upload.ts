@@ -1,6 +1,14 @@
-// Uploads a part of a sealed segment as a run. It checks every batch, so that the tier never takes over a corruption.
+// Uploads a sealed segment, or a part of one, as a run: a range of batches that is stored as a unit. It reads the
+// segment's file, and passes the batches to a `RunWriter`. The leader's shard describes the upload, and tier-writer.ts
+// adds the finished run to the manifest.
+//
+// Thread: the tier's. The shard goes on meanwhile, and may delete the segment or the whole topic.
+//
+// Invariant: the CRC and the offsets of every batch are checked on the way. Replicas delete their own copies once the
+// tier has the records, so a corruption on this one disk would otherwise become the only copy.
 
-import type { Env } from '../../../base/lib/env.ts'
+import type { Crc32c } from '../../../base/lib/crc32c.ts'
+import type { Disk, Env } from '../../../base/lib/env.ts'
 import { readSmallFile } from '../../../base/lib/files.ts'
 import { freeNow } from '../../../base/lib/free-now.ts'
 import { BATCH_CRC_FROM, batchBaseOffset, batchCrc, batchLastOffset } from '../../../base/wire/record-batch.ts'
@@ -15,64 +23,105 @@ import type { Aborted } from '../format/run-index.ts'
 import type { RunWriter, Transfers } from './run-writer.ts'
 import type { Span } from './tier-writer.ts'
 
-const READ_BYTES = 1 << 20
+/** A larger buffer needs fewer reads, but each concurrent upload has one. The size was chosen, not measured. */
+const READ_BUFFER_BYTES = 1 << 20
 
+/**
+ * Describes one upload. `baseOffset` and `endOffset` are those of the new run, and may lie inside the segment, because
+ * the neighbouring runs may come from a replica that rolled its segments at other offsets.
+ */
 export interface Upload extends Span {
   readonly identity: LogIdentity
+  /** The path of the segment's `.log` file. */
   readonly path: string
+  /** The size of the whole segment. */
   readonly bytes: number
-  /** It lies beyond `endOffset` if the run that is replaced came from a replica that rolled elsewhere. */
+  /** It lies beyond `endOffset` if the upload replaces a run that ended in the middle of this segment. */
   readonly segmentEndOffset: number
+  /** The aborted transactions that overlap the run. */
   readonly aborted: readonly Aborted[]
+  /** Whether the log has any producer state. */
   readonly hasProducers: boolean
+  /** In a mirrored partition, the producers before this offset are the source cluster's: see base/model/mirror.ts. */
   readonly localProducersFrom: number
-  /** Compaction may have removed offsets. */
+  /** Whether offsets may be missing between batches, as they are after compaction. */
   readonly hasGaps: boolean
+  /** The leader epoch of the run's last offset. */
   readonly lastEpoch: number
 }
 
+/** Resolves to the run's entry for the manifest, once all its objects are in the store. */
 export async function uploadSegment(
   upload: Upload,
   writer: RunWriter,
   { disk, clock }: Env,
   { crc32c }: Transfers,
 ): Promise<Run> {
-  const { identity, path, bytes, baseOffset, endOffset, aborted, hasGaps, localProducersFrom } = upload
-  const { directory } = identity
-  const state = upload.hasProducers
+  const { path, baseOffset, endOffset, aborted, localProducersFrom } = upload
+  const { directory } = upload.identity
+  const producerState = upload.hasProducers
     ? await producersAt({ disk, directory, crc32c, nowMs: clock.wallMs(), localProducersFrom }, endOffset, null)
     : null
+
   const file = await disk.open(path, 'read')
-  const buffer = new Uint8Array(READ_BYTES)
+  const buffer = new Uint8Array(READ_BUFFER_BYTES)
   try {
-    // The path may be that of a new topic of the same name by now.
-    const isOwn = (await readSmallFile(disk, `${directory}/partition.metadata`))?.includes(identity.topicId)
-    if (!isOwn) throw new Error(`${path} has been replaced`)
-    for (let position = 0; position < bytes; ) {
-      for (const { batch, view } of batchesIn(await readWholeBatches(file, position, bytes, buffer))) {
-        const first = batchBaseOffset(view, 0)
-        const last = batchLastOffset(view, 0)
-        const isInOrder =
-          first >= writer.endOffset &&
-          last < upload.segmentEndOffset &&
-          (hasGaps || first >= endOffset || first <= Math.max(baseOffset, writer.endOffset))
-        if (
-          !isInOrder ||
-          crc32c(batch, BATCH_CRC_FROM, batch.length - BATCH_CRC_FROM, 0) >>> 0 !== batchCrc(view, 0) >>> 0
-        )
+    await requireSameTopic(upload, disk)
+
+    let position = 0
+    while (position < upload.bytes) {
+      const wholeBatches = await readWholeBatches(file, position, upload.bytes, buffer)
+      for (const { batch, view } of batchesIn(wholeBatches)) {
+        if (!hasPlausibleOffsets(view, upload, writer.endOffset) || !hasValidCrc(batch, view, crc32c)) {
           throw new Error(`${path} is corrupt at position ${position}, and is not uploaded`)
-        if (last >= baseOffset && last < endOffset) await writer.add(batch)
+        }
+
+        const lastOffset = batchLastOffset(view, 0)
+        if (lastOffset >= baseOffset && lastOffset < endOffset) await writer.add(batch)
         position += batch.length
       }
     }
-    if (writer.endOffset < endOffset && !hasGaps)
-      throw new Error(`${path} ends before offset ${endOffset}, and is not uploaded`)
-    // A reader in a gap at the tier's end needs a batch that takes it on to the disk.
-    if (writer.endOffset < endOffset) await writer.add(emptyBatchAt(endOffset - 1, upload.lastEpoch, crc32c))
+
+    if (writer.endOffset < endOffset) {
+      if (!upload.hasGaps) throw new Error(`${path} ends before offset ${endOffset}, and is not uploaded`)
+      // The last records were compacted away. A consumer in that gap would get nothing from the tier, and would never
+      // reach the local log. An empty batch moves it to the run's end.
+      await writer.add(emptyBatchAt(endOffset - 1, upload.lastEpoch, crc32c))
+    }
+
     const writtenMs = Math.floor(await file.modifiedMs())
-    return await writer.finish({ baseOffset, endOffset, writtenMs }, { aborted, producers: snapshotOf(state, null) })
+    const producers = snapshotOf(producerState, null)
+    return await writer.finish({ baseOffset, endOffset, writtenMs }, { aborted, producers })
   } finally {
     await file.close()
     freeNow(buffer)
   }
+}
+
+/**
+ * The topic may have been deleted and created again since the shard described the upload, and the path may then name a
+ * segment of the new topic. The caller opens the file before this check, so the result holds for the open file.
+ */
+async function requireSameTopic({ identity, path }: Upload, disk: Disk): Promise<void> {
+  const partitionMetadata = await readSmallFile(disk, `${identity.directory}/partition.metadata`)
+  if (!partitionMetadata?.includes(identity.topicId)) throw new Error(`${path} has been replaced`)
+}
+
+/**
+ * A batch's CRC does not cover its base offset, so that is checked against its neighbours. `addedEndOffset` is the
+ * offset after the last batch that was added to the run, or 0.
+ */
+function hasPlausibleOffsets(view: DataView, upload: Upload, addedEndOffset: number): boolean {
+  const baseOffset = batchBaseOffset(view, 0)
+  const goesBackwards = baseOffset < addedEndOffset
+  const exceedsSegment = batchLastOffset(view, 0) >= upload.segmentEndOffset
+
+  const expectedOffset = Math.max(upload.baseOffset, addedEndOffset)
+  const leavesGapInRun = baseOffset > expectedOffset && baseOffset < upload.endOffset
+  return !goesBackwards && !exceedsSegment && (upload.hasGaps || !leavesGapInRun)
+}
+
+function hasValidCrc(batch: Uint8Array, view: DataView, crc32c: Crc32c): boolean {
+  const computedCrc = crc32c(batch, BATCH_CRC_FROM, batch.length - BATCH_CRC_FROM, 0)
+  return computedCrc >>> 0 === batchCrc(view, 0) >>> 0
 }

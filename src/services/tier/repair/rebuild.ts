@@ -1,7 +1,15 @@
-// Carries out the plan of a survey: in the partition's own folder, or as a copy in another.
+// Carries out the repair that survey.ts has planned for one partition. The plan is a list of pieces, each a range of
+// offsets that becomes one run (a stored range of batches) of the new manifest. An intact run is reused. For a damaged
+// run or a gap, a new run is written with whatever batches survive.
 //
-// Invariant: it removes and replaces no object but the manifest. What is left of a damaged run goes into a new one, and
-// the old one is kept.
+// `millrace tier repair` and `restore` do that in the partition's own folder. `restore --as` writes the result to
+// another folder instead, and leaves the original alone.
+//
+// Invariants:
+// - No object is removed or overwritten, except for the manifest. A damaged run stays in the store, and is protected
+//   from later sweeps, so a repair never destroys what an operator might still recover.
+// - The manifest is written last, and conditionally. So a repair that fails, or races with a leader, changes nothing
+//   that readers see.
 import { forEachLimited } from '../../../base/lib/limited.ts'
 import { realClock } from '../../../base/lib/real-env.ts'
 import {
@@ -15,121 +23,179 @@ import { emptyBatchAt } from '../../../base/wire/record-batch-builder.ts'
 import { Damaged } from '../format/documents.ts'
 import { epochAt, type Manifest, type Run } from '../format/manifest.ts'
 import { isAborted } from '../format/run-index.ts'
-import type { ManifestObject, Named } from '../partition/manifest-object.ts'
+import { isPage, type ObjectGroup, type PartitionFolder } from '../partition/partition-folder.ts'
 import { RunWriter, UNPACED } from '../partition/run-writer.ts'
+import type { Span } from '../partition/tier-writer.ts'
 import { isIntact, lossesOf, type Piece } from './pieces.ts'
-import { batchesLeft } from './run-scan.ts'
+import type { RunScan } from './run-scan.ts'
 import type { Survey } from './survey.ts'
+import { type ScannedPartition, survivingBatches } from './surviving-batches.ts'
 
-const AT_ONCE = 4
+/** More hide more of the store's latency, but each has an object in memory. This was chosen, not measured. */
+const RUNS_AT_ONCE = 4
 
+/** Repairs the partition in its own folder. */
 export async function repairPartition(survey: Survey): Promise<void> {
-  const { source, before, objects } = survey
-  const manifest = await rebuilt(survey, source.object, async (run) => run)
-  await source.object.write(before, keepingAll(manifest, objects))
+  const { folder } = survey.partition
+  const manifest = await writeRuns(survey, folder, async (intactRun) => intactRun)
+  await folder.writeManifest(survey.revision, keepingUnlisted(manifest, survey.groups))
 }
 
-/** `changes` go into the copy's manifest. */
-export async function copyPartition(survey: Survey, target: ManifestObject, changes: Partial<Manifest>): Promise<void> {
-  const objects = new Map(survey.objects.map((each) => [each.name, each]))
-  const manifest = await rebuilt(survey, target, async (run) => {
-    const removed = (): never => {
-      throw new Error(`${run.name} has been removed during the copy`)
-    }
-    const { keys, leaderEpoch } = objects.get(run.name) ?? removed()
-    const name = target.newName(run.baseOffset, leaderEpoch)
-    for (const key of keys) {
-      const [, extension] = /\.(\d+\.log|index)$/.exec(key) ?? []
-      if (extension === undefined) continue
-      const { bytes } = (await target.store.get(key)) ?? removed()
-      await target.store.put(target.keyOf(name, extension), bytes)
-    }
-    return { ...run, name }
-  })
-  await target.write(await target.read(), { ...manifest, kept: [], ...changes })
+/** Writes a repaired copy of the partition to `target`, in the same store. `overrides` go into the copy's manifest. */
+export async function copyPartition(
+  survey: Survey,
+  target: PartitionFolder,
+  overrides: Partial<Manifest>,
+): Promise<void> {
+  const groupsByName = new Map(survey.groups.map((group) => [group.name, group]))
+  const manifest = await writeRuns(survey, target, (run) => copyRun(run, groupsByName.get(run.name), target))
+
+  // Unlisted runs are not copied, so the copy has none to keep.
+  const previous = await target.readManifest()
+  await target.writeManifest(previous, { ...manifest, kept: [], ...overrides })
 }
 
-/** Returns the manifest with every run kept that it does not list. */
-export function keepingAll(manifest: Manifest, objects: readonly Named[]): Manifest {
-  const listed = new Set(manifest.runs.map(({ name }) => name))
+/** Returns the manifest with `kept` set to all runs among `groups` that it does not list, so no sweep removes them. */
+export function keepingUnlisted(manifest: Manifest, groups: readonly ObjectGroup[]): Manifest {
+  const listedNames = new Set(manifest.runs.map((run) => run.name))
+  const unlistedRuns = groups.filter((group) => !listedNames.has(group.name) && !isPage(group))
+  return { ...manifest, kept: unlistedRuns.map((group) => group.name) }
+}
+
+/**
+ * Returns the manifest that the repair will write, without writing anything. For a run that has yet to be rewritten,
+ * the name, the size and the times are those of the damaged one.
+ */
+export function planned({ manifest, pieces, groups, needsRepair }: Survey): Manifest {
+  // The manifest may be stale or a substitute. The names of the objects then show which leaders it has to fence.
+  const leaderEpoch = groups.reduce((latest, group) => Math.max(latest, group.leaderEpoch), manifest.leaderEpoch)
+  if (!needsRepair) return { ...manifest, leaderEpoch }
+
+  const lastPiece = pieces.at(-1)
+  const endOffset = lastPiece?.endOffset ?? manifest.endOffset
+
+  // A replica takes its producer state from the last run. A rewritten run has none, and an unlisted one may have that
+  // of another cluster, so only an intact listed run can be trusted.
+  const hasTrustedProducers = lastPiece?.listed !== undefined && isIntact(lastPiece)
+  const producersAfter = hasTrustedProducers ? manifest.producersAfter : endOffset
+
+  // The chosen runs may be from before a compaction, so everything counts as dirty again.
+  return { ...manifest, leaderEpoch, endOffset, producersAfter, cleanOffset: 0, runs: pieces.map(manifestEntryOf) }
+}
+
+function manifestEntryOf({ listed, scan, baseOffset, endOffset }: Piece): Run {
+  if (listed !== undefined) {
+    return listed.endOffset === endOffset ? listed : { ...listed, endOffset, lastFingerprint: null }
+  }
+
+  // A gap is dated as old as can be, so that it does not hold up retention.
+  if (scan === undefined) return { name: '', baseOffset, endOffset, bytes: 0, largestTimestamp: -1, writtenMs: 0 }
+
+  const chunks = scan.index?.chunks ?? []
   return {
-    ...manifest,
-    kept: objects.flatMap(({ name, keys }) => (listed.has(name) || keys[0]!.endsWith('.page') ? [] : name)),
+    name: scan.name,
+    baseOffset,
+    endOffset,
+    bytes: chunks.reduce((sum, chunk) => sum + chunk.length, 0),
+    largestTimestamp: Math.max(-1, ...chunks.map((chunk) => chunk.largestTimestamp)),
+    // A run of unknown age counts as new, so that retention does not delete it early.
+    writtenMs: scan.index?.writtenMs ?? Math.floor(realClock.wallMs()),
   }
 }
 
 /**
- * Returns the manifest that the repair will write. A run that it has yet to write has the size and the dates of the
- * damaged one.
+ * Provides a run in `target` for each piece, and resolves to the manifest that lists them, which is not written yet.
+ * `reuseRun` makes an intact run available in `target`.
  */
-export function planned({ manifest, pieces, objects, needsRepair }: Survey): Manifest {
-  const leaderEpoch = objects.reduce((last, each) => Math.max(last, each.leaderEpoch), manifest.leaderEpoch)
-  if (!needsRepair) return { ...manifest, leaderEpoch }
-  const last = pieces.at(-1)
-  const endOffset = last?.endOffset ?? manifest.endOffset
-  // Only a listed run is known to have the producers of this cluster.
-  const producersAfter = last?.listed !== undefined && isIntact(last) ? manifest.producersAfter : endOffset
-  return { ...manifest, leaderEpoch, endOffset, producersAfter, cleanOffset: 0, runs: pieces.map(runOf) }
-}
-
-function runOf({ listed, scan, baseOffset, endOffset }: Piece): Run {
-  if (listed !== undefined)
-    return listed.endOffset === endOffset ? listed : { ...listed, endOffset, lastFingerprint: null }
-  const chunks = scan?.index?.chunks ?? []
-  return {
-    name: scan?.name ?? '',
-    baseOffset,
-    endOffset,
-    bytes: chunks.reduce((sum, { length }) => sum + length, 0),
-    largestTimestamp: Math.max(-1, ...chunks.map((each) => each.largestTimestamp)),
-    // A gap must not hold up retention.
-    writtenMs: scan === undefined ? 0 : (scan.index?.writtenMs ?? Math.floor(realClock.wallMs())),
-  }
-}
-
-async function rebuilt(survey: Survey, target: ManifestObject, take: (intact: Run) => Promise<Run>): Promise<Manifest> {
+async function writeRuns(
+  survey: Survey,
+  target: PartitionFolder,
+  reuseRun: (intactRun: Run) => Promise<Run>,
+): Promise<Manifest> {
   const manifest = planned(survey)
-  const runs = [] as Run[]
-  await forEachLimited(survey.pieces.entries(), AT_ONCE, async ([i, piece]) => {
-    runs[i] = await (isIntact(piece) ? take(runOf(piece)) : salvage(piece, manifest, survey, target))
+  const runs: Run[] = []
+  await forEachLimited(survey.pieces.entries(), RUNS_AT_ONCE, async ([index, piece]) => {
+    if (isIntact(piece)) runs[index] = await reuseRun(manifestEntryOf(piece))
+    else runs[index] = await salvage(piece, manifest, survey.partition, target)
   })
   return { ...manifest, runs }
 }
 
-/** The new run has no aborted records, because their markers may be lost. */
+/**
+ * Copies the objects of an intact run. The copy gets a new name, because the chunk cache and the damage marks rely on
+ * names that are unique across partitions. A leader may be using the original, and may remove it at any time.
+ */
+async function copyRun(run: Run, group: ObjectGroup | undefined, target: PartitionFolder): Promise<Run> {
+  const removedError = () => new Error(`${run.name} has been removed during the copy`)
+  if (group === undefined) throw removedError()
+
+  const name = target.newName(run.baseOffset, group.leaderEpoch)
+  for (const key of group.keys) {
+    // Any other key is a temporary file of a directory store.
+    const extension = /\.(\d+\.log|index)$/.exec(key)?.[1]
+    if (extension === undefined) continue
+
+    const stored = await target.store.get(key)
+    if (stored === null) throw removedError()
+    await target.store.put(target.keyOf(name, extension), stored.bytes)
+  }
+  return { ...run, name }
+}
+
+/** Writes a new run for a piece that is damaged, or that is a gap. */
 async function salvage(
   piece: Piece,
   { leaderEpoch, epochs }: Manifest,
-  { source }: Survey,
-  target: ManifestObject,
+  partition: ScannedPartition,
+  target: PartitionFolder,
 ): Promise<Run> {
   const { baseOffset, endOffset, scan, listed } = piece
-  const { crc32c } = source
-  const writer = new RunWriter(
-    target,
-    target.newName(baseOffset, leaderEpoch),
-    { crc32c, pace: UNPACED },
-    scan === undefined ? 0 : Number.POSITIVE_INFINITY,
-  )
-  let batches = 0
-  for await (const item of scan === undefined ? [] : batchesLeft(scan, scan.index, source)) {
-    if (item instanceof Damaged) continue
-    batches++
-    const { batch, view } = item
-    const last = batchLastOffset(item.view, 0)
-    const isHidden =
-      batchIsTransactional(view, 0) &&
-      !batchIsControl(view, 0) &&
-      isAborted({ aborted: scan!.hidden }, batchProducerId(view, 0), batchBaseOffset(view, 0))
-    if (!isHidden && last >= baseOffset && last < endOffset) await writer.add(batch)
+  const { crc32c } = partition
+
+  // A gap gets only one empty batch. How much survives of a damaged run is not known in bytes.
+  const expectedBytes = scan === undefined ? 0 : Number.POSITIVE_INFINITY
+  const name = target.newName(baseOffset, leaderEpoch)
+  const writer = new RunWriter(target, name, { crc32c, pace: UNPACED }, expectedBytes)
+  if (scan !== undefined) await copySurvivingBatches(scan, piece, partition, writer)
+
+  // A consumer whose position lies in the lost offsets needs a batch that moves it to the run's end.
+  if (writer.endOffset < endOffset) {
+    const lastOffset = endOffset - 1
+    const epoch = Math.max(0, epochAt(epochs, lastOffset))
+    await writer.add(emptyBatchAt(lastOffset, epoch, crc32c))
   }
-  if (scan !== undefined && batches !== scan.batches) throw new Error(`${scan.name} has changed since it was verified`)
-  // A reader in a gap needs a batch that takes it on.
-  if (writer.endOffset < endOffset)
-    await writer.add(emptyBatchAt(endOffset - 1, Math.max(0, epochAt(epochs, endOffset - 1)), crc32c))
-  const run = await writer.finish(
-    { baseOffset, endOffset, writtenMs: runOf(piece).writtenMs },
-    { aborted: [], producers: [] },
-  )
-  return lossesOf(piece).length > 0 || listed?.isPartial ? { ...run, isPartial: true } : run
+
+  const { writtenMs } = manifestEntryOf(piece)
+  const run = await writer.finish({ baseOffset, endOffset, writtenMs }, { aborted: [], producers: [] })
+  const lacksRecords = lossesOf(piece).length > 0 || listed?.isPartial
+  return lacksRecords ? { ...run, isPartial: true } : run
+}
+
+/**
+ * Adds the scanned run's intact batches within `span` to `writer`. Aborted records are left out instead of being listed
+ * in the new index, because their markers may be lost, and a consumer needs the marker to see where an abort ends.
+ */
+async function copySurvivingBatches(
+  scan: RunScan,
+  span: Span,
+  partition: ScannedPartition,
+  writer: RunWriter,
+): Promise<void> {
+  const hidden = { aborted: scan.hiddenTransactions }
+  let intactBatchCount = 0
+
+  for await (const batchOrDamage of survivingBatches(scan, scan.index, partition)) {
+    if (batchOrDamage instanceof Damaged) continue
+    intactBatchCount++
+
+    const { batch, view } = batchOrDamage
+    const lastOffset = batchLastOffset(view, 0)
+    const isInSpan = lastOffset >= span.baseOffset && lastOffset < span.endOffset
+    const hasTransactionalRecords = batchIsTransactional(view, 0) && !batchIsControl(view, 0)
+    const isHidden = hasTransactionalRecords && isAborted(hidden, batchProducerId(view, 0), batchBaseOffset(view, 0))
+    if (isInSpan && !isHidden) await writer.add(batch)
+  }
+
+  // The operator has agreed only to the losses that the survey found.
+  if (intactBatchCount !== scan.intactBatchCount) throw new Error(`${scan.name} has changed since it was verified`)
 }
