@@ -24,6 +24,9 @@ export interface Block {
   output?: string
 }
 
+/** The blocks under these headings show one cluster of four nodes. */
+const OF_FOUR_NODES = ['Add a node', 'Balancing and self-healing', 'Drain a node', 'Troubleshooting by symptom']
+
 /**
  * The first rule that matches names the runner of a block. Scripts take what needs Java, root, several hosts or
  * minutes.
@@ -31,6 +34,8 @@ export interface Block {
 const RUNNERS: readonly (readonly [runner: string, matches: (block: Block) => boolean])[] = [
   ['test/docs/programs.test.ts', ({ language }) => language === 'ts'],
   ['test/verify/clone.ts', ({ lines }) => lines[0]!.startsWith('npm ')],
+  ['test/docs/sessions.test.ts', ({ heading }) => heading === 'Restore a deleted topic'],
+  ['test/multi-node/added-node.test.ts', ({ heading }) => OF_FOUR_NODES.includes(heading)],
   ['test/services/tier/drill.test.ts', ({ page }) => page === 'docs/restore.md'],
   ['test/multi-node/unasked-moves.test.ts', ({ page }) => page === 'docs/balancing.md'],
   ['test/verify/hosts/cluster.ts', ({ page }) => page === 'docs/cluster.md'],

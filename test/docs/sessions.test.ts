@@ -111,6 +111,23 @@ test.concurrent('a topic is tiered, and restored from a copy of the store', asyn
   await (await session('docs/tiered-storage.md')).play()
 })
 
+test.concurrent('a deleted topic is restored from the store', async () => {
+  const { type, play } = await session('docs/restore.md')
+  await type(
+    'mkdir history',
+    'echo "millrace.tier.url=file://$PWD/history" >> server.properties',
+    'millrace start server.properties -o millrace.tier.roll.ms=1000 -o remote.log.manager.task.interval.ms=500',
+    'millrace topic create orders --partitions 1 --config remote.storage.enable=true',
+    "echo 'a kettle' | millrace produce orders",
+    "until millrace status | grep ', 0 not yet'; do sleep 1; done",
+    'millrace topic delete orders',
+    // The store learns of the deletion a moment later.
+    'while millrace tier list server.properties | grep " no "; do sleep 0.5; done',
+  )
+  await play()
+  expect(await type('millrace consume orders --until-end')).toBe('a kettle\n')
+})
+
 test.concurrent('a restore brings back records, configs and committed offsets as they were at the backup', async () => {
   const { type, play } = await session('docs/backup.md')
   const records = (topic: string) =>
@@ -162,6 +179,7 @@ test.concurrent('an option overrides the sample server.properties, and a setting
 
 test.runIf(hasTools).concurrent('an operator scrapes metrics, holds retention and formats a new disk', async () => {
   const { terminal, type, play } = await session('docs/operating.md')
+  await play('Run as a service')
   expect(await play('Monitoring and alerts')).toContain('millrace_shard_up{shard="0"} 1')
   await type('millrace topic create orders')
   await play('Hold retention for consumer groups')

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { balanceOf } from '../../src/client/admin/balance.ts'
 import { connect, upTo, valuesIn } from '../apps/node-api/package.ts'
-import { parseBlocks, patternOf } from '../docs/manual.ts'
+import { parseBlocks, patternOf, runnerOf } from '../docs/manual.ts'
 import { millraceCommand } from '../kit/broker-process.ts'
 import { Cluster } from '../kit/cluster.ts'
 import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
@@ -52,7 +52,7 @@ afterAll(() => cluster.close().then(() => removeDirectory(directory)))
 const commandOf = (words: string) => millraceCommand([...words.split(' '), '-b', cluster.addressOf(1)])
 const millrace = (words: string) =>
   run(commandOf(words)).then(({ code, stdout, stderr }) => `${code} ${stdout}${stderr}`)
-const unplayed = parseBlocks('docs/balancing.md')
+const unplayed = parseBlocks('docs/balancing.md').filter((block) => runnerOf(block).includes('unasked-moves'))
 const balance = async () => (await cluster.withClient(1, balanceOf))!
 const runningCopies = async () => (await balance()).moves.filter(({ progress }) => progress !== undefined)
 const values = upTo(200).map(() => randomBytes(5000).toString('hex'))

@@ -4,7 +4,7 @@ import { gunzipSync } from 'node:zlib'
 import { Kafka, logLevel } from 'kafkajs'
 import { expect, onTestFinished, test } from 'vitest'
 import { millrace } from '../../apps/cli/millrace.ts'
-import { parseBlocks } from '../../docs/manual.ts'
+import { parseBlocks, patternOf, runnerOf } from '../../docs/manual.ts'
 import { Terminal } from '../../docs/terminal.ts'
 import { AUTHORIZER_SETTINGS, loginSettings, PASSWORDS, saslSettings, TestAuthority } from '../../kit/certificates.ts'
 import { Cluster } from '../../kit/cluster.ts'
@@ -146,7 +146,11 @@ test('after the loss of all disks the same users log in, groups resume, and reco
     'millrace tier restore server.properties --all -o millrace.state.secret=not-the-right-secret',
   )
   expect([wrong.code, wrong.stderr]).toEqual([1, expect.stringContaining('another millrace.state.secret')])
-  for (const { lines } of parseBlocks('docs/restore.md')) await terminal.type(...lines)
+  const blocks = parseBlocks('docs/restore.md').filter((block) => runnerOf(block).includes('drill'))
+  for (const { lines, output } of blocks) {
+    const printed = await terminal.type(...lines)
+    if (output !== undefined) expect(printed.trimEnd()).toMatch(patternOf(output))
+  }
 
   expect(await described()).toEqual(before)
   expect((await carol(`consume payments --until-end ${decoding}`)).sort()).toEqual(payments)
