@@ -1,201 +1,261 @@
-// Decides which of a source's ACLs are created and deleted here. Pure.
+// Decides which ACLs a mirror creates and deletes in the local cluster, so that they follow those of its source.
 //
-// Every grant follows. A change that takes a right away follows too, with two exceptions, which are named instead:
+// Every new Allow is copied. A revocation, which is a new Deny or a deleted Allow, is copied too. But an exact copy
+// would let an operator who closes the old cluster lock applications out of the new one. So two kinds of revocation are
+// withheld, and only reported:
 //
-// - It takes the right to write. A mirror topic is read-only anyway, so here the change could only lock a producer out
-//   after its move. And taking that right in the old cluster is how producers are fenced for a migration.
-// - It hits an application that has moved: it applies to a promoted topic, or to a principal that uses this cluster.
+// - It takes the right to write. Taking that right in the source is how producers are fenced for a migration. A mirror
+//   topic is read-only anyway, so here the revocation could only lock a producer out after its move. If it is about the
+//   operation All on a topic, the part about reading is still copied.
+// - It affects an application that has moved here already. That is assumed if it applies to a promoted topic, or to a
+//   principal that has an Allow here on a promoted topic or on a group with members.
+//
+// Invariants:
+// - Only an ACL that came from the source is deleted. The mirror's stored state has the digests of those.
+// - An Allow and the Denys that narrow it come and stay together. Otherwise this cluster would grant what neither
+//   cluster ever did.
+//
+// Pure. In every pass, acls.ts collects the facts, calls `planAcls`, and carries out the plan.
 
 import { createHash } from 'node:crypto'
-import {
-  type Acl,
-  ALL_OPERATIONS,
-  EVERY_USER,
-  Operation,
-  PatternType,
-  Permission,
-  ResourceType,
-  WILDCARD,
-} from '../../base/model/acl.ts'
+import { type Acl, Operation, ResourceType } from '../../base/model/acl.ts'
 import { exactFilter } from '../../client/admin/acls.ts'
+import {
+  coversAnyTopic,
+  coversName,
+  deniesWriting,
+  grantsWriting,
+  isAllOperationsOnTopic,
+  isAllow,
+  isDeny,
+  isRelevantTo,
+  narrows,
+  overlaps,
+  sharePrincipal,
+} from './acl-matching.ts'
 
-/** A producer's Describe is among them, because a Deny of it locks the producer out too. */
-const PRODUCING: readonly number[] = [Operation.Write, Operation.Describe, ALL_OPERATIONS]
+/** This keeps 96 bits of the hash, which makes a collision unrealistic. Digests are stored, so it must not change. */
+const DIGEST_CHARACTERS = 16
 
 export interface AclFacts {
-  readonly theirs: readonly Acl[]
-  readonly ours: readonly Acl[]
-  /** The digests of the ACLs here that came from the source. */
-  readonly noted: readonly string[]
-  /** The topics that mirror the source, and those that are about to. */
-  readonly mirrored: readonly string[]
-  readonly upcoming: readonly string[]
-  readonly promoted: readonly string[]
-  /** The groups that have members here. */
+  readonly sourceAcls: readonly Acl[]
+  readonly localAcls: readonly Acl[]
+  /** The digests of the ACLs that came from the source, as the last pass has stored them. */
+  readonly copiedDigests: readonly string[]
+  /** The read-only topics that mirror the source. */
+  readonly mirroredTopics: readonly string[]
+  /** The source's topics that are about to get a mirror. */
+  readonly upcomingTopics: readonly string[]
+  /** The topics that once mirrored the source and were made writable, including those that were deleted since. */
+  readonly promotedTopics: readonly string[]
+  /** The groups that have members in this cluster. */
   readonly activeGroups: readonly string[]
   /** This cluster's `allow.everyone.if.no.acl.found`. */
   readonly allowsIfNoAcl?: boolean
 }
 
 export interface AclPlan {
-  readonly missing: readonly Acl[]
-  readonly dropped: readonly Acl[]
-  readonly noted: readonly string[]
-  /** Allows that the source has dropped, and Denys that it has added. They do not follow. */
+  readonly creations: readonly Acl[]
+  readonly deletions: readonly Acl[]
+  /** The digests to store for the next pass, sorted. */
+  readonly copiedDigests: readonly string[]
+  /**
+   * The revocations that are not copied: Denys that the source has added, and Allows that it has deleted. For a deleted
+   * Allow of All, this may have the Allow of Write that replaces it, as the same object as in `creations`.
+   */
   readonly withheld: readonly Acl[]
-  /** The source has dropped these Denys. They stay, because they narrow an Allow that stays. */
+  /** The source has deleted these Denys. They stay here, because they narrow an Allow that stays. */
   readonly keptDenys: readonly Acl[]
-  /** These upcoming topics must not be created, because a Deny on reading them is withheld. */
-  readonly exposed: readonly string[]
+  /** These upcoming topics must not be created, because a Deny that may be about reading them is withheld. */
+  readonly unprotectedTopics: readonly string[]
+}
+
+/** The facts, and what the steps of `planAcls` derive from them in common. */
+interface PlanningContext extends AclFacts {
+  /** The mirrored and the upcoming topics. */
+  readonly followedTopics: readonly string[]
+  readonly localAllows: readonly Acl[]
+  existsLocally(acl: Acl): boolean
+  wasCopied(acl: Acl): boolean
+  affectsMovedApplication(acl: Acl): boolean
+}
+
+/** What becomes of the Denys that are new in the source. Those that are not withheld are copied. */
+interface NewDenyPlan {
+  readonly withheldDenys: ReadonlySet<Acl>
+  /** Each of these Denys of Read is created in place of a withheld Deny of All. */
+  readonly readSubstitutes: readonly Acl[]
+}
+
+/** What becomes of the copied ACLs that the source has deleted. */
+interface DeletionPlan {
+  readonly deletions: readonly Acl[]
+  readonly keptAllows: readonly Acl[]
+  /** Each of these Allows of Write is created in place of an Allow of All that is deleted. */
+  readonly writeSubstitutes: readonly Acl[]
+  readonly keptDenys: readonly Acl[]
 }
 
 export function planAcls(facts: AclFacts): AclPlan {
-  const { theirs, ours, mirrored, upcoming, promoted } = facts
-  const followed = [...mirrored, ...upcoming]
-  const here = new Set(ours.map(digestOf))
-  const noted = new Set(facts.noted)
-  const copiedAllows = ours.filter((acl) => !isDeny(acl) && noted.has(digestOf(acl)))
-  const hitsMoved = movedTest(facts)
-  const allows = ours.filter((acl) => !isDeny(acl))
-  const allowsAtStake = (deny: Acl) => (hitsMoved(deny) ? allows : copiedAllows)
+  const localDigests = new Set(facts.localAcls.map(digestOf))
+  const context = planningContextOf(facts, localDigests)
 
-  // A Deny that comes with its topic or with the first Allow takes nothing away, and must hold from the start.
-  const takesRight = (deny: Acl) =>
-    applies(deny, [...mirrored, ...promoted]) && allowsAtStake(deny).some((allow) => overlaps(deny, allow))
-  // An Allow on many topics brings its exceptions along, also those on topics that no longer follow.
-  const theirAllows = theirs.filter((acl) => !isDeny(acl) && applies(acl, followed))
-  const isException = (acl: Acl) =>
-    isDeny(acl) && applies(acl, promoted, 'topics only') && theirAllows.some((allow) => restricts(acl, allow))
-  const relevant = theirs.filter((acl) => applies(acl, followed) || isException(acl))
-  const newDenys = relevant.filter((acl) => isDeny(acl) && !here.has(digestOf(acl)) && !noted.has(digestOf(acl)))
-  const mayProduce = (deny: Acl) => copiedAllows.some((allow) => overlaps(deny, allow) && grantsWriting(allow))
-  const lockingDenys = newDenys.filter(
-    (deny) => takesRight(deny) && (hitsMoved(deny) || (deniesWriting(deny) && mayProduce(deny))),
-  )
-  const closingDenys = newDenys.filter((deny) => closesOpenResource(deny, facts))
-  const withheldDenys = new Set([...lockingDenys, ...closingDenys])
+  const relevantAcls = relevantSourceAcls(context)
+  const { withheldDenys, readSubstitutes } = planNewDenys(relevantAcls, context)
+  const { deletions, keptAllows, writeSubstitutes, keptDenys } = planDeletions(readSubstitutes, context)
 
-  // A withheld Deny of All still follows as a Deny of Read. The application's later move does not undo that.
-  const readDenys = lockingDenys
-    .filter(isAllOnTopic)
-    .map((deny) => ({ ...deny, operation: Operation.Read }))
-    .filter((deny) => !hitsMoved(deny) || here.has(digestOf(deny)))
-  const wanted = [...relevant.filter((acl) => !withheldDenys.has(acl)), ...readDenys]
-  const atSource = new Set([...theirs, ...readDenys].map(digestOf))
-  const gone = ours.filter((acl) => noted.has(digestOf(acl)) && !atSource.has(digestOf(acl)) && applies(acl, followed))
-  const keptAllows = gone.filter(
-    (acl) => !isDeny(acl) && (hitsMoved(acl) || (grantsWriting(acl) && !isAllOnTopic(acl))),
-  )
-  const writeAllows = gone
-    .filter((acl) => !isDeny(acl) && isAllOnTopic(acl) && !keptAllows.includes(acl))
-    .map((acl) => ({ ...acl, operation: Operation.Write }))
-  // An Allow that stays must not grant more than it did.
-  const staying = [...keptAllows, ...writeAllows]
-  const keptDenys = gone.filter((acl) => isDeny(acl) && staying.some((allow) => restricts(acl, allow)))
-  const dropped = gone.filter((acl) => !keptAllows.includes(acl) && !keptDenys.includes(acl))
+  const copiedAcls = relevantAcls.filter((acl) => !withheldDenys.has(acl))
+  const desiredAcls = [...copiedAcls, ...readSubstitutes, ...writeSubstitutes]
+  const desiredByDigest = new Map(desiredAcls.map((acl) => [digestOf(acl), acl]))
+  const creations = [...desiredByDigest].filter(([digest]) => !localDigests.has(digest)).map(([, acl]) => acl)
 
-  const all = new Map([...wanted, ...writeAllows].map((acl) => [digestOf(acl), acl]))
-  const readingDenys = [...withheldDenys].filter((deny) => hitsMoved(deny) && deny.operation !== Operation.Write)
+  // A digest stays until a pass sees that its ACL is gone here, so a deletion that fails is tried again.
+  const remainingDigests = facts.copiedDigests.filter((digest) => localDigests.has(digest))
+  const copiedDigests = [...new Set([...remainingDigests, ...desiredByDigest.keys()])].sort()
+
   return {
-    missing: [...all].flatMap(([digest, acl]) => (here.has(digest) ? [] : acl)),
-    dropped,
-    noted: [...new Set([...facts.noted.filter((digest) => here.has(digest)), ...all.keys()])].sort(),
-    withheld: [...staying, ...withheldDenys],
+    creations,
+    deletions,
+    copiedDigests,
+    withheld: [...keptAllows, ...writeSubstitutes, ...withheldDenys],
     keptDenys,
-    exposed: upcoming.filter((name) => readingDenys.some((deny) => applies(deny, [name], 'topics only'))),
+    unprotectedTopics: unprotectedTopicsOf(withheldDenys, context),
   }
 }
 
-export function isDeny({ permissionType }: Acl): boolean {
-  return permissionType !== Permission.Allow
-}
-
-/** ACLs on groups and transactional ids name no topic, so they apply to every mirror unless `scope` leaves them out. */
-export function applies(acl: Acl, topics: readonly string[], scope?: 'topics only'): boolean {
-  if (acl.resourceType === ResourceType.Topic)
-    return topics.some((name) => covers(acl, name)) || (scope === undefined && coversAll(acl))
-  return (
-    scope === undefined &&
-    (acl.resourceType === ResourceType.Group || acl.resourceType === ResourceType.TransactionalId)
-  )
-}
-
-/** Returns a test for whether an ACL applies to a promoted topic, or to a principal that uses this cluster. */
-function movedTest({ ours, promoted, activeGroups }: AclFacts): (acl: Acl) => boolean {
-  const isInUse = (acl: Acl) =>
-    acl.resourceType === ResourceType.Group
-      ? activeGroups.some((groupId) => covers(acl, groupId))
-      : applies(acl, promoted, 'topics only')
-  const moved = ours.filter((acl) => !isDeny(acl) && isInUse(acl))
-  return (acl) => applies(acl, promoted, 'topics only') || moved.some((allow) => sharePrincipal(acl, allow))
-}
-
-/**
- * With `allow.everyone.if.no.acl.found`, a resource without ACLs is open, and its first Deny closes it to everybody.
- */
-function closesOpenResource(deny: Acl, facts: AclFacts): boolean {
-  if (!facts.allowsIfNoAcl) return false
-  const rules = facts.ours.filter(({ resourceType }) => resourceType === deny.resourceType)
-  const isOpen = (name: string) => !rules.some((acl) => covers(acl, name))
-  return neededResources(deny, facts).some((name) => covers(deny, name) && isOpen(name))
-}
-
-/**
- * Returns the resources of the Deny's type on which an application needs the right that it takes, now or after its
- * move.
- */
-function neededResources(deny: Acl, { mirrored, promoted, activeGroups }: AclFacts): readonly string[] {
-  if (deny.resourceType === ResourceType.Group) return activeGroups
-  if (deny.resourceType === ResourceType.Topic) return deniesWriting(deny) ? [...promoted, ...mirrored] : promoted
-  // Before the first topic, a Deny is as old as the mirror.
-  return mirrored.length > 0 ? [deny.resourceName] : []
-}
-
-/** Returns whether the Deny narrows the Allow. Every operation implies Describe. */
-function restricts(deny: Acl, allow: Acl): boolean {
-  const isWide = deny.operation === ALL_OPERATIONS || deny.operation === Operation.Describe
-  return overlaps(deny, allow) && (isWide || allow.operation === ALL_OPERATIONS || allow.operation === deny.operation)
-}
-
-function grantsWriting({ resourceType, operation }: Acl): boolean {
-  if (resourceType === ResourceType.TransactionalId) return true
-  return resourceType === ResourceType.Topic && (operation === Operation.Write || operation === ALL_OPERATIONS)
-}
-
-function deniesWriting({ resourceType, operation }: Acl): boolean {
-  return (
-    resourceType === ResourceType.TransactionalId ||
-    (resourceType === ResourceType.Topic && PRODUCING.includes(operation))
-  )
-}
-
-function isAllOnTopic({ resourceType, operation }: Acl): boolean {
-  return resourceType === ResourceType.Topic && operation === ALL_OPERATIONS
-}
-
-/** Returns whether some principal and some resource fall under both ACLs. */
-function overlaps(one: Acl, other: Acl): boolean {
-  const shareResource = covers(one, other.resourceName) || covers(other, one.resourceName)
-  return one.resourceType === other.resourceType && sharePrincipal(one, other) && shareResource
-}
-
-function sharePrincipal(one: Acl, other: Acl): boolean {
-  return one.principal === other.principal || one.principal === EVERY_USER || other.principal === EVERY_USER
-}
-
-function covers(acl: Acl, name: string): boolean {
-  if (acl.patternType === PatternType.Prefixed) return name.startsWith(acl.resourceName)
-  return coversAll(acl) || acl.resourceName === name
-}
-
-/** A pattern of an unknown type may apply to any name. Its creation then fails with an error that names it. */
-function coversAll({ patternType, resourceName }: Acl): boolean {
-  return patternType === PatternType.Literal ? resourceName === WILDCARD : patternType !== PatternType.Prefixed
-}
-
+/** Returns a short hash that identifies an ACL, so that the mirror's stored state need not repeat whole ACLs. */
 export function digestOf(acl: Acl): string {
   return createHash('sha256')
     .update(JSON.stringify(exactFilter(acl)))
     .digest('base64url')
-    .slice(0, 16)
+    .slice(0, DIGEST_CHARACTERS)
+}
+
+function planningContextOf(facts: AclFacts, localDigests: ReadonlySet<string>): PlanningContext {
+  const { localAcls, mirroredTopics, upcomingTopics, promotedTopics, activeGroups } = facts
+  const copiedDigests = new Set(facts.copiedDigests)
+  const localAllows = localAcls.filter(isAllow)
+
+  // Nothing records which principals have moved here. So a principal counts as moved if it has an Allow on a resource
+  // that is in use here.
+  const isOnResourceInUse = (acl: Acl) => {
+    if (acl.resourceType === ResourceType.Group) return activeGroups.some((groupId) => coversName(acl, groupId))
+    return coversAnyTopic(acl, promotedTopics)
+  }
+  const allowsInUse = localAllows.filter(isOnResourceInUse)
+
+  return {
+    ...facts,
+    followedTopics: [...mirroredTopics, ...upcomingTopics],
+    localAllows,
+    existsLocally: (acl) => localDigests.has(digestOf(acl)),
+    wasCopied: (acl) => copiedDigests.has(digestOf(acl)),
+    affectsMovedApplication: (acl) =>
+      coversAnyTopic(acl, promotedTopics) || allowsInUse.some((allow) => sharePrincipal(acl, allow)),
+  }
+}
+
+/** Returns the source's ACLs that this cluster should have, unless they are withheld. */
+function relevantSourceAcls({ sourceAcls, followedTopics, promotedTopics }: PlanningContext): Acl[] {
+  const relevantAllows = sourceAcls.filter((acl) => isAllow(acl) && isRelevantTo(acl, followedTopics))
+
+  // The ACLs of promoted topics are no longer copied. But an Allow on a prefix or on `*` may reach such a topic, and
+  // must then bring along the Denys that narrow it there.
+  const narrowsAllowOnPromotedTopic = (acl: Acl) =>
+    isDeny(acl) && coversAnyTopic(acl, promotedTopics) && relevantAllows.some((allow) => narrows(acl, allow))
+
+  return sourceAcls.filter((acl) => isRelevantTo(acl, followedTopics) || narrowsAllowOnPromotedTopic(acl))
+}
+
+function planNewDenys(relevantAcls: readonly Acl[], context: PlanningContext): NewDenyPlan {
+  const { localAllows, existsLocally, wasCopied, affectsMovedApplication } = context
+  const newDenys = relevantAcls.filter((acl) => isDeny(acl) && !existsLocally(acl) && !wasCopied(acl))
+
+  const copiedAllows = localAllows.filter(wasCopied)
+  const lockingDenys = newDenys.filter((deny) => locksApplicationOut(deny, copiedAllows, context))
+  const closingDenys = newDenys.filter((deny) => closesOpenResource(deny, context))
+
+  // A Deny of All that is withheld for a producer's sake is still copied as a Deny of Read. An application that has
+  // moved gets no new one, but one that was created before its move stays.
+  const readSubstitutes = lockingDenys
+    .filter(isAllOperationsOnTopic)
+    .map((deny) => ({ ...deny, operation: Operation.Read }))
+    .filter((substitute) => !affectsMovedApplication(substitute) || existsLocally(substitute))
+
+  return { withheldDenys: new Set([...lockingDenys, ...closingDenys]), readSubstitutes }
+}
+
+/**
+ * Returns whether a new Deny would override an Allow that a moved application or a producer has here. A Deny that
+ * arrives together with its topic, or with the first Allow, takes nothing away, and must be in force from the start.
+ */
+function locksApplicationOut(deny: Acl, copiedAllows: readonly Acl[], context: PlanningContext): boolean {
+  const existingTopics = [...context.mirroredTopics, ...context.promotedTopics]
+  if (!isRelevantTo(deny, existingTopics)) return false
+
+  // An application that has moved keeps all of its rights, including those that were granted in this cluster.
+  if (context.affectsMovedApplication(deny)) return context.localAllows.some((allow) => overlaps(deny, allow))
+
+  return deniesWriting(deny) && copiedAllows.some((allow) => overlaps(deny, allow) && grantsWriting(allow))
+}
+
+/**
+ * With `allow.everyone.if.no.acl.found`, a resource without ACLs is open to everybody, and its first ACL closes it to
+ * everybody without an Allow. Returns whether a new Deny would do that to a resource that applications need here.
+ */
+function closesOpenResource(deny: Acl, facts: AclFacts): boolean {
+  if (!facts.allowsIfNoAcl) return false
+
+  const aclsOfSameType = facts.localAcls.filter(({ resourceType }) => resourceType === deny.resourceType)
+  const isOpen = (name: string) => !aclsOfSameType.some((acl) => coversName(acl, name))
+  return resourcesToKeepOpen(deny, facts).some((name) => coversName(deny, name) && isOpen(name))
+}
+
+/** Returns the names of the resources, of the Deny's type, that it must not close now or for an application's move. */
+function resourcesToKeepOpen(deny: Acl, { mirroredTopics, promotedTopics, activeGroups }: AclFacts): readonly string[] {
+  if (deny.resourceType === ResourceType.Group) return activeGroups
+  if (deny.resourceType === ResourceType.Topic) {
+    return deniesWriting(deny) ? [...promotedTopics, ...mirroredTopics] : promotedTopics
+  }
+
+  // The Deny is on transactional ids. If the mirror has no topic yet, the Deny is taken to be older than the mirror, so
+  // it is no fence for a migration, and is copied.
+  return mirroredTopics.length > 0 ? [deny.resourceName] : []
+}
+
+function planDeletions(readSubstitutes: readonly Acl[], context: PlanningContext): DeletionPlan {
+  const { sourceAcls, localAcls, followedTopics, wasCopied, affectsMovedApplication } = context
+
+  // A substitute counts as an ACL of the source for as long as the source has the Deny that it stands for.
+  const sourceDigests = new Set([...sourceAcls, ...readSubstitutes].map(digestOf))
+  const deletedInSource = localAcls.filter(
+    (acl) => wasCopied(acl) && !sourceDigests.has(digestOf(acl)) && isRelevantTo(acl, followedTopics),
+  )
+
+  const keptAllows: Acl[] = []
+  const writeSubstitutes: Acl[] = []
+  for (const allow of deletedInSource.filter(isAllow)) {
+    if (affectsMovedApplication(allow)) keptAllows.push(allow)
+    else if (isAllOperationsOnTopic(allow)) writeSubstitutes.push({ ...allow, operation: Operation.Write })
+    else if (grantsWriting(allow)) keptAllows.push(allow)
+  }
+
+  // An Allow that stays must not grant more than it did, so the Denys that narrow it stay too.
+  const stayingAllows = [...keptAllows, ...writeSubstitutes]
+  const keptDenys = deletedInSource.filter((acl) => isDeny(acl) && stayingAllows.some((allow) => narrows(acl, allow)))
+
+  const deletions = deletedInSource.filter((acl) => !keptAllows.includes(acl) && !keptDenys.includes(acl))
+  return { deletions, keptAllows, writeSubstitutes, keptDenys }
+}
+
+/**
+ * Returns the upcoming topics that must wait, because a Deny that keeps a principal from reading them in the source is
+ * withheld for a moved application, and no Deny of Read is created in its place. A Deny that is withheld only
+ * to keep a resource open does not count here.
+ */
+function unprotectedTopicsOf(withheldDenys: ReadonlySet<Acl>, context: PlanningContext): string[] {
+  const denysOfReading = [...withheldDenys].filter(
+    (deny) => context.affectsMovedApplication(deny) && deny.operation !== Operation.Write,
+  )
+  return context.upcomingTopics.filter((name) => denysOfReading.some((deny) => coversAnyTopic(deny, [name])))
 }

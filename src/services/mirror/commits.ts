@@ -1,291 +1,343 @@
-// Copies the offsets of a source's groups into this cluster's: the commits of consumer groups, and the start offsets of
-// share groups. They carry no leader epoch, because the source's mean nothing here.
+// The step of a mirror's pass that copies the offsets of the source's groups into the local cluster: the committed
+// offsets of consumer groups, and the start offsets of share groups. A mirror keeps the offsets of records, so they
+// need no translation. A copy has no leader epoch, because the source's epochs mean nothing here.
 //
-// Invariants: a copied offset lies within the mirror's committed records. A copy follows the source backwards too, and
-// goes when the source deletes it, because a stale one would skip records. An offset that the group has reached here
-// by itself is never lowered or deleted.
+// This file chooses the groups to examine, and sets their offsets. groups/offset-deletions.ts deletes the copies that
+// the source no longer has. groups/group-comparison.ts tells a copy from an offset that the group has committed here.
+//
+// Thread: the mirror's. Each `SourceSync` (source-sync.ts) owns one `CopiedCommits`, and calls it in every pass.
+//
+// Invariants:
+// - A copied offset lies between the mirror partition's log start offset and its high watermark. Outside that range, a
+//   consumer's fetch could fail and reset its position.
+// - A copy also follows the source backwards, and is deleted when the source deletes the offset. A stale copy would
+//   make the group skip records.
+// - An offset that the group is known to have committed here by itself is never lowered or deleted.
 
 import { forEachLimited } from '../../base/lib/limited.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
-import { FIRST_GENERATION, type PartitionReport, type Remark } from '../../base/model/mirror.ts'
+import type { PartitionReport } from '../../base/model/mirror.ts'
 import type { ViewedTopic } from '../../client/admin/mirrors.ts'
 import { type Client, hasCode } from '../../client/client.ts'
-import { nameOf, type TopicPartition } from '../../client/partitions.ts'
+import { nameOf } from '../../client/partitions.ts'
 import { isTransient, retrying } from '../../client/routing/retries.ts'
-import { someOf } from '../backup/state.ts'
 import {
-  deleteOffsets,
-  type LocalGroup,
-  type LocalOffset,
-  localOffsetsOf,
-  writeOffsets,
-} from './groups/local-groups.ts'
-import { type GroupOffset, isDeletedGroup, type SourceGroup } from './groups/source-groups.ts'
-import type { PassContext } from './local.ts'
+  type GroupComparison,
+  type GroupHistory,
+  isCopiedOffset,
+  NOT_A_COPY,
+  remarkOnPartitions,
+  topicsOf,
+} from './groups/group-comparison.ts'
+import { type LocalGroup, readLocalOffsets, writeLocalOffsets } from './groups/local-groups.ts'
+import { copyOffsetDeletions } from './groups/offset-deletions.ts'
+import { isDeletedGroup, type SourceGroup, type SourceOffset } from './groups/source-groups.ts'
+import type { PassContext } from './pass-context.ts'
 import { matcherOf } from './source.ts'
 
-const AT_ONCE = 8
-/** The first request about a group creates the coordinators, which takes a moment. */
-const COORDINATOR_WAIT_MS = 1000
-/** In a history, this stands for an offset that the group has reached here by itself. */
-const OWN = -1
+/** This was chosen, not measured. More would shorten a pass, and put more load on the group coordinators. */
+const GROUPS_AT_ONCE = 8
+/**
+ * A group's requests are retried for this long, because a cluster's first request about a group creates the topic of
+ * the coordinators. The time was chosen to be short: the next pass tries again anyway.
+ */
+const COORDINATOR_RETRY_MS = 1000
+const NO_OFFSET = -1
 
-/** This coordinator remembers this of each local group. Its successor begins without it, and relies on `isCopy`. */
-interface History {
-  readonly isShareGroup: boolean
-  wasJoined: boolean
-  /** By partition: the offset that was copied, or `OWN`. */
-  readonly offsets: Map<string, number>
+/** The groups of both clusters, as the pass has read them. */
+export interface GroupsOfPass {
+  /** The source's groups that match the mirror's pattern. */
+  readonly sourceGroups: readonly SourceGroup[]
+  /** All groups of this cluster, by id. */
+  readonly localGroups: ReadonlyMap<string, LocalGroup>
+  /** The share groups with `share.auto.offset.reset=earliest`. They skip nothing where they lack a start offset. */
+  readonly earliestGroupIds: ReadonlySet<string>
 }
 
-/** One group in one pass. */
-interface Comparison {
-  readonly group: SourceGroup
-  readonly history: History
-  readonly hasMembersHere: boolean
-  /** The group's offsets here, in the topics of the pass, by partition. */
-  readonly present: ReadonlyMap<string, LocalOffset>
-  readonly topics: ReadonlyMap<string, ViewedTopic>
+/** What is needed to examine any group in one pass. */
+interface CommitsPass extends GroupsOfPass {
   readonly context: PassContext
+  /** The mirror topics whose offsets are copied, by name. */
+  readonly topics: ReadonlyMap<string, ViewedTopic>
 }
 
-/** A step changes or keeps a group's offset in one partition. `old` is -1 if the group has none here. */
-interface Step extends GroupOffset {
-  readonly old: number
+/** An offset of the source, with the report of the local leader of its partition. */
+interface CopyableOffset {
+  readonly sourceOffset: SourceOffset
+  readonly report: PartitionReport
+}
+
+/** The decision about a group's offset in one partition. The inherited `offset` is the one in the source. */
+interface OffsetDecision extends SourceOffset {
+  /** The group's present offset here, or `NO_OFFSET`. */
+  readonly localOffset: number
+  /** The offset that the group should have here. It may equal `localOffset`. */
   readonly newOffset: number
+  /** The group has got further here by itself than in the source, and keeps its offset. */
   readonly isAhead: boolean
 }
 
-export interface GroupsOfPass {
-  readonly atSource: readonly SourceGroup[]
-  readonly here: ReadonlyMap<string, LocalGroup>
-  /** The share groups that begin at the first record of a partition in which they have no start offset. */
-  readonly beginEarliest: ReadonlySet<string>
-}
-
 export class CopiedCommits {
-  readonly #histories = new Map<string, History>()
+  /** By group id. */
+  readonly #histories = new Map<string, GroupHistory>()
 
-  /** `present` is -1 for no commit. Returns the offset that the group should have, which may be that one. */
-  offsetFor(theirs: number, present: number, isCopy: boolean, { startOffset, highWatermark }: PartitionReport): number {
-    const isKept = present > theirs ? !isCopy : present > highWatermark
-    return isKept ? present : Math.max(startOffset, Math.min(theirs, highWatermark))
+  /**
+   * Returns the offset that a group should have in a mirror partition. `localOffset` is its present one, or -1, and
+   * `isCopy` says whether that is a copy of an earlier offset of the source.
+   */
+  offsetFor(sourceOffset: number, localOffset: number, isCopy: boolean, report: PartitionReport): number {
+    if (localOffset > sourceOffset) {
+      // A copy follows the source backwards, as after a reset. The group's own progress stays.
+      if (!isCopy) return localOffset
+    } else if (localOffset > report.highWatermark) {
+      // The source's offset is not lower, so limiting it to the reported high watermark must not move the group back.
+      return localOffset
+    }
+
+    return Math.max(report.startOffset, Math.min(sourceOffset, report.highWatermark))
   }
 
-  async copy(context: PassContext, groups: GroupsOfPass, viewed: readonly ViewedTopic[]): Promise<void> {
-    const topics = new Map(viewed.map((topic) => [topic.name, topic]))
-    const deleted = await this.#deletedGroups(context, groups, topics)
+  /** Copies the offsets that the groups have in `mirrorTopics`. An error of one group becomes a remark. */
+  async copy(context: PassContext, groups: GroupsOfPass, mirrorTopics: readonly ViewedTopic[]): Promise<void> {
+    const topics = new Map(mirrorTopics.map((topic) => [topic.name, topic]))
+    const pass: CommitsPass = { ...groups, context, topics }
 
-    const examined = [...groups.atSource, ...deleted, ...this.#unexplainedGroups(context, groups)]
-    await forEachLimited(examined, AT_ONCE, async (group) => {
-      const { groupId, isShareGroup } = group
-      const here = groups.here.get(groupId)
-      const ownTopics = topicsOf(group.offsets.filter(({ topic }) => topics.has(topic)))
-      const isOfOtherKind = here !== undefined && here.isShareGroup !== isShareGroup
-      if (isOfOtherKind && ownTopics.length > 0)
-        context.remarks.add('gap', ownTopics, `the group ${groupId} is of another kind here: delete it here`)
-      if (isOfOtherKind || (here === undefined && ownTopics.length === 0)) return
+    // A group that the source lacks may have stale copies here. It is examined as a source group without offsets.
+    const deletedGroups = await this.#findDeletedGroups(pass)
+    const examinedGroups = [...groups.sourceGroups, ...deletedGroups, ...this.#findUnexplainedGroups(pass)]
 
-      const history = this.#historyOf(group, here)
-      const follow = async (coordinator: Client) => {
-        const all = await localOffsetsOf(coordinator, group)
-        const present = new Map(all.filter(({ topic }) => topics.has(topic)).map((each) => [nameOf(each), each]))
-        const comparison = { group, history, hasMembersHere: here?.hasMembers === true, present, topics, context }
-        await this.#followOffsets(coordinator, comparison, groups.beginEarliest.has(groupId))
-        await followDeletions(coordinator, comparison, deleted.includes(group))
-      }
-      try {
-        await retrying({ timeoutMs: COORDINATOR_WAIT_MS, mayRetry: isTransient }, () =>
-          context.local.cluster.callGroupCoordinator(groupId, follow),
-        )
-      } catch (error) {
-        const concerned = ownTopics.length > 0 ? ownTopics : [...topics.keys()]
-        const what = `the offsets of the group ${groupId} are not copied`
-        // Members have joined since the listing, and the next pass will see them.
-        if (hasCode(error, ErrorCode.UnknownMemberId, ErrorCode.NonEmptyGroup, ErrorCode.GroupSubscribedToTopic))
-          context.remarks.add('failure', concerned, `${what}: it has got members here`)
-        else context.remarks.addError(concerned, what, error)
-      }
-    })
+    await forEachLimited(examinedGroups, GROUPS_AT_ONCE, (group) =>
+      this.#copyGroup(pass, group, deletedGroups.includes(group)),
+    )
   }
 
-  #historyOf({ groupId, isShareGroup }: SourceGroup, here: LocalGroup | undefined): History {
+  async #copyGroup(pass: CommitsPass, group: SourceGroup, isDeletedInSource: boolean): Promise<void> {
+    const { context, topics } = pass
+    const { groupId } = group
+    const localGroup = pass.localGroups.get(groupId)
+    const consumedTopics = topicsOf(group.offsets.filter(({ topic }) => topics.has(topic)))
+    const consumesMirrorTopic = consumedTopics.length > 0
+
+    // Consumer groups and share groups have one namespace, so the id may be taken here by a group of the other type.
+    if (localGroup !== undefined && localGroup.isShareGroup !== group.isShareGroup) {
+      if (consumesMirrorTopic) {
+        context.remarks.add('gap', consumedTopics, `the group ${groupId} is of another kind here: delete it here`)
+      }
+      return
+    }
+    if (localGroup === undefined && !consumesMirrorTopic) return
+
+    const history = this.#updateHistory(group, localGroup)
+    const hasLocalMembers = localGroup?.hasMembers === true
+    const copyAtCoordinator = async (coordinator: Client) => {
+      const offsetsInAllTopics = await readLocalOffsets(coordinator, group)
+      const offsetsInPass = offsetsInAllTopics.filter(({ topic }) => topics.has(topic))
+      const localOffsets = new Map(offsetsInPass.map((offset) => [nameOf(offset), offset]))
+
+      const comparison: GroupComparison = { group, history, hasLocalMembers, localOffsets, topics, context }
+      await this.#copyOffsets(coordinator, comparison, pass.earliestGroupIds.has(groupId))
+      await copyOffsetDeletions(coordinator, comparison, isDeletedInSource)
+    }
+
+    try {
+      await retrying({ timeoutMs: COORDINATOR_RETRY_MS, mayRetry: isTransient }, () =>
+        context.local.cluster.callGroupCoordinator(groupId, copyAtCoordinator),
+      )
+    } catch (error) {
+      const affectedTopics = consumesMirrorTopic ? consumedTopics : [...topics.keys()]
+      const prefix = `the offsets of the group ${groupId} are not copied`
+      if (isRefusedForMembers(error))
+        context.remarks.add('failure', affectedTopics, `${prefix}: it has got members here`)
+      else context.remarks.addError(affectedTopics, prefix, error)
+    }
+  }
+
+  /** Returns the group's history. It begins anew if the id now belongs to a group of the other type. */
+  #updateHistory({ groupId, isShareGroup }: SourceGroup, localGroup: LocalGroup | undefined): GroupHistory {
     let history = this.#histories.get(groupId)
-    if (history?.isShareGroup !== isShareGroup) {
-      history = { isShareGroup, wasJoined: false, offsets: new Map() }
+    if (history === undefined || history.isShareGroup !== isShareGroup) {
+      history = { isShareGroup, wasJoined: false, copiedOffsets: new Map() }
       this.#histories.set(groupId, history)
     }
-    history.wasJoined ||= here !== undefined && (here.wasJoined || here.hasMembers)
+
+    if (localGroup?.wasJoined || localGroup?.hasMembers) history.wasJoined = true
     return history
   }
 
-  /** Resolves to the groups that have copies here and that the source has deleted, each without offsets. */
-  async #deletedGroups(
-    context: PassContext,
-    { atSource, here }: GroupsOfPass,
-    topics: Comparison['topics'],
-  ): Promise<SourceGroup[]> {
-    const listed = new Set(atSource.map(({ groupId }) => groupId))
-    const matches = matcherOf(context.link.groups)
-    const deleted: SourceGroup[] = []
-    await forEachLimited([...this.#histories], AT_ONCE, async ([groupId, { isShareGroup, offsets }]) => {
-      if (!here.has(groupId) || !matches(groupId)) return void this.#histories.delete(groupId)
-      if (listed.has(groupId)) return
+  /**
+   * Resolves to the groups that have copies here, and that the source has deleted. It also forgets the history of each
+   * group that no longer exists here, or no longer matches the mirror's pattern.
+   */
+  async #findDeletedGroups({ context, sourceGroups, localGroups, topics }: CommitsPass): Promise<SourceGroup[]> {
+    const sourceGroupIds = new Set(sourceGroups.map(({ groupId }) => groupId))
+    const matchesPattern = matcherOf(context.link.groups)
+    const deletedGroups: SourceGroup[] = []
 
-      const isFollowed = (partition: string) => topics.has(partition.slice(0, partition.lastIndexOf('-')))
-      const hasCopies = [...offsets].some(([partition, offset]) => offset !== OWN && isFollowed(partition))
-      if (hasCopies && (await isDeletedGroup(context, groupId, isShareGroup)))
-        deleted.push({ groupId, isShareGroup, hasMembers: false, subscription: null, offsets: [] })
+    await forEachLimited([...this.#histories], GROUPS_AT_ONCE, async ([groupId, history]) => {
+      if (!localGroups.has(groupId) || !matchesPattern(groupId)) {
+        this.#histories.delete(groupId)
+        return
+      }
+      if (sourceGroupIds.has(groupId) || !hasCopiesIn(topics, history)) return
+
+      const isDeleted = await isDeletedGroup(context, groupId, history.isShareGroup)
+      if (isDeleted) deletedGroups.push(groupWithoutOffsets(groupId, history.isShareGroup))
     })
-    return deleted
+    return deletedGroups
   }
 
   /**
-   * Returns the groups that the source lacks and that nobody has used here, each without offsets. An earlier
-   * coordinator may have copied their offsets before the source deleted them.
+   * Returns the local groups whose existence nothing explains: the source lacks them, no consumer is known to have
+   * joined them here, and this mirror coordinator remembers no offset of theirs. An earlier coordinator may have copied
+   * them before the source deleted them, so the operator must be told of their offsets.
    */
-  #unexplainedGroups({ link }: PassContext, { atSource, here }: GroupsOfPass): SourceGroup[] {
-    const listed = new Set(atSource.map(({ groupId }) => groupId))
-    const matches = matcherOf(link.groups)
-    return [...here].flatMap(([groupId, { isShareGroup, hasMembers, wasJoined }]) => {
+  #findUnexplainedGroups({ context, sourceGroups, localGroups }: CommitsPass): SourceGroup[] {
+    const sourceGroupIds = new Set(sourceGroups.map(({ groupId }) => groupId))
+    const matchesPattern = matcherOf(context.link.groups)
+
+    const unexplainedGroups: SourceGroup[] = []
+    for (const [groupId, localGroup] of localGroups) {
       const history = this.#histories.get(groupId)
-      const isExplained = hasMembers || wasJoined || history?.wasJoined || (history?.offsets.size ?? 0) > 0
-      if (isExplained || listed.has(groupId) || !matches(groupId)) return []
-      return { groupId, isShareGroup, hasMembers: false, subscription: null, offsets: [] }
-    })
+      const wasUsedHere = localGroup.hasMembers || localGroup.wasJoined || history?.wasJoined
+      const hasKnownOffsets = history !== undefined && history.copiedOffsets.size > 0
+      if (wasUsedHere || hasKnownOffsets || sourceGroupIds.has(groupId) || !matchesPattern(groupId)) continue
+
+      unexplainedGroups.push(groupWithoutOffsets(groupId, localGroup.isShareGroup))
+    }
+    return unexplainedGroups
   }
 
-  async #followOffsets(coordinator: Client, comparison: Comparison, beginsEarliest: boolean): Promise<void> {
-    const { group, history, present, context } = comparison
-    const steps = knownOffsets(comparison, beginsEarliest).map(({ theirs, report }): Step => {
-      const here = present.get(nameOf(theirs))
-      const old = here?.offset ?? -1
-      const newOffset = this.offsetFor(theirs.offset, old, here !== undefined && isCopy(here, theirs, history), report)
-      const isAhead = newOffset > Math.max(theirs.offset, report.startOffset)
-      return { ...theirs, epoch: -1, old, newOffset, isAhead }
-    })
-    if (comparison.hasMembersHere) return leaveToMembers(comparison, steps)
+  /** Sets the group's local offsets in the partitions where the source has one. */
+  async #copyOffsets(coordinator: Client, comparison: GroupComparison, resetsToEarliest: boolean): Promise<void> {
+    const { group, history, context } = comparison
+    const copyable = selectCopyableOffsets(comparison, resetsToEarliest)
+    const decisions = copyable.map((offset) => this.#decideOffset(offset, comparison))
 
-    // A mirror that began at a time lacks older records, which the source may still hold for this group.
-    const beganLate = ({ topic }: Step) => comparison.topics.get(topic)!.state.fromMs >= 0
-    const behind = steps.filter(
-      (step) => beganLate(step) && !step.isAhead && step.offset >= 0 && step.offset < step.newOffset,
-    )
-    remark(comparison, 'gap', behind, 'has not reached the time of --from in the source, and would skip records of')
+    if (comparison.hasLocalMembers) {
+      leaveOffsetsToMembers(comparison, decisions)
+      return
+    }
 
-    const ahead = steps.filter(({ isAhead }) => isAhead)
-    remark(comparison, 'notice', ahead, 'is ahead of the source, and keeps its own commits in')
-    if (context.isTrial) return
+    remarkOnDeviations(comparison, decisions)
+    if (context.isValidateOnly) return
 
-    const changed = steps.filter(({ old, newOffset }) => newOffset !== old)
-    await writeOffsets(coordinator, group, changed)
-    for (const step of steps) history.offsets.set(nameOf(step), step.isAhead ? OWN : step.newOffset)
-  }
-}
-
-/** Returns the source's offsets that can be followed now, each with the report of its partition here. */
-function knownOffsets(comparison: Comparison, beginsEarliest: boolean) {
-  const { group, present, topics, context } = comparison
-  const known: { theirs: GroupOffset; report: PartitionReport }[] = []
-  const waiting: GroupOffset[] = []
-  const unstarted: GroupOffset[] = []
-  const repeating: GroupOffset[] = []
-
-  for (const theirs of group.offsets) {
-    const topic = topics.get(theirs.topic)
-    if (topic === undefined) continue
-    const report = topic.reports[theirs.partition]
-    const isComplete = report?.isVerified && report.highWatermark === topic.state.targets[theirs.partition]
-    if (topic.state.phase === 'promoting' && !isComplete && !context.isTrial) waiting.push(theirs)
-    // A paused partition is not compared with its source, so its offsets can only be examined.
-    if (report === undefined || !(report.isVerified || context.isTrial)) continue
-
-    if (theirs.offset >= 0) {
-      known.push({ theirs, report })
-      if (context.isFinal && hasSettledBeyondStart(theirs, report)) repeating.push(theirs)
-    } else if (group.isShareGroup && !present.has(nameOf(theirs))) {
-      // In an empty partition a share group can only begin with the next record.
-      if (report.lagRecords === 0 && report.startOffset === report.highWatermark) known.push({ theirs, report })
-      else if (!beginsEarliest) unstarted.push(theirs)
+    const changed = decisions.filter(({ localOffset, newOffset }) => newOffset !== localOffset)
+    await writeLocalOffsets(coordinator, group, changed)
+    for (const decision of decisions) {
+      history.copiedOffsets.set(nameOf(decision), decision.isAhead ? NOT_A_COPY : decision.newOffset)
     }
   }
 
-  const advice = 'Set one with `millrace group reset-offsets` in'
-  remark(comparison, 'gap', unstarted, `has no start offset in the source, and may skip records here. ${advice}`)
-  remark(comparison, 'failure', waiting, 'waits for the last records of')
-  remark(comparison, 'notice', repeating, 'may get records again that it has settled beyond its start offset in')
-  return known
+  #decideOffset({ sourceOffset, report }: CopyableOffset, { localOffsets, history }: GroupComparison): OffsetDecision {
+    const local = localOffsets.get(nameOf(sourceOffset))
+    const localOffset = local?.offset ?? NO_OFFSET
+    const isCopy = local !== undefined && isCopiedOffset(local, sourceOffset, history)
+    const newOffset = this.offsetFor(sourceOffset.offset, localOffset, isCopy, report)
+
+    // An offset that was only raised to the log start offset is not the group's own progress.
+    const isAhead = newOffset > Math.max(sourceOffset.offset, report.startOffset)
+    return { ...sourceOffset, epoch: -1, localOffset, newOffset, isAhead }
+  }
 }
 
-/** A coordinator takes no offsets for a group with members, so whatever they have reached is the group's own. */
-function leaveToMembers(comparison: Comparison, steps: readonly Step[]): void {
-  const { offsets } = comparison.history
-  for (const step of steps) if (offsets.get(nameOf(step)) !== step.old) offsets.set(nameOf(step), OWN)
+/** Returns the source's offsets that can be copied now, and adds remarks about those that would hurt a promotion. */
+function selectCopyableOffsets(comparison: GroupComparison, resetsToEarliest: boolean): CopyableOffset[] {
+  const { group, localOffsets, topics, context } = comparison
+  const copyable: CopyableOffset[] = []
+  const awaitingRecords: SourceOffset[] = []
+  const withoutStartOffset: SourceOffset[] = []
+  const redelivering: SourceOffset[] = []
 
-  const missing = steps.filter(({ old }) => old < 0)
-  const differing = steps.filter(({ old, newOffset, isAhead }) => old >= 0 && (isAhead || newOffset !== old))
-  remark(comparison, 'gap', missing, 'has members here, which must stop for a moment so that it gets its offsets in')
-  remark(comparison, 'notice', differing, 'has members here, and keeps its own commits in')
+  for (const sourceOffset of group.offsets) {
+    const topic = topics.get(sourceOffset.topic)
+    if (topic === undefined) continue
+    const { phase, targets } = topic.state
+    const report = topic.reports[sourceOffset.partition]
+
+    // A copy is limited to the high watermark. So a promotion must wait for a pass in which that limit cuts nothing.
+    const hasAllRecords = report?.isVerified && report.highWatermark === targets[sourceOffset.partition]
+    if (phase === 'promoting' && !hasAllRecords && !context.isValidateOnly) awaitingRecords.push(sourceOffset)
+
+    // In a log that is not verified against the source's, an offset may point at other records, so it is not copied.
+    // A pass that only validates still examines it, because a paused partition is never verified.
+    if (report === undefined) continue
+    if (!report.isVerified && !context.isValidateOnly) continue
+
+    if (sourceOffset.offset >= 0) {
+      copyable.push({ sourceOffset, report })
+      if (context.isFinal && hasSettledBeyondStartOffset(sourceOffset, report)) redelivering.push(sourceOffset)
+    } else if (group.isShareGroup && !localOffsets.has(nameOf(sourceOffset))) {
+      // Neither cluster has a start offset, so the group would begin here by its `share.auto.offset.reset`. If the
+      // partition is empty, the only possible start is the next record, and `offsetFor` raises the -1 to that.
+      const isPartitionEmpty = report.lagRecords === 0 && report.startOffset === report.highWatermark
+      if (isPartitionEmpty) copyable.push({ sourceOffset, report })
+      else if (!resetsToEarliest) withoutStartOffset.push(sourceOffset)
+    }
+  }
+
+  const mayStartLate =
+    'has no start offset in the source, and may skip records here. Set one with `millrace group reset-offsets` in'
+  const mayRepeat = 'may get records again that it has settled beyond its start offset in'
+  remarkOnPartitions(comparison, 'gap', withoutStartOffset, mayStartLate)
+  remarkOnPartitions(comparison, 'failure', awaitingRecords, 'waits for the last records of')
+  remarkOnPartitions(comparison, 'notice', redelivering, mayRepeat)
+  return copyable
 }
 
 /**
- * Without a history, as after a restart, an offset counts as a copy unless something shows that a consumer here has
- * committed it. A mistake then repeats records, and skips none. Copies have no leader epoch, so one without an epoch is
- * no commit of a client that stores epochs in the source.
+ * Only a share group's start offset can be read and set, so the records after it are delivered again here, even those
+ * that were acknowledged. The group's lag counts the unsettled records, and so shows whether there are any others.
  */
-function isCopy(here: LocalOffset, theirs: GroupOffset, { offsets, wasJoined }: History): boolean {
-  const copied = offsets.get(nameOf(here))
-  if (copied !== undefined) return copied === here.offset
-  return here.epoch < 0 && (!wasJoined || theirs.epoch >= 0)
-}
-
-/** Only a share group's start offset can be read and set. Its lag shows whether later records are settled. */
-function hasSettledBeyondStart({ offset, lag }: GroupOffset, { highWatermark }: PartitionReport): boolean {
+function hasSettledBeyondStartOffset({ offset, lag }: SourceOffset, { highWatermark }: PartitionReport): boolean {
   return offset >= 0 && lag !== null && offset + lag < highWatermark
 }
 
-/** Deletes the copies of offsets that the source no longer has, so that the group begins here where it would there. */
-async function followDeletions(coordinator: Client, comparison: Comparison, isGroupDeleted: boolean): Promise<void> {
-  const { group, history, present, topics, context } = comparison
-  // The state of a share group is deleted for whole topics.
-  const keyOf = (each: TopicPartition) => (group.isShareGroup ? each.topic : nameOf(each))
-  const atSource = new Set(group.offsets.map(keyOf))
-  const left = [...present.values()].filter((each) => !atSource.has(keyOf(each)))
+/** Reports the partitions in which a group without local members gets a higher offset than it has in the source. */
+function remarkOnDeviations(comparison: GroupComparison, decisions: readonly OffsetDecision[]): void {
+  // A mirror that was started with `--from` lacks older records, which this group may still have to read.
+  const skipping = decisions.filter(({ topic, offset, newOffset, isAhead }) => {
+    const beginsAtTime = comparison.topics.get(topic)!.state.fromMs >= 0
+    const isRaisedToLogStart = !isAhead && offset >= 0 && offset < newOffset
+    return beginsAtTime && isRaisedToLogStart
+  })
+  const wouldSkip = 'has not reached the time of --from in the source, and would skip records of'
+  remarkOnPartitions(comparison, 'gap', skipping, wouldSkip)
 
-  // An application that has moved keeps its place, whatever is cleared up in the old cluster.
-  if (history.wasJoined || left.some(({ epoch }) => epoch >= 0)) {
-    remark(comparison, 'notice', left, 'has been used here, and keeps offsets that the source lacks in')
-    return
+  const ahead = decisions.filter(({ isAhead }) => isAhead)
+  remarkOnPartitions(comparison, 'notice', ahead, 'is ahead of the source, and keeps its own commits in')
+}
+
+/** A group coordinator takes no offsets from outside for a group with members. So the decisions are only reported. */
+function leaveOffsetsToMembers(comparison: GroupComparison, decisions: readonly OffsetDecision[]): void {
+  const { copiedOffsets } = comparison.history
+  for (const decision of decisions) {
+    const isUntouchedCopy = copiedOffsets.get(nameOf(decision)) === decision.localOffset
+    if (!isUntouchedCopy) copiedOffsets.set(nameOf(decision), NOT_A_COPY)
   }
 
-  const kept = left.filter((each) => history.offsets.get(nameOf(each)) !== each.offset)
-  const keptKeys = new Set(kept.map(keyOf))
-  const copies = left.filter((each) => !keptKeys.has(keyOf(each)))
-  // These may be copies that an earlier coordinator has made, but nothing proves it.
-  const unexplained = isGroupDeleted ? [] : kept.filter((each) => !history.offsets.has(nameOf(each)))
-  // A reversed topic was this cluster's own, and so may be a group of which the source knows nothing.
-  const mayBeOwn = ({ topic }: TopicPartition) =>
-    group.offsets.length === 0 && topics.get(topic)!.state.generation > FIRST_GENERATION
-  const text = 'has offsets here that the source lacks, and may skip records. Use `millrace group delete-offsets` for'
-  remark(comparison, 'notice', unexplained.filter(mayBeOwn), text)
-  remark(
-    comparison,
-    'gap',
-    unexplained.filter((each) => !mayBeOwn(each)),
-    text,
+  const missing = decisions.filter(({ localOffset }) => localOffset < 0)
+  const mustStop = 'has members here, which must stop for a moment so that it gets its offsets in'
+  remarkOnPartitions(comparison, 'gap', missing, mustStop)
+
+  const differing = decisions.filter(
+    ({ localOffset, newOffset, isAhead }) => localOffset >= 0 && (isAhead || newOffset !== localOffset),
   )
-  if (context.isTrial) return
-  await deleteOffsets(coordinator, group, copies)
-  for (const each of left) if (isGroupDeleted || copies.includes(each)) history.offsets.delete(nameOf(each))
+  remarkOnPartitions(comparison, 'notice', differing, 'has members here, and keeps its own commits in')
 }
 
-/** Adds a remark that begins with the group and ends with the partitions, if there are any. */
-function remark({ group, context }: Comparison, kind: Remark['kind'], where: readonly TopicPartition[], text: string) {
-  if (where.length === 0) return
-  const subject = `the ${group.isShareGroup ? 'share group' : 'group'} ${group.groupId}`
-  context.remarks.add(kind, topicsOf(where), `${subject} ${text} ${someOf(where.map(nameOf))}`)
+/** These errors mean that members have joined since the groups were listed. The next pass will see the members. */
+function isRefusedForMembers(error: unknown): boolean {
+  return hasCode(error, ErrorCode.UnknownMemberId, ErrorCode.NonEmptyGroup, ErrorCode.GroupSubscribedToTopic)
 }
 
-function topicsOf(partitions: readonly TopicPartition[]): string[] {
-  return [...new Set(partitions.map(({ topic }) => topic))]
+function hasCopiesIn(topics: ReadonlyMap<string, ViewedTopic>, { copiedOffsets }: GroupHistory): boolean {
+  for (const [partitionName, offset] of copiedOffsets) {
+    const topic = partitionName.slice(0, partitionName.lastIndexOf('-'))
+    if (offset !== NOT_A_COPY && topics.has(topic)) return true
+  }
+  return false
+}
+
+function groupWithoutOffsets(groupId: string, isShareGroup: boolean): SourceGroup {
+  return { groupId, isShareGroup, hasMembers: false, subscription: null, offsets: [] }
 }

@@ -1,132 +1,196 @@
-// Takes mirror topics from phase to phase, and runs one follower for each source. It is a client of both clusters, and
-// keeps nothing that a successor would need.
+// The mirror coordinator drives all mirrors of a cluster, except for their records, which the partition leaders copy.
+// It runs two kinds of loops:
+// - The phase loop reads the leaders' reports, and stores each topic's next state (phases.ts). It never contacts a
+//   source, so a failover goes through while the source is down.
+// - One sync loop for each source runs passes that copy topics, configs, ACLs and group offsets (source-sync.ts).
 //
-// Thread: the mirror's, on the first unfenced broker. Two may run for a moment: the controller accepts only one change
-// of each version.
+// The coordinator is a client of both clusters. It runs on a broker, because a controller may have neither the source's
+// credentials nor a way to reach the group coordinators. All that a successor must know is in the metadata log.
+//
+// Thread: the mirror's thread of the unfenced broker with the lowest id, where mirror-worker.ts starts and closes it.
+// Two coordinators may overlap for a moment. They cannot both change a state, because each change names the next
+// version, and the controller accepts each version only once.
+//
+// The numbers in this file were chosen, not measured.
 
 import type { Settings } from '../../base/config/settings.ts'
 import { Alarm } from '../../base/lib/alarm.ts'
 import { realClock } from '../../base/lib/real-env.ts'
 import type { Calls } from '../../base/lib/thread-calls.ts'
-import type { Rehearsal } from '../../base/model/mirror.ts'
+import type { Pass, Phase, Rehearsal, TopicChange } from '../../base/model/mirror.ts'
 import { findingLines } from '../../client/admin/health/mirrors.ts'
-import { changeMirrors } from '../../client/admin/mirrors.ts'
+import { changeMirrors, type ViewedTopic } from '../../client/admin/mirrors.ts'
 import type { MirrorThreadHost } from './contract.ts'
-import { LOCAL_TIMEOUT_MS, OwnCluster } from './local.ts'
+import { firstLineOf } from './error-line.ts'
+import { LocalClusterClient } from './local.ts'
 import { nextChange } from './phases.ts'
-import { firstLineOf, sourceNamed } from './source.ts'
-import { SourceFollower } from './source-follower.ts'
+import { sourceNamed } from './source.ts'
+import { SourceSync } from './source-sync.ts'
 
-const BUSY_MS = 100
+/** A loop polls this often while a topic is changing its phase, because an operator is waiting for that. */
+const BUSY_INTERVAL_MS = 100
+/** Otherwise the phase loop only stores what leaders have found, which is less urgent. A command wakes it at once. */
+const IDLE_INTERVAL_MS = 5000
+/** A loop waits this long after an error. */
 const RETRY_MS = 500
-const IDLE_MS = 5000
-/** A large cluster is polled so seldom that this takes at most a fifth of the time. */
+/** An error is logged at this many failures in a row. A short one, as during an election, is not worth a line. */
+const FAILURES_UNTIL_LOGGED = 3
+/**
+ * With many topics an iteration is slow, and a fixed interval would keep both clusters busy all the time. So a loop
+ * pauses for four times as long as its iteration took, and works for a fifth of the time at most.
+ */
 const PAUSE_FACTOR = 4
+/** That pause has a bound, so that an iteration that was slow because of a timeout does not delay the next for long. */
+const STRETCHED_PAUSE_MS_MAX = 10_000
 
-/** A source's loop waits on its alarm. */
-interface Following {
-  readonly follower: SourceFollower
+/** These phases end as soon as all leaders have done their work. */
+const SHORT_PHASES: readonly Phase[] = ['stopping', 'aborting', 'truncating']
+
+interface SyncLoop {
+  readonly sync: SourceSync
+  /** The loop waits on this alarm between its passes. */
   readonly alarm: Alarm
 }
 
 export class MirrorCoordinator {
   readonly #settings: () => Settings
   readonly #host: Calls<MirrorThreadHost>
-  readonly #own: OwnCluster
-  readonly #alarm = new Alarm()
-  readonly #following = new Map<string, Following>()
+  readonly #localCluster: LocalClusterClient
+  readonly #phaseAlarm = new Alarm()
+  /** By the name of the source. */
+  readonly #syncLoops = new Map<string, SyncLoop>()
   #isClosed = false
 
+  /** Starts the phase loop, which starts a sync loop for each mirror that it finds. */
   constructor(settings: () => Settings, host: Calls<MirrorThreadHost>) {
     this.#settings = settings
     this.#host = host
-    this.#own = new OwnCluster(host.route)
-    this.#repeat(this.#alarm, 'mirrors cannot advance', () => this.#advance())
+    this.#localCluster = new LocalClusterClient(host.route)
+    this.#repeat(this.#phaseAlarm, 'mirrors cannot advance', () => this.#advancePhases())
   }
 
+  /** Makes every loop begin its next iteration without a pause. */
   wake(): void {
-    this.#alarm.ring()
-    for (const { alarm } of this.#following.values()) alarm.ring()
+    this.#phaseAlarm.ring()
+    for (const { alarm } of this.#syncLoops.values()) alarm.ring()
   }
 
-  /** The source's settings have changed. */
-  reconnect(name: string): void {
-    this.#following.get(name)?.follower.disconnect()
+  /** Opens new connections to a source whose settings have changed. */
+  reconnect(sourceName: string): void {
+    this.#syncLoops.get(sourceName)?.sync.disconnect()
     this.wake()
   }
 
-  async rehearse(name: string, topics: readonly string[]): Promise<Rehearsal> {
-    const following = this.#following.get(name)
-    if (following === undefined) throw new Error(`the mirror ${name} is not being followed yet`)
-    return following.follower.rehearse(topics)
+  /** Resolves to the obstacles that a promotion of these topics would meet. `mirror promote` asks before it begins. */
+  async rehearse(sourceName: string, topicNames: readonly string[]): Promise<Rehearsal> {
+    const loop = this.#syncLoops.get(sourceName)
+    if (loop === undefined) throw new Error(`the mirror ${sourceName} is not being followed yet`)
+    return loop.sync.rehearse(topicNames)
   }
 
   close(): void {
     this.#isClosed = true
-    this.#own.close()
+    this.#localCluster.close()
     this.wake()
   }
 
-  /** `pass` resolves to the time until the next one, or to null for none. An error is logged once, if it repeats. */
-  async #repeat(alarm: Alarm, failure: string, pass: () => Promise<number | null>): Promise<void> {
-    for (let failures = 0; !this.#isClosed; ) {
+  /**
+   * Runs `iterate` again and again until the coordinator closes. `iterate` resolves to the interval before its next
+   * run, or to null to end the loop. A series of errors is logged once, after `failurePrefix`.
+   */
+  async #repeat(alarm: Alarm, failurePrefix: string, iterate: () => Promise<number | null>): Promise<void> {
+    let failureCount = 0
+    while (!this.#isClosed) {
       const beganMs = realClock.nowMs()
       let waitMs = RETRY_MS
+
       try {
-        const intervalMs = await pass()
+        const intervalMs = await iterate()
         if (intervalMs === null) return
-        waitMs = Math.max(intervalMs, Math.min(LOCAL_TIMEOUT_MS, PAUSE_FACTOR * (realClock.nowMs() - beganMs)))
-        failures = 0
+
+        const elapsedMs = realClock.nowMs() - beganMs
+        const stretchedPauseMs = Math.min(STRETCHED_PAUSE_MS_MAX, PAUSE_FACTOR * elapsedMs)
+        waitMs = Math.max(intervalMs, stretchedPauseMs)
+        failureCount = 0
       } catch (error) {
-        if (++failures === 3) this.#host.log('error', `${failure}: ${firstLineOf(error)}`)
+        failureCount++
+        if (failureCount === FAILURES_UNTIL_LOGGED) this.#host.log('error', `${failurePrefix}: ${firstLineOf(error)}`)
       }
+
       await alarm.wait(waitMs)
     }
   }
 
-  async #advance(): Promise<number> {
-    const { cluster, view } = await this.#own.look()
-    for (const { name } of view.links) if (!this.#following.has(name)) this.#follow(name)
-    const changes = view.topics.flatMap((topic) => {
+  /** Runs one iteration of the phase loop, and resolves to the interval before the next. */
+  async #advancePhases(): Promise<number> {
+    const { cluster, view } = await this.#localCluster.readMirrors()
+    for (const { name } of view.links) {
+      if (!this.#syncLoops.has(name)) this.#runSyncLoop(name)
+    }
+
+    const changes: TopicChange[] = []
+    for (const topic of view.topics) {
       const change = nextChange(topic)
-      for (const line of change === null ? [] : findingLines(topic).slice(topic.state.findings.length))
-        this.#host.log('error', line)
-      return change ?? []
-    })
+      if (change === null) continue
+      this.#logNewFindings(topic)
+      changes.push(change)
+    }
+
+    // A stale change is no error. The next iteration decides again, on the newer state.
     const { errors, isStale } = await changeMirrors(cluster, { topics: changes })
     if (errors.length > 0) throw new Error(errors[0])
-    for (const { name, state } of isStale ? [] : changes)
-      if (state.phase === 'writable')
-        this.#host.log('info', `${name} no longer mirrors ${state.source}, and is writable`)
-    return view.topics.some(({ state }) => ['stopping', 'aborting', 'truncating'].includes(state.phase))
-      ? BUSY_MS
-      : IDLE_MS
+    if (!isStale) this.#logWritableTopics(changes)
+
+    const isBusy = view.topics.some(({ state }) => SHORT_PHASES.includes(state.phase))
+    return isBusy ? BUSY_INTERVAL_MS : IDLE_INTERVAL_MS
   }
 
-  async #follow(name: string): Promise<void> {
+  #logNewFindings(topic: ViewedTopic): void {
+    // The lines begin with the findings that are stored already, which were logged when they were new.
+    const newLines = findingLines(topic).slice(topic.state.findings.length)
+    for (const line of newLines) this.#host.log('error', line)
+  }
+
+  #logWritableTopics(changes: readonly TopicChange[]): void {
+    for (const { name, state } of changes) {
+      if (state.phase !== 'writable') continue
+      this.#host.log('info', `${name} no longer mirrors ${state.source}, and is writable`)
+    }
+  }
+
+  /** Runs passes over one source until its mirror is removed or the coordinator closes. */
+  async #runSyncLoop(sourceName: string): Promise<void> {
     const alarm = new Alarm()
-    const connect = () => sourceNamed(this.#settings(), name)
+    const connect = () => sourceNamed(this.#settings(), sourceName)
     const allowsIfNoAcl = this.#settings().security.authorizer?.allowsIfNoAcl ?? false
-    const follower = new SourceFollower(name, connect, () => this.#own.look(), allowsIfNoAcl)
-    this.#following.set(name, { follower, alarm })
+    const sync = new SourceSync(sourceName, connect, () => this.#localCluster.readMirrors(), allowsIfNoAcl)
+    this.#syncLoops.set(sourceName, { sync, alarm })
 
-    let logged = new Set<string>()
-    await this.#repeat(alarm, `${name} cannot be followed`, async () => {
-      const outcome = await follower.pass()
+    let previousWarnings = new Set<string>()
+    await this.#repeat(alarm, `${sourceName} cannot be followed`, async () => {
+      const outcome = await sync.runPass()
       if (outcome === null || this.#isClosed) return null
-      const { pass, isPromoting } = outcome
-      this.#host.onPass(pass)
+      this.#host.onPass(outcome.pass)
 
-      const gaps = pass.lastKnown?.filter(({ kind }) => kind === 'gap').map(({ text }) => text) ?? []
-      const lines = [...pass.problems, ...gaps]
-      for (const line of lines.filter((each) => !logged.has(each))) this.#host.log('warn', `${name}: ${line}`)
-      logged = new Set(lines)
-      return isPromoting ? BUSY_MS : this.#settings()['millrace.mirror.interval.ms']
+      // A warning that lasts is logged only by the first pass that has it.
+      const warnings = warningsOf(outcome.pass)
+      for (const warning of warnings) {
+        if (!previousWarnings.has(warning)) this.#host.log('warn', `${sourceName}: ${warning}`)
+      }
+      previousWarnings = new Set(warnings)
+
+      return outcome.isPromoting ? BUSY_INTERVAL_MS : this.#settings()['millrace.mirror.interval.ms']
     })
 
-    follower.disconnect()
-    this.#following.delete(name)
-    // A mirror of the same name may have been started meanwhile.
-    this.#alarm.ring()
+    sync.disconnect()
+    this.#syncLoops.delete(sourceName)
+    // A new mirror of the same name may have been started meanwhile. The phase loop will start a sync loop for it.
+    this.#phaseAlarm.ring()
   }
+}
+
+/** Returns the lines of a pass that belong in the broker's log: its errors, and what a failover would leave behind. */
+function warningsOf({ problems, lastKnown = [] }: Pass): string[] {
+  const gaps = lastKnown.filter(({ kind }) => kind === 'gap').map(({ text }) => text)
+  return [...problems, ...gaps]
 }

@@ -1,47 +1,59 @@
-// Decides which of a source's retention holds a mirror topic still lacks. Pure.
+// Decides which retention holds of a source's topic its mirror topic still lacks. A retention hold is a feature of
+// millrace: the topic config `millrace.retention.hold.groups` names groups whose unread records retention must keep, up
+// to the limits in `millrace.retention.hold.bytes` and `millrace.retention.hold.ms`.
 //
-// Holds only grow here. This cluster may have its own, and a consumer that has moved must stay protected when its hold
-// is cleared up in the old cluster.
+// Holds are merged, and not copied as other configs are. A group is added here, and never removed. This cluster may
+// have holds of its own, and a consumer that has moved here must stay protected when its hold in the source is removed.
+//
+// Pure. config-plan.ts calls it for each topic in each pass.
 
 import { listOf } from '../../base/config/config-value.ts'
+import type { DescribedConfig } from './describe-configs.ts'
 
-const GROUPS = 'millrace.retention.hold.groups'
-const LIMITS = ['millrace.retention.hold.bytes', 'millrace.retention.hold.ms']
+const HOLD_GROUPS = 'millrace.retention.hold.groups'
+const HOLD_LIMITS = ['millrace.retention.hold.bytes', 'millrace.retention.hold.ms']
 
-export interface DescribedConfig {
-  readonly name: string
-  readonly value: string | null
-  /** The value is set on the topic, and is no default. */
-  readonly isOwn: boolean
-}
+/** Returns the configs to set on the mirror topic, so that it holds at least the records that the source's does. */
+export function missingHolds(
+  sourceConfigs: readonly DescribedConfig[],
+  localConfigs: readonly DescribedConfig[],
+): { name: string; value: string }[] {
+  const sourceGroups = heldGroupsIn(sourceConfigs)
+  if (sourceGroups.length === 0) return []
 
-/** Returns the configs to set, so that the topic holds at least what the source does. */
-export function missingHolds(theirs: readonly DescribedConfig[], ours: readonly DescribedConfig[]) {
-  const wanted = groupsIn(theirs)
-  if (wanted.length === 0) return []
+  const updates: { name: string; value: string }[] = []
+  const localGroups = heldGroupsIn(localConfigs)
+  const addedGroups = sourceGroups.filter((group) => !localGroups.includes(group))
+  if (addedGroups.length > 0) updates.push({ name: HOLD_GROUPS, value: [...localGroups, ...addedGroups].join(',') })
 
-  const present = groupsIn(ours)
-  const added = wanted.filter((group) => !present.includes(group))
-  const configs = added.length > 0 ? [{ name: GROUPS, value: [...present, ...added].join(',') }] : []
+  for (const name of HOLD_LIMITS) {
+    const sourceValue = sourceConfigs.find((config) => config.name === name)?.value
+    const localLimit = localConfigs.find((config) => config.name === name)
+    if (!sourceValue || sourceValue === localLimit?.value) continue
 
-  for (const name of LIMITS) {
-    const there = theirs.find((each) => each.name === name)
-    const here = ours.find((each) => each.name === name)
-    if (!there?.value || there.value === here?.value) continue
-    // A lower limit protects the disk. It is taken over only while it cannot cut a hold of this cluster short.
-    const isFirstHold = present.length === 0 && !here?.isOwn
-    if (isFirstHold || Number(there.value) > Number(here?.value)) configs.push({ name, value: there.value })
+    // A higher limit is always copied. A lower one protects the disk, but could cut a hold of this cluster short. So it
+    // is copied only while the topic has neither a hold nor this limit of its own.
+    const isHigher = Number(sourceValue) > Number(localLimit?.value)
+    const isFirstHold = localGroups.length === 0 && !localLimit?.isOverride
+    if (isHigher || isFirstHold) updates.push({ name, value: sourceValue })
   }
-  return configs
+  return updates
 }
 
-/** Returns the groups that only this cluster holds records for. A source that has no holds at all is not compared. */
-export function surplusHolds(theirs: readonly DescribedConfig[], ours: readonly DescribedConfig[]): string[] {
-  if (!theirs.some(({ name }) => name === GROUPS)) return []
-  const wanted = groupsIn(theirs)
-  return groupsIn(ours).filter((group) => !wanted.includes(group))
+/** Returns the groups for which only the mirror topic holds records, so that the operator can be told of them. */
+export function localOnlyHolds(
+  sourceConfigs: readonly DescribedConfig[],
+  localConfigs: readonly DescribedConfig[],
+): string[] {
+  // A source that does not know the config, such as Apache Kafka, cannot have had a hold that is left over here.
+  const doesSourceKnowHolds = sourceConfigs.some(({ name }) => name === HOLD_GROUPS)
+  if (!doesSourceKnowHolds) return []
+
+  const sourceGroups = heldGroupsIn(sourceConfigs)
+  return heldGroupsIn(localConfigs).filter((group) => !sourceGroups.includes(group))
 }
 
-function groupsIn(configs: readonly DescribedConfig[]): string[] {
-  return [...new Set(listOf(configs.find(({ name }) => name === GROUPS)?.value ?? ''))]
+function heldGroupsIn(configs: readonly DescribedConfig[]): string[] {
+  const value = configs.find(({ name }) => name === HOLD_GROUPS)?.value ?? ''
+  return [...new Set(listOf(value))]
 }

@@ -1,71 +1,55 @@
-// The two clusters as a pass over a source sees them.
+// Gives the mirror's code its access to the local cluster, which is the one that has the mirror topics.
+//
+// The mirror's thread reaches its own cluster as a client, over Kafka's protocol, because it needs the controller,
+// every partition leader and the group coordinators. The `millrace mirror` commands (apps/cli/mirror/) build the same
+// `Local` from their own connection, so that they can share decisions with the coordinator.
+//
+// Thread: a `LocalClusterClient` belongs to the mirror's thread. coordinator.ts and mirror-worker.ts create them.
 
-import { isCopying, type MirrorLink } from '../../base/model/mirror.ts'
 import { Cluster } from '../../client/admin/cluster.ts'
-import { type MirrorView, queryMirrors, type ViewedTopic, viewMirrors } from '../../client/admin/mirrors.ts'
+import { type MirrorView, queryMirrors, viewMirrors } from '../../client/admin/mirrors.ts'
 import { NodeLink, type NodeRoute } from '../../client/routing/node-link.ts'
 import type { Session } from '../backup/session.ts'
-import { isSameTopic } from './phases.ts'
-import type { Remarks } from './remarks.ts'
-import type { Source, SourceMetadata } from './source.ts'
 
-export const LOCAL_TIMEOUT_MS = 10_000
+/**
+ * The timeout for requests to the local cluster. It was chosen, not measured: a longer one tolerates a busier broker,
+ * and lets a hanging one delay a failover for longer.
+ */
+const LOCAL_TIMEOUT_MS = 10_000
 
-/** The cluster that has the mirror topics. */
+/** Connections to the local cluster (`client` for one broker, `cluster` for all), and a snapshot of its mirrors. */
 export interface Local extends Session {
+  /** The stored state of all mirrors, with the reports of their partition leaders. It is not updated afterwards. */
   readonly view: MirrorView
 }
 
-/** The steps of one pass share this context. */
-export interface PassContext {
-  readonly link: MirrorLink
-  readonly source: Source
-  readonly metadata: SourceMetadata
-  readonly local: Local
-  readonly remarks: Remarks
-  /** This node's `allow.everyone.if.no.acl.found`. */
-  readonly allowsIfNoAcl: boolean
-  /** A promotion rests on this pass, so it reads the groups' members, and only offsets that are stable. */
-  readonly isFinal: boolean
-  /** The pass compares and validates, and changes nothing. */
-  readonly isTrial: boolean
-}
-
-/** The connections of the mirror's thread to its own cluster. */
-export class OwnCluster {
-  readonly #route: () => Promise<NodeRoute | null>
-  #link: NodeLink | null = null
+/** Keeps the connections of the mirror's thread to its own cluster. */
+export class LocalClusterClient {
+  readonly #askForRoute: () => Promise<NodeRoute | null>
+  #nodeLink: NodeLink | null = null
   #isClosed = false
 
-  constructor(route: () => Promise<NodeRoute | null>) {
-    this.#route = route
+  /** `askForRoute` asks the control thread for this node's own address and login, which can change. */
+  constructor(askForRoute: () => Promise<NodeRoute | null>) {
+    this.#askForRoute = askForRoute
   }
 
-  async look(): Promise<Local> {
-    const route = await this.#route()
+  /** Connects if necessary, and reads the present state of all mirrors. */
+  async readMirrors(): Promise<Local> {
+    const route = await this.#askForRoute()
     if (route === null || this.#isClosed) throw new Error('this node cannot log in to its own cluster')
-    this.#link = this.#link?.renewed(route) ?? new NodeLink(route, { clientId: 'millrace-mirror' })
+    this.#nodeLink = this.#nodeLink?.renewed(route) ?? new NodeLink(route, { clientId: 'millrace-mirror' })
 
-    const { client, cluster } = await Cluster.through(this.#link, LOCAL_TIMEOUT_MS)
-    return { client, cluster, view: await viewMirrors(cluster, await queryMirrors(client, 'stored')) }
+    const { client, cluster } = await Cluster.through(this.#nodeLink, LOCAL_TIMEOUT_MS)
+    const stored = await queryMirrors(client, 'stored')
+    const view = await viewMirrors(cluster, stored)
+    return { client, cluster, view }
   }
 
   close(): void {
     this.#isClosed = true
-    this.#link?.close()
+    this.#nodeLink?.close()
   }
-}
-
-/** Returns the topics that copy from the source now, and whose topic there is still the same. */
-export function copyingTopics({ topics }: MirrorView, source: string, metadata: SourceMetadata): ViewedTopic[] {
-  return topics.filter(
-    (topic) => topic.state.source === source && isCopying(topic.state) && isAtSource(topic, metadata),
-  )
-}
-
-export function isAtSource({ name, state }: ViewedTopic, metadata: SourceMetadata): boolean {
-  const theirs = metadata.topics.get(name)
-  return theirs !== undefined && theirs.partitions.length > 0 && isSameTopic(state, theirs.topicId)
 }
 
 export function namesOf(topics: readonly { readonly name: string }[]): string[] {

@@ -1,4 +1,11 @@
-// The entry of the mirror's thread, which server/broker/mirror/node-mirrors.ts starts and stops.
+// The entry point of a broker's mirror thread. server/broker/mirror/node-mirrors.ts starts the thread when it is first
+// needed, and calls it through the interface in contract.ts. The thread has two tasks:
+// - On one broker of the cluster, it runs the mirror coordinator (coordinator.ts).
+// - On any broker, it reads a source for the `millrace mirror` commands. They cannot do that themselves, because the
+//   source's credentials are only in the brokers' files.
+//
+// A query opens its own connections and closes them afterwards, so it does not depend on a coordinator. The exception
+// is the rehearsal of a promotion, which needs the coordinator's memory of what it has copied.
 
 import { parentPort, workerData } from 'node:worker_threads'
 import { readMirrorSource } from '../../base/config/mirror-sources.ts'
@@ -8,20 +15,26 @@ import type { MirrorQuery, SourceSurvey } from '../../base/model/mirror.ts'
 import { queryMirrors } from '../../client/admin/mirrors.ts'
 import type { MirrorThreadApi, MirrorThreadHost } from './contract.ts'
 import { MirrorCoordinator } from './coordinator.ts'
-import { activeGroupsOf, sourceGroups } from './groups/source-groups.ts'
-import { namesOf, OwnCluster } from './local.ts'
+import { firstLineOf } from './error-line.ts'
+import { activeGroupsOf, readSourceGroups, type SourceGroup } from './groups/source-groups.ts'
+import { LocalClusterClient, namesOf } from './local.ts'
+import { RegistryComparer } from './registry-comparer.ts'
 import { Remarks } from './remarks.ts'
-import { Registries } from './schemas.ts'
-import { firstLineOf, matchingTopics, Source, sourceNamed } from './source.ts'
+import { matchingTopics, SourceCluster, sourceNamed } from './source.ts'
 
+/** The broker's settings. `mirror reload` replaces the sources in them. */
 let settings: Settings = workerData
 let coordinator: MirrorCoordinator | null = null
 
 const api: MirrorThreadApi = {
-  coordinate(isOn) {
-    if (!isOn) coordinator?.close()
-    coordinator = isOn ? (coordinator ?? new MirrorCoordinator(() => settings, host.call)) : null
-    coordinator?.wake()
+  coordinate(isCoordinator) {
+    if (isCoordinator) {
+      coordinator ??= new MirrorCoordinator(() => settings, host.call)
+      coordinator.wake()
+    } else {
+      coordinator?.close()
+      coordinator = null
+    }
   },
 
   async querySource(query) {
@@ -29,62 +42,81 @@ const api: MirrorThreadApi = {
       if (coordinator === null) throw new Error(`broker ${settings['node.id']} does not coordinate mirrors now`)
       return coordinator.rehearse(query.source, query.names)
     }
-    return reading<unknown>(query.source, sourceNamed(settings, query.source), (source) => {
-      if (query.type === 'survey') return survey(source, query)
-      if (query.type === 'schemaConflicts') return schemaConflicts(source, query.names)
-      return source.atAny((broker) => queryMirrors(broker, 'stored'))
+
+    return readAndClose<unknown>(query.source, sourceNamed(settings, query.source), (source) => {
+      if (query.type === 'survey') return surveySource(source, query)
+      if (query.type === 'schemaConflicts') return findSchemaConflicts(source, query.names)
+      // The control thread answers the other types itself, so this is `storedAtSource`: the source's own mirrors.
+      return source.callAnyBroker((broker) => queryMirrors(broker, 'stored'))
     })
   },
 
   async readSource(name, clusterId) {
-    const found = readMirrorSource(settings.mirrorOrigin, name)
-    if (found !== null) await reading(name, new Source(found), (source) => source.metadata([], clusterId))
-    return found
+    const sourceSettings = readMirrorSource(settings.mirrorOrigin, name)
+    if (sourceSettings === null) return null
+
+    // A Metadata request for no topics tests the address, the login and the cluster id.
+    await readAndClose(name, new SourceCluster(sourceSettings), (source) => source.metadata([], clusterId))
+    return sourceSettings
   },
 
-  useSources(mirrorSources, changed) {
+  useSources(mirrorSources, changedName) {
     settings = { ...settings, mirrorSources }
-    coordinator?.reconnect(changed)
+    coordinator?.reconnect(changedName)
   },
 }
 
-/** Closes the source afterwards. */
-async function reading<Result>(name: string, source: Source, read: (source: Source) => Promise<Result>) {
+/** Runs `read`, and closes the connections to the source. An error is reworded for the operator. */
+async function readAndClose<Result>(
+  sourceName: string,
+  source: SourceCluster,
+  read: (source: SourceCluster) => Promise<Result>,
+): Promise<Result> {
   try {
     return await read(source)
   } catch (error) {
-    throw new Error(`${name} cannot be read: ${firstLineOf(error)}`)
+    throw new Error(`${sourceName} cannot be read: ${firstLineOf(error)}`)
   } finally {
     source.router.close()
   }
 }
 
-async function survey(source: Source, query: MirrorQuery): Promise<SourceSurvey> {
-  const { metadata, topics } = await source.surveyChosen((metadata) => [
-    ...query.names.flatMap((name) => metadata.topics.get(name) ?? []),
-    ...matchingTopics(metadata, query.topics),
-  ])
+/** Reads the start and end offsets of the topics that the query names, and of those that match its pattern. */
+async function surveySource(source: SourceCluster, query: MirrorQuery): Promise<SourceSurvey> {
+  const { metadata, topics } = await source.surveyWithRetries((metadata) => {
+    const named = query.names.flatMap((name) => metadata.topics.get(name) ?? [])
+    return [...named, ...matchingTopics(metadata, query.topics)]
+  })
+  const topicNames = namesOf(topics)
 
-  // Only a command of an earlier release asks for groups here. A later one has the coordinator rehearse.
-  const remarks = new Remarks()
-  const groups =
-    query.groups === '' ? [] : await sourceGroups({ source, metadata, remarks, isFinal: true }, query.groups)
-  const [error] = remarks.lines(['failure', 'problem'], namesOf(topics))
-  if (error !== undefined) throw new Error(error)
-  return { clusterId: metadata.clusterId, topics, activeGroups: activeGroupsOf(groups, namesOf(topics)) }
+  // Only a command of an earlier release asks for groups here. A current one asks the coordinator for a rehearsal.
+  let groups: SourceGroup[] = []
+  if (query.groups !== '') {
+    const remarks = new Remarks()
+    groups = await readSourceGroups({ source, metadata, remarks, isFinal: true }, query.groups)
+
+    const [firstError] = remarks.lines(['failure', 'problem'], topicNames)
+    if (firstError !== undefined) throw new Error(firstError)
+  }
+
+  return { clusterId: metadata.clusterId, topics, activeGroups: activeGroupsOf(groups, topicNames) }
 }
 
-async function schemaConflicts(source: Source, names: readonly string[]): Promise<string[]> {
-  const own = new OwnCluster(host.call.route)
+/** Resolves to a line for each of the topics whose schema ids stand for other schemas in this cluster's registry. */
+async function findSchemaConflicts(source: SourceCluster, topicNames: readonly string[]): Promise<string[]> {
+  const localCluster = new LocalClusterClient(host.call.route)
   try {
     const metadata = await source.metadata(null, null)
-    const differences = await new Registries().compare({ source, metadata, local: await own.look() })
-    return names.flatMap((name) => differences.conflictIn(name) ?? [])
+    const local = await localCluster.readMirrors()
+    const differences = await new RegistryComparer().compare({ source, metadata, local })
+    return topicNames.flatMap((name) => differences.conflictIn(name) ?? [])
   } finally {
-    own.close()
+    localCluster.close()
   }
 }
 
+// An error of the two calls that contact a source goes back to the caller. Any other error is a bug, and ends the
+// thread.
 const host = new ThreadCalls<MirrorThreadHost, MirrorThreadApi>(parentPort!, api, {
   rejecting: ['querySource', 'readSource'],
 })

@@ -1,10 +1,21 @@
-// Decides how one partition's log continues its source's: where to fetch, what of a response to append, and when to
-// stop. Pure.
+// Decides how the local log of one mirror partition continues the log in the source cluster: which offset to fetch,
+// which batches of a response to append, and when to stop copying. It also computes the partition's lag.
 //
-// Owner: the local leader, for one leader epoch.
-// Invariants: after `doubt`, nothing is appended and the log start stays, until the source has shown this log's last
-//             batch, or has deleted or compacted it.
-//             The log moves past a loss only when its finding is stored, because a new leader could not find it again.
+// A mirror fetches as a consumer does, and gives the batches local leader epochs. So it cannot find a divergence by
+// epochs, as a follower would. Instead it verifies: whenever the source's log may have changed unseen, it fetches its
+// own last batch again and compares the two. If they differ, it stops and reports that. It never truncates by itself.
+//
+// Pure. The partition's local leader (server/shard/mirror/mirrored-log.ts) owns one `PartitionCopy` for its leader
+// epoch, and source-fetcher.ts makes the requests. The calls come in this order:
+// 1. `onRange`, with the results of ListOffsets, if `needsRange` is set.
+// 2. `onFetched` or `onOutOfRange`, with the response to a fetch at `fetchOffset`.
+// 3. `onAppended`, if `onFetched` has returned an `append` step and the owner has carried it out.
+//
+// Invariants:
+// - After `requireVerification`, nothing is appended and the log start offset stays, until the source has shown this
+//   log's last batch, or has deleted or compacted it. Otherwise the log could mix two histories of the source.
+// - The log moves past lost records only after the loss is stored in the topic's state as a finding. A new leader could
+//   not detect the loss again, and nobody would learn of it.
 
 import {
   BATCH_MAGIC,
@@ -18,263 +29,389 @@ import { fingerprintOf } from '../tier/format/manifest.ts'
 import { MarkerWatch, type WatchedLog } from './marker-watch.ts'
 import { isWholeBatch, lacksOffsets } from './whole-batches.ts'
 
-/** A replaced leader of the source may respond from a shorter log for a moment. */
+/**
+ * The copy stops at this many OFFSET_OUT_OF_RANGE errors from a source that ends before the local log, without a good
+ * response between them. One is not enough, because a replaced leader of the source may respond from a shorter log for
+ * a moment. The count was chosen, not measured: a higher one only delays the report of a real loss.
+ */
 const SHORT_RESPONSES_MAX = 3
-/** Messages of every format have their magic byte within this many bytes. */
-const MAGIC_BYTES = 17
+/** Every message format of Kafka has its magic byte at position 16, so this many bytes tell the format. */
+const BYTES_THROUGH_MAGIC = 17
+const DIVERGENCE_CAUSES = 'it has lost records, as after an unclean election, or its topic is a new one'
 
+/** The part of the local log that the copy reads. It is the live log, which only the copy's owner changes. */
 export interface CopiedLog extends WatchedLog {
   readonly logStartOffset: number
   readonly highWatermark: number
 }
 
+/** The settings and the stored state that a copy depends on. They can change, so it reads them at each decision. */
 export interface CopyRules {
+  /** The time at which the mirror begins (`mirror start --from`), or -1 to copy all records. */
   readonly fromMs: number
+  /** The copy goes on if the source has deleted records before they were copied (`--skip-deleted`). */
   readonly skipsDeleted: boolean
-  /** It is Infinity unless the topic is compacted. */
+  /** How long the source keeps tombstones: `delete.retention.ms`, or Infinity if the topic is not compacted. */
   readonly tombstoneMs: number
-  /** See `MirrorState`. */
+  /**
+   * The source's log start offset when this copy began, or -1 if that is not stored. It is this partition's entry of
+   * `MirrorState.keptStarts`.
+   */
   readonly keptStart: number
-  /** The topic's `delete.retention.ms`, whatever its policy, which may have changed in the source. */
+  /**
+   * How long the source keeps transaction markers. It is `delete.retention.ms` even if the topic is not compacted,
+   * because the source may have changed its cleanup policy. The default is `tombstoneMs`.
+   */
   readonly markerMs?: number
-  /** The topic's state does not have this partition's `loss` yet. */
+  /** The topic's stored state has no finding of a loss for this partition yet. */
   readonly awaitsFinding?: boolean
 }
 
+/** What the owner has read of the local log's last batch. */
 export interface LastBatch {
-  /** It is null if there is no batch, or compaction has changed it. */
+  /** The batch's CRC. It is null if there is no batch, or if compaction has changed the batch. */
   readonly fingerprint: number | null
+  /** The batch's largest timestamp, or -1 if that is unknown. */
   readonly timestampMs: number
 }
 
 /** One partition of a Fetch response without an error. The last of its batches may be partial. */
-export interface Fetched {
+export interface FetchedPartition {
   readonly records: DataView
   readonly highWatermark: number
+  /** It is -1 if the response does not tell. */
   readonly logStartOffset: number
 }
 
-/** `append` takes the whole batches between two positions. `restart` empties the log, and starts it at an offset. */
+/**
+ * What the owner must do to the log after a response:
+ * - `append`: append the whole batches between two byte positions of the response's records. There may be none.
+ * - `restart`: delete all records, and start the log anew at `offset`.
+ * - null: nothing.
+ */
 export type CopyStep =
-  | { readonly kind: 'append'; readonly at: number; readonly until: number }
+  | { readonly kind: 'append'; readonly startPosition: number; readonly endPosition: number }
   | { readonly kind: 'restart'; readonly offset: number }
   | null
 
+/** The source's high watermark was `offset` at the wall-clock time `observedMs`. */
+interface SourceEndSample {
+  readonly offset: number
+  readonly observedMs: number
+}
+
 export class PartitionCopy {
-  /** `onRange` must come before the next fetch. */
+  /** The caller must list the source's offsets and call `onRange` before the next fetch. */
   needsRange = true
+  /** The local log is known to be continued by the source's, as far as the source still has batches to compare. */
   isVerified = false
-  /** The last response had nothing but batches to compare. */
+  /** The last response served only to verify the log or to search for a transaction, and had nothing to append. */
   hasOnlyCompared = false
-  /** Why nothing is copied any more. */
-  stop: string | null = null
-  /** What the log lacks, or may lack. */
+  /** Why the partition has stopped copying, or null. The owner fetches no more, and reports this as a finding. */
+  stopReason: string | null = null
+  /** Describes records that the log lacks or may lack, or is null. This finding does not stop the copy. */
   loss: string | null = null
-  /** The source has been seen to start at offset 0, so a later start is a deletion that this mirror has witnessed. */
+  /** The source has been seen to start at offset 0. If it starts later now, it has deleted records since. */
   hasSeenZeroStart = false
+
   readonly #log: CopiedLog
-  readonly #markers: MarkerWatch
+  readonly #markerWatch: MarkerWatch
   readonly #rules: () => CopyRules
-  #fingerprint: number | null
-  #sourceStart = 0
-  #sourceEnd = -1
-  /** The offset of `fromMs`. */
-  #beginOffset = 0
-  #shortResponses = 0
-  /** The source ended at `offset` at this time. */
-  #goal: { readonly offset: number; readonly atMs: number } | null = null
-  /**
-   * The log has all that the source had at this time. Until that is observed, the last batch's timestamp stands for it.
-   */
+  #lastBatchFingerprint: number | null
+  #lastBatchTimestampMs: number
+
+  /** The source's log start offset, as last reported. */
+  #sourceStartOffset = 0
+  /** The source's high watermark, as last reported, or -1 before the first report. */
+  #sourceEndOffset = -1
+  /** The source's offset for the time `fromMs`. It is looked up only while the log ends at 0, and is 0 otherwise. */
+  #fromTimeOffset = 0
+  #shortResponseCount = 0
+
+  // The lag in time comes from sampling the source's end, and noting when the local high watermark reaches the sample.
+  // Record timestamps would not do: producers set them freely, and an idle partition would seem to fall behind.
+  #pendingSample: SourceEndSample | null = null
+  /** The log has committed all that the source had at this time. It is null until the first sample is reached. */
   #caughtUpMs: number | null = null
-  #timestampMs: number
-  /** The source's cleaner may have run since this time without the mirror seeing its tombstones. */
-  readonly #beganMs: number
+  /** Stands in for `#caughtUpMs` in the check for missed tombstones, until that is known. */
+  readonly #assumedCaughtUpMs: number
 
-  constructor(log: CopiedLog, rules: () => CopyRules, last: LastBatch, wallMs: number) {
+  constructor(log: CopiedLog, rules: () => CopyRules, lastBatch: LastBatch, wallMs: number) {
     this.#log = log
-    this.#markers = new MarkerWatch(log, wallMs)
+    this.#markerWatch = new MarkerWatch(log, wallMs)
     this.#rules = rules
-    this.#fingerprint = last.fingerprint
-    this.#timestampMs = last.timestampMs
-    this.#beganMs = last.timestampMs < 0 ? wallMs : last.timestampMs
+    this.#lastBatchFingerprint = lastBatch.fingerprint
+    this.#lastBatchTimestampMs = lastBatch.timestampMs
+    this.#assumedCaughtUpMs = lastBatch.timestampMs < 0 ? wallMs : lastBatch.timestampMs
   }
 
-  /** The source's log may have changed unseen: its leader or the connection is another, or time has passed. */
-  doubt(): void {
+  /**
+   * Makes the next fetch compare the log's last batch with the source's. It is called whenever the source's log may
+   * have changed unseen: after an error, a new leader, a new connection, or a long time without a response.
+   */
+  requireVerification(): void {
     this.isVerified = false
-    this.#markers.cancelSearch()
+    this.#markerWatch.cancelSearch()
   }
 
-  /** A fetch is of no use until the finding is stored. */
+  /** A loss was detected and is not stored yet. The log must not change until it is, so a fetch would be of no use. */
   get isHeldByLoss(): boolean {
     return this.loss !== null && this.#rules().awaitsFinding === true
   }
 
-  /** The time whose offset `onRange` needs, or -1. */
+  /** The timestamp whose offset `onRange` needs from ListOffsets, or -1 if it needs none. */
   get wantedTimeMs(): number {
     return this.#log.endOffset === 0 ? this.#rules().fromMs : -1
   }
 
+  /** The offset of the next fetch. It lies beyond the log end offset if the source or `fromMs` begins later. */
   get fetchOffset(): number {
-    const { searchOffset } = this.#markers
-    if (searchOffset !== null) return Math.max(searchOffset, this.#sourceStart)
+    const { searchOffset } = this.#markerWatch
+    if (searchOffset !== null) return Math.max(searchOffset, this.#sourceStartOffset)
+
+    // A fetch at the log's last offset returns the batch to compare, followed by the new ones.
     const { endOffset, logStartOffset } = this.#log
-    const own = this.isVerified || endOffset === logStartOffset ? endOffset : endOffset - 1
-    return Math.max(own, this.#sourceStart, this.#beginOffset)
+    const mustCompare = !this.isVerified && endOffset !== logStartOffset
+    const localOffset = mustCompare ? endOffset - 1 : endOffset
+    return Math.max(localOffset, this.#sourceStartOffset, this.#fromTimeOffset)
   }
 
-  /** The log may start here. */
+  /**
+   * The offset to which the owner may advance the local log start, so that the mirror follows the source's retention
+   * and DeleteRecords. It is 0 if nothing may be deleted.
+   */
   get startOffset(): number {
-    const followed = this.#sourceStart > this.#rules().keptStart ? this.#sourceStart : 0
-    return this.isVerified ? Math.min(this.#log.highWatermark, Math.max(followed, this.#beginOffset)) : 0
+    // After a reversal, this log may have older records than the source ever had. They stay until the source deletes
+    // records of its own.
+    const hasSourceDeleted = this.#sourceStartOffset > this.#rules().keptStart
+    const followedOffset = hasSourceDeleted ? this.#sourceStartOffset : 0
+    if (!this.isVerified) return 0
+
+    return Math.min(this.#log.highWatermark, Math.max(followedOffset, this.#fromTimeOffset))
   }
 
-  /** The source's high watermark is before this log's end. A new leader's may be for a moment. */
+  /**
+   * The local log ends after the source's high watermark. That alone proves no loss, because the high watermark of a
+   * newly elected leader may lag for a moment.
+   */
   get isAhead(): boolean {
-    return this.#sourceEnd >= 0 && this.#sourceEnd < this.#log.endOffset
+    return this.#sourceEndOffset >= 0 && this.#sourceEndOffset < this.#log.endOffset
   }
 
-  /** `end` must be read before `atTime`, which is -1 if no record is that late. */
-  onRange(start: number, end: number, atTime: number): void {
-    if (this.wantedTimeMs >= 0) this.#beginOffset = atTime < 0 ? end : atTime
+  /**
+   * Takes the source's offsets from ListOffsets. `offsetAtTime` is the one for `wantedTimeMs`, or -1 if no record is
+   * that late, in which case the copy begins at `endOffset`. So `endOffset` must have been read first, or a record that
+   * arrives between the two requests would be skipped.
+   */
+  onRange(startOffset: number, endOffset: number, offsetAtTime: number): void {
+    if (this.wantedTimeMs >= 0) this.#fromTimeOffset = offsetAtTime < 0 ? endOffset : offsetAtTime
+
     this.needsRange = false
-    this.hasSeenZeroStart ||= start === 0
-    this.#sourceStart = start
-    this.#sourceEnd = end
+    if (startOffset === 0) this.hasSeenZeroStart = true
+    this.#sourceStartOffset = startOffset
+    this.#sourceEndOffset = endOffset
   }
 
+  /** Takes an OFFSET_OUT_OF_RANGE error. The source has either deleted the offset, or ends before it. */
   onOutOfRange(): void {
-    this.doubt()
+    this.requireVerification()
     this.needsRange = true
-    if (this.isAhead && ++this.#shortResponses >= SHORT_RESPONSES_MAX)
-      this.#halt(`the source ends at offset ${this.#sourceEnd}, before this log's ${this.#log.endOffset}: ${LOST}`)
+    if (!this.isAhead) return
+
+    this.#shortResponseCount++
+    if (this.#shortResponseCount >= SHORT_RESPONSES_MAX) {
+      this.#stop(
+        `the source ends at offset ${this.#sourceEndOffset}, before this log's ${this.#log.endOffset}: ` +
+          DIVERGENCE_CAUSES,
+      )
+    }
   }
 
-  /** Takes the response to a fetch at `fetchOffset`. */
-  onFetched(fetched: Fetched, wallMs: number): CopyStep {
+  /** Takes the response to a fetch at `fetchOffset`, and returns what the owner must do to the log. */
+  onFetched(fetched: FetchedPartition, wallMs: number): CopyStep {
     const { records } = fetched
-    const offset = this.fetchOffset
-    this.hasOnlyCompared = false
-    this.#shortResponses = 0
-    this.#sourceEnd = fetched.highWatermark
-    if (fetched.logStartOffset >= 0) this.#sourceStart = fetched.logStartOffset
-    if (records.byteLength >= MAGIC_BYTES && batchMagic(records, 0) !== BATCH_MAGIC)
-      return this.#halt(`the records at offset ${offset} have a format from before Kafka 0.11`)
-    if (this.#markers.searchOffset !== null) return this.#onSearched(records, offset, wallMs)
+    // The updates below can change the getter's value, so the offset of the request is read first.
+    const { fetchOffset } = this
 
-    const step = isWholeBatch(records, 0) ? this.#onBatches(records, offset, wallMs) : this.#onNoBatch(offset)
-    this.#observe()
-    if (this.isVerified) this.#goal ??= { offset: this.#sourceEnd, atMs: wallMs }
+    this.hasOnlyCompared = false
+    this.#shortResponseCount = 0
+    this.#sourceEndOffset = fetched.highWatermark
+    if (fetched.logStartOffset >= 0) this.#sourceStartOffset = fetched.logStartOffset
+
+    const hasOldFormat = records.byteLength >= BYTES_THROUGH_MAGIC && batchMagic(records, 0) !== BATCH_MAGIC
+    if (hasOldFormat) return this.#stop(`the records at offset ${fetchOffset} have a format from before Kafka 0.11`)
+    if (this.#markerWatch.searchOffset !== null) return this.#onSearched(records, fetchOffset, wallMs)
+
+    const hasBatch = isWholeBatch(records, 0)
+    const step = hasBatch ? this.#onBatches(records, fetchOffset, wallMs) : this.#onNoBatch(fetchOffset)
+
+    this.#updateCaughtUpTime()
+    if (this.isVerified && this.#pendingSample === null) {
+      this.#pendingSample = { offset: this.#sourceEndOffset, observedMs: wallMs }
+    }
     return step
   }
 
-  /** The log ended at `fromOffset`, and has taken the batches from `at` on, or some of them. */
-  onAppended(records: DataView, at: number, fromOffset: number, wallMs: number): void {
+  /**
+   * Records an append of the batches from `startPosition` on, before which the log ended at `previousEndOffset`. The
+   * log may have had room for only some of them, or for none. Its end offset tells how many it took.
+   */
+  onAppended(records: DataView, startPosition: number, previousEndOffset: number, wallMs: number): void {
     const { endOffset } = this.#log
-    if (endOffset === fromOffset) return
-    let last = -1
-    for (let next = at; isWholeBatch(records, next); next += batchBytes(records, next)) {
-      if (batchLastOffset(records, next) >= endOffset) break
-      this.#markers.onAppended(records, next, wallMs)
-      last = next
+    if (endOffset === previousEndOffset) return
+
+    let lastPosition = -1
+    for (let position = startPosition; isWholeBatch(records, position); position += batchBytes(records, position)) {
+      if (batchLastOffset(records, position) >= endOffset) break
+      this.#markerWatch.onAppended(records, position, wallMs)
+      lastPosition = position
     }
-    if (last < 0) return
-    this.#fingerprint = fingerprintOf(new DataView(records.buffer, records.byteOffset + last), endOffset - 1)
-    this.#timestampMs = batchMaxTimestamp(records, last)
+    if (lastPosition < 0) return
+
+    const lastBatch = new DataView(records.buffer, records.byteOffset + lastPosition)
+    this.#lastBatchFingerprint = fingerprintOf(lastBatch, endOffset - 1)
+    this.#lastBatchTimestampMs = batchMaxTimestamp(records, lastPosition)
   }
 
+  /** Returns how far the local high watermark is behind the source's. A figure is null if it is unknown. */
   lag(wallMs: number): { lagRecords: number | null; lagMs: number | null } {
-    this.#observe()
-    const sinceMs = this.#caughtUpMs ?? Math.min(this.#timestampMs, this.#goal?.atMs ?? wallMs)
-    const from = Math.max(this.#log.highWatermark, this.#sourceStart, this.#beginOffset)
+    this.#updateCaughtUpTime()
+
+    // Until a sample is reached, the timestamp of the last batch estimates how old the copy is.
+    const estimatedMs = Math.min(this.#lastBatchTimestampMs, this.#pendingSample?.observedMs ?? wallMs)
+    const caughtUpMs = this.#caughtUpMs ?? estimatedMs
+
+    // Records that the source has deleted, or that are older than `fromMs`, will never be copied and do not count.
+    const firstLackingOffset = Math.max(this.#log.highWatermark, this.#sourceStartOffset, this.#fromTimeOffset)
+    const isSourceEndUnknown = this.#sourceEndOffset < 0 || this.stopReason !== null
+
     return {
-      lagRecords: this.#sourceEnd < 0 || this.stop !== null ? null : Math.max(0, this.#sourceEnd - from),
-      lagMs: sinceMs < 0 ? null : Math.max(0, Math.round(wallMs - sinceMs)),
+      lagRecords: isSourceEndUnknown ? null : Math.max(0, this.#sourceEndOffset - firstLackingOffset),
+      lagMs: caughtUpMs < 0 ? null : Math.max(0, Math.round(wallMs - caughtUpMs)),
     }
   }
 
-  #observe(): void {
-    if (this.#goal === null || this.#log.highWatermark < this.#goal.offset) return
-    this.#caughtUpMs = this.#goal.atMs
-    this.#goal = null
+  /**
+   * Returns whether the first batch of `records` is the local log's last one. Compaction on either side changes a
+   * batch's CRC, and then only the last offsets can be compared.
+   */
+  isLastBatch(records: DataView): boolean {
+    const lastOffset = this.#log.endOffset - 1
+    const sourceFingerprint = fingerprintOf(records, lastOffset)
+    if (batchLastOffset(records, 0) !== lastOffset) return false
+
+    const isComparable = sourceFingerprint !== null && this.#lastBatchFingerprint !== null
+    return !isComparable || sourceFingerprint === this.#lastBatchFingerprint
   }
 
-  #onNoBatch(offset: number): CopyStep {
+  #updateCaughtUpTime(): void {
+    const sample = this.#pendingSample
+    if (sample === null || this.#log.highWatermark < sample.offset) return
+
+    this.#caughtUpMs = sample.observedMs
+    this.#pendingSample = null
+  }
+
+  #onNoBatch(fetchOffset: number): CopyStep {
     const { endOffset } = this.#log
-    // With records beyond `offset`, only their first batch tells where the log must start.
-    if (offset > endOffset) return this.#sourceEnd === offset ? this.#skipTo(offset) : null
-    if (offset === endOffset) this.isVerified = true
+    if (fetchOffset > endOffset) {
+      // If the source has records from `fetchOffset` on, their first batch may begin earlier. Only that batch tells
+      // where the log must start, so the copy waits for it.
+      const hasSourceNoRecords = this.#sourceEndOffset === fetchOffset
+      return hasSourceNoRecords ? this.#skipTo(fetchOffset) : null
+    }
+
+    // A fetch at the log end offset means that the log was verified already, or that one side has no batch to compare.
+    if (fetchOffset === endOffset) this.isVerified = true
     return null
   }
 
-  #onBatches(records: DataView, offset: number, wallMs: number): CopyStep {
+  #onBatches(records: DataView, fetchOffset: number, wallMs: number): CopyStep {
     const { endOffset, logStartOffset } = this.#log
     const baseOffset = batchBaseOffset(records, 0)
-    if (offset > endOffset && baseOffset > endOffset) return this.#skipTo(Math.min(offset, baseOffset))
-    const overlaps = baseOffset < endOffset
-    // An empty log starts within the batch, whose later records it needs.
-    if (overlaps && endOffset === logStartOffset && baseOffset >= 0) return { kind: 'restart', offset: baseOffset }
-    if (overlaps && !this.isLastBatch(records))
-      return this.#halt(`the source has another batch at offset ${endOffset - 1}: ${LOST}`)
-    this.hasOnlyCompared = overlaps && !isWholeBatch(records, batchBytes(records, 0))
+
+    const beginsAfterLog = fetchOffset > endOffset && baseOffset > endOffset
+    if (beginsAfterLog) return this.#skipTo(Math.min(fetchOffset, baseOffset))
+
+    // An empty log may start in the middle of a batch. It needs the later records of that batch, and a batch cannot be
+    // split, so the log starts anew at the batch's base offset.
+    const overlapsLog = baseOffset < endOffset
+    const isLogEmpty = endOffset === logStartOffset
+    if (overlapsLog && isLogEmpty && baseOffset >= 0) return { kind: 'restart', offset: baseOffset }
+
+    if (overlapsLog && !this.isLastBatch(records)) {
+      return this.#stop(`the source has another batch at offset ${endOffset - 1}: ${DIVERGENCE_CAUSES}`)
+    }
+
+    // The first batch is now either the log's last one, which is skipped, or a new one.
+    const startPosition = overlapsLog ? batchBytes(records, 0) : 0
+    this.hasOnlyCompared = overlapsLog && !isWholeBatch(records, startPosition)
     this.isVerified = true
-    return this.#appendFrom(records, overlaps ? batchBytes(records, 0) : 0, wallMs)
+    return this.#appendFrom(records, startPosition, wallMs)
   }
 
-  /** The batches from `at` on continue the log, but compaction may have removed something that the log needs. */
-  #appendFrom(records: DataView, at: number, wallMs: number): CopyStep {
+  /**
+   * The batches from `startPosition` on continue the log. Before they are appended, this checks whether the source's
+   * cleaner may have removed a transaction marker or a tombstone that the log needs.
+   */
+  #appendFrom(records: DataView, startPosition: number, wallMs: number): CopyStep {
     const { endOffset, logStartOffset } = this.#log
     const { tombstoneMs, markerMs = tombstoneMs } = this.#rules()
-    const until = this.#markers.limitOf(records, at, wallMs - markerMs)
-    if (this.#markers.searchOffset !== null) {
+
+    const endPosition = this.#markerWatch.appendLimit(records, startPosition, wallMs - markerMs)
+    const hasBegunSearch = this.#markerWatch.searchOffset !== null
+    if (hasBegunSearch) {
       this.hasOnlyCompared = true
       return null
     }
 
-    const isLate = wallMs - (this.#caughtUpMs ?? this.#beganMs) > tombstoneMs
-    if (isLate && endOffset > logStartOffset && lacksOffsets(records, at, endOffset))
+    // A missed tombstone leaves its key's old value here for ever. An empty log has no old values to keep.
+    const behindMs = wallMs - (this.#caughtUpMs ?? this.#assumedCaughtUpMs)
+    const hasRecords = endOffset > logStartOffset
+    if (behindMs > tombstoneMs && hasRecords && lacksOffsets(records, startPosition, endOffset)) {
       this.loss ??= `it was behind for longer than delete.retention.ms, and may lack tombstones from offset ${endOffset} on`
-    return this.isHeldByLoss ? null : { kind: 'append', at, until }
+    }
+
+    return this.isHeldByLoss ? null : { kind: 'append', startPosition, endPosition }
   }
 
-  #onSearched(records: DataView, offset: number, wallMs: number): null {
+  /** Takes a response that belongs to the marker watch's search. Nothing of it is appended. */
+  #onSearched(records: DataView, fetchOffset: number, wallMs: number): null {
     this.hasOnlyCompared = true
-    const gone = this.#markers.onSearched(records, offset, wallMs)
-    if (gone === null) return null
-    return this.#halt(
+    const compacted = this.#markerWatch.onSearched(records, fetchOffset, wallMs)
+    if (compacted === null) return null
+
+    return this.#stop(
       `it was behind for longer than delete.retention.ms, and the source has compacted the transaction of producer ` +
-        `${gone.producerId} from offset ${gone.firstOffset} on, so it is unknown whether that was committed`,
+        `${compacted.producerId} from offset ${compacted.firstOffset} on, so it is unknown whether that was committed`,
     )
   }
 
-  isLastBatch(records: DataView): boolean {
-    const lastOffset = this.#log.endOffset - 1
-    const theirs = fingerprintOf(records, lastOffset)
-    return batchLastOffset(records, 0) === lastOffset && (theirs === null || (this.#fingerprint ?? theirs) === theirs)
-  }
-
+  /** The copy can go on only at `offset`, which is beyond the log's end. That is normal for a new mirror. */
   #skipTo(offset: number): CopyStep {
     if (this.#hasMissedRecords) {
       const text = `the source deleted offsets ${this.#log.endOffset} to ${offset - 1} before they were copied`
-      if (!this.#rules().skipsDeleted) return this.#halt(text)
+      if (!this.#rules().skipsDeleted) return this.#stop(text)
       this.loss = text
     }
     return this.isHeldByLoss ? null : { kind: 'restart', offset }
   }
 
-  /** A source that starts after this log's end has lost nothing if it always did, or if `fromMs` is later still. */
+  /** Tells whether the offsets that `#skipTo` is about to skip had records that the mirror should have copied. */
   get #hasMissedRecords(): boolean {
     if (this.#log.endOffset > 0) return true
-    const firstStart = this.hasSeenZeroStart ? 0 : this.#rules().keptStart
-    return firstStart >= 0 && this.#sourceStart > firstStart && this.#sourceStart >= this.#beginOffset
+
+    // A log that has copied nothing has missed records only if the source is known to have started earlier than it does
+    // now. Even then it has missed none if `fromMs` begins the copy after the source's present start.
+    const firstStartOffset = this.hasSeenZeroStart ? 0 : this.#rules().keptStart
+    const hasSourceDeleted = firstStartOffset >= 0 && this.#sourceStartOffset > firstStartOffset
+    return hasSourceDeleted && this.#sourceStartOffset >= this.#fromTimeOffset
   }
 
-  #halt(reason: string): null {
-    this.doubt()
-    this.stop ??= reason
+  /** Keeps the first reason, and returns the step that does nothing. */
+  #stop(reason: string): null {
+    this.requireVerification()
+    this.stopReason ??= reason
     return null
   }
 }
-
-const LOST = 'it has lost records, as after an unclean election, or its topic is a new one'

@@ -1,81 +1,61 @@
-// Collects what a pass over a source has to say, and which topics each remark concerns. Pure.
+// Collects the remarks of one pass over a mirror's source (source-sync.ts). A remark is a line for the operator, with
+// the topics that it concerns. Its kind says what it does to a promotion of those topics:
+// - A `failure` is an error that may pass by itself. The promotion waits.
+// - A `problem` is an error that needs an operator. The promotion is refused.
+// - A `gap` is a protection of the source that cannot be copied, such as a group's offsets. The promotion is refused.
+// - A `notice` only informs.
+// Remarks name their topics so that trouble with one application's topics does not keep another one from moving.
+//
+// Pure. Each step of the pass adds remarks. promotion.ts, last-known-remarks.ts and the report of the pass read them.
 
 import type { Remark } from '../../base/model/mirror.ts'
 import { RefusedError } from '../../client/client.ts'
 import { isTransient } from '../../client/routing/retries.ts'
-import { firstLineOf } from './source.ts'
+import { firstLineOf } from './error-line.ts'
 
-/** A report has at most this many lines of each kind, so that a source with many faults cannot flood the log. */
-const LINES_MAX = 100
+/**
+ * A list in a report is cut off after this many lines, so that a source with many faults cannot flood the log. The
+ * number was chosen as more than an operator will read.
+ */
+export const REPORT_LINES_MAX = 100
+
+/** The names of the topics that a remark concerns, or `ALL_TOPICS`. */
+export type RemarkTopics = Remark['topics']
 
 export const ALL_TOPICS = null
 
-type Topics = Remark['topics']
-
 export class Remarks {
-  readonly all: Remark[] = []
+  /** The remarks in the order in which they were added. */
+  readonly collected: Remark[] = []
 
-  add(kind: Remark['kind'], topics: Topics, text: string): void {
-    this.all.push({ kind, topics, text })
+  add(kind: Remark['kind'], topics: RemarkTopics, text: string): void {
+    this.collected.push({ kind, topics, text })
   }
 
-  /** Only a refusal that the protocol calls final is a problem. Any other error may be gone in the next pass. */
-  addError(topics: Topics, what: string, error: unknown): void {
-    const isFinal = error instanceof RefusedError && !isTransient(error)
-    this.add(isFinal ? 'problem' : 'failure', topics, `${what}${what === '' ? '' : ': '}${firstLineOf(error)}`)
+  /**
+   * Adds an error, with `prefix` before its message. It is a `problem` only if a broker has responded with an error
+   * code that is not retriable. Any other error may be gone in the next pass, and is a `failure`.
+   */
+  addError(topics: RemarkTopics, prefix: string, error: unknown): void {
+    const isPermanent = error instanceof RefusedError && !isTransient(error)
+    const message = firstLineOf(error)
+    const text = prefix === '' ? message : `${prefix}: ${message}`
+    this.add(isPermanent ? 'problem' : 'failure', topics, text)
   }
 
-  /** Returns the texts of these kinds. With `names`, it leaves out the remarks about other topics. */
-  lines(kinds: readonly Remark['kind'][], names?: readonly string[]): string[] {
-    const wanted = new Set(names)
-    const found = this.all.filter(
-      ({ kind, topics }) =>
-        kinds.includes(kind) && (names === undefined || (topics?.some((name) => wanted.has(name)) ?? true)),
-    )
-    const lines = [...new Set(found.map(({ text }) => text))]
-    return lines.length > LINES_MAX ? [...lines.slice(0, LINES_MAX), `and ${lines.length - LINES_MAX} more`] : lines
-  }
-}
+  /**
+   * Returns the distinct texts of the remarks of these kinds. With `topicNames`, it leaves out the remarks that concern
+   * only other topics.
+   */
+  lines(kinds: readonly Remark['kind'][], topicNames?: readonly string[]): string[] {
+    const requested = new Set(topicNames)
+    const isRelevant = (topics: RemarkTopics) =>
+      topicNames === undefined || topics === ALL_TOPICS || topics.some((name) => requested.has(name))
 
-/**
- * Remembers the remarks about each topic from the last pass that could examine it. A failover happens when the source
- * is gone, so it can name only what was found before.
- */
-export class LastKnown {
-  #remarks: Remark[] = []
-  #checked = new Set<string>()
+    const matching = this.collected.filter(({ kind, topics }) => kinds.includes(kind) && isRelevant(topics))
+    const lines = [...new Set(matching.map(({ text }) => text))]
+    if (lines.length <= REPORT_LINES_MAX) return lines
 
-  /** The remarks of each kind are cut off as in a report, since they travel with every view. */
-  get remarks(): Remark[] {
-    const kinds = ['gap', 'problem', 'notice'] as const
-    return kinds.flatMap((kind) => {
-      const all = this.#remarks.filter((each) => each.kind === kind)
-      const rest = { kind, topics: ALL_TOPICS, text: `and ${all.length - LINES_MAX} more` }
-      return all.length > LINES_MAX ? [...all.slice(0, LINES_MAX), rest] : all
-    })
-  }
-
-  isChecked(topic: string): boolean {
-    return this.#checked.has(topic)
-  }
-
-  /** `examined` has the topics that the pass has compared, and `readOnly` all that still mirror the source. */
-  update({ all }: Remarks, examined: readonly string[], readOnly: readonly string[]): void {
-    const failures = all.filter(({ kind }) => kind === 'failure')
-    const failed = new Set(failures.flatMap(({ topics }) => topics ?? examined))
-    const renewed = new Set(examined.filter((name) => !failed.has(name)))
-    const outdated = new Set(readOnly.filter((name) => !renewed.has(name)))
-    this.#checked = new Set(readOnly.filter((name) => renewed.has(name) || this.#checked.has(name)))
-
-    // Without a failure, the pass has also looked at the topics that have no mirror yet.
-    const mirrored = new Set(readOnly)
-    const isKept = (name: string) => outdated.has(name) || (failures.length > 0 && !mirrored.has(name))
-    const byText = new Map<string, Remark>()
-    for (const remark of this.#remarks) byText.set(remark.text, { ...remark, topics: remark.topics!.filter(isKept) })
-    for (const remark of all.filter(({ kind }) => kind !== 'failure')) {
-      const topics = new Set([...(byText.get(remark.text)?.topics ?? []), ...(remark.topics ?? examined)])
-      byText.set(remark.text, { ...remark, topics: [...topics] })
-    }
-    this.#remarks = [...byText.values()].filter(({ topics }) => topics!.length > 0)
+    return [...lines.slice(0, REPORT_LINES_MAX), `and ${lines.length - REPORT_LINES_MAX} more`]
   }
 }

@@ -1,30 +1,47 @@
-// Chooses how many bytes a mirror asks one broker of the source for. Pure.
+// Chooses the `max_bytes` of the Fetch requests that a shard sends to one broker of a mirror's source. Pure.
+// source-fetcher.ts keeps one `ResponseSize` for each of those brokers, and tells it how each fetch went.
 //
-// Nothing of a response is appended before all of it has arrived. A fixed size would either waste a fast link with a
-// long round trip, or keep a narrow one without a record for minutes. So the size follows the time that responses take.
+// A shard has one fetch in flight to a broker, and appends nothing before the whole response has arrived. So no fixed
+// size suits every network. A small one wastes a fast network with a long round trip, and a large one leaves a mirror
+// on a slow network without a new record for minutes. Instead, the size doubles while responses arrive quickly, and
+// shrinks in proportion when one takes longer than `TARGET_MS`.
+//
+// The numbers below were chosen by the reasoning beside them, and not measured.
 
-/** A link of 100 KB/s carries the first response within the target, and a fast one is at the maximum after five. */
+/** A network of 100 KB/s carries the first response within the target. Five doublings reach the maximum. */
 const FIRST_BYTES = 256 << 10
-/** This is the default `batch.size` of a producer. A source sends one whole batch in any case. */
+/** This is a producer's default `batch.size`. Less would gain little, because a broker always sends one whole batch. */
 const BYTES_MIN = 16 << 10
-/** A shard holds one response for each broker of the source in memory. */
+/** This bounds memory: each shard holds one response for each broker of the source. */
 const BYTES_MAX = 8 << 20
-/** A response should take about this long: ten times a round trip between continents, which then costs little. */
+/**
+ * A response should take about this long. It is ten times a round trip between continents, so the network is idle for
+ * only a small part of the time.
+ */
 const TARGET_MS = 3000
 
 export class ResponseSize {
+  /** The size to ask for in the next request. */
   bytes = FIRST_BYTES
 
-  /** A response with `recordBytes` has arrived `elapsedMs` after its request. */
+  /** Adapts the size to a response that had `recordBytes` of records, and arrived `elapsedMs` after its request. */
   onResponse(recordBytes: number, elapsedMs: number): void {
-    // A response that is far from full says nothing about the link: the source had no more, and may have waited. One
-    // partition gets at most half of a response, and ends at a whole batch.
-    if (recordBytes < this.bytes / 4) return
-    if (elapsedMs < TARGET_MS / 2) this.bytes = Math.min(BYTES_MAX, 2 * this.bytes)
-    else if (elapsedMs > TARGET_MS) this.bytes = Math.max(BYTES_MIN, Math.floor((this.bytes * TARGET_MS) / elapsedMs))
+    // A response that is far from full says nothing about the network: the source had no more records, and may have
+    // waited for some. The threshold is only a quarter because one partition may be limited to half of a response, and
+    // its whole batches may fill less than that.
+    const isFarFromFull = recordBytes < this.bytes / 4
+    if (isFarFromFull) return
+
+    // The size doubles only if a response of twice the size would still meet the target.
+    if (elapsedMs < TARGET_MS / 2) {
+      this.bytes = Math.min(BYTES_MAX, 2 * this.bytes)
+    } else if (elapsedMs > TARGET_MS) {
+      const bytesWithinTarget = Math.floor((this.bytes * TARGET_MS) / elapsedMs)
+      this.bytes = Math.max(BYTES_MIN, bytesWithinTarget)
+    }
   }
 
-  /** A link that breaks every few seconds still carries small responses. */
+  /** Halves the size after a failed fetch, because a connection that breaks often may still carry small responses. */
   onFailure(): void {
     this.bytes = Math.max(BYTES_MIN, Math.floor(this.bytes / 2))
   }

@@ -1,245 +1,153 @@
-// Creates mirror topics, and keeps their partitions and configs equal to the source's.
+// The step of a mirror's pass that creates a mirror topic for each new topic of the source, and that keeps the
+// partition counts and configs of the existing ones up to date. config-plan.ts decides which configs are set. A mirror
+// topic is never deleted here, even if the source has deleted its topic.
 //
-// Effective values are copied, because a default of the source's brokers, such as endless retention, must still hold
-// after a promotion.
+// A mirror topic is created with its state and its configs in one change at the controller, instead of by CreateTopics.
+// So it is read-only from its first moment.
+//
+// Thread: the mirror's. source-sync.ts calls these functions in every pass.
 
-import { TIER_PAUSED, TIERED } from '../../base/config/tier/topic-tiering.ts'
-import { topicConfigs, validateTopicConfigs } from '../../base/config/topic-configs.ts'
-import { canonicalText } from '../../base/config/values.ts'
-import { chunksOf } from '../../base/lib/chunks.ts'
-import { ErrorCode } from '../../base/model/error-codes.ts'
-import { changeOf, deletedTopicsOf, isLocalConfig, type TopicChange } from '../../base/model/mirror.ts'
-import type {
-  DescribeConfigsRequest,
-  DescribeConfigsResourceResult,
-} from '../../base/wire/generated/32-describe-configs.ts'
-import { TOPIC } from '../../client/admin/configs.ts'
+import { changeOf, deletedTopicsOf, type TopicChange } from '../../base/model/mirror.ts'
 import { changeMirrors, type ViewedTopic } from '../../client/admin/mirrors.ts'
-import { type ClientApi, describeConfigs } from '../../client/apis.ts'
-import { type Client, RefusedError } from '../../client/client.ts'
 import { partitionsOf } from '../../client/routing/metadata.ts'
-import { PER_REQUEST } from '../backup/session.ts'
 import { someOf } from '../backup/state.ts'
-import { type DescribedConfig, missingHolds, surplusHolds } from './holds.ts'
-import { type Local, namesOf, type PassContext } from './local.ts'
+import { changedConfigs, initialConfigs, validatesSchemas } from './config-plan.ts'
+import { describeTopicConfigs } from './describe-configs.ts'
+import { namesOf } from './local.ts'
+import type { PassContext } from './pass-context.ts'
 import { newState } from './phases.ts'
-import { ALL_TOPICS, type Remarks } from './remarks.ts'
-import type { RegistryDifferences } from './schemas.ts'
+import type { RegistryDifferences } from './registry-comparer.ts'
+import { ALL_TOPICS } from './remarks.ts'
 import { matchingTopics } from './source.ts'
 
-type Configs = readonly DescribedConfig[]
-type SourceConfigs = readonly Pick<DescribeConfigsResourceResult, 'name' | 'value' | 'configSource'>[]
-type Described = { readonly results: readonly { errorCode: number; resourceName: string; configs: SourceConfigs }[] }
+/** A change with this topic id asks the controller to create the topic. */
+const NEW_TOPIC_ID = ''
 
-/** Kafka's numbers for the source of a config's value. */
-const FROM_TOPIC = 1
-const FROM_DEFAULT = 5
-/** These decide what is deleted, so a topic has them from its first moment, and is not promoted without them. */
-const VITAL = ['cleanup.policy', 'retention.ms', 'retention.bytes']
-const VALIDATIONS = ['confluent.key.schema.validation', 'confluent.value.schema.validation']
+/**
+ * Returns the names of the upcoming topics: those of the source that match the mirror's pattern and have no mirror
+ * topic yet. A topic that was promoted and then deleted here is left out, so that it does not come back.
+ */
+export function upcomingTopics(context: PassContext): string[] {
+  const { link, local } = context
+  const existingNames = new Set(namesOf(local.view.topics.filter(({ state }) => state.source === link.name)))
+  const deletedNames = deletedTopicsOf(local.view, link.name)
 
-/** Before 1.1, Apache Kafka has only version 0, which the generated codecs lack. */
-const describeAnyConfigs: ClientApi<DescribeConfigsRequest, Described> = {
-  ...describeConfigs,
-  minVersion: 0,
-  write(writer, version, request) {
-    if (version > 0) return describeConfigs.write(writer, version, request)
-    writer.writeArrayCount(request.resources.length, false)
-    for (const { resourceType, resourceName } of request.resources) {
-      writer.writeInt8(resourceType)
-      writer.writeString(resourceName, false)
-      writer.writeNullableArrayCount(-1, false)
-    }
-  },
-  read(reader, version) {
-    if (version > 0) return describeConfigs.read(reader, version)
-    const list = <Item>(read: () => Item) => Array.from({ length: reader.readArrayCount(false, 7, 64) }, read)
-    const config = () => {
-      const name = reader.readString(false)
-      const value = reader.readNullableString(false)
-      const [, isDefault] = reader.readInt8s(3)
-      return { name, value, configSource: isDefault ? FROM_DEFAULT : FROM_TOPIC }
-    }
-    reader.readInt32()
-    return {
-      results: list(() => {
-        const errorCode = reader.readInt16()
-        // The error message and the resource type are not needed.
-        reader.readNullableString(false)
-        reader.readInt8()
-        return { errorCode, resourceName: reader.readString(false), configs: list(config) }
-      }),
-    }
-  },
+  return matchingNames(context).filter((name) => !existingNames.has(name) && !deletedNames.has(name))
 }
 
-/** Returns the topics that the link takes and that have no mirror yet. A promoted one that was deleted stays so. */
-export function upcomingTopics({ link, metadata, local: { view } }: PassContext): string[] {
-  const known = new Set(namesOf(view.topics.filter(({ state }) => state.source === link.name)))
-  const deleted = deletedTopicsOf(view, link.name)
-  return matchingTopics(metadata, link.topics)
-    .map(({ name }) => name!)
-    .filter((name) => !known.has(name) && !deleted.has(name))
-}
+/**
+ * Tells the operator which topics `upcomingTopics` leaves out because they were deleted here. The source may use such a
+ * name for a new topic, which a failover would lose.
+ */
+export function remarkOnDeletedNames(context: PassContext): void {
+  const { link, local, remarks } = context
+  const deletedNames = deletedTopicsOf(local.view, link.name)
+  if (deletedNames.size === 0) return
 
-/** The source may use such a name for a new topic, which a failover would lose. So it is never skipped in silence. */
-export function remarkOnDeletedNames({ link, metadata, local, remarks }: PassContext): void {
-  const deleted = deletedTopicsOf(local.view, link.name)
-  if (deleted.size === 0) return
-  const skipped = matchingTopics(metadata, link.topics)
-    .map(({ name }) => name!)
-    .filter((name) => deleted.has(name))
-  if (skipped.length > 0) remarks.add('notice', ALL_TOPICS, deletedNamesLine(skipped))
+  const skippedNames = matchingNames(context).filter((name) => deletedNames.has(name))
+  if (skippedNames.length > 0) remarks.add('notice', ALL_TOPICS, deletedNamesLine(skippedNames))
 }
 
 export function deletedNamesLine(names: readonly string[]): string {
-  return `these were promoted and deleted here, and \`mirror start\` takes them only with --again: ${someOf(names.toSorted())}`
+  const list = someOf(names.toSorted())
+  return `these were promoted and deleted here, and \`mirror start\` takes them only with --again: ${list}`
 }
 
+/**
+ * Creates mirrors of the named topics, all of which are in the pass's metadata of the source. A topic gets a remark
+ * instead if its name is taken here, or if its schema ids conflict with this cluster's registry. `registryDifferences`
+ * is null if the registries need no comparison.
+ */
 export async function createMirrors(
-  { source, metadata, link, local, remarks }: PassContext,
-  names: readonly string[],
-  registries: RegistryDifferences | null,
+  context: PassContext,
+  topicNames: readonly string[],
+  registryDifferences: RegistryDifferences | null,
 ): Promise<void> {
-  if (names.length === 0) return
-  const taken = [...(await partitionsOf(local.client, names)).keys()]
-  if (taken.length > 0)
-    remarks.add(
-      'problem',
-      taken,
-      `not mirrored, because they exist here: ${someOf(taken)}. Delete them or narrow --topics; \`mirror start\` takes empty ones over`,
-    )
+  const { source, metadata, link, local, remarks } = context
+  if (topicNames.length === 0) return
 
-  const refused = new Set(taken)
-  for (const name of names) {
-    const conflict = registries?.conflictIn(name) ?? null
+  const localTopics = await partitionsOf(local.client, topicNames)
+  const takenNames = [...localTopics.keys()]
+  if (takenNames.length > 0) {
+    const text =
+      `not mirrored, because they exist here: ${someOf(takenNames)}. ` +
+      'Delete them or narrow --topics; `mirror start` takes empty ones over'
+    remarks.add('problem', takenNames, text)
+  }
+
+  const refusedNames = new Set(takenNames)
+  for (const name of topicNames) {
+    const conflict = registryDifferences?.conflictIn(name) ?? null
     if (conflict === null) continue
-    refused.add(name)
+    refusedNames.add(name)
     remarks.add('problem', [name], `not mirrored: ${conflict}`)
   }
 
-  const wanted = names.filter((name) => !refused.has(name))
-  const described = await configsIn((send) => source.atAny(send), wanted, remarks)
-  const topics = Array.from(described, ([name, all]): TopicChange => {
-    const { topicId, partitions } = metadata.topics.get(name)!
-    const configs = copiedConfigs(all).filter((each) => each.isOwn || VITAL.includes(each.name))
-    // Compaction runs from the start, so the holds are there from the start too. Later passes report invalid ones.
-    const holds = missingHolds(all, []).filter(({ name, value }) => value !== topicConfigs.get(name)!.default)
-    return {
+  const acceptedNames = topicNames.filter((name) => !refusedNames.has(name))
+  const configsByTopic = await describeTopicConfigs((send) => source.callAnyBroker(send), acceptedNames, remarks)
+
+  const changes: TopicChange[] = []
+  for (const [name, sourceConfigs] of configsByTopic) {
+    const { topicId: sourceTopicId, partitions } = metadata.topics.get(name)!
+    changes.push({
       name,
-      topicId: '',
+      topicId: NEW_TOPIC_ID,
       partitionCount: partitions.length,
-      state: newState(link, name, topicId),
-      configs: [...configs.map(plain), ...holds.filter(isValid)],
+      state: newState(link, name, sourceTopicId),
+      configs: initialConfigs(sourceConfigs),
       leaderEpochs: [],
-    }
-  })
-  await submit(local, topics, remarks)
+    })
+  }
+  await submitChanges(context, changes)
 }
 
-/** Resolves to the topics that validate schemas. */
+/**
+ * Copies new partitions and changed configs to these mirror topics, all of which the source must still have. Resolves
+ * to the names of those that validate schemas in the source, which schemas.ts needs for its checks.
+ */
 export async function updateMirrors(context: PassContext, topics: readonly ViewedTopic[]): Promise<string[]> {
   const { source, metadata, local, remarks } = context
-  const theirs = await configsIn((send) => source.atAny(send), namesOf(topics), remarks)
-  const ours = await configsIn((send) => send(local.client), namesOf(topics), remarks)
+  const topicNames = namesOf(topics)
+  const sourceConfigsByTopic = await describeTopicConfigs((send) => source.callAnyBroker(send), topicNames, remarks)
+  const localConfigsByTopic = await describeTopicConfigs((send) => send(local.client), topicNames, remarks)
 
-  const changes = topics.flatMap((topic) => {
-    const all = theirs.get(topic.name)
-    const own = ours.get(topic.name)
-    const configs = all === undefined || own === undefined ? [] : changedConfigs(topic.name, all, own, remarks)
-    const partitionCount = Math.max(topic.partitionCount, metadata.topics.get(topic.name)!.partitions.length)
+  const changes: TopicChange[] = []
+  for (const topic of topics) {
+    const sourceConfigs = sourceConfigsByTopic.get(topic.name)
+    const localConfigs = localConfigsByTopic.get(topic.name)
+    const isDescribed = sourceConfigs !== undefined && localConfigs !== undefined
+    const configs = isDescribed ? changedConfigs(topic.name, sourceConfigs, localConfigs, remarks) : []
+
+    const sourcePartitionCount = metadata.topics.get(topic.name)!.partitions.length
+    const partitionCount = Math.max(topic.partitionCount, sourcePartitionCount)
+
     const hasChanged = configs.length > 0 || partitionCount > topic.partitionCount
-    return hasChanged ? changeOf(topic, {}, { configs, partitionCount }) : []
-  })
-  if (!context.isTrial) await submit(local, changes, remarks)
-
-  const validates = (all: Configs) => VALIDATIONS.some((name) => isOn(all, name))
-  return [...theirs].flatMap(([name, all]) => (validates(all) ? name : []))
-}
-
-/** Returns the configs to set here, and adds a remark for those that cannot follow. */
-function changedConfigs(topic: string, theirs: Configs, ours: Configs, remarks: Remarks) {
-  const copied = copiedConfigs(theirs)
-  const left = theirs.filter(
-    (each) => (each.isOwn || topicConfigs.has(each.name)) && !isLocalConfig(each.name) && !copied.includes(each),
-  )
-  if (left.length > 0)
-    remarks.add(
-      left.some(({ name }) => VITAL.includes(name)) ? 'problem' : 'notice',
-      [topic],
-      `${topic}: these configs are unknown or invalid here, and not copied: ${left.map(({ name, value }) => `${name}=${value}`).join(', ')}`,
-    )
-
-  const holds = missingHolds(theirs, ours)
-  const surplus = surplusHolds(theirs, ours)
-  const holdError = validateTopicConfigs(new Map(holds.map(({ name, value }) => [name, value])))
-  if (holdError !== null) remarks.add('gap', [topic], `${topic}: the retention hold cannot follow: ${holdError}`)
-  if (surplus.length > 0)
-    remarks.add('notice', [topic], `${topic}: only this cluster holds retention for ${someOf(surplus)}`)
-
-  const isPaused = (configs: Configs) => isOn(configs, TIERED) && isOn(configs, TIER_PAUSED)
-  if (isPaused(theirs) && !isPaused(ours))
-    remarks.add(
-      'gap',
-      [topic],
-      `${topic}: its retention is paused in the source, and would not be here: check its retention, and run \`millrace tier resume\` there`,
-    )
-
-  const differing = copied.filter(({ name, value, isOwn }) => {
-    const here = ours.find((each) => each.name === name)
-    if (here === undefined) return false
-    return canonicalText(value!, topicConfigs.get(name)!.type) !== here.value || (isOwn && !here.isOwn)
-  })
-  return [...differing.map(plain), ...holds.filter(isValid)]
-}
-
-/** The controller's errors begin with their topic, so each holds up only that one. */
-async function submit({ cluster }: Local, topics: readonly TopicChange[], remarks: Remarks): Promise<void> {
-  const { errors, isStale } = await changeMirrors(cluster, { topics })
-  for (const line of errors) remarks.add('problem', [line.slice(0, line.indexOf(':'))], line)
-  // A failover or a promotion must not take a config for copied that the next pass has yet to copy.
-  const existing = topics.filter(({ topicId }) => topicId !== '')
-  if (isStale && existing.length > 0)
-    remarks.add('failure', namesOf(existing), 'configs are not copied: the mirror has changed meanwhile')
-}
-
-function copiedConfigs(all: Configs): Configs {
-  return all.filter((config) => !isLocalConfig(config.name) && isValid(config))
-}
-
-function isValid({ name, value }: Omit<DescribedConfig, 'isOwn'>): boolean {
-  return validateTopicConfigs(new Map([[name, value]])) === null
-}
-
-function isOn(configs: Configs, name: string): boolean {
-  return configs.some((each) => each.name === name && each.value?.trim().toLowerCase() === 'true')
-}
-
-function plain({ name, value }: DescribedConfig) {
-  return { name, value: value! }
-}
-
-async function configsIn(
-  at: (send: (broker: Client) => Promise<Described>) => Promise<Described>,
-  names: readonly string[],
-  remarks: Remarks,
-): Promise<Map<string, Configs>> {
-  const found = new Map<string, Configs>()
-  for (const some of chunksOf(names, PER_REQUEST)) {
-    const resources = some.map((resourceName) => ({ resourceType: TOPIC, resourceName, configurationKeys: null }))
-    const { results } = await at((broker) =>
-      broker.request(describeAnyConfigs, { resources, includeSynonyms: false, includeDocumentation: false }),
-    )
-
-    for (const { resourceName, errorCode, configs } of results) {
-      const described = configs.map(({ name, value, configSource }) => ({
-        name,
-        value,
-        isOwn: configSource === FROM_TOPIC,
-      }))
-      if (errorCode === ErrorCode.None) found.set(resourceName, described)
-      else remarks.addError([resourceName], resourceName, new RefusedError(errorCode, 'DescribeConfigs has failed'))
-    }
+    if (hasChanged) changes.push(changeOf(topic, {}, { configs, partitionCount }))
   }
-  return found
+  if (!context.isValidateOnly) await submitChanges(context, changes)
+
+  const validating = [...sourceConfigsByTopic].filter(([, configs]) => validatesSchemas(configs))
+  return validating.map(([name]) => name)
+}
+
+function matchingNames({ metadata, link }: PassContext): string[] {
+  return matchingTopics(metadata, link.topics).map(({ name }) => name!)
+}
+
+/** Sends the changes to the controller, and turns its errors into remarks. */
+async function submitChanges({ local, remarks }: PassContext, changes: readonly TopicChange[]): Promise<void> {
+  const { errors, isStale } = await changeMirrors(local.cluster, { topics: changes })
+
+  // Each error begins with its topic's name and a colon, so it holds up the promotion of only that topic.
+  for (const line of errors) {
+    const topicName = line.slice(0, line.indexOf(':'))
+    remarks.add('problem', [topicName], line)
+  }
+
+  // The next pass repeats a stale change. Until then, a promotion or a failover must not take the configs for copied.
+  // The controller's result does not say which change was stale, so the remark concerns every updated topic.
+  const updates = changes.filter(({ topicId }) => topicId !== NEW_TOPIC_ID)
+  if (isStale && updates.length > 0) {
+    remarks.add('failure', namesOf(updates), 'configs are not copied: the mirror has changed meanwhile')
+  }
 }

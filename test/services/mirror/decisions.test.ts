@@ -12,7 +12,8 @@ import type { Remark } from '../../../src/base/model/mirror.ts'
 import { type AclFacts, digestOf, planAcls } from '../../../src/services/mirror/acl-plan.ts'
 import { probesFor } from '../../../src/services/mirror/groups/visibility.ts'
 import { missingHolds } from '../../../src/services/mirror/holds.ts'
-import { LastKnown, Remarks } from '../../../src/services/mirror/remarks.ts'
+import { LastKnownRemarks } from '../../../src/services/mirror/last-known-remarks.ts'
+import { Remarks } from '../../../src/services/mirror/remarks.ts'
 
 /** Reads `Allow alice Write Topic orders`. A name that ends with a dot is a prefix. */
 function acl(text: string): Acl {
@@ -32,11 +33,11 @@ function acl(text: string): Acl {
 function follow(before: string[], after: string[], more: Partial<AclFacts> = {}): Set<Acl> {
   let ours = before.map(acl)
   let noted: readonly string[] = ours.map(digestOf)
-  const topics = { mirrored: ['shop.orders'], upcoming: [], promoted: [], activeGroups: [] }
+  const topics = { mirroredTopics: ['shop.orders'], upcomingTopics: [], promotedTopics: [], activeGroups: [] }
   for (let pass = 0; pass < 2; pass++) {
-    const plan = planAcls({ theirs: after.map(acl), ours, noted, ...topics, ...more })
-    ours = [...ours.filter((each) => !plan.dropped.includes(each)), ...plan.missing]
-    noted = plan.noted
+    const plan = planAcls({ sourceAcls: after.map(acl), localAcls: ours, copiedDigests: noted, ...topics, ...more })
+    ours = [...ours.filter((each) => !plan.deletions.includes(each)), ...plan.creations]
+    noted = plan.copiedDigests
   }
   return new Set(ours)
 }
@@ -65,7 +66,7 @@ test.each<[string, string[], string[], string[], Partial<AclFacts>?]>([
     [ALL, NO_READ],
     [ALL, 'Deny alice All Topic shop.orders'],
     [ALL, NO_READ],
-    { promoted: ['shop.carts'] },
+    { promotedTopics: ['shop.carts'] },
   ],
   ['the first Deny of writing does not close an open topic', [], [NO_WRITE], [], OPEN],
   ['also if an Allow for the others comes with it', [], [NO_WRITE, EVERYBODY], [EVERYBODY], OPEN],
@@ -82,21 +83,33 @@ test.each<[string, string[], string[], string[], Partial<AclFacts>?]>([
     [],
     [READ, NO_CARTS],
     [READ, NO_CARTS],
-    { promoted: ['shop.carts'] },
+    { promotedTopics: ['shop.carts'] },
   ],
-  ['a later Deny on a promoted topic does not follow', [READ], [READ, NO_CARTS], [READ], { promoted: ['shop.carts'] }],
-  ['a Deny stays with the Allow that it narrows', [READ, NO_READ], [], [READ, NO_READ], { promoted: ['shop.carts'] }],
+  [
+    'a later Deny on a promoted topic does not follow',
+    [READ],
+    [READ, NO_CARTS],
+    [READ],
+    { promotedTopics: ['shop.carts'] },
+  ],
+  [
+    'a Deny stays with the Allow that it narrows',
+    [READ, NO_READ],
+    [],
+    [READ, NO_READ],
+    { promotedTopics: ['shop.carts'] },
+  ],
   ['but not with one for another operation', [READ, WRITE, NO_READ], [READ], [READ, WRITE]],
   ['a Deny that is lifted goes', [ALL, NO_READ], [ALL], [ALL]],
-  ['a promoted topic keeps its readers', [READ, GROUP], [], [READ, GROUP], { promoted: ['shop.carts'] }],
+  ['a promoted topic keeps its readers', [READ, GROUP], [], [READ, GROUP], { promotedTopics: ['shop.carts'] }],
   ['so does a group with members here', [READ, GROUP], [NO_READ], [READ, GROUP], { activeGroups: ['readers'] }],
-  ["another's move protects nobody else", [READ, GROUP], [], [], { promoted: ['logs'], activeGroups: ['other'] }],
+  ["another's move protects nobody else", [READ, GROUP], [], [], { promotedTopics: ['logs'], activeGroups: ['other'] }],
   [
     'a Deny that comes with its topic is copied',
     [WRITE],
     [WRITE, 'Deny alice Write Topic shop.payroll'],
     [WRITE, 'Deny alice Write Topic shop.payroll'],
-    { upcoming: ['shop.payroll'], promoted: ['shop.carts'] },
+    { upcomingTopics: ['shop.payroll'], promotedTopics: ['shop.carts'] },
   ],
 ])('%s', (_, before, after, expected, more) => {
   expect(follow(before, after, more)).toEqual(new Set(expected.map(acl)))
@@ -105,22 +118,34 @@ test.each<[string, string[], string[], string[], Partial<AclFacts>?]>([
 test('an application that has moved keeps a right that it was granted here', () => {
   const copied = acl(READ)
   const deny = acl('Deny alice All Group *')
-  const topics = { mirrored: ['logs'], upcoming: [], promoted: ['shop.carts'], activeGroups: [] }
-  const plan = planAcls({ theirs: [copied, deny], ours: [copied, acl(GROUP)], noted: [digestOf(copied)], ...topics })
-  expect(plan).toMatchObject({ missing: [], withheld: [deny] })
+  const topics = { mirroredTopics: ['logs'], upcomingTopics: [], promotedTopics: ['shop.carts'], activeGroups: [] }
+  const plan = planAcls({
+    sourceAcls: [copied, deny],
+    localAcls: [copied, acl(GROUP)],
+    copiedDigests: [digestOf(copied)],
+    ...topics,
+  })
+  expect(plan).toMatchObject({ creations: [], withheld: [deny] })
 })
 
 test('a new topic waits while a Deny on reading it is withheld', () => {
   const ours = [acl(READ)]
-  const topics = { mirrored: [], upcoming: ['shop.payroll', 'logs'], promoted: ['shop.carts'], activeGroups: [] }
+  const topics = {
+    mirroredTopics: [],
+    upcomingTopics: ['shop.payroll', 'logs'],
+    promotedTopics: ['shop.carts'],
+    activeGroups: [],
+  }
   const theirs = [...ours, acl('Deny alice Read Topic shop.')]
-  expect(planAcls({ theirs, ours, noted: ours.map(digestOf), ...topics }).exposed).toEqual(['shop.payroll'])
+  expect(
+    planAcls({ sourceAcls: theirs, localAcls: ours, copiedDigests: ours.map(digestOf), ...topics }).unprotectedTopics,
+  ).toEqual(['shop.payroll'])
 })
 
 test("a lower limit of the source's hold follows only while this cluster holds nothing", () => {
   const hold = (groups: string, bytes: number) => [
-    { name: 'millrace.retention.hold.groups', value: groups, isOwn: groups !== '' },
-    { name: 'millrace.retention.hold.bytes', value: `${bytes}`, isOwn: false },
+    { name: 'millrace.retention.hold.groups', value: groups, isOverride: groups !== '' },
+    { name: 'millrace.retention.hold.bytes', value: `${bytes}`, isOverride: false },
   ]
   const values = (theirs: number, groups: string) =>
     missingHolds(hold('a', theirs), hold(groups, 50)).map(({ value }) => value)
@@ -137,10 +162,10 @@ test.each([
 })
 
 test('a gap is remembered through an outage and a pause, and ends with a pass that does not find it', () => {
-  const known = new LastKnown()
+  const known = new LastKnownRemarks()
   const pass = (examined: string[], ...all: Remark[]) => {
     const remarks = new Remarks()
-    remarks.all.push(...all)
+    remarks.collected.push(...all)
     known.update(remarks, examined, ['a', 'b'])
     return known.remarks.map(({ topics }) => topics)
   }

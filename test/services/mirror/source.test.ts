@@ -2,18 +2,18 @@
 import { afterAll, expect, test, vi } from 'vitest'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { RefusedError } from '../../../src/client/client.ts'
-import { Source } from '../../../src/services/mirror/source.ts'
+import { SourceCluster } from '../../../src/services/mirror/source.ts'
 
-const source = new Source({ name: 'east', bootstrap: [{ host: '127.0.0.1', port: 1 }], security: {} } as never)
+const source = new SourceCluster({ name: 'east', bootstrap: [{ host: '127.0.0.1', port: 1 }], security: {} } as never)
 afterAll(() => source.router.close())
 
 test('a survey looks a leader up again that has just changed, but gives up at a refusal', async () => {
   const metadata = vi.spyOn(source, 'metadata').mockResolvedValue({ clusterId: 'c', brokerIds: [1], topics: new Map() })
   const survey = vi.spyOn(source, 'survey').mockResolvedValue([])
   survey.mockRejectedValueOnce(new RefusedError(ErrorCode.NotLeaderOrFollower, 'no offsets'))
-  expect((await source.surveyChosen(() => [])).topics).toEqual([])
+  expect((await source.surveyWithRetries(() => [])).topics).toEqual([])
   expect(metadata).toHaveBeenCalledTimes(2)
 
   survey.mockRejectedValueOnce(new RefusedError(ErrorCode.TopicAuthorizationFailed, 'no offsets'))
-  await expect(source.surveyChosen(() => [])).rejects.toThrow('TOPIC_AUTHORIZATION_FAILED')
+  await expect(source.surveyWithRetries(() => [])).rejects.toThrow('TOPIC_AUTHORIZATION_FAILED')
 })

@@ -28,7 +28,12 @@ const copy = PartitionCopy.prototype
 
 testCanaries<never, Bug>(
   {
-    'a new leader of the source is trusted': canary(/mixes two histories/, copy, 'doubt', () => undefined),
+    'a new leader of the source is trusted': canary(
+      /mixes two histories/,
+      copy,
+      'requireVerification',
+      () => undefined,
+    ),
     'batches are not compared': canary(/mixes two histories|overlaps/, copy, 'isLastBatch', () => true),
     'a compacted batch counts as another': canary(
       /stops without a cause/,
@@ -42,7 +47,7 @@ testCanaries<never, Bug>(
       'onFetched',
       (onFetched, self, ...given) => {
         const step = onFetched(...given)
-        if (self.isAhead) self.stop = 'the source is shorter'
+        if (self.isAhead) self.stopReason = 'the source is shorter'
         return step
       },
     ),
@@ -70,7 +75,7 @@ testCanaries<never, Bug>(
     'a hole is never taken for a removed marker': canary(
       /passes a marker/,
       MarkerWatch.prototype,
-      'limitOf',
+      'appendLimit',
       (_, __, records) => records.byteLength,
     ),
     'commits are copied as they are': canary(

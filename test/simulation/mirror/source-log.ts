@@ -3,7 +3,7 @@
 
 import { batchProducerId, setBatchBaseOffset, TRANSACTIONAL } from '../../../src/base/wire/record-batch.ts'
 import { RecordBatchBuilder } from '../../../src/base/wire/record-batch-builder.ts'
-import type { Fetched } from '../../../src/services/mirror/partition-copy.ts'
+import type { FetchedPartition } from '../../../src/services/mirror/partition-copy.ts'
 import { markerBatch } from '../../../src/storage/log/producers/transaction-marker.ts'
 import { crc32c } from '../../base/wire/support/crc32c.ts'
 import type { Random } from '../../kit/random.ts'
@@ -129,7 +129,7 @@ export class SourceLog {
   }
 
   /** Returns null for OFFSET_OUT_OF_RANGE. A response may have no room, and may end within a batch. */
-  fetch(offset: number): (Fetched & { readonly batches: readonly ModelBatch[] }) | null {
+  fetch(offset: number): (FetchedPartition & { readonly batches: readonly ModelBatch[] }) | null {
     if (offset < this.start || offset > this.end) return null
     const all = this.batches.filter(({ next }) => next > offset && next <= this.highWatermark)
     const batches = all.slice(0, this.#random.below(6))

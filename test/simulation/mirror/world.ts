@@ -137,7 +137,7 @@ export class World {
     else if (event < 17) source.highWatermark = source.end
     else if (event === 17) {
       source.elect(this.#isUnclean && this.#random.chance(3))
-      if (isMirrored) this.#copy.doubt()
+      if (isMirrored) this.#copy.requireVerification()
     } else if (!this.#isUnclean) event === 18 ? source.deleteSome() : source.compact()
     if (this.#cleansTransactions && event >= 14) source.cleanTransactions(this.#nowMs)
   }
@@ -208,10 +208,10 @@ export class World {
           previous: -1,
         })
     }
-    if (!isCopying(state) || copy.stop !== null || state.findings.some(({ isStop }) => isStop)) return
+    if (!isCopying(state) || copy.stopReason !== null || state.findings.some(({ isStop }) => isStop)) return
     if (copy.needsRange) copy.onRange(source.start, source.highWatermark, source.offsetAt(copy.wantedTimeMs))
     else this.#fetch()
-    if (copy.stop === null) return
+    if (copy.stopReason === null) return
     this.#counts.stops++
     const hasDiverged = this.#isUnclean && !source.batches.some(({ id }) => id === leader.batches.at(-1)?.id)
     const hasLostTransaction = this.#openIn(leader).some(({ producerId, firstOffset }) =>
@@ -220,7 +220,10 @@ export class World {
           base < firstOffset || base >= leader.endOffset || batchProducerId(viewOf(bytes), 0) !== producerId,
       ),
     )
-    ok(hasDiverged || hasLostTransaction || source.start > leader.endOffset, `it stops without a cause: ${copy.stop}`)
+    ok(
+      hasDiverged || hasLostTransaction || source.start > leader.endOffset,
+      `it stops without a cause: ${copy.stopReason}`,
+    )
   }
 
   #fetch(): void {
@@ -237,10 +240,10 @@ export class World {
       leader.restart(step.offset)
       for (const replica of this.#replicas) replica.fetchedOffset = -1
     } else if (step !== null) {
-      let position = step.at
+      let position = step.startPosition
       // The log may have no room for all of them.
-      for (const batch of fetched.batches.slice(step.at > 0 ? 1 : 0, 1 + this.#random.below(8))) {
-        if (position >= step.until) break
+      for (const batch of fetched.batches.slice(step.startPosition > 0 ? 1 : 0, 1 + this.#random.below(8))) {
+        if (position >= step.endPosition) break
         position += batch.bytes.length
         ok(batch.base >= leader.endOffset, 'a batch overlaps the log')
         const passesMarker = leader.batches.some(({ id }) => {
@@ -255,7 +258,7 @@ export class World {
         leader.append(batch)
         this.#counts.appended++
       }
-      copy.onAppended(fetched.records, step.at, endOffset, this.#nowMs)
+      copy.onAppended(fetched.records, step.startPosition, endOffset, this.#nowMs)
     }
     leader.logStartOffset = Math.max(leader.logStartOffset, copy.startOffset)
     const { fromMs } = this.#known.state
@@ -294,7 +297,9 @@ export class World {
       ...copy.lag(this.#nowMs),
       isVerified: copy.isVerified,
       isSettled: isDone && areLevel && highWatermark === endOffset,
-      findings: [copy.loss, copy.stop].flatMap((text, i) => (text ? { partition: 0, isStop: i === 1, text } : [])),
+      findings: [copy.loss, copy.stopReason].flatMap((text, i) =>
+        text ? { partition: 0, isStop: i === 1, text } : [],
+      ),
     }
   }
 

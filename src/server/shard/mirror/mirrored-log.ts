@@ -27,9 +27,9 @@ import {
 } from '../../../base/wire/record-batch.ts'
 import { RecordBatchBuilder } from '../../../base/wire/record-batch-builder.ts'
 import { pause } from '../../../client/routing/retries.ts'
-import { type Fetched, PartitionCopy } from '../../../services/mirror/partition-copy.ts'
-import { firstLineOf } from '../../../services/mirror/source.ts'
-import type { Destination } from '../../../services/mirror/source-fetcher.ts'
+import { firstLineOf } from '../../../services/mirror/error-line.ts'
+import type { MirrorPartition } from '../../../services/mirror/fetch-state.ts'
+import { type FetchedPartition, PartitionCopy } from '../../../services/mirror/partition-copy.ts'
 import { isWholeBatch } from '../../../services/mirror/whole-batches.ts'
 import { fingerprintOf } from '../../../services/tier/format/manifest.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
@@ -56,7 +56,7 @@ export interface MirrorHost {
   linkOf(source: string): MirrorLink
 }
 
-export class MirroredLog implements Destination {
+export class MirroredLog implements MirrorPartition {
   readonly topic: string
   readonly partition: number
   readonly log: PartitionLog
@@ -103,7 +103,7 @@ export class MirroredLog implements Destination {
   get isWanted(): boolean {
     return (
       isCopying(this.state) &&
-      !this.#copy?.stop &&
+      !this.#copy?.stopReason &&
       !this.state.findings.some(({ partition, isStop }) => isStop && partition === this.partition)
     )
   }
@@ -129,7 +129,7 @@ export class MirroredLog implements Destination {
     return state.version === this.#doneVersion ? null : () => this.#settle(state)
   }
 
-  apply(fetched: Fetched): Promise<void> {
+  apply(fetched: FetchedPartition): Promise<void> {
     const { log } = this
     const copy = this.#copy!
     const { core, changes } = this.#host
@@ -140,7 +140,7 @@ export class MirroredLog implements Destination {
     if (step === null && this.#followedStart() <= log.logStartOffset) return Promise.resolve()
     return this.#run(async () => {
       if (step?.kind === 'restart') return this.#restart(step.offset)
-      if (step !== null) await this.#append(fetched, step.at, step.until)
+      if (step !== null) await this.#append(fetched, step.startPosition, step.endPosition)
       const startOffset = this.#mayChange ? this.#followedStart() : 0
       if (startOffset > log.logStartOffset) await changes.advanceStart(log, startOffset)
     })
@@ -179,7 +179,7 @@ export class MirroredLog implements Destination {
         producerId,
         firstOffset,
       })),
-      findings: [copy?.loss, copy?.stop].flatMap((text, i) => (text ? { partition, isStop: i === 1, text } : [])),
+      findings: [copy?.loss, copy?.stopReason].flatMap((text, i) => (text ? { partition, isStop: i === 1, text } : [])),
       problem: isCopying(state) && !this.isWanted ? null : (this.#obstacle ?? this.problem ?? this.#loss),
     }
   }
@@ -238,7 +238,7 @@ export class MirroredLog implements Destination {
     this.#copy = new PartitionCopy(log, rules, { fingerprint, timestampMs }, core.clock.wallMs())
   }
 
-  async #append(fetched: Fetched, from: number, until: number): Promise<void> {
+  async #append(fetched: FetchedPartition, from: number, until: number): Promise<void> {
     const { log } = this
     const { core, logs } = this.#host
     const records = new DataView(fetched.records.buffer, fetched.records.byteOffset, until)
@@ -307,7 +307,7 @@ export class MirroredLog implements Destination {
     const { logs, changes } = this.#host
     const target = targets[this.partition] ?? -1
     this.problem = null
-    this.#copy?.doubt()
+    this.#copy?.requireVerification()
     if (phase === 'aborting' && !this.#abortOpen()) return
     if (phase === 'truncating' && target >= 0) {
       if (log.tier !== null) await logs.tier.get().replicas.discard(log, target)

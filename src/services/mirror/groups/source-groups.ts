@@ -1,5 +1,14 @@
-// Reads the groups of a source: the committed offsets of consumer groups, the start offsets of share groups, and what
-// their members read.
+// Reads the groups of a mirror's source: the committed offsets of consumer groups, the start offsets of share groups,
+// and whether they have members. ../commits.ts copies the offsets, and ../promotion.ts refuses to promote a topic while
+// a group still consumes it in the source.
+//
+// A reading is final if a promotion rests on it. Only then is it worth the requests that find out what the members
+// consume, and only then does it insist on offsets that no open transaction can replace.
+//
+// Thread: the mirror's. ../source-sync.ts calls it in every pass.
+//
+// Invariant: each broker, group or partition that cannot be read leaves a remark. So a promotion never goes ahead on an
+// incomplete reading, and the other groups are still copied.
 
 import { forEachLimited } from '../../../base/lib/limited.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
@@ -10,162 +19,229 @@ import { shareOffsetsAt } from '../../../client/admin/share-groups.ts'
 import { describeGroups } from '../../../client/apis.ts'
 import { type Client, hasCode, RefusedError, throwIfError } from '../../../client/client.ts'
 import { nameOf, type TopicPartition } from '../../../client/partitions.ts'
-import type { PassContext } from '../local.ts'
+import type { PassContext } from '../pass-context.ts'
 import { ALL_TOPICS } from '../remarks.ts'
 import { matcherOf } from '../source.ts'
-import { subscriptionOf } from './subscriptions.ts'
+import { readSubscription } from './subscriptions.ts'
 
-const AT_ONCE = 32
-/** These versions ask for all topics of one group, and every source has one of them. */
-const FETCH_OFFSETS = { ...offsetFetchApi, minVersion: 2, maxVersion: 7 }
-/** The workers of Connect and schema registries have groups of other protocols, which read nothing. */
-const READING_PROTOCOLS = ['consumer', 'streams', 'share']
+/**
+ * Each group takes a round trip to a source that may be far away, so this many are read from each broker at a time. It
+ * was chosen, not measured. More would shorten a pass, and put more load on the source's coordinators.
+ */
+const GROUPS_AT_ONCE = 32
+/**
+ * Version 2 is the first that can ask for all topics of a group, and version 7 is the last that asks about a single
+ * group. Every supported source has a version in this range.
+ */
+const OFFSET_FETCH_OF_ONE_GROUP = { ...offsetFetchApi, minVersion: 2, maxVersion: 7 }
+/** Kafka Connect and schema registries have groups of other protocol types, whose members consume nothing. */
+const CONSUMING_PROTOCOL_TYPES = ['consumer', 'streams', 'share']
 
-export interface GroupOffset extends TopicPartition {
-  /** It is -1 if the group has the partition, and the source tells no offset for it. */
+/** A consumer group's committed offset, or a share group's start offset, in one partition of the source. */
+export interface SourceOffset extends TopicPartition {
+  /** It is -1 if the offset cannot be read, or if a share group has the partition and no start offset in it. */
   readonly offset: number
-  /** The leader epoch of a commit, or -1. */
+  /** The leader epoch that was committed with the offset, or -1. */
   readonly epoch: number
   readonly metadata: string
-  /** The records of a share group that are not settled. It is null if that is unknown, and for other groups. */
+  /** The number of records that a share group has yet to settle. It is null if unknown, and for a consumer group. */
   readonly lag: number | null
 }
 
 export interface SourceGroup {
   readonly groupId: string
   readonly isShareGroup: boolean
-  /** A source before Apache Kafka 2.6 is asked only for a final reading. */
+  /**
+   * The group has members that consume. Before Apache Kafka 2.6 that takes a request for each group, so for such a
+   * source it is false unless the reading is final.
+   */
   readonly hasMembers: boolean
-  /** The topics that the members read. It is null if they are unknown, and unless the reading is final. */
+  /** The topics that the members consume. It is null if they are unknown, and unless the reading is final. */
   readonly subscription: readonly string[] | null
-  readonly offsets: readonly GroupOffset[]
+  /** The group's offsets in all topics, also in those that are not mirrored. */
+  readonly offsets: readonly SourceOffset[]
 }
 
-type Reading = Pick<PassContext, 'source' | 'metadata' | 'remarks' | 'isFinal'>
+type GroupReadContext = Pick<PassContext, 'source' | 'metadata' | 'remarks' | 'isFinal'>
 
-/** A final reading takes no offset that an open transaction may replace. Whatever is missed becomes a remark. */
-export async function sourceGroups(reading: Reading, pattern: string): Promise<SourceGroup[]> {
-  const { source, metadata, remarks } = reading
-  const matches = matcherOf(pattern)
-  const found: SourceGroup[] = []
-  if (metadata.topics.get(OFFSETS_TOPIC)?.partitions.some(({ leaderId }) => leaderId < 0))
-    remarks.add('failure', ALL_TOPICS, 'some groups have no coordinator in the source')
+/** Resolves to the source's groups whose ids match `pattern`, in no particular order. */
+export async function readSourceGroups(context: GroupReadContext, pattern: string): Promise<SourceGroup[]> {
+  const { source, metadata, remarks } = context
+  const matchesPattern = matcherOf(pattern)
 
-  const readAt = async (brokerId: number) => {
+  // No broker lists the groups of an offsets partition that has no leader, and none reports an error for them.
+  const hasOfflineGroups = metadata.topics.get(OFFSETS_TOPIC)?.partitions.some(({ leaderId }) => leaderId < 0)
+  if (hasOfflineGroups) remarks.add('failure', ALL_TOPICS, 'some groups have no coordinator in the source')
+
+  const groups: SourceGroup[] = []
+  const readGroupsOfBroker = async (brokerId: number) => {
     const request = { statesFilter: [], typesFilter: [] }
-    const { errorCode, groups } = await source.at(brokerId, (broker) => broker.request(listGroupsApi, request))
-    throwIfError(errorCode)
-    const wanted = groups.filter(({ groupId }) => matches(groupId))
-    await forEachLimited(wanted, AT_ONCE, async (listed) => {
+    const listing = await source.callBroker(brokerId, (broker) => broker.request(listGroupsApi, request))
+    throwIfError(listing.errorCode)
+
+    const matching = listing.groups.filter(({ groupId }) => matchesPattern(groupId))
+    await forEachLimited(matching, GROUPS_AT_ONCE, async (listed) => {
       try {
-        found.push(await source.at(brokerId, (broker) => readGroup(broker, listed, reading)))
+        const group = await source.callBroker(brokerId, (broker) => readGroup(broker, listed, context))
+        groups.push(group)
       } catch (error) {
+        // An error without an error code, such as a lost connection, ends the reading of this broker.
         if (!(error instanceof RefusedError)) throw error
         // A group that was deleted since the listing has nothing left to read.
-        if (error.code !== ErrorCode.GroupIdNotFound)
-          remarks.addError(ALL_TOPICS, `the offsets of the group ${listed.groupId} cannot be read`, error)
+        if (error.code === ErrorCode.GroupIdNotFound) return
+        remarks.addError(ALL_TOPICS, `the offsets of the group ${listed.groupId} cannot be read`, error)
       }
     })
   }
-  await Promise.all(
-    metadata.brokerIds.map((id) =>
-      readAt(id).catch((error) =>
-        remarks.addError(ALL_TOPICS, `the offsets of the groups on broker ${id} cannot be read`, error),
-      ),
-    ),
-  )
-  return found
+
+  const readings = metadata.brokerIds.map(async (brokerId) => {
+    try {
+      await readGroupsOfBroker(brokerId)
+    } catch (error) {
+      remarks.addError(ALL_TOPICS, `the offsets of the groups on broker ${brokerId} cannot be read`, error)
+    }
+  })
+  await Promise.all(readings)
+  return groups
 }
 
 /**
- * Resolves to true if the group's coordinator says that it has no offsets. A listing is no proof of that, because it
- * misses a group that moves between two brokers meanwhile.
+ * Resolves to true if the group's coordinator in the source says that the group does not exist or has no offsets. Its
+ * absence from ListGroups is no proof, because the listings miss a group that moves between two brokers meanwhile.
  */
-export async function isDeletedGroup(reading: Reading, groupId: string, isShareGroup: boolean): Promise<boolean> {
-  const askAt = async (broker: Client) => {
-    const offsets = await (isShareGroup ? startOffsetsOf : commitsOf)(broker, groupId, reading, false)
+export async function isDeletedGroup(
+  context: GroupReadContext,
+  groupId: string,
+  isShareGroup: boolean,
+): Promise<boolean> {
+  const hasNoOffsetsAt = async (broker: Client) => {
+    const offsets = isShareGroup
+      ? await readStartOffsets(broker, groupId, context)
+      : await readCommittedOffsets(broker, groupId, context, false)
     return offsets.length === 0
   }
-  // Every broker but the coordinator responds with an error.
-  const verdicts = reading.metadata.brokerIds.map((id) =>
-    reading.source.at(id, askAt).catch((error) => hasCode(error, ErrorCode.GroupIdNotFound)),
+
+  // All brokers are asked. Each but the coordinator responds with NOT_COORDINATOR, which counts as false.
+  const requests = context.metadata.brokerIds.map((brokerId) =>
+    context.source.callBroker(brokerId, hasNoOffsetsAt).catch((error) => hasCode(error, ErrorCode.GroupIdNotFound)),
   )
-  return (await Promise.all(verdicts)).includes(true)
+  const answers = await Promise.all(requests)
+  return answers.includes(true)
 }
 
-/** Returns the groups whose members read one of the topics. If the source does not tell, their offsets decide. */
-export function activeGroupsOf(groups: readonly SourceGroup[], topics: readonly string[]): string[] {
-  const names = new Set(topics)
-  const reads = ({ subscription, offsets }: SourceGroup) => {
-    if (subscription !== null) return subscription.some((topic) => names.has(topic))
-    return offsets.length === 0 || offsets.some(({ topic }) => names.has(topic))
+/** Returns the sorted ids of the groups that have members, and that may be consuming one of the topics. */
+export function activeGroupsOf(groups: readonly SourceGroup[], topicNames: readonly string[]): string[] {
+  const topics = new Set(topicNames)
+  const mayConsumeTopics = ({ subscription, offsets }: SourceGroup) => {
+    if (subscription !== null) return subscription.some((topic) => topics.has(topic))
+
+    // Without a subscription, the offsets show what the group consumes. One that has none yet may consume anything.
+    return offsets.length === 0 || offsets.some(({ topic }) => topics.has(topic))
   }
-  return groups.flatMap((group) => (group.hasMembers && reads(group) ? group.groupId : [])).sort()
+
+  const activeGroups = groups.filter((group) => group.hasMembers && mayConsumeTopics(group))
+  return activeGroups.map(({ groupId }) => groupId).sort()
 }
 
-export function hasMembersIn(groupState: string): boolean {
+/** Every state of every type of group means that there are members, except for Empty and Dead. */
+export function isStateWithMembers(groupState: string): boolean {
   return !/^(empty|dead)$/i.test(groupState)
 }
 
-/** The state is read first, so that a group without members has made its last commit. */
-async function readGroup(broker: Client, listed: ListedGroup, reading: Reading): Promise<SourceGroup> {
-  const { groupId, groupState, protocolType } = listed
-  const { isFinal, metadata } = reading
-  const state = groupState || (isFinal ? await stateOf(broker, groupId) : 'Empty')
-  const hasMembers = READING_PROTOCOLS.includes(protocolType) && hasMembersIn(state)
-  const subscription = isFinal && hasMembers ? await subscriptionOf(broker, listed, [...metadata.topics.keys()]) : null
+/** The state is read before the offsets. So if the group has no members, the offsets include their last commit. */
+async function readGroup(coordinator: Client, listed: ListedGroup, context: GroupReadContext): Promise<SourceGroup> {
+  const { groupId, protocolType } = listed
+  const { isFinal, metadata } = context
 
+  // ListGroups has no state before Apache Kafka 2.6.
+  let { groupState } = listed
+  if (!groupState) groupState = isFinal ? await readGroupState(coordinator, groupId) : 'Empty'
+  const hasMembers = CONSUMING_PROTOCOL_TYPES.includes(protocolType) && isStateWithMembers(groupState)
+
+  let subscription: readonly string[] | null = null
+  if (isFinal && hasMembers) subscription = await readSubscription(coordinator, listed, [...metadata.topics.keys()])
+
+  // A group with members may have a transaction open at any time. If it consumes the promoted topics, its members
+  // refuse the promotion anyway, and otherwise its unstable offsets must not hold that up.
+  const requireStable = isFinal && !hasMembers
   const isShareGroup = protocolType === 'share'
-  const offsets = await (isShareGroup ? startOffsetsOf : commitsOf)(broker, groupId, reading, isFinal && !hasMembers)
+  const offsets = isShareGroup
+    ? await readStartOffsets(coordinator, groupId, context)
+    : await readCommittedOffsets(coordinator, groupId, context, requireStable)
+
   return { groupId, isShareGroup, hasMembers, subscription, offsets }
 }
 
-async function commitsOf(broker: Client, groupId: string, reading: Reading, requireStable: boolean) {
-  const { errorCode, topics } = await broker.request(FETCH_OFFSETS, {
-    groupId,
-    topics: null,
-    groups: [],
-    requireStable,
-  })
-  throwIfError(errorCode)
+/** With `requireStable`, a partition whose offset an open transaction may replace has an error (KIP-447). */
+async function readCommittedOffsets(
+  coordinator: Client,
+  groupId: string,
+  context: GroupReadContext,
+  requireStable: boolean,
+): Promise<SourceOffset[]> {
+  const request = { groupId, topics: null, groups: [], requireStable }
+  const response = await coordinator.request(OFFSET_FETCH_OF_ONE_GROUP, request)
+  throwIfError(response.errorCode)
 
-  return topics.flatMap(({ name: topic, partitions }) =>
-    partitions.flatMap((row): GroupOffset | [] => {
-      const where = { topic, partition: row.partitionIndex }
-      if (row.errorCode !== ErrorCode.None) return unreadOffset(reading, groupId, where, row.errorCode)
-      if (row.committedOffset < 0) return []
-      return {
-        ...where,
-        offset: row.committedOffset,
-        epoch: row.committedLeaderEpoch,
-        metadata: row.metadata ?? '',
-        lag: null,
+  const offsets: SourceOffset[] = []
+  for (const { name: topic, partitions } of response.topics) {
+    for (const row of partitions) {
+      const partition = row.partitionIndex
+      if (row.errorCode !== ErrorCode.None) {
+        offsets.push(reportUnreadOffset(context, groupId, { topic, partition }, row.errorCode))
+      } else if (row.committedOffset >= 0) {
+        offsets.push({
+          topic,
+          partition,
+          offset: row.committedOffset,
+          epoch: row.committedLeaderEpoch,
+          metadata: row.metadata ?? '',
+          lag: null,
+        })
       }
-    }),
-  )
+    }
+  }
+  return offsets
 }
 
-async function startOffsetsOf(broker: Client, groupId: string, reading: Reading): Promise<GroupOffset[]> {
-  const [group] = await shareOffsetsAt(broker, [groupId])
+async function readStartOffsets(
+  coordinator: Client,
+  groupId: string,
+  context: GroupReadContext,
+): Promise<SourceOffset[]> {
+  const [group] = await shareOffsetsAt(coordinator, [groupId])
+  // This also throws if the response lacks the group.
   throwIfError(group?.errorCode ?? ErrorCode.UnknownServerError)
 
-  // An error beside a start offset is about the lag.
-  return group!.offsets.map(({ topic, partition, offset, lag, errorCode }) =>
-    offset < 0 && errorCode !== ErrorCode.None
-      ? unreadOffset(reading, groupId, { topic, partition }, errorCode)
-      : { topic, partition, offset, epoch: -1, metadata: '', lag },
-  )
+  return group!.offsets.map(({ topic, partition, offset, lag, errorCode }) => {
+    // An error beside a valid start offset only means that the lag is unknown.
+    const isUnread = offset < 0 && errorCode !== ErrorCode.None
+    if (isUnread) return reportUnreadOffset(context, groupId, { topic, partition }, errorCode)
+    return { topic, partition, offset, epoch: -1, metadata: '', lag }
+  })
 }
 
-/** The error of one partition holds up no other topic. */
-function unreadOffset({ remarks }: Reading, groupId: string, where: TopicPartition, errorCode: number): GroupOffset {
-  const what = `the offset of the group ${groupId} in ${nameOf(where)} cannot be read`
-  remarks.addError([where.topic], what, new RefusedError(errorCode, null))
-  return { ...where, offset: -1, epoch: -1, metadata: '', lag: null }
+/**
+ * Adds a remark that concerns only the partition's topic, so that it holds up no other. Returns a placeholder without
+ * an offset, because a partition that is left out would look as if the source had deleted its offset.
+ */
+function reportUnreadOffset(
+  { remarks }: GroupReadContext,
+  groupId: string,
+  partition: TopicPartition,
+  errorCode: number,
+): SourceOffset {
+  const prefix = `the offset of the group ${groupId} in ${nameOf(partition)} cannot be read`
+  remarks.addError([partition.topic], prefix, new RefusedError(errorCode, null))
+  return { ...partition, offset: -1, epoch: -1, metadata: '', lag: null }
 }
 
-async function stateOf(broker: Client, groupId: string): Promise<string> {
-  const { groups } = await broker.request(describeGroups, { groups: [groupId], includeAuthorizedOperations: false })
-  throwIfError(groups[0]?.errorCode ?? ErrorCode.UnknownServerError)
-  return groups[0]!.groupState
+async function readGroupState(coordinator: Client, groupId: string): Promise<string> {
+  const request = { groups: [groupId], includeAuthorizedOperations: false }
+  const response = await coordinator.request(describeGroups, request)
+
+  // This also throws if the response lacks the group.
+  const [group] = response.groups
+  throwIfError(group?.errorCode ?? ErrorCode.UnknownServerError)
+  return group!.groupState
 }

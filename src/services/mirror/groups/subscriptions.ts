@@ -1,4 +1,10 @@
-// Asks a source's coordinator which topics the members of a group read. Each kind of group has its own request.
+// Asks a group's coordinator in a mirror's source which topics the group's members consume. Each type of group has its
+// own request for that.
+//
+// A promotion is refused while a group consumes one of its topics in the source. Committed offsets alone would be a
+// poor sign of that: a group keeps offsets in topics that it has left, and has none in a topic that it has just joined.
+//
+// Thread: the mirror's. source-groups.ts calls it for each group with members, in a pass that a promotion rests on.
 
 import { linearPattern } from '../../../base/lib/linear-pattern.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
@@ -10,69 +16,86 @@ import { streamsGroupDescribeApi } from '../../../base/wire/generated/89-streams
 import { describeGroups } from '../../../client/apis.ts'
 import type { Client } from '../../../client/client.ts'
 
-/** It is null if the coordinator does not tell, as during a rebalance of a classic group. */
-type Subscription = readonly string[] | null
+/** The names of topics, or null if the coordinator does not tell them, as during a rebalance of a classic group. */
+type SubscribedTopics = readonly string[] | null
 
-/** `allTopics` has the names against which a subscription by pattern is matched. */
-export function subscriptionOf(
+/** `sourceTopics` are the names of all topics of the source, against which a subscription by pattern is matched. */
+export function readSubscription(
   coordinator: Client,
   { groupId, groupType }: ListedGroup,
-  allTopics: readonly string[],
-): Promise<Subscription> {
+  sourceTopics: readonly string[],
+): Promise<SubscribedTopics> {
   switch (groupType.toLowerCase()) {
     case 'consumer':
-      return ofConsumerGroup(coordinator, groupId, allTopics)
+      return readConsumerGroupTopics(coordinator, groupId, sourceTopics)
     case 'share':
-      return ofShareGroup(coordinator, groupId)
+      return readShareGroupTopics(coordinator, groupId)
     case 'streams':
-      return ofStreamsGroup(coordinator, groupId)
+      return readStreamsGroupTopics(coordinator, groupId)
     default:
-      return ofClassicGroup(coordinator, groupId)
+      // An older source reports no type, and has only classic groups.
+      return readClassicGroupTopics(coordinator, groupId)
   }
 }
 
-async function ofClassicGroup(coordinator: Client, groupId: string): Promise<Subscription> {
-  const { groups } = await coordinator.request(describeGroups, {
-    groups: [groupId],
-    includeAuthorizedOperations: false,
-  })
-  return joined(groups[0], ({ memberMetadata }) => subscribedTopicsOf(memberMetadata))
+async function readClassicGroupTopics(coordinator: Client, groupId: string): Promise<SubscribedTopics> {
+  const request = { groups: [groupId], includeAuthorizedOperations: false }
+  const { groups } = await coordinator.request(describeGroups, request)
+  return unionOverMembers(groups[0], ({ memberMetadata }) => subscribedTopicsOf(memberMetadata))
 }
 
-async function ofConsumerGroup(coordinator: Client, groupId: string, allTopics: readonly string[]) {
+/** Reads a group of the consumer protocol (KIP-848), whose members may subscribe by a regular expression. */
+async function readConsumerGroupTopics(
+  coordinator: Client,
+  groupId: string,
+  sourceTopics: readonly string[],
+): Promise<SubscribedTopics> {
   const request = { groupIds: [groupId], includeAuthorizedOperations: false, onlyHistory: false, onlyForecasts: false }
   const { groups } = await coordinator.request(consumerGroupDescribeApi, request)
-  return joined(groups[0], ({ subscribedTopicNames, subscribedTopicRegex, assignment }) => {
-    // A member goes on reading what it has unsubscribed from until it has given those partitions up.
-    const named = [...subscribedTopicNames, ...assignment.topicPartitions.map(({ topicName }) => topicName)]
-    if (!subscribedTopicRegex) return named
+
+  return unionOverMembers(groups[0], ({ subscribedTopicNames, subscribedTopicRegex, assignment }) => {
+    // A member goes on consuming a topic that it has unsubscribed from, until it has given up the partitions.
+    const assignedTopics = assignment.topicPartitions.map(({ topicName }) => topicName)
+    const namedTopics = [...subscribedTopicNames, ...assignedTopics]
+    if (!subscribedTopicRegex) return namedTopics
+
     const pattern = linearPattern(subscribedTopicRegex)
-    return pattern && [...named, ...allTopics.filter((name) => pattern.matches(name))]
+    if (pattern === null) return null
+    return [...namedTopics, ...sourceTopics.filter((name) => pattern.matches(name))]
   })
 }
 
-async function ofShareGroup(coordinator: Client, groupId: string): Promise<Subscription> {
+async function readShareGroupTopics(coordinator: Client, groupId: string): Promise<SubscribedTopics> {
   const request = { groupIds: [groupId], includeAuthorizedOperations: false }
   const { groups } = await coordinator.request(shareGroupDescribeApi, request)
-  return joined(groups[0], ({ subscribedTopicNames }) => subscribedTopicNames)
+  return unionOverMembers(groups[0], ({ subscribedTopicNames }) => subscribedTopicNames)
 }
 
-async function ofStreamsGroup(coordinator: Client, groupId: string): Promise<Subscription> {
+/** The members of a streams group share one topology. They also read its repartition and changelog topics. */
+async function readStreamsGroupTopics(coordinator: Client, groupId: string): Promise<SubscribedTopics> {
   const request = { groupIds: [groupId], includeAuthorizedOperations: false, includeTopologyDescription: false }
-  const [group] = (await coordinator.request(streamsGroupDescribeApi, request)).groups
-  const topics = group?.topology?.subtopologies?.flatMap((each) => [
-    ...each.sourceTopics,
-    ...[...each.repartitionSourceTopics, ...each.stateChangelogTopics].map(({ name }) => name),
-  ])
-  return topics ?? null
+  const { groups } = await coordinator.request(streamsGroupDescribeApi, request)
+
+  const subtopologies = groups[0]?.topology?.subtopologies
+  if (!subtopologies) return null
+
+  return subtopologies.flatMap(({ sourceTopics, repartitionSourceTopics, stateChangelogTopics }) => {
+    const internalTopics = [...repartitionSourceTopics, ...stateChangelogTopics]
+    return [...sourceTopics, ...internalTopics.map(({ name }) => name)]
+  })
 }
 
-/** One member whose topics are unknown makes those of the group unknown. */
-function joined<Member>(
+/**
+ * Returns the topics of all members together. They are unknown if those of any member are, and also if the description
+ * has an error or no members, although the group was just listed with some.
+ */
+function unionOverMembers<Member>(
   group: { readonly errorCode: number; readonly members: readonly Member[] } | undefined,
-  topicsOf: (member: Member) => Subscription,
-): Subscription {
+  topicsOfMember: (member: Member) => SubscribedTopics,
+): SubscribedTopics {
   if (group?.errorCode !== ErrorCode.None || group.members.length === 0) return null
-  const ofMembers = group.members.map(topicsOf)
-  return ofMembers.includes(null) ? null : [...new Set(ofMembers.flatMap((topics) => topics ?? []))]
+
+  const topicsByMember = group.members.map(topicsOfMember)
+  if (topicsByMember.includes(null)) return null
+  return [...new Set(topicsByMember.flatMap((topics) => topics ?? []))]
 }
