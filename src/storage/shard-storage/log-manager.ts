@@ -382,7 +382,7 @@ export class LogManager implements ImageListener {
       // The files belong to another shard by now, or are removed with the partition.
       if (log.isClosed) return
       for (const segment of log.takeObsolete()) {
-        await drainer.leave(segment)
+        await drainer.forgetSegment(segment)
         await files.forget(segment)
         await removeSegmentFiles(disk, log.identity.directory, segment.baseOffset)
       }

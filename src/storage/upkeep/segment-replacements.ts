@@ -66,7 +66,7 @@ export class SegmentReplacements {
     })
     log.replaceSegments(replaced, segment)
     for (const each of replaced) {
-      await drainer.leave(each)
+      await drainer.forgetSegment(each)
       await files.forget(each)
     }
     await finishSwap(disk, directory, change, change.replaced)

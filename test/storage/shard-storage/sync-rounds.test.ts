@@ -7,19 +7,19 @@ function roundsOf(closed = '') {
   const begun: string[] = []
   const rounds = new SyncRounds<string>({
     waitingBytesOf: () => 10,
-    begin: (log, lane) => !closed.includes(log) && corked.push(`${log}${lane}`) > 0,
+    begin: (log, queue) => !closed.includes(log) && corked.push(`${log}${queue}`) > 0,
     onBegun: () => begun.push(...corked.splice(0)),
   })
-  /** Ends a write in each of `doneLanes`, adds the logs, and returns those that begin, with their lanes. */
-  return (logs: string, ...doneLanes: number[]) => {
-    for (const lane of doneLanes) rounds.onDone(lane)
+  /** Ends a write in each of `doneQueues`, adds the logs, and returns those that begin, with their queues. */
+  return (logs: string, ...doneQueues: number[]) => {
+    for (const queue of doneQueues) rounds.onDone(queue)
     for (const log of logs) rounds.add(log)
     rounds.run()
     return begun.splice(0).join(' ')
   }
 }
 
-test('a second round waits until it is nearly as large as the first, and a third for a lane', () => {
+test('a second round waits until it is nearly as large as the first, and a third for a queue', () => {
   const tick = roundsOf()
   expect([tick('abc'), tick('de'), tick('f'), tick('ghi'), tick('', 0, 0), tick('', 0)]).toEqual([
     'a0 b0 c0',

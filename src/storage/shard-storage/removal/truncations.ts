@@ -141,7 +141,7 @@ export class Truncations {
     })
     if (gone.length === 0) return
     for (const segment of gone) {
-      await drainer.leave(segment)
+      await drainer.forgetSegment(segment)
       await files.forget(segment)
     }
     const { directory } = log.identity
@@ -238,7 +238,7 @@ export class Truncations {
   async #truncateFiles(log: PartitionLog, gone: readonly Segment[], truncated: TruncatedSegment): Promise<void> {
     const { disk, files, drainer } = this.#options
     for (const segment of gone.toReversed()) {
-      await drainer.leave(segment)
+      await drainer.forgetSegment(segment)
       await files.forget(segment)
       if (segment !== gone[0]) await removeSegmentFiles(disk, log.identity.directory, segment.baseOffset)
     }

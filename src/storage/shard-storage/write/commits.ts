@@ -1,14 +1,26 @@
-// Takes the batches of durable topics to their commit point, which is always a journal write.
+// Makes the appended batches of journaled logs durable. These are the logs of durable topics, whose batches are
+// committed only when a journal write for them is fsynced. ("Committed" is local here: the batch is durable on this
+// broker, and the partition is told so. The high watermark may still wait for followers.)
 //
-// A log's new batches wait here until the journal starts its next write, which takes them inline. If enough of them
-// gather before that (once-threshold.ts), they are written once instead: they go to the segment, which is fsynced.
-// Meanwhile the journal gets an intent, which says up to which offset. The batches are committed when both are durable.
-// A reference follows in the next journal write. From then on, recovery knows that a bad batch there is not torn.
+// The append path calls `add` for each new batch. The batch then waits in `log.waiting`, and leaves in one of two ways:
 //
-// Owner: the shard. A large write begins at once. The others go to the disk together (sync-rounds.ts), so that their
-// fsyncs share the disk's flushes and the file system's commit, and so that more gathers for each.
+// - Inline, which is the usual way. The journal's next write has a copy of the batch, and one fsync covers the batches
+//   of all partitions. drainer.ts writes the batch to its segment later, so its bytes go to the disk twice.
+// - Written once. If enough bytes of one log gather before the journal takes them (once-threshold.ts), the log is
+//   "chosen". Its batches go straight to the segment, which is fsynced. Meanwhile the journal gets an intent: an entry
+//   with the offset at which these batches end. They are committed when both are durable (once-write.ts). A later
+//   journal write has a reference: an entry which says that the segment's fsync has succeeded. From then on, recovery
+//   knows that a bad batch before that offset is damage, and not a write that a crash has torn.
 //
-// Invariant: the journal gets a log's batches, intents and references in the order of their offsets.
+// Of the logs that are written once, one with many bytes begins in the next `run`. The others go to the disk together
+// in a sync round (sync-rounds.ts). Their fsyncs then share the disk's flushes and the file system's commit, and more
+// batches gather for each log while it waits.
+//
+// Owner: the shard. storage.ts calls `run` once a tick, and the journal calls `supply`. `add` and `supply` are on the
+// path of every produce request, and must not allocate.
+//
+// Invariant: the journal gets a log's batches, intents and references in the order of their offsets, because recovery
+// replays them in the journal's order.
 
 import { List } from '../../../base/lib/list.ts'
 import { HISTOGRAM, type Histograms, type TickClock } from '../../../base/observe/histograms.ts'
@@ -20,7 +32,7 @@ import type { Drainer } from './drainer.ts'
 import type { JournalEntryWriter } from './journal-entry-writer.ts'
 import type { OnceThreshold } from './once-threshold.ts'
 import { OnceWrite } from './once-write.ts'
-import { NO_LANE, type SegmentSyncs } from './segment-syncs.ts'
+import { NO_ROUND, type SegmentSyncs } from './segment-syncs.ts'
 import { SyncRounds } from './sync-rounds.ts'
 
 export interface CommitsOptions {
@@ -30,15 +42,17 @@ export interface CommitsOptions {
   threshold: OnceThreshold
   /** The size of the largest batch that fits a journal write. A larger one is always written once. */
   inlineBytesMax: number
-  /** From this size on a write waits for no round. */
+  /** A chosen log with at least this many bytes waiting is written by itself, and does not wait for a sync round. */
   largeWriteBytes: number
-  /** The most logs that are being written once at a time. */
+  /** At most this many logs are being written once at a time, because each write holds an open file. */
   writesMax: number
   histograms: Histograms
   tick: TickClock
   /** Called when bytes that were written once are fsynced. */
   onWrittenOnce: (bytes: number) => void
+  /** Asks for a checkpoint, because a log needs a new checkpoint row. */
   onCheckpointDue: () => void
+  /** Returns how many checkpoints have begun so far. */
   checkpointsBegun: () => number
   /** Called when the batches that a closed log still had waiting are given up. */
   onAbandoned: () => void
@@ -49,28 +63,29 @@ export interface CommitsOptions {
 
 export class Commits {
   readonly #options: CommitsOptions
-  /** The logs whose waiting batches go into the next journal write, unless they are chosen before that. */
-  readonly #inline = new List<PartitionLog>()
-  /** The chosen logs that neither are being written nor wait for a round, oldest first. */
-  #chosen = new List<PartitionLog>()
-  #spare = new List<PartitionLog>()
+  /** The logs whose waiting batches go into the next journal write, unless the log is chosen before that. */
+  readonly #inlineLogs = new List<PartitionLog>()
+  /** The chosen logs that are not being written yet and do not wait for a sync round either, oldest first. */
+  #chosenLogs = new List<PartitionLog>()
+  /** `run` swaps this empty list with `#chosenLogs`, so that it can put logs back while it goes through them. */
+  #spareList = new List<PartitionLog>()
   readonly #rounds = new SyncRounds<PartitionLog>({
-    waitingBytesOf: ({ waiting }) => waiting.bytes,
-    begin: (log, lane) => this.#begin(log, lane),
+    waitingBytesOf: (log) => log.waiting.bytes,
+    begin: (log, roundQueue) => this.#tryWriteOnce(log, roundQueue),
     onBegun: () => this.#options.syncs.uncork(),
   })
   /** The number of logs that are being written once. */
   #writingCount = 0
-  /** The reading of the tick's clock up to which the threshold knows that the disk was busy with such writes. */
-  #reportedAt = 0
+  /** The threshold has been told of the disk's time for writing once up to this reading of the tick's clock. */
+  #reportedUpToMicros = 0
 
   constructor(options: CommitsOptions) {
     this.#options = options
   }
 
-  /** No batch waits here. The journal may still have some. */
+  /** Whether no batch and no journal entry waits here. The journal may still have a write in flight. */
   get isIdle(): boolean {
-    const logCount = this.#inline.count + this.#chosen.count + this.#rounds.waitingCount + this.#writingCount
+    const logCount = this.#inlineLogs.count + this.#chosenLogs.count + this.#rounds.waitingCount + this.#writingCount
     return logCount === 0 && !this.#options.entries.hasDeferred
   }
 
@@ -78,134 +93,150 @@ export class Commits {
   add(batch: Batch): void {
     const { log } = batch
     const { waiting } = log
-    const wasEmpty = waiting.first === null
+    const isFirstWaiting = waiting.first === null
     waiting.add(batch)
     if (waiting.isChosen) return
-    if (wasEmpty) this.#queue(log)
-    else if (this.#deservesOnce(log)) this.#choose(log)
+
+    if (isFirstWaiting) this.#enqueue(log)
+    else if (this.#shouldWriteOnce(log)) this.#choose(log)
   }
 
-  /** Hands the journal the batches that it takes inline. The journal calls it when it is about to start a write. */
+  /** Hands the journal the batches that it takes inline. The journal calls this when it is about to start a write. */
   supply(journal: Journal): void {
-    for (let i = 0; i < this.#inline.count; i++) {
-      const log = this.#inline.at(i)
+    for (let i = 0; i < this.#inlineLogs.count; i++) {
+      const log = this.#inlineLogs.at(i)
       const { waiting } = log
+      // A log stays in this list when it is chosen, so it may have gone the other way since it was added.
       if (waiting.isChosen || waiting.first === null) continue
-      if (log.isClosed) this.#abandon(log)
-      else {
-        this.#options.entries.flush()
-        journal.enqueueAll(waiting.first, waiting.last!)
-        waiting.clear()
-        waiting.lastOnceBytes = 0
+      if (log.isClosed) {
+        this.#abandon(log)
+        continue
       }
+
+      // A deferred reference is about earlier offsets, so it must reach the journal before these batches.
+      this.#options.entries.flush()
+      journal.enqueueAll(waiting.first, waiting.last!)
+      waiting.clear()
+      waiting.lastOnceBytes = 0
     }
-    this.#inline.clear()
+    this.#inlineLogs.clear()
   }
 
-  /** Begins the large writes, and a round if it is time for one. Called once a tick. */
+  /** Begins the large writes of chosen logs, and a sync round of the others if one is due. Called once a tick. */
   run(): void {
-    const chosen = this.#chosen
-    this.#chosen = this.#spare
-    this.#spare = chosen
-    for (let i = 0; i < chosen.count; i++) {
-      const log = chosen.at(i)
-      if (log.waiting.bytes < this.#options.largeWriteBytes && this.#canBegin(log)) this.#rounds.add(log)
-      else this.#begin(log, NO_LANE)
+    const chosenLogs = this.#chosenLogs
+    this.#chosenLogs = this.#spareList
+    this.#spareList = chosenLogs
+    for (let i = 0; i < chosenLogs.count; i++) {
+      const log = chosenLogs.at(i)
+      const isSmall = log.waiting.bytes < this.#options.largeWriteBytes
+      if (isSmall && this.#canBeginWrite(log)) this.#rounds.add(log)
+      else this.#tryWriteOnce(log, NO_ROUND)
     }
-    chosen.clear()
+    chosenLogs.clear()
+
     this.#rounds.run()
-    // While the disk is busy, references wait for the next intent, which saves a journal write for each round.
+
+    // While segments are being written, references wait for the next intent. That saves a journal write in each round.
     if (this.#writingCount === 0) this.#options.entries.flush()
   }
 
   /**
-   * Writes the journal entry that commits the log's records before `endOffset`. They must be in fsynced segments.
-   * Resolves when they are durable.
+   * Writes a reference that commits the log's records before `endOffset`, which must be in fsynced segments. Resolves
+   * when the reference is durable. A direct log needs this when it becomes journaled.
    */
-  refer(log: PartitionLog, endOffset: number): Promise<void> {
-    return this.#options.entries.write(log, ENTRY_REFERENCE, endOffset, () => commit(log, endOffset))
+  writeReference(log: PartitionLog, endOffset: number): Promise<void> {
+    return this.#options.entries.write(log, ENTRY_REFERENCE, endOffset, () => commitUpTo(log, endOffset))
   }
 
-  #queue(log: PartitionLog): void {
-    if (this.#deservesOnce(log)) this.#choose(log)
-    else this.#inline.push(log)
+  // --- inline or once -----------------------------------------------------------------------------------------------
+
+  #enqueue(log: PartitionLog): void {
+    if (this.#shouldWriteOnce(log)) this.#choose(log)
+    else this.#inlineLogs.push(log)
   }
 
-  /**
-   * The size of the log's last write counts too. Otherwise the first batches of each burst would go inline, and the
-   * rest would wait for them. A log without a suitable checkpoint row stays inline, unless a batch is too long for
-   * that.
-   */
-  #deservesOnce(log: PartitionLog): boolean {
+  #choose(log: PartitionLog): void {
+    log.waiting.isChosen = true
+    this.#chosenLogs.push(log)
+  }
+
+  #shouldWriteOnce(log: PartitionLog): boolean {
     const { threshold, inlineBytesMax } = this.#options
     const { bytes, longestBytes, lastOnceBytes } = log.waiting
     if (longestBytes > inlineBytesMax) return true
-    return Math.max(bytes, lastOnceBytes) >= threshold.bytes && this.#ensureRow(log)
+
+    // The size of the log's last write predicts that of the next. If only the waiting bytes counted, the first batches
+    // of each burst would go inline, and the rest of the burst would have to wait for their journal write.
+    const expectedBytes = Math.max(bytes, lastOnceBytes)
+    return expectedBytes >= threshold.bytes && this.#checkOrRequestRow(log)
   }
 
   /**
-   * Recovery finds referenced batches by walking the segments from the log's checkpoint row on. Returns whether the
-   * durable row is fit for that, and asks for a new one if it is not.
+   * Recovery finds batches that were written once by walking the segments, from where the log's checkpoint row ends.
+   * Returns whether the durable row allows that walk. If it does not, this asks for a checkpoint with a new row.
    */
-  #ensureRow(log: PartitionLog): boolean {
+  #checkOrRequestRow(log: PartitionLog): boolean {
     if (log.checkpoint.isRowCurrent(log.isSparse)) return true
-    if (log.checkpoint.requestRow()) {
+
+    const isNewRequest = log.checkpoint.requestRow()
+    if (isNewRequest) {
       log.beforeRowChange()
       this.#options.onCheckpointDue()
     }
     return false
   }
 
-  #choose(log: PartitionLog): void {
-    log.waiting.isChosen = true
-    this.#chosen.push(log)
-  }
+  // --- writing once -------------------------------------------------------------------------------------------------
 
-  /** The write also drains and releases the log's earlier batches, so the journal must have finished with them. */
-  #canBegin(log: PartitionLog): boolean {
+  /** The log must have a batch waiting, as each chosen log has until its write begins. */
+  #canBeginWrite(log: PartitionLog): boolean {
     if (this.#writingCount >= this.#options.writesMax) return false
-    const { baseOffset, gap } = log.waiting.first!
-    const isEarlierDone = Math.max(log.durableOffset, log.drainedOffset) >= baseOffset - gap
-    return isEarlierDone && this.#ensureRow(log)
+
+    // The write also drains the log's earlier batches and frees their memory, so the journal must be done with them.
+    const firstWaiting = log.waiting.first!
+    const startOffset = firstWaiting.baseOffset - firstWaiting.gap
+    const areEarlierBatchesDone = Math.max(log.durableOffset, log.drainedOffset) >= startOffset
+    return areEarlierBatchesDone && this.#checkOrRequestRow(log)
   }
 
-  /** Returns whether the log's write has begun. If it cannot yet, the next tick tries again. */
-  #begin(log: PartitionLog, lane: number): boolean {
+  /** Returns whether the log's write has begun. If it cannot begin yet, the next tick tries again. */
+  #tryWriteOnce(log: PartitionLog, roundQueue: number): boolean {
     if (log.isClosed) {
       this.#abandon(log)
       return false
     }
-    if (!this.#canBegin(log)) {
-      this.#chosen.push(log)
+    if (!this.#canBeginWrite(log)) {
+      this.#chosenLogs.push(log)
       return false
     }
-    this.#writeOnce(log, lane).catch(this.#options.onFailure)
+
+    this.#writeOnce(log, roundQueue).catch(this.#options.onFailure)
     return true
   }
 
-  async #writeOnce(log: PartitionLog, lane: number): Promise<void> {
+  async #writeOnce(log: PartitionLog, roundQueue: number): Promise<void> {
     const { entries, histograms, tick, threshold, checkpointsBegun, onWrittenOnce } = this.#options
     const { waiting } = log
-    const { first, last, bytes } = waiting
-    const startOffset = first!.baseOffset - first!.gap
-    const endOffset = last!.nextOffset
-    const startedAt = tick.micros
-    let batchCount = 0
-    for (let batch = first; batch !== null; batch = batch.next) {
-      histograms.observe(HISTOGRAM.append, batch.acceptedAt, startedAt)
-      batchCount++
-    }
-    log.writes.onWritten(first!.baseOffset, first!.position)
+    const { bytes } = waiting
+    const firstBatch = waiting.first!
+    const startOffset = firstBatch.baseOffset - firstBatch.gap
+    const endOffset = waiting.last!.nextOffset
+    const startedAtMicros = tick.micros
+
+    const batchCount = this.#observeWaitingTimes(firstBatch, startedAtMicros)
+    log.writes.onWritten(firstBatch.baseOffset, firstBatch.position)
     waiting.clear()
     waiting.lastOnceBytes = bytes
 
+    // The intent and the segment go to the disk at the same time. `write` commits the batches when both are durable.
     const write = new OnceWrite(() => {
-      commit(log, endOffset)
-      for (let i = 0; i < batchCount; i++) histograms.observe(HISTOGRAM.sync, startedAt, tick.micros)
+      commitUpTo(log, endOffset)
+      for (let i = 0; i < batchCount; i++) histograms.observe(HISTOGRAM.sync, startedAtMicros, tick.micros)
     })
     const checkpointsBefore = checkpointsBegun()
-    void entries.write(log, ENTRY_INTENT, endOffset, () => write.onIntentDurable())
-    await this.#writeAndSync(log, endOffset, lane)
+    entries.write(log, ENTRY_INTENT, endOffset, () => write.onIntentDurable())
+    await this.#writeAndSyncSegments(log, endOffset, roundQueue)
     if (log.isClosed) {
       this.#abandon(log, startOffset, endOffset)
       return
@@ -214,48 +245,73 @@ export class Commits {
     threshold.onSegmentWrite(bytes)
     onWrittenOnce(bytes)
     entries.defer(log, ENTRY_REFERENCE, endOffset, () => write.onReferenceDurable())
+
+    // The batches that have arrived during the write get a decision of their own.
     waiting.isChosen = false
-    if (waiting.first !== null) this.#queue(log)
-    // A checkpoint that began meanwhile may lack these batches, and yet let recovery skip the intent.
-    if (checkpointsBegun() === checkpointsBefore) write.onSegmentsSynced()
-    else entries.flush()
+    if (waiting.first !== null) this.#enqueue(log)
+
+    // A checkpoint that began during the write may lack these batches, and yet let recovery skip the journal write that
+    // has the intent. In that case only the reference can commit them, so it must not wait.
+    const hasCheckpointBegun = checkpointsBegun() !== checkpointsBefore
+    if (hasCheckpointBegun) entries.flush()
+    else write.onSegmentsSynced()
   }
 
-  async #writeAndSync(log: PartitionLog, endOffset: number, lane: number): Promise<void> {
-    const { drainer, threshold, tick, wake } = this.#options
-    if (this.#writingCount++ === 0) this.#reportedAt = tick.micros
+  /** Records how long each batch from `firstBatch` on has waited for its write. Returns the number of batches. */
+  #observeWaitingTimes(firstBatch: Batch, startedAtMicros: number): number {
+    const { histograms } = this.#options
+    let batchCount = 0
+    for (let batch: Batch | null = firstBatch; batch !== null; batch = batch.next) {
+      histograms.observe(HISTOGRAM.append, batch.acceptedAt, startedAtMicros)
+      batchCount++
+    }
+    return batchCount
+  }
 
-    await drainer.writeAndSync(log, endOffset, lane)
+  async #writeAndSyncSegments(log: PartitionLog, endOffset: number, roundQueue: number): Promise<void> {
+    const { drainer, threshold, tick, wake } = this.#options
+    if (this.#writingCount === 0) this.#reportedUpToMicros = tick.micros
+    this.#writingCount++
+
+    await drainer.writeAndSync(log, endOffset, roundQueue)
 
     this.#writingCount--
-    if (lane !== NO_LANE) this.#rounds.onDone(lane)
-    threshold.onWrittenOnce((tick.micros - this.#reportedAt) | 0)
-    this.#reportedAt = tick.micros
+    if (roundQueue !== NO_ROUND) this.#rounds.onDone(roundQueue)
+
+    // Writes overlap, so each reports only the time that no other has reported. The sum is the disk's busy time.
+    const busyMicros = (tick.micros - this.#reportedUpToMicros) | 0
+    threshold.onWrittenOnce(busyMicros)
+    this.#reportedUpToMicros = tick.micros
     wake()
   }
 
   /**
-   * Gives up a closed log's waiting batches, and those from `startOffset` to `endOffset` that a write has left. Their
-   * producers have an error already. They count as durable, so that nothing waits for them, but only after the journal
-   * has finished with the earlier ones.
+   * Gives up the waiting batches of a closed log. If the log closed while it was being written once, the two offsets
+   * are those of that write, whose batches are given up too.
+   *
+   * The producers of these batches have an error already. The batches are declared durable so that nothing waits for
+   * them for ever. That happens only after the journal is done with the log's earlier batches, because the durable
+   * offset must never move back.
    */
-  #abandon(log: PartitionLog, startOffset = Number.POSITIVE_INFINITY, endOffset = 0): void {
+  #abandon(log: PartitionLog, writeStartOffset = Number.POSITIVE_INFINITY, writeEndOffset = 0): void {
     const { onAbandoned, onFailure } = this.#options
     const { first, last } = log.waiting
-    const from = first === null ? startOffset : Math.min(startOffset, first.baseOffset - first.gap)
-    const to = last?.nextOffset ?? endOffset
+    const startOffset = first === null ? writeStartOffset : Math.min(writeStartOffset, first.baseOffset - first.gap)
+    const endOffset = last?.nextOffset ?? writeEndOffset
     log.waiting.clear()
+
     log
-      .durable(from)
+      .durable(startOffset)
       .then(() => {
-        log.advanceDurable(to)
+        log.advanceDurable(endOffset)
         onAbandoned()
       })
       .catch(onFailure)
   }
 }
 
-function commit(log: PartitionLog, endOffset: number): void {
+/** Marks the records before `endOffset` as durable, and lets the partition advance its high watermark. */
+function commitUpTo(log: PartitionLog, endOffset: number): void {
   log.advanceDurable(Math.max(endOffset, log.durableOffset))
   log.commit()
 }

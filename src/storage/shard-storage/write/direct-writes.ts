@@ -1,17 +1,25 @@
-// Writes the direct logs, which are those of topics with `millrace.durability=os`. Their batches go straight to the
-// segment, and never to the journal. They are acknowledged when the kernel has them, as in Apache Kafka: they survive a
-// crash of the process, and a power cut loses what was not fsynced.
+// Writes the batches of direct logs, which are the logs of topics with `millrace.durability=os`. ("Direct" has nothing
+// to do with O_DIRECT.) Their batches go straight to the segment's page cache, and never to the journal. They are
+// acknowledged when the kernel has them, as in Apache Kafka: they survive a crash of the process, and a power cut loses
+// what was not fsynced. commits.ts has the other logs, which are called journaled.
 //
-// Owner: the shard. The drain queue's thread does the write, or the shard's thread if it is small. Each log has one
-// write in flight, and whatever is appended meanwhile forms the next. All of this runs by callbacks within the tick.
-// Only opening and fsyncing a file take a promise.
+// The append path calls `onAppended`, and storage.ts calls `run` once a tick to begin the writes. Each log has at most
+// one write in flight, and whatever is appended meanwhile forms its next write. A log is "busy" from its first
+// unwritten batch until it has none left, and also while it switches.
 //
-// A log switches when its topic's setting changes, and for the time of a truncation:
+// A log switches between the two kinds when its topic's setting changes, and is journaled during a truncation:
 //
-//   to direct      once its durable checkpoint row tells recovery to keep what the segments have. Journaled batches are
-//                  drained and fsynced before the first direct write.
-//   to journaled   after the write in flight. The segments are fsynced, a journal entry commits them, and the batches
-//                  that have gathered meanwhile go to the journal.
+// - It becomes direct once its durable checkpoint row tells recovery to keep whatever its segments have. Its journaled
+//   batches are drained and fsynced before its first direct write.
+// - It becomes journaled after its write in flight. Its segments are fsynced, a reference in the journal commits them,
+//   and the batches that have gathered meanwhile go to commits.ts.
+//
+// Owner: the shard. The thread of the disk queue does the write, or the shard's own thread if the write is small. This
+// is the path of every produce request to such a topic, so it uses pooled objects and callbacks. Only the opening of a
+// file, an fsync and a switch take a promise.
+//
+// Invariant: a busy log is in exactly one place. It is in `#readyLogs`, or it has a write in flight, or a promise here
+// works for it. That keeps a second writer away from its segment.
 import { List } from '../../../base/lib/list.ts'
 import { Pool } from '../../../base/lib/pool.ts'
 import type { DescriptorHolds } from '../../../base/memory/descriptor-holds.ts'
@@ -27,8 +35,11 @@ import type { Drainer } from './drainer.ts'
 import type { SegmentSyncs } from './segment-syncs.ts'
 import { TimedFlushes } from './timed-flushes.ts'
 
-/** The shard's thread does up to this many small writes a tick, which is faster than waking another thread. */
-const OWN_WRITES_MAX = 8
+/**
+ * The shard's own thread may do this many small writes in a tick, which is faster than waking another thread. It serves
+ * no request meanwhile, so the disk queue's thread does the rest. The number was chosen, not measured.
+ */
+const OWN_THREAD_WRITES_MAX = 8
 
 export interface DirectWritesOptions {
   writer: DiskWriter
@@ -36,13 +47,14 @@ export interface DirectWritesOptions {
   files: SegmentFiles
   holds: DescriptorHolds
   drainer: Drainer
-  /** It takes over when a log becomes journaled. */
+  /** It takes over a log that becomes journaled. */
   commits: Commits
   histograms: Histograms
   tick: TickClock
   /** Sets `tick` to the present time. */
   readClock: () => void
   onWritten: (bytes: number) => void
+  /** Asks for a checkpoint, because a log needs a new checkpoint row. */
   onCheckpointDue: () => void
   onFailure: (error: Error) => void
   /** Schedules a tick. */
@@ -51,18 +63,21 @@ export interface DirectWritesOptions {
 
 export class DirectWrites {
   readonly #options: DirectWritesOptions
-  /** The logs with batches and no write in flight, and those whose writes this tick begins. */
-  #ready = new List<PartitionLog>()
-  #beginning = new List<PartitionLog>()
-  readonly #pool: Pool<DirectWrite> = new Pool(() => new DirectWrite(this))
+  /** The logs that have unwritten batches and no write in flight. */
+  #readyLogs = new List<PartitionLog>()
+  /** A tick swaps this empty list with `#readyLogs`, so that it can put logs back while it goes through them. */
+  #spareList = new List<PartitionLog>()
+  readonly #writePool: Pool<DirectWrite> = new Pool(() => new DirectWrite(this))
+  /**
+   * The memory ranges of the write that is being submitted. The disk queue copies this table, so all writes share it.
+   */
   readonly #slices = new Int32Array(SLICES_PER_WRITE * SLICE_WORDS)
-  /** How many writes this tick has begun. */
-  #beganCount = 0
-  /** The number of logs whose writes are busy. */
-  #writingCount = 0
-  /** Callbacks that wait until a log has no write in flight. */
-  readonly #awaitingWritten = new Map<PartitionLog, (() => void)[]>()
+  #submitsInTick = 0
+  #busyLogCount = 0
+  /** The callbacks that wait until a log is no longer busy. */
+  readonly #idleWaiters = new Map<PartitionLog, (() => void)[]>()
   readonly #flushes: TimedFlushes
+  /** The time of the last tick. */
   #nowMs = 0
 
   constructor(options: DirectWritesOptions) {
@@ -72,251 +87,305 @@ export class DirectWrites {
 
   /** Whether no appended batch waits for its write. */
   get isIdle(): boolean {
-    return this.#writingCount === 0
+    return this.#busyLogCount === 0
   }
 
   /** Called when a batch is appended to a direct log. */
   onAppended(log: PartitionLog): void {
+    // A busy log looks for new batches when its current work is done.
     if (log.writes.isBusy) return
-    this.#occupy(log)
-    this.#ready.push(log)
+
+    this.#markBusy(log)
+    this.#readyLogs.push(log)
   }
 
-  /** Begins the writes that have gathered. Called once a tick, after the writer was polled. */
+  /**
+   * Begins the writes of the ready logs, and the fsyncs that are due. Called once a tick, after the writer was polled.
+   */
   run(nowMs: number): void {
     this.#nowMs = nowMs
-    if (this.#ready.count > 0) {
-      this.#beginAll()
-      this.#pollOwnWrites()
+    if (this.#readyLogs.count > 0) {
+      this.#beginReadyWrites()
+      this.#pollOwnThreadWrites()
     }
     this.#flushes.run(nowMs)
   }
 
-  /** When `run` must be called at the latest: Infinity for never. */
+  /** Returns the latest time at which `run` must be called, or Infinity. */
   nextDeadlineMs(): number {
     return this.#flushes.nextDeadlineMs()
   }
 
-  /** Begins to switch the log between journaled and direct, if it wants to and its checkpoint row allows it. */
+  /**
+   * Begins to switch the log between journaled and direct, if it is not of the kind that it should be. A busy log
+   * checks that by itself after its write. A log whose checkpoint row does not allow direct writes yet stays journaled,
+   * and storage.ts calls this again when the log has a new row.
+   */
   reroute(log: PartitionLog): void {
     if (log.isClosed || log.isDirect === log.wantsDirect || log.writes.isBusy) return
+
     if (log.isDirect) {
-      this.#occupy(log)
-      this.#advance(log)
-    } else if (log.checkpoint.hasWalkedRow && log.checkpoint.isRowCurrent(log.isSparse)) this.#enter(log)
+      this.#markBusy(log)
+      this.#takeNextStep(log)
+    } else if (log.checkpoint.hasWalkedRow && log.checkpoint.isRowCurrent(log.isSparse)) {
+      this.#switchToDirect(log)
+    }
   }
 
-  /** Called for a sparse batch. The log accepts it once its row says that offsets may be missing. */
+  /**
+   * Called for a sparse batch, which is one that lacks offsets because the leader has compacted them away. Recovery
+   * would take the gap for damage, so the log accepts the batch only once its checkpoint row says that gaps may occur.
+   */
   onSparse(log: PartitionLog): void {
     log.markSparse()
     this.#options.onCheckpointDue()
   }
 
-  /** Resolves when all acknowledged records of the log survive a power cut. Those of a durable log already do. */
+  /** Resolves when all acknowledged records of the log survive a power cut. Those of a durable topic already do. */
   async sync(log: PartitionLog): Promise<void> {
     if (!log.config.durable) await this.#flushes.sync(log)
   }
 
-  /** Resolves when no write or fsync of the log is in flight here. Nothing may be appended meanwhile. */
+  /** Resolves when no write or fsync of the log is in flight here. The caller must keep appends away meanwhile. */
   async whenIdle(log: PartitionLog): Promise<void> {
     await this.#flushes.whenIdle(log)
     await this.whenWritten(log)
   }
 
-  /** Resolves when no write of the log is in flight or queued, and it is not switching. */
+  /** Resolves when no write of the log is in flight or queued, and the log is not switching. */
   async whenWritten(log: PartitionLog): Promise<void> {
     if (!log.writes.isBusy) return
+
     await new Promise<void>((resolve) => {
-      this.#awaitingWritten.set(log, [...(this.#awaitingWritten.get(log) ?? []), resolve])
+      const earlierWaiters = this.#idleWaiters.get(log) ?? []
+      this.#idleWaiters.set(log, [...earlierWaiters, resolve])
     })
   }
 
-  /** Called when the kernel has the write's bytes. */
-  onWritten(write: DirectWrite): void {
-    const { log, nextOffset } = write
-    const mustSync = nextOffset - log.durableOffset >= log.config.flushMessages
-    if (!mustSync || log.isClosed) this.#finish(write, false)
-    else this.#inBackground(this.#syncAndFinish(write))
+  // --- beginning a write --------------------------------------------------------------------------------------------
+
+  #beginReadyWrites(): void {
+    const readyLogs = this.#readyLogs
+    this.#readyLogs = this.#spareList
+    this.#spareList = readyLogs
+
+    this.#submitsInTick = 0
+    for (let i = 0; i < readyLogs.count; i++) this.#beginWrite(readyLogs.at(i))
+    readyLogs.clear()
   }
 
-  async #syncAndFinish(write: DirectWrite): Promise<void> {
-    const { log, segment } = write
-    const { syncs } = this.#options
-    await syncs.syncTo(log, segment.baseOffset)
-    await syncs.sync(segment)
-    this.#finish(write, true)
-  }
-
-  onFailed(error: Error): void {
-    this.#options.onFailure(error)
-  }
-
-  /** Polls for the small writes, which are done by now and ring no doorbell. */
-  #pollOwnWrites(): void {
+  /**
+   * Completes the writes that the shard's own thread has just done. The disk queue does not wake the shard for them.
+   */
+  #pollOwnThreadWrites(): void {
     const { writer, readClock, wake } = this.#options
-    // These logs wait for a full queue, which will ring the doorbell.
-    const blockedCount = this.#ready.count
+    // The logs that are ready now have found the disk queue full. The queue wakes the shard when it has room again.
+    const blockedCount = this.#readyLogs.count
+
     readClock()
     writer.poll()
-    if (this.#ready.count > blockedCount) wake()
+
+    const hasNewReadyLogs = this.#readyLogs.count > blockedCount
+    if (hasNewReadyLogs) wake()
   }
 
-  #beginAll(): void {
-    const beginning = this.#ready
-    this.#ready = this.#beginning
-    this.#beginning = beginning
-    this.#beganCount = 0
-    for (let i = 0; i < beginning.count; i++) this.#begin(beginning.at(i))
-    beginning.clear()
-  }
-
-  #begin(log: PartitionLog): void {
+  #beginWrite(log: PartitionLog): void {
     if (log.isClosed || !log.wantsDirect) {
-      this.#advance(log)
+      this.#takeNextStep(log)
       return
     }
+
+    // A ready log has a tail, because its unwritten batches are there.
     const { files } = this.#options
     const { segment } = log.tail!.at(0)
     const file = files.fileOf(segment)
-    if (file === null) this.#inBackground(files.open(segment).then(() => this.#ready.push(log)))
-    else this.#submit(log, file.descriptor)
+    if (file === null) this.#wakeAfter(files.open(segment).then(() => this.#readyLogs.push(log)))
+    else this.#submitWrite(log, file.descriptor)
   }
 
-  /** Writes the oldest batches of one segment, as many as fit. */
-  #submit(log: PartitionLog, descriptor: number): void {
+  /** Submits the log's oldest unwritten batches, as many of one segment as fit one write. */
+  #submitWrite(log: PartitionLog, descriptor: number): void {
     const { files, writer, holds, tick } = this.#options
     const tail = log.tail!
     const { segment, position } = tail.at(0)
-    const write = this.#pool.take()
-    const count = tail.gather(this.#slices, Number.POSITIVE_INFINITY)
-    const last = tail.at(count - 1)
-    const flags = this.#beganCount++ < OWN_WRITES_MAX ? DISK_INLINE : 0
-    if (!writer.submit(descriptor, position, this.#slices, count, flags, write)) {
-      // The queue is full. The next tick retries, with whatever was appended meanwhile.
-      this.#pool.give(write)
-      this.#ready.push(log)
+    const write = this.#writePool.take()
+    const batchCount = tail.gather(this.#slices, Number.POSITIVE_INFINITY)
+    const lastBatch = tail.at(batchCount - 1)
+
+    // DISK_INLINE lets the queue do a small write on this thread. It has nothing to do with the journal's inline
+    // batches.
+    const flags = this.#submitsInTick < OWN_THREAD_WRITES_MAX ? DISK_INLINE : 0
+    this.#submitsInTick++
+    const isAccepted = writer.submit(descriptor, position, this.#slices, batchCount, flags, write)
+    if (!isAccepted) {
+      // The queue is full. The next tick tries again, and includes whatever was appended meanwhile.
+      this.#writePool.give(write)
+      this.#readyLogs.push(log)
       return
     }
+
+    // The writer reports a completion only when it is polled, so the write can be filled in after its submission.
     write.log = log
     write.segment = segment
-    write.count = count
-    write.bytes = last.endPosition - position
-    write.nextOffset = last.nextOffset
-    write.startedAt = tick.micros
+    write.batchCount = batchCount
+    write.bytes = lastBatch.endPosition - position
+    write.endOffset = lastBatch.nextOffset
+    write.startedAtMicros = tick.micros
     write.holder = files.holderOf(segment)
     holds.hold(write.holder)
   }
 
-  #finish(write: DirectWrite, isSynced: boolean): void {
-    const { log, segment, bytes, nextOffset } = write
+  // --- finishing a write --------------------------------------------------------------------------------------------
+
+  /** Called by a write when the kernel has its bytes. */
+  onWritten(write: DirectWrite): void {
+    const { log, endOffset } = write
+    // As in Apache Kafka, the write that reaches `flush.messages` is acknowledged only after an fsync.
+    const mustSync = endOffset - log.durableOffset >= log.config.flushMessages
+    if (mustSync && !log.isClosed) this.#wakeAfter(this.#syncAndFinishWrite(write))
+    else this.#finishWrite(write, false)
+  }
+
+  /** Called by a write that has failed. */
+  onFailed(error: Error): void {
+    this.#options.onFailure(error)
+  }
+
+  async #syncAndFinishWrite(write: DirectWrite): Promise<void> {
+    const { log, segment } = write
+    const { syncs } = this.#options
+    // The earlier segments go first, so that no batch is durable while one before it could be lost.
+    await syncs.syncTo(log, segment.baseOffset)
+    await syncs.sync(segment)
+    this.#finishWrite(write, true)
+  }
+
+  #finishWrite(write: DirectWrite, isSynced: boolean): void {
+    const { log, segment, bytes, endOffset } = write
     this.#options.holds.release(write.holder)
     if (log.isClosed) {
-      this.#pool.give(write)
-      this.#vacate(log)
+      this.#writePool.give(write)
+      this.#markIdle(log)
       return
     }
+
+    // The batches move from the tail to the segment.
     log.beforeRowChange()
     log.writes.onWritten(log.tail!.at(0).baseOffset, segment.drainedBytes)
     segment.drainedBytes += bytes
     if (isSynced) segment.syncedBytes = segment.drainedBytes
     this.#options.drainer.onWritten(segment)
     this.#options.onWritten(bytes)
-    this.#recycle(write)
-    log.advanceWritten(nextOffset)
-    if (isSynced) log.advanceDurable(nextOffset)
+    this.#recycleWrite(write)
+
+    // The log's new offsets let its producers be acknowledged.
+    log.advanceWritten(endOffset)
+    if (isSynced) log.advanceDurable(endOffset)
     log.commit()
+
     this.#flushes.schedule(log, this.#nowMs)
-    this.#advance(log)
+    this.#takeNextStep(log)
   }
 
-  #recycle(write: DirectWrite): void {
+  /**
+   * Takes the written batches out of the tail, records their latencies, and returns them and the write to their pools.
+   */
+  #recycleWrite(write: DirectWrite): void {
     const { drainer, histograms, tick } = this.#options
     const tail = write.log.tail!
-    for (let i = 0; i < write.count; i++) {
+    for (let i = 0; i < write.batchCount; i++) {
       const batch = tail.shift()
-      histograms.observe(HISTOGRAM.append, batch.acceptedAt, write.startedAt)
-      histograms.observe(HISTOGRAM.sync, write.startedAt, tick.micros)
+      histograms.observe(HISTOGRAM.append, batch.acceptedAt, write.startedAtMicros)
+      histograms.observe(HISTOGRAM.sync, write.startedAtMicros, tick.micros)
       drainer.recycle(batch)
     }
-    this.#pool.give(write)
+    this.#writePool.give(write)
   }
 
-  /** Decides what follows when the log has nothing in flight. */
-  #advance(log: PartitionLog): void {
-    if (log.isClosed) this.#vacate(log)
-    else if (!log.wantsDirect) this.#inBackground(this.#leave(log))
-    else if (log.tail !== null && log.tail.count > 0) this.#ready.push(log)
-    else this.#vacate(log)
+  /** Decides what follows for a busy log that has nothing in flight. */
+  #takeNextStep(log: PartitionLog): void {
+    if (log.isClosed) this.#markIdle(log)
+    else if (!log.wantsDirect) this.#wakeAfter(this.#switchToJournaled(log))
+    else if (log.tail !== null && log.tail.count > 0) this.#readyLogs.push(log)
+    else this.#markIdle(log)
   }
 
-  #occupy(log: PartitionLog): void {
+  #markBusy(log: PartitionLog): void {
     log.writes.begin()
-    this.#writingCount++
+    this.#busyLogCount++
   }
 
-  #vacate(log: PartitionLog): void {
+  #markIdle(log: PartitionLog): void {
     log.writes.end()
-    this.#writingCount--
-    const awaiting = this.#awaitingWritten.get(log)
-    if (awaiting === undefined) return
-    this.#awaitingWritten.delete(log)
-    for (const resolve of awaiting) resolve()
+    this.#busyLogCount--
+
+    const waiters = this.#idleWaiters.get(log)
+    if (waiters === undefined) return
+    this.#idleWaiters.delete(log)
+    for (const resolve of waiters) resolve()
   }
 
-  // --- between journaled and direct ---------------------------------------------------------------------------------
+  /** Schedules a tick when the work is done, or reports its failure. */
+  #wakeAfter(work: Promise<unknown>): void {
+    const { wake, onFailure } = this.#options
+    work.then(wake, onFailure)
+  }
 
-  #enter(log: PartitionLog): void {
+  // --- switching between journaled and direct -----------------------------------------------------------------------
+
+  /** New batches count as direct at once. They gather in the tail until the journaled ones are in fsynced segments. */
+  #switchToDirect(log: PartitionLog): void {
     log.beforeRowChange()
     log.goDirect()
-    this.#occupy(log)
-    this.#inBackground(this.#drainJournaled(log).then(() => this.#advance(log)))
+    this.#markBusy(log)
+    this.#wakeAfter(this.#drainJournaledBatches(log).then(() => this.#takeNextStep(log)))
   }
 
-  async #drainJournaled(log: PartitionLog): Promise<void> {
+  async #drainJournaledBatches(log: PartitionLog): Promise<void> {
     const { journaledOffset } = log
     await log.durable(journaledOffset)
     await this.#options.drainer.drainTo(log, journaledOffset)
-    // Recovery drops everything after a torn batch, so no later write may be fsynced before these are.
+    // Recovery drops everything after a torn batch, so no later write may be fsynced before these batches are.
     await this.#options.syncs.syncTo(log, journaledOffset)
   }
 
-  async #leave(log: PartitionLog): Promise<void> {
+  async #switchToJournaled(log: PartitionLog): Promise<void> {
     const { syncs, commits, drainer } = this.#options
     const { drainedOffset } = log
     await syncs.syncTo(log, drainedOffset)
-    if (!log.isClosed) await commits.refer(log, drainedOffset)
-    // The setting may have changed back meanwhile.
+    if (!log.isClosed) await commits.writeReference(log, drainedOffset)
+
+    // The topic's setting may have changed back meanwhile.
     if (log.isClosed || log.wantsDirect) {
-      this.#advance(log)
+      this.#takeNextStep(log)
       return
     }
 
     log.beforeRowChange()
     log.goJournaled()
-    this.#vacate(log)
+    this.#markIdle(log)
+
+    // The tail has the batches that were appended during the switch. No write has taken them yet.
     drainer.onJournaled(log)
     for (let i = 0; log.tail !== null && i < log.tail.count; i++) commits.add(log.tail.at(i))
   }
-
-  /** Schedules a tick when the work is done. */
-  #inBackground(work: Promise<unknown>): Promise<void> {
-    const { wake, onFailure } = this.#options
-    return work.then(wake, onFailure)
-  }
 }
 
-/** One write. Pooled. */
+/** One write of a direct log, from its submission until it is finished. These objects are pooled. */
 class DirectWrite implements DiskTask {
   readonly #owner: DirectWrites
   ticket = 0
   log!: PartitionLog
   segment!: Segment
-  count = 0
+  /** The write has this many of the oldest batches in the log's tail. */
+  batchCount = 0
   bytes = 0
-  nextOffset = 0
+  /** The offset after the write's last record. */
+  endOffset = 0
+  /** The number under which the write holds the segment's file open: see base/memory/descriptor-holds.ts. */
   holder = 0
-  /** A reading of the shard's TickClock. */
-  startedAt = 0
+  /** A reading of the tick's clock. */
+  startedAtMicros = 0
 
   constructor(owner: DirectWrites) {
     this.#owner = owner

@@ -1,38 +1,61 @@
-// Paces the drains by the journal's writes, each of which waits for whatever the disk was given before it.
+// Decides when a log has enough bytes in memory to be drained, which means written to its segment (drainer.ts).
 //
-// Pure. A drain is about as large as a few journal writes, so it is short under a light load, and cheap under a heavy
-// one. Evenly loaded logs fill up in the same moment. So a drain is due only when the journal has taken half of its
-// size since the last one, which spreads them out and still lets them catch up.
+// Drains share the disk with the journal. A journal write waits for whatever the disk was given before it, and
+// producers wait for the journal write. A fixed drain size has two faults, and each has a rule here:
+//
+// - Large drains cost less for each byte, but under a light load they delay small journal writes by far more than those
+//   take themselves. So the size follows the load: a drain is as large as a few average journal writes.
+// - Evenly loaded logs all reach the size in the same moment, so their drains would come in a burst. So after each
+//   drain, of any log, the journal must write half a drain's size before the next is due. Drains can then still move
+//   twice as many bytes as arrive, which lets them catch up.
+//
+// Pure. journal-progress.ts reports the journal's writes, and the drainer asks.
 import { LIMITS } from '../../../base/config/limits.ts'
 
-const WRITES_A_DRAIN = 4
-/** The moving average covers about 2 ** WRITES_AVERAGED journal writes. */
-const WRITES_AVERAGED = 5
+/**
+ * A drain is as large as this many average journal writes. A higher number makes drains cheaper, and the journal write
+ * behind one slower. It was chosen, not measured.
+ */
+const JOURNAL_WRITES_PER_DRAIN = 4
+/**
+ * Each journal write moves the average by 1 / 2 ** AVERAGE_SHIFT of its difference from it, so the average covers about
+ * 32 writes. That was chosen to ignore a single large write, and yet follow a change of the load quickly.
+ */
+const AVERAGE_SHIFT = 5
 
 export class DrainPace {
-  /** No log with fewer bytes is drained. */
+  /** The present size of a drain. No log with fewer bytes is due. */
   bytesMin: number
   readonly #bytesMax: number
   #averageWriteBytes = 0
+  /** The bytes that the journal has written since the last drain began, up to `#bytesMax`. */
   #bytesSinceDrain = 0
 
-  /** A log with `bytesMax` is drained whatever the pace. */
+  /** A log with `bytesMax` in memory is always due, whatever the pace. */
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax
     this.bytesMin = bytesMax
   }
 
+  /** Called when a journal write with this many bytes of batches is fsynced. */
   onJournalWrite(bytes: number): void {
     const bytesMax = this.#bytesMax
-    this.#averageWriteBytes += (Math.min(bytes, bytesMax) - this.#averageWriteBytes) >> WRITES_AVERAGED
-    this.bytesMin = Math.min(Math.max(this.#averageWriteBytes * WRITES_A_DRAIN, LIMITS.drainBytesMin), bytesMax)
+    const differenceBytes = Math.min(bytes, bytesMax) - this.#averageWriteBytes
+    this.#averageWriteBytes += differenceBytes >> AVERAGE_SHIFT
+
+    const wantedBytes = this.#averageWriteBytes * JOURNAL_WRITES_PER_DRAIN
+    this.bytesMin = Math.min(Math.max(wantedBytes, LIMITS.drainBytesMin), bytesMax)
     this.#bytesSinceDrain = Math.min(this.#bytesSinceDrain + bytes, bytesMax)
   }
 
+  /** Returns whether a log that could drain this many bytes should do so now. */
   isDue(bytes: number): boolean {
-    return bytes >= (this.#bytesSinceDrain * 2 >= this.bytesMin ? this.bytesMin : this.#bytesMax)
+    const isPauseOver = this.#bytesSinceDrain * 2 >= this.bytesMin
+    const dueBytes = isPauseOver ? this.bytesMin : this.#bytesMax
+    return bytes >= dueBytes
   }
 
+  /** Called when a drain begins because `isDue` has said so. */
   onDrain(): void {
     this.#bytesSinceDrain = 0
   }

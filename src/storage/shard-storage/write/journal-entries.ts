@@ -1,7 +1,14 @@
-// Sums up the journal entries that have no batch: log start offsets, intents, references, truncations and leader
-// epochs.
+// Sums up, for each partition, the journal entries that have no batch: log start offsets, intents, references,
+// truncations and leader epochs. journal-entry-writer.ts writes them, and storage/log/entry-kinds.ts defines the kinds.
 //
-// Recovery reads them before anything else, since they say what to ignore in files and journals.
+// This runs only at startup. Recovery reads the journals twice (recovery/replay.ts), and its first pass feeds the
+// collector here. The result is needed before any log is opened, because it says how far a log's segments can be
+// trusted, and what to ignore in them and in the journals.
+//
+// A checkpoint has one row for each log, with the log's state at that time. A truncation that is older than the row is
+// part of that state already, and must not be applied to the files again.
+//
+// Pure. The entries must arrive in the journal's order, because a truncation takes back what earlier entries have said.
 
 import { PartitionMap, type ReadonlyPartitionMap } from '../../../base/model/partition-map.ts'
 import { type Uuid, uuidFromWords } from '../../../base/model/uuid.ts'
@@ -16,29 +23,35 @@ import {
   ENTRY_TRUNCATE_FULLY,
   isBatchEntry,
 } from '../../log/entry-kinds.ts'
+import { PendingTruncations } from './pending-truncations.ts'
 
 /** The combined effect of one partition's entries. */
 export interface JournalEntries {
-  /** The log start offset; 0 if nothing was deleted. */
+  /** The first offset on this disk, or 0 if nothing was deleted. */
   logStartOffset: number
-  /** The log's last reference: its segments are fsynced and committed up to here. 0 if it has none. */
+  /** The offset of the log's last reference, or 0. Its segments are fsynced and committed up to here. */
   syncedOffset: number
-  /** The log's last intent: intact batches of its segments are committed up to here. 0 if it has none. */
+  /**
+   * The offset of the log's last intent, or 0. The batches that are intact in its segments are committed up to here.
+   */
   intendedOffset: number
-  /** The offsets to which the log was truncated, in order. */
+  /**
+   * The offsets to which the log was truncated, in order. A full truncation is listed as 0, since it leaves no batch.
+   */
   truncations: number[]
-  /** The lowest truncation offset that is newer than the log's row; Infinity if there is none. */
+  /** The lowest offset of the truncations that are newer than the log's row, or Infinity. */
   truncationOffset: number
-  /** The leader epochs that have entries of their own, in order, and where each began. */
+  /** The leader epochs that have entries of their own, in order, each with the offset at which it began. */
   leaderEpochs: (readonly [epoch: number, startOffset: number])[]
-  /** The start offset after a full truncation that is newer than the log's row, which voids its files; else null. */
+  /** The start offset after a full truncation that is newer than the log's row, or null. That voids the log's files. */
   fullTruncationOffset: number | null
-  /** The log has evicted segments to its tier. */
+  /** The log has evicted segments that its tier has. */
   isTiered: boolean
   /** The journal has the batch at offset 0, and so all of the log. */
   hasFirstBatch: boolean
 }
 
+/** The summary of a partition for which the journal has no entry. It is shared, and must not be changed. */
 export const NO_ENTRIES: JournalEntries = {
   logStartOffset: 0,
   syncedOffset: 0,
@@ -51,14 +64,13 @@ export const NO_ENTRIES: JournalEntries = {
   hasFirstBatch: false,
 }
 
-/** Whether the entries affect the log's files. A leader epoch does not. */
+/** Returns whether the entries affect the log's files. A leader epoch, for one, does not. */
 export function concernsFiles({ logStartOffset, syncedOffset, truncations }: JournalEntries): boolean {
   return logStartOffset > 0 || syncedOffset > 0 || truncations.length > 0
 }
 
 export type EntriesByPartition = ReadonlyPartitionMap<JournalEntries>
 
-/** Collects the entries, in journal order. */
 export class EntryCollector {
   readonly #byPartition = new PartitionMap<JournalEntries>()
 
@@ -66,7 +78,7 @@ export class EntryCollector {
     return this.#byPartition
   }
 
-  /** The truncations for the second pass of replay. The map has only logs that were truncated. */
+  /** Returns the truncations for one reading of the batches. The map has only the logs that were truncated. */
   pendingTruncations(): ReadonlyPartitionMap<PendingTruncations> {
     const pendingTruncations = new PartitionMap<PendingTruncations>()
     this.#byPartition.forEach(({ truncations }, topicId, partition) => {
@@ -75,37 +87,47 @@ export class EntryCollector {
     return pendingTruncations
   }
 
+  /** Takes an entry that has a batch. Only a log's very first batch matters here. */
   noteBatch({ topicIdWords, partition, baseOffset }: JournalEntry): void {
-    if (baseOffset === 0) this.#of(uuidFromWords(topicIdWords), partition).hasFirstBatch = true
+    if (baseOffset !== 0) return
+
+    const entries = this.#entriesOf(uuidFromWords(topicIdWords), partition)
+    entries.hasFirstBatch = true
   }
 
-  /** `isInRows` says that the checkpoint's rows are newer than the entry. */
-  note({ kind, topicIdWords, partition, baseOffset, leaderEpoch }: JournalEntry, isInRows: boolean): void {
+  /** Takes any entry, and ignores one with a batch. `isInRows` says that the checkpoint's rows are newer than it. */
+  note(entry: JournalEntry, isInRows: boolean): void {
+    const { kind, topicIdWords, partition, baseOffset: offset, leaderEpoch } = entry
     if (isBatchEntry(kind)) return
-    const entries = this.#of(uuidFromWords(topicIdWords), partition)
-    if (kind === ENTRY_LOG_START) entries.logStartOffset = Math.max(entries.logStartOffset, baseOffset)
-    else if (kind === ENTRY_TIERED) entries.isTiered = true
-    else if (kind === ENTRY_TRUNCATE_FULLY) {
-      entries.logStartOffset = baseOffset
-      entries.syncedOffset = 0
-      entries.intendedOffset = 0
-      entries.leaderEpochs = []
-      entries.truncations.push(0)
-      if (!isInRows) entries.fullTruncationOffset = baseOffset
-    } else if (kind === ENTRY_REFERENCE || kind === ENTRY_SYNCED) {
-      entries.syncedOffset = Math.max(entries.syncedOffset, baseOffset)
-    } else if (kind === ENTRY_INTENT) entries.intendedOffset = Math.max(entries.intendedOffset, baseOffset)
-    else if (kind === ENTRY_LEADER_EPOCH) entries.leaderEpochs.push([leaderEpoch, baseOffset])
-    else {
-      entries.leaderEpochs = entries.leaderEpochs.filter(([, startOffset]) => startOffset < baseOffset)
-      entries.syncedOffset = Math.min(entries.syncedOffset, baseOffset)
-      entries.intendedOffset = Math.min(entries.intendedOffset, baseOffset)
-      entries.truncations.push(baseOffset)
-      if (!isInRows) entries.truncationOffset = Math.min(entries.truncationOffset, baseOffset)
+
+    const entries = this.#entriesOf(uuidFromWords(topicIdWords), partition)
+    switch (kind) {
+      case ENTRY_LOG_START:
+        entries.logStartOffset = Math.max(entries.logStartOffset, offset)
+        break
+      case ENTRY_TIERED:
+        entries.isTiered = true
+        break
+      case ENTRY_REFERENCE:
+      case ENTRY_SYNCED:
+        entries.syncedOffset = Math.max(entries.syncedOffset, offset)
+        break
+      case ENTRY_INTENT:
+        entries.intendedOffset = Math.max(entries.intendedOffset, offset)
+        break
+      case ENTRY_LEADER_EPOCH:
+        entries.leaderEpochs.push([leaderEpoch, offset])
+        break
+      case ENTRY_TRUNCATE_FULLY:
+        noteFullTruncation(entries, offset, isInRows)
+        break
+      default:
+        // ENTRY_TRUNCATE is the only kind that is left.
+        noteTruncation(entries, offset, isInRows)
     }
   }
 
-  #of(topicId: Uuid, partition: number): JournalEntries {
+  #entriesOf(topicId: Uuid, partition: number): JournalEntries {
     let entries = this.#byPartition.get(topicId, partition)
     if (entries === undefined) {
       entries = { ...NO_ENTRIES, truncations: [], leaderEpochs: [] }
@@ -115,26 +137,23 @@ export class EntryCollector {
   }
 }
 
-/** The truncations of one log that the second pass has not reached yet. */
-export class PendingTruncations {
-  /** For each truncation, the lowest offset of it and all later ones. */
-  readonly #lowest: number[]
-  #passed = 0
+/** The log has lost its records from `offset` on, so what earlier entries have said about those no longer holds. */
+function noteTruncation(entries: JournalEntries, offset: number, isInRows: boolean): void {
+  entries.leaderEpochs = entries.leaderEpochs.filter(([, startOffset]) => startOffset < offset)
+  entries.syncedOffset = Math.min(entries.syncedOffset, offset)
+  entries.intendedOffset = Math.min(entries.intendedOffset, offset)
 
-  constructor(truncations: readonly number[]) {
-    this.#lowest = [...truncations]
-    for (let i = this.#lowest.length - 2; i >= 0; i--) {
-      this.#lowest[i] = Math.min(this.#lowest[i]!, this.#lowest[i + 1]!)
-    }
-  }
+  entries.truncations.push(offset)
+  if (!isInRows) entries.truncationOffset = Math.min(entries.truncationOffset, offset)
+}
 
-  /** Called when the second pass reaches the next truncation. */
-  pass(): void {
-    this.#passed++
-  }
+/** The log has lost all its records, and begins empty at `startOffset`. */
+function noteFullTruncation(entries: JournalEntries, startOffset: number, isInRows: boolean): void {
+  entries.logStartOffset = startOffset
+  entries.syncedOffset = 0
+  entries.intendedOffset = 0
+  entries.leaderEpochs = []
 
-  /** Whether a later truncation removes the batch at `baseOffset`. */
-  isTruncated(baseOffset: number): boolean {
-    return this.#passed < this.#lowest.length && baseOffset >= this.#lowest[this.#passed]!
-  }
+  entries.truncations.push(0)
+  if (!isInRows) entries.fullTruncationOffset = startOffset
 }

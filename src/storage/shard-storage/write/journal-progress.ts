@@ -1,6 +1,15 @@
-// Passes the journal's progress on to the logs and to the requests that wait for them.
+// Passes the progress of the journal's writes on to the logs, which lets their producers be acknowledged. This is the
+// last step of a produce request whose batch went into the journal inline (commits.ts).
 //
-// Owner: the shard. The journal calls it for each write.
+// The journal calls this listener for each of its writes, in this order:
+//
+// 1. `onWriteStarted`.
+// 2. `onWritten` for each entry, when the kernel has the write. That is enough for acks=1.
+// 3. `onDurable` for each batch, when the write is fsynced.
+// 4. `onWriteDurable`, once. Only now do the logs tell their partitions, so that a high watermark moves once for all
+//    the batches of the write. acks=all waits for that.
+//
+// Owner: the shard. This is the path of every batch, and must not allocate.
 
 import { List } from '../../../base/lib/list.ts'
 import { COUNTER, type Counters } from '../../../base/observe/counters.ts'
@@ -21,23 +30,29 @@ export interface JournalProgressOptions {
   tick: TickClock
   /** Called after a journal write is fsynced and its logs are updated. */
   onWriteDurable: () => void
+  /** Called when the journal has filled one of its files. */
   onFileFull: () => void
   onFailure: (error: Error) => void
 }
 
 export class JournalProgress implements JournalListener {
   readonly #options: JournalProgressOptions
-  /** The logs with batches in the write that was fsynced. A log may appear more than once. */
-  readonly #touched = new List<PartitionLog>()
-  #writeStartedAt = 0
-  #bytes = 0
+  /**
+   * The logs with batches in the write that was just fsynced. A log's batches usually follow each other, so only
+   * adjacent repeats are left out. Another repeat does no harm.
+   */
+  readonly #logsInWrite = new List<PartitionLog>()
+  /** A reading of the tick's clock. */
+  #writeStartedAtMicros = 0
+  /** The bytes of the batches in the write that was just fsynced. */
+  #bytesInWrite = 0
 
   constructor(options: JournalProgressOptions) {
     this.#options = options
   }
 
   onWriteStarted(): void {
-    this.#writeStartedAt = this.#options.tick.micros
+    this.#writeStartedAtMicros = this.#options.tick.micros
   }
 
   onWritten(batch: Batch): void {
@@ -48,25 +63,32 @@ export class JournalProgress implements JournalListener {
   onDurable(batch: Batch): void {
     const { histograms, tick } = this.#options
     const { log } = batch
-    histograms.observe(HISTOGRAM.append, batch.acceptedAt, this.#writeStartedAt)
-    histograms.observe(HISTOGRAM.sync, this.#writeStartedAt, tick.micros)
+    histograms.observe(HISTOGRAM.append, batch.acceptedAt, this.#writeStartedAtMicros)
+    histograms.observe(HISTOGRAM.sync, this.#writeStartedAtMicros, tick.micros)
+
     log.advanceDurable(batch.nextOffset)
-    this.#bytes += batch.length
-    if (this.#touched.count === 0 || this.#touched.at(this.#touched.count - 1) !== log) this.#touched.push(log)
+    this.#bytesInWrite += batch.length
+
+    const logs = this.#logsInWrite
+    const isRepeat = logs.count > 0 && logs.at(logs.count - 1) === log
+    if (!isRepeat) logs.push(log)
   }
 
+  /** `diskMicros` is the time that the disk took for the write and its fsync. */
   onWriteDurable(diskMicros: number): void {
     const { journal, drainer, threshold, counters, histograms, tick, onWriteDurable } = this.#options
-    drainer.pace.onJournalWrite(this.#bytes)
-    threshold.onJournalWrite(this.#bytes, diskMicros)
-    this.#bytes = 0
-    for (let i = 0; i < this.#touched.count; i++) {
-      const log = this.#touched.at(i)
+    drainer.pace.onJournalWrite(this.#bytesInWrite)
+    threshold.onJournalWrite(this.#bytesInWrite, diskMicros)
+    this.#bytesInWrite = 0
+
+    for (let i = 0; i < this.#logsInWrite.count; i++) {
+      const log = this.#logsInWrite.at(i)
       log.commit()
       drainer.onDurable(log)
     }
-    this.#touched.clear()
-    histograms.observe(HISTOGRAM.journalSync, this.#writeStartedAt, tick.micros)
+    this.#logsInWrite.clear()
+
+    histograms.observe(HISTOGRAM.journalSync, this.#writeStartedAtMicros, tick.micros)
     counters.set(COUNTER.journalGroups, journal().writesSynced)
     counters.set(COUNTER.journalBytes, journal().bytesWritten)
     onWriteDurable()

@@ -1,8 +1,18 @@
-// Decides when batches that are written once are committed: when both their intent and their segments are durable, or
-// else when their reference is.
+// Decides when batches that are written once are committed. commits.ts creates one object for each such write, and
+// reports three events to it:
 //
-// Pure. Waiting for the reference would be simpler. But on a busy disk it queues behind the next round, which was
-// measured to cost a quarter of the throughput.
+// - The intent is durable. That journal entry has the offset at which the batches end.
+// - The segments with the batches are fsynced.
+// - The reference is durable. That journal entry is written after the segments' fsync, and says that it has succeeded.
+//
+// The first two happen in either order, and together they commit the batches: recovery would look for the batches
+// because of the intent, and would find them intact. The reference commits them by itself. That matters when commits.ts
+// leaves the second event out, because a checkpoint may have made recovery skip the intent.
+//
+// Always waiting for the reference would be simpler. But on a busy disk the reference queues behind the next sync
+// round, which was measured to cost a quarter of the throughput.
+//
+// Pure.
 
 export class OnceWrite {
   readonly #commit: () => void
@@ -10,27 +20,28 @@ export class OnceWrite {
   #areSegmentsSynced = false
   #isCommitted = false
 
-  /** `commit` is called once. */
+  /** `commit` is called at most once. */
   constructor(commit: () => void) {
     this.#commit = commit
   }
 
   onIntentDurable(): void {
     this.#isIntentDurable = true
-    if (this.#areSegmentsSynced) this.#commitOnce()
+    if (this.#areSegmentsSynced) this.#commitUnlessDone()
   }
 
   onSegmentsSynced(): void {
     this.#areSegmentsSynced = true
-    if (this.#isIntentDurable) this.#commitOnce()
+    if (this.#isIntentDurable) this.#commitUnlessDone()
   }
 
   onReferenceDurable(): void {
-    this.#commitOnce()
+    this.#commitUnlessDone()
   }
 
-  #commitOnce(): void {
+  #commitUnlessDone(): void {
     if (this.#isCommitted) return
+
     this.#isCommitted = true
     this.#commit()
   }

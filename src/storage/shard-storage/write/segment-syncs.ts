@@ -1,8 +1,16 @@
-// Fsyncs segment files on dedicated threads. An fsync takes long when the kernel has much to write back, so no write
-// may wait behind it. Concurrent fsyncs share the disk's cache flushes.
+// Fsyncs the `.log` files of segments, on disk queues that are reserved for that. An fsync takes long when the kernel
+// has much to write back, so no drain or direct write may wait behind one. There are several queues, each with its own
+// thread, because concurrent fsyncs share the disk's cache flushes. A thread starts with its queue's first task.
 //
-// Owner: the shard. The first two threads are the lanes of sync-rounds.ts, and the third has the fsyncs that no client
-// waits for. The others share the rest. A thread starts with its first task.
+//   queues 0 and 1   the two sync rounds that may be in flight (sync-rounds.ts)
+//   queue 2          background fsyncs, for which no client waits
+//   the others       all other fsyncs; each goes to the queue with the fewest tasks
+//
+// Owner: the shard. The drainer, direct writes and timed flushes call it.
+//
+// Invariant: the fsyncs of one file run one after the other. Of two concurrent ones, only one would report that the
+// disk has lost bytes, and the other would succeed. So while a file has an fsync queued or in flight, its next one goes
+// to the same queue, whatever the table above says.
 import type { Disk } from '../../../base/lib/env.ts'
 import type { DescriptorHolds } from '../../../base/memory/descriptor-holds.ts'
 import { DISK_BACKGROUND, DISK_SYNC } from '../../../base/native/contract.ts'
@@ -11,119 +19,132 @@ import type { Segment } from '../../log/segment/segment.ts'
 import type { SegmentFiles } from '../../log/segment/segment-files.ts'
 import type { DiskWriter } from '../disk/disk-writer.ts'
 
-const NOTHING = new Int32Array(0)
-const BACKGROUND_WRITER = 2
-const FIRST_SHARED_WRITER = 3
+/** A disk queue takes an fsync as a write of no bytes with the flag DISK_SYNC. */
+const NO_SLICES = new Int32Array(0)
+const BACKGROUND_QUEUE = 2
+const FIRST_SHARED_QUEUE = 3
 
-/** The lane of a write that belongs to no round. */
-export const NO_LANE = -1
+/** A write that belongs to no sync round has this in place of its round's queue. */
+export const NO_ROUND = -1
 
-/** One file's fsyncs that are in flight or queued. */
-interface Syncing {
-  readonly writer: DiskWriter
+/** The fsyncs of one file that are queued or in flight. */
+interface FileSyncs {
+  readonly queue: DiskWriter
   count: number
 }
 
 export class SegmentSyncs {
   readonly #disk: Disk
-  readonly #writers: readonly DiskWriter[]
+  readonly #queues: readonly DiskWriter[]
   readonly #files: SegmentFiles
   readonly #holds: DescriptorHolds
-  /** Keyed by the file's holder. */
-  readonly #syncing = new Map<number, Syncing>()
+  /** A holder is the number under which an open file is held, so that it is not closed during an fsync. */
+  readonly #syncsByHolder = new Map<number, FileSyncs>()
 
-  /** `writers` must be queues that are reserved for fsyncs. */
-  constructor(disk: Disk, writers: readonly DiskWriter[], files: SegmentFiles, holds: DescriptorHolds) {
+  /** `queues` must be reserved for fsyncs. */
+  constructor(disk: Disk, queues: readonly DiskWriter[], files: SegmentFiles, holds: DescriptorHolds) {
     this.#disk = disk
-    this.#writers = writers
+    this.#queues = queues
     this.#files = files
     this.#holds = holds
   }
 
-  /** Resolves when everything before `offset`, which must be written, survives a power cut. */
+  /**
+   * Resolves when the log's segments keep everything before `offset` through a power cut. It must be in them already.
+   */
   async syncTo(log: PartitionLog, offset: number): Promise<void> {
-    for (const segment of unsynced(log, offset)) await this.sync(segment)
+    for (const segment of unsyncedSegmentsBefore(log, offset)) await this.sync(segment)
   }
 
   /**
-   * Resolves when everything written to the file so far survives a power cut, and so does its name; at once if the
-   * segment is gone. `flags` go to the disk queue.
+   * Resolves when everything written to the segment's file so far survives a power cut, and so does the file's name. It
+   * does nothing if the segment is gone. `flags` go to the disk queue.
    */
   async sync(segment: Segment, flags = 0): Promise<void> {
     const file = this.#files.fileOf(segment) ?? (await this.#files.open(segment))
     if (file === null) return
+
     const holder = this.#files.holderOf(segment)
     this.#holds.hold(holder)
-    const syncing = this.#begin(holder, (flags & DISK_BACKGROUND) !== 0 ? BACKGROUND_WRITER : this.#leastBusy())
+    const isBackground = (flags & DISK_BACKGROUND) !== 0
+    const preferredQueue = isBackground ? BACKGROUND_QUEUE : this.#leastBusyQueue()
+    const fileSyncs = this.#beginSync(holder, preferredQueue)
     try {
-      const drained = segment.drainedBytes
-      await syncing.writer.write(file.descriptor, drained, NOTHING, 0, flags | DISK_SYNC)
+      // Bytes that are written after this moment may miss the fsync, so they do not count as synced.
+      const { drainedBytes } = segment
+      await fileSyncs.queue.write(file.descriptor, drainedBytes, NO_SLICES, 0, flags | DISK_SYNC)
       if (!segment.isNameDurable) await this.#disk.syncDirectory(segment.identity.directory)
+
       segment.isNameDurable = true
-      segment.syncedBytes = Math.max(segment.syncedBytes, drained)
+      segment.syncedBytes = Math.max(segment.syncedBytes, drainedBytes)
     } finally {
-      this.#end(holder, syncing)
+      this.#endSync(holder, fileSyncs)
     }
   }
 
   /**
-   * Returns the queue that fsyncs the holder's file. A write that needs an immediate fsync may go there, so that one
-   * thread does both and wakes the shard once. `endWrite` must follow.
+   * Returns the queue for a write that includes its fsync. One thread then does both, and wakes the shard only once.
+   * `roundQueue` is the queue of the write's sync round, or NO_ROUND. The caller must call `endWrite` after the write.
    */
-  beginWrite(holder: number, lane: number): DiskWriter {
+  beginWrite(holder: number, roundQueue: number): DiskWriter {
     this.#holds.hold(holder)
-    return this.#begin(holder, lane === NO_LANE ? this.#leastBusy() : lane).writer
-  }
-
-  /** Starts the corked writes. One may be on any queue, behind an earlier fsync of its file. */
-  uncork(): void {
-    for (let i = 0; i < this.#writers.length; i++) this.#writers[i]!.uncork()
+    const preferredQueue = roundQueue === NO_ROUND ? this.#leastBusyQueue() : roundQueue
+    return this.#beginSync(holder, preferredQueue).queue
   }
 
   endWrite(holder: number): void {
-    this.#end(holder, this.#syncing.get(holder)!)
+    // `beginWrite` has counted this write, so the file still has its entry.
+    this.#endSync(holder, this.#syncsByHolder.get(holder)!)
   }
 
   /**
-   * One file's fsyncs run one after the other, because of two concurrent ones only one would report that the disk has
-   * lost bytes.
+   * Starts the writes of a sync round, which the queues have held back so that they reach the disk together. All queues
+   * are told, because a write may have followed an earlier fsync of its file to any of them.
    */
-  #begin(holder: number, writer: number): Syncing {
-    let syncing = this.#syncing.get(holder)
-    if (syncing === undefined) {
-      syncing = { writer: this.#writers[writer]!, count: 0 }
-      this.#syncing.set(holder, syncing)
-    }
-    syncing.count++
-    return syncing
+  uncork(): void {
+    for (let i = 0; i < this.#queues.length; i++) this.#queues[i]!.uncork()
   }
 
-  #leastBusy(): number {
-    let least = FIRST_SHARED_WRITER
-    for (let i = least + 1; i < this.#writers.length; i++) {
-      if (this.#writers[i]!.taskCount < this.#writers[least]!.taskCount) least = i
+  /** Counts one more fsync of the file. The preferred queue is used only if the file has no other fsync pending. */
+  #beginSync(holder: number, preferredQueue: number): FileSyncs {
+    let fileSyncs = this.#syncsByHolder.get(holder)
+    if (fileSyncs === undefined) {
+      fileSyncs = { queue: this.#queues[preferredQueue]!, count: 0 }
+      this.#syncsByHolder.set(holder, fileSyncs)
     }
-    return least
+    fileSyncs.count++
+    return fileSyncs
   }
 
-  #end(holder: number, syncing: Syncing): void {
-    if (--syncing.count === 0) this.#syncing.delete(holder)
+  #endSync(holder: number, fileSyncs: FileSyncs): void {
+    fileSyncs.count--
+    if (fileSyncs.count === 0) this.#syncsByHolder.delete(holder)
     this.#holds.release(holder)
+  }
+
+  #leastBusyQueue(): number {
+    let leastBusy = FIRST_SHARED_QUEUE
+    for (let i = FIRST_SHARED_QUEUE + 1; i < this.#queues.length; i++) {
+      if (this.#queues[i]!.taskCount < this.#queues[leastBusy]!.taskCount) leastBusy = i
+    }
+    return leastBusy
   }
 }
 
 /**
- * The segments that may have bytes before `offset` without an fsync, oldest first. Batches that are durable only in the
- * journal count too.
+ * Returns the segments that may have bytes before `offset` without an fsync, oldest first. The log's durable offset
+ * cannot tell that, because a batch may be durable only in the journal.
  */
-function unsynced(log: PartitionLog, offset: number): Segment[] {
+function unsyncedSegmentsBefore(log: PartitionLog, offset: number): Segment[] {
   const segments: Segment[] = []
   for (let i = log.segments.length - 1; i >= 0; i--) {
     const segment = log.segments[i]!
-    const { syncedBytes, drainedBytes, isNameDurable } = segment
+    const { baseOffset, syncedBytes, drainedBytes, isNameDurable } = segment
     const isUnsynced = syncedBytes < drainedBytes || (drainedBytes > 0 && !isNameDurable)
-    if (segment.baseOffset < offset && isUnsynced) segments.push(segment)
-    if (segment.baseOffset <= log.checkpoint.durableOffset) break
+    if (baseOffset < offset && isUnsynced) segments.push(segment)
+
+    // The last checkpoint ends in this segment, and has fsynced all earlier ones.
+    if (baseOffset <= log.checkpoint.durableOffset) break
   }
   return segments.reverse()
 }

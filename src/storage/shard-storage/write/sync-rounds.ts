@@ -1,96 +1,131 @@
-// Gathers the logs that are written once into rounds, whose writes and fsyncs go to the disk together.
+// Gathers the logs that are written once into sync rounds. A sync round is a group of logs whose segment writes and
+// fsyncs go to the disk together, so that they share its cache flush and the file system's commit. commits.ts adds the
+// logs, and does the writes.
 //
-// Pure. A round costs as much for a log with one batch as for a log with many, so two rules keep rounds full:
+// At most two rounds are in flight, each on a disk queue of its own (segment-syncs.ts). The second fills the page cache
+// while the first is being fsynced, and then they take turns at the disk: see native/disk/disk_queue.cc.
 //
-// - While a round is in flight, a second one begins only when it is nearly as large. It then fills the page cache
-//   during the fsyncs of the first: see native/disk/disk_queue.cc. Each of the two has its own thread, its lane.
-// - A log of the last round sits the next one out if that would have more than half of all logs. Its producer has just
-//   been acknowledged, and is about to send more.
+// Beginning a round whenever a queue is free would be simpler. But a round's fsyncs cost about as much for few bytes as
+// for many, so small rounds waste the disk. Two rules keep the rounds full:
+//
+// - While one round is in flight, a second begins only when it has nearly as many bytes.
+// - When a round has just ended and none is in flight, the next takes all logs that were already waiting. The logs of
+//   the ended round join it only until it has half of both groups together. Their producers have just been
+//   acknowledged and are about to send more, so those that wait for another tick bring more bytes. Evenly loaded logs
+//   so settle into two groups of the same size, which alternate.
+//
+// No log waits for long: if no round is in flight and none has just ended, the next tick begins one with all logs.
+//
+// Pure. It is generic in the log, so that its test needs no real one.
 import { List } from '../../../base/lib/list.ts'
 
-/** A second round needs this share of the bytes of the one in flight, so that the two stay evenly matched. */
+/**
+ * A second round needs this share of the bytes of the one in flight, so that the two stay evenly matched. Rounds of
+ * equal size, together with submitting a round's fsyncs at once, were measured to give 13 % more throughput for 12
+ * partitions with batches of 16 KB. The margin below 1 was chosen, so that a slightly smaller round does not wait.
+ */
 const SECOND_ROUND_SHARE = 0.95
 
-export interface RoundMembers<Log> {
+/** What the rounds need from the code that does the writes. */
+export interface RoundWriter<Log> {
   waitingBytesOf(log: Log): number
-  /** Returns whether it has begun the log's write. Rounds in flight differ in their `lane`, which is 0 or 1. */
-  begin(log: Log, lane: number): boolean
+  /**
+   * Begins the log's write on the round's queue, which is 0 or 1. Returns false if the write cannot begin. The rounds
+   * forget the log in both cases.
+   */
+  begin(log: Log, roundQueue: number): boolean
   /** Called after the last write of a round has begun. */
   onBegun(): void
 }
 
 export class SyncRounds<Log> {
-  readonly #members: RoundMembers<Log>
+  readonly #writer: RoundWriter<Log>
   /** The logs that wait for a round, oldest first. */
-  #waiting = new List<Log>()
-  #spare = new List<Log>()
-  /** The number of writes in flight in each lane. */
-  readonly #writeCounts = [0, 0]
-  /** The size of each lane's latest round. */
+  #waitingLogs = new List<Log>()
+  /** A round swaps this empty list with `#waitingLogs`, so that it can put logs back while it goes through them. */
+  #spareList = new List<Log>()
+  /** The number of writes in flight on each of the two queues. */
+  readonly #writesInFlight = [0, 0]
+  /** The size of the latest round on each of the two queues. */
   readonly #roundBytes = [0, 0]
-  /** The number of writes that were done since the last `run`. */
-  #doneCount = 0
-  /** The number of logs that were waiting before the first of those writes was done. */
-  #restedCount = 0
+  /** The number of writes that have ended since the last `run`. */
+  #endedWriteCount = 0
+  /** The number of logs that were waiting when the first of those writes ended. They lead `#waitingLogs`. */
+  #earlierWaitingCount = 0
 
-  constructor(members: RoundMembers<Log>) {
-    this.#members = members
+  constructor(writer: RoundWriter<Log>) {
+    this.#writer = writer
   }
 
   get waitingCount(): number {
-    return this.#waiting.count
+    return this.#waitingLogs.count
   }
 
   add(log: Log): void {
-    this.#waiting.push(log)
+    this.#waitingLogs.push(log)
   }
 
-  /** Called for each write of a round, before its log is added again. */
-  onDone(lane: number): void {
-    this.#writeCounts[lane]!--
-    if (this.#doneCount++ === 0) this.#restedCount = this.#waiting.count
+  /** Called when a write of a round has ended, before its log is added again. */
+  onDone(roundQueue: number): void {
+    this.#writesInFlight[roundQueue]!--
+    if (this.#endedWriteCount === 0) this.#earlierWaitingCount = this.#waitingLogs.count
+    this.#endedWriteCount++
   }
 
-  /** Called once a tick. */
+  /** Begins a round if the rules allow one. Called once a tick. */
   run(): void {
-    const doneCount = this.#doneCount
-    const { count } = this.#waiting
-    this.#doneCount = 0
-    const lane = this.#writeCounts[0] === 0 ? 0 : 1
-    const otherLane = 1 - lane
-    if (count === 0 || this.#writeCounts[lane]! > 0) return
+    const endedWriteCount = this.#endedWriteCount
+    this.#endedWriteCount = 0
 
-    if (this.#writeCounts[otherLane]! > 0) {
-      if (this.#waitingBytes() >= SECOND_ROUND_SHARE * this.#roundBytes[otherLane]!) this.#begin(lane, count)
-    } else if (doneCount === 0) {
-      this.#begin(lane, count)
+    const waitingCount = this.#waitingLogs.count
+    const roundQueue = this.#writesInFlight[0] === 0 ? 0 : 1
+    const otherQueue = 1 - roundQueue
+    const areBothQueuesBusy = this.#writesInFlight[roundQueue]! > 0
+    if (waitingCount === 0 || areBothQueuesBusy) return
+
+    const isRoundInFlight = this.#writesInFlight[otherQueue]! > 0
+    if (isRoundInFlight) {
+      const isLargeEnough = this.#waitingBytes() >= SECOND_ROUND_SHARE * this.#roundBytes[otherQueue]!
+      if (isLargeEnough) this.#beginRound(roundQueue, waitingCount)
+    } else if (endedWriteCount === 0) {
+      this.#beginRound(roundQueue, waitingCount)
     } else {
-      const halfOfAll = Math.ceil((this.#restedCount + doneCount) / 2)
-      this.#begin(lane, Math.max(this.#restedCount, halfOfAll))
+      const halfOfBothGroups = Math.ceil((this.#earlierWaitingCount + endedWriteCount) / 2)
+      this.#beginRound(roundQueue, Math.max(this.#earlierWaitingCount, halfOfBothGroups))
     }
   }
 
   #waitingBytes(): number {
     let bytes = 0
-    for (let i = 0; i < this.#waiting.count; i++) bytes += this.#members.waitingBytesOf(this.#waiting.at(i))
+    for (let i = 0; i < this.#waitingLogs.count; i++) bytes += this.#writer.waitingBytesOf(this.#waitingLogs.at(i))
     return bytes
   }
 
-  #begin(lane: number, countMax: number): void {
-    const waiting = this.#waiting
-    this.#waiting = this.#spare
-    this.#spare = waiting
-    this.#roundBytes[lane] = 0
-    for (let i = 0; i < waiting.count; i++) {
-      const log = waiting.at(i)
-      const bytes = this.#members.waitingBytesOf(log)
-      if (this.#writeCounts[lane] === countMax) this.add(log)
-      else if (this.#members.begin(log, lane)) {
-        this.#writeCounts[lane]!++
-        this.#roundBytes[lane]! += bytes
+  /** Begins the writes of up to `logCountMax` logs, oldest first. The others go on waiting. */
+  #beginRound(roundQueue: number, logCountMax: number): void {
+    const candidates = this.#waitingLogs
+    this.#waitingLogs = this.#spareList
+    this.#spareList = candidates
+
+    this.#roundBytes[roundQueue] = 0
+    for (let i = 0; i < candidates.count; i++) {
+      const log = candidates.at(i)
+      // The size is read first, because a write that begins takes the log's waiting batches.
+      const bytes = this.#writer.waitingBytesOf(log)
+      const isRoundFull = this.#writesInFlight[roundQueue] === logCountMax
+      if (isRoundFull) {
+        this.add(log)
+        continue
+      }
+
+      const hasBegun = this.#writer.begin(log, roundQueue)
+      if (hasBegun) {
+        this.#writesInFlight[roundQueue]!++
+        this.#roundBytes[roundQueue]! += bytes
       }
     }
-    waiting.clear()
-    this.#members.onBegun()
+    candidates.clear()
+
+    this.#writer.onBegun()
   }
 }

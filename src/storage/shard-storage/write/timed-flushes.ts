@@ -1,6 +1,12 @@
-// Fsyncs the direct logs of `os` topics as their `flush.ms` says, or on request.
+// Fsyncs the logs of topics with `millrace.durability=os` when their `flush.ms` has passed, or when a caller asks for
+// it. Such a log is written to the page cache only, so an fsync is what advances its durable offset. As in Apache
+// Kafka, that fsync is called a flush.
 //
-// Owner: the shard.
+// Owner: the shard. It is a part of direct-writes.ts, which calls `schedule` after each write and `run` once a tick,
+// and which handles `flush.messages` itself.
+//
+// Invariant: a log has at most one flush, which either waits for its deadline or is in flight. So writes that arrive in
+// the meantime do not put the deadline off. Those that miss a flush get a new one when it has ended.
 import { Deadlines, type Timed } from '../../../base/lib/deadlines.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import type { SegmentSyncs } from './segment-syncs.ts'
@@ -14,81 +20,98 @@ export interface TimedFlushesOptions {
 
 interface Flush extends Timed {
   readonly log: PartitionLog
-  /** Null until the fsync begins. */
-  syncing: Promise<void> | null
+  /** It is null until the fsync begins. It also resolves if the fsync fails, which `onFailure` is told. */
+  completion: Promise<void> | null
 }
 
 export class TimedFlushes {
   readonly #options: TimedFlushesOptions
+  /** The flushes that have not begun yet. */
   readonly #deadlines = new Deadlines<Flush>()
-  /** One flush for each log that has a deadline or an fsync in flight. */
-  readonly #flushes = new Map<PartitionLog, Flush>()
+  readonly #flushesByLog = new Map<PartitionLog, Flush>()
+  /** The time of the last tick. */
   #nowMs = 0
 
   constructor(options: TimedFlushesOptions) {
     this.#options = options
   }
 
-  /** Called after a write. The log is then fsynced within `flush.ms`. */
+  /** Called after a write. Unless the log has a flush already, it gets one that begins in `flush.ms`. */
   schedule(log: PartitionLog, nowMs: number): void {
     const { flushMs, durable } = log.config
-    const isSynced = durable || log.durableOffset === log.drainedOffset
-    if (flushMs === Number.POSITIVE_INFINITY || this.#flushes.has(log) || isSynced) return
-    const flush = { log, deadlineMs: nowMs + flushMs, heapIndex: -1, syncing: null }
-    this.#flushes.set(log, flush)
+    const needsNoFlush = durable || log.durableOffset === log.drainedOffset
+    if (flushMs === Number.POSITIVE_INFINITY || this.#flushesByLog.has(log) || needsNoFlush) return
+
+    const flush = newFlush(log, nowMs + flushMs)
+    this.#flushesByLog.set(log, flush)
     this.#deadlines.add(flush)
   }
 
   /** Resolves when everything written to the log so far survives a power cut. Rejects if it could not be fsynced. */
   async sync(log: PartitionLog): Promise<void> {
     const { drainedOffset } = log
-    // The fsync in flight may have begun before the last write.
-    await this.#flushes.get(log)?.syncing
+    // A flush in flight may have begun before the last write, so another may have to follow it.
+    await this.#flushesByLog.get(log)?.completion
     if (log.durableOffset >= drainedOffset) return
     if (log.isTruncating) throw new Error('the log is being truncated')
-    const flush = this.#flushes.get(log) ?? { log, deadlineMs: 0, heapIndex: -1, syncing: null }
-    this.#flushes.set(log, flush)
-    if (flush.syncing === null) {
+
+    // A flush that waits for its deadline begins now. One that another caller has begun meanwhile is shared.
+    const flush = this.#flushesByLog.get(log) ?? newFlush(log, 0)
+    this.#flushesByLog.set(log, flush)
+    if (flush.completion === null) {
       this.#deadlines.remove(flush)
-      this.#flush(flush)
+      this.#beginFlush(flush)
     }
-    await flush.syncing
+
+    await flush.completion
     if (log.durableOffset < drainedOffset) throw new Error('the log could not be fsynced')
   }
 
-  /** Called once a tick. */
+  /** Begins the flushes that are due. Called once a tick. */
   run(nowMs: number): void {
     this.#nowMs = nowMs
-    for (let due = this.#deadlines.popDue(nowMs); due !== undefined; due = this.#deadlines.popDue(nowMs)) {
-      this.#flush(due)
+
+    let dueFlush = this.#deadlines.popDue(nowMs)
+    while (dueFlush !== undefined) {
+      this.#beginFlush(dueFlush)
+      dueFlush = this.#deadlines.popDue(nowMs)
     }
   }
 
-  /** When `run` must be called at the latest: Infinity for never. */
+  /** Returns the latest time at which `run` must be called, or Infinity. */
   nextDeadlineMs(): number {
     return this.#deadlines.nextMs()
   }
 
-  /** Resolves when the log's files are not being fsynced here. */
+  /** Resolves when the log's flush in flight has ended, if it has one. */
   async whenIdle(log: PartitionLog): Promise<void> {
-    await this.#flushes.get(log)?.syncing
+    await this.#flushesByLog.get(log)?.completion
   }
 
-  #flush(flush: Flush): void {
+  #beginFlush(flush: Flush): void {
     const { log } = flush
     const { drainedOffset } = log
-    // Other code fsyncs a log that is durable or journaled by now.
+    // The log may have changed since the flush was scheduled. Its switch to the journal fsyncs it, if that is why.
     if (log.isClosed || log.config.durable || !log.isDirect) {
-      this.#flushes.delete(log)
+      this.#flushesByLog.delete(log)
       return
     }
+
     const { syncs, onFailure, wake } = this.#options
-    const synced = syncs.syncTo(log, drainedOffset).then(() => {
-      this.#flushes.delete(log)
-      if (log.config.durable) return
-      if (drainedOffset > log.durableOffset) log.advanceDurable(drainedOffset)
-      this.schedule(log, this.#nowMs)
-    })
-    flush.syncing = synced.then(wake, onFailure)
+    const synced = syncs.syncTo(log, drainedOffset).then(() => this.#onFlushed(log, drainedOffset))
+    flush.completion = synced.then(wake, onFailure)
   }
+
+  #onFlushed(log: PartitionLog, syncedOffset: number): void {
+    this.#flushesByLog.delete(log)
+    // If the topic has become durable meanwhile, only a journal write may advance its durable offset.
+    if (log.config.durable) return
+
+    if (syncedOffset > log.durableOffset) log.advanceDurable(syncedOffset)
+    this.schedule(log, this.#nowMs)
+  }
+}
+
+function newFlush(log: PartitionLog, deadlineMs: number): Flush {
+  return { log, deadlineMs, heapIndex: -1, completion: null }
 }

@@ -254,7 +254,7 @@ export class SegmentRewrite {
       arrived = resolve
     })
     log.replaceSegments([old], segment)
-    await drainer.leave(old)
+    await drainer.forgetSegment(old)
     await files.forget(old)
 
     for (const kind of ['index', 'timeindex', 'checksums']) await disk.remove(segmentPath(directory, baseOffset, kind))
