@@ -3,12 +3,12 @@
 import { expect, test } from 'vitest'
 import {
   bytesFrom,
-  compactionOf,
-  dueEnd,
-  evictableEnd,
-  replaceable,
-  sealedWithin,
-  uploadable,
+  dueCompaction,
+  evictionEndOffset,
+  replaceableRuns,
+  sealedRangesWithin,
+  uploadableRanges,
+  uploadDueOffset,
 } from '../../../src/server/shard/tier/plans.ts'
 import type { Manifest } from '../../../src/services/tier/format/manifest.ts'
 import type { Span } from '../../../src/services/tier/partition/tier-writer.ts'
@@ -57,24 +57,24 @@ function logOf({
 }
 
 test('an upload begins where the tier ends, and takes neither the active segment nor unstable records', () => {
-  expect(spans(uploadable(logOf(), 20))).toBe('20-30 30-40')
-  expect(spans(uploadable(logOf({ lastStableOffset: 40 }), 25))).toBe('25-30 30-40')
-  expect(spans(uploadable(logOf({ lastStableOffset: 39 }), 25))).toBe('25-30')
-  expect(spans(sealedWithin(logOf(), 10, 25))).toBe('10-20 20-25')
+  expect(spans(uploadableRanges(logOf(), 20))).toBe('20-30 30-40')
+  expect(spans(uploadableRanges(logOf({ lastStableOffset: 40 }), 25))).toBe('25-30 30-40')
+  expect(spans(uploadableRanges(logOf({ lastStableOffset: 39 }), 25))).toBe('25-30')
+  expect(spans(sealedRangesWithin(logOf(), 10, 25))).toBe('10-20 20-25')
   expect([19, 20, 50].map((offset) => bytesFrom(logOf(), offset))).toEqual([400, 300, 0])
 })
 
 test('an upload ends before a damaged segment, and before one with a hole that the tier lacks', () => {
   const damage = new Damage()
   damage.addHole({ from: 12, to: 14 })
-  expect([0, 20].map((from) => spans(uploadable(logOf({ damage }), from)))).toEqual(['0-10', '20-30 30-40'])
+  expect([0, 20].map((from) => spans(uploadableRanges(logOf({ damage }), from)))).toEqual(['0-10', '20-30 30-40'])
   damage.segments.add(30)
-  expect(spans(uploadable(logOf({ damage }), 20))).toBe('20-30')
+  expect(spans(uploadableRanges(logOf({ damage }), 20))).toBe('20-30')
 })
 
 test('one upload is limited in runs and in bytes', () => {
-  expect(uploadable(logOf({ segments: segmentsOf(99), lastStableOffset: 990 }), 0)).toHaveLength(16)
-  expect(uploadable(logOf({ segments: segmentsOf(5, 2 ** 29) }), 0)).toHaveLength(2)
+  expect(uploadableRanges(logOf({ segments: segmentsOf(99), lastStableOffset: 990 }), 0)).toHaveLength(16)
+  expect(uploadableRanges(logOf({ segments: segmentsOf(5, 2 ** 29) }), 0)).toHaveLength(2)
 })
 
 test.each([
@@ -86,18 +86,18 @@ test.each([
   [{ localRetentionBytes: 0 }, 30],
   [{ localRetentionBytes: 0, copies: false }, 0],
 ])('local retention %j evicts up to offset %d', (tiering, end) => {
-  expect(evictableEnd(logOf({ tiering }), 50, 10_000, false)).toBe(end)
+  expect(evictionEndOffset(logOf({ tiering }), 50, 10_000, false)).toBe(end)
 })
 
 test('a full disk evicts all that is tiered, stable and allowed', () => {
-  expect(evictableEnd(logOf(), 50, 0, true)).toBe(30)
-  expect(evictableEnd(logOf({ lastStableOffset: 29 }), 50, 0, true)).toBe(20)
-  expect(evictableEnd(logOf(), 19, 0, true)).toBe(10)
+  expect(evictionEndOffset(logOf(), 50, 0, true)).toBe(30)
+  expect(evictionEndOffset(logOf({ lastStableOffset: 29 }), 50, 0, true)).toBe(20)
+  expect(evictionEndOffset(logOf(), 19, 0, true)).toBe(10)
 })
 
 test('a damaged run is replaced only from a log that has all of it, with the compacted runs after it', () => {
   const replaced = (localStartOffset: number, cleanOffset: number) =>
-    spans(replaceable(logOf({ localStartOffset }), { ...manifest, cleanOffset }, (run) => run === runs[1]))
+    spans(replaceableRuns(logOf({ localStartOffset }), { ...manifest, cleanOffset }, (run) => run === runs[1]))
   expect([replaced(10, 0), replaced(10, 30), replaced(11, 0)]).toEqual(['10-20', '10-20 20-30', ''])
 })
 
@@ -109,12 +109,12 @@ test.each([
   [{ config: { cleanupPolicy: { compact: false } } }, 0, undefined],
   [{ tiering: { isPaused: true } }, 0, undefined],
 ])('with %j, a tier that is clean up to %d is compacted up to %s', (state, cleanOffset, end) => {
-  expect(compactionOf(logOf(state), { ...manifest, cleanOffset }, 10_000, true)?.endOffset).toBe(end)
+  expect(dueCompaction(logOf(state), { ...manifest, cleanOffset }, 10_000, true)?.endOffset).toBe(end)
 })
 
 test('tombstones stay for the local log, for a slow group, and for a replica that is behind', () => {
   const kept = (retentionHold: object | null, areAllInSync: boolean) =>
-    compactionOf(logOf({ localStartOffset: 20, retentionHold }), manifest, 0, areAllInSync)!.keptOffset
+    dueCompaction(logOf({ localStartOffset: 20, retentionHold }), manifest, 0, areAllInSync)!.keptOffset
   expect([kept(null, true), kept({ readOffset: 5 }, true), kept(null, false)]).toEqual([20, 5, 0])
 })
 
@@ -130,6 +130,6 @@ test.each([
   (copyLagMs, copyLagBytes, wallMs, end) => {
     const segments = segmentsOf(5).map((each, i) => ({ ...each, largestTimestamp: 1000 * (i + 1) }))
     const log = logOf({ segments, active: segments[4], tier: { endOffset: 10 }, tiering: { copyLagMs, copyLagBytes } })
-    expect([dueEnd(log, wallMs, false), dueEnd(log, wallMs, true)]).toEqual([end, 40])
+    expect([uploadDueOffset(log, wallMs, false), uploadDueOffset(log, wallMs, true)]).toEqual([end, 40])
   },
 )

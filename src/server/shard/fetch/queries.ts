@@ -151,7 +151,7 @@ export class Queries {
         return { offset: log.endOffset, timestamp: LOG_END_TIMESTAMP }
       case LATEST_TIERED:
       case EARLIEST_PENDING_UPLOAD:
-        return log.tier && this.#options.tier().offsets.end(log, timestamp === LATEST_TIERED, timeoutMs)
+        return log.tier && this.#options.tier().offsets.findTierEnd(log, timestamp === LATEST_TIERED, timeoutMs)
       default:
         if (arrivalMinutesOf(timestamp) > 0) return this.#findArrival(log, timestamp, isolation)
         return this.#find(log, timestamp, isolation, timeoutMs)
@@ -175,7 +175,7 @@ export class Queries {
   }
 
   #orEvicted(log: PartitionLog, timestamp: number | null, local: TimedOffset | null, timeoutMs: number) {
-    return log.tier === null ? local : this.#options.tier().offsets.find(log, timestamp, local, timeoutMs)
+    return log.tier === null ? local : this.#options.tier().offsets.findByTimestamp(log, timestamp, local, timeoutMs)
   }
 
   async #findLargest(log: PartitionLog, isolation: FetchIsolation): Promise<TimedOffset | null> {

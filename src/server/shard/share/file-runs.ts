@@ -18,7 +18,7 @@ import { type BatchHeader, batchHeaders } from '../../../storage/log/segment/ind
 import type { LoadedIndexes } from '../../../storage/log/segment/loaded-indexes.ts'
 import type { Segment } from '../../../storage/log/segment/segment.ts'
 import type { SegmentFiles } from '../../../storage/log/segment/segment-files.ts'
-import type { Lease, ShardTier } from '../tier/shard-tier.ts'
+import type { ChunkLease, ShardTier } from '../tier/shard-tier.ts'
 
 /** A run ends after this many batches or bytes. */
 const RUN_BATCHES = 2048
@@ -36,9 +36,9 @@ export type RunHeader = Omit<BatchHeader, 'leaderEpoch' | 'maxTimestamp'>
  */
 export interface Run {
   /** Evicted batches lie in a chunk of the tier. */
-  readonly segment: Segment | Lease
+  readonly segment: Segment | ChunkLease
   /** Only a chunk brings its aborted transactions along. */
-  readonly aborted?: Lease['aborted']
+  readonly aborted?: ChunkLease['aborted']
   readonly from: number
   readonly to: number
   readonly headers: readonly RunHeader[]
@@ -224,7 +224,7 @@ async function runHeaders(all: AsyncIterable<BatchHeader>, wanted: OffsetRange, 
   return { headers, end }
 }
 
-function isLease(source: Segment | Lease): source is Lease {
+function isLease(source: Segment | ChunkLease): source is ChunkLease {
   return 'table' in source
 }
 

@@ -1,5 +1,8 @@
-// Assembles a shard's parts for tiered storage, and is all that the rest of the shard sees of them. The first tiered
-// log builds them.
+// Assembles a shard's parts for tiered storage, and defines what the rest of the shard may call of them. README.md in
+// this folder shows how they work together.
+//
+// Owner: the shard. local-logs.ts calls `assembleTier` when the shard first needs its tier, so that a shard without a
+// tiered log spends nothing on it in its ticks.
 
 import { cleanerSettings } from '../../../cluster/metadata/cleaner-settings.ts'
 import { type TierReport, totalOf } from '../../../services/tier/contract.ts'
@@ -14,41 +17,60 @@ import { TierReads } from './tier-reads.ts'
 import { Tiering, type TieringOptions } from './tiering.ts'
 
 export { TierTimeout } from './tier-calls.ts'
-export type { Lease } from './tier-reads.ts'
+export type { ChunkLease } from './tier-reads.ts'
 
 export interface ShardTier {
+  /** Uploads and evicts in the background, and brings a replica that is behind its tier up to date. */
   readonly replicas: Pick<Tiering, 'open' | 'close' | 'claim' | 'catchUp' | 'discard'>
+  /** Stores the log start offset of a tiered log. */
   readonly files: Pick<TierFiles, 'advanceStart'>
+  /** Serves fetches of offsets that this disk has evicted. */
   readonly reads: Pick<TierReads, 'read' | 'hasFailed' | 'lease' | 'copy'>
+  /** Answers ListOffsets from the tier. */
   readonly offsets: TierOffsets
+  /** The shard drives these in its ticks, and closes them at a shutdown. */
   readonly parts: readonly ShardPart[]
+  /** Sums up the shard's tiered partitions, for the metrics and for `millrace status`. */
   report(): TierReport
 }
 
-type TieredLogs = Pick<TieringOptions, 'storage' | 'manager' | 'starts' | 'areAllInSync' | 'trustedMs' | 'inspect'> & {
+/** What tiered storage needs from the code that keeps the shard's logs. */
+interface ShardLogs
+  extends Pick<TieringOptions, 'storage' | 'manager' | 'starts' | 'areAllInSync' | 'trustedMs' | 'inspect'> {
   readonly rebuildAborted: RebuildAborted
 }
 
-export function assembleTier(core: ShardCore, logs: TieredLogs, thread: ShardOptions['tier']): ShardTier {
-  const { settings, clock, disk, log, wakeAgain } = core
-  const calls = new TierCalls(thread, clock, wakeAgain)
+export function assembleTier(core: ShardCore, logs: ShardLogs, relayToTierThread: ShardOptions['tier']): ShardTier {
+  const { settings, clock, disk, log: logger, wakeAgain } = core
+  const calls = new TierCalls(relayToTierThread, clock, wakeAgain)
   const files = new TierFiles(disk, logs.storage)
+  const offsets = new TierOffsets(calls)
+
   const replicas = new Tiering({
     ...core,
     ...logs,
+    logger,
     calls,
     tierFiles: files,
-    aborted: new AbortedSearch(disk, logs.storage.indexes, logs.rebuildAborted),
+    abortedSearch: new AbortedSearch(disk, logs.storage.indexes, logs.rebuildAborted),
     intervalMs: settings['remote.log.manager.task.interval.ms'],
     rollMs: settings['millrace.tier.roll.ms'],
-    cleaner: () => cleanerSettings(core.image.configs, settings),
+    cleanerSettings: () => cleanerSettings(core.image.configs, settings),
     wake: wakeAgain,
   })
+
   const reads = new TierReads({
     ...core,
-    call: calls.within(Number.POSITIVE_INFINITY),
-    onReadFailure: ({ message }) => log.error(`a read from the tier failed: ${message}`),
+    // A download outlives the fetch that began it. With a timeout, a slow store might never deliver anything.
+    call: calls.withTimeout(Number.POSITIVE_INFINITY),
+    onReadFailure: (error) => logger.error(`a read from the tier failed: ${error.message}`),
   })
-  const report = () => totalOf([replicas.report, ...reads.problems.map((problem) => ({ problem, failures: 1 }))])
-  return { replicas, files, reads, offsets: new TierOffsets(calls), parts: [replicas, calls, reads], report }
+
+  const report = (): TierReport => {
+    const replicasReport = replicas.report
+    const readReports = reads.problems.map((problem) => ({ problem, failures: 1 }))
+    return totalOf([replicasReport, ...readReports])
+  }
+
+  return { replicas, files, reads, offsets, parts: [replicas, calls, reads], report }
 }

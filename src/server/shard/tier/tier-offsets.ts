@@ -1,45 +1,83 @@
-// The parts of ListOffsets that concern a log's tier.
+// Answers the questions about a log's offsets that need its tier. Most come from ListOffsets (fetch/queries.ts): where
+// the tier ends, and which evicted record has a timestamp. The mirror asks for the fingerprint of an evicted batch.
+//
+// Owner: the shard. Each question is at most one call to the tier thread, and rejects with `TierTimeout` if the store
+// does not respond in time.
 
 import { type CallTier, placeOf } from '../../../services/tier/contract.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { TimedOffset } from '../../../storage/log/read/record-search.ts'
 import type { TierCalls } from './tier-calls.ts'
 
-/** A request without a timeout of its own waits this long for the tier. */
-const TIMEOUT_MS = 30_000
-
-type Found = Promise<TimedOffset | null>
+/**
+ * A request without a timeout of its own waits this long for the tier. That is the default of Apache Kafka's
+ * `remote.list.offsets.request.timeout.ms`.
+ */
+const DEFAULT_TIMEOUT_MS = 30_000
+const NO_TIMESTAMP = -1
 
 export class TierOffsets {
-  readonly #within: (timeoutMs: number) => CallTier
+  readonly #calls: TierCalls
 
   constructor(calls: TierCalls) {
-    this.#within = (timeoutMs) => calls.within(timeoutMs > 0 ? timeoutMs : TIMEOUT_MS)
+    this.#calls = calls
   }
 
+  /** Resolves to the CRC of the tier's batch with this offset, or to null if that was deleted or compacted. */
   fingerprintAt(log: PartitionLog, offset: number): Promise<number | null> {
-    return this.#within(TIMEOUT_MS)('fingerprintAt', placeOf(log), offset)
-  }
-
-  /** Finds the last uploaded offset, or the first that is not uploaded. */
-  async end(log: PartitionLog, isInclusive: boolean, timeoutMs: number): Found {
-    const manifest = await this.#within(timeoutMs)('read', placeOf(log))
-    if (isInclusive) return manifest?.runs.length ? { offset: manifest.endOffset - 1, timestamp: -1 } : null
-    return log.tier && { offset: Math.max(manifest?.endOffset ?? 0, log.logStartOffset), timestamp: -1 }
+    const call = this.#calls.withTimeout(DEFAULT_TIMEOUT_MS)
+    return call('fingerprintAt', placeOf(log), offset)
   }
 
   /**
-   * A null timestamp stands for the largest. `local` is what the disk has. That is searched first, so that a segment
-   * which is evicted meanwhile is not missed.
+   * If `isInclusive`, this finds the last uploaded offset, or null if the tier is empty (the timestamp -5 of
+   * ListOffsets). Otherwise it finds the first offset that waits for its upload (-6).
    */
-  async find(log: PartitionLog, timestamp: number | null, local: TimedOffset | null, timeoutMs: number): Found {
-    const from = log.logStartOffset
-    const to = log.localStartOffset
-    const least = timestamp ?? local?.timestamp ?? -1
-    if (from === to || log.tier!.stored!.newestMs < least) return local
-    const evicted = await this.#within(timeoutMs)('findTime', placeOf(log), { from, to }, timestamp)
-    return evicted !== null && evicted.timestamp >= least && evicted.offset < (local?.offset ?? log.endOffset)
-      ? evicted
-      : local
+  async findTierEnd(log: PartitionLog, isInclusive: boolean, timeoutMs: number): Promise<TimedOffset | null> {
+    const call = this.#callForRequest(timeoutMs)
+    const manifest = await call('read', placeOf(log))
+
+    if (isInclusive) {
+      if (manifest === null || manifest.runs.length === 0) return null
+      return { offset: manifest.endOffset - 1, timestamp: NO_TIMESTAMP }
+    }
+
+    // Tiering may have ended during the call.
+    if (log.tier === null) return null
+    const tierEndOffset = manifest?.endOffset ?? 0
+    return { offset: Math.max(tierEndOffset, log.logStartOffset), timestamp: NO_TIMESTAMP }
+  }
+
+  /**
+   * Finds the first record with `timestamp` or a later one, on the disk or in the tier. With a null timestamp it finds
+   * the first record that has the largest.
+   *
+   * `localMatch` is the result of the same search on the disk. The caller searches there first, because in the other
+   * order both searches would miss a segment that is evicted between them.
+   */
+  async findByTimestamp(
+    log: PartitionLog,
+    timestamp: number | null,
+    localMatch: TimedOffset | null,
+    timeoutMs: number,
+  ): Promise<TimedOffset | null> {
+    const { logStartOffset, localStartOffset } = log
+    if (logStartOffset === localStartOffset) return localMatch
+
+    // The two start offsets differ only in a log that has a tier file. That file can spare the call to the store.
+    const newestEvictedMs = log.tier!.stored!.newestMs
+    const timestampMin = timestamp ?? localMatch?.timestamp ?? NO_TIMESTAMP
+    if (newestEvictedMs < timestampMin) return localMatch
+
+    const call = this.#callForRequest(timeoutMs)
+    const evictedMatch = await call('findTime', placeOf(log), { from: logStartOffset, to: localStartOffset }, timestamp)
+    if (evictedMatch === null) return localMatch
+
+    const comesFirst = evictedMatch.offset < (localMatch?.offset ?? log.endOffset)
+    return evictedMatch.timestamp >= timestampMin && comesFirst ? evictedMatch : localMatch
+  }
+
+  #callForRequest(requestTimeoutMs: number): CallTier {
+    return this.#calls.withTimeout(requestTimeoutMs > 0 ? requestTimeoutMs : DEFAULT_TIMEOUT_MS)
   }
 }

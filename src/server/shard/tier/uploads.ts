@@ -1,6 +1,8 @@
-// Makes sealed segments ready for the tier's thread: whole on disk, and described with their aborted transactions.
+// Prepares sealed segments for their upload. The tier thread reads a segment from its file, and cannot see the log. So
+// the segment must be complete on the disk, and everything else that the upload needs goes along as plain data. That
+// includes the aborted transactions, which a read_committed consumer of the tier must be told.
 //
-// Owner: the shard.
+// Owner: the shard. tier-leader.ts calls it with the ranges that plans.ts has picked.
 
 import type { Aborted } from '../../../services/tier/format/run-index.ts'
 import type { Upload } from '../../../services/tier/partition/upload.ts'
@@ -8,25 +10,32 @@ import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { AbortedSearch } from '../../../storage/log/read/aborted-search.ts'
 import type { Storage } from '../../../storage/shard-storage/storage.ts'
 import { Outdated } from './guard.ts'
-import type { Sealed } from './plans.ts'
+import type { SealedRange } from './plans.ts'
 import type { TierFiles } from './tier-files.ts'
 
 export interface UploadsOptions {
   storage: Storage
   tierFiles: TierFiles
-  aborted: AbortedSearch
+  abortedSearch: AbortedSearch
 }
 
+/**
+ * Resolves to one upload for each range. There must be at least one range. The log may change meanwhile, and its disk
+ * may fail, so the caller must check its guard before it uses the result.
+ */
 export async function prepareUploads(
   log: PartitionLog,
-  sealed: readonly Sealed[],
-  { storage, tierFiles, aborted }: UploadsOptions,
+  ranges: readonly SealedRange[],
+  { storage, tierFiles, abortedSearch }: UploadsOptions,
 ): Promise<Upload[]> {
-  if (log.tier!.stored === null) await tierFiles.change(log, (stored) => stored)
-  await storage.drainer.drainTo(log, sealed.at(-1)!.segmentEndOffset)
+  // The tier file is what tells a restarted broker that this log has used its tier.
+  if (log.tier!.stored === null) await tierFiles.store(log)
+
+  await storage.drainer.drainTo(log, ranges.at(-1)!.segmentEndOffset)
   await storage.drainer.syncLog(log).catch((error) => storage.onFailure(error))
+
   const uploads: Upload[] = []
-  for (const { segment, baseOffset, endOffset, segmentEndOffset } of sealed) {
+  for (const { segment, baseOffset, endOffset, segmentEndOffset } of ranges) {
     uploads.push({
       identity: log.identity,
       path: segment.path,
@@ -38,20 +47,31 @@ export async function prepareUploads(
       localProducersFrom: log.localProducersFrom,
       hasGaps: log.hasGaps,
       lastEpoch: log.leaderEpochs.at(endOffset - 1),
-      aborted: await abortedWithin(log, aborted, baseOffset, endOffset),
+      aborted: await findAbortedTransactions(log, abortedSearch, baseOffset, endOffset),
     })
   }
   return uploads
 }
 
-async function abortedWithin(log: PartitionLog, search: AbortedSearch, from: number, to: number): Promise<Aborted[]> {
-  const all = new Map<number, Aborted>()
-  for (let offset = from; offset < to; ) {
-    const { found, limit } = await search.load(log, offset)
-    if (limit <= offset) throw new Outdated()
-    for (const { producerId, firstOffset, lastOffset } of found)
-      if (firstOffset < to) all.set(lastOffset, { producerId, firstOffset, lastOffset })
-    offset = limit
+/** Resolves to every aborted transaction that overlaps the offsets, even if its marker lies beyond them. */
+async function findAbortedTransactions(
+  log: PartitionLog,
+  search: AbortedSearch,
+  baseOffset: number,
+  endOffset: number,
+): Promise<Aborted[]> {
+  // One search lists only as many transactions as fit a fetch response, and the next may find some of them again.
+  const byMarkerOffset = new Map<number, Aborted>()
+  let searchOffset = baseOffset
+  while (searchOffset < endOffset) {
+    const { found: transactions, limit: searchedUpToOffset } = await search.load(log, searchOffset)
+    // A search ends at the last stable offset, so these offsets are not stable now.
+    if (searchedUpToOffset <= searchOffset) throw new Outdated()
+
+    for (const { producerId, firstOffset, lastOffset } of transactions) {
+      if (firstOffset < endOffset) byMarkerOffset.set(lastOffset, { producerId, firstOffset, lastOffset })
+    }
+    searchOffset = searchedUpToOffset
   }
-  return [...all.values()]
+  return [...byMarkerOffset.values()]
 }

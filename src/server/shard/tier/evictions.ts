@@ -1,0 +1,109 @@
+// Evicts the segments of one replica: it removes them from this disk once the tier has their records and the topic's
+// local retention has passed. Clients can still read those records, through tier-reads.ts.
+//
+// Each replica evicts by itself, whether it leads or follows, and takes nobody's word for what the tier has. So a
+// broker that points at a wrong or empty bucket loses nothing.
+//
+// Owner: the shard. The replica's rounds call it (tiered-replica.ts, tier-leader.ts).
+//
+// Invariant: a segment is evicted only after a manifest that was read in the same round has shown its offsets, epochs
+// and records, and the store has shown the objects that hold them. After the eviction they may be the only copy.
+
+import type { CallTier } from '../../../services/tier/contract.ts'
+import type { Manifest, Run } from '../../../services/tier/format/manifest.ts'
+import type { PartitionLog } from '../../../storage/log/partition-log.ts'
+import { runsWithin } from '../../../storage/log/tier-state.ts'
+import type { Storage } from '../../../storage/shard-storage/storage.ts'
+import type { LogStarts } from '../../../storage/upkeep/log-starts.ts'
+import type { ReplicaGuard } from './guard.ts'
+import { evictionEndOffset, replaceableRuns } from './plans.ts'
+import type { TierFiles } from './tier-files.ts'
+import type { TierView } from './tier-view.ts'
+
+/**
+ * The runs are checked and evicted in groups of this size. With smaller groups the disk gets its space back sooner, but
+ * each group costs a write of the tier file and of the journal. The size was chosen, not measured.
+ */
+const RUNS_PER_CHECK_MAX = 8
+
+export interface EvictionsOptions {
+  call: CallTier
+  storage: Storage
+  starts: LogStarts
+  tierFiles: TierFiles
+  /** Returns the wall-clock time, but does not follow a jump of the clock, which would expire everything at once. */
+  trustedMs: () => number
+}
+
+export class Evictions {
+  readonly #log: PartitionLog
+  readonly #view: TierView
+  readonly #options: EvictionsOptions
+
+  constructor(log: PartitionLog, view: TierView, options: EvictionsOptions) {
+    this.#log = log
+    this.#view = view
+    this.#options = options
+  }
+
+  /** Returns whether the last adopted manifest would let the log evict something now. It does not call the store. */
+  isDue(): boolean {
+    return this.#evictionEndOffset(Number.POSITIVE_INFINITY) > this.#log.localStartOffset
+  }
+
+  /** Adopts a manifest that this round has read or written, and evicts what it and the local retention allow. */
+  async adoptAndEvict(manifest: Manifest | null, guard: ReplicaGuard): Promise<void> {
+    const log = this.#log
+    const { call, starts, tierFiles } = this.#options
+    await this.#view.confirmAndAdopt(manifest, guard)
+
+    const wantedOffset = this.#evictionEndOffset(Number.POSITIVE_INFINITY)
+    if (manifest === null || wantedOffset <= log.localStartOffset) return
+    // The tier has deleted records that this replica still offers to clients, and so could not serve all of them.
+    if (manifest.startOffset > log.logStartOffset) return
+
+    const wantedRuns = runsWithin(manifest.runs, log.localStartOffset, wantedOffset)
+    for (let i = 0; i < wantedRuns.length; i += RUNS_PER_CHECK_MAX) {
+      const runs = wantedRuns.slice(i, i + RUNS_PER_CHECK_MAX)
+      const damageByRunName = await call('check', this.#view.place, runs)
+      guard.throwIfOutdated()
+
+      const firstDamagedRun = runs.find(({ name }) => damageByRunName.has(name))
+      const intactEndOffset = firstDamagedRun?.baseOffset ?? runs.at(-1)!.endOffset
+      const offset = this.#evictionEndOffset(intactEndOffset)
+      if (offset > log.localStartOffset) {
+        await tierFiles.prepareEviction(log, offset)
+        guard.throwIfOutdated()
+        await starts.advanceLocal([{ log, offset }])
+        guard.throwIfOutdated()
+      }
+
+      // The check has marked the damaged runs in the store, so that the leader uploads them again.
+      if (damageByRunName.size > 0) return
+    }
+  }
+
+  /** Returns the offset up to which the log should evict, at most `offsetMax`. */
+  #evictionEndOffset(offsetMax: number): number {
+    const log = this.#log
+    const { trustedMs, storage } = this.#options
+
+    // The disk keeps the records of a run that is damaged or incomplete in the tier, since it may have the only copy.
+    const firstMarkedRun = this.#view.markedRuns().find(({ endOffset }) => endOffset > log.localStartOffset)
+    const markedOffset = firstMarkedRun?.baseOffset ?? offsetMax
+    const partialOffset = this.#firstRunToComplete()?.baseOffset ?? offsetMax
+
+    const limitOffset = Math.min(offsetMax, markedOffset, partialOffset)
+    return evictionEndOffset(log, limitOffset, trustedMs(), storage.isNearlyFull)
+  }
+
+  /**
+   * Returns the first run of which a repair has given up some records, if this replica leads and can upload it again.
+   */
+  #firstRunToComplete(): Run | undefined {
+    const { manifest } = this.#view
+    if (!this.#log.partition.isLeader || manifest === null) return undefined
+
+    return replaceableRuns(this.#log, manifest, (run) => run.isPartial === true)[0]
+  }
+}
