@@ -1,18 +1,17 @@
-// Saves and restores the dynamic configs of all that is not a topic.
+// Reads configs from a cluster, with ListConfigResources and DescribeConfigs. A resource is Kafka's word for anything
+// that has configs: a topic, a broker, a group, or a subscription to client metrics.
+//
+// read-state.ts saves the dynamic configs of all resources but topics with `readResources`, and restore-configs.ts
+// writes them back. topics.ts, the tier commands and the mirror use the other functions. This file changes nothing in
+// the cluster, and runs on the thread that owns the connections.
 
-import { brokerStates } from '../../base/config/balance-definitions.ts'
-import { changeableDefaults } from '../../base/config/changeable-defaults.ts'
-import { isConnectionLimit } from '../../base/config/connection-limits.ts'
-import { CORDONED } from '../../base/config/cordoned-directories.ts'
 import { SETTER_CONFIGS } from '../../base/config/groups/dead-letter-topics.ts'
 import { GROUP_CONFIGS } from '../../base/config/groups/group-configs.ts'
 import type { ServerProperty } from '../../base/config/topic-configs.ts'
 import { chunksOf } from '../../base/lib/chunks.ts'
-import { CONFIG_SET } from '../../base/model/protocol-values.ts'
 import type { DescribeConfigsResult } from '../../base/wire/generated/32-describe-configs.ts'
 import { listConfigResourcesApi } from '../../base/wire/generated/74-list-config-resources.ts'
-import { errorLines } from '../../client/admin/errors.ts'
-import { describeConfigs, incrementalAlterConfigs } from '../../client/apis.ts'
+import { describeConfigs } from '../../client/apis.ts'
 import { type Client, throwIfError } from '../../client/client.ts'
 import {
   RESOURCE_BROKER,
@@ -20,131 +19,131 @@ import {
   RESOURCE_GROUP,
   RESOURCE_TOPIC,
 } from '../../cluster/metadata/configs.ts'
-import { PER_REQUEST, type Restoring, type Session } from './session.ts'
+import { PER_REQUEST, type Session } from './session.ts'
 import type { SavedResource } from './state.ts'
 
-type Resource = Pick<SavedResource, 'resourceType' | 'resourceName'>
+export type ConfigResource = Pick<SavedResource, 'resourceType' | 'resourceName'>
+
+/** The broker resource with this name has the dynamic defaults of all brokers. */
+export const ALL_BROKERS = ''
+
+/** DescribeConfigs says where each value comes from. These are the numbers of Kafka's `ConfigSource`. */
+const DYNAMIC_TOPIC_CONFIG = 1
+const DYNAMIC_BROKER_CONFIG = 2
+const DYNAMIC_DEFAULT_BROKER_CONFIG = 3
+const DEFAULT_CONFIG = 5
+const DYNAMIC_CLIENT_METRICS_CONFIG = 7
+const DYNAMIC_GROUP_CONFIG = 8
+
+interface ResourceTypeFacts {
+  /** Messages call a resource of this type by this word. */
+  readonly noun: string
+  /** A value has this source if it is set on the resource itself, and is not inherited. */
+  readonly ownSource: number
+}
+
+const RESOURCE_TYPES: Readonly<Record<number, ResourceTypeFacts>> = {
+  [RESOURCE_TOPIC]: { noun: 'topic', ownSource: DYNAMIC_TOPIC_CONFIG },
+  [RESOURCE_BROKER]: { noun: 'broker', ownSource: DYNAMIC_BROKER_CONFIG },
+  [RESOURCE_CLIENT_METRICS]: { noun: 'subscription', ownSource: DYNAMIC_CLIENT_METRICS_CONFIG },
+  [RESOURCE_GROUP]: { noun: 'group', ownSource: DYNAMIC_GROUP_CONFIG },
+}
 
 /**
- * Each type of resource has a name, and Kafka's number for the source of a value that is set on the resource itself.
+ * The configs of a group are requested by name, because a broker leaves its hidden configs out otherwise. Those record
+ * which user has set the group's dead-letter topic. Without them, a restored group would write its dead letters with
+ * the rights of the super user who ran the restore.
  */
-const KINDS: Readonly<Record<number, readonly [name: string, source: number]>> = {
-  [RESOURCE_TOPIC]: ['topic', 1],
-  [RESOURCE_BROKER]: ['broker', 2],
-  [RESOURCE_CLIENT_METRICS]: ['subscription', 7],
-  [RESOURCE_GROUP]: ['group', 8],
-}
-const SOURCE_ALL_BROKERS = 3
-const SOURCE_DEFAULT = 5
-/** A broker describes a hidden config only by name. */
-const GROUP_KEYS = [...GROUP_CONFIGS.keys(), ...SETTER_CONFIGS.values()]
+const GROUP_CONFIG_NAMES = [...GROUP_CONFIGS.keys(), ...SETTER_CONFIGS.values()]
 
-/** Unlike Metadata, this names also the topics that the user may not describe. */
-export async function listResources(client: Client, resourceTypes: number[]): Promise<Resource[]> {
-  const { errorCode, configResources } = await client.request(
-    { ...listConfigResourcesApi, minVersion: 1 },
-    { resourceTypes },
-  )
+/** Unlike Metadata, this request also names the topics that the user may not describe. */
+export async function listResources(client: Client, resourceTypes: number[]): Promise<ConfigResource[]> {
+  // Version 0 of the API lists only the subscriptions to client metrics.
+  const api = { ...listConfigResourcesApi, minVersion: 1 }
+  const { errorCode, configResources } = await client.request(api, { resourceTypes })
   throwIfError(errorCode, 'the configs cannot be listed')
   return configResources
 }
 
-export async function* describeEach(client: Client, all: readonly Resource[]): AsyncGenerator<DescribeConfigsResult> {
-  for (const some of chunksOf(all, PER_REQUEST)) {
-    const resources = some.map(({ resourceType, resourceName }) => ({
+/** Yields the configs of each resource. Throws at the first resource whose configs cannot be read. */
+export async function* describeResources(
+  client: Client,
+  resources: readonly ConfigResource[],
+): AsyncGenerator<DescribeConfigsResult> {
+  for (const chunk of chunksOf(resources, PER_REQUEST)) {
+    const requested = chunk.map(({ resourceType, resourceName }) => ({
       resourceType,
       resourceName,
-      configurationKeys: resourceType === RESOURCE_GROUP ? GROUP_KEYS : null,
+      configurationKeys: resourceType === RESOURCE_GROUP ? GROUP_CONFIG_NAMES : null,
     }))
-    for (const result of (
-      await client.request(describeConfigs, { resources, includeSynonyms: false, includeDocumentation: false })
-    ).results) {
-      throwIfError(result.errorCode, `the configs of ${nameOf(result)} cannot be read`)
+    const { results } = await client.request(describeConfigs, {
+      resources: requested,
+      includeSynonyms: false,
+      includeDocumentation: false,
+    })
+
+    for (const result of results) {
+      throwIfError(result.errorCode, `the configs of ${labelOf(result)} cannot be read`)
       yield result
     }
   }
 }
 
+/** Returns the configs that are set on the resource itself, without defaults and inherited values. */
 export function ownConfigs({ resourceType, resourceName, configs }: DescribeConfigsResult): SavedResource['configs'] {
-  const source = resourceName === '' ? SOURCE_ALL_BROKERS : KINDS[resourceType]![1]
-  return Object.fromEntries(
-    configs.flatMap(({ name, value, configSource }) => (configSource === source ? [[name, value]] : [])),
-  )
+  const ownSource =
+    resourceName === ALL_BROKERS ? DYNAMIC_DEFAULT_BROKER_CONFIG : RESOURCE_TYPES[resourceType]!.ownSource
+  const setHere = configs.filter(({ configSource }) => configSource === ownSource)
+  return Object.fromEntries(setHere.map(({ name, value }) => [name, value]))
 }
 
-/** Resolves to the topic defaults of each broker that is not fenced. */
-export async function readServers(session: Session): Promise<ServerProperty[]> {
-  return (await describeBrokers(session)).map(({ configs }) => {
-    const given = new Map(
-      configs.filter(({ configSource }) => configSource !== SOURCE_DEFAULT).map(({ name, value }) => [name, value]),
-    )
-    return (name) => given.get(name) ?? undefined
+/**
+ * Resolves to one look-up function for each unfenced broker. It returns the value of a setting that an operator has
+ * set, in a file or dynamically, and undefined for one that has its built-in default. Callers work out from it which
+ * defaults a topic would inherit on that broker.
+ */
+export async function readBrokerSettings(session: Session): Promise<ServerProperty[]> {
+  const descriptions = await describeBrokerConfigs(session)
+  return descriptions.map(({ configs }) => {
+    const explicitConfigs = configs.filter(({ configSource }) => configSource !== DEFAULT_CONFIG)
+    const valuesByName = new Map(explicitConfigs.map(({ name, value }) => [name, value]))
+    return (name) => valuesByName.get(name) ?? undefined
   })
 }
 
+/** Resolves to each resource that has dynamic configs, except for topics and fenced brokers. */
 export async function readResources(session: Session): Promise<SavedResource[]> {
-  const named = await listResources(session.client, [RESOURCE_GROUP, RESOURCE_CLIENT_METRICS])
-  const results = await describeBrokers(session)
-  for await (const result of describeEach(session.client, [
-    { resourceType: RESOURCE_BROKER, resourceName: '' },
-    ...named,
-  ]))
-    results.push(result)
-  return results
-    .map((result) => ({
-      resourceType: result.resourceType,
-      resourceName: result.resourceName,
-      configs: ownConfigs(result),
-    }))
-    .filter(({ configs }) => Object.keys(configs).length > 0)
-}
+  const { client } = session
+  const groupsAndSubscriptions = await listResources(client, [RESOURCE_GROUP, RESOURCE_CLIENT_METRICS])
 
-/** The defaults of brokers change only in a cluster without topics, because they could delete records there. */
-export async function restoreResources(
-  saved: readonly SavedResource[],
-  isEmpty: boolean,
-  restoring: Restoring,
-): Promise<void> {
-  const { client, cluster, report, isDryRun } = restoring
-  const present = new Map((await readResources(restoring)).map((each) => [nameOf(each), each.configs]))
-  for (const { configs: wanted, ...resource } of saved) {
-    const subject = nameOf(resource)
-    const old = present.get(nameOf(resource)) ?? {}
-    const nodeId =
-      resource.resourceType === RESOURCE_BROKER && resource.resourceName !== '' ? Number(resource.resourceName) : null
-    const obstacleTo = (name: string) => {
-      if (resource.resourceType !== RESOURCE_BROKER) return name in old ? 'it has another value here' : null
-      if (!changeableDefaults.has(name) || brokerStates.has(name) || name === CORDONED || isConnectionLimit(name))
-        return "it is no default of topics, and belongs to the old cluster's hosts"
-      if (nodeId !== null && !cluster.brokerIds.includes(nodeId)) return 'there is no such broker'
-      return isEmpty ? null : 'it would change the topics that the cluster has'
-    }
-    const configs = Object.entries(wanted).flatMap(([name, value]) => {
-      if (old[name] === value) return []
-      if (obstacleTo(name) === null) return { name, value, configOperation: CONFIG_SET }
-      report.warnings.push(`${name} of ${subject} is not restored: ${obstacleTo(name)}`)
-      return []
-    })
-    if (configs.length === 0) continue
-    const send = (broker: Client) =>
-      broker.request(incrementalAlterConfigs, { resources: [{ ...resource, configs }], validateOnly: isDryRun })
-    // A group's configs may name topics, which a dry run has not created.
-    const { responses } =
-      isDryRun && resource.resourceType === RESOURCE_GROUP
-        ? { responses: [] }
-        : await (nodeId === null ? send(client) : cluster.call(nodeId, send))
-    const errors = responses.flatMap(({ errorCode, errorMessage }) => errorLines(subject, errorCode, errorMessage))
-    report.errors.push(...errors)
-    if (errors.length === 0) report.done.push(`restored the configs of ${subject}`)
+  const descriptions = await describeBrokerConfigs(session)
+  const brokerDefaults = { resourceType: RESOURCE_BROKER, resourceName: ALL_BROKERS }
+  for await (const description of describeResources(client, [brokerDefaults, ...groupsAndSubscriptions])) {
+    descriptions.push(description)
   }
+
+  const resources = descriptions.map((description) => ({
+    resourceType: description.resourceType,
+    resourceName: description.resourceName,
+    configs: ownConfigs(description),
+  }))
+  return resources.filter(({ configs }) => Object.keys(configs).length > 0)
 }
 
-function describeBrokers({ cluster }: Session): Promise<DescribeConfigsResult[]> {
-  const describe = async (broker: Client, id: number) =>
-    (await describeEach(broker, [{ resourceType: RESOURCE_BROKER, resourceName: `${id}` }]).next()).value
-  return Promise.all(cluster.brokerIds.map((id) => cluster.call(id, (broker) => describe(broker, id))))
+/** A broker describes only its own configs, so each one gets a request. */
+function describeBrokerConfigs({ cluster }: Session): Promise<DescribeConfigsResult[]> {
+  const calls = cluster.brokerIds.map((brokerId) =>
+    cluster.call(brokerId, async (broker) => {
+      const resource = { resourceType: RESOURCE_BROKER, resourceName: `${brokerId}` }
+      const firstResult = await describeResources(broker, [resource]).next()
+      return firstResult.value
+    }),
+  )
+  return Promise.all(calls)
 }
 
-function nameOf({ resourceType, resourceName }: Resource): string {
-  return resourceName === '' ? 'all brokers' : `${KINDS[resourceType]![0]} ${resourceName}`
+/** Returns the words for a resource in a message, such as "broker 3" or "group billing". */
+export function labelOf({ resourceType, resourceName }: ConfigResource): string {
+  if (resourceName === ALL_BROKERS) return 'all brokers'
+  return `${RESOURCE_TYPES[resourceType]!.noun} ${resourceName}`
 }

@@ -1,98 +1,166 @@
-// Saves and restores the committed offsets of consumer groups, and the start offsets of share groups.
+// Reads and restores the positions of groups: the committed offsets of consumer groups, and the start offsets of share
+// groups. read-state.ts and restore-state.ts call it, on the thread that owns their connections. The mirror commands
+// also read groups with it, before they truncate a topic.
+//
+// A restore keeps two rules:
+// - It never replaces an offset that the cluster has, because a consumer may have gone on from there already.
+// - It never writes an offset beyond the end of its partition. The store lacks the records that were not uploaded, so a
+//   saved offset may be too high, and the group would skip the new records that get those offsets.
 
 import { chunksOf } from '../../base/lib/chunks.ts'
 import { groupBy } from '../../base/lib/group-by.ts'
 import { forEachLimited } from '../../base/lib/limited.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { LATEST } from '../../base/model/offset-marks.ts'
+import type { Cluster } from '../../client/admin/cluster.ts'
 import { listAllGroups } from '../../client/admin/groups.ts'
 import { alterShareOffsets, shareOffsetsAt } from '../../client/admin/share-groups.ts'
 import { type Client, RefusedError, throwIfError } from '../../client/client.ts'
 import { commitOffsets, fetchOffsets } from '../../client/offset-requests.ts'
 import { nameOf } from '../../client/partitions.ts'
-import { PER_REQUEST, type Restoring, type Session, whenReady } from './session.ts'
-import { type SavedGroup, someOf } from './state.ts'
+import { type Report, someOf } from './report.ts'
+import { PER_REQUEST, type RestoreContext, retryUntilReady, type Session } from './session.ts'
+import type { SavedGroup, SavedOffset } from './state.ts'
 
-const AT_ONCE = 16
+/**
+ * Each group takes several round trips, so this many are restored at a time. More would finish sooner, and put more
+ * load on a cluster that has just started. The number was chosen, not measured.
+ */
+const CONCURRENT_GROUPS = 16
 
+/** `offset` is the saved one, and `newOffset` is the one to write. */
+interface OffsetReset extends SavedOffset {
+  readonly newOffset: number
+}
+
+/** Resolves to every group that has offsets. Rejects if any broker cannot list its groups or give their offsets. */
 export async function readGroups({ cluster }: Session): Promise<SavedGroup[]> {
   const { listed, errors } = await listAllGroups(cluster)
-  if (errors.length > 0) throw new RefusedError(ErrorCode.CoordinatorNotAvailable, errors[0]!)
+  const [firstError] = errors
+  if (firstError !== undefined) throw new RefusedError(ErrorCode.CoordinatorNotAvailable, firstError)
+
+  // Groups can share a request if they have the same coordinator and the same type, which selects the API.
+  const batches = groupBy(listed, ({ coordinator, groupType }) => `${coordinator} ${groupType}`)
+
   const groups: SavedGroup[] = []
-  for (const alike of groupBy(listed, (each) => `${each.coordinator} ${each.groupType}`).values()) {
-    const { coordinator, groupType } = alike[0]!
-    for (const ids of chunksOf(
-      alike.map(({ groupId }) => groupId),
-      PER_REQUEST,
-    ))
-      groups.push(
-        ...(await cluster.call(coordinator, (broker) => groupsAt(broker, ids, groupType.toLowerCase() === 'share'))),
-      )
+  for (const batch of batches.values()) {
+    const { coordinator, groupType } = batch[0]!
+    const isShareGroup = groupType.toLowerCase() === 'share'
+    const groupIds = batch.map(({ groupId }) => groupId)
+    for (const chunk of chunksOf(groupIds, PER_REQUEST)) {
+      const fetched = await cluster.call(coordinator, (broker) => fetchGroups(broker, chunk, isShareGroup))
+      groups.push(...fetched)
+    }
   }
   return groups.filter(({ offsets }) => offsets.length > 0)
 }
 
-export async function restoreGroups(groups: readonly SavedGroup[], restoring: Restoring): Promise<void> {
-  const { report, isDryRun } = restoring
-  let count = 0
-  await forEachLimited(groups, AT_ONCE, async (group) => {
+/** A group that does not exist is no error, and has no offsets in the result. */
+async function fetchGroups(coordinator: Client, groupIds: string[], isShareGroup: boolean): Promise<SavedGroup[]> {
+  const fetchOffsetsOfType = isShareGroup ? shareOffsetsAt : fetchOffsets
+  const responses = await fetchOffsetsOfType(coordinator, groupIds)
+
+  return responses.map((response) => {
+    const { groupId } = response
+    const failure = `the offsets of the group ${groupId} cannot be read`
+    if (response.errorCode !== ErrorCode.GroupIdNotFound) throwIfError(response.errorCode, failure)
+
+    const offsets: SavedOffset[] = []
+    for (const fetched of response.offsets) {
+      const { topic, partition, offset, errorCode } = fetched
+      // An error counts only if there is no offset: a share group's partition also has one if its lag is unknown.
+      if (offset < 0) {
+        throwIfError(errorCode, failure)
+        continue
+      }
+      const metadata = 'metadata' in fetched ? fetched.metadata : null
+      offsets.push({ topic, partition, offset, metadata: metadata ?? '' })
+    }
+    return { groupId, isShareGroup, offsets }
+  })
+}
+
+/**
+ * A group that the cluster refuses is reported, and does not stop the others. A dry run only counts the groups, because
+ * their topics do not exist yet.
+ */
+export async function restoreGroups(groups: readonly SavedGroup[], context: RestoreContext): Promise<void> {
+  const { report, isDryRun } = context
+
+  let restoredCount = 0
+  await forEachLimited(groups, CONCURRENT_GROUPS, async (group) => {
     try {
-      if (isDryRun || (await whenReady(() => restoreGroup(group, restoring)))) count++
+      const isRestored = isDryRun || (await retryUntilReady(() => restoreGroup(group, context)))
+      if (isRestored) restoredCount++
     } catch (error) {
       if (!(error instanceof RefusedError)) throw error
       report.errors.push(`the offsets of the group ${group.groupId} are not restored: ${error.message}`)
     }
   })
-  if (count > 0) report.done.push(`restored groups: ${count}`)
+
+  if (restoredCount > 0) report.done.push(`restored groups: ${restoredCount}`)
 }
 
-/**
- * An offset beyond its partition's end would skip new records, so it becomes that end. Resolves to false if nothing was
- * to do.
- */
-async function restoreGroup(
-  { groupId, isShareGroup, offsets }: SavedGroup,
-  { cluster, report }: Restoring,
-): Promise<boolean> {
+/** Resolves to false if the group had an offset in each of its partitions already. */
+async function restoreGroup(group: SavedGroup, { cluster, report }: RestoreContext): Promise<boolean> {
+  const { groupId, isShareGroup } = group
   const coordinator = await cluster.coordinatorOf(groupId)
-  const present = new Map(
-    (await groupsAt(coordinator, [groupId], isShareGroup))[0]!.offsets.map((each) => [nameOf(each), each.offset]),
-  )
-  const wanted = (await cluster.offsets(offsets, LATEST)).map((end, i) => {
-    throwIfError(end.errorCode, `${nameOf(end)} has no end offset`)
-    return { ...offsets[i]!, newOffset: Math.min(offsets[i]!.offset, end.offset) }
-  })
-  const resets = wanted.filter((each) => !present.has(nameOf(each)))
-  if (resets.length > 0)
-    for (const { name, partitions } of await (isShareGroup ? alterShareOffsets : commitOffsets)(
-      coordinator,
-      groupId,
-      resets,
-    ))
-      for (const { errorCode } of partitions)
-        throwIfError(errorCode, errorCode === ErrorCode.UnknownMemberId ? 'it has members' : name)
-  const lowered = resets
-    .filter(({ offset, newOffset }) => newOffset < offset)
-    .map((each) => `${nameOf(each)} at ${each.newOffset}, not ${each.offset}`)
-  const kept = wanted
-    .filter((each) => (present.get(nameOf(each)) ?? each.newOffset) !== each.newOffset)
-    .map((each) => `${nameOf(each)} at ${present.get(nameOf(each))}, not ${each.newOffset}`)
-  if (lowered.length > 0)
-    report.warnings.push(`the group ${groupId} had read records that are not restored, and resumes ${someOf(lowered)}`)
-  if (kept.length > 0) report.warnings.push(`the group ${groupId} has offsets already, and resumes ${someOf(kept)}`)
-  return resets.length > 0
+  const [presentGroup] = await fetchGroups(coordinator, [groupId], isShareGroup)
+  const presentOffsets = new Map(presentGroup!.offsets.map((present) => [nameOf(present), present.offset]))
+
+  const wanted = await limitToEndOffsets(cluster, group.offsets)
+  const missing = wanted.filter((reset) => !presentOffsets.has(nameOf(reset)))
+  if (missing.length > 0) await writeOffsets(coordinator, group, missing)
+
+  warnOfLoweredOffsets(groupId, missing, report)
+  warnOfKeptOffsets(groupId, wanted, presentOffsets, report)
+  return missing.length > 0
 }
 
-async function groupsAt(coordinator: Client, groupIds: string[], isShareGroup: boolean): Promise<SavedGroup[]> {
-  const found = await (isShareGroup ? shareOffsetsAt : fetchOffsets)(coordinator, groupIds)
-  return found.map(({ groupId, errorCode, offsets: rows }) => {
-    const failure = `the offsets of the group ${groupId} cannot be read`
-    if (errorCode !== ErrorCode.GroupIdNotFound) throwIfError(errorCode, failure)
-    const offsets = rows.flatMap(({ topic, partition, offset, errorCode, ...row }) => {
-      if (offset >= 0) return { topic, partition, offset, metadata: ('metadata' in row && row.metadata) || '' }
-      throwIfError(errorCode, failure)
-      return []
-    })
-    return { groupId, isShareGroup, offsets }
+async function limitToEndOffsets(cluster: Cluster, offsets: readonly SavedOffset[]): Promise<OffsetReset[]> {
+  const ends = await cluster.offsets(offsets, LATEST)
+  return ends.map((end, index) => {
+    throwIfError(end.errorCode, `${nameOf(end)} has no end offset`)
+    const saved = offsets[index]!
+    return { ...saved, newOffset: Math.min(saved.offset, end.offset) }
   })
+}
+
+async function writeOffsets(coordinator: Client, group: SavedGroup, resets: readonly OffsetReset[]): Promise<void> {
+  const writeOffsetsOfType = group.isShareGroup ? alterShareOffsets : commitOffsets
+  const topics = await writeOffsetsOfType(coordinator, group.groupId, resets)
+
+  for (const { name, partitions } of topics) {
+    for (const { errorCode } of partitions) {
+      // A coordinator takes a commit from outside the group only while the group is empty.
+      const hasMembers = errorCode === ErrorCode.UnknownMemberId
+      throwIfError(errorCode, hasMembers ? 'it has members' : name)
+    }
+  }
+}
+
+function warnOfLoweredOffsets(groupId: string, written: readonly OffsetReset[], report: Report): void {
+  const lowered = written.filter(({ offset, newOffset }) => newOffset < offset)
+  if (lowered.length === 0) return
+
+  const positions = lowered.map((reset) => `${nameOf(reset)} at ${reset.newOffset}, not ${reset.offset}`)
+  report.warnings.push(`the group ${groupId} had read records that are not restored, and resumes ${someOf(positions)}`)
+}
+
+function warnOfKeptOffsets(
+  groupId: string,
+  wanted: readonly OffsetReset[],
+  presentOffsets: ReadonlyMap<string, number>,
+  report: Report,
+): void {
+  const positions: string[] = []
+  for (const reset of wanted) {
+    const presentOffset = presentOffsets.get(nameOf(reset))
+    if (presentOffset === undefined || presentOffset === reset.newOffset) continue
+    positions.push(`${nameOf(reset)} at ${presentOffset}, not ${reset.newOffset}`)
+  }
+
+  if (positions.length > 0) {
+    report.warnings.push(`the group ${groupId} has offsets already, and resumes ${someOf(positions)}`)
+  }
 }

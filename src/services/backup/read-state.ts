@@ -1,26 +1,56 @@
-// Reads a cluster's state as one of its clients. It rejects if any part is unknown, so a saved state is whole.
+// Reads the state of a cluster (see state.ts), as one of its admin clients. The tier thread of one broker calls it
+// periodically, to save the state in the store (services/tier/cluster/saved-states.ts). `millrace state export` calls
+// it to write the state to a file.
+//
+// Invariant: if any part cannot be read, the whole read rejects. A new state replaces the saved one, so a state with a
+// missing part would destroy the only copy of that part.
 
 import { inheritedConfigs } from '../../base/config/tier/inherited-configs.ts'
 import { realClock } from '../../base/lib/real-env.ts'
 import { describeBrokers } from '../../client/routing/brokers.ts'
-import { readResources, readServers } from './configs.ts'
+import { readAcls } from './acls.ts'
+import { readBrokerSettings, readResources } from './configs.ts'
 import { readGroups } from './offsets.ts'
+import { readQuotas } from './quotas.ts'
 import { readSchemas } from './schemas.ts'
-import { readSecurity } from './security.ts'
 import type { Session } from './session.ts'
 import type { ClusterState, SavedSchemas } from './state.ts'
 import { readTopics } from './topics.ts'
+import { readUsers } from './users.ts'
 
-/** Topics are read after the offsets and schemas that need them. */
+/** If `knownSchemas` has the schemas of an earlier call, only the newer records of `_schemas` are fetched. */
 export async function readState(session: Session, knownSchemas: SavedSchemas | null = null): Promise<ClusterState> {
+  const { client } = session
+  const savedAtMs = Math.floor(realClock.wallMs())
+  const { clusterId } = await describeBrokers(client)
+
+  const { users, sealedKeys } = await readUsers(client)
+  const acls = await readAcls(client)
+  const quotas = await readQuotas(client)
+
+  // The reads are no atomic snapshot. Offsets and schemas are read before the topics, so that a topic that is created
+  // meanwhile cannot have saved offsets or schemas and be missing itself.
+  const groups = await readGroups(session)
+  const schemas = await readSchemas(session, knownSchemas)
+  const { topics, topicIds } = await readTopics(session)
+
+  // The state keeps one set of topic defaults. If the brokers differ, it has those of the first one.
+  const brokerSettings = await readBrokerSettings(session)
+  const inherited = inheritedConfigs(undefined, brokerSettings[0]!)
+  const resources = await readResources(session)
+
   return {
-    savedAtMs: Math.floor(realClock.wallMs()),
-    clusterId: (await describeBrokers(session.client)).clusterId,
-    ...(await readSecurity(session.client)),
-    groups: await readGroups(session),
-    schemas: await readSchemas(session, knownSchemas),
-    ...(await readTopics(session)),
-    inherited: inheritedConfigs(undefined, (await readServers(session))[0]!),
-    resources: await readResources(session),
+    savedAtMs,
+    clusterId,
+    users,
+    sealedKeys,
+    acls,
+    quotas,
+    groups,
+    schemas,
+    topics,
+    topicIds,
+    inherited,
+    resources,
   }
 }

@@ -1,107 +1,122 @@
-// Saves and restores the records of `_schemas`, which are all that a schema registry knows.
+// Reads `_schemas`, the compacted topic in which a schema registry keeps all that it knows, and reduces it to the last
+// record of each key. read-state.ts saves the result, and restore-schemas.ts writes it back. The mirror uses the same
+// functions to compare the registries of two clusters. They run on the thread that owns the connections.
+//
+// Both the save and the mirror read the topic again and again. So a caller may pass in its last result, and only the
+// records that were appended since then are fetched.
 
-import { compressedBatch } from '../../base/compression/record-batches.ts'
-import { Codec } from '../../base/model/codec.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { EARLIEST, LATEST } from '../../base/model/offset-marks.ts'
-import { crc32c } from '../../base/native/stand-in/crc32c.ts'
 import { topicsOf } from '../../client/admin/topics.ts'
 import { type Client, RefusedError, throwIfError } from '../../client/client.ts'
-import { batchOf, fetchOnce, produceBatch } from '../../client/records.ts'
-import { TOPIC } from '../registry/schemas-topic.ts'
+import { fetchOnce } from '../../client/records.ts'
+import { TOPIC as SCHEMAS_TOPIC } from '../registry/schemas-topic.ts'
 import type { StoredRecord } from '../registry/state/records.ts'
-import { conflictBetween, missingRecords, versionCount } from '../registry/state/restoring.ts'
-import { type Restoring, type Session, whenReady } from './session.ts'
-import type { ClusterState, SavedSchemas } from './state.ts'
-import { createEmpty } from './topics.ts'
+import type { Session } from './session.ts'
+import type { SavedSchemas } from './state.ts'
 
-const BATCH_CHARACTERS = 256 << 10
-const FETCH = { maxBytes: 1 << 20, maxWaitMs: 10_000 }
+/** A registry needs one order of all its records, so it uses only this partition. */
+export const SCHEMAS_PARTITION = 0
 
-/** It reads on where `known` ends. Resolves to null without the topic. */
+/**
+ * The size is the default `max.partition.fetch.bytes` of Kafka's consumer. A fetch asks only for records that are known
+ * to exist, so it normally returns at once. The wait was chosen, not measured: it gives a slow read time to finish.
+ */
+const FETCH_OPTIONS = { maxBytes: 1 << 20, maxWaitMs: 10_000 }
+
+/** Calls `send` with a connection to the leader of `_schemas`. The caller decides how that leader is reached. */
+type CallLeader = <Response>(send: (leader: Client) => Promise<Response>) => Promise<Response>
+
+/** The id of `_schemas`, with the start offset and the end offset of its log. */
+interface SchemasLog {
+  readonly topicId: string
+  readonly start: number
+  readonly end: number
+}
+
+/** Resolves to null if the cluster has no `_schemas` topic. `known` is the result of an earlier call. */
 export async function readSchemas(session: Session, known: SavedSchemas | null = null): Promise<SavedSchemas | null> {
-  const { topicId, errorCode } = (await topicsOf(session.client, [TOPIC]))[0]!
+  const [topic] = await topicsOf(session.client, [SCHEMAS_TOPIC])
+  const { topicId, errorCode } = topic!
   if (errorCode === ErrorCode.UnknownTopicOrPartition) return null
-  const start = await offsetOf(session, EARLIEST)
-  const end = await offsetOf(session, LATEST)
-  const leader = await leaderOf(session)
+
+  const start = await listOffset(session, EARLIEST)
+  const end = await listOffset(session, LATEST)
+  const leader = await connectToSchemasLeader(session)
   return readSchemasAt((send) => send(leader), { topicId, start, end }, known)
 }
 
-/** Reads a range of the topic at its leader. Resolves to `known` itself if nothing was appended since. */
+/**
+ * Fetches the log up to its given end. If nothing was appended since `known`, it resolves to that very object, so a
+ * caller can detect a change with `!==`.
+ *
+ * It rejects once the keys and values that it holds exceed `charactersMax`. That bounds the memory that the topic of
+ * another cluster can take.
+ */
 export async function readSchemasAt(
-  atLeader: <Response>(send: (leader: Client) => Promise<Response>) => Promise<Response>,
-  { topicId, start, end }: { readonly topicId: string; readonly start: number; readonly end: number },
+  callLeader: CallLeader,
+  { topicId, start, end }: SchemasLog,
   known: SavedSchemas | null,
   charactersMax = Number.POSITIVE_INFINITY,
 ): Promise<SavedSchemas> {
-  if (known?.topicId === topicId && known.endOffset === end) return known
-  const from = known?.topicId === topicId && known.endOffset <= end ? known : { endOffset: start, records: [] }
-  const latest = new Map<string, StoredRecord>(from.records.map((record) => [record.key, record]))
-  const lengthOf = (record?: StoredRecord) => (record?.key.length ?? 0) + (record?.value?.length ?? 0)
-  let characters = [...latest.values()].reduce((sum, record) => sum + lengthOf(record), 0)
+  // The known records are of no use if the topic was created again, or if its log has become shorter.
+  const canContinue = known !== null && known.topicId === topicId && known.endOffset <= end
+  if (canContinue && known.endOffset === end) return known
 
-  let { endOffset } = from
-  while (endOffset < end) {
-    const { records, nextOffset } = await atLeader((leader) => fetchOnce(leader, TOPIC, 0, endOffset, FETCH))
-    if (nextOffset <= endOffset)
-      throw new RefusedError(ErrorCode.OffsetNotAvailable, `${TOPIC} gives no records at offset ${endOffset}`)
-    for (const record of records) {
-      const key = `${Buffer.from(record.key ?? [])}`
-      const stored = { key, value: record.value && `${Buffer.from(record.value)}` }
-      characters += lengthOf(stored) - lengthOf(latest.get(key))
-      latest.delete(key)
-      latest.set(key, stored)
-    }
-    if (characters > charactersMax)
-      throw new RefusedError(ErrorCode.MessageTooLarge, `${TOPIC} has more than ${charactersMax} characters`)
-    endOffset = nextOffset
-  }
-  return { topicId, endOffset, records: [...latest.values()] }
-}
+  const knownRecords = canContinue ? known.records : []
+  const recordsByKey = new Map(knownRecords.map((record) => [record.key, record]))
+  let characters = 0
+  for (const record of recordsByKey.values()) characters += charactersOf(record)
 
-export async function restoreSchemas(state: ClusterState, restoring: Restoring): Promise<void> {
-  if (state.schemas === null) return
-  const saved = state.schemas.records
-  const present = await whenReady(() => readSchemas(restoring))
-  const requireNoConflict = (found: SavedSchemas | null) => {
-    const conflict = conflictBetween(saved, found?.records ?? [])
-    if (conflict !== null) throw new Error(`${conflict}, so restored records would be read under the wrong schema`)
-  }
-  requireNoConflict(present)
-  const missing = missingRecords(saved, present?.records ?? [])
-  if (present === null)
-    await createEmpty(
-      state.topics.find(({ name }) => name === TOPIC)!,
-      { 'cleanup.policy': 'compact', 'remote.storage.enable': 'false' },
-      restoring,
+  let fetchOffset = canContinue ? known.endOffset : start
+  while (fetchOffset < end) {
+    const { records, nextOffset } = await callLeader((leader) =>
+      fetchOnce(leader, SCHEMAS_TOPIC, SCHEMAS_PARTITION, fetchOffset, FETCH_OPTIONS),
     )
-  if (!restoring.isDryRun) {
-    for (const batch of batchesOf(missing))
-      await whenReady(async () => produceBatch(await leaderOf(restoring), TOPIC, 0, batch))
-    // A client may have registered a schema meanwhile.
-    requireNoConflict(await whenReady(() => readSchemas(restoring)))
+    if (nextOffset <= fetchOffset) {
+      throw new RefusedError(ErrorCode.OffsetNotAvailable, `${SCHEMAS_TOPIC} gives no records at offset ${fetchOffset}`)
+    }
+
+    for (const record of records) {
+      const key = Buffer.from(record.key ?? []).toString()
+      const value = record.value === null ? null : Buffer.from(record.value).toString()
+      characters += putLast(recordsByKey, { key, value })
+    }
+    if (characters > charactersMax) {
+      throw new RefusedError(ErrorCode.MessageTooLarge, `${SCHEMAS_TOPIC} has more than ${charactersMax} characters`)
+    }
+    fetchOffset = nextOffset
   }
-  if (versionCount(missing) > 0) restoring.report.done.push(`restored schema versions: ${versionCount(missing)}`)
+
+  return { topicId, endOffset: fetchOffset, records: [...recordsByKey.values()] }
 }
 
-function* batchesOf(records: readonly StoredRecord[]): Generator<Uint8Array> {
-  const lengthAt = (i: number) => records[i]!.key.length + (records[i]!.value?.length ?? 0)
-  for (let from = 0, to = 1; from < records.length; from = to++) {
-    for (let length = lengthAt(from); to < records.length && length + lengthAt(to) < BATCH_CHARACTERS; to++)
-      length += lengthAt(to)
-    yield compressedBatch(batchOf(records.slice(from, to)), Codec.Gzip, crc32c)
-  }
+/** Replaces the earlier record of the same key, and returns by how many characters the map has grown. */
+function putLast(recordsByKey: Map<string, StoredRecord>, record: StoredRecord): number {
+  const replaced = recordsByKey.get(record.key)
+  // A Map keeps a key at the place where it was first set. Deleting it first keeps the map in the order of the log.
+  recordsByKey.delete(record.key)
+  recordsByKey.set(record.key, record)
+
+  const replacedCharacters = replaced === undefined ? 0 : charactersOf(replaced)
+  return charactersOf(record) - replacedCharacters
 }
 
-async function offsetOf({ cluster }: Session, mark: number): Promise<number> {
-  const { errorCode, offset } = (await cluster.offsets([{ topic: TOPIC, partition: 0 }], mark))[0]!
-  throwIfError(errorCode, `${TOPIC} cannot be read`)
-  return offset
+export function charactersOf({ key, value }: StoredRecord): number {
+  return key.length + (value?.length ?? 0)
 }
 
-async function leaderOf({ cluster }: Session) {
-  const leader = (await cluster.connectToLeaders(TOPIC)).get(0)
-  if (!leader) throw new RefusedError(ErrorCode.LeaderNotAvailable, `${TOPIC} has no leader`)
+export async function connectToSchemasLeader({ cluster }: Session): Promise<Client> {
+  const leaders = await cluster.connectToLeaders(SCHEMAS_TOPIC)
+  const leader = leaders.get(SCHEMAS_PARTITION)
+  if (!leader) throw new RefusedError(ErrorCode.LeaderNotAvailable, `${SCHEMAS_TOPIC} has no leader`)
   return leader
+}
+
+/** `timestamp` is one of the special values of ListOffsets. */
+async function listOffset({ cluster }: Session, timestamp: number): Promise<number> {
+  const [result] = await cluster.offsets([{ topic: SCHEMAS_TOPIC, partition: SCHEMAS_PARTITION }], timestamp)
+  const { errorCode, offset } = result!
+  throwIfError(errorCode, `${SCHEMAS_TOPIC} cannot be read`)
+  return offset
 }

@@ -1,28 +1,44 @@
-// The connection to a cluster whose state is read or restored.
+// Defines how the files of this folder reach a cluster. They read and restore a state as an ordinary admin client, so
+// the same code runs in a broker's tier thread and in the `millrace` command. The caller opens the connections, owns
+// them, and closes them.
 
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { Cluster } from '../../client/admin/cluster.ts'
 import { type Client, RefusedError } from '../../client/client.ts'
 import { retrying } from '../../client/routing/retries.ts'
-import type { Report } from './state.ts'
+import type { Report } from './report.ts'
 
+/** The connections of an admin client to one cluster. */
 export interface Session {
-  /** The bootstrap broker of `cluster`. */
+  /** This is the connection to the bootstrap broker. It takes the requests that any broker can serve. */
   readonly client: Client
+  /** It routes a request to a certain broker, to the leader of a partition, or to the coordinator of a group. */
   readonly cluster: Cluster
 }
 
-export interface Restoring extends Session {
+/** Every step of a restore gets this context. Its connections lead to the cluster that is being restored into. */
+export interface RestoreContext extends Session {
   readonly report: Report
+  /** A dry run reads, validates and reports as the real run does, but changes nothing in the cluster. */
   readonly isDryRun: boolean
-  /** It replaces each stored one. */
+  /** If it is set, every restored topic gets this replication factor instead of its saved one. */
   readonly replicationFactor?: number | undefined
 }
 
-/** A request names at most this many topics, groups, users or ACLs. */
+/**
+ * One request names at most this many topics, groups, users, ACLs or quotas. A higher number saves round trips, and a
+ * lower one keeps each response small and quick. It was chosen, not measured.
+ */
 export const PER_REQUEST = 200
-const PATIENCE_MS = 60_000
-const PASSING: readonly number[] = [
+
+/**
+ * A new cluster gets this long to elect leaders and to load coordinators. The time was chosen, not measured: a longer
+ * one only delays the error for a partition that will never have a leader.
+ */
+const READY_TIMEOUT_MS = 60_000
+
+/** Brokers return these errors while a new topic has no leaders yet, or while a group has no coordinator yet. */
+const NOT_READY_ERRORS: readonly number[] = [
   ErrorCode.UnknownTopicOrPartition,
   ErrorCode.LeaderNotAvailable,
   ErrorCode.NotLeaderOrFollower,
@@ -32,9 +48,16 @@ const PASSING: readonly number[] = [
   ErrorCode.NotCoordinator,
 ]
 
-/** Tries again while a topic that was just created lacks its leaders or coordinators. */
-export function whenReady<Result>(attempt: () => Promise<Result>): Promise<Result> {
-  // A lost connection is not retried, because its batch of schemas may have been written.
-  const mayRetry = (error: unknown) => error instanceof RefusedError && PASSING.includes(error.code)
-  return retrying({ timeoutMs: PATIENCE_MS, mayRetry }, attempt)
+/**
+ * Repeats `attempt` while the cluster responds that a leader or a coordinator is not ready.
+ *
+ * A lost connection is not retried, although the client's usual policy would do that. Some attempts produce a batch of
+ * schemas without idempotence, and that batch may have been written before the connection broke.
+ */
+export function retryUntilReady<Result>(attempt: () => Promise<Result>): Promise<Result> {
+  return retrying({ timeoutMs: READY_TIMEOUT_MS, mayRetry: isNotReady }, attempt)
+}
+
+function isNotReady(error: unknown): boolean {
+  return error instanceof RefusedError && NOT_READY_ERRORS.includes(error.code)
 }

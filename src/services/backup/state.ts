@@ -1,26 +1,41 @@
-// A state has all that a cluster needs beside its records, as plain JSON. Pure.
+// Defines the state of a cluster: everything that it needs beside its records. That is its topics, configs, schemas,
+// committed offsets, ACLs, quotas and users. read-state.ts reads a state from a cluster, and restore-state.ts adds it
+// to another one. This file is pure.
+//
+// A state is plain JSON. Brokers save it in the store of tiered storage, and `millrace state export` writes it to a
+// file. Later releases read those documents, so the names of the properties here are a stored format.
 
 import type { Acl } from '../../base/model/acl.ts'
 import type { QuotaEntity } from '../../base/model/quota.ts'
 import type { TopicPartition } from '../../client/partitions.ts'
 import type { StoredRecord } from '../registry/state/records.ts'
 
-export const PARTS = ['schemas', 'configs', 'users', 'acls', 'topics', 'offsets', 'quotas'] as const
-export type Part = (typeof PARTS)[number]
+export { someOf } from './report.ts'
 
+/** These are the parts of a state that an operator can leave out of a restore, with `--skip`. */
+export const STATE_PARTS = ['schemas', 'configs', 'users', 'acls', 'topics', 'offsets', 'quotas'] as const
+export type StatePart = (typeof STATE_PARTS)[number]
+
+/** The values of configs, by name. */
 export type Configs = Readonly<Record<string, string>>
+
+/** A range includes its start offset, and excludes its end offset. */
+export type TieredRange = readonly [start: number, end: number]
 
 export interface SavedTopic {
   readonly name: string
   readonly topicId: string
+  /** This is the number of partitions. */
   readonly partitions: number
   readonly replicationFactor: number
-  /** These are its own. */
+  /** These configs are set on the topic itself. Those that come from the brokers are in `ClusterState.inherited`. */
   readonly configs: Configs
-  /** A tiered topic has the offsets that each partition had in the store, or null where they were unknown. */
+  /** Only a tiered topic has this. It lets a repair tell which records the store has lost. */
   readonly tier?: {
+    /** The topic's objects are in this folder of the store. */
     readonly folder: string
-    readonly ranges: readonly (readonly [start: number, end: number] | null)[]
+    /** The store had these offsets of each partition. A range is null if it was empty or unknown. */
+    readonly ranges: readonly (TieredRange | null)[]
   }
 }
 
@@ -31,58 +46,60 @@ export interface SavedOffset extends TopicPartition {
 
 export interface SavedGroup {
   readonly groupId: string
-  /** The offsets of a share group are its start offsets. */
   readonly isShareGroup: boolean
+  /** These are the committed offsets of a consumer group, or the start offsets of a share group. */
   readonly offsets: readonly SavedOffset[]
 }
 
 /** The dynamic configs of a broker, of all brokers, of a group, or of a subscription to client metrics. */
 export interface SavedResource {
   readonly resourceType: number
+  /** As in Kafka's protocol, the empty name stands for the default of all brokers. */
   readonly resourceName: string
-  /** A secret has the value null. */
+  /** A sensitive config has the value null, because DescribeConfigs does not reveal it. */
   readonly configs: Readonly<Record<string, string | null>>
 }
 
+/** The content of `_schemas`, the topic in which the schema registry keeps all that it knows. */
 export interface SavedSchemas {
   readonly topicId: string
+  /** The topic has been read up to this offset, so the next read can continue there. */
   readonly endOffset: number
-  /** The last record of each key of `_schemas`, in the order of the log. */
+  /** The list has the last record of each key, in the order of the log. */
   readonly records: readonly StoredRecord[]
+}
+
+export interface SavedQuota {
+  readonly entity: QuotaEntity
+  readonly values: readonly { key: string; value: number }[]
 }
 
 export interface ClusterState {
   readonly clusterId: string
   readonly savedAtMs: number
-  /** The ids of all topics, internal ones too. New disks may get the old cluster id, but never one of these. */
+  /**
+   * The list has the ids of all topics, including internal ones. A restore tells clusters apart by them: an operator
+   * may format new disks with the old cluster id, but the topics on those disks get new ids.
+   */
   readonly topicIds: readonly string[]
+  /** Kafka's internal topics are left out. */
   readonly topics: readonly SavedTopic[]
-  /** See `inheritedConfigs`. */
+  /**
+   * Topics took these configs from the settings of the brokers. Where the new brokers have other defaults, a restore
+   * sets the old values on each topic. Otherwise a shorter default retention would delete the restored records.
+   */
   readonly inherited: Configs
   readonly resources: readonly SavedResource[]
+  /** It is null if the cluster has no `_schemas` topic. */
   readonly schemas: SavedSchemas | null
   readonly groups: readonly SavedGroup[]
   readonly acls: readonly Acl[]
-  readonly quotas: readonly {
-    readonly entity: QuotaEntity
-    readonly values: readonly { key: string; value: number }[]
-  }[]
+  readonly quotas: readonly SavedQuota[]
+  /** These are the names of the SCRAM users. */
   readonly users: readonly string[]
-  /** See sealed-keys.ts. It is base64, or null if the broker had no secret. */
+  /**
+   * These are the users' credentials, encrypted by sealed-keys.ts and encoded as base64. It is null if the broker had
+   * no `millrace.state.secret`.
+   */
   readonly sealedKeys: string | null
-}
-
-/** A restore says here what it has done, what the operator must know, and what has failed. */
-export interface Report {
-  readonly done: string[]
-  readonly warnings: string[]
-  readonly errors: string[]
-}
-
-const NAMES_MAX = 10
-
-export function someOf(names: readonly string[]): string {
-  return (
-    names.slice(0, NAMES_MAX).join(', ') + (names.length > NAMES_MAX ? ` and ${names.length - NAMES_MAX} more` : '')
-  )
 }

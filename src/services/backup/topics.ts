@@ -1,111 +1,164 @@
-// Saves the topics of a cluster, and creates them again without records.
+// Reads the definitions of a cluster's topics for a saved state, and creates topics from such definitions.
+// read-state.ts and restore-state.ts call it, on the thread that owns their connections.
+//
+// Nothing here touches records. apps/cli/tier/restore-folder.ts creates a tiered topic with `createSavedTopic`, and
+// then gives it the records that are in the store.
 
 import { pinnedConfigs } from '../../base/config/tier/inherited-configs.ts'
 import { defaultFolder, RESTORE_CONFIGS, TIER_FOLDER, TIERED } from '../../base/config/tier/topic-tiering.ts'
 import { groupBy } from '../../base/lib/group-by.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { EARLIEST, LATEST_TIERED } from '../../base/model/offset-marks.ts'
+import type { MetadataResponseTopic } from '../../base/wire/generated/03-metadata.ts'
+import type { DescribeConfigsResult } from '../../base/wire/generated/32-describe-configs.ts'
+import type { Cluster } from '../../client/admin/cluster.ts'
 import { createTopic, topicsOf } from '../../client/admin/topics.ts'
 import { throwIfError } from '../../client/client.ts'
+import type { TopicPartition } from '../../client/partitions.ts'
 import { RESOURCE_TOPIC } from '../../cluster/metadata/configs.ts'
-import { describeEach, listResources, ownConfigs, readServers } from './configs.ts'
-import type { Restoring, Session } from './session.ts'
-import { type ClusterState, type Configs, type SavedTopic, someOf } from './state.ts'
+import { describeResources, listResources, ownConfigs, readBrokerSettings } from './configs.ts'
+import { someOf } from './report.ts'
+import type { RestoreContext, Session } from './session.ts'
+import type { ClusterState, Configs, SavedTopic, TieredRange } from './state.ts'
 
+/**
+ * The names come from ListConfigResources. Metadata would silently leave out the topics that the user may not describe,
+ * and the state would be incomplete. This way such a topic makes the read reject.
+ */
 export async function readTopics({ client, cluster }: Session): Promise<Pick<ClusterState, 'topics' | 'topicIds'>> {
   const resources = await listResources(client, [RESOURCE_TOPIC])
-  const all = new Map(
-    (
-      await topicsOf(
-        client,
-        resources.map(({ resourceName }) => resourceName),
-      )
-    ).map((each) => [each.name, each]),
-  )
+  const names = resources.map(({ resourceName }) => resourceName)
+  const metadata = await topicsOf(client, names)
+  const metadataByName = new Map(metadata.map((topic) => [topic.name, topic]))
+
   const topics: SavedTopic[] = []
-  for await (const result of describeEach(client, resources)) {
-    const name = result.resourceName
-    const configs = ownConfigs(result) as Configs
-    const { topicId, partitions, isInternal, errorCode } = all.get(name)!
-    throwIfError(errorCode, `the topic ${name} cannot be described`)
-    if (isInternal) continue
-    const folder = result.configs.find((each) => each.name === TIER_FOLDER)?.value || defaultFolder(name, topicId)
-    // A reassignment adds replicas for a while.
-    const replicationFactor = partitions.reduce(
-      (least, { replicaNodes }) => Math.min(least, replicaNodes.length),
-      Number.POSITIVE_INFINITY,
-    )
-    topics.push({
-      name,
-      topicId,
-      partitions: partitions.length,
-      replicationFactor,
-      configs,
-      ...(configs[TIERED] === 'true' && { tier: { folder, ranges: [] } }),
-    })
+  for await (const description of describeResources(client, resources)) {
+    const name = description.resourceName
+    const topic = metadataByName.get(name)!
+    throwIfError(topic.errorCode, `the topic ${name} cannot be described`)
+    if (!topic.isInternal) topics.push(savedTopicOf(topic, description))
   }
-  const tiered = topics.filter(({ tier }) => tier).flatMap(partitionsOf)
-  const starts = await cluster.offsets(tiered, EARLIEST)
-  const lasts = await cluster.offsets(tiered, LATEST_TIERED)
-  const rows = groupBy(tiered.keys(), (row) => tiered[row]!.topic)
-  const rangeAt = (row: number) =>
-    starts[row]!.offset < 0 || lasts[row]!.offset < starts[row]!.offset
-      ? null
-      : ([starts[row]!.offset, lasts[row]!.offset + 1] as const)
+
   return {
-    topics: topics.map((each) =>
-      each.tier ? { ...each, tier: { ...each.tier, ranges: rows.get(each.name)!.map(rangeAt) } } : each,
-    ),
-    topicIds: Array.from(all.values(), ({ topicId }) => topicId),
+    topics: await withTieredRanges(cluster, topics),
+    topicIds: Array.from(metadataByName.values(), ({ topicId }) => topicId),
   }
 }
 
-export function partitionsOf({ name: topic, partitions }: Pick<SavedTopic, 'name' | 'partitions'>) {
-  return Array.from({ length: partitions }, (_, partition) => ({ topic, partition }))
+/** The ranges of a tiered topic are still empty in the result. `withTieredRanges` fills them in. */
+function savedTopicOf({ topicId, partitions }: MetadataResponseTopic, description: DescribeConfigsResult): SavedTopic {
+  const name = description.resourceName
+  const configs = ownConfigs(description) as Configs
+  // A reassignment adds replicas to a partition for a while, so the smallest count is taken for the topic's.
+  const replicationFactor = partitions.reduce(
+    (smallest, { replicaNodes }) => Math.min(smallest, replicaNodes.length),
+    Number.POSITIVE_INFINITY,
+  )
+
+  const topic = { name, topicId, partitions: partitions.length, replicationFactor, configs }
+  if (configs[TIERED] !== 'true') return topic
+
+  // Only a topic that was itself restored names its folder in a config. For any other topic that config is empty.
+  const configuredFolder = description.configs.find((config) => config.name === TIER_FOLDER)?.value
+  const folder = configuredFolder || defaultFolder(name, topicId)
+  return { ...topic, tier: { folder, ranges: [] } }
+}
+
+/** Asks the leaders of the tiered topics which offsets are in the store, and returns the topics with those ranges. */
+async function withTieredRanges(cluster: Cluster, topics: readonly SavedTopic[]): Promise<SavedTopic[]> {
+  const partitions = topics.filter(({ tier }) => tier !== undefined).flatMap(partitionsOf)
+  const logStarts = await cluster.offsets(partitions, EARLIEST)
+  const lastUploads = await cluster.offsets(partitions, LATEST_TIERED)
+
+  const partitionRanges = partitions.map(({ topic }, index) => ({
+    topic,
+    range: tieredRangeOf(logStarts[index]!.offset, lastUploads[index]!.offset),
+  }))
+  const rangesByTopic = groupBy(partitionRanges, ({ topic }) => topic)
+
+  return topics.map((topic) => {
+    if (topic.tier === undefined) return topic
+    const ranges = rangesByTopic.get(topic.name)!.map(({ range }) => range)
+    return { ...topic, tier: { ...topic.tier, ranges } }
+  })
+}
+
+/** Either offset is -1 if the leader did not give it. The last one is also -1 if nothing has been uploaded. */
+function tieredRangeOf(logStartOffset: number, lastTieredOffset: number): TieredRange | null {
+  if (logStartOffset < 0 || lastTieredOffset < logStartOffset) return null
+  return [logStartOffset, lastTieredOffset + 1]
+}
+
+export function partitionsOf({ name, partitions }: Pick<SavedTopic, 'name' | 'partitions'>): TopicPartition[] {
+  return Array.from({ length: partitions }, (_, partition) => ({ topic: name, partition }))
 }
 
 /**
- * Resolves to those that it has created. A tiered topic is left to `millrace tier restore`, which needs its name to be
- * free.
+ * Creates the topics without records, and resolves to those that it has created. A topic that the cluster refuses is
+ * reported, and does not stop the others.
+ *
+ * A tiered topic is not created. `millrace tier restore` can bring it back with its records, but only if its name is
+ * still free.
  */
-export async function restoreTopics(
+export async function restoreEmptyTopics(
   topics: readonly SavedTopic[],
   inherited: Configs,
-  restoring: Restoring,
+  context: RestoreContext,
 ): Promise<SavedTopic[]> {
-  const { report } = restoring
-  const servers = await readServers(restoring)
-  const created = [] as SavedTopic[]
+  const { report } = context
+  const brokerSettings = await readBrokerSettings(context)
+
+  const created: SavedTopic[] = []
   for (const topic of topics) {
-    if (topic.tier !== undefined)
+    if (topic.tier !== undefined) {
       report.errors.push(
         `${topic.name} is tiered, and is not created: \`millrace tier restore\` brings it back with its records`,
       )
-    else
-      await createEmpty(topic, pinnedConfigs(topic.configs, inherited, servers), restoring).then(
-        () => created.push(topic),
-        ({ message }) => report.errors.push(message),
-      )
+      continue
+    }
+
+    // Where these brokers have other defaults than the old ones, the topic gets the old values as configs of its own.
+    const oldDefaults = pinnedConfigs(topic.configs, inherited, brokerSettings)
+    try {
+      await createIfMissing(topic, oldDefaults, context)
+      created.push(topic)
+    } catch (error) {
+      report.errors.push((error as Error).message)
+    }
   }
-  if (created.length > 0)
-    report.done.push(`created without records, since no store has any: ${someOf(created.map(({ name }) => name))}`)
+
+  if (created.length > 0) {
+    const names = created.map(({ name }) => name)
+    report.done.push(`created without records, since no store has any: ${someOf(names)}`)
+  }
   return created
 }
 
-export async function createEmpty(topic: SavedTopic, more: Configs, restoring: Restoring): Promise<void> {
-  const { errors, errorCode } = await createAgain(topic, more, restoring)
+/** Throws if the cluster refuses the topic for any other reason than that it exists. */
+export async function createIfMissing(topic: SavedTopic, overrides: Configs, context: RestoreContext): Promise<void> {
+  const { errors, errorCode } = await createSavedTopic(topic, overrides, context)
   if (errors.length > 0 && errorCode !== ErrorCode.TopicAlreadyExists) throw new Error(errors.join())
 }
 
-/** The throttles of a reassignment and the configs of an earlier restore belong to the old cluster. */
-export function createAgain(
-  topic: Omit<SavedTopic, 'topicId'>,
-  more: Configs,
-  { client, isDryRun, replicationFactor = topic.replicationFactor }: Restoring,
-) {
-  const own = Object.entries(topic.configs).filter(
-    ([name]) => !name.endsWith('.throttled.replicas') && !RESTORE_CONFIGS.includes(name),
-  )
-  const config = Array.from(new Map([...own, ...Object.entries(more)]), ([name, value]) => ({ name, value }))
-  return createTopic(client, topic.name, { partitions: topic.partitions, replicationFactor, config }, isDryRun)
+/**
+ * Sends CreateTopics for a saved topic, with `overrides` on top of its saved configs. A dry run only validates the
+ * request. An error of the controller is in the result, and is not thrown.
+ */
+export function createSavedTopic(topic: Omit<SavedTopic, 'topicId'>, overrides: Configs, context: RestoreContext) {
+  const savedConfigs = Object.entries(topic.configs).filter(([name]) => !belongsToOldCluster(name))
+  const configsByName = new Map([...savedConfigs, ...Object.entries(overrides)])
+
+  const definition = {
+    partitions: topic.partitions,
+    replicationFactor: context.replicationFactor ?? topic.replicationFactor,
+    config: Array.from(configsByName, ([name, value]) => ({ name, value })),
+  }
+  return createTopic(context.client, topic.name, definition, context.isDryRun)
+}
+
+/**
+ * The throttles of a reassignment name the old brokers, and the configs that a restore sets describe an earlier one.
+ */
+function belongsToOldCluster(configName: string): boolean {
+  return configName.endsWith('.throttled.replicas') || RESTORE_CONFIGS.includes(configName)
 }

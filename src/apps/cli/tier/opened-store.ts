@@ -1,122 +1,93 @@
-// Opens the store that a command's settings name, and reads the folders that its options select. An error in one folder
-// does not stop the others.
+// Opens the store of tiered storage for a subcommand, and reads the folders that its flags select. A folder has the
+// objects of one tiered topic, with a manifest for each partition that lists them. Every subcommand of `millrace tier`
+// begins here, and so does `millrace state list`.
+//
+// The command accesses the store itself, on its main thread, with the settings of a broker. So it also works when the
+// cluster is gone. A folder that cannot be read is reported, and does not stop the others.
 
-import { loadSettings, type Settings } from '../../../base/config/settings.ts'
+import type { Settings } from '../../../base/config/settings.ts'
 import { realRandom } from '../../../base/lib/real-env.ts'
 import { loadNative } from '../../../base/native/load.ts'
-import type { Part, Report } from '../../../services/backup/state.ts'
+import type { Report } from '../../../services/backup/report.ts'
 import { type NamedState, newestOfEach, SavedStates } from '../../../services/tier/cluster/saved-states.ts'
 import { type Folder, Folders } from '../../../services/tier/folders.ts'
 import { openStore } from '../../../services/tier/stores/open-store.ts'
 import type { Store } from '../../../services/tier/stores/store.ts'
 import type { Result } from '../remote.ts'
-import { shownText } from '../table.ts'
-import { InputError } from '../terminal.ts'
+import { loadBrokerSettings, type TierOptions } from './options.ts'
+import { withReport } from './reporting.ts'
 
-export interface TierOptions {
-  /** The settings file. */
-  readonly file: string | undefined
-  readonly override?: string[]
-  readonly topic?: string
-  readonly folder?: string
-  readonly all?: boolean
-  readonly as?: string
-  readonly state?: string
-  readonly skip?: Part[]
-  readonly quick?: boolean
-  readonly acceptLoss?: boolean
-  readonly force?: boolean
-  readonly yes?: boolean
-  readonly dryRun?: boolean
-  readonly replicationFactor?: number
-  /** Tells the user why the command takes long. */
-  say(line: string): void
-}
+/** A folder's name begins with this many characters of its topic's name. It must agree with `defaultFolder`. */
+const TOPIC_PREFIX_LENGTH = 200
 
+/** This is everything that a subcommand works with. It is valid until the action of `withStore` ends. */
 export interface OpenedStore {
   readonly options: TierOptions
   readonly settings: Settings
+  /** This is the value of `millrace.tier.url`, for messages. */
   readonly url: string
   readonly store: Store
+  /** It has the operations on whole folders: survey, copy, hand over and remove. */
   readonly folders: Folders
-  readonly found: readonly Folder[]
+  /** These folders match `--topic` and `--folder`. Without those flags all do, also the folders of deleted topics. */
+  readonly selectedFolders: readonly Folder[]
+  /** Brokers have saved these cluster states in the store. The newest comes first. */
   readonly states: readonly NamedState[]
-  /** It has a line for each state that is corrupt. */
-  readonly damages: readonly string[]
+  /** The list has a message for each saved state that is corrupt. */
+  readonly stateDamages: readonly string[]
   readonly report: Report
 }
 
-export function settingsOf({ file, override = [] }: TierOptions): Settings {
-  return loadSettings({ ...(file !== undefined && { file }), overrides: override, environment: process.env }).settings
-}
-
-/** `action` resolves to the command's JSON. What it has done before an error is still shown. */
-export async function reporting(action: (report: Report) => Promise<unknown>): Promise<Result> {
-  const report: Report = { done: [], warnings: [], errors: [] }
-  const json = await action(report).catch(({ message }: Error) => {
-    report.errors.push(message)
-    if (report.done.length + report.warnings.length === 0) throw new InputError(report.errors.join('; '))
-    return null
-  })
-  return {
-    json,
-    text: report.done.map(shownText).join('\n'),
-    warnings: report.warnings.map(shownText),
-    errors: report.errors.map(shownText),
-  }
-}
-
+/**
+ * Runs `action` with the store open. The action resolves to the value that `--json` prints. If `--topic` or `--folder`
+ * is given, the action runs only if at least one folder matches.
+ */
 export function withStore(options: TierOptions, action: (opened: OpenedStore) => Promise<unknown>): Promise<Result> {
-  return reporting(async (report) => {
-    const settings = settingsOf(options)
+  return withReport(async (report) => {
+    const settings = loadBrokerSettings(options)
     if (settings.tier === null) throw new Error('millrace.tier.url is not set: name the settings file of a broker')
+    // `settings.tier` is derived from this setting, so it is set.
+    const url = settings['millrace.tier.url']!
+
     const store = openStore(settings.tier, loadNative())
     try {
-      const { states, damages } = await new SavedStates(store).list()
+      // The states are read first, because they also tell of the folders whose objects are all lost.
+      const { states, damages: stateDamages } = await new SavedStates(store).list()
       const folders = new Folders(store, realRandom, newestOfEach(states))
-      const found = [] as Folder[]
-      for (const name of await folders.names()) {
-        if (name !== (options.folder ?? name) || !name.startsWith(options.topic?.slice(0, 200) ?? '')) continue
-        await folders.read(name).then(
-          (folder) => folder && folder.topic.name === (options.topic ?? folder.topic.name) && found.push(folder),
-          ({ message }) => report.errors.push(message),
-        )
-      }
-      const wanted = options.folder === undefined ? options.topic : `folder ${options.folder}`
-      if (wanted !== undefined && found.length === 0)
-        throw new Error(`the store has no ${wanted}: see \`millrace tier list\``)
-      return await action({
-        options,
-        settings,
-        url: settings['millrace.tier.url']!,
-        store,
-        folders,
-        found,
-        states,
-        damages,
-        report,
-      })
+
+      const selectedFolders = await readSelectedFolders(folders, options, report)
+      if (selectedFolders.length === 0) throwIfFolderWasNamed(options)
+
+      return await action({ options, settings, url, store, folders, selectedFolders, states, stateDamages, report })
     } finally {
       store.close()
     }
   })
 }
 
-export function requireChoice({ all, topic, folder }: TierOptions, verb: string): void {
-  if (!all && (folder ?? topic) === undefined) throw new InputError(`name what to ${verb}: --topic, --folder or --all`)
+async function readSelectedFolders(folders: Folders, options: TierOptions, report: Report): Promise<Folder[]> {
+  const selected: Folder[] = []
+  for (const name of await folders.names()) {
+    if (!mayBeSelected(name, options)) continue
+
+    try {
+      const folder = await folders.read(name)
+      if (folder === null) continue
+      if (options.topic === undefined || folder.topic.name === options.topic) selected.push(folder)
+    } catch (error) {
+      report.errors.push((error as Error).message)
+    }
+  }
+  return selected
 }
 
-export function summaryOf({ name, topic, manifests, deletedAtMs }: Folder) {
-  return {
-    folder: name,
-    topic: topic.name,
-    partitions: topic.partitions,
-    bytes: [...manifests.values()].flatMap(({ runs }) => runs).reduce((sum, { bytes }) => sum + bytes, 0),
-    deletedAt: deletedAtMs === null ? null : new Date(deletedAtMs).toISOString(),
-    offsets: Array.from(manifests, ([partition, { startOffset, endOffset }]) => ({
-      partition,
-      startOffset,
-      endOffset,
-    })),
-  }
+/** Rules a folder out by its name alone, which saves reading the manifests of all its partitions. */
+function mayBeSelected(folderName: string, { folder, topic }: TierOptions): boolean {
+  if (folder !== undefined && folderName !== folder) return false
+  return topic === undefined || folderName.startsWith(topic.slice(0, TOPIC_PREFIX_LENGTH))
+}
+
+function throwIfFolderWasNamed({ folder, topic }: TierOptions): void {
+  const wanted = folder === undefined ? topic : `folder ${folder}`
+  if (wanted !== undefined) throw new Error(`the store has no ${wanted}: see \`millrace tier list\``)
 }

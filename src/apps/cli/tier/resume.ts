@@ -1,65 +1,90 @@
-// `millrace tier resume`: shows what retention and compaction would delete of restored topics, and lets them begin.
+// Implements `millrace tier resume`, the last step after a restore. A restore creates each tiered topic with a config
+// that pauses retention and compaction. This command shows what they would delete (cleanup-preview.ts), and then
+// deletes that config. commands.ts calls it on the command's main thread, with connections to the restored cluster.
+//
+// Invariant: a topic that may lose records stays paused unless the operator gives `--yes`. The store may have the only
+// copy of those records.
 
 import { TIER_PAUSED } from '../../../base/config/tier/topic-tiering.ts'
-import { topicSettings } from '../../../base/config/topic-configs.ts'
-import { realClock } from '../../../base/lib/real-env.ts'
-import { deleteConfigs, TOPIC } from '../../../client/admin/configs.ts'
+import { deleteConfigs, TOPIC as TOPIC_RESOURCE } from '../../../client/admin/configs.ts'
 import { topicsOf } from '../../../client/admin/topics.ts'
-import { bytesOf } from '../../../server/shard/tier/plans.ts'
-import { describeEach } from '../../../services/backup/configs.ts'
+import type { Client } from '../../../client/client.ts'
+import { describeResources } from '../../../services/backup/configs.ts'
 import type { Session } from '../../../services/backup/session.ts'
 import type { Configs } from '../../../services/backup/state.ts'
 import type { Folder } from '../../../services/tier/folders.ts'
-import { dateOfRun } from '../../../storage/log/tier-state.ts'
 import type { Result } from '../remote.ts'
-import { requireChoice, type TierOptions, withStore } from './opened-store.ts'
+import { previewCleanup } from './cleanup-preview.ts'
+import { type OpenedStore, withStore } from './opened-store.ts'
+import { requireSelection, type TierOptions } from './options.ts'
 
-export function resume(options: TierOptions, { client }: Session): Promise<Result> {
-  requireChoice(options, 'resume')
-  return withStore(options, async ({ found, report, url }) => {
-    const own = new Set<string>((await topicsOf(client, null)).map(({ topicId }) => topicId))
-    const folders = new Map(found.filter(({ owner }) => own.has(owner)).map((each) => [each.topic.name, each]))
-    if (folders.size === 0) throw new Error(`no such topic of this cluster has its folder in ${url}`)
-    const json: object[] = []
-    const resources = Array.from(folders.keys(), (resourceName) => ({ resourceType: TOPIC, resourceName }))
-    for await (const { resourceName: topic, configs: described } of describeEach(client, resources)) {
-      const configs = Object.fromEntries(described.map(({ name, value }) => [name, value ?? '']))
+/** `--json` prints one of these for each topic that was paused. */
+interface ResumeOutcome {
+  readonly topic: string
+  readonly isResumed: boolean
+  /** These lines say what retention and compaction would delete. */
+  readonly cleanup: readonly string[]
+}
+
+export function resumeCleanup(options: TierOptions, { client }: Session): Promise<Result> {
+  requireSelection(options, 'resume')
+
+  return withStore(options, async (opened) => {
+    const foldersByTopic = await findLocalFolders(client, opened)
+    const resources = Array.from(foldersByTopic.keys(), (resourceName) => ({
+      resourceType: TOPIC_RESOURCE,
+      resourceName,
+    }))
+
+    const outcomes: ResumeOutcome[] = []
+    for await (const description of describeResources(client, resources)) {
+      const configs = Object.fromEntries(description.configs.map(({ name, value }) => [name, value ?? '']))
       if (configs[TIER_PAUSED] !== 'true') continue
-      const { damages } = folders.get(topic)!
-      const cleanup = [
-        ...cleanupOf(folders.get(topic)!, configs),
-        ...damages.map((each) => `it is unknown what retention would delete: ${each}`),
-      ]
-      const { errors } =
-        cleanup.length > 0 && !options.yes && !options.dryRun
-          ? { errors: [`${topic} stays paused: change its configs, or add --yes to delete those records`] }
-          : await deleteConfigs(client, { topic }, [TIER_PAUSED], options.dryRun)
-      report.done.push(...cleanup, ...(errors.length === 0 ? [`resumed ${topic}`] : []))
-      report.errors.push(...errors)
-      json.push({ topic, isResumed: errors.length === 0, cleanup })
+
+      const folder = foldersByTopic.get(description.resourceName)!
+      outcomes.push(await resumeTopic(client, folder, configs, opened))
     }
-    if (json.length === 0) report.done.push('no such topic is paused')
-    return json
+
+    if (outcomes.length === 0) opened.report.done.push('no such topic is paused')
+    return outcomes
   })
 }
 
-/** Returns a line for each part of the tier that these configs would delete now. */
-export function cleanupOf({ topic, manifests }: Folder, configs: Configs): string[] {
-  const { cleanupPolicy, retentionMs, retentionBytes } = topicSettings(
-    new Map(Object.entries({ ...configs, [TIER_PAUSED]: 'false' })),
-    () => undefined,
-  )
-  const lines = [...(cleanupPolicy.delete ? manifests : [])].flatMap(([partition, { runs, startOffset }]) => {
-    let spareBytes = bytesOf(runs) - retentionBytes
-    const young = runs.findIndex((run) => {
-      spareBytes -= run.bytes
-      return spareBytes < 0 && realClock.wallMs() - dateOfRun(run) <= retentionMs
-    })
-    const expired = young < 0 ? runs : runs.slice(0, young)
-    if (expired.length === 0) return []
-    return `retention would delete offsets ${startOffset} to ${expired.at(-1)!.endOffset - 1} of ${topic.name}-${partition}: ${bytesOf(expired)} of ${bytesOf(runs)} bytes`
-  })
-  return cleanupPolicy.compact
-    ? [...lines, `compaction would keep only the last record of each key of ${topic.name}`]
-    : lines
+/** Resolves to the selected folders that belong to a topic of this cluster, by topic name. Throws if there is none. */
+async function findLocalFolders(client: Client, { selectedFolders, url }: OpenedStore): Promise<Map<string, Folder>> {
+  const localTopics = await topicsOf(client, null)
+  const localTopicIds = new Set<string>(localTopics.map(({ topicId }) => topicId))
+
+  const localFolders = selectedFolders.filter(({ owner }) => localTopicIds.has(owner))
+  if (localFolders.length === 0) throw new Error(`no such topic of this cluster has its folder in ${url}`)
+  return new Map(localFolders.map((folder) => [folder.topic.name, folder]))
+}
+
+async function resumeTopic(
+  client: Client,
+  folder: Folder,
+  configs: Configs,
+  { options, report }: OpenedStore,
+): Promise<ResumeOutcome> {
+  const topic = folder.topic.name
+  // The preview cannot see a partition whose manifest is damaged, so such a partition also needs `--yes`.
+  const cleanup = [
+    ...previewCleanup(folder, configs),
+    ...folder.damages.map((damage) => `it is unknown what retention would delete: ${damage}`),
+  ]
+
+  const lacksConsent = cleanup.length > 0 && !options.yes && !options.dryRun
+  let errors: readonly string[]
+  if (lacksConsent) {
+    errors = [`${topic} stays paused: change its configs, or add --yes to delete those records`]
+  } else {
+    const deletion = await deleteConfigs(client, { topic }, [TIER_PAUSED], options.dryRun)
+    errors = deletion.errors
+  }
+
+  const isResumed = errors.length === 0
+  report.done.push(...cleanup)
+  if (isResumed) report.done.push(`resumed ${topic}`)
+  report.errors.push(...errors)
+  return { topic, isResumed, cleanup }
 }

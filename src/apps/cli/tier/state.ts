@@ -1,79 +1,84 @@
-// `millrace state`: exports a cluster's state to a file, imports one, and lists those in a store.
-import { randomUUID } from 'node:crypto'
-import { readFile, rename, rm, stat, writeFile } from 'node:fs/promises'
+// Implements the three subcommands of `millrace state`. The state of a cluster is all that it has beside its records:
+// topics, configs, schemas, committed offsets, ACLs, quotas and users (services/backup/state.ts).
+// - `export` reads the state from a cluster, and writes it to a file.
+// - `import` adds the state in such a file to a cluster. It needs no store, and creates the topics empty.
+// - `list` shows the states that brokers have saved in the store of tiered storage. It needs no broker.
+//
+// commands.ts calls them on the command's main thread.
+
 import { describeLogDirsApi } from '../../../base/wire/generated/35-describe-log-dirs.ts'
+import type { Client } from '../../../client/client.ts'
 import { readState } from '../../../services/backup/read-state.ts'
+import type { Report } from '../../../services/backup/report.ts'
 import { restoreState } from '../../../services/backup/restore-state.ts'
 import { Sealer } from '../../../services/backup/sealed-keys.ts'
-import { type Session, whenReady } from '../../../services/backup/session.ts'
+import { retryUntilReady, type Session } from '../../../services/backup/session.ts'
 import type { ClusterState } from '../../../services/backup/state.ts'
 import { versionCount } from '../../../services/registry/state/restoring.ts'
-import { encodeState, STATE_BYTES_MAX } from '../../../services/tier/cluster/saved-states.ts'
-import { damageOf, decodeDocument } from '../../../services/tier/format/documents.ts'
 import type { Result } from '../remote.ts'
 import { table } from '../table.ts'
-import { reporting, settingsOf, type TierOptions, withStore } from './opened-store.ts'
+import { withStore } from './opened-store.ts'
+import { loadBrokerSettings, type TierOptions } from './options.ts'
+import { withReport } from './reporting.ts'
+import { readStateFile, requireReplaceable, writeStateFile } from './state-file.ts'
+
+/** After the name, the columns are in the order of the keys of `summarizeState`. */
+const LIST_COLUMNS = ['NAME', 'CLUSTER', 'SAVED', 'TOPICS', 'SCHEMAS', 'GROUPS', 'ACLS', 'QUOTAS', 'USERS']
 
 export function exportState(path: string, session: Session): Promise<Result> {
-  return reporting(async (report) => {
-    if (path === '-' || (await stat(path).catch(() => null))?.isFile() === false)
-      throw new Error(`${path} is not a regular file`)
-    // A mistaken argument must not cost the settings file.
-    if ((await stat(path).catch(() => null))?.size) await readStateFile(path)
-    const state = await whenReady(() => readState(session))
-    const { metadataNotices = [] } = await session.client.request(describeLogDirsApi, { topics: [], onlyLoad: false })
-    report.warnings.push(...metadataNotices.map((text) => `an import may not bring this back: ${text}`))
-    // The export before this one stays until this one is whole.
-    const temporary = `${path}.${randomUUID()}`
-    try {
-      await writeFile(temporary, encodeState(state), { mode: 0o600, flush: true })
-      await rename(temporary, path)
-    } finally {
-      await rm(temporary, { force: true })
-    }
-    if (state.users.length > 0 && state.sealedKeys === null)
+  return withReport(async (report) => {
+    await requireReplaceable(path)
+
+    const state = await retryUntilReady(() => readState(session))
+    await warnOfUnknownMetadata(session.client, report)
+    await writeStateFile(path, state)
+
+    if (state.users.length > 0 && state.sealedKeys === null) {
       report.warnings.push('the broker has no millrace.state.secret, so the export lacks the keys of its users')
-    const counts = Object.entries(countsOf(state)).map((each) => each.join(': '))
+    }
+    const counts = Object.entries(countsOf(state)).map(([noun, count]) => `${noun}: ${count}`)
     report.done.push(`exported to ${path}. ${counts.join(', ')}`)
-    return summaryOf(state)
+    return summarizeState(state)
   })
 }
 
+/**
+ * The metadata log may have configs or ACLs that this release does not understand. A broker does not describe such a
+ * config, so the export would lack it in silence. It names them in a tagged field that millrace adds to
+ * DescribeLogDirs.
+ */
+async function warnOfUnknownMetadata(client: Client, report: Report): Promise<void> {
+  const { metadataNotices = [] } = await client.request(describeLogDirsApi, { topics: [], onlyLoad: false })
+  for (const notice of metadataNotices) report.warnings.push(`an import may not bring this back: ${notice}`)
+}
+
 export function importState(path: string, options: TierOptions, session: Session): Promise<Result> {
-  return reporting(async (report) => {
-    const { skip = [], dryRun: isDryRun = false, replicationFactor } = options
+  return withReport(async (report) => {
     const state = await readStateFile(path)
-    const sealer = Sealer.of(settingsOf(options)['millrace.state.secret'])
-    await restoreState(state, { skip, sealer }, { ...session, report, isDryRun, replicationFactor })
-    if (report.done.length + report.errors.length === 0) report.done.push('nothing was added')
-    return { ...summaryOf(state), done: report.done }
+    const settings = loadBrokerSettings(options)
+    const sealer = Sealer.of(settings['millrace.state.secret'])
+
+    const { skip = [], dryRun = false, replicationFactor } = options
+    await restoreState(state, { skip, sealer }, { ...session, report, isDryRun: dryRun, replicationFactor })
+
+    if (report.done.length === 0 && report.errors.length === 0) report.done.push('nothing was added')
+    return { ...summarizeState(state), done: report.done }
   })
 }
 
 export function listStates(options: TierOptions): Promise<Result> {
-  return withStore(options, async ({ states, damages, report }) => {
-    const json = states.map((state) => ({ name: state.name, ...summaryOf(state) }))
-    const titles = ['NAME', 'CLUSTER', 'SAVED', 'TOPICS', 'SCHEMAS', 'GROUPS', 'ACLS', 'QUOTAS', 'USERS']
-    report.done.push(...table(titles, json.map(Object.values)).split('\n'))
-    report.errors.push(...damages)
-    return json
+  return withStore(options, async ({ states, stateDamages, report }) => {
+    const summaries = states.map((state) => ({ name: state.name, ...summarizeState(state) }))
+    const rows = summaries.map((summary) => Object.values(summary))
+
+    report.done.push(...table(LIST_COLUMNS, rows).split('\n'))
+    report.errors.push(...stateDamages)
+    return summaries
   })
 }
 
-async function readStateFile(path: string): Promise<ClusterState> {
-  if ((await stat(path)).size > STATE_BYTES_MAX) throw new Error(`${path} has more than ${STATE_BYTES_MAX} bytes`)
-  try {
-    const state = decodeDocument<ClusterState>(await readFile(path), path)
-    if (state.savedAtMs !== undefined) return state
-  } catch (error) {
-    damageOf(error)
-  }
-  throw new Error(
-    `${path} is no export of a state, or has been edited, compressed or saved in another encoding than UTF-8`,
-  )
-}
-
-function summaryOf(state: ClusterState) {
+/** `--json` prints the result, so its keys are a stable interface. */
+function summarizeState(state: ClusterState) {
   return { clusterId: state.clusterId, savedAt: new Date(state.savedAtMs).toISOString(), ...countsOf(state) }
 }
 

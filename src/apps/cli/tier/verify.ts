@@ -1,111 +1,70 @@
-// `millrace tier verify` and `repair`: hold manifests against their objects, and rebuild them.
-import { realClock } from '../../../base/lib/real-env.ts'
-import { loadNative } from '../../../base/native/load.ts'
-import { readHeartbeats, silenceMsOf } from '../../../services/tier/cluster/heartbeats.ts'
+// Implements `millrace tier verify`, which checks that the store has every record that its manifests list. It surveys
+// each selected folder (see survey.ts), and exits with 1 if anything is damaged or lost. commands.ts calls it on the
+// command's main thread. It needs no broker, and may run beside a cluster.
+//
+// It repairs nothing. All that it writes is a damage mark for each damaged object: a note in the store that makes the
+// brokers show the damage, and makes a leader that still has the records upload them again.
+
+import type { Report } from '../../../services/backup/report.ts'
 import type { Folder } from '../../../services/tier/folders.ts'
 import { DamageMarks } from '../../../services/tier/partition/damage-marks.ts'
-import { repairPartition } from '../../../services/tier/repair/rebuild.ts'
 import type { Survey } from '../../../services/tier/repair/survey.ts'
-import { probeConditions } from '../../../services/tier/stores/probe.ts'
 import type { Result } from '../remote.ts'
-import { type OpenedStore, requireChoice, summaryOf, type TierOptions, withStore } from './opened-store.ts'
+import { type FolderSummary, summarizeFolder } from './folder-summary.ts'
+import { type OpenedStore, withStore } from './opened-store.ts'
+import type { TierOptions } from './options.ts'
+import { findingLine, findingsOf, type PartitionFinding, surveyFolder } from './survey.ts'
 
-/** The command says so before it reads more than this. */
-const SILENT_BYTES_MAX = 2 ** 30
+/** `--json` prints one of these for each folder. */
+interface VerifiedFolder extends FolderSummary {
+  readonly isIntact: boolean
+  readonly findings: readonly PartitionFinding[]
+}
 
-export function verify(options: TierOptions): Promise<Result> {
+export function verifyFolders(options: TierOptions): Promise<Result> {
   return withStore(options, async (opened) => {
-    const { found, report, damages, store } = opened
-    const json = [] as object[]
+    const { selectedFolders, stateDamages, store, report } = opened
     const marks = new DamageMarks(store)
-    report.errors.push(...damages)
-    if (found.length === 0) report.warnings.push('the store has no topic')
-    for (const folder of found) {
+    report.errors.push(...stateDamages)
+    if (selectedFolders.length === 0) report.warnings.push('the store has no topic')
+
+    const verified: VerifiedFolder[] = []
+    for (const folder of selectedFolders) {
       const surveys = await surveyFolder(folder, opened)
-      const findings = findingsOf(surveys)
-      const summary = summaryOf(folder)
-      for (const each of findings) (each.kind === 'note' ? report.warnings : report.errors).push(lineOf(folder, each))
-      const isIntact = findings.every(({ kind }) => kind === 'note')
-      report.done.push(
-        `${summary.topic} is ${isIntact ? (options.quick ? 'complete' : 'intact') : 'damaged'}: ${summary.partitions} partitions, ${summary.bytes} bytes`,
-      )
-      json.push({ ...summary, isIntact, findings })
-      for (const damage of damagesOf(surveys))
-        await marks
-          .add(damage)
-          .catch(({ message }) => report.warnings.push(`the brokers are not told of ${damage.key}: ${message}`))
+      verified.push(reportVerdict(folder, surveys, opened))
+      await markDamagedObjects(surveys, marks, report)
     }
-    return json
+    return verified
   })
 }
 
-export function repair(options: TierOptions): Promise<Result> {
-  requireChoice(options, 'repair')
-  return withStore(options, async (opened) => {
-    const { found, report, store, url } = opened
-    const json = [] as object[]
-    if (!options.dryRun) await probeConditions(store, url)
-    for (const folder of found) {
-      try {
-        const surveys = await surveyFolder(folder, opened)
-        requireConsent(folder, surveys, opened)
-        const repaired = await repairFolder(surveys, opened)
-        report.done.push(
-          repaired.length === 0
-            ? `${folder.topic.name} needs no repair`
-            : `repaired ${folder.topic.name}: partitions ${repaired.join(', ')}`,
-        )
-        json.push({ folder: folder.name, topic: folder.topic.name, repaired, findings: findingsOf(surveys) })
-      } catch (error) {
-        report.errors.push(`${folder.name}: ${(error as Error).message}`)
-      }
-    }
-    return json
-  })
-}
-
-/** With `isAbandoned` the caller knows that no leader uploads to it. */
-export async function surveyFolder(
-  folder: Folder,
-  { store, folders, options }: OpenedStore,
-  isAbandoned = false,
-): Promise<Survey[]> {
-  const { bytes } = summaryOf(folder)
-  if (!options.quick && bytes > SILENT_BYTES_MAX)
-    options.say(`reading ${bytes} bytes of ${folder.topic.name}; --quick only checks that they exist`)
-  const isInUse =
-    !isAbandoned &&
-    (await readHeartbeats(store)).some(
-      (each) => each.topicIds.includes(folder.owner) && realClock.wallMs() - each.atMs < silenceMsOf(each),
-    )
-  return folders.survey(folder, { depth: options.quick ? 'quick' : 'full', isInUse, crc32c: loadNative().crc32c })
-}
-
-/** Reports all findings, and throws if records are lost that the user has not given up. */
-export function requireConsent(folder: Folder, surveys: readonly Survey[], { options, report }: OpenedStore): void {
+function reportVerdict(folder: Folder, surveys: readonly Survey[], { options, report }: OpenedStore): VerifiedFolder {
   const findings = findingsOf(surveys)
-  for (const each of findings) report.warnings.push(lineOf(folder, each))
-  if (!options.acceptLoss && findings.some(({ kind }) => kind === 'loss'))
-    throw new Error(
-      'it has lost records, and is left as it is. Put copies of their objects back, or add --accept-loss to go on without them',
-    )
+  const summary = summarizeFolder(folder)
+  for (const finding of findings) {
+    const line = findingLine(folder, finding)
+    if (finding.kind === 'note') report.warnings.push(line)
+    else report.errors.push(line)
+  }
+
+  // A quick check has not read the records, so it can only say that all of them are there.
+  const goodVerdict = options.quick ? 'complete' : 'intact'
+  const isIntact = findings.every(({ kind }) => kind === 'note')
+  const verdict = isIntact ? goodVerdict : 'damaged'
+  report.done.push(`${summary.topic} is ${verdict}: ${summary.partitions} partitions, ${summary.bytes} bytes`)
+
+  return { ...summary, isIntact, findings }
 }
 
-/** Resolves to the partitions that needed it. */
-export async function repairFolder(surveys: readonly Survey[], { options }: OpenedStore): Promise<number[]> {
-  const partitions = [...surveys.keys()].filter((partition) => surveys[partition]!.needsRepair)
-  if (!options.dryRun) for (const partition of partitions) await repairPartition(surveys[partition]!)
-  return partitions
-}
+/** A mark that cannot be written, as with read-only access to the store, causes only a warning. */
+async function markDamagedObjects(surveys: readonly Survey[], marks: DamageMarks, report: Report): Promise<void> {
+  // Each of a survey's `pieces` is one range of offsets. Only those that the manifest lists matter to the brokers.
+  const listedRanges = surveys.flatMap(({ pieces }) => pieces).filter(({ listed }) => listed !== undefined)
+  const damages = listedRanges.flatMap(({ scan }) => scan?.damage ?? [])
 
-export function findingsOf(surveys: readonly Survey[]) {
-  return surveys.flatMap(({ findings }, partition) => findings.map((finding) => ({ partition, ...finding })))
-}
-
-function damagesOf(surveys: readonly Survey[]) {
-  return surveys.flatMap(({ pieces }) => pieces.flatMap(({ listed, scan }) => (listed && scan?.damage) ?? []))
-}
-
-function lineOf({ topic }: Folder, { partition, message }: { partition: number; message: string }): string {
-  return `${topic.name}-${partition}: ${message}`
+  for (const damage of damages) {
+    await marks.add(damage).catch(({ message }) => {
+      report.warnings.push(`the brokers are not told of ${damage.key}: ${message}`)
+    })
+  }
 }
