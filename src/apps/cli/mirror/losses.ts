@@ -1,4 +1,13 @@
-// Counts the records that a truncation takes, and moves groups back so that they skip none of those that replace them.
+// Counts the records that `millrace mirror reverse` would drop from one partition of this cluster, the former source.
+// reverse-plan.ts calls it on the command's main thread. It only reads.
+//
+// Consumers of the promoted cluster lack two kinds of records:
+// - those that were written here after the end of the copy;
+// - those that were copied, but belong to a transaction that was open at a failover, and was therefore aborted there.
+//
+// A difference of offsets would be cheaper than fetching the batches, but it would be wrong. It would count transaction
+// markers, offsets that compaction has removed, and the copied batches of other producers that lie between aborted
+// ones.
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { MirrorState } from '../../../base/model/mirror.ts'
@@ -10,92 +19,119 @@ import {
   batchRecordCount,
 } from '../../../base/wire/record-batch.ts'
 import type { Cluster } from '../../../client/admin/cluster.ts'
-import { listAllGroups } from '../../../client/admin/groups.ts'
-import { alterShareOffsets } from '../../../client/admin/share-groups.ts'
-import { RefusedError, throwIfError } from '../../../client/client.ts'
-import { commitOffsets } from '../../../client/offset-requests.ts'
+import { type Client, RefusedError, throwIfError } from '../../../client/client.ts'
 import { nameOf, type TopicPartition } from '../../../client/partitions.ts'
 import { fetchRequest } from '../../../client/record-requests.ts'
 import { batchesIn } from '../../../client/records.ts'
 import { fetchWithinQuota } from '../../../client/within-quota.ts'
-import { readGroups } from '../../../services/backup/offsets.ts'
-import type { Local } from '../../../services/mirror/local.ts'
-import { refusal } from './operation.ts'
 
-export interface Loss extends TopicPartition {
+/**
+ * A fetch asks only for records that are known to exist, so it normally returns at once. The wait gives a slow read,
+ * such as one from tiered storage, time to finish. It was chosen, not measured.
+ */
+const FETCH_WAIT_MS = 10_000
+
+/** `--json` prints one of these for each partition that loses records. */
+export interface PartitionLoss extends TopicPartition {
+  /** This many records are lost. Transaction markers do not count. */
   readonly records: number
-  /** Those of them that belong to a transaction that the failover aborted, and lie before the end of the copy. */
+  /** This many of them were copied, but belong to a transaction that the failover aborted. */
   readonly abortedRecords: number
+  /** The lost records lie between these two offsets, both included. Others in that range may be safe. */
   readonly firstOffset: number
   readonly lastOffset: number
 }
 
-/** Reads the partition from `from` on. Markers do not count. Returns null if the promoted site has every record. */
-export async function lossOf(
+/** A range includes its start offset, and excludes its end offset. */
+interface OffsetRange {
+  readonly startOffset: number
+  readonly endOffset: number
+}
+
+interface BatchHeader {
+  readonly baseOffset: number
+  readonly lastOffset: number
+  readonly producerId: number
+  /** It is 0 for a transaction marker. */
+  readonly dataRecordCount: number
+}
+
+/**
+ * Reads the range, and resolves to null if the promoted cluster has every record in it. `promotedState` is the state of
+ * the topic in that cluster, which says where the copy ended and which transactions were aborted.
+ */
+export async function countLoss(
   cluster: Cluster,
-  where: TopicPartition,
-  from: number,
-  end: number,
-  { copiedEnds, aborted }: MirrorState,
-): Promise<Loss | null> {
-  if (from >= end) return null
-  const { topic, partition } = where
-  const leader = (await cluster.connectToLeaders(topic)).get(partition)
-  if (!leader) throw new RefusedError(ErrorCode.LeaderNotAvailable, `${nameOf(where)} cannot be read`)
-  const abortedFrom = new Map(
-    aborted.flatMap((each) => (each.partition === partition ? [[each.producerId, each.firstOffset]] : [])),
-  )
+  topicPartition: TopicPartition,
+  range: OffsetRange,
+  promotedState: MirrorState,
+): Promise<PartitionLoss | null> {
+  if (range.startOffset >= range.endOffset) return null
+
+  const { topic, partition } = topicPartition
+  const leaders = await cluster.connectToLeaders(topic)
+  const leader = leaders.get(partition)
+  if (!leader) throw new RefusedError(ErrorCode.LeaderNotAvailable, unreadableMessage(topicPartition))
+
+  const copiedEnd = promotedState.copiedEnds[partition] ?? 0
+  const abortedHere = promotedState.aborted.filter((transaction) => transaction.partition === partition)
+  const abortedStartsByProducer = new Map(abortedHere.map(({ producerId, firstOffset }) => [producerId, firstOffset]))
+
   const loss = { topic, partition, records: 0, abortedRecords: 0, firstOffset: -1, lastOffset: -1 }
-  for (let offset = from; offset < end; ) {
-    const { bytes, data } = await fetchWithinQuota(
-      leader,
-      fetchRequest(topic, [[partition, offset]], { maxWaitMs: 10_000 }),
-    )
-    throwIfError(data.errorCode, `${nameOf(where)} cannot be read`)
-    if (data.recordsLength <= 0) throw new RefusedError(ErrorCode.OffsetNotAvailable, `${nameOf(where)} cannot be read`)
-    for (const { view } of batchesIn(bytes.subarray(data.recordsOffset, data.recordsOffset + data.recordsLength))) {
-      const baseOffset = batchBaseOffset(view, 0)
-      const count = batchIsControl(view, 0) ? 0 : batchRecordCount(view, 0)
-      offset = batchLastOffset(view, 0) + 1
-      const isCopied = offset <= (copiedEnds[partition] ?? 0)
-      if (count === 0 || (isCopied && baseOffset < (abortedFrom.get(batchProducerId(view, 0)) ?? offset))) continue
-      if (loss.records === 0) loss.firstOffset = baseOffset
-      loss.lastOffset = offset - 1
-      loss.records += count
-      if (isCopied) loss.abortedRecords += count
-    }
+  for await (const batch of readBatchHeaders(leader, topicPartition, range)) {
+    const wasCopied = batch.lastOffset < copiedEnd
+    const abortedStart = abortedStartsByProducer.get(batch.producerId)
+    const wasAborted = abortedStart !== undefined && batch.baseOffset >= abortedStart
+    const isLost = !wasCopied || wasAborted
+    if (!isLost || batch.dataRecordCount === 0) continue
+
+    if (loss.records === 0) loss.firstOffset = batch.baseOffset
+    loss.lastOffset = batch.lastOffset
+    loss.records += batch.dataRecordCount
+    if (wasCopied) loss.abortedRecords += batch.dataRecordCount
   }
   return loss.records > 0 ? loss : null
 }
 
-export function lossLine(loss: Loss): string {
-  const aborted =
-    loss.abortedRecords > 0 ? `, ${loss.abortedRecords} of them in transactions that the failover aborted` : ''
-  return `${nameOf(loss)}: ${loss.records} records at offsets ${loss.firstOffset} to ${loss.lastOffset}${aborted}`
+/** The last fetch may return batches beyond the range if producers still write. Those are yielded too. */
+async function* readBatchHeaders(
+  leader: Client,
+  topicPartition: TopicPartition,
+  { startOffset, endOffset }: OffsetRange,
+): AsyncGenerator<BatchHeader> {
+  const { topic, partition } = topicPartition
+
+  let fetchOffset = startOffset
+  while (fetchOffset < endOffset) {
+    const request = fetchRequest(topic, [[partition, fetchOffset]], { maxWaitMs: FETCH_WAIT_MS })
+    const { bytes, data } = await fetchWithinQuota(leader, request)
+    throwIfError(data.errorCode, unreadableMessage(topicPartition))
+    if (data.recordsLength <= 0) throw new RefusedError(ErrorCode.OffsetNotAvailable, unreadableMessage(topicPartition))
+
+    const records = bytes.subarray(data.recordsOffset, data.recordsOffset + data.recordsLength)
+    for (const { view } of batchesIn(records)) {
+      const header = headerOf(view)
+      fetchOffset = header.lastOffset + 1
+      yield header
+    }
+  }
 }
 
-/** `limits` has offsets by topic and partition, with -1 for none. Throws if a group that reads there has members. */
-export async function rewindGroups(
-  local: Local,
-  limits: ReadonlyMap<string, readonly number[]>,
-  isTrial: boolean,
-): Promise<void> {
-  const limitOf = ({ topic, partition }: TopicPartition) => limits.get(topic)?.[partition] ?? -1
-  const groups = (await readGroups(local)).filter(({ offsets }) => offsets.some((each) => limitOf(each) >= 0))
-  const empty = new Set((await listAllGroups(local.cluster, ['Empty'])).listed.map(({ groupId }) => groupId))
-  const active = groups.filter(({ groupId }) => !empty.has(groupId))
-  if (active.length > 0) throw refusal(active.map(({ groupId }) => `the group ${groupId} has members here: stop them`))
-  for (const { groupId, isShareGroup, offsets } of isTrial ? [] : groups) {
-    // Commits that stay lose their leader epochs, because a log that is copied anew has others.
-    const resets = offsets
-      .filter((each) => limitOf(each) >= 0)
-      .map((each) => ({ ...each, newOffset: Math.min(each.offset, limitOf(each)) }))
-    const results = await (isShareGroup ? alterShareOffsets : commitOffsets)(
-      await local.cluster.coordinatorOf(groupId),
-      groupId,
-      resets,
-    )
-    for (const { partitions } of results)
-      for (const { errorCode } of partitions) throwIfError(errorCode, `the group ${groupId} cannot be moved back`)
+function headerOf(batch: DataView): BatchHeader {
+  return {
+    baseOffset: batchBaseOffset(batch, 0),
+    lastOffset: batchLastOffset(batch, 0),
+    producerId: batchProducerId(batch, 0),
+    dataRecordCount: batchIsControl(batch, 0) ? 0 : batchRecordCount(batch, 0),
   }
+}
+
+function unreadableMessage(topicPartition: TopicPartition): string {
+  return `${nameOf(topicPartition)} cannot be read`
+}
+
+export function lossLine(loss: PartitionLoss): string {
+  const line = `${nameOf(loss)}: ${loss.records} records at offsets ${loss.firstOffset} to ${loss.lastOffset}`
+  if (loss.abortedRecords <= 0) return line
+  return `${line}, ${loss.abortedRecords} of them in transactions that the failover aborted`
 }

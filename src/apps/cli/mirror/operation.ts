@@ -1,8 +1,17 @@
-// What the mirror commands share: views of the cluster, changes that are decided again on a newer state, and waits that
-// outlast a broker.
+// Has the steps from which every command that changes a mirror is built: read the state, store a change, and wait for
+// its effect. commands.ts creates one `MirrorOperation` for each run of such a command, on the command's main thread.
+//
+// A command copies and truncates nothing itself. It stores a change in the metadata log, and the brokers act on it. Two
+// kinds of things are stored (base/model/mirror.ts):
+// - A link has the options of the mirror of one source, such as the pattern of its topics.
+// - Each mirror topic has a state with a phase, such as `mirroring`, `paused` or `writable`.
+// A view is what is stored, together with what each broker reports about its partitions.
+//
+// Links and topics have versions, and the controller rejects a change that was decided on an older version. The brokers
+// change the same states concurrently, so a command must be ready to decide again. A command also outlasts the broker
+// that it is connected to, by repeating its current step at another one. So every callback here may run several times.
 
 import {
-  type BrokerMirrors,
   isCopying,
   type MirrorChanges,
   type MirrorLink,
@@ -22,7 +31,6 @@ import {
   viewMirrors,
 } from '../../../client/admin/mirrors.ts'
 import type { Client } from '../../../client/client.ts'
-import { describeBrokers } from '../../../client/routing/brokers.ts'
 import { Connections } from '../../../client/routing/connections.ts'
 import { KnownBrokers } from '../../../client/routing/known-brokers.ts'
 import { NOTICE_MS, pause } from '../../../client/routing/retries.ts'
@@ -31,167 +39,230 @@ import { matcherOf } from '../../../services/mirror/source.ts'
 import { CLIENT, type RemoteOptions } from '../remote.ts'
 import { shownText } from '../table.ts'
 import { InputError, type Terminal } from '../terminal.ts'
+import { refusal } from './refusal.ts'
 
-const POLL_MS = 100
+// The four times below were chosen, not measured.
+
+/** Each poll queries every broker. A longer pause would spare them, but clients may be stopped until a command ends. */
+const POLL_INTERVAL_MS = 100
+/** A broker that is silent for this long counts as unknown in a view. A shorter time would give up on a busy one. */
 const BROKER_TIMEOUT_MS = 10_000
-/** An error that lasts this long is no election. */
-export const PATIENCE_MS = 5000
+/**
+ * A long wait prints what it is waiting for this often: enough to show that it is alive, without filling the screen.
+ */
+const PROGRESS_INTERVAL_MS = 3 * NOTICE_MS
+/**
+ * A leader election causes errors that pass by themselves, so a command gives up only on one that has lasted this long.
+ * A longer time would delay the message about a real fault.
+ */
+export const ELECTION_GRACE_MS = 5000
 
+/** The parser of the command line derives these names from the flags. */
 export interface MirrorOptions extends RemoteOptions {
+  /** This regular expression must match the whole name of a topic. */
   readonly topics?: string
   readonly discard?: boolean
-  /** It is in seconds. */
+  /** Each wait of the command may take this many seconds. */
   readonly timeout: number
 }
 
+/** Resolves to a fresh view of the mirrors, with connections to the cluster that has the mirror topics. */
+type ReadLocal = () => Promise<Local>
+
 export class MirrorOperation<Options extends MirrorOptions = MirrorOptions> {
-  readonly name: string
+  /** This is the name of the source in the brokers' settings. The mirror and its link have the same name. */
+  readonly source: string
   readonly options: Options
   readonly terminal: Terminal
   readonly #brokers: KnownBrokers
-  /** By topic id: the versions that this command has stored. A broker with older ones has not caught up. */
-  readonly #versions = new Map<string, number>()
+  /** This command has stored these versions of the topics' states, by topic id. */
+  readonly #storedVersions = new Map<string, number>()
   #hasConnected = false
 
-  constructor(name: string, options: Options, terminal: Terminal) {
-    this.name = name
+  constructor(source: string, options: Options, terminal: Terminal) {
+    this.source = source
     this.options = options
     this.terminal = terminal
     this.#brokers = new KnownBrokers(options.bootstrap, CLIENT)
   }
 
-  /** The action must be safe to repeat. */
-  use<Found>(action: (local: Local) => Promise<Found>): Promise<Found> {
-    return this.#connected(async (look) => action(await look()))
+  /** Runs `action` with connections to this cluster and a fresh view. The action must be safe to repeat. */
+  withCluster<Value>(action: (local: Local) => Promise<Value>): Promise<Value> {
+    return this.#withBroker(async (readLocal) => action(await readLocal()))
   }
 
-  view(): Promise<MirrorView> {
-    return this.use(async ({ view }) => view)
+  readView(): Promise<MirrorView> {
+    return this.withCluster(async ({ view }) => view)
   }
 
-  /** A broker reads the source, because only the brokers have its credentials. */
-  atSource<Type extends 'survey' | 'storedAtSource'>(type: Type, fields: Partial<MirrorQuery> = {}) {
-    return this.use(({ client }) => queryMirrors(client, type, { ...fields, source: this.name }))
+  /**
+   * Has a broker of this cluster query the source, because only the brokers have its address and credentials. A
+   * `survey` gives the ids and offsets of topics there, and `storedAtSource` gives the source's own links and mirror
+   * topics.
+   */
+  querySource<Type extends 'survey' | 'storedAtSource'>(type: Type, fields: Partial<MirrorQuery> = {}) {
+    return this.withCluster(({ client }) => queryMirrors(client, type, { ...fields, source: this.source }))
   }
 
-  /** `decide` runs again until all of its changes are accepted, so it must leave out what is done. */
-  change(decide: (view: MirrorView) => Partial<MirrorChanges>): Promise<MirrorView> {
-    return this.wait('the controller has not accepted the change', async ({ cluster, view }) => {
+  /**
+   * Stores the changes that `decide` derives from a fresh view. The controller accepts or rejects each change by
+   * itself. If it rejects one as stale, `decide` runs again on a newer view, and must then leave out what is done
+   * already.
+   */
+  async storeChanges(decide: (view: MirrorView) => Partial<MirrorChanges>): Promise<void> {
+    await this.waitFor('the controller has not accepted the change', async ({ cluster, view }) => {
       const changes = decide(view)
       const { isStale, errors } = await changeMirrors(cluster, changes)
       if (errors.length > 0) throw refusal(errors)
-      if (!isStale) for (const { topicId, state } of changes.topics ?? []) this.#versions.set(topicId, state.version)
-      return isStale ? ['the mirror keeps changing'] : []
+      if (isStale) return ['the mirror keeps changing']
+
+      for (const { topicId, state } of changes.topics ?? []) this.#storedVersions.set(topicId, state.version)
+      return []
     })
   }
 
-  /** Polls until nothing is awaited. At the timeout it rejects with `failure`, and with what still is. */
-  wait(failure: string, awaited: (local: Local) => string[] | Promise<string[]>): Promise<MirrorView> {
-    const untilMs = performance.now() + this.options.timeout * 1000
-    return this.#connected(async (look) => {
-      for (let noticeMs = performance.now() + 3 * NOTICE_MS; ; await pause(POLL_MS)) {
-        const local = await look()
-        const isBehind = local.view.topics.some(
-          ({ topicId, state }) => state.version < (this.#versions.get(topicId) ?? 0),
-        )
-        const lines = isBehind ? ['the broker lacks the newest metadata'] : await awaited(local)
-        if (lines.length === 0) return local.view
-        if (performance.now() > untilMs) throw refusal([`after ${this.options.timeout} s, ${failure}`, ...lines])
-        if (performance.now() < noticeMs) continue
-        noticeMs += 3 * NOTICE_MS
-        this.terminal.writeError(`millrace: waiting: ${shownText(lines[0]!)}`)
+  /**
+   * Polls the cluster until `listPending` returns no line, and resolves to that last view. Each line names something
+   * that is still awaited. After `--timeout` it rejects with `timeoutMessage` and those lines.
+   */
+  waitFor(timeoutMessage: string, listPending: (local: Local) => string[] | Promise<string[]>): Promise<MirrorView> {
+    const deadlineMs = performance.now() + this.options.timeout * 1000
+
+    return this.#withBroker(async (readLocal) => {
+      let nextProgressMs = performance.now() + PROGRESS_INTERVAL_MS
+      while (true) {
+        const local = await readLocal()
+        const pending = this.#lacksOwnChanges(local.view)
+          ? ['the broker lacks the newest metadata']
+          : await listPending(local)
+
+        const [firstPending] = pending
+        if (firstPending === undefined) return local.view
+        if (performance.now() > deadlineMs) {
+          throw refusal([`after ${this.options.timeout} s, ${timeoutMessage}`, ...pending])
+        }
+
+        if (performance.now() >= nextProgressMs) {
+          nextProgressMs += PROGRESS_INTERVAL_MS
+          this.terminal.writeError(`millrace: waiting: ${shownText(firstPending)}`)
+        }
+        await pause(POLL_INTERVAL_MS)
       }
     })
   }
 
-  /** Waits until the topics have left the phases. */
-  leave(names: ReadonlySet<string>, phases: readonly Phase[]): Promise<MirrorView> {
-    return this.wait('the change is not complete. The cluster goes on with it', ({ view }) => {
-      const left = view.topics.filter(({ name, state }) => names.has(name) && phases.includes(state.phase))
-      const ofPass = left.some(({ state }) => isCopying(state)) ? (this.passIn(view)?.problems ?? []) : []
-      return [...left.flatMap(findingLines), ...problemLines(left), ...ofPass, ...left.map(waitingLine)]
+  /** Waits until none of the named topics is in one of the phases. It does not check in which phase they end up. */
+  waitToLeavePhases(topicNames: ReadonlySet<string>, phases: readonly Phase[]): Promise<MirrorView> {
+    return this.waitFor('the change is not complete. The cluster goes on with it', ({ view }) => {
+      const remaining = view.topics.filter(({ name, state }) => topicNames.has(name) && phases.includes(state.phase))
+
+      // Trouble with the source holds up only the topics that still copy from it.
+      const needsSource = remaining.some(({ state }) => isCopying(state))
+      const sourceProblems = needsSource ? (this.lastPass(view)?.problems ?? []) : []
+
+      // The likely causes come first, because a progress message shows only the first line.
+      return [
+        ...remaining.flatMap(findingLines),
+        ...problemLines(remaining),
+        ...sourceProblems,
+        ...remaining.map(phaseLine),
+      ]
     })
   }
 
-  linkIn({ links }: StoredMirrors): MirrorLink {
-    const link = links.find(({ name }) => name === this.name)
-    if (link === undefined) throw new InputError(`there is no mirror ${this.name}: see millrace mirror status`)
+  /** Returns the link of this mirror. Throws if the cluster has no such mirror. */
+  requireLink(stored: StoredMirrors): MirrorLink {
+    const link = this.findLink(stored)
+    if (link === undefined) throw new InputError(`there is no mirror ${this.source}: see millrace mirror status`)
     return link
   }
 
-  passIn({ passes }: MirrorView): Pass | undefined {
-    return passes.find(({ source }) => source === this.name)
+  findLink({ links }: StoredMirrors): MirrorLink | undefined {
+    return links.find(({ name }) => name === this.source)
   }
 
-  /** Returns the change that switches the following of new topics. A command for some topics leaves it as it is. */
-  following(view: MirrorView, isFollowing: boolean): MirrorLink[] {
-    const link = view.links.find(({ name }) => name === this.name)
-    return this.options.topics !== undefined || link?.isFollowing !== !isFollowing
-      ? []
-      : [{ ...link, version: link.version + 1, isFollowing }]
+  /**
+   * One broker, the mirror coordinator, regularly goes over the source to copy new topics, configs, offsets and ACLs.
+   * That is a pass. Returns the outcome of the last one, or undefined if no broker has reported any.
+   */
+  lastPass({ passes }: MirrorView): Pass | undefined {
+    return passes.find(({ source }) => source === this.source)
   }
 
-  /** Returns the source's topics that `--topics` matches, in the phases. Throws if it matches none in any phase. */
-  chosen(view: MirrorView, phases: readonly Phase[] = PHASES): ViewedTopic[] {
-    const matches = matcherOf(this.options.topics ?? '.*')
-    const all = view.topics.filter(({ name, state }) => state.source === this.name && matches(name))
-    if (all.length === 0 && this.linkIn(view) && this.options.topics !== undefined)
-      throw new InputError(`no topic of the mirror ${this.name} matches '${this.options.topics}'`)
-    return all.filter(({ state }) => phases.includes(state.phase))
+  /**
+   * Returns the links to store so that the mirror follows, or stops following, the new topics and ACLs of the source.
+   * The list is empty if that is so already. It is also empty with `--topics`, because a command for some topics must
+   * not affect the mirror as a whole.
+   */
+  linkChangesToFollow(view: MirrorView, isFollowing: boolean): MirrorLink[] {
+    if (this.options.topics !== undefined) return []
+
+    const link = this.findLink(view)
+    if (link === undefined || link.isFollowing === isFollowing) return []
+    return [{ ...link, version: link.version + 1, isFollowing }]
   }
 
-  /** Any broker may lead a mirror partition. A fenced one reports a missing source when it does. */
-  async requireSourceEverywhere({ brokers }: MirrorView): Promise<void> {
-    const described = await this.use(({ client }) => describeBrokers(client))
-    const lines = [...brokers].flatMap(([id, each]) => {
-      if (described.brokers.some(({ brokerId, isFenced }) => brokerId === id && isFenced)) return []
-      if ('unknown' in each) return `broker ${id}: ${each.unknown}`
-      return each.sources.includes(this.name)
-        ? []
-        : `broker ${id} has no millrace.mirror.source.${this.name}.bootstrap.servers: add it, and run \`millrace mirror reload ${this.name}\``
-    })
-    if (lines.length > 0) throw refusal(lines)
+  /** Returns a test for the names that `--topics` selects. Without that flag it selects all. */
+  topicMatcher(): (name: string) => boolean {
+    return matcherOf(this.options.topics ?? '.*')
   }
 
-  #connected<Found>(action: (look: () => Promise<Local>) => Promise<Found>): Promise<Found> {
-    const poll = async (client: Client) => {
+  /**
+   * Returns the topics of this mirror that `--topics` selects, and that are in one of the phases. If it selects none in
+   * any phase, a name is probably mistyped: this throws if the mirror is unknown, or if `--topics` was given.
+   */
+  selectTopics(view: MirrorView, phases: readonly Phase[] = PHASES): ViewedTopic[] {
+    const matches = this.topicMatcher()
+    const matching = view.topics.filter(({ name, state }) => state.source === this.source && matches(name))
+
+    if (matching.length === 0) {
+      this.requireLink(view)
+      if (this.options.topics !== undefined) {
+        throw new InputError(`no topic of the mirror ${this.source} matches '${this.options.topics}'`)
+      }
+    }
+    return matching.filter(({ state }) => phases.includes(state.phase))
+  }
+
+  /**
+   * A broker learns of a change a moment after the controller has accepted it. Until then its view has the old phases,
+   * and a wait could take those for the outcome of the change.
+   */
+  #lacksOwnChanges({ topics }: MirrorView): boolean {
+    return topics.some(({ topicId, state }) => state.version < (this.#storedVersions.get(topicId) ?? 0))
+  }
+
+  /** Runs `action` on a new connection to any broker of this cluster. */
+  #withBroker<Value>(action: (readLocal: ReadLocal) => Promise<Value>): Promise<Value> {
+    const attempt = async (client: Client) => {
       this.#hasConnected = true
       const connections = new Connections({ ...CLIENT, security: client.security })
-      const look = async () => {
-        const cluster = await Cluster.around(client, connections, BROKER_TIMEOUT_MS)
-        return { client, cluster, view: await viewMirrors(cluster, await queryMirrors(client, 'stored')) }
+      try {
+        return await action(() => readLocalThrough(client, connections))
+      } finally {
+        connections.close()
       }
-      return action(look).finally(() => connections.close())
     }
-    return this.#hasConnected
-      ? this.#brokers.retry(poll, (line) => this.terminal.writeError(`millrace: ${line}`))
-      : this.#brokers.use(poll)
+
+    // The first step is not retried, so that a wrong `--bootstrap` fails at once. Once a broker has responded, a
+    // failure is more likely a restart or an election, and the command should not stop halfway because of that.
+    if (!this.#hasConnected) return this.#brokers.use(attempt)
+    return this.#brokers.retry(attempt, (line) => this.terminal.writeError(`millrace: ${line}`))
   }
 }
 
-function waitingLine(topic: ViewedTopic): string {
-  const lag = isCopying(topic.state) ? `, and lacks ${figuresOf([topic]).lagRecords ?? 'unknown'} records` : ''
-  return `${topic.name} is ${topic.state.phase}${lag}`
+/** The list of brokers is read anew each time, because brokers may come and go during a wait. */
+async function readLocalThrough(client: Client, connections: Connections): Promise<Local> {
+  const cluster = await Cluster.around(client, connections, BROKER_TIMEOUT_MS)
+  const stored = await queryMirrors(client, 'stored')
+  const view = await viewMirrors(cluster, stored)
+  return { client, cluster, view }
 }
 
-export function refusal(lines: readonly string[]): InputError {
-  const shown = [...lines.slice(0, 20), ...(lines.length > 20 ? [`and ${lines.length - 20} more`] : [])]
-  return new InputError(shown.map(shownText).join('\nmillrace: '))
-}
+function phaseLine(topic: ViewedTopic): string {
+  const line = `${topic.name} is ${topic.state.phase}`
+  if (!isCopying(topic.state)) return line
 
-/** A broker of an earlier release serves only the queries that it has always had. */
-export function servesQuery({ queries = [] }: BrokerMirrors, type: MirrorQuery['type']): boolean {
-  return queries.includes(type)
-}
-
-/**
- * An earlier controller gives the cluster no producer ids of its own, and an earlier broker tells no two producers
- * apart.
- */
-export function producerIdWarnings({ brokers }: MirrorView): string[] {
-  const isSafe = [...brokers.values()].every((facts) => 'unknown' in facts || facts.hasSiteRange === true)
-  if (isSafe) return []
-  return [
-    'a node of this cluster runs an earlier release, which can drop the records of a producer that outlives the switch: upgrade it first, or restart the producers as they move',
-  ]
+  const { lagRecords } = figuresOf([topic])
+  return `${line}, and lacks ${lagRecords ?? 'unknown'} records`
 }

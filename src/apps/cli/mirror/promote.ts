@@ -1,187 +1,143 @@
-// `millrace mirror promote`: copies the rest, and makes mirror topics writable. A dry run ends after the same checks
-// that the real run begins with.
+// Implements `millrace mirror promote`, the planned switch to this cluster: the mirror topics copy the rest of their
+// source, and become writable without losing a record. failover.ts is the switch for a source that is gone. commands.ts
+// calls this file on the command's main thread. The steps are:
+// 1. Check that the source is quiet, and that nothing stands in the way. A dry run ends there.
+// 2. Store the phase `promoting`, with the source's end offsets as the targets of the copy.
+// 3. Wait while the brokers do the work. They copy up to the targets, copy the final offsets of groups, and make the
+//    topics writable. If the source changes meanwhile, they put the topics back to `mirroring` instead.
+// 4. Look at the source once more, and report any record that has arrived too late.
+//
+// A mirror is only a consumer of its source, and cannot fence the producers there. Steps 1 and 4 make up for that as
+// far as possible.
 
-import { isSameValue } from '../../../base/lib/same-value.ts'
-import { changeOf, type Phase, type Rehearsal, type SourceSurvey } from '../../../base/model/mirror.ts'
-import { findingLines } from '../../../client/admin/health/mirrors.ts'
-import { type MirrorView, queryMirrors, type ViewedTopic } from '../../../client/admin/mirrors.ts'
-import { RefusedError } from '../../../client/client.ts'
+import { changeOf, type MirrorLink, type SourceSurvey } from '../../../base/model/mirror.ts'
+import type { MirrorView } from '../../../client/admin/mirrors.ts'
 import { unknownOf } from '../../../client/routing/brokers.ts'
 import { pause } from '../../../client/routing/retries.ts'
-import { REQUEST_MS } from '../../../client/routing/router.ts'
-import { someOf } from '../../../services/backup/state.ts'
-import { type Local, namesOf } from '../../../services/mirror/local.ts'
-import { isSameTopic } from '../../../services/mirror/phases.ts'
-import { activeLine, deletedLine } from '../../../services/mirror/promotion.ts'
+import { someOf } from '../../../services/backup/report.ts'
+import { namesOf } from '../../../services/mirror/local.ts'
 import type { Result } from '../remote.ts'
 import { shownText } from '../table.ts'
-import { InputError } from '../terminal.ts'
-import { type MirrorOperation, PATIENCE_MS, producerIdWarnings, refusal, servesQuery } from './operation.ts'
-import { requireSameSource } from './start.ts'
+import { producerIdWarnings } from './earlier-releases.ts'
+import type { MirrorOperation } from './operation.ts'
+import { findRecordObstacles } from './promotion-obstacles.ts'
+import { refusal } from './refusal.ts'
+import { rehearsePromotion } from './rehearsal.ts'
+import { requireExpectedSource } from './source-checks.ts'
+import { FOLLOWING_PHASES, STOPPING_PHASES, selectTopicsToSwitch } from './switching.ts'
 
-/** A source must not grow for this long before a promotion begins. */
-const QUIET_MS = 2000
-/** A rehearsal is a whole pass over the source, so a few in a second are enough. */
-const REHEARSAL_PAUSE_MS = 250
-
-export const BEFORE_STOP: readonly Phase[] = ['mirroring', 'paused', 'promoting']
-export const STOPPING: readonly Phase[] = ['stopping', 'aborting']
+/**
+ * The source's producers count as stopped if its end offsets stay the same for this long. A lag of zero would not show
+ * that, because a mirror that keeps up has no lag between two writes. A longer time would catch slower producers, but
+ * it adds to the downtime of every client. The time was chosen, not measured.
+ */
+const QUIET_PERIOD_MS = 2000
 
 export async function promoteMirror(operation: MirrorOperation): Promise<Result> {
-  const { name, options } = operation
-  const view = await operation.view()
-  const link = operation.linkIn(view)
-  const names = namesOf(readOnlyTopics(operation, view))
+  const { source, options } = operation
+  const view = await operation.readView()
+  const link = operation.requireLink(view)
+  const names = namesOf(selectTopicsToSwitch(operation, view))
 
-  const query = { names, topics: options.topics === undefined ? link.topics : '' }
-  const before = await operation.atSource('survey', query)
-  await pause(QUIET_MS)
-  requireSameSource(view, name, before.clusterId)
-  const { refusals, failures, notices } = await rehearse(operation)
-  const survey = await operation.atSource('survey', query)
-  requireSameSource(view, name, survey.clusterId)
-  const ofRecords = obstaclesInRecords(operation, await operation.view(), before, survey)
-  const obstacles = new Set([...ofRecords, ...refusals, ...failures])
-  if (obstacles.size > 0) throw refusal(['nothing was promoted', ...obstacles])
-
+  const { survey, notices } = await requireNoObstacles(operation, view, link, names)
   const result = {
-    json: { source: name, topics: names },
-    text: names.map((topic) => `${topic} is writable`).join('\n'),
+    json: { source, topics: names },
+    text: names.map((name) => `${name} is writable`).join('\n'),
     warnings: [...notices.map(shownText), ...producerIdWarnings(view)],
   }
   if (options.dryRun) return result
 
-  const ends = new Map(survey.topics.map((topic) => [topic.name, topic.ends]))
-  await operation.change((now) => ({
-    links: operation.following(now, false),
-    topics: operation
-      .chosen(now, ['mirroring', 'paused'])
-      .map((topic) => changeOf(topic, { phase: 'promoting', targets: ends.get(topic.name) ?? [] })),
-  }))
-  const after = await operation.leave(new Set(names), ['promoting', ...STOPPING])
-  const refused = namesOf(operation.chosen(after, BEFORE_STOP))
-  if (refused.length === 0) return { ...result, ...(await lateRecords(operation, after, names, result.warnings)) }
+  await storePromotion(operation, survey)
+  const finalView = await operation.waitToLeavePhases(new Set(names), ['promoting', ...STOPPING_PHASES])
 
-  await operation.change((now) => ({ links: operation.following(now, link.isFollowing) }))
-  const reasons = (await rehearse(operation)).refusals
-  const cause = reasons.length > 0 ? 'has changed' : 'got records or group members'
-  throw refusal([
-    `these go on mirroring, because ${name} ${cause} during the promotion: ${someOf(refused)}`,
-    ...reasons,
-  ])
-}
-
-/** Has the coordinator try the end of the promotion. A failure counts only if it outlasts an election. */
-async function rehearse(operation: MirrorOperation): Promise<Rehearsal> {
-  for (const untilMs = performance.now() + PATIENCE_MS; ; await pause(REHEARSAL_PAUSE_MS)) {
-    const rehearsal = await operation.use((local) => rehearseOnce(operation, local))
-    const isDecided = rehearsal.refusals.length > 0 || rehearsal.failures.length === 0
-    if (isDecided || performance.now() > untilMs) return rehearsal
+  const unpromotedNames = namesOf(operation.selectTopics(finalView, FOLLOWING_PHASES))
+  if (unpromotedNames.length > 0) {
+    // Those topics go on mirroring, so the link must follow the source again if it did before.
+    await operation.storeChanges((current) => ({ links: operation.linkChangesToFollow(current, link.isFollowing) }))
+    throw refusal(await explainCancellation(operation, unpromotedNames))
   }
-}
 
-async function rehearseOnce(operation: MirrorOperation, local: Local): Promise<Rehearsal> {
-  const { cluster, view } = local
-  const { name: source } = operation
-  const names = namesOf(operation.chosen(view, BEFORE_STOP))
-  if (names.length === 0) return { refusals: [], failures: [], notices: [] }
-
-  const coordinator = Math.min(...cluster.brokerIds)
-  const facts = view.brokers.get(coordinator)!
-  if ('unknown' in facts) return { refusals: [], failures: [`broker ${coordinator}: ${facts.unknown}`], notices: [] }
-  if (!servesQuery(facts, 'rehearsal')) return earlierVerdict(operation, local, names, coordinator)
-
-  try {
-    return await cluster.call(coordinator, (broker) => queryMirrors(broker, 'rehearsal', { source, names }), {
-      timeoutMs: REQUEST_MS,
-    })
-  } catch (error) {
-    if (!(error instanceof RefusedError)) throw error
-    return { refusals: [], failures: [error.message], notices: [] }
+  // The topics are writable by now, so a source that cannot be reached is only worth a warning.
+  const finalSurvey = await operation.querySource('survey', { names }).catch(unknownOf)
+  if ('unknown' in finalSurvey) {
+    const warning = `it is unknown whether the source has grown since: ${finalSurvey.unknown}`
+    return { ...result, warnings: [...result.warnings, warning] }
   }
+  return { ...result, errors: lateRecordLines(source, finalView, finalSurvey) }
 }
 
-/** A coordinator of an earlier release cannot rehearse. It tells only of members, and of share groups that it skips. */
-async function earlierVerdict(operation: MirrorOperation, { client, view }: Local, names: string[], broker: number) {
-  const { name: source } = operation
-  const { activeGroups } = await queryMirrors(client, 'survey', {
-    source,
-    names,
-    groups: operation.linkIn(view).groups,
-  })
-  const notices = operation.passIn(view)?.notices ?? []
-  const skipped = notices.filter((line) => line.startsWith('the state of share groups is not copied'))
-  const cause = `broker ${broker} coordinates the mirror, and runs an earlier release`
-  return {
-    refusals: [
-      ...activeGroups.map((group) => activeLine(group, source)),
-      ...skipped.map((line) => `${line}. Upgrade first: ${cause}`),
-    ],
-    failures: [],
-    notices: [`retention holds do not follow, and schemas are not checked: ${cause}`, ...notices],
-  } satisfies Rehearsal
-}
-
-/** Compares two surveys of the source with each other, and with the mirror's logs. */
-function obstaclesInRecords(operation: MirrorOperation, view: MirrorView, before: SourceSurvey, survey: SourceSurvey) {
-  const { name: source } = operation
-  const earlier = new Map(before.topics.map((topic) => [topic.name, topic]))
-  const later = new Map(survey.topics.map((topic) => [topic.name, topic]))
-
-  const ofTopics = operation.chosen(view, BEFORE_STOP).flatMap((topic) => {
-    const { name, state, reports } = topic
-    const theirs = later.get(name)
-    if (theirs === undefined || !isSameTopic(state, theirs.topicId)) return deletedLine(name, source)
-    if (!isSameValue(theirs.ends, earlier.get(name)?.ends))
-      return `${name} still grows in ${source}: stop its producers`
-    if (theirs.hasOpenTransaction) return `${name} has an open transaction in ${source}: wait for its end`
-    if (state.phase !== 'paused') return findingLines(topic)
-
-    // A paused partition would find these differences only during the promotion.
-    const unreachable = reports.flatMap((report, partition) => {
-      const end = report?.highWatermark ?? 0
-      const isOutside = end > 0 && (end < theirs.starts[partition]! || end > theirs.ends[partition]!)
-      return isOutside ? `${name}-${partition} ends at ${end}, outside the log in ${source}: resume it first` : []
-    })
-    return [...findingLines(topic), ...unreachable]
-  })
-
-  const known = new Set(namesOf(operation.chosen(view)))
-  const unmirrored = namesOf(survey.topics).filter((name) => !known.has(name))
-  return [...ofTopics, ...unmirrored.map((name) => `${name} matches, and is not mirrored: see millrace mirror status`)]
-}
-
-/** Nothing here can fence the source's producers, so the command looks once more. */
-async function lateRecords(
+/**
+ * Throws with all the obstacles that it finds. Otherwise it resolves to the latest survey of the source, which has the
+ * end offsets of its topics, and to the warnings of the rehearsal.
+ */
+async function requireNoObstacles(
   operation: MirrorOperation,
   view: MirrorView,
+  link: MirrorLink,
   names: readonly string[],
-  warnings: readonly string[],
-) {
-  const survey = await operation.atSource('survey', { names }).catch(unknownOf)
-  if ('unknown' in survey)
-    return { warnings: [...warnings, `it is unknown whether the source has grown since: ${survey.unknown}`] }
-  const copied = new Map(view.topics.map(({ name, state }) => [name, state.copiedEnds]))
-  const errors = survey.topics.flatMap(({ name, ends }) =>
-    ends.flatMap((end, partition) => {
-      const from = copied.get(name)?.[partition] ?? 0
-      return end > from
-        ? `${name}-${partition}: a producer still writes to ${operation.name}, and offsets ${from} to ${end - 1} are only there`
-        : []
-    }),
-  )
-  return { errors }
+): Promise<{ survey: SourceSurvey; notices: readonly string[] }> {
+  const { source, options } = operation
+  // A promotion of the whole mirror also surveys by the link's pattern, to find topics that have no copy yet.
+  const isWholeMirror = options.topics === undefined
+  const query = { names, topics: isWholeMirror ? link.topics : '' }
+
+  const firstSurvey = await operation.querySource('survey', query)
+  await pause(QUIET_PERIOD_MS)
+  requireExpectedSource(view, source, firstSurvey.clusterId)
+
+  // The rehearsal lies between the two surveys, so that its time adds to the quiet period.
+  const { refusals, failures, notices } = await rehearsePromotion(operation)
+
+  const secondSurvey = await operation.querySource('survey', query)
+  requireExpectedSource(view, source, secondSurvey.clusterId)
+  const currentView = await operation.readView()
+  const recordObstacles = findRecordObstacles(operation, currentView, firstSurvey, secondSurvey)
+
+  // The command and the coordinator can name the same obstacle.
+  const obstacles = new Set([...recordObstacles, ...refusals, ...failures])
+  if (obstacles.size > 0) throw refusal(['nothing was promoted', ...obstacles])
+  return { survey: secondSurvey, notices }
 }
 
-/** Returns the chosen topics that a promotion or a failover makes writable. Throws if there are none. */
-export function readOnlyTopics(operation: MirrorOperation, view: MirrorView): ViewedTopic[] {
-  const reversing = operation.chosen(view, ['fenced', 'truncating'])
-  if (reversing.length > 0)
-    throw refusal(
-      reversing.map(({ name, state }) => `${name} is ${state.phase}: see "Topic states" in docs/mirroring.md`),
-    )
+function storePromotion(operation: MirrorOperation, survey: SourceSurvey): Promise<void> {
+  const endOffsetsByTopic = new Map(survey.topics.map(({ name, ends }) => [name, ends]))
 
-  const topics = operation.chosen(view, [...BEFORE_STOP, ...STOPPING])
-  if (topics.length === 0) throw new InputError(`no such topic mirrors ${operation.name}: all are writable`)
-  return topics
+  return operation.storeChanges((view) => {
+    const links = operation.linkChangesToFollow(view, false)
+    const topics = operation.selectTopics(view, ['mirroring', 'paused']).map((topic) => {
+      const targets = endOffsetsByTopic.get(topic.name) ?? []
+      return changeOf(topic, { phase: 'promoting', targets })
+    })
+    return { links, topics }
+  })
+}
+
+/**
+ * The coordinator does not store why it has called a promotion off, so a new rehearsal looks for the reason. If that
+ * finds none, the message names the two causes that may have passed by now or that a rehearsal does not see.
+ */
+async function explainCancellation(operation: MirrorOperation, unpromotedNames: readonly string[]): Promise<string[]> {
+  const { refusals } = await rehearsePromotion(operation)
+  const cause = refusals.length > 0 ? 'has changed' : 'got records or group members'
+  return [
+    `these go on mirroring, because ${operation.source} ${cause} during the promotion: ${someOf(unpromotedNames)}`,
+    ...refusals,
+  ]
+}
+
+/** Returns a line for each partition whose log in the source goes on beyond the end of the copy. */
+function lateRecordLines(source: string, view: MirrorView, survey: SourceSurvey): string[] {
+  const copiedEndsByTopic = new Map(view.topics.map(({ name, state }) => [name, state.copiedEnds]))
+
+  const lines: string[] = []
+  for (const { name, ends } of survey.topics) {
+    for (const [partition, sourceEnd] of ends.entries()) {
+      const copiedEnd = copiedEndsByTopic.get(name)?.[partition] ?? 0
+      if (sourceEnd <= copiedEnd) continue
+      lines.push(
+        `${name}-${partition}: a producer still writes to ${source}, and offsets ${copiedEnd} to ${sourceEnd - 1} are only there`,
+      )
+    }
+  }
+  return lines
 }

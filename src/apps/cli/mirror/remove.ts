@@ -1,35 +1,48 @@
-// `millrace mirror remove`: forgets a mirror whose topics are all promoted or deleted. It deletes no topic.
+// Implements `millrace mirror remove`, which deletes the link of a finished mirror. The link is the mirror's set of
+// options in the metadata log. No topic, group or ACL is deleted. commands.ts calls this file on the command's main
+// thread.
+//
+// Invariant: a link is removed only when none of its topics is read-only. Such a topic would be left without a mirror
+// that copies it or can make it writable.
 
 import { isReadOnly } from '../../../base/model/mirror.ts'
 import type { MirrorView } from '../../../client/admin/mirrors.ts'
-import { someOf } from '../../../services/backup/state.ts'
+import { someOf } from '../../../services/backup/report.ts'
 import { namesOf } from '../../../services/mirror/local.ts'
 import type { Result } from '../remote.ts'
 import { InputError } from '../terminal.ts'
 import type { MirrorOperation } from './operation.ts'
 
 export async function removeMirror(operation: MirrorOperation): Promise<Result> {
-  const { name, options } = operation
-  const view = await operation.view()
-  operation.linkIn(view)
-  requireNoMirrorTopics(operation, view)
+  const { source, options } = operation
+  const view = await operation.readView()
+  operation.requireLink(view)
+  requireNoReadOnlyTopics(operation, view)
 
-  const result = { json: { source: name }, text: `removed the mirror ${name}` }
-  if (options.dryRun) return result
-
-  const linksIn = ({ links }: MirrorView) => links.filter((link) => link.name === name)
-  await operation.change((now) => {
-    requireNoMirrorTopics(operation, now)
-    return { removedLinks: linksIn(now).map(({ version }) => ({ name, version })) }
-  })
-  await operation.wait('the mirror is removed, and a broker still shows it', ({ view }) => namesOf(linksIn(view)))
-  return result
+  if (!options.dryRun) await removeLink(operation)
+  return { json: { source }, text: `removed the mirror ${source}` }
 }
 
-function requireNoMirrorTopics(operation: MirrorOperation, view: MirrorView): void {
-  const names = namesOf(operation.chosen(view).filter(({ state }) => isReadOnly(state)))
-  if (names.length > 0)
-    throw new InputError(
-      `these still mirror ${operation.name}: ${someOf(names)}. Keep them with promote or failover, or pause the mirror and delete them`,
-    )
+async function removeLink(operation: MirrorOperation): Promise<void> {
+  await operation.storeChanges((view) => {
+    // The mirror may have created a topic since the first check.
+    requireNoReadOnlyTopics(operation, view)
+
+    const link = operation.findLink(view)
+    return { removedLinks: link === undefined ? [] : [{ name: link.name, version: link.version }] }
+  })
+
+  await operation.waitFor('the mirror is removed, and a broker still shows it', ({ view }) => {
+    const link = operation.findLink(view)
+    return link === undefined ? [] : [link.name]
+  })
+}
+
+function requireNoReadOnlyTopics(operation: MirrorOperation, view: MirrorView): void {
+  const readOnlyTopics = operation.selectTopics(view).filter(({ state }) => isReadOnly(state))
+  if (readOnlyTopics.length === 0) return
+
+  throw new InputError(
+    `these still mirror ${operation.source}: ${someOf(namesOf(readOnlyTopics))}. Keep them with promote or failover, or pause the mirror and delete them`,
+  )
 }

@@ -1,98 +1,85 @@
-// `millrace mirror pause` and `resume`. A resume also calls off a promotion or a fence, and has stopped partitions
-// compared again.
+// Implements `millrace mirror resume`. commands.ts calls it on the command's main thread. What it does to a topic
+// depends on the topic's phase:
+// - A topic that is `paused` or `promoting` goes back to `mirroring`, so a resume also calls off a promotion.
+// - A topic that an interrupted `mirror reverse` has left `fenced` becomes writable again.
+// - Every topic forgets its findings. A finding is a difference from the source that a leader has noticed, and most
+//   findings stop their partition. The leader then compares again, and stops again if the difference is still there.
+//
+// With `--discard`, the partitions that have findings are emptied first, and are copied anew (discard.ts).
 
-import { changeOf, type MirrorState } from '../../../base/model/mirror.ts'
-import { findingsOf, type ViewedTopic } from '../../../client/admin/mirrors.ts'
+import { changeOf, type MirrorState, type Phase } from '../../../base/model/mirror.ts'
+import type { ViewedTopic } from '../../../client/admin/mirrors.ts'
 import { namesOf } from '../../../services/mirror/local.ts'
-import { isSameTopic } from '../../../services/mirror/phases.ts'
 import type { Result } from '../remote.ts'
 import { InputError } from '../terminal.ts'
-import { rewindGroups } from './losses.ts'
+import { type DiscardsByTopic, planDiscards } from './discard.ts'
 import type { MirrorOperation } from './operation.ts'
-import { requireSameSource, untilFlowing } from './start.ts'
+import { rewindGroups } from './rewind-groups.ts'
+import { FOLLOWING_PHASES } from './switching.ts'
+import { waitUntilCopying } from './wait-until-copying.ts'
 
-export async function pauseMirror(operation: MirrorOperation): Promise<Result> {
-  const names = namesOf(operation.chosen(await operation.view(), ['mirroring', 'promoting', 'paused']))
-  if (!operation.options.dryRun) {
-    await operation.change((now) => ({ links: operation.following(now, false) }))
-    await operation.change((now) => ({
-      topics: operation.chosen(now, ['mirroring', 'promoting']).map((topic) => changeOf(topic, { phase: 'paused' })),
-    }))
-    await operation.wait('some leaders still copy', ({ view }) =>
-      namesOf(
-        operation
-          .chosen(view, ['paused'])
-          .filter(({ state, reports }) => reports.some((each) => each && each.version !== state.version)),
-      ),
-    )
-  }
-  return { json: { source: operation.name, topics: names }, text: `paused ${names.length} topics of ${operation.name}` }
-}
+const RESUMABLE_PHASES: readonly Phase[] = [...FOLLOWING_PHASES, 'fenced']
 
 export async function resumeMirror(operation: MirrorOperation): Promise<Result> {
-  const { name, options } = operation
-  const view = await operation.view()
-  const topics = operation.chosen(view, ['mirroring', 'promoting', 'paused'])
-  const fenced = operation.chosen(view, ['fenced'])
-  if (topics.length + fenced.length === 0 && operation.chosen(view).length > 0)
-    throw new InputError(`no such topic of ${name} can resume: see millrace mirror status`)
-  const discards = options.discard ? await discardsOf(operation, topics) : new Map<string, Discard>()
+  const { source, options } = operation
+  const view = await operation.readView()
+  const mirrorTopics = operation.selectTopics(view, FOLLOWING_PHASES)
+  const fencedTopics = operation.selectTopics(view, ['fenced'])
+  const resumedTopics = [...mirrorTopics, ...fencedTopics]
+  // A mirror that has no topic yet can still be resumed, so that it follows new topics again.
+  if (resumedTopics.length === 0 && operation.selectTopics(view).length > 0) {
+    throw new InputError(`no such topic of ${source} can resume: see millrace mirror status`)
+  }
+
+  const discards: DiscardsByTopic = options.discard ? await planDiscards(operation, mirrorTopics) : new Map()
   const lines = [
-    ...[...discards.values()].flatMap((each) => each.lines),
-    ...fenced.map((topic) => `${topic.name} is writable again`),
-    `resumed ${topics.length} topics of ${name}`,
+    ...[...discards.values()].flatMap((discard) => discard.lines),
+    ...fencedTopics.map(({ name }) => `${name} is writable again`),
+    `resumed ${mirrorTopics.length} topics of ${source}`,
   ]
   const result = {
-    json: { source: name, topics: namesOf([...topics, ...fenced]), discarded: [...discards.keys()] },
+    json: { source, topics: namesOf(resumedTopics), discarded: [...discards.keys()] },
     text: lines.join('\n'),
   }
-  const limits = new Map(Array.from(discards, ([topic, { state }]) => [topic, state.targets!]))
-  if (discards.size > 0) await operation.use((local) => rewindGroups(local, limits, options.dryRun === true))
+
+  // The groups move first, so that nothing is truncated if one of them still has members.
+  if (discards.size > 0) {
+    const limits = new Map(Array.from(discards, ([name, { stateChange }]) => [name, stateChange.targets]))
+    await operation.withCluster((local) => rewindGroups(local, limits, { isDryRun: options.dryRun === true }))
+  }
   if (options.dryRun) return result
-  const attempts = new Map([...topics, ...fenced].map(({ topicId, state }) => [topicId, state.attempt]))
-  await operation.change((now) => ({
-    links: fenced.length > 0 ? [] : operation.following(now, true),
-    topics: operation.chosen(now, ['mirroring', 'promoting', 'paused', 'fenced']).flatMap((topic) => {
-      const { phase, attempt } = topic.state
-      const next = { phase: phase === 'fenced' ? 'writable' : 'mirroring', attempt: attempt + 1, findings: [] } as const
-      return attempts.get(topic.topicId) === attempt
-        ? changeOf(topic, { ...next, ...discards.get(topic.name)?.state })
-        : []
-    }),
-  }))
-  await operation.leave(new Set(discards.keys()), ['truncating'])
-  if (topics.length > 0) await untilFlowing(operation, namesOf(topics))
+
+  await storeResume(operation, resumedTopics, discards)
+  await operation.waitToLeavePhases(new Set(discards.keys()), ['truncating'])
+  if (mirrorTopics.length > 0) await waitUntilCopying(operation, namesOf(mirrorTopics))
   return result
 }
 
-interface Discard {
-  readonly state: Partial<MirrorState>
-  readonly lines: readonly string[]
+async function storeResume(
+  operation: MirrorOperation,
+  topics: readonly ViewedTopic[],
+  discards: DiscardsByTopic,
+): Promise<void> {
+  // Lifting a fence undoes a reversal. This cluster is then not meant to follow the source, so the link stays as it is.
+  const liftsFence = topics.some(({ state }) => state.phase === 'fenced')
+
+  // A resume raises the `attempt` of a topic. If the change must be decided again, that tells which topics are done.
+  // Their phase would not tell, because it may be `mirroring` both before and after.
+  const attemptsBefore = new Map(topics.map(({ topicId, state }) => [topicId, state.attempt]))
+  const isPending = ({ topicId, state }: ViewedTopic) => attemptsBefore.get(topicId) === state.attempt
+
+  await operation.storeChanges((view) => {
+    const links = liftsFence ? [] : operation.linkChangesToFollow(view, true)
+    const pendingTopics = operation.selectTopics(view, RESUMABLE_PHASES).filter(isPending)
+    const topicChanges = pendingTopics.map((topic) => {
+      const discard = discards.get(topic.name)
+      return changeOf(topic, { ...resumedStateOf(topic.state), ...discard?.stateChange })
+    })
+    return { links, topics: topicChanges }
+  })
 }
 
-/**
- * A partition with a finding is emptied and copied anew, and so is every partition of a topic that the source has
- * created again.
- */
-async function discardsOf(operation: MirrorOperation, all: readonly ViewedTopic[]): Promise<Map<string, Discard>> {
-  const topics = all.filter((topic) => findingsOf(topic).length > 0)
-  const survey = await operation.atSource('survey', { names: namesOf(topics) })
-  requireSameSource(await operation.view(), operation.name, survey.clusterId)
-  return new Map(
-    topics.map((topic) => {
-      const theirs = survey.topics.find(({ name }) => name === topic.name)
-      if (theirs === undefined || theirs.ends.length < topic.partitionCount)
-        throw new InputError(
-          `${operation.name} lacks partitions of ${topic.name}: delete the topic here, or keep it with failover`,
-        )
-      const found = new Set(findingsOf(topic).map(({ partition }) => partition))
-      const targets = topic.reports.map((_, i) => (found.has(i) || !isSameTopic(topic.state, theirs.topicId) ? 0 : -1))
-      const lines = topic.reports.flatMap((each, i) =>
-        targets[i] === 0
-          ? `discarded ${topic.name}-${i}${each ? `: ${each.highWatermark - each.startOffset} offsets before ${each.highWatermark}` : ''}`
-          : [],
-      )
-      return [topic.name, { state: { phase: 'truncating', targets, sourceTopicId: theirs.topicId }, lines }]
-    }),
-  )
+/** The stored findings are cleared here. Leaders forget their own when they see the new `attempt`. */
+function resumedStateOf({ phase, attempt }: MirrorState): Partial<MirrorState> {
+  return { phase: phase === 'fenced' ? 'writable' : 'mirroring', attempt: attempt + 1, findings: [] }
 }

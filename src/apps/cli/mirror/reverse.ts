@@ -1,232 +1,200 @@
-// `millrace mirror reverse`: makes the former source follow the site that was promoted.
+// Implements `millrace mirror reverse`, which turns a mirror around after a promotion or a failover. It runs against
+// the former source, which is "this cluster" here. The other cluster has made its copies writable, and is called the
+// promoted cluster. It becomes the new source, so `operation.source` is its name. commands.ts calls this file on the
+// command's main thread.
 //
-// The topics are fenced first, so that the count of what they lose is final when it is printed. Only then are they
-// truncated.
+// This cluster may have records that were never copied. They must go, because the promoted cluster has given their
+// offsets to other records. The steps are:
+// 1. Find the topics (reverse-topics.ts), and count what they would lose (reverse-plan.ts). A dry run ends there.
+// 2. Fence the topics, so that they take no more records, and count again.
+// 3. Move the offsets of groups back, store the new link, and have the leaders truncate.
+// 4. Wait until the topics copy from the promoted cluster.
+//
+// Invariant: no record is dropped without `--discard`, and none before its loss has been printed. The first count
+// cannot ensure that, because producers may still be writing. It only avoids fencing the topics for a command that will
+// refuse.
 
-import { ErrorCode } from '../../../base/model/error-codes.ts'
 import {
   changeOf,
   type DeletedTopic,
   deletedTopicsOf,
-  isReadOnly,
   type MirrorLink,
   type MirrorState,
-  type MirrorTopic,
-  NEVER_MIRRORED,
-  NEW_LINK,
   type Phase,
   type StoredMirrors,
 } from '../../../base/model/mirror.ts'
-import { EARLIEST, LATEST } from '../../../base/model/offset-marks.ts'
-import { configsOf } from '../../../client/admin/configs.ts'
 import { problemLines } from '../../../client/admin/health/mirrors.ts'
 import type { MirrorView } from '../../../client/admin/mirrors.ts'
-import { topicsOf } from '../../../client/admin/topics.ts'
-import { throwIfError } from '../../../client/client.ts'
-import { someOf } from '../../../services/backup/state.ts'
-import { type Local, namesOf } from '../../../services/mirror/local.ts'
-import { forkOffsets, settledReports } from '../../../services/mirror/phases.ts'
-import { matcherOf } from '../../../services/mirror/source.ts'
+import { someOf } from '../../../services/backup/report.ts'
+import { namesOf } from '../../../services/mirror/local.ts'
+import { settledReports } from '../../../services/mirror/phases.ts'
 import type { Result } from '../remote.ts'
-import { InputError } from '../terminal.ts'
-import { type Loss, lossLine, lossOf, rewindGroups } from './losses.ts'
+import { lossLine, type PartitionLoss } from './losses.ts'
 import type { MirrorOperation } from './operation.ts'
-import { requireSameSource, untilFlowing } from './start.ts'
-
-interface Reversal {
-  readonly topic: MirrorTopic
-  readonly theirs: MirrorTopic
-  /** The log starts at the promoted site. */
-  readonly starts: readonly number[]
-}
+import { FROM_FIRST_RECORD, reversedLink } from './reverse-link.ts'
+import { planTruncation, type TruncationPlan } from './reverse-plan.ts'
+import { findReversals, type TopicReversal } from './reverse-topics.ts'
+import { rewindGroups } from './rewind-groups.ts'
+import { requireExpectedSource, requireSourceOnAllBrokers } from './source-checks.ts'
+import { waitUntilCopying } from './wait-until-copying.ts'
 
 export async function reverseMirror(operation: MirrorOperation): Promise<Result> {
-  const { name, options, terminal } = operation
-  const view = await operation.view()
-  await operation.requireSourceEverywhere(view)
-  const other = await operation.atSource('storedAtSource')
-  requireSameSource(view, name, other.clusterId)
-  const reversals = await reversalsOf(operation, view, other)
-  const names = reversals.map(({ topic }) => topic.name)
-  const first = await operation.use((local) => plan(local, reversals))
-  const warnings = await warningsOf(operation, other, reversals[0]!.theirs.state.source)
-  const resultOf = ({ losses }: typeof first) => ({
-    json: { source: name, topics: names, losses },
-    text: names.map((topic) => `${topic} mirrors ${name}`).join('\n'),
-    warnings,
-  })
-  const lossLines = ({ losses }: typeof first) => losses.map((loss) => `discarding ${lossLine(loss)}`)
-  const refused = ({ losses }: typeof first) => ({
-    json: { source: name, topics: [], losses },
-    text: losses.map(lossLine).join('\n'),
-    errors: [
-      `${name} lacks these ${losses.reduce((sum, each) => sum + each.records, 0)} records. Save them with \`millrace consume\`, and add --discard`,
-    ],
-  })
-  await operation.use((local) => rewindGroups(local, first.limits, true))
-  if (first.losses.length > 0 && !options.discard) return refused(first)
-  if (options.dryRun) return { ...resultOf(first), text: [...lossLines(first), resultOf(first).text].join('\n') }
+  const { source, options } = operation
+  const view = await operation.readView()
+  await requireSourceOnAllBrokers(operation, view)
+  const promotedCluster = await operation.querySource('storedAtSource')
+  requireExpectedSource(view, source, promotedCluster.clusterId)
 
-  const move = (from: Phase, to: (each: Reversal) => Partial<MirrorState>) =>
-    operation.change((now) => {
-      const stored = new Map(now.topics.map((topic) => [topic.topicId, topic]))
-      const changes = reversals.map((each) => [stored.get(each.topic.topicId) ?? each.topic, each] as const)
-      return {
-        topics: changes.flatMap(([topic, each]) => (topic.state.phase === from ? changeOf(topic, to(each)) : [])),
-      }
-    })
-  await move('writable', () => ({ phase: 'fenced', source: name }))
-  await operation.wait(
-    `the topics stay fenced: run this again, or undo it with \`millrace mirror resume ${name}\``,
-    ({ view }) => {
-      const fenced = view.topics.filter(({ state }) => state.phase === 'fenced')
-      const level = new Set(namesOf(fenced.filter(settledReports)))
-      const left = names.filter((topic) => !level.has(topic)).map((topic) => `the replicas of ${topic} are not level`)
-      return left.length === 0 ? [] : [...problemLines(fenced), ...left]
-    },
-  )
-  const final = await operation.use((local) => plan(local, reversals))
-  if (final.losses.length > 0 && !options.discard)
-    return move('fenced', () => ({ phase: 'writable' })).then(() => refused(final))
-  for (const line of lossLines(final)) terminal[options.json ? 'writeError' : 'writeOut'](line)
-  await operation.use((local) => rewindGroups(local, final.limits, false))
-  await operation.change((now) => ({
-    links: [reversedLink(operation, now, other, reversals[0]!.theirs)],
-    forgottenTopics: namesToFollowAgain(operation, now),
+  const reversals = await findReversals(operation, view, promotedCluster)
+  const names = reversals.map(({ localTopic }) => localTopic.name)
+  const mirrorLines = names.map((name) => `${name} mirrors ${source}`)
+  // Each promoted topic has the name under which the other cluster knows this one. `findReversals` returns at least
+  // one.
+  const forwardName = reversals[0]!.promotedTopic.state.source
+  const forwardLink = promotedCluster.links.find(({ name }) => name === forwardName)
+
+  const estimate = await operation.withCluster((local) => planTruncation(local, reversals))
+  const warnings = await warningsOf(operation, promotedCluster, forwardLink)
+  // This call only checks that the groups have no members, so that such a group is found before anything is fenced.
+  await operation.withCluster((local) => rewindGroups(local, estimate.groupLimits, { isDryRun: true }))
+  if (estimate.losses.length > 0 && !options.discard) return refusedResult(source, estimate.losses)
+  if (options.dryRun) {
+    const lines = [...estimate.losses.map(discardingLine), ...mirrorLines]
+    return { json: { source, topics: names, losses: estimate.losses }, text: lines.join('\n'), warnings }
+  }
+
+  await fenceTopics(operation, reversals)
+  const plan = await operation.withCluster((local) => planTruncation(local, reversals))
+  if (plan.losses.length > 0 && !options.discard) {
+    await changePhase(operation, reversals, 'fenced', () => ({ phase: 'writable' }))
+    return refusedResult(source, plan.losses)
+  }
+
+  printLosses(operation, plan.losses)
+  await operation.withCluster((local) => rewindGroups(local, plan.groupLimits, { isDryRun: false }))
+  await operation.storeChanges((current) => ({
+    links: [reversedLink(operation, current, promotedCluster, forwardLink)],
+    forgottenTopics: deletedNamesToMirrorAgain(operation, current),
   }))
-  await move('fenced', ({ topic, theirs, starts }) => ({
-    phase: 'truncating',
-    sourceClusterId: other.clusterId,
-    sourceTopicId: theirs.topicId,
-    generation: theirs.state.generation + 1,
-    fromMs: -1,
-    targets: final.targets.get(topic.name)!,
-    keptStarts: starts,
-  }))
-  await operation.leave(new Set(names), ['fenced', 'truncating'])
-  await untilFlowing(operation, names)
-  return resultOf(final)
-}
+  await changePhase(operation, reversals, 'fenced', (reversal) => truncatingState(reversal, plan, promotedCluster))
 
-/** `ownName` is the name of this cluster at the other site. */
-async function warningsOf(operation: MirrorOperation, other: StoredMirrors, ownName: string): Promise<string[]> {
-  const { name } = operation
-  if (!other.links.some((link) => link.name === ownName))
-    return [`${name} has removed its mirror, whose options are gone: give --topics and --acls to \`mirror start\``]
-
-  const deleted = [...deletedTopicsOf(other, ownName)]
-  if (deleted.length === 0) return []
-  const stale = [...(await operation.use(({ cluster }) => cluster.partitionsOf(deleted))).keys()]
-  return stale.length > 0 ? [`these were deleted in ${name}, and stay writable here: ${someOf(stale)}`] : []
+  await operation.waitToLeavePhases(new Set(names), ['fenced', 'truncating'])
+  await waitUntilCopying(operation, names)
+  return { json: { source, topics: names, losses: plan.losses }, text: mirrorLines.join('\n'), warnings }
 }
 
 /**
- * The other site is the live one now, so whatever it has under the name of a topic that was deleted here needs a
- * mirror.
+ * Makes the topics refuse producers, and waits until every replica that could lead ends at the high watermark. Before
+ * that, records that were already accepted could still become visible after they have been counted.
  */
-function namesToFollowAgain({ name: source, options }: MirrorOperation, view: MirrorView): DeletedTopic[] {
-  const names = [...deletedTopicsOf(view, source)].filter(matcherOf(options.topics ?? '.*'))
+async function fenceTopics(operation: MirrorOperation, reversals: readonly TopicReversal[]): Promise<void> {
+  const { source } = operation
+  await changePhase(operation, reversals, 'writable', () => ({ phase: 'fenced', source }))
+
+  const names = reversals.map(({ localTopic }) => localTopic.name)
+  const timeoutMessage = `the topics stay fenced: run this again, or undo it with \`millrace mirror resume ${source}\``
+  await operation.waitFor(timeoutMessage, ({ view }) => {
+    const fencedTopics = view.topics.filter(({ state }) => state.phase === 'fenced')
+    const settledNames = new Set(namesOf(fencedTopics.filter((topic) => settledReports(topic) !== null)))
+    const unsettledNames = names.filter((name) => !settledNames.has(name))
+    if (unsettledNames.length === 0) return []
+
+    return [...problemLines(fencedTopics), ...unsettledNames.map((name) => `the replicas of ${name} are not level`)]
+  })
+}
+
+/** Changes the state of each topic that is in `expectedPhase`. The others are skipped, so this is safe to repeat. */
+function changePhase(
+  operation: MirrorOperation,
+  reversals: readonly TopicReversal[],
+  expectedPhase: Phase,
+  stateChangeOf: (reversal: TopicReversal) => Partial<MirrorState>,
+): Promise<void> {
+  return operation.storeChanges((view) => {
+    const storedTopicsById = new Map(view.topics.map((topic) => [topic.topicId, topic]))
+    const topics = reversals.flatMap((reversal) => {
+      // A topic that was never a mirror has no stored state, and counts as `writable`.
+      const topic = storedTopicsById.get(reversal.localTopic.topicId) ?? reversal.localTopic
+      return topic.state.phase === expectedPhase ? [changeOf(topic, stateChangeOf(reversal))] : []
+    })
+    return { topics }
+  })
+}
+
+/**
+ * With this state the leaders truncate the topic. It then begins to mirror its former copy, without another command.
+ */
+function truncatingState(
+  { localTopic, promotedTopic, promotedStarts }: TopicReversal,
+  plan: TruncationPlan,
+  promotedCluster: StoredMirrors,
+): Partial<MirrorState> {
+  return {
+    phase: 'truncating',
+    sourceClusterId: promotedCluster.clusterId,
+    sourceTopicId: promotedTopic.topicId,
+    // The higher generation marks this topic as the newer copy: see `wasPromotedLast` in reverse-topics.ts.
+    generation: promotedTopic.state.generation + 1,
+    fromMs: FROM_FIRST_RECORD,
+    // The plan was made for the same reversals, so it has each of their topics.
+    targets: plan.targets.get(localTopic.name)!,
+    // A mirror follows the log start of its source. This keeps it from deleting older records that were never there.
+    keptStarts: promotedStarts,
+  }
+}
+
+/**
+ * This cluster remembers the topics that it once promoted and then deleted, and does not mirror those names again. The
+ * other cluster is the live one now, so whatever it has under such a name needs a copy after all.
+ */
+function deletedNamesToMirrorAgain(operation: MirrorOperation, view: MirrorView): DeletedTopic[] {
+  const { source } = operation
+  const names = [...deletedTopicsOf(view, source)].filter(operation.topicMatcher())
   return names.map((name) => ({ source, name }))
 }
 
-async function reversalsOf(operation: MirrorOperation, view: MirrorView, other: StoredMirrors): Promise<Reversal[]> {
-  const matches = matcherOf(operation.options.topics ?? '.*')
-  const stored = new Map(view.topics.map((topic) => [topic.name, topic.state]))
-  const promoted = other.topics.filter(({ name, state }) => {
-    const own = stored.get(name) ?? NEVER_MIRRORED
-    const isLater = own.sourceClusterId !== other.clusterId || own.generation < state.generation
-    return (
-      matches(name) &&
-      state.sourceClusterId === view.clusterId &&
-      state.phase === 'writable' &&
-      isLater &&
-      ['writable', 'fenced'].includes(own.phase)
-    )
-  })
-  const names = namesOf(promoted)
-  const here = (await operation.use(({ client }) => topicsOf(client, names))).filter(
-    ({ errorCode }) => errorCode !== ErrorCode.UnknownTopicOrPartition,
-  )
-  if (here.length === 0)
-    throw new InputError(`${operation.name} has promoted no such topic of this cluster since the last reversal`)
-  const survey = await operation.atSource('survey', { names })
-  return here.map(({ name, topicId, partitions, errorCode }) => {
-    throwIfError(errorCode, name)
-    const theirs = promoted.find((each) => each.name === name)!
-    const found = survey.topics.find((each) => each.name === name)
-    if (theirs.state.sourceTopicId !== topicId)
-      throw new InputError(`${name} was created again here since it was mirrored: delete it, or narrow --topics`)
-    if (found === undefined) throw new InputError(`${operation.name} denies Describe on ${name}`)
-    if (partitions.length > found.ends.length)
-      throw new InputError(`${name} has ${partitions.length} partitions here: add those in ${operation.name} first`)
-    return {
-      topic: { name: name!, topicId, partitionCount: partitions.length, state: NEVER_MIRRORED },
-      theirs,
-      starts: found.starts,
-    }
-  })
-}
-
-/** Resolves to what is lost, where the logs are to end, and the offsets beyond which commits are void. */
-async function plan({ client, cluster }: Local, reversals: readonly Reversal[]) {
-  const losses = [] as Loss[]
-  const targets = new Map<string, number[]>()
-  const limits = new Map<string, number[]>()
-  for (const {
-    topic: { name: topic, partitionCount },
-    theirs,
-    starts: theirStarts,
-  } of reversals) {
-    const forks = forkOffsets(theirs.state, partitionCount)
-    const partitions = forks.map((_, partition) => ({ topic, partition }))
-    const starts = await cluster.offsets(partitions, EARLIEST)
-    const ends = await cluster.offsets(partitions, LATEST)
-    const [policy] = await configsOf(client, [{ topic }], ['cleanup.policy'])
-    for (const { errorCode } of [...starts, ...ends, policy!]) throwIfError(errorCode, `${topic} cannot be read`)
-    for (const [i, where] of partitions.entries()) {
-      const loss = await lossOf(cluster, where, Math.max(forks[i]!, starts[i]!.offset), ends[i]!.offset, theirs.state)
-      if (loss !== null) losses.push(loss)
-    }
-    const copied = (i: number) => theirs.state.copiedEnds[i] ?? 0
-    const isCompacted = policy!.configs[0]!.value!.includes('compact')
-    // Compaction or retention may have removed records in favour of those that go now, so such a partition is copied
-    // anew.
-    const isAnew = (i: number) => (isCompacted && ends[i]!.offset > copied(i)) || starts[i]!.offset > forks[i]!
-    targets.set(
-      topic,
-      forks.map((fork, i) => (isAnew(i) ? Math.min(fork, theirStarts[i]!) : fork)),
-    )
-    limits.set(
-      topic,
-      forks.map((_, i) => copied(i)),
-    )
+/** `forwardLink` has the options with which the promoted cluster mirrored this one, unless they have been removed. */
+async function warningsOf(
+  operation: MirrorOperation,
+  promotedCluster: StoredMirrors,
+  forwardLink: MirrorLink | undefined,
+): Promise<string[]> {
+  const { source } = operation
+  if (forwardLink === undefined) {
+    return [`${source} has removed its mirror, whose options are gone: give --topics and --acls to \`mirror start\``]
   }
-  return { losses, targets, limits }
+
+  // A topic that the promoted cluster has deleted is not reversed. Its stale original here would be mirrored back to
+  // that cluster after the next swap.
+  const deletedNames = [...deletedTopicsOf(promotedCluster, forwardLink.name)]
+  if (deletedNames.length === 0) return []
+
+  const staleTopics = await operation.withCluster(({ cluster }) => cluster.partitionsOf(deletedNames))
+  if (staleTopics.size === 0) return []
+  return [`these were deleted in ${source}, and stay writable here: ${someOf([...staleTopics.keys()])}`]
 }
 
 /**
- * It takes what the other site took. While that still mirrors topics of this cluster, new ones could go round in a
- * circle.
+ * The losses are printed at once, and not with the result, so that the operator has them even if a later step fails.
+ * With `--json` they go to stderr, because stdout must have nothing but the JSON.
  */
-function reversedLink(
-  { name, options }: MirrorOperation,
-  view: MirrorView,
-  other: StoredMirrors,
-  sample: MirrorTopic,
-): MirrorLink {
-  const own = view.links.find((link) => link.name === name) ?? NEW_LINK
-  const reversed = { ...own, name, version: own.version + 1, clusterId: other.clusterId, fromMs: -1, isFollowing: true }
-  const theirs = other.links.find((link) => link.name === sample.state.source)
-  // The other site has removed its mirror, and with it the options.
-  if (theirs === undefined) return { ...reversed, topics: options.topics ?? own.topics }
+function printLosses({ options, terminal }: MirrorOperation, losses: readonly PartitionLoss[]): void {
+  for (const line of losses.map(discardingLine)) {
+    if (options.json) terminal.writeError(line)
+    else terminal.writeOut(line)
+  }
+}
 
-  const isWhole =
-    !theirs.isFollowing && !other.topics.some(({ state }) => state.source === theirs.name && isReadOnly(state))
+function discardingLine(loss: PartitionLoss): string {
+  return `discarding ${lossLine(loss)}`
+}
+
+/** The refusal is a result and not a thrown error, so that `--json` still lists the losses. */
+function refusedResult(source: string, losses: readonly PartitionLoss[]): Result {
+  const recordCount = losses.reduce((sum, { records }) => sum + records, 0)
   return {
-    ...reversed,
-    topics: isWhole ? (options.topics ?? theirs.topics) : own.topics,
-    groups: theirs.groups,
-    ...(isWhole && { hasAcls: theirs.hasAcls, acls: theirs.acls }),
-    ...(theirs.ignoresSchemas && { ignoresSchemas: true }),
+    json: { source, topics: [], losses },
+    text: losses.map(lossLine).join('\n'),
+    errors: [`${source} lacks these ${recordCount} records. Save them with \`millrace consume\`, and add --discard`],
   }
 }

@@ -1,30 +1,19 @@
-// `millrace mirror start`: stores what to take from a source, and waits until its records flow.
+// Implements `millrace mirror start`, which begins to mirror a source, or changes the options of a mirror that exists.
+// commands.ts calls it on the command's main thread. The steps are:
+// 1. Plan: ask the source which topics match, and check that each can be mirrored here. A dry run ends there.
+// 2. Store the link, which has the mirror's options, in the metadata log.
+// 3. Wait until the records are being copied (wait-until-copying.ts).
+//
+// The command creates no topic. One broker, the mirror coordinator, creates those that match the link, also later ones.
+//
+// The cluster remembers the name of each topic that was promoted and then deleted here. Such a name is not mirrored
+// again unless the operator asks for that, because the deleted topic would otherwise come back from the old source.
 
 import { groupBy } from '../../../base/lib/group-by.ts'
-import {
-  changeOf,
-  deletedTopicsOf,
-  isCopying,
-  isReadOnly,
-  type MirrorLink,
-  NEVER_MIRRORED,
-  NEW_LINK,
-  type PartitionReport,
-  type Pass,
-  type Phase,
-  type SurveyedTopic,
-} from '../../../base/model/mirror.ts'
-import { LATEST } from '../../../base/model/offset-marks.ts'
-import { findingLines, problemLines } from '../../../client/admin/health/mirrors.ts'
-import {
-  EARLIER_CONTROLLER,
-  findingsOf,
-  type MirrorView,
-  queryMirrors,
-  type ViewedTopic,
-} from '../../../client/admin/mirrors.ts'
+import { changeOf, deletedTopicsOf, type Phase, type SourceSurvey } from '../../../base/model/mirror.ts'
+import { EARLIER_CONTROLLER, type MirrorView, queryMirrors, type ViewedTopic } from '../../../client/admin/mirrors.ts'
 import { topicsOf } from '../../../client/admin/topics.ts'
-import { someOf } from '../../../services/backup/state.ts'
+import { someOf } from '../../../services/backup/report.ts'
 import { type Local, namesOf } from '../../../services/mirror/local.ts'
 import { newState } from '../../../services/mirror/phases.ts'
 import { matcherOf } from '../../../services/mirror/source.ts'
@@ -32,227 +21,219 @@ import { deletedNamesLine } from '../../../services/mirror/topics.ts'
 import type { Result } from '../remote.ts'
 import { shownText } from '../table.ts'
 import { InputError } from '../terminal.ts'
-import { type MirrorOperation, type MirrorOptions, PATIENCE_MS, refusal, servesQuery } from './operation.ts'
+import { servesQuery } from './earlier-releases.ts'
+import { type AdoptableTopic, findAdoptableTopics } from './existing-topics.ts'
+import type { MirrorOperation } from './operation.ts'
+import { refusal } from './refusal.ts'
+import { requireExpectedSource, requireSourceOnAllBrokers } from './source-checks.ts'
+import { linkWithOptions, type StartOptions } from './start-options.ts'
+import { waitUntilCopying } from './wait-until-copying.ts'
 
 const SCHEMAS_TOPIC = '_schemas'
 
-export interface StartOptions extends MirrorOptions {
-  readonly groups?: string
-  readonly acls?: boolean
-  readonly schemas?: boolean
-  readonly ignoreSchemas?: boolean
-  readonly again?: boolean
-  readonly from?: number
-  readonly bytesPerSecond?: number
-  readonly replicationFactor?: number
-  readonly skipDeleted?: boolean
+type StartOperation = MirrorOperation<StartOptions>
+
+interface StartPlan {
+  readonly topicPattern: string
+  readonly sourceClusterId: string
+  /** The map has the source's matching topics, sorted by name, under the phase that each will have here. */
+  readonly namesByPhase: ReadonlyMap<Phase, readonly string[]>
+  /** These matching topics will be read-only here. Those that were promoted earlier are left out. */
+  readonly mirroredNames: readonly string[]
+  /** These topics were paused together with the whole mirror, and will copy again. */
+  readonly resumedNames: readonly string[]
+  /** These names match, but their topics were promoted and then deleted here. */
+  readonly deletedNames: readonly string[]
+  /** These deleted names will be mirrored again. They are either all of `deletedNames` or none. */
+  readonly revivedNames: readonly string[]
+  readonly adoptableTopics: readonly AdoptableTopic[]
 }
 
-export async function startMirror(operation: MirrorOperation<StartOptions>): Promise<Result> {
-  const { name, options } = operation
-  const view = await operation.view()
-  await operation.requireSourceEverywhere(view)
-  const wanted = linkFrom(view, operation)
-  if (wanted.topics === '') throw new InputError("a new mirror needs --topics, such as --topics '.*' for all")
+export async function startMirror(operation: StartOperation): Promise<Result> {
+  const { source, options } = operation
+  const plan = await planStart(operation)
 
-  const deleted = [...deletedTopicsOf(view, name)].filter(matcherOf(wanted.topics))
-  const revived = options.again || (await isAfterTrial(operation, view, deleted)) ? deleted : []
-  const { clusterId, topics } = await operation.atSource('survey', { topics: wanted.topics, names: revived })
-  requireSameSource(view, name, clusterId)
+  const json = { source, clusterId: plan.sourceClusterId, topics: plan.mirroredNames }
+  const text = textOf(source, plan)
+  const planWarnings = warningsOf(source, plan)
+  if (options.dryRun) return { json, text, warnings: planWarnings }
 
-  const phases = new Map(
-    view.topics.flatMap((each) => (each.state.source === name ? [[each.name, each.state.phase]] : [])),
-  )
-  const added = topics.filter((topic) => !phases.has(topic.name))
-  const empty = await operation.use((local) => emptyTopics(local, added))
-  if (!wanted.ignoresSchemas) await requireSameSchemas(operation, namesOf(added))
+  await storePlan(operation, plan)
+  const notices = await waitUntilCopying(operation, plan.mirroredNames)
+  if (options.ignoreSchemas) await requireIgnoreSchemasStored(operation)
 
-  const resumed = namesOf(topicsToResume(view, name))
-  for (const topic of resumed) phases.delete(topic)
-  const byPhase = groupBy(namesOf(topics).sort(), (topic) => phases.get(topic) ?? 'mirroring')
-  const mirrored = namesOf(topics)
-    .filter((topic) => phases.get(topic) !== 'writable')
-    .sort()
-  const flowing = byPhase.get('mirroring') ?? []
-  const result = {
-    json: { source: name, clusterId, topics: mirrored },
-    text: [
-      ...listed('resumed, after a pause', resumed),
-      `mirroring ${flowing.length} topics of ${name}${flowing.length > 0 ? `: ${someOf(flowing)}` : ''}`,
-    ].join('\n'),
-    warnings: [
-      ...(topics.length === 0 ? [`no topic that ${name} shows matches '${wanted.topics}' yet`] : []),
-      ...[...byPhase].flatMap(([phase, names]) => phaseWarning(phase, names)),
-      ...listed('these were promoted and deleted here, and are mirrored again', revived),
-      ...(deleted.length > revived.length ? [deletedNamesLine(deleted)] : []),
-    ],
+  const replicaWarnings = await operation.withCluster((local) => singleReplicaWarnings(local, plan.mirroredNames))
+  // The coordinator's notices can repeat a warning of the plan.
+  const warnings = new Set([...planWarnings, ...notices.map(shownText), ...replicaWarnings])
+  return { json, text, warnings: [...warnings] }
+}
+
+/** Changes nothing. Throws if the mirror cannot be started as the flags ask. */
+async function planStart(operation: StartOperation): Promise<StartPlan> {
+  const { source, options } = operation
+  const view = await operation.readView()
+  await requireSourceOnAllBrokers(operation, view)
+
+  const link = linkWithOptions(source, operation.findLink(view), options)
+  if (link.topics === '') throw new InputError("a new mirror needs --topics, such as --topics '.*' for all")
+
+  const deletedNames = [...deletedTopicsOf(view, source)].filter(matcherOf(link.topics))
+  const revivesDeletedNames = options.again || (await isRestartAfterTrial(operation, view, deletedNames))
+  const revivedNames = revivesDeletedNames ? deletedNames : []
+
+  // The pattern alone does not bring up a deleted name, so the survey is given those that are revived.
+  const survey = await operation.querySource('survey', { topics: link.topics, names: revivedNames })
+  requireExpectedSource(view, source, survey.clusterId)
+
+  const knownTopics = view.topics.filter(({ state }) => state.source === source)
+  const knownNames = new Set(namesOf(knownTopics))
+  const newTopics = survey.topics.filter(({ name }) => !knownNames.has(name))
+  const adoptableTopics = await operation.withCluster((local) => findAdoptableTopics(local, newTopics))
+  if (!link.ignoresSchemas) await requireNoSchemaConflicts(operation, namesOf(newTopics))
+
+  const resumedNames = namesOf(topicsToResume(operation, view))
+  return {
+    topicPattern: link.topics,
+    sourceClusterId: survey.clusterId,
+    ...predictPhases(survey, knownTopics, resumedNames),
+    resumedNames,
+    deletedNames,
+    revivedNames,
+    adoptableTopics,
   }
-  if (options.dryRun) return result
-
-  // The topics come first, so that a command that is repeated after a failure still finds the mirror paused.
-  await operation.change((now) => ({
-    forgottenTopics: revived.map((topic) => ({ source: name, name: topic })),
-    topics: topicsToResume(now, name).map((topic) => changeOf(topic, { phase: 'mirroring' })),
-  }))
-  await operation.change((now) => {
-    const link = { ...linkFrom(now, operation), clusterId }
-    const left = empty.filter(({ topicId }) => !now.topics.some((each) => each.topicId === topicId))
-    return {
-      links: [link],
-      topics: left.map((topic) => changeOf(topic, newState(link, topic.name, topic.sourceTopicId))),
-    }
-  })
-  const { notices } = await untilFlowing(operation, mirrored)
-  if (options.ignoreSchemas && !operation.linkIn(await operation.view()).ignoresSchemas)
-    throw refusal(['the mirror runs without --ignore-schemas', EARLIER_CONTROLLER])
-  const single = await operation.use((local) => singleCopies(local, mirrored))
-  return { ...result, warnings: [...new Set([...result.warnings, ...notices.map(shownText), ...single])] }
 }
 
-function phaseWarning(phase: Phase, names: readonly string[]): string[] {
-  if (phase === 'mirroring') return []
-  if (phase === 'writable') return listed('these were promoted, and stay writable', names)
-  return listed(phase === 'paused' ? 'these stay paused until `mirror resume`' : `these are ${phase}`, names)
-}
+/** A new topic and a resumed one will be `mirroring`. Every other topic keeps its phase. */
+function predictPhases(
+  survey: SourceSurvey,
+  knownTopics: readonly ViewedTopic[],
+  resumedNames: readonly string[],
+): Pick<StartPlan, 'namesByPhase' | 'mirroredNames'> {
+  const phases = new Map(knownTopics.map(({ name, state }) => [name, state.phase]))
+  for (const name of resumedNames) phases.set(name, 'mirroring')
+  const phaseOf = (name: string): Phase => phases.get(name) ?? 'mirroring'
 
-function listed(text: string, names: readonly string[]): string[] {
-  return names.length > 0 ? [`${text}: ${someOf(names)}`] : []
+  const names = namesOf(survey.topics).sort()
+  return {
+    namesByPhase: groupBy(names, phaseOf),
+    mirroredNames: names.filter((name) => phaseOf(name) !== 'writable'),
+  }
 }
 
 /**
- * An operator who has deleted every topic of a mirror, and names them again with `--topics`, begins a new migration.
+ * Recognizes an operator who has tried a migration, has deleted all of its topics, and now begins the real one. The
+ * deleted names are then mirrored again without `--again`. There are three signs: `--topics` is given, the mirror has
+ * no topic left, and none of the names has been used for a new local topic.
+ *
+ * Reviving the names at every start would be simpler, but a start that only changes the rate would then bring back a
+ * topic that was deleted on purpose.
  */
-async function isAfterTrial(
+async function isRestartAfterTrial(
   operation: MirrorOperation,
   view: MirrorView,
-  deleted: readonly string[],
+  deletedNames: readonly string[],
 ): Promise<boolean> {
-  if (deleted.length === 0 || operation.options.topics === undefined) return false
-  if (view.topics.some(({ state }) => state.source === operation.name)) return false
-  return (await operation.use(({ cluster }) => cluster.partitionsOf(deleted))).size === 0
+  if (deletedNames.length === 0 || operation.options.topics === undefined) return false
+
+  const hasTopicsLeft = view.topics.some(({ state }) => state.source === operation.source)
+  if (hasTopicsLeft) return false
+
+  const reusedNames = await operation.withCluster(({ cluster }) => cluster.partitionsOf(deletedNames))
+  return reusedNames.size === 0
 }
 
-/** A start ends a pause of the whole mirror. A topic that was paused by itself, with `--topics`, stays so. */
-function topicsToResume({ links, topics }: MirrorView, source: string): ViewedTopic[] {
-  const isPaused = links.some(({ name, isFollowing }) => name === source && !isFollowing)
-  return isPaused ? topics.filter(({ state }) => state.source === source && state.phase === 'paused') : []
+/**
+ * A start ends a pause of the whole mirror, which shows in a link that does not follow its source. If the link follows,
+ * a paused topic was paused by itself with `pause --topics`, and stays so.
+ */
+function topicsToResume(operation: MirrorOperation, view: MirrorView): ViewedTopic[] {
+  const link = operation.findLink(view)
+  if (link === undefined || link.isFollowing) return []
+  return view.topics.filter(({ state }) => state.source === operation.source && state.phase === 'paused')
 }
 
-/** Options that are left out keep their values. */
-function linkFrom({ links }: MirrorView, { name, options }: MirrorOperation<StartOptions>): MirrorLink {
-  const { ignoresSchemas, ...old } = links.find((link) => link.name === name) ?? NEW_LINK
-  const [, storedTopics, hadSchemas] = /^(.*?)(\|_schemas)?$/s.exec(old.topics)!
-  return {
-    ...old,
-    name,
-    version: old.version + 1,
-    topics: `${options.topics ?? storedTopics}${(options.schemas ?? hadSchemas) ? '|_schemas' : ''}`,
-    groups: options.groups ?? old.groups,
-    hasAcls: options.acls ?? old.hasAcls,
-    fromMs: options.from ?? old.fromMs,
-    bytesPerSecond: (options.bytesPerSecond ?? old.bytesPerSecond) || -1,
-    replicationFactor: options.replicationFactor ?? old.replicationFactor,
-    skipsDeleted: options.skipDeleted ?? old.skipsDeleted,
-    isFollowing: true,
-    ...((options.ignoreSchemas ?? ignoresSchemas) && { ignoresSchemas: true }),
-  }
-}
-
-/** Throws if records of these topics would be decoded under other schemas here. */
-async function requireSameSchemas(operation: MirrorOperation, names: readonly string[]): Promise<void> {
-  // A mirror of the registry replaces only an empty one.
+/**
+ * A record has the id of its schema in its bytes, and a mirror does not change those. So this throws if an id that the
+ * topics use stands for another schema in this cluster's registry.
+ */
+async function requireNoSchemaConflicts(operation: MirrorOperation, names: readonly string[]): Promise<void> {
+  // If the registry is among the new topics, the local one is missing or empty: `findAdoptableTopics` has checked that.
   if (names.length === 0 || names.includes(SCHEMAS_TOPIC)) return
-  const conflicts = await operation.use(async ({ client }) =>
-    servesQuery(await queryMirrors(client, 'broker'), 'schemaConflicts')
-      ? queryMirrors(client, 'schemaConflicts', { source: operation.name, names })
-      : [],
-  )
+
+  const conflicts = await operation.withCluster(async ({ client }) => {
+    const broker = await queryMirrors(client, 'broker')
+    if (!servesQuery(broker, 'schemaConflicts')) return []
+    return queryMirrors(client, 'schemaConflicts', { source: operation.source, names })
+  })
   if (conflicts.length > 0) throw refusal(['nothing was changed', ...conflicts])
 }
 
-export function requireSameSource({ clusterId: own, topics }: MirrorView, name: string, clusterId: string): void {
-  if (clusterId === own) throw new InputError(`${name} is this cluster, or has the same cluster id ${own}`)
-  const other = topics.find(
-    ({ state }) =>
-      state.source === name && isReadOnly(state) && state.phase !== 'fenced' && state.sourceClusterId !== clusterId,
-  )
-  if (other !== undefined)
-    throw new InputError(
-      `${name} is the cluster ${clusterId} now, but ${other.name} mirrors ${other.state.sourceClusterId}`,
-    )
-}
+async function storePlan(operation: StartOperation, plan: StartPlan): Promise<void> {
+  const { source, options } = operation
 
-/**
- * A topic that never had a record becomes the mirror, as the registry's own `_schemas` must. Throws for any other that
- * exists here.
- */
-async function emptyTopics({ client, cluster, view }: Local, wanted: readonly SurveyedTopic[]) {
-  const theirs = new Map(wanted.map((topic) => [topic.name, topic]))
-  const here = (await topicsOf(client, namesOf(wanted))).filter(({ partitions }) => partitions.length > 0)
-  const ends = await cluster.offsets(
-    here.flatMap(({ name, partitions }) => partitions.map((_, partition) => ({ topic: name!, partition }))),
-    LATEST,
-  )
-  const used = new Set([...ends.flatMap(({ topic, offset }) => (offset === 0 ? [] : topic)), ...namesOf(view.topics)])
-  const taken = here.filter(
-    ({ name, partitions }) => used.has(name!) || partitions.length > theirs.get(name!)!.ends.length,
-  )
-  if (taken.length > 0)
-    throw new InputError(
-      `these topics exist here, with records or with more partitions: ${someOf(taken.map(({ name }) => name!))}. Delete them, narrow --topics, or see \`millrace mirror reverse\``,
-    )
-  return here.map(({ name, topicId }) => {
+  // The paused topics are resumed before the link is stored. The link shows that the whole mirror is paused, so in the
+  // other order a command that is repeated after a failure would leave those topics paused.
+  await operation.storeChanges((view) => ({
+    forgottenTopics: plan.revivedNames.map((name) => ({ source, name })),
+    topics: topicsToResume(operation, view).map((topic) => changeOf(topic, { phase: 'mirroring' })),
+  }))
+
+  await operation.storeChanges((view) => {
+    const link = { ...linkWithOptions(source, operation.findLink(view), options), clusterId: plan.sourceClusterId }
+    const adoptedIds = new Set(view.topics.map(({ topicId }) => topicId))
+    const topicsToAdopt = plan.adoptableTopics.filter(({ topicId }) => !adoptedIds.has(topicId))
     return {
-      name: name!,
-      topicId,
-      partitionCount: theirs.get(name!)!.ends.length,
-      state: NEVER_MIRRORED,
-      sourceTopicId: theirs.get(name!)!.topicId,
+      links: [link],
+      topics: topicsToAdopt.map((topic) => changeOf(topic, newState(link, topic.name, topic.sourceTopicId))),
     }
   })
 }
 
-/** Resolves when the topics are being copied, and a pass over the source had no problem. */
-export async function untilFlowing(operation: MirrorOperation, names: readonly string[]): Promise<Pass> {
-  let cleanMs = performance.now()
-  const failure = 'the mirror is stored, and does not work yet'
-  const view = await operation.wait(failure, ({ view }) => {
-    const pass = operation.passIn(view)
-    const byName = new Map(view.topics.map((topic) => [topic.name, topic]))
-    const topics = names.flatMap((name) => byName.get(name) ?? []).filter(({ state }) => isCopying(state))
-    const problems = [
-      ...(pass?.problems ?? []),
-      ...problemLines(topics.filter(({ reports }) => !reports.includes(undefined))),
-    ]
-    const stopped = topics.filter((topic) => findingsOf(topic).some(({ isStop }) => isStop))
-    if (problems.length === 0) cleanMs = performance.now()
-    if (stopped.length > 0 || performance.now() - cleanMs > PATIENCE_MS)
-      throw refusal([failure, ...stopped.flatMap(findingLines), ...problems])
-    // Under a low rate, a partition waits long for its first response.
-    const hasBegun = (each?: PartitionReport) =>
-      each?.isVerified || (operation.linkIn(view).bytesPerSecond > 0 && each !== undefined)
-    const waiting = topics.filter(
-      ({ state, reports }) => !reports.every((each) => each?.version === state.version && hasBegun(each)),
-    )
-    // A coordinator of an earlier release does not tell.
-    const checked = new Set(pass?.checkedTopics ?? names)
-    return [
-      ...problems,
-      ...namesOf(topics).flatMap((name) => (checked.has(name) ? [] : `${name} has not been compared with its source`)),
-      ...(pass?.linkVersion === operation.linkIn(view).version
-        ? []
-        : ['the first broker has not finished a pass over the source']),
-      ...[...names.filter((name) => !byName.has(name)), ...namesOf(waiting)].map((name) => `${name} has not begun`),
-    ]
-  })
-  return operation.passIn(view)!
+/** If a controller of an earlier release rejects the option, `changeMirrors` silently stores the link without it. */
+async function requireIgnoreSchemasStored(operation: MirrorOperation): Promise<void> {
+  const link = operation.requireLink(await operation.readView())
+  if (!link.ignoresSchemas) throw refusal(['the mirror runs without --ignore-schemas', EARLIER_CONTROLLER])
 }
 
-async function singleCopies({ client, cluster }: Local, names: readonly string[]): Promise<string[]> {
-  const single = (await topicsOf(client, names)).flatMap(({ name, partitions }) =>
-    partitions[0]?.replicaNodes.length === 1 ? name! : [],
-  )
-  return single.length > 0 && cluster.brokerIds.length > 1
-    ? [`these have one replica here: ${someOf(single)}. See --replication-factor`]
-    : []
+/** Mirror topics get this cluster's default replication factor, not the source's, and that default is often 1. */
+async function singleReplicaWarnings({ client, cluster }: Local, names: readonly string[]): Promise<string[]> {
+  const topics = await topicsOf(client, names)
+  const unreplicated = topics.filter(({ partitions }) => partitions[0]?.replicaNodes.length === 1)
+  if (unreplicated.length === 0 || cluster.brokerIds.length <= 1) return []
+
+  const unreplicatedNames = unreplicated.map(({ name }) => name!)
+  return [`these have one replica here: ${someOf(unreplicatedNames)}. See --replication-factor`]
+}
+
+function textOf(source: string, { namesByPhase, resumedNames }: StartPlan): string {
+  const lines: string[] = []
+  if (resumedNames.length > 0) lines.push(`resumed, after a pause: ${someOf(resumedNames)}`)
+
+  const mirroringNames = namesByPhase.get('mirroring') ?? []
+  const summary = `mirroring ${mirroringNames.length} topics of ${source}`
+  lines.push(mirroringNames.length > 0 ? `${summary}: ${someOf(mirroringNames)}` : summary)
+  return lines.join('\n')
+}
+
+function warningsOf(source: string, { topicPattern, namesByPhase, deletedNames, revivedNames }: StartPlan): string[] {
+  const warnings: string[] = []
+  if (namesByPhase.size === 0) warnings.push(`no topic that ${source} shows matches '${topicPattern}' yet`)
+
+  for (const [phase, names] of namesByPhase) {
+    if (phase !== 'mirroring') warnings.push(`${explanationOf(phase)}: ${someOf(names)}`)
+  }
+
+  if (revivedNames.length > 0) {
+    warnings.push(`these were promoted and deleted here, and are mirrored again: ${someOf(revivedNames)}`)
+  } else if (deletedNames.length > 0) {
+    warnings.push(deletedNamesLine(deletedNames))
+  }
+  return warnings
+}
+
+/** Returns the beginning of the warning about matching topics that the start leaves in another phase. */
+function explanationOf(phase: Phase): string {
+  if (phase === 'writable') return 'these were promoted, and stay writable'
+  if (phase === 'paused') return 'these stay paused until `mirror resume`'
+  return `these are ${phase}`
 }

@@ -1,0 +1,61 @@
+// Decides what `millrace mirror start` does about a topic of the source whose name exists in this cluster already.
+// start.ts calls it on the command's main thread, before it stores anything.
+//
+// A mirror topic has the same records at the same offsets as its source, so it must begin with an empty log. A local
+// topic that never had a record is adopted: it becomes the mirror topic. Refusing every existing topic would be
+// simpler, but the schema registry creates `_schemas` by itself, and that topic must be able to become a mirror.
+
+import { type MirrorTopic, NEVER_MIRRORED, type SurveyedTopic } from '../../../base/model/mirror.ts'
+import { LATEST } from '../../../base/model/offset-marks.ts'
+import { topicsOf } from '../../../client/admin/topics.ts'
+import { someOf } from '../../../services/backup/report.ts'
+import { partitionsOf } from '../../../services/backup/topics.ts'
+import { type Local, namesOf } from '../../../services/mirror/local.ts'
+import { InputError } from '../terminal.ts'
+
+/** An empty local topic that is to become a mirror topic. `partitionCount` is that of the source, and may be higher. */
+export interface AdoptableTopic extends MirrorTopic {
+  readonly sourceTopicId: string
+}
+
+/** Resolves to the local topics that have the name of one of `sourceTopics`. Throws if one cannot be adopted. */
+export async function findAdoptableTopics(
+  { client, cluster, view }: Local,
+  sourceTopics: readonly SurveyedTopic[],
+): Promise<AdoptableTopic[]> {
+  const sourceTopicsByName = new Map(sourceTopics.map((topic) => [topic.name, topic]))
+  const metadata = await topicsOf(client, namesOf(sourceTopics))
+  // Metadata has an entry for each name in the request. That of a topic that does not exist has no partitions.
+  const existingTopics = metadata
+    .filter(({ partitions }) => partitions.length > 0)
+    .map(({ name, topicId, partitions }) => ({
+      name: name!,
+      topicId,
+      partitions: partitions.length,
+      sourceTopic: sourceTopicsByName.get(name!)!,
+    }))
+
+  // An end offset that is unknown is -1, so such a partition is not taken for an empty one.
+  const ends = await cluster.offsets(existingTopics.flatMap(partitionsOf), LATEST)
+  const namesWithRecords = new Set(ends.filter(({ offset }) => offset !== 0).map(({ topic }) => topic))
+  const namesOfOtherMirrors = new Set(namesOf(view.topics))
+
+  const conflictingTopics = existingTopics.filter(({ name, partitions, sourceTopic }) => {
+    // A topic can gain partitions, but cannot lose any.
+    const hasMorePartitions = partitions > sourceTopic.ends.length
+    return namesWithRecords.has(name) || namesOfOtherMirrors.has(name) || hasMorePartitions
+  })
+  if (conflictingTopics.length > 0) {
+    throw new InputError(
+      `these topics exist here, with records or with more partitions: ${someOf(namesOf(conflictingTopics))}. Delete them, narrow --topics, or see \`millrace mirror reverse\``,
+    )
+  }
+
+  return existingTopics.map(({ name, topicId, sourceTopic }) => ({
+    name,
+    topicId,
+    partitionCount: sourceTopic.ends.length,
+    state: NEVER_MIRRORED,
+    sourceTopicId: sourceTopic.topicId,
+  }))
+}

@@ -1,0 +1,92 @@
+// Waits until a mirror really works, after `start`, `resume` or `reverse` has stored its change. It runs on the
+// command's main thread. The controller accepts a mirror without asking the source, so a missing right or a log that
+// differs shows only afterwards. This wait turns such a fault into an error of the command.
+//
+// The brokers report two things, and both must be in order:
+// - The leader of each partition reports whether it has verified that its log continues the source's.
+// - One broker, the mirror coordinator, reports its last pass over the source. A pass creates the topics, and copies
+//   configs, offsets and ACLs.
+
+import { isCopying, type MirrorLink, type Pass } from '../../../base/model/mirror.ts'
+import { findingLines, problemLines } from '../../../client/admin/health/mirrors.ts'
+import { findingsOf, type ViewedTopic } from '../../../client/admin/mirrors.ts'
+import { namesOf } from '../../../services/mirror/local.ts'
+import { ELECTION_GRACE_MS, type MirrorOperation } from './operation.ts'
+import { refusal } from './refusal.ts'
+
+const FAILURE = 'the mirror is stored, and does not work yet'
+
+/**
+ * Resolves to the notices of the coordinator's pass, which are warnings for the operator. A named topic that is in a
+ * phase without copying, such as `paused`, is not waited for.
+ *
+ * It rejects without waiting for `--timeout` in two cases. A partition that has stopped at a difference from the source
+ * needs an operator, so that counts at once. A problem, which is an error that the brokers retry, counts once there
+ * have been problems for longer than an election takes.
+ */
+export async function waitUntilCopying(
+  operation: MirrorOperation,
+  topicNames: readonly string[],
+): Promise<readonly string[]> {
+  let lastHealthyMs = performance.now()
+
+  const finalView = await operation.waitFor(FAILURE, ({ view }) => {
+    const pass = operation.lastPass(view)
+    const topicsByName = new Map(view.topics.map((topic) => [topic.name, topic]))
+    const existingTopics = topicNames.flatMap((name) => topicsByName.get(name) ?? [])
+    const copyingTopics = existingTopics.filter(({ state }) => isCopying(state))
+
+    const problems = problemsOf(pass, copyingTopics)
+    if (problems.length === 0) lastHealthyMs = performance.now()
+    const stoppedTopics = copyingTopics.filter(hasStoppedPartition)
+    if (stoppedTopics.length > 0 || performance.now() - lastHealthyMs > ELECTION_GRACE_MS) {
+      throw refusal([FAILURE, ...stoppedTopics.flatMap(findingLines), ...problems])
+    }
+
+    const link = operation.requireLink(view)
+    const uncreatedNames = topicNames.filter((name) => !topicsByName.has(name))
+    const idleNames = namesOf(copyingTopics.filter((topic) => !hasBegunCopying(topic, link)))
+    return [
+      ...problems,
+      ...pendingInPass(pass, link, copyingTopics),
+      ...[...uncreatedNames, ...idleNames].map((name) => `${name} has not begun`),
+    ]
+  })
+
+  return operation.lastPass(finalView)?.notices ?? []
+}
+
+/** A topic whose leaders have not all reported yet is left out. That is normal for a new topic, and no problem. */
+function problemsOf(pass: Pass | undefined, topics: readonly ViewedTopic[]): string[] {
+  const fullyReported = topics.filter(({ reports }) => !reports.includes(undefined))
+  return [...(pass?.problems ?? []), ...problemLines(fullyReported)]
+}
+
+function hasStoppedPartition(topic: ViewedTopic): boolean {
+  return findingsOf(topic).some(({ isStop }) => isStop)
+}
+
+/**
+ * Every leader must act on the present version of the topic's state, and must have verified its log. Under a rate limit
+ * the verification is not awaited, because a partition may then wait long for its first response from the source.
+ */
+function hasBegunCopying({ state, reports }: ViewedTopic, link: MirrorLink): boolean {
+  const isThrottled = link.bytesPerSecond > 0
+  return reports.every((report) => {
+    if (report === undefined || report.version !== state.version) return false
+    return report.isVerified || isThrottled
+  })
+}
+
+/** Returns a line for each thing that the coordinator has yet to do. */
+function pendingInPass(pass: Pass | undefined, link: MirrorLink, topics: readonly ViewedTopic[]): string[] {
+  const names = namesOf(topics)
+  // A coordinator of an earlier release does not say which topics it has compared, so all count as compared.
+  const comparedNames = new Set(pass?.checkedTopics ?? names)
+  const uncomparedNames = names.filter((name) => !comparedNames.has(name))
+  const pending = uncomparedNames.map((name) => `${name} has not been compared with its source`)
+
+  // A pass that used an older version of the link says nothing about the options that were just stored.
+  if (pass?.linkVersion !== link.version) pending.push('the first broker has not finished a pass over the source')
+  return pending
+}
