@@ -56,7 +56,13 @@ function build(nodeGyp) {
   if (!succeeds(process.execPath, configure)) return false
 
   const makefiles = ['-f', 'Makefile', '-f', '../native/precompile.mk']
-  const isBuilt = succeeds(process.env.MAKE ?? 'make', ['-C', 'build', ...makefiles, `-j${jobCount()}`, 'BUILDTYPE=Release'])
+  const isBuilt = succeeds(process.env.MAKE ?? 'make', [
+    '-C',
+    'build',
+    ...makefiles,
+    `-j${jobCount()}`,
+    'BUILDTYPE=Release',
+  ])
   // The precompiled header is far larger than the add-on.
   rmSync(join(root, 'build', 'precompiled.h.gch'), { force: true })
   return isBuilt
