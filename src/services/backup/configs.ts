@@ -19,7 +19,7 @@ import {
   RESOURCE_GROUP,
   RESOURCE_TOPIC,
 } from '../../cluster/metadata/configs.ts'
-import { PER_REQUEST, type Session } from './session.ts'
+import { type ClusterSession, PER_REQUEST } from './session.ts'
 import type { SavedResource } from './state.ts'
 
 export type ConfigResource = Pick<SavedResource, 'resourceType' | 'resourceName'>
@@ -102,7 +102,7 @@ export function ownConfigs({ resourceType, resourceName, configs }: DescribeConf
  * set, in a file or dynamically, and undefined for one that has its built-in default. Callers work out from it which
  * defaults a topic would inherit on that broker.
  */
-export async function readBrokerSettings(session: Session): Promise<ServerProperty[]> {
+export async function readBrokerSettings(session: ClusterSession): Promise<ServerProperty[]> {
   const descriptions = await describeBrokerConfigs(session)
   return descriptions.map(({ configs }) => {
     const explicitConfigs = configs.filter(({ configSource }) => configSource !== DEFAULT_CONFIG)
@@ -112,7 +112,7 @@ export async function readBrokerSettings(session: Session): Promise<ServerProper
 }
 
 /** Resolves to each resource that has dynamic configs, except for topics and fenced brokers. */
-export async function readResources(session: Session): Promise<SavedResource[]> {
+export async function readResources(session: ClusterSession): Promise<SavedResource[]> {
   const { client } = session
   const groupsAndSubscriptions = await listResources(client, [RESOURCE_GROUP, RESOURCE_CLIENT_METRICS])
 
@@ -131,7 +131,7 @@ export async function readResources(session: Session): Promise<SavedResource[]> 
 }
 
 /** A broker describes only its own configs, so each one gets a request. */
-function describeBrokerConfigs({ cluster }: Session): Promise<DescribeConfigsResult[]> {
+function describeBrokerConfigs({ cluster }: ClusterSession): Promise<DescribeConfigsResult[]> {
   const calls = cluster.brokerIds.map((brokerId) =>
     cluster.call(brokerId, async (broker) => {
       const resource = { resourceType: RESOURCE_BROKER, resourceName: `${brokerId}` }

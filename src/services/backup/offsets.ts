@@ -19,7 +19,7 @@ import { type Client, RefusedError, throwIfError } from '../../client/client.ts'
 import { commitOffsets, fetchOffsets } from '../../client/offset-requests.ts'
 import { nameOf } from '../../client/partitions.ts'
 import { type Report, someOf } from './report.ts'
-import { PER_REQUEST, type RestoreContext, retryUntilReady, type Session } from './session.ts'
+import { type ClusterSession, PER_REQUEST, type RestoreContext, retryUntilReady } from './session.ts'
 import type { SavedGroup, SavedOffset } from './state.ts'
 
 /**
@@ -34,7 +34,7 @@ interface OffsetReset extends SavedOffset {
 }
 
 /** Resolves to every group that has offsets. Rejects if any broker cannot list its groups or give their offsets. */
-export async function readGroups({ cluster }: Session): Promise<SavedGroup[]> {
+export async function readGroups({ cluster }: ClusterSession): Promise<SavedGroup[]> {
   const { listed, errors } = await listAllGroups(cluster)
   const [firstError] = errors
   if (firstError !== undefined) throw new RefusedError(ErrorCode.CoordinatorNotAvailable, firstError)

@@ -13,13 +13,16 @@ import { readBrokerSettings, readResources } from './configs.ts'
 import { readGroups } from './offsets.ts'
 import { readQuotas } from './quotas.ts'
 import { readSchemas } from './schemas.ts'
-import type { Session } from './session.ts'
+import type { ClusterSession } from './session.ts'
 import type { ClusterState, SavedSchemas } from './state.ts'
 import { readTopics } from './topics.ts'
 import { readUsers } from './users.ts'
 
 /** If `knownSchemas` has the schemas of an earlier call, only the newer records of `_schemas` are fetched. */
-export async function readState(session: Session, knownSchemas: SavedSchemas | null = null): Promise<ClusterState> {
+export async function readState(
+  session: ClusterSession,
+  knownSchemas: SavedSchemas | null = null,
+): Promise<ClusterState> {
   const { client } = session
   const savedAtMs = Math.floor(realClock.wallMs())
   const { clusterId } = await describeBrokers(client)

@@ -12,7 +12,7 @@ import { type Client, RefusedError, throwIfError } from '../../client/client.ts'
 import { fetchOnce } from '../../client/records.ts'
 import { TOPIC as SCHEMAS_TOPIC } from '../registry/schemas-topic.ts'
 import type { StoredRecord } from '../registry/state/records.ts'
-import type { Session } from './session.ts'
+import type { ClusterSession } from './session.ts'
 import type { SavedSchemas } from './state.ts'
 
 /** A registry needs one order of all its records, so it uses only this partition. */
@@ -35,7 +35,10 @@ interface SchemasLog {
 }
 
 /** Resolves to null if the cluster has no `_schemas` topic. `known` is the result of an earlier call. */
-export async function readSchemas(session: Session, known: SavedSchemas | null = null): Promise<SavedSchemas | null> {
+export async function readSchemas(
+  session: ClusterSession,
+  known: SavedSchemas | null = null,
+): Promise<SavedSchemas | null> {
   const [topic] = await topicsOf(session.client, [SCHEMAS_TOPIC])
   const { topicId, errorCode } = topic!
   if (errorCode === ErrorCode.UnknownTopicOrPartition) return null
@@ -106,7 +109,7 @@ export function charactersOf({ key, value }: StoredRecord): number {
   return key.length + (value?.length ?? 0)
 }
 
-export async function connectToSchemasLeader({ cluster }: Session): Promise<Client> {
+export async function connectToSchemasLeader({ cluster }: ClusterSession): Promise<Client> {
   const leaders = await cluster.connectToLeaders(SCHEMAS_TOPIC)
   const leader = leaders.get(SCHEMAS_PARTITION)
   if (!leader) throw new RefusedError(ErrorCode.LeaderNotAvailable, `${SCHEMAS_TOPIC} has no leader`)
@@ -114,7 +117,7 @@ export async function connectToSchemasLeader({ cluster }: Session): Promise<Clie
 }
 
 /** `timestamp` is one of the special values of ListOffsets. */
-async function listOffset({ cluster }: Session, timestamp: number): Promise<number> {
+async function listOffset({ cluster }: ClusterSession, timestamp: number): Promise<number> {
   const [result] = await cluster.offsets([{ topic: SCHEMAS_TOPIC, partition: SCHEMAS_PARTITION }], timestamp)
   const { errorCode, offset } = result!
   throwIfError(errorCode, `${SCHEMAS_TOPIC} cannot be read`)

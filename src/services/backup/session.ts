@@ -9,7 +9,7 @@ import { retrying } from '../../client/routing/retries.ts'
 import type { Report } from './report.ts'
 
 /** The connections of an admin client to one cluster. */
-export interface Session {
+export interface ClusterSession {
   /** This is the connection to the bootstrap broker. It takes the requests that any broker can serve. */
   readonly client: Client
   /** It routes a request to a certain broker, to the leader of a partition, or to the coordinator of a group. */
@@ -17,7 +17,7 @@ export interface Session {
 }
 
 /** Every step of a restore gets this context. Its connections lead to the cluster that is being restored into. */
-export interface RestoreContext extends Session {
+export interface RestoreContext extends ClusterSession {
   readonly report: Report
   /** A dry run reads, validates and reports as the real run does, but changes nothing in the cluster. */
   readonly isDryRun: boolean

@@ -10,8 +10,6 @@ import type { QuotaEntity } from '../../base/model/quota.ts'
 import type { TopicPartition } from '../../client/partitions.ts'
 import type { StoredRecord } from '../registry/state/records.ts'
 
-export { someOf } from './report.ts'
-
 /** These are the parts of a state that an operator can leave out of a restore, with `--skip`. */
 export const STATE_PARTS = ['schemas', 'configs', 'users', 'acls', 'topics', 'offsets', 'quotas'] as const
 export type StatePart = (typeof STATE_PARTS)[number]

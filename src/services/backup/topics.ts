@@ -18,14 +18,17 @@ import type { TopicPartition } from '../../client/partitions.ts'
 import { RESOURCE_TOPIC } from '../../cluster/metadata/configs.ts'
 import { describeResources, listResources, ownConfigs, readBrokerSettings } from './configs.ts'
 import { someOf } from './report.ts'
-import type { RestoreContext, Session } from './session.ts'
+import type { ClusterSession, RestoreContext } from './session.ts'
 import type { ClusterState, Configs, SavedTopic, TieredRange } from './state.ts'
 
 /**
  * The names come from ListConfigResources. Metadata would silently leave out the topics that the user may not describe,
  * and the state would be incomplete. This way such a topic makes the read reject.
  */
-export async function readTopics({ client, cluster }: Session): Promise<Pick<ClusterState, 'topics' | 'topicIds'>> {
+export async function readTopics({
+  client,
+  cluster,
+}: ClusterSession): Promise<Pick<ClusterState, 'topics' | 'topicIds'>> {
   const resources = await listResources(client, [RESOURCE_TOPIC])
   const names = resources.map(({ resourceName }) => resourceName)
   const metadata = await topicsOf(client, names)

@@ -9,7 +9,7 @@
 import { Cluster } from '../../client/admin/cluster.ts'
 import { type MirrorView, queryMirrors, viewMirrors } from '../../client/admin/mirrors.ts'
 import { NodeLink, type NodeRoute } from '../../client/routing/node-link.ts'
-import type { Session } from '../backup/session.ts'
+import type { ClusterSession } from '../backup/session.ts'
 
 /**
  * The timeout for requests to the local cluster. It was chosen, not measured: a longer one tolerates a busier broker,
@@ -18,7 +18,7 @@ import type { Session } from '../backup/session.ts'
 const LOCAL_TIMEOUT_MS = 10_000
 
 /** Connections to the local cluster (`client` for one broker, `cluster` for all), and a snapshot of its mirrors. */
-export interface Local extends Session {
+export interface Local extends ClusterSession {
   /** The stored state of all mirrors, with the reports of their partition leaders. It is not updated afterwards. */
   readonly view: MirrorView
 }

@@ -9,7 +9,7 @@
 
 import { isCopying } from '../../base/model/mirror.ts'
 import { findingsOf } from '../../client/admin/mirrors.ts'
-import { someOf } from '../backup/state.ts'
+import { someOf } from '../backup/report.ts'
 import { TOPIC as SCHEMAS_TOPIC } from '../registry/schemas-topic.ts'
 import { existsInSource, type PassContext } from './pass-context.ts'
 import { NO_TOPIC, type RegistryDifferences } from './registry-comparer.ts'

@@ -10,7 +10,7 @@
 import { changeOf, deletedTopicsOf, type TopicChange } from '../../base/model/mirror.ts'
 import { changeMirrors, type ViewedTopic } from '../../client/admin/mirrors.ts'
 import { partitionsOf } from '../../client/routing/metadata.ts'
-import { someOf } from '../backup/state.ts'
+import { someOf } from '../backup/report.ts'
 import { changedConfigs, initialConfigs, validatesSchemas } from './config-plan.ts'
 import { describeTopicConfigs } from './describe-configs.ts'
 import { namesOf } from './local.ts'

@@ -9,7 +9,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { listOf } from '../../../base/config/config-value.ts'
 import { NO_TIMEOUT } from '../../../client/routing/brokers.ts'
-import type { Session } from '../../../services/backup/session.ts'
+import type { ClusterSession } from '../../../services/backup/session.ts'
 import { STATE_PARTS, type StatePart } from '../../../services/backup/state.ts'
 import { collect, integerParser } from '../arguments.ts'
 import {
@@ -198,7 +198,7 @@ function clusterHandler(actionName: ClusterActionName, terminal: Terminal) {
 function runWithCluster(
   flags: ParsedFlags,
   terminal: Terminal,
-  action: (actions: TierActions, session: Session) => Promise<Result>,
+  action: (actions: TierActions, session: ClusterSession) => Promise<Result>,
 ): Promise<void> {
   return runRemote(flags, terminal, (client) =>
     usingCluster(client, NO_TIMEOUT, async (cluster) => {

@@ -13,7 +13,7 @@
 import { topicsOf } from '../../../client/admin/topics.ts'
 import { restoreState, type TieredOutcomes } from '../../../services/backup/restore-state.ts'
 import { Sealer } from '../../../services/backup/sealed-keys.ts'
-import type { RestoreContext, Session } from '../../../services/backup/session.ts'
+import type { ClusterSession, RestoreContext } from '../../../services/backup/session.ts'
 import type { Folder } from '../../../services/tier/folders.ts'
 import { probeConditions } from '../../../services/tier/stores/probe.ts'
 import type { Result } from '../remote.ts'
@@ -32,7 +32,7 @@ interface RestorePlan extends RestoreChoice {
   readonly abandonedFolders: readonly Folder[]
 }
 
-export function restoreFromStore(options: TierOptions, session: Session): Promise<Result> {
+export function restoreFromStore(options: TierOptions, session: ClusterSession): Promise<Result> {
   requireSelection(options, 'restore')
   const hasStateFlags = options.state !== undefined || options.skip !== undefined
   if (hasStateFlags && !options.all) throw new InputError('--state and --skip go with --all')
@@ -50,7 +50,7 @@ export function restoreFromStore(options: TierOptions, session: Session): Promis
 }
 
 /** Takes steps 1 to 3. It throws before anything is restored if one of the checks fails. */
-async function planRestore(opened: OpenedStore, { client, cluster }: Session): Promise<RestorePlan> {
+async function planRestore(opened: OpenedStore, { client, cluster }: ClusterSession): Promise<RestorePlan> {
   const { options, store, url } = opened
   await requireSameStore(opened, cluster)
 

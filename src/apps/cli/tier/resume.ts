@@ -10,7 +10,7 @@ import { deleteConfigs, TOPIC as TOPIC_RESOURCE } from '../../../client/admin/co
 import { topicsOf } from '../../../client/admin/topics.ts'
 import type { Client } from '../../../client/client.ts'
 import { describeResources } from '../../../services/backup/configs.ts'
-import type { Session } from '../../../services/backup/session.ts'
+import type { ClusterSession } from '../../../services/backup/session.ts'
 import type { Configs } from '../../../services/backup/state.ts'
 import type { Folder } from '../../../services/tier/folders.ts'
 import type { Result } from '../remote.ts'
@@ -26,7 +26,7 @@ interface ResumeOutcome {
   readonly cleanup: readonly string[]
 }
 
-export function resumeCleanup(options: TierOptions, { client }: Session): Promise<Result> {
+export function resumeCleanup(options: TierOptions, { client }: ClusterSession): Promise<Result> {
   requireSelection(options, 'resume')
 
   return withStore(options, async (opened) => {

@@ -12,7 +12,7 @@ import { readState } from '../../../services/backup/read-state.ts'
 import type { Report } from '../../../services/backup/report.ts'
 import { restoreState } from '../../../services/backup/restore-state.ts'
 import { Sealer } from '../../../services/backup/sealed-keys.ts'
-import { retryUntilReady, type Session } from '../../../services/backup/session.ts'
+import { type ClusterSession, retryUntilReady } from '../../../services/backup/session.ts'
 import type { ClusterState } from '../../../services/backup/state.ts'
 import { versionCount } from '../../../services/registry/state/restoring.ts'
 import type { Result } from '../remote.ts'
@@ -25,7 +25,7 @@ import { readStateFile, requireReplaceable, writeStateFile } from './state-file.
 /** After the name, the columns are in the order of the keys of `summarizeState`. */
 const LIST_COLUMNS = ['NAME', 'CLUSTER', 'SAVED', 'TOPICS', 'SCHEMAS', 'GROUPS', 'ACLS', 'QUOTAS', 'USERS']
 
-export function exportState(path: string, session: Session): Promise<Result> {
+export function exportState(path: string, session: ClusterSession): Promise<Result> {
   return withReport(async (report) => {
     await requireReplaceable(path)
 
@@ -52,7 +52,7 @@ async function warnOfUnknownMetadata(client: Client, report: Report): Promise<vo
   for (const notice of metadataNotices) report.warnings.push(`an import may not bring this back: ${notice}`)
 }
 
-export function importState(path: string, options: TierOptions, session: Session): Promise<Result> {
+export function importState(path: string, options: TierOptions, session: ClusterSession): Promise<Result> {
   return withReport(async (report) => {
     const state = await readStateFile(path)
     const settings = loadBrokerSettings(options)

@@ -7,7 +7,7 @@ import { isTrue, TIER_PAUSED } from '../../../base/config/tier/topic-tiering.ts'
 import { clearTimeout, setTimeout } from '../../../base/lib/timers.ts'
 import type { NodeRoute } from '../../../client/routing/node-link.ts'
 import { tieredTopics } from '../../../cluster/metadata/protections.ts'
-import { someOf } from '../../../services/backup/state.ts'
+import { someOf } from '../../../services/backup/report.ts'
 import type { TierDeletionsOptions } from './tier-deletions.ts'
 
 /** Some stores take one write a second to a key. A restore watches a heartbeat for two intervals. */

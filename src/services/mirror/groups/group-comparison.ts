@@ -11,7 +11,7 @@
 import type { Remark } from '../../../base/model/mirror.ts'
 import type { ViewedTopic } from '../../../client/admin/mirrors.ts'
 import { nameOf, type TopicPartition } from '../../../client/partitions.ts'
-import { someOf } from '../../backup/state.ts'
+import { someOf } from '../../backup/report.ts'
 import type { PassContext } from '../pass-context.ts'
 import type { LocalOffset } from './local-groups.ts'
 import type { SourceGroup, SourceOffset } from './source-groups.ts'
