@@ -119,7 +119,7 @@ export function planAcls(facts: AclFacts): AclPlan {
     copiedDigests,
     withheld: [...keptAllows, ...writeSubstitutes, ...withheldDenys],
     keptDenys,
-    unprotectedTopics: unprotectedTopicsOf(withheldDenys, context),
+    unprotectedTopics: unprotectedTopicsOf({ withheldDenys, readSubstitutes }, context),
   }
 }
 
@@ -250,12 +250,16 @@ function planDeletions(readSubstitutes: readonly Acl[], context: PlanningContext
 
 /**
  * Returns the upcoming topics that must wait, because a Deny that keeps a principal from reading them in the source is
- * withheld for a moved application, and no Deny of Read is created in its place. A Deny that is withheld only
- * to keep a resource open does not count here.
+ * withheld, and no Deny of Read is created in its place.
  */
-function unprotectedTopicsOf(withheldDenys: ReadonlySet<Acl>, context: PlanningContext): string[] {
-  const denysOfReading = [...withheldDenys].filter(
-    (deny) => context.affectsMovedApplication(deny) && deny.operation !== Operation.Write,
-  )
+function unprotectedTopicsOf({ withheldDenys, readSubstitutes }: NewDenyPlan, context: PlanningContext): string[] {
+  const substituteDigests = new Set(readSubstitutes.map(digestOf))
+  const leavesReadingOpen = (deny: Acl) => {
+    if (context.affectsMovedApplication(deny)) return deny.operation !== Operation.Write
+    // A Deny of All gets no substitute if it is withheld only to keep another topic open.
+    return isAllOperationsOnTopic(deny) && !substituteDigests.has(digestOf({ ...deny, operation: Operation.Read }))
+  }
+
+  const denysOfReading = [...withheldDenys].filter(leavesReadingOpen)
   return context.upcomingTopics.filter((name) => denysOfReading.some((deny) => coversAnyTopic(deny, [name])))
 }

@@ -142,6 +142,20 @@ test('a new topic waits while a Deny on reading it is withheld', () => {
   ).toEqual(['shop.payroll'])
 })
 
+test('a new topic also waits for a Deny that is withheld to keep another topic open', () => {
+  const plan = planAcls({
+    sourceAcls: [acl('Deny alice All Topic shop.')],
+    localAcls: [],
+    copiedDigests: [],
+    mirroredTopics: ['shop.carts'],
+    upcomingTopics: ['shop.payroll', 'logs'],
+    promotedTopics: [],
+    activeGroups: [],
+    allowsIfNoAcl: true,
+  })
+  expect(plan).toMatchObject({ creations: [], unprotectedTopics: ['shop.payroll'] })
+})
+
 test("a lower limit of the source's hold follows only while this cluster holds nothing", () => {
   const hold = (groups: string, bytes: number) => [
     { name: 'millrace.retention.hold.groups', value: groups, isOverride: groups !== '' },
