@@ -1,5 +1,5 @@
 # The add-on with sanitizers, for `npm run build:sanitized`, which also gives editors their compile_commands.json. What
-# npm installs is built from binding.gyp; its list of sources is the only one.
+# npm installs is built from binding.gyp. This build compiles each source by itself, so none can rely on its neighbours.
 cmake_minimum_required(VERSION 3.20)
 project(millrace CXX)
 
@@ -12,9 +12,7 @@ if(NOT NODE_HEADERS)
   message(FATAL_ERROR "NODE_HEADERS: the folder that holds node_api.h and uv.h (scripts/build-sanitized.mjs finds it)")
 endif()
 
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS binding.gyp)
-file(READ binding.gyp BINDING)
-string(REGEX MATCHALL "native/[a-z0-9_/]+\\.cc" SOURCES "${BINDING}")
+file(GLOB SOURCES CONFIGURE_DEPENDS native/addon.cc native/*/*.cc)
 
 add_library(millrace SHARED ${SOURCES})
 set_target_properties(millrace PROPERTIES PREFIX "" SUFFIX ".node" LIBRARY_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}")

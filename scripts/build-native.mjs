@@ -4,7 +4,7 @@
 // built since the sources changed, or MILLRACE_NATIVE=off wants none; --force builds all the same. Other systems than
 // Linux have no add-on.
 import { spawnSync } from 'node:child_process'
-import { existsSync, readdirSync, rmSync, statSync } from 'node:fs'
+import { existsSync, readdirSync, statSync } from 'node:fs'
 import { availableParallelism, totalmem } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -39,33 +39,10 @@ async function isNeedless() {
   return process.env.MILLRACE_NATIVE === 'off' || isFresh() || (!isClone && (await isBrought()))
 }
 
-/** A container may have many cores and little memory. One compiler took up to 250 MB, so this allows it twice that. */
+/** A container may have many cores and little memory. One compiler took up to 340 MB, so each gets 512. */
 function jobCount() {
   const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY)
   return Math.max(1, Math.min(availableParallelism(), Math.floor(memoryBytes / (512 << 20))))
-}
-
-function succeeds(program, args) {
-  return spawnSync(program, args, { cwd: root, stdio: 'inherit' }).status === 0
-}
-
-/** node-gyp writes the Makefile. It cannot pass a second one to make, so this runs make itself. */
-function build(nodeGyp) {
-  const configure = [nodeGyp, 'clean', 'configure', '--release', `--nodedir=${nodeHeaderPrefix()}`, '--loglevel=error']
-  if (isClone && process.env.CI !== undefined) configure.push('--', '-Dstrict=1')
-  if (!succeeds(process.execPath, configure)) return false
-
-  const makefiles = ['-f', 'Makefile', '-f', '../native/precompile.mk']
-  const isBuilt = succeeds(process.env.MAKE ?? 'make', [
-    '-C',
-    'build',
-    ...makefiles,
-    `-j${jobCount()}`,
-    'BUILDTYPE=Release',
-  ])
-  // The precompiled header is far larger than the add-on.
-  rmSync(join(root, 'build', 'precompiled.h.gch'), { force: true })
-  return isBuilt
 }
 
 /** Ends the process: what is missing, and how to go on. */
@@ -85,7 +62,10 @@ if (nodeGyp === null) {
   giveUp(`node-gyp is not there. Add it to your project:
   npm install --save-dev node-gyp, or with yarn: yarn add --dev node-gyp`)
 }
-if (!build(nodeGyp)) {
+const build = [nodeGyp, 'rebuild', `--jobs=${jobCount()}`, `--nodedir=${nodeHeaderPrefix()}`, '--loglevel=error']
+if (isClone && process.env.CI !== undefined) build.push('--', '-Dstrict=1')
+const { status } = spawnSync(process.execPath, build, { cwd: root, stdio: 'inherit' })
+if (status !== 0) {
   giveUp(`It needs a C++20 compiler, make and Python 3:
   Debian, Ubuntu:  apt-get install g++ make python3
   Fedora, RHEL:    dnf install gcc-c++ make python3

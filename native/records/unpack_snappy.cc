@@ -11,13 +11,14 @@
 
 namespace millrace {
 
-static constexpr uint8_t MAGIC[8] = {0x82, 'S', 'N', 'A', 'P', 'P', 'Y', 0};
-static constexpr size_t HEADER_BYTES = 16;
+static constexpr uint8_t SNAPPY_MAGIC[8] = {0x82, 'S', 'N', 'A', 'P', 'P', 'Y', 0};
+static constexpr size_t SNAPPY_HEADER_BYTES = 16;
 /** Three bytes expand to 64 at most. */
-static constexpr size_t RATIO_MAX = 22;
+static constexpr size_t SNAPPY_RATIO_MAX = 22;
 
 static bool is_header(const uint8_t* at, const uint8_t* end) {
-  return static_cast<size_t>(end - at) >= HEADER_BYTES && std::memcmp(at, MAGIC, sizeof(MAGIC)) == 0;
+  return static_cast<size_t>(end - at) >= SNAPPY_HEADER_BYTES &&
+         std::memcmp(at, SNAPPY_MAGIC, sizeof(SNAPPY_MAGIC)) == 0;
 }
 
 static inline void copy_back(uint8_t* out, size_t distance, size_t length) {
@@ -87,7 +88,7 @@ class SnappyUnpacker : public Unpacker {
     end_ = data + length;
     has_failed_ = false;
     has_blocks_ = is_header(at_, end_);
-    if (has_blocks_) at_ += HEADER_BYTES;
+    if (has_blocks_) at_ += SNAPPY_HEADER_BYTES;
   }
 
   Piece next() override {
@@ -96,7 +97,7 @@ class SnappyUnpacker : public Unpacker {
       if (!has_blocks_) return unpack(left);
       // Streams may be concatenated, each with its header.
       if (is_header(at_, end_)) {
-        at_ += HEADER_BYTES;
+        at_ += SNAPPY_HEADER_BYTES;
         continue;
       }
       // The Java library takes a rest that is shorter than a length for the end.
@@ -121,7 +122,7 @@ class SnappyUnpacker : public Unpacker {
       length |= static_cast<size_t>(*in & 0x7f) << shift;
       shift += 7;
     } while (*in++ >= 0x80);
-    if (length > block_bytes * RATIO_MAX) return fail();
+    if (length > block_bytes * SNAPPY_RATIO_MAX) return fail();
     uint8_t* const output = scratch_.take(length);
     if (output == nullptr || !unpack_tags(in, at_, output, length)) return fail();
     return {output, length};
