@@ -2,6 +2,7 @@ import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { defineConfig } from 'vitest/config'
 import { isFullTier } from './test/kit/tier.ts'
+import quickTier from './test/quick-tier.json' with { type: 'json' }
 
 const REPORTS = process.env.TEST_REPORTS
 
@@ -22,38 +23,12 @@ const TOGETHER = [
 /** What a test allocates is measured in a process of its own. */
 const together = TOGETHER.map((folder) => `test/${folder}/**/!(allocation).test.ts`)
 
-/**
- * The quick tier leaves out what starts many nodes or other programs, or waits for real timeouts. A new file is in both
- * tiers.
- */
-const SLOW = [
-  '{bench,examples,outage,verify}/*',
-  '**/allocation',
-  'server/broker/{embedded-broker,metadata-guard,runtime-limits,services,stored-stores}',
-  'apps/cli/{apply/apply,cluster/try,completion,failover,hot-and-behind,queue-troubles,records/options,records/outages,records/records,secrets,security/commands,share-groups}',
-  'multi-node/!(hostile-leader)',
-  'apps/console/{cluster,client-certificates,jobs,login,records}',
-  'groups/coordinator/memory',
-  'docs/{authentication,command,programs,sessions}',
-  'apps/engine/{hosts,processes}',
-  'full-memory',
-  'services/mirror/!(copying|decisions|settings)',
-  'base/native/{bench,corrupt-streams,deadlines,decompressed-batches,handshaker,load,names,reactor-threads}',
-  'server/net/half-close',
-  'apps/node-api/!(engine)',
-  'cluster/quota/own-client',
-  'services/registry/{cluster,security,tools}',
-  'scenarios/!(admin|data-path|real-client|share-groups|transactions|wire-traps)',
-  'cluster/security/secured-cluster',
-  'groups/share-fetch/{beyond-kafka,moves,rights}',
-  'storage/shard-storage/moved-replicas',
-  'apps/testing/other-systems',
-  'services/tier/{cluster,damage,damaged-restore,drill,one-node,restore}',
-].map((name) => `test/${name}.test.ts`)
+/** A new file is only in the full tier, until it gets its place in this list: see docs/contributing.md. */
+const quick = Object.keys(quickTier).map((path) => `test/${path}`)
 const ALL = 'test/**/*.test.ts'
 const PLAYS = 'test/verify/*.test.ts'
 
-const QUICK = [{ name: 'quick', include: [ALL], exclude: SLOW, isolate: false, maxWorkers: availableParallelism() + 1 }]
+const QUICK = [{ name: 'quick', include: quick, isolate: false, maxWorkers: availableParallelism() + 1 }]
 const FULL = [
   { name: 'together', include: together, isolate: false },
   { name: 'alone', include: [ALL], exclude: [...together, PLAYS] },
