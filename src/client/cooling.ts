@@ -12,9 +12,9 @@ const COOLING_MS_MAX = 1000
 
 export class Cooling {
   /** The number of places that stay empty. */
-  count = 0
+  emptyPlaceCount = 0
   /** The number of handlers that have failed since the last one that has succeeded. The owner resets it. */
-  streak = 0
+  failureStreak = 0
   readonly #concurrency: number
   readonly #onCooled: () => void
 
@@ -24,11 +24,11 @@ export class Cooling {
   }
 
   onFailure(): void {
-    const round = Math.floor(this.streak++ / this.#concurrency)
+    const round = Math.floor(this.failureStreak++ / this.#concurrency)
     if (round === 0) return
-    this.count++
+    this.emptyPlaceCount++
     const cooled = () => {
-      this.count--
+      this.emptyPlaceCount--
       this.#onCooled()
     }
     setTimeout(cooled, backoffMsAfter(round - 1, BACKOFF_MS, COOLING_MS_MAX)).unref()

@@ -82,7 +82,7 @@ export function consumeBatches<Value>(
 
   const handle: Handling['handle'] = async (task, partition, signal, onFinished) => {
     const first = task.index
-    const isAlone = task.records[first]!.offset < partition.aloneUntil
+    const isAlone = task.records[first]!.offset < partition.isolateUntilOffset
     task.end = isAlone ? first + 1 : Math.min(first + maxRecords, task.records.length)
     const records = settings.schema ? await decodedPart(context, task) : task.records.slice(first, task.end)
     const next = task.records[task.end]?.offset ?? task.next

@@ -140,7 +140,7 @@ export class Worker implements Driver, ShareTaker {
     const heldCount = this.#running.size + this.#waiting.length
     if (this.#isPaused) return this.#needsStart && heldCount === 0 ? 1 : 0
     if (heldCount > 0 && usedBytes >= bytesMax) return 0
-    return concurrency + prefetch - heldCount - this.#cooling.count
+    return concurrency + prefetch - heldCount - this.#cooling.emptyPlaceCount
   }
 
   take(topic: string, partition: number, acquired: readonly Acquired[]): void {
@@ -170,7 +170,7 @@ export class Worker implements Driver, ShareTaker {
   #dispatch(): void {
     const isStopping = this.#stopping.signal.aborted
     const isPaused = this.#isPaused && !isStopping
-    const placeCount = this.#settings.concurrency - (isStopping ? 0 : this.#cooling.count)
+    const placeCount = this.#settings.concurrency - (isStopping ? 0 : this.#cooling.emptyPlaceCount)
     while (this.#waiting.length > 0) {
       const { isLost, mayBeUncounted } = this.#waiting.peek()!.lock
       if (isLost || this.#isHalted || (mayBeUncounted && (isStopping || isPaused)))
@@ -234,7 +234,7 @@ export class Worker implements Driver, ShareTaker {
 
   #onReturned(acquired: AcquiredJob, verdict: Verdict): void {
     this.handledCount++
-    this.#cooling.streak = 0
+    this.#cooling.failureStreak = 0
     this.#settle(acquired, verdict.type ?? AcknowledgeType.Accept, verdict.delayMs, undefined)
   }
 

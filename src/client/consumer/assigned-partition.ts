@@ -55,7 +55,7 @@ export class AssignedPartition<Decoded extends DecodedRecord> implements TopicPa
    * With the order `batch`, each record before this offset gets a call of the handler to itself. That is how
    * `HandlerFailures` finds the record that makes a batch fail.
    */
-  aloneUntil = 0
+  isolateUntilOffset = 0
   /** This is true while the partition is in `Reading`'s queue of partitions that may have a task to run. */
   isQueued = false
   /** This counts the running tasks, and the records that are just being given up. */

@@ -52,7 +52,7 @@ interface StateBeforeRestart {
   /** This is the offset of the record that has failed. */
   readonly offset: number
   readonly failureCount: number
-  readonly aloneUntil: number
+  readonly isolateUntilOffset: number
 }
 
 export class HandlerFailures<Decoded extends DecodedRecord> {
@@ -63,9 +63,9 @@ export class HandlerFailures<Decoded extends DecodedRecord> {
     this.#options = options
   }
 
-  /** Returns `aloneUntil` for a new object of the partition, so that it goes on isolating after a restart. */
-  aloneUntilOf(partition: AssignedPartition<Decoded>): number {
-    return this.#stateBeforeRestartOf(partition)?.aloneUntil ?? 0
+  /** Returns `isolateUntilOffset` for a new object of the partition, so that it goes on isolating after a restart. */
+  isolateUntilOffsetOf(partition: AssignedPartition<Decoded>): number {
+    return this.#stateBeforeRestartOf(partition)?.isolateUntilOffset ?? 0
   }
 
   /** Resolves when the task may be scheduled again. If its record was given up, `task.index` has moved past it. */
@@ -115,8 +115,8 @@ export class HandlerFailures<Decoded extends DecodedRecord> {
 
     await pause(FIXED_BACKOFF_MS, partition.signal)
     const { offset } = records[index]!
-    const { name, topicId, aloneUntil } = partition
-    this.#restartsByName.set(name, { topicId, offset, failureCount, aloneUntil })
+    const { name, topicId, isolateUntilOffset } = partition
+    this.#restartsByName.set(name, { topicId, offset, failureCount, isolateUntilOffset })
     partition.isStopping = true
   }
 
@@ -130,7 +130,7 @@ export class HandlerFailures<Decoded extends DecodedRecord> {
     const hadSeveralRecords = isBulk && task.end - task.index > 1
     if (hadSeveralRecords) {
       const lastRecord = task.records[task.end - 1]!
-      partition.aloneUntil = lastRecord.offset + 1
+      partition.isolateUntilOffset = lastRecord.offset + 1
       // Transactions may have committed some of those records, which must not be handled again.
       if (partition.isTransactional) await this.#retryOrRestart(task, partition)
       return

@@ -10,6 +10,8 @@
 //    await more than it has to.
 // 4. If the handler throws, `HandlerFailures` decides how the task goes on.
 //
+// assigned-partition.ts defines when a partition is *drained*, *done* or *lost*.
+//
 // There are three ways to stop. `stop` lets the running handlers end, `fail` does the same and keeps an error for `end`
 // to throw, and `abandon` aborts the handlers and does not wait for them.
 //
@@ -59,13 +61,17 @@ export interface ReadingOptions<Decoded extends DecodedRecord> extends ReadRange
   /** Without this, a record that fails is retried for ever. */
   readonly givingUp?: GivingUp<Decoded> | undefined
   decoderOf(partition: AssignedPartition<Decoded>): BatchDecoder<Decoded>
-  /** Handles the record at `task.index`, or with `isBulk` the records from there on. It may return a promise. */
+  /**
+   * Handles the record at `task.index`, or with `isBulk` the records from there on. It may return a promise. While it
+   * runs, it may report records as finished by advancing `task.index` and `handledCount`. It may also set
+   * `task.beganMs`, so that a wait for the schema registry does not count towards the timeout.
+   */
   handle(task: Task<Decoded>, partition: AssignedPartition<Decoded>, signal: AbortSignal): unknown
   /**
    * Hears of each error of the program's code. `offset` is null if the error belongs to no record. If this throws or
    * rejects, the reading fails, and otherwise it goes on.
    */
-  onError(error: unknown, partition: AssignedPartition<Decoded>, offset: number | null): void
+  onError(error: unknown, partition: AssignedPartition<Decoded>, offset: number | null): void | Promise<void>
 }
 
 export class Reading<Decoded extends DecodedRecord> {
@@ -132,7 +138,7 @@ export class Reading<Decoded extends DecodedRecord> {
     return this.stopped.aborted && [...this.partitions.values()].every(({ isDrained }) => isDrained)
   }
 
-  /** This is the error that has stopped the reading, or null. */
+  /** This is the error that has stopped the reading. It is null if there is none, or if the program threw null. */
   get failure(): Error | null {
     return (this.#failure?.error as Error) ?? null
   }
@@ -159,7 +165,7 @@ export class Reading<Decoded extends DecodedRecord> {
     const partition = new AssignedPartition(leaders, partitionIndex, this.options.order, this.options.decoderOf)
     partition.isStopping = this.stopped.aborted
     partition.isPaused = this.#pausedNames.has(partition.name)
-    partition.aloneUntil = this.#handlerFailures.aloneUntilOf(partition)
+    partition.isolateUntilOffset = this.#handlerFailures.isolateUntilOffsetOf(partition)
     this.partitions.set(partition.name, partition)
     return partition
   }
@@ -264,7 +270,7 @@ export class Reading<Decoded extends DecodedRecord> {
   }
 
   #onFetched(partitions: readonly AssignedPartition<Decoded>[]): void {
-    // A round has just ended, so the event loop has had its turn.
+    // A fetch round has just ended, so the event loop has had its turn.
     this.#timeSlice.begin()
     for (const partition of partitions) this.#enqueue(partition)
     this.#fetchSoon()
@@ -300,7 +306,7 @@ export class Reading<Decoded extends DecodedRecord> {
   }
 
   #mayStartTask(): boolean {
-    const usedConcurrency = this.#runningTasks.size + this.#cooling.count
+    const usedConcurrency = this.#runningTasks.size + this.#cooling.emptyPlaceCount
     return usedConcurrency < this.options.concurrency && !this.#isPaused
   }
 
@@ -355,7 +361,7 @@ export class Reading<Decoded extends DecodedRecord> {
         task.index += finishedCount
         this.handledCount += finishedCount
         task.failureCount = 0
-        this.#cooling.streak = 0
+        this.#cooling.failureStreak = 0
       }
       this.#finishOrGiveBack(task, partition)
     } catch (error) {

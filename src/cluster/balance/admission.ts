@@ -1,5 +1,6 @@
 // Limits how many moves run at once. Pure. schedule.ts creates one `Admission` for each round, and offers it the moves
-// that are due, the most important first. A move that is refused is planned again by the next round.
+// that are due, the most important first. A move that is refused is planned again by the next round. A *round* is one
+// run of the planner. plan.ts defines moves and their goals, and layout.ts the cluster as it will be after them.
 //
 // The throttle already limits the bytes per second of a broker's copies. But if all copies began together they would
 // share that rate, and all finish late. So a broker works on few large copies at a time. One fixed small number would
@@ -23,14 +24,18 @@ const ELECTIONS_PER_ROUND_MAX = 2000
 
 /**
  * A broker sends this many copies at once, and receives as many. With two, one goes on while the next is being begun.
+ * Urgent copies and those that only even out each have this limit, so together there may be twice as many.
  */
 const LARGE_COPIES_MAX = 2
 /** This limit applies instead while the copies are small. */
 const SMALL_COPIES_MAX = 100
-/** Copies are small while together they take less than this at the throttle's rate, which is 250 MB by default. */
+/**
+ * Copies are small while together they take less than this at the throttle's rate. At 50 MB/s, the default, that is 250
+ * MB.
+ */
 const SMALL_COPIES_SECONDS = 5
 
-/** Counts reassignments that are running or have been admitted. */
+/** Counts the balancer's own reassignments that are still copying, or have been admitted in this round. */
 interface CopyTally {
   count: number
   bytes: number
@@ -109,6 +114,7 @@ export class Admission {
   #isAtOperatorsLimit({ goal, sourceIds }: Move, removals: CopyTally): boolean {
     if (goal !== 'leaving') return false
 
+    // Despite its name, this function reads any stored setting of a broker.
     const limit = storedTopicDefault(this.#plan.image.configs, sourceIds[0] ?? -1, LEAVING_AT_ONCE)?.value
     return limit !== undefined && removals.count >= Number(limit)
   }

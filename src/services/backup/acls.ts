@@ -11,7 +11,7 @@ import { allAcls, namedAcl, requireHostRanges } from '../../client/admin/acls.ts
 import { createAcls } from '../../client/apis.ts'
 import { type Client, RefusedError, throwIfError } from '../../client/client.ts'
 import { isDeny } from '../../cluster/metadata/acl-meaning.ts'
-import { PER_REQUEST, type RestoreContext } from './session.ts'
+import { NAMES_PER_REQUEST_MAX, type RestoreContext } from './session.ts'
 import type { ClusterState } from './state.ts'
 
 /** Resolves to an empty list if the cluster has no authorizer. */
@@ -48,7 +48,7 @@ function keyOf(acl: Acl): string {
 }
 
 async function createInChunks(client: Client, acls: readonly Acl[]): Promise<void> {
-  for (const chunk of chunksOf(acls, PER_REQUEST)) {
+  for (const chunk of chunksOf(acls, NAMES_PER_REQUEST_MAX)) {
     const creations = chunk.map((acl) => ({ ...acl, resourcePatternType: acl.patternType }))
     const { results } = await client.request(createAcls, { creations })
     for (const { errorCode, errorMessage } of results) throwIfError(errorCode, errorMessage)

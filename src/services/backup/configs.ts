@@ -19,7 +19,7 @@ import {
   RESOURCE_GROUP,
   RESOURCE_TOPIC,
 } from '../../cluster/metadata/configs.ts'
-import { type ClusterSession, PER_REQUEST } from './session.ts'
+import { type ClusterSession, NAMES_PER_REQUEST_MAX } from './session.ts'
 import type { SavedResource } from './state.ts'
 
 export type ConfigResource = Pick<SavedResource, 'resourceType' | 'resourceName'>
@@ -70,7 +70,7 @@ export async function* describeResources(
   client: Client,
   resources: readonly ConfigResource[],
 ): AsyncGenerator<DescribeConfigsResult> {
-  for (const chunk of chunksOf(resources, PER_REQUEST)) {
+  for (const chunk of chunksOf(resources, NAMES_PER_REQUEST_MAX)) {
     const requested = chunk.map(({ resourceType, resourceName }) => ({
       resourceType,
       resourceName,

@@ -19,7 +19,7 @@ import { type Client, RefusedError, throwIfError } from '../../client/client.ts'
 import { commitOffsets, fetchOffsets } from '../../client/offset-requests.ts'
 import { nameOf } from '../../client/partitions.ts'
 import { type Report, someOf } from './report.ts'
-import { type ClusterSession, PER_REQUEST, type RestoreContext, retryUntilReady } from './session.ts'
+import { type ClusterSession, NAMES_PER_REQUEST_MAX, type RestoreContext, retryUntilReady } from './session.ts'
 import type { SavedGroup, SavedOffset } from './state.ts'
 
 /**
@@ -47,7 +47,7 @@ export async function readGroups({ cluster }: ClusterSession): Promise<SavedGrou
     const { coordinator, groupType } = batch[0]!
     const isShareGroup = groupType.toLowerCase() === 'share'
     const groupIds = batch.map(({ groupId }) => groupId)
-    for (const chunk of chunksOf(groupIds, PER_REQUEST)) {
+    for (const chunk of chunksOf(groupIds, NAMES_PER_REQUEST_MAX)) {
       const fetched = await cluster.call(coordinator, (broker) => fetchGroups(broker, chunk, isShareGroup))
       groups.push(...fetched)
     }

@@ -9,7 +9,7 @@ import { entityKey, formatEntity } from '../../base/model/quota.ts'
 import { alterClientQuotas, describeClientQuotas } from '../../client/apis.ts'
 import { type Client, throwIfError } from '../../client/client.ts'
 import type { Report } from './report.ts'
-import { PER_REQUEST, type RestoreContext } from './session.ts'
+import { NAMES_PER_REQUEST_MAX, type RestoreContext } from './session.ts'
 import type { ClusterState, SavedQuota } from './state.ts'
 
 /** One operation of AlterClientQuotas. */
@@ -38,7 +38,7 @@ export async function restoreQuotas({ quotas }: ClusterState, context: RestoreCo
   })
   if (alterations.length === 0) return
 
-  for (const entries of chunksOf(alterations, PER_REQUEST)) {
+  for (const entries of chunksOf(alterations, NAMES_PER_REQUEST_MAX)) {
     const response = await client.request(alterClientQuotas, { entries, validateOnly: isDryRun })
     for (const { errorCode, errorMessage } of response.entries) throwIfError(errorCode, errorMessage)
   }

@@ -1,6 +1,7 @@
 // Reads `_schemas`, the compacted topic in which a schema registry keeps all that it knows, and reduces it to the last
-// record of each key. read-state.ts saves the result, and restore-schemas.ts writes it back. The mirror uses the same
-// functions to compare the registries of two clusters. They run on the thread that owns the connections.
+// record of each key. A tombstone is kept, with a null value. read-state.ts saves the result, and restore-schemas.ts
+// writes it back. The mirror uses the same functions to compare the registries of two clusters. They run on the
+// caller's thread: the tier's, the mirror's or the command's.
 //
 // Both the save and the mirror read the topic again and again. So a caller may pass in its last result, and only the
 // records that were appended since then are fetched.
@@ -20,7 +21,7 @@ export const SCHEMAS_PARTITION = 0
 
 /**
  * The size is the default `max.partition.fetch.bytes` of Kafka's consumer. A fetch asks only for records that are known
- * to exist, so it normally returns at once. The wait was chosen, not measured: it gives a slow read time to finish.
+ * to exist, so it waits only while the broker downloads evicted records. The limit for that was chosen, not measured.
  */
 const FETCH_OPTIONS = { maxBytes: 1 << 20, maxWaitMs: 10_000 }
 
@@ -62,7 +63,8 @@ export async function readSchemasAt(
   known: SavedSchemas | null,
   charactersMax = Number.POSITIVE_INFINITY,
 ): Promise<SavedSchemas> {
-  // The known records are of no use if the topic was created again, or if its log has become shorter.
+  // The known records are of no use if the topic was created again, or if its log has become shorter. A source
+  // before Apache Kafka 2.8 has no topic ids, so there only the length can tell.
   const canContinue = known !== null && known.topicId === topicId && known.endOffset <= end
   if (canContinue && known.endOffset === end) return known
 

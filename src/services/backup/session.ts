@@ -1,6 +1,6 @@
-// Defines how the files of this folder reach a cluster. They read and restore a state as an ordinary admin client, so
-// the same code runs in a broker's tier thread and in the `millrace` command. The caller opens the connections, owns
-// them, and closes them.
+// Defines how the files of this folder reach a cluster. They read and restore its *state* (state.ts) as an ordinary
+// admin client, so the same code runs in a broker's tier thread and in the `millrace` command. Mirrors use these
+// definitions too. The caller opens the connections, owns them, and closes them.
 
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { Cluster } from '../../client/admin/cluster.ts'
@@ -29,11 +29,11 @@ export interface RestoreContext extends ClusterSession {
  * One request names at most this many topics, groups, users, ACLs or quotas. A higher number saves round trips, and a
  * lower one keeps each response small and quick. It was chosen, not measured.
  */
-export const PER_REQUEST = 200
+export const NAMES_PER_REQUEST_MAX = 200
 
 /**
- * A new cluster gets this long to elect leaders and to load coordinators. The time was chosen, not measured: a longer
- * one only delays the error for a partition that will never have a leader.
+ * Each call of `retryUntilReady` waits this long for leaders to be elected and coordinators to load. The time was
+ * chosen, not measured: a longer one only delays the error for a partition that will never have a leader.
  */
 const READY_TIMEOUT_MS = 60_000
 

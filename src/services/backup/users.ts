@@ -13,7 +13,7 @@ import { alterUserScramCredentials, describeUserScramCredentials } from '../../c
 import { type Client, throwIfError } from '../../client/client.ts'
 import { someOf } from './report.ts'
 import type { Sealer } from './sealed-keys.ts'
-import { PER_REQUEST, type RestoreContext } from './session.ts'
+import { NAMES_PER_REQUEST_MAX, type RestoreContext } from './session.ts'
 import type { ClusterState } from './state.ts'
 
 interface DescribedUsers {
@@ -74,7 +74,7 @@ async function createUsers(
 ): Promise<void> {
   const credentialsByUser = groupBy(credentials, ({ name }) => name)
 
-  for (const chunk of chunksOf(names, PER_REQUEST)) {
+  for (const chunk of chunksOf(names, NAMES_PER_REQUEST_MAX)) {
     // A request may name a user only once, so each mechanism gets a request of its own.
     const chunkCredentials = chunk.flatMap((name) => credentialsByUser.get(name)!)
     const credentialsByMechanism = groupBy(chunkCredentials, ({ mechanism }) => mechanism)

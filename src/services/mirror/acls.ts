@@ -17,7 +17,7 @@ import { allAcls, exactFilter } from '../../client/admin/acls.ts'
 import { changeMirrors } from '../../client/admin/mirrors.ts'
 import { createAcls, deleteAcls } from '../../client/apis.ts'
 import { type Client, throwIfError } from '../../client/client.ts'
-import { PER_REQUEST } from '../backup/session.ts'
+import { NAMES_PER_REQUEST_MAX } from '../backup/session.ts'
 import { isAllow, isDeny, isRelevantTo } from './acl-matching.ts'
 import { type AclFacts, type AclPlan, planAcls } from './acl-plan.ts'
 import { firstLineOf } from './error-line.ts'
@@ -117,7 +117,7 @@ async function applyPlan(client: Client, { creations, deletions, withheld }: Acl
 }
 
 async function createLocalAcls(client: Client, acls: readonly Acl[]): Promise<void> {
-  for (const chunk of chunksOf(acls, PER_REQUEST)) {
+  for (const chunk of chunksOf(acls, NAMES_PER_REQUEST_MAX)) {
     const creations = chunk.map((acl) => ({ ...acl, resourcePatternType: acl.patternType }))
     const { results } = await client.request(createAcls, { creations })
 
@@ -128,7 +128,7 @@ async function createLocalAcls(client: Client, acls: readonly Acl[]): Promise<vo
 }
 
 async function deleteLocalAcls(client: Client, acls: readonly Acl[]): Promise<void> {
-  for (const chunk of chunksOf(acls, PER_REQUEST)) {
+  for (const chunk of chunksOf(acls, NAMES_PER_REQUEST_MAX)) {
     const { filterResults } = await client.request(deleteAcls, { filters: chunk.map(exactFilter) })
     for (const { errorCode, errorMessage } of filterResults) throwIfError(errorCode, errorMessage)
   }

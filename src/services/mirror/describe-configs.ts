@@ -1,7 +1,8 @@
 // Reads the effective configs of topics with DescribeConfigs, from a mirror's source or from the local cluster. Unlike
 // the admin client, it also speaks version 0, so that it works with sources as old as Apache Kafka 0.11.
 //
-// Thread: the mirror's. topics.ts calls it in every pass.
+// Thread: the mirror's. topics.ts calls it in every *pass*, which is one round of copying all but records
+// (pass-context.ts).
 
 import { chunksOf } from '../../base/lib/chunks.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
@@ -11,10 +12,10 @@ import type {
 } from '../../base/wire/generated/32-describe-configs.ts'
 import type { Reader } from '../../base/wire/reader.ts'
 import type { Writer } from '../../base/wire/writer.ts'
-import { TOPIC } from '../../client/admin/configs.ts'
+import { TOPIC as TOPIC_RESOURCE_TYPE } from '../../client/admin/configs.ts'
 import { type ClientApi, describeConfigs } from '../../client/apis.ts'
 import { type Client, RefusedError } from '../../client/client.ts'
-import { PER_REQUEST } from '../backup/session.ts'
+import { NAMES_PER_REQUEST_MAX } from '../backup/session.ts'
 import type { Remarks } from './remarks.ts'
 
 // These are two values of `config_source` in Kafka's protocol.
@@ -48,7 +49,8 @@ interface ConfigsResponse {
 
 /**
  * Resolves to the configs by topic name. `callBroker` chooses the cluster: it runs its argument at one of the brokers.
- * A topic that cannot be described is left out, and gets a remark.
+ * A topic that has an error code is left out, and gets a *remark*, a line for the operator (remarks.ts). If a request
+ * fails as a whole, the call rejects.
  */
 export async function describeTopicConfigs(
   callBroker: (send: (broker: Client) => Promise<ConfigsResponse>) => Promise<ConfigsResponse>,
@@ -57,8 +59,12 @@ export async function describeTopicConfigs(
 ): Promise<Map<string, readonly DescribedConfig[]>> {
   const configsByTopic = new Map<string, readonly DescribedConfig[]>()
 
-  for (const chunk of chunksOf(topicNames, PER_REQUEST)) {
-    const resources = chunk.map((resourceName) => ({ resourceType: TOPIC, resourceName, configurationKeys: null }))
+  for (const chunk of chunksOf(topicNames, NAMES_PER_REQUEST_MAX)) {
+    const resources = chunk.map((resourceName) => ({
+      resourceType: TOPIC_RESOURCE_TYPE,
+      resourceName,
+      configurationKeys: null,
+    }))
     const request = { resources, includeSynonyms: false, includeDocumentation: false }
     const { results } = await callBroker((broker) => broker.request(describeConfigsOfAnyVersion, request))
 

@@ -7,8 +7,9 @@
 // Pure. Each `SourceSync` (source-sync.ts) owns one, and updates it after every pass. Nothing is stored, so a new
 // coordinator begins without remarks. `isChecked` tells that apart from a topic that is known to have none.
 //
-// Invariant: a remark about a mirror topic is forgotten only when a pass has examined that topic without a failure, or
-// when the topic no longer mirrors the source. An outage or a pause must not look like a repair.
+// Invariant: a remark about a mirror topic is forgotten only when a pass has examined that topic without a `failure`,
+// or when the topic no longer mirrors the source. An outage or a pause must not look like a repair. A permanent error
+// is a `problem` and no `failure`, so it takes the place of the topic's earlier remarks.
 
 import type { Remark } from '../../base/model/mirror.ts'
 import { ALL_TOPICS, REPORT_LINES_MAX, type Remarks } from './remarks.ts'
@@ -44,18 +45,18 @@ export class LastKnownRemarks {
 
   /**
    * Takes the remarks of a pass. `examinedTopics` are those that the pass has compared with the source.
-   * `mirrorTopics` are all read-only topics of the source, including paused ones.
+   * `mirrorTopics` are this cluster's read-only mirrors of that source, including paused ones.
    */
   update(pass: Remarks, examinedTopics: readonly string[], mirrorTopics: readonly string[]): void {
     const failures = pass.collected.filter(({ kind }) => kind === 'failure')
-    const failedTopics = new Set(failures.flatMap(({ topics }) => topics ?? examinedTopics))
+    const failedTopics = new Set(failures.flatMap(({ topics }) => (topics === ALL_TOPICS ? examinedTopics : topics)))
     const refreshedTopics = new Set(examinedTopics.filter((name) => !failedTopics.has(name)))
     this.#checkedTopics = new Set(
       mirrorTopics.filter((name) => refreshedTopics.has(name) || this.#checkedTopics.has(name)),
     )
 
-    // A remark can also concern a topic of the source that has no mirror yet. Only a pass without any failure is sure
-    // to have looked at those.
+    // A remark can also concern a topic of the source that has no mirror yet. A pass with a failure may not
+    // have looked at those, so it keeps them. Any other pass drops them, even that of a paused mirror.
     const mirrored = new Set(mirrorTopics)
     const keepsOldRemarks = (name: string) => (mirrored.has(name) ? !refreshedTopics.has(name) : failures.length > 0)
 
@@ -67,7 +68,8 @@ export class LastKnownRemarks {
     for (const remark of pass.collected) {
       if (remark.kind === 'failure') continue
       const earlierTopics = remarkByText.get(remark.text)?.topics ?? []
-      const topics = new Set([...earlierTopics, ...(remark.topics ?? examinedTopics)])
+      const concernedTopics = remark.topics === ALL_TOPICS ? examinedTopics : remark.topics
+      const topics = new Set([...earlierTopics, ...concernedTopics])
       remarkByText.set(remark.text, { ...remark, topics: [...topics] })
     }
 

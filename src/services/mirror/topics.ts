@@ -5,7 +5,8 @@
 // A mirror topic is created with its state and its configs in one change at the controller, instead of by CreateTopics.
 // So it is read-only from its first moment.
 //
-// Thread: the mirror's. source-sync.ts calls these functions in every pass.
+// Thread: the mirror's. source-sync.ts calls these functions in every pass. `millrace mirror start` also uses
+// `deletedNamesLine`.
 
 import { changeOf, deletedTopicsOf, type TopicChange } from '../../base/model/mirror.ts'
 import { changeMirrors, type ViewedTopic } from '../../client/admin/mirrors.ts'
@@ -64,6 +65,7 @@ export async function createMirrors(
   registryDifferences: RegistryDifferences | null,
 ): Promise<void> {
   const { source, metadata, link, local, remarks } = context
+  // A rehearsal passes no names, so `isValidateOnly` needs no check here.
   if (topicNames.length === 0) return
 
   const localTopics = await partitionsOf(local.client, topicNames)
@@ -103,7 +105,7 @@ export async function createMirrors(
 
 /**
  * Copies new partitions and changed configs to these mirror topics, all of which the source must still have. Resolves
- * to the names of those that validate schemas in the source, which schemas.ts needs for its checks.
+ * to the names of those that validate schemas in the source, which ./schemas.ts needs for its checks.
  */
 export async function updateMirrors(context: PassContext, topics: readonly ViewedTopic[]): Promise<string[]> {
   const { source, metadata, local, remarks } = context
@@ -144,8 +146,8 @@ async function submitChanges({ local, remarks }: PassContext, changes: readonly 
     remarks.add('problem', [topicName], line)
   }
 
-  // The next pass repeats a stale change. Until then, a promotion or a failover must not take the configs for copied.
-  // The controller's result does not say which change was stale, so the remark concerns every updated topic.
+  // The next pass repeats a stale change. Until then, a promotion or a failover must not assume that the configs are
+  // copied. `changeMirrors` does not say which change was stale, so the remark concerns every updated topic.
   const updates = changes.filter(({ topicId }) => topicId !== NEW_TOPIC_ID)
   if (isStale && updates.length > 0) {
     remarks.add('failure', namesOf(updates), 'configs are not copied: the mirror has changed meanwhile')

@@ -5,7 +5,11 @@
 // - Every topic forgets its findings. A finding is a difference from the source that a leader has noticed, and most
 //   findings stop their partition. The leader then compares again, and stops again if the difference is still there.
 //
-// With `--discard`, the partitions that have findings are emptied first, and are copied anew (discard.ts).
+// With `--discard`, the partitions that have findings are emptied first, and are copied anew (discard.ts). If the
+// source has created a topic again, all of its partitions are.
+//
+// The *link* is the stored settings of the mirror as a whole. A resume also makes it follow the source's new topics
+// again, unless `--topics` selects only some topics.
 
 import { changeOf, type MirrorState, type Phase } from '../../../base/model/mirror.ts'
 import type { ViewedTopic } from '../../../client/admin/mirrors.ts'
@@ -63,13 +67,15 @@ async function storeResume(
   // Lifting a fence undoes a reversal. This cluster is then not meant to follow the source, so the link stays as it is.
   const liftsFence = topics.some(({ state }) => state.phase === 'fenced')
 
-  // A resume raises the `attempt` of a topic. If the change must be decided again, that tells which topics are done.
+  // If the controller rejects a change as stale, the callback below runs again with a new view. A resume raises the
+  // `attempt` of a topic, which then tells which topics are done.
   // Their phase would not tell, because it may be `mirroring` both before and after.
   const attemptsBefore = new Map(topics.map(({ topicId, state }) => [topicId, state.attempt]))
   const isPending = ({ topicId, state }: ViewedTopic) => attemptsBefore.get(topicId) === state.attempt
 
   await operation.storeChanges((view) => {
-    const links = liftsFence ? [] : operation.linkChangesToFollow(view, true)
+    const isFollowing = true
+    const links = liftsFence ? [] : operation.linkChangesToFollow(view, isFollowing)
     const pendingTopics = operation.selectTopics(view, RESUMABLE_PHASES).filter(isPending)
     const topicChanges = pendingTopics.map((topic) => {
       const discard = discards.get(topic.name)

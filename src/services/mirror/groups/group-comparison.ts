@@ -2,8 +2,9 @@
 // tells whether a local offset is a copy or the group's own.
 //
 // That difference matters because a group may consume a mirror topic before its promotion. The mirror may lower or
-// delete its own copies, but not what consumers have committed here. A committed offset does not say who wrote it, so
-// the mirror coordinator keeps a history of what it has copied. The history is only in memory.
+// delete its own copies, but not what consumers are known to have committed here. A committed offset does not say who
+// wrote it, so the mirror coordinator keeps a history of what it has copied. The history is only in memory. After a
+// restart, the offsets of a group that has had members here still count as its own, because ListGroups shows that.
 //
 // Pure. ../commits.ts owns the histories and builds the comparisons, which it shares with offset-deletions.ts. Maps by
 // partition have keys of the form `topic-partition`, from `nameOf`.
@@ -16,13 +17,16 @@ import type { PassContext } from '../pass-context.ts'
 import type { LocalOffset } from './local-groups.ts'
 import type { SourceGroup, SourceOffset } from './source-groups.ts'
 
-/** In a history, this marks a partition whose offset the group has committed here by itself. */
+/**
+ * In a history, this marks a partition whose offset counts as the group's own. Either the group has committed it here,
+ * or it has members here and the history cannot prove that the offset is a copy, as after a restart.
+ */
 export const NOT_A_COPY = -1
 
 /** What the mirror coordinator remembers of one local group from pass to pass. */
 export interface GroupHistory {
   readonly isShareGroup: boolean
-  /** The group is known to have had members in this cluster. */
+  /** The group is known to have had members in this cluster. For a share group, a restart forgets this. */
   wasJoined: boolean
   /** By partition: the offset that was last copied, or `NOT_A_COPY`. Nothing is known of a partition that is absent. */
   readonly copiedOffsets: Map<string, number>

@@ -21,7 +21,7 @@ import { configsOf, setConfigs } from '../../../client/admin/configs.ts'
 import { type Client, hasCode, RefusedError } from '../../../client/client.ts'
 import { RESOURCE_GROUP } from '../../../cluster/metadata/configs.ts'
 import { listResources } from '../../backup/configs.ts'
-import { PER_REQUEST } from '../../backup/session.ts'
+import { NAMES_PER_REQUEST_MAX } from '../../backup/session.ts'
 import { namesOf } from '../local.ts'
 import type { PassContext } from '../pass-context.ts'
 import { ALL_TOPICS } from '../remarks.ts'
@@ -79,7 +79,7 @@ export async function copyShareConfigs(
   const configOnlyGroups = await findConfigOnlyGroups(context, sourceGroups, localGroups)
   const facts: ShareConfigFacts = { earliestGroupIds: new Set(), deadLetters: [] }
 
-  for (const chunk of chunksOf([...consumingGroups, ...configOnlyGroups], PER_REQUEST)) {
+  for (const chunk of chunksOf([...consumingGroups, ...configOnlyGroups], NAMES_PER_REQUEST_MAX)) {
     const sourceResults = await context.source.callAnyBroker((broker) => describeGroupConfigs(broker, chunk))
     const localResults = await describeGroupConfigs(context.local.client, chunk)
 
