@@ -63,9 +63,9 @@ export async function readSchemasAt(
   known: SavedSchemas | null,
   charactersMax = Number.POSITIVE_INFINITY,
 ): Promise<SavedSchemas> {
-  // The known records are of no use if the topic was created again, or if its log has become shorter. A source
-  // before Apache Kafka 2.8 has no topic ids, so there only the length can tell.
-  const canContinue = known !== null && known.topicId === topicId && known.endOffset <= end
+  // The known records are of no use if the topic was created again, or if its log no longer has the offset at which
+  // they end. A source before Apache Kafka 2.8 has no topic ids, so there only the offsets can tell.
+  const canContinue = known !== null && known.topicId === topicId && start <= known.endOffset && known.endOffset <= end
   if (canContinue && known.endOffset === end) return known
 
   const knownRecords = canContinue ? known.records : []

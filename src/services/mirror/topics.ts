@@ -140,10 +140,11 @@ function matchingNames({ metadata, link }: PassContext): string[] {
 async function submitChanges({ local, remarks }: PassContext, changes: readonly TopicChange[]): Promise<void> {
   const { errors, isStale } = await changeMirrors(local.cluster, { topics: changes })
 
-  // Each error begins with its topic's name and a colon, so it holds up the promotion of only that topic.
+  // An error that begins with a topic's name holds up the promotion of only that topic. Any other is about the request.
+  const changedNames = namesOf(changes)
   for (const line of errors) {
-    const topicName = line.slice(0, line.indexOf(':'))
-    remarks.add('problem', [topicName], line)
+    const subject = line.slice(0, line.indexOf(':'))
+    remarks.add('problem', changedNames.includes(subject) ? [subject] : changedNames, line)
   }
 
   // The next pass repeats a stale change. Until then, a promotion or a failover must not assume that the configs are
