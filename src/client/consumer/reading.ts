@@ -68,10 +68,10 @@ export interface ReadingOptions<Decoded extends DecodedRecord> extends ReadRange
    */
   handle(task: Task<Decoded>, partition: AssignedPartition<Decoded>, signal: AbortSignal): unknown
   /**
-   * Hears of each error of the program's code. `offset` is null if the error belongs to no record. If this throws or
-   * rejects, the reading fails, and otherwise it goes on.
+   * Hears of each error of the program's code. `offset` is null if the error belongs to no record. Its result is
+   * awaited. If this throws or rejects, the reading fails, and otherwise it goes on.
    */
-  onError(error: unknown, partition: AssignedPartition<Decoded>, offset: number | null): void | Promise<void>
+  onError(error: unknown, partition: AssignedPartition<Decoded>, offset: number | null): unknown
 }
 
 export class Reading<Decoded extends DecodedRecord> {
