@@ -427,13 +427,13 @@ export function validateTopicConfigs(configs: ReadonlyMap<string, string | null>
 export type ConfigSource = 'topic' | 'server' | 'default'
 
 /** Returns the canonical value of a broker setting that was set explicitly, or undefined. */
-export type ServerProperty = (name: string) => string | undefined
+export type BrokerSettingLookup = (name: string) => string | undefined
 
 /** Returns the effective value for a topic: the topic's, else the broker's, else the default. */
 export function effectiveTopicConfig(
   definition: TopicConfig,
   own: ReadonlyMap<string, string> | undefined,
-  server: ServerProperty,
+  server: BrokerSettingLookup,
 ): { value: string; source: ConfigSource } {
   const value = own?.get(definition.name)
   // The value is stored as it was typed, by Apache Kafka too.
@@ -498,7 +498,10 @@ export interface TopicSettings {
   readonly tiering: TopicTiering
 }
 
-export function topicSettings(own: ReadonlyMap<string, string> | undefined, server: ServerProperty): TopicSettings {
+export function topicSettings(
+  own: ReadonlyMap<string, string> | undefined,
+  server: BrokerSettingLookup,
+): TopicSettings {
   const text = (name: string): string => effectiveTopicConfig(topicConfigs.get(name)!, own, server).value
   const number = (name: string): number => {
     const value = Number(text(name))

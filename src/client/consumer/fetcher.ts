@@ -66,8 +66,8 @@ const CHUNK_OVERHEAD_BYTES = 512
 const BATCH_OVERHEAD_BYTES = 100
 
 /**
- * This is the memory for fetched records, which all consumers and workers of a client share. It is a soft limit: no
- * request is cut short for it, and `Fetcher.run` has an exception.
+ * This is the memory for fetched records, which all consumers and workers of a client share. It is a soft limit: a
+ * request asks for at least `RESPONSE_BYTES_MIN`, a response may exceed that, and `Fetcher.run` has an exception.
  */
 export interface FetchBudget {
   readonly bytesMax: number

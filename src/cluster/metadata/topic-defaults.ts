@@ -3,7 +3,7 @@
 import { changeableDefaults, problemOfDynamicValue } from '../../base/config/changeable-defaults.ts'
 import type { SettingName } from '../../base/config/definitions.ts'
 import type { Settings } from '../../base/config/settings.ts'
-import type { ServerProperty } from '../../base/config/topic-configs.ts'
+import type { BrokerSettingLookup } from '../../base/config/topic-configs.ts'
 import { canonicalText, parseValue } from '../../base/config/values.ts'
 import { type ConfigsImage, RESOURCE_BROKER } from './configs.ts'
 
@@ -33,7 +33,11 @@ export function storedTopicDefault(
 }
 
 /** Returns the effective topic defaults of a broker. `file` has those of its properties file. */
-export function serverPropertyOf(configs: ConfigsImage, nodeId: number, file: ServerProperty): ServerProperty {
+export function serverPropertyOf(
+  configs: ConfigsImage,
+  nodeId: number,
+  file: BrokerSettingLookup,
+): BrokerSettingLookup {
   return (name) => storedTopicDefault(configs, nodeId, name)?.value ?? file(name)
 }
 

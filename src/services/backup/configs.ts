@@ -2,12 +2,12 @@
 // that has configs: a topic, a broker, a group, or a subscription to client metrics.
 //
 // read-state.ts saves the dynamic configs of all resources but topics with `readResources`, and restore-configs.ts
-// writes them back. topics.ts, the tier commands and the mirror use the other functions. This file changes nothing in
-// the cluster, and runs on the thread that owns the connections.
+// writes them back. Other files of this folder, the tier commands and the mirror use the other functions. This file
+// changes nothing in the cluster, and runs on the thread that owns the connections.
 
 import { SETTER_CONFIGS } from '../../base/config/groups/dead-letter-topics.ts'
 import { GROUP_CONFIGS } from '../../base/config/groups/group-configs.ts'
-import type { ServerProperty } from '../../base/config/topic-configs.ts'
+import type { BrokerSettingLookup } from '../../base/config/topic-configs.ts'
 import { chunksOf } from '../../base/lib/chunks.ts'
 import type { DescribeConfigsResult } from '../../base/wire/generated/32-describe-configs.ts'
 import { listConfigResourcesApi } from '../../base/wire/generated/74-list-config-resources.ts'
@@ -24,7 +24,7 @@ import type { SavedResource } from './state.ts'
 
 export type ConfigResource = Pick<SavedResource, 'resourceType' | 'resourceName'>
 
-/** The broker resource with this name has the dynamic defaults of all brokers. */
+/** The broker resource with this name has the dynamic defaults of all brokers. No other type allows an empty name. */
 export const ALL_BROKERS = ''
 
 /** DescribeConfigs says where each value comes from. These are the numbers of Kafka's `ConfigSource`. */
@@ -102,7 +102,7 @@ export function ownConfigs({ resourceType, resourceName, configs }: DescribeConf
  * set, in a file or dynamically, and undefined for one that has its built-in default. Callers work out from it which
  * defaults a topic would inherit on that broker.
  */
-export async function readBrokerSettings(session: ClusterSession): Promise<ServerProperty[]> {
+export async function readBrokerSettings(session: ClusterSession): Promise<BrokerSettingLookup[]> {
   const descriptions = await describeBrokerConfigs(session)
   return descriptions.map(({ configs }) => {
     const explicitConfigs = configs.filter(({ configSource }) => configSource !== DEFAULT_CONFIG)

@@ -1,7 +1,9 @@
 // Adds a saved state (see state.ts) to a cluster, as one of its admin clients. It runs in the `millrace` command, for
 // `tier restore --all` and for `state import`.
 //
-// A restore adds what the cluster lacks and deletes nothing, so an operator can run it again after an interruption.
+// A restore adds what the cluster lacks and deletes nothing, so an operator can run it again after an interruption. In
+// a cluster without topics it also replaces the brokers' defaults for topics.
+//
 // The order of its steps matters:
 // 1. Schemas, ACLs and users come before any record. Otherwise a consumer could decode a record under the wrong schema,
 //    or read one that it has no right to.

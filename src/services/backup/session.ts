@@ -19,7 +19,7 @@ export interface ClusterSession {
 /** Every step of a restore gets this context. Its connections lead to the cluster that is being restored into. */
 export interface RestoreContext extends ClusterSession {
   readonly report: Report
-  /** A dry run reads, validates and reports as the real run does, but changes nothing in the cluster. */
+  /** A dry run changes nothing in the cluster. It checks as much as it can without the topics that it would create. */
   readonly isDryRun: boolean
   /** If it is set, every restored topic gets this replication factor instead of its saved one. */
   readonly replicationFactor?: number | undefined

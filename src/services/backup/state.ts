@@ -80,11 +80,12 @@ export interface ClusterState {
    * may format new disks with the old cluster id, but the topics on those disks get new ids.
    */
   readonly topicIds: readonly string[]
-  /** Kafka's internal topics are left out. */
+  /** `_schemas` is included. Kafka's internal topics are left out. */
   readonly topics: readonly SavedTopic[]
   /**
-   * Topics took these configs from the settings of the brokers. Where the new brokers have other defaults, a restore
-   * sets the old values on each topic. Otherwise a shorter default retention would delete the restored records.
+   * These are the defaults for topics that the first broker's settings set. Where the new brokers have other defaults,
+   * a restore sets the old values on each topic. Otherwise a shorter default retention would delete the restored
+   * records.
    */
   readonly inherited: Configs
   readonly resources: readonly SavedResource[]
@@ -97,7 +98,7 @@ export interface ClusterState {
   readonly users: readonly string[]
   /**
    * These are the users' credentials, encrypted by sealed-keys.ts and encoded as base64. It is null if the broker had
-   * no `millrace.state.secret`.
+   * no `millrace.state.secret`, or is Apache Kafka or an earlier release.
    */
   readonly sealedKeys: string | null
 }

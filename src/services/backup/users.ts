@@ -1,7 +1,7 @@
 // Reads and restores SCRAM users. read-state.ts and restore-state.ts call it, on the thread that owns their
 // connections.
 //
-// Kafka's protocol reveals only the names of users. A millrace broker also returns their credentials, encrypted with
+// Kafka's protocol does not reveal the keys of users. A millrace broker also returns their credentials, encrypted with
 // its `millrace.state.secret` (see sealed-keys.ts). A restore needs the same secret to decrypt them.
 //
 // A user that the cluster has already is left alone, so that a restore never brings back a password that was replaced.

@@ -9,9 +9,12 @@
 //   operation All on a topic, the part about reading is still copied.
 // - It affects an application that has moved here already. That is assumed if it applies to a promoted topic, or to a
 //   principal that has an Allow here on a promoted topic or on a group with members.
+// With `allow.everyone.if.no.acl.found`, a Deny that would close an open resource is withheld too. It gets no Deny of
+// Read in its place, so new topics under a Deny of All wait.
 //
 // Invariants:
-// - Only an ACL that came from the source is deleted. The mirror's stored state has the digests of those.
+// - Only an ACL that the source has had is deleted, even if it was first created here. The mirror's stored state has
+//   the digests of those.
 // - An Allow and the Denys that narrow it come and stay together. Otherwise this cluster would grant what neither
 //   cluster ever did.
 //

@@ -5,14 +5,18 @@
 // This file chooses the groups to examine, and sets their offsets. groups/offset-deletions.ts deletes the copies that
 // the source no longer has. groups/group-comparison.ts tells a copy from an offset that the group has committed here.
 //
-// Thread: the mirror's. Each `SourceSync` (source-sync.ts) owns one `CopiedCommits`, and calls it in every pass.
+// Thread: the mirror's. Each `SourceSync` (source-sync.ts) owns one `CopiedCommits`, and calls it in each pass that
+// copies groups.
+//
+// Its remarks have three kinds: a `gap` refuses a promotion, a `failure` makes it wait, and a `notice` informs.
 //
 // Invariants:
 // - A copied offset lies between the mirror partition's log start offset and its high watermark. Outside that range, a
 //   consumer's fetch could fail and reset its position.
 // - A copy also follows the source backwards, and is deleted when the source deletes the offset. A stale copy would
 //   make the group skip records.
-// - An offset that the group is known to have committed here by itself is never lowered or deleted.
+// - An offset that the group is known to have committed here by itself is never lowered or deleted. Once the source has
+//   caught up with it, it counts as a copy.
 
 import { forEachLimited } from '../../base/lib/limited.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
@@ -83,7 +87,7 @@ export class CopiedCommits {
 
   /**
    * Returns the offset that a group should have in a mirror partition. `localOffset` is its present one, or -1, and
-   * `isCopy` says whether that is a copy of an earlier offset of the source.
+   * `isCopy` says whether that is a copy of an earlier offset of the source. The method is public for the simulator.
    */
   offsetFor(sourceOffset: number, localOffset: number, isCopy: boolean, report: PartitionReport): number {
     if (localOffset > sourceOffset) {
@@ -265,7 +269,7 @@ function selectCopyableOffsets(comparison: GroupComparison, resetsToEarliest: bo
 
     if (sourceOffset.offset >= 0) {
       copyable.push({ sourceOffset, report })
-      if (context.isFinal && hasSettledBeyondStartOffset(sourceOffset, report)) redelivering.push(sourceOffset)
+      if (context.decidesPromotion && hasSettledBeyondStartOffset(sourceOffset, report)) redelivering.push(sourceOffset)
     } else if (group.isShareGroup && !localOffsets.has(nameOf(sourceOffset))) {
       // Neither cluster has a start offset, so the group would begin here by its `share.auto.offset.reset`. If the
       // partition is empty, the only possible start is the next record, and `offsetFor` raises the -1 to that.

@@ -9,7 +9,8 @@
 //
 // Invariant: a remark about a mirror topic is forgotten only when a pass has examined that topic without a `failure`,
 // or when the topic no longer mirrors the source. An outage or a pause must not look like a repair. A permanent error
-// is a `problem` and no `failure`, so it takes the place of the topic's earlier remarks.
+// within a step is a `problem`, and takes the place of the topic's earlier remarks. An error that ends the whole pass
+// is always a `failure`.
 
 import type { Remark } from '../../base/model/mirror.ts'
 import { ALL_TOPICS, REPORT_LINES_MAX, type Remarks } from './remarks.ts'

@@ -14,8 +14,8 @@
 //   first offset of the open transactions, and appends nothing.
 // If a search finds no batch of a transaction, its outcome is unknown, and the partition stops copying.
 //
-// Pure. Each `PartitionCopy` (partition-copy.ts) owns one watch, and shows it every response and every appended batch.
-// A position is a byte index in a response's records.
+// Pure. Each `PartitionCopy` (partition-copy.ts) owns one watch, and shows it each appended batch and the responses of
+// a search and every appended batch. A position is a byte index in a response's records.
 
 import { assert } from '../../base/lib/assert.ts'
 import {

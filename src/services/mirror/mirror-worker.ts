@@ -93,7 +93,7 @@ async function surveySource(source: SourceCluster, query: MirrorQuery): Promise<
   let groups: SourceGroup[] = []
   if (query.groups !== '') {
     const remarks = new Remarks()
-    groups = await readSourceGroups({ source, metadata, remarks, isFinal: true }, query.groups)
+    groups = await readSourceGroups({ source, metadata, remarks, decidesPromotion: true }, query.groups)
 
     const [firstError] = remarks.lines(['failure', 'problem'], topicNames)
     if (firstError !== undefined) throw new Error(firstError)

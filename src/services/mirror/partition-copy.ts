@@ -124,7 +124,10 @@ export class PartitionCopy {
   #sourceStartOffset = 0
   /** The source's high watermark, as last reported, or -1 before the first report. */
   #sourceEndOffset = -1
-  /** The source's offset for the time `fromMs`. It is looked up only while the log ends at 0, and is 0 otherwise. */
+  /**
+   * The source's offset for the time `fromMs`. It is looked up only while the log ends at 0, and is 0 until it is
+   * looked up.
+   */
   #fromTimeOffset = 0
   #shortResponseCount = 0
 

@@ -27,7 +27,7 @@ export interface PassContext {
    * A promotion or its rehearsal rests on this pass. So the pass also finds out what the members of the source's groups
    * read, and takes no committed offset that an open transaction may still replace.
    */
-  readonly isFinal: boolean
+  readonly decidesPromotion: boolean
   /** The pass compares and reports as usual, but changes nothing. A rehearsal sets this if a topic is not mirroring. */
   readonly isValidateOnly: boolean
 }

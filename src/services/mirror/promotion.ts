@@ -36,14 +36,15 @@ export const NO_GROUP_FACTS: GroupFacts = {
  * Returns the obstacles to a promotion of `topics`. A refusal calls the promotion off, a failure makes it wait, and a
  * notice only informs. Remarks about other topics do not count.
  *
- * `context.isFinal` must be set, because only such a pass finds out what the members of the source's groups read.
+ * `context.decidesPromotion` must be set, because only such a pass finds out what the members of the source's groups
+ * read.
  */
 export function promotionVerdict(
   topics: readonly ViewedTopic[],
   context: PassContext,
   groupFacts: GroupFacts,
 ): Rehearsal {
-  assert(context.isFinal, 'the verdict on a promotion rests on a final pass')
+  assert(context.decidesPromotion, 'the verdict on a promotion rests on a final pass')
 
   const { link, metadata, remarks } = context
   const topicNames = namesOf(topics)

@@ -33,8 +33,8 @@ export class Remarks {
   }
 
   /**
-   * Adds an error, with `prefix` before its message. It is a `problem` only if a broker has responded with an error
-   * code that is not retriable. Any other error may be gone in the next pass, and is a `failure`.
+   * Adds an error, with `prefix` before its message. It is a `problem` only if it is a `RefusedError` with a code that
+   * is not retriable. Any other error may be gone in the next pass, and is a `failure`.
    */
   addError(topics: RemarkTopics, prefix: string, error: unknown): void {
     const isPermanent = error instanceof RefusedError && !isTransient(error)

@@ -102,7 +102,7 @@ export class SourceSync {
       const remarks = new Remarks()
       let examinedNames: readonly string[] = []
       if (needsSource) {
-        const start = { link, local, remarks, isFinal: isPromoting, isValidateOnly: false }
+        const start = { link, local, remarks, decidesPromotion: isPromoting, isValidateOnly: false }
         examinedNames = await this.#copyAndPromote(start, copying, promoting)
       } else {
         this.disconnect()
@@ -139,7 +139,13 @@ export class SourceSync {
       const requested = new Set(topicNames)
       const topics = local.view.topics.filter(({ name, state }) => state.source === link.name && requested.has(name))
       const isValidateOnly = topics.some(({ state }) => state.phase !== 'mirroring')
-      const context = await this.#beginPass({ link, local, remarks: new Remarks(), isFinal: true, isValidateOnly })
+      const context = await this.#beginPass({
+        link,
+        local,
+        remarks: new Remarks(),
+        decidesPromotion: true,
+        isValidateOnly,
+      })
 
       const existing = topics.filter((topic) => existsInSource(topic, context.metadata))
       const groupFacts = await this.#runCopySteps(context, existing, [])

@@ -1,7 +1,7 @@
 // The client for a mirror's source, which is the cluster that the mirror copies from. It logs in with the
 // `millrace.mirror.source.NAME.*` settings, reads the source's topics and offsets, selects topics by a mirror's
-// pattern, and sends the other files' requests to the source's brokers. It uses only versions of requests that Apache
-// Kafka has had since 0.11, the first release with record batches.
+// pattern, and sends the other files' requests to the source's brokers. It works with Apache Kafka from 0.11 on, the
+// first release with record batches.
 //
 // Only `surveyWithRetries` retries. The other callers run in loops, and report an error before they try again.
 //

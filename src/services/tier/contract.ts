@@ -12,7 +12,7 @@
 
 import { inheritedConfigs } from '../../base/config/tier/inherited-configs.ts'
 import { defaultFolder } from '../../base/config/tier/topic-tiering.ts'
-import type { ServerProperty } from '../../base/config/topic-configs.ts'
+import type { BrokerSettingLookup } from '../../base/config/topic-configs.ts'
 import type { NodeRoute } from '../../client/routing/node-link.ts'
 import type { MetadataImage } from '../../cluster/metadata/image.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
@@ -69,7 +69,7 @@ export interface TierApi {
   // Only a partition's leader makes the calls of this group. They reject if a later leader has fenced it. Most resolve
   // to the manifest after the change, and partition/tier-writer.ts describes them in full.
 
-  /** Fences earlier leaders, and removes nothing. */
+  /** Fences earlier leaders, and removes no record from the tier. */
   claim(place: Place, leader: Leader, forgetsProducers: boolean): Promise<Manifest>
   /**
    * Advances the tier's start to the leader's. With `mayTruncate` it also cuts off what diverges from the leader's log.
@@ -195,7 +195,7 @@ export function placeOf(log: PartitionLog): Place {
 export function describeTopic(
   { topics, configs }: MetadataImage,
   topicId: string,
-  serverProperty?: ServerProperty,
+  serverProperty?: BrokerSettingLookup,
 ): TopicDescription {
   const { name, partitions } = topics.byId(topicId)!
   // During a reassignment a partition has both its old and its new replicas, so those being added are not counted.

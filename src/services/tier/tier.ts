@@ -3,8 +3,8 @@
 // work on: changes to partition/tier-writer.ts, and reads to evicted-reads.ts. A run, here as everywhere in tiered
 // storage, is a stored range of batches, and a partition's manifest lists its runs.
 //
-// Owner: the tier thread, which has one instance (tier-worker.ts). Calls are served concurrently. Only the manifest
-// changes of one partition wait for each other, and reads never wait for them.
+// Owner: the tier thread, which has one instance (tier-worker.ts). Calls are served concurrently. Apart from those
+// limits, only the manifest changes of one partition wait for each other, and reads never wait for them.
 //
 // Invariants:
 // - No manifest is written before the store has passed the test of its conditional writes, on which all fencing rests.
@@ -62,7 +62,7 @@ export interface TierOptions {
   onError(message: string): void
 }
 
-/** The tier thread's state for one partition. It is created at the first call, and stays until the topic is deleted. */
+/** The tier thread's state for one partition. It is created at the first call, and `removeTopic` drops it. */
 interface TieredPartition {
   readonly folder: PartitionFolder
   readonly writer: TierWriter
@@ -215,22 +215,27 @@ export class Tier implements TierApi {
     return this.#reads.findTime(place, evicted, timestamp)
   }
 
-  async removeTopic(topicFolder: string, deleted: Manifest, isDue: boolean): Promise<boolean> {
-    const topicId = deleted.owner
-    const ownsFolder = await this.#ownsFolder({ folder: topicFolder, partition: 0, topicId }, deleted.topic.name)
+  async removeTopic(topicFolder: string, tombstoneManifest: Manifest, hasDeleteDelayPassed: boolean): Promise<boolean> {
+    const topicId = tombstoneManifest.owner
+    const ownsFolder = await this.#ownsFolder(
+      { folder: topicFolder, partition: 0, topicId },
+      tombstoneManifest.topic.name,
+    )
     if (!ownsFolder) return true
     await this.#requireSoundStore()
 
-    let isDone = true
-    const partitions = Array(deleted.topic.partitions).keys()
+    let wasNothingLeft = true
+    const partitions = Array(tombstoneManifest.topic.partitions).keys()
     await forEachLimited(partitions, REMOVALS_AT_ONCE, async (partition) => {
       const place = { folder: topicFolder, partition, topicId }
       const { folder, writer } = this.#partitionAt(place)
-      const isPartitionDone = await writer.changeQueue.run(() => removePartition(folder, deleted, isDue))
-      if (!isPartitionDone) isDone = false
+      const wasPartitionEmpty = await writer.changeQueue.run(() =>
+        removePartition(folder, tombstoneManifest, hasDeleteDelayPassed),
+      )
+      if (!wasPartitionEmpty) wasNothingLeft = false
       this.#partitions.delete(partitionKey(place))
     })
-    return isDone
+    return wasNothingLeft
   }
 
   beat(heartbeat: Heartbeat): Promise<void> {
@@ -341,6 +346,7 @@ export class Tier implements TierApi {
   }
 }
 
+/** A topic's folder never changes, so the key omits it. */
 function partitionKey({ topicId, partition }: Place): string {
   return `${topicId} ${partition}`
 }

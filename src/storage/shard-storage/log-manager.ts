@@ -6,7 +6,7 @@
 // recovery/sleeping-logs.ts.
 
 import type { Settings } from '../../base/config/settings.ts'
-import { type ServerProperty, type TopicSettings, topicSettings } from '../../base/config/topic-configs.ts'
+import { type BrokerSettingLookup, type TopicSettings, topicSettings } from '../../base/config/topic-configs.ts'
 import type { Disk } from '../../base/lib/env.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { isInternalTopic } from '../../base/model/internal-topics.ts'
@@ -83,7 +83,7 @@ export class LogManager implements ImageListener {
   readonly #removals: LogRemovals
   readonly #roles: ReplicaRoles
   /** Reads a dynamic broker config. */
-  readonly server: ServerProperty
+  readonly server: BrokerSettingLookup
   /** The settings of each topic that exists. */
   readonly #configs = new Map<string, TopicSettings>()
   /** The settings of topics without overrides; null until one needs them. */
@@ -95,7 +95,7 @@ export class LogManager implements ImageListener {
   constructor(options: LogManagerOptions) {
     this.#options = options
     const { settings, image, nodeId } = options
-    const file: ServerProperty = (name) => settings.given[name as keyof typeof settings.given]
+    const file: BrokerSettingLookup = (name) => settings.given[name as keyof typeof settings.given]
     this.server = serverPropertyOf(image.configs, nodeId, file)
     const { routes } = options
     this.#roles = new ReplicaRoles(options)

@@ -9,7 +9,7 @@
 // source has created a topic again, all of its partitions are.
 //
 // The *link* is the stored settings of the mirror as a whole. A resume also makes it follow the source's new topics
-// again, unless `--topics` selects only some topics.
+// again, unless `--topics` is given or a fence is lifted.
 
 import { changeOf, type MirrorState, type Phase } from '../../../base/model/mirror.ts'
 import type { ViewedTopic } from '../../../client/admin/mirrors.ts'

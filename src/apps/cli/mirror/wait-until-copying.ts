@@ -4,8 +4,8 @@
 //
 // The brokers report two things, and both must be in order:
 // - The leader of each partition reports whether it has verified that its log continues the source's.
-// - One broker, the mirror coordinator, reports its last pass over the source. A pass creates the topics, and copies
-//   configs, offsets and ACLs.
+// - One broker, the mirror coordinator, which messages call the first broker, reports its last pass over the source. A
+//   pass creates the topics, and copies configs, offsets and ACLs.
 
 import { isCopying, type MirrorLink, type Pass } from '../../../base/model/mirror.ts'
 import { findingLines, problemLines } from '../../../client/admin/health/mirrors.ts'
@@ -21,8 +21,8 @@ const FAILURE = 'the mirror is stored, and does not work yet'
  * phase without copying, such as `paused`, is not waited for.
  *
  * It rejects without waiting for `--timeout` in two cases. A partition that has stopped at a difference from the source
- * needs an operator, so that counts at once. A problem, which is an error that the brokers retry, counts once there
- * have been problems for longer than an election takes.
+ * needs an operator, so that counts at once. Any other error, transient or not, counts once there have been errors for
+ * longer than an election takes.
  */
 export async function waitUntilCopying(
   operation: MirrorOperation,
@@ -30,6 +30,7 @@ export async function waitUntilCopying(
 ): Promise<readonly string[]> {
   let lastHealthyMs = performance.now()
 
+  // The callback returns a line for each thing that is still awaited. An empty list ends the wait.
   const finalView = await operation.waitFor(FAILURE, ({ view }) => {
     const pass = operation.lastPass(view)
     const topicsByName = new Map(view.topics.map((topic) => [topic.name, topic]))
@@ -43,6 +44,7 @@ export async function waitUntilCopying(
       throw refusal([FAILURE, ...stoppedTopics.flatMap(findingLines), ...problems])
     }
 
+    // The link is the mirror's stored options.
     const link = operation.requireLink(view)
     const uncreatedNames = topicNames.filter((name) => !topicsByName.has(name))
     const idleNames = namesOf(copyingTopics.filter((topic) => !hasBegunCopying(topic, link)))

@@ -2,9 +2,8 @@
 // family works on the store of tiered storage. The second works on a cluster's state, which is all that the cluster has
 // beside its records. apps/cli/commands.ts calls `addTierCommands` on the command's main thread.
 //
-// The work is behind actions.ts, which is loaded only when one of these subcommands runs. It needs the native add-on,
-// and the other commands of `millrace` must work without that. `--help` lists flags in the order in which they are
-// added here.
+// The work is behind actions.ts, which is loaded only when one of these subcommands runs, so that the other commands of
+// `millrace` do not load that code. `--help` lists flags in the order in which they are added here.
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { listOf } from '../../../base/config/config-value.ts'
@@ -32,7 +31,7 @@ type TierActions = typeof import('./actions.ts')
 /** These actions need only the store. */
 type StoreActionName = 'listFolders' | 'verifyFolders' | 'repairFolders' | 'removeFolder' | 'listStates'
 /** These actions need both the store and a cluster. */
-type ClusterActionName = 'restoreFromStore' | 'resumeCleanup'
+type ClusterActionName = 'restoreFromStore' | 'resumeRetentionAfterRestore'
 
 /** A replication factor is an int16 in Kafka's protocol. */
 const REPLICATION_FACTOR_MAX = 32_767
@@ -100,7 +99,9 @@ function addResume(tier: Command, terminal: Terminal): void {
   const description = 'Show what retention and compaction would delete of restored topics, and let them begin.'
   const command = changing(addStoreCommand(tier, 'resume', description))
   addSelectionFlags(command, 'every restored topic')
-  command.option('--yes', 'resume although records will be deleted').action(clusterHandler('resumeCleanup', terminal))
+  command
+    .option('--yes', 'resume although records will be deleted')
+    .action(clusterHandler('resumeRetentionAfterRestore', terminal))
 }
 
 function addRemove(tier: Command, terminal: Terminal): void {

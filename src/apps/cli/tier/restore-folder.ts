@@ -14,7 +14,7 @@
 
 import { inheritedConfigs, pinnedConfigs } from '../../../base/config/tier/inherited-configs.ts'
 import { TIER_FIRST_EPOCH, TIER_FOLDER, TIER_PAUSED, TIERED } from '../../../base/config/tier/topic-tiering.ts'
-import type { ServerProperty } from '../../../base/config/topic-configs.ts'
+import type { BrokerSettingLookup } from '../../../base/config/topic-configs.ts'
 import { realClock } from '../../../base/lib/real-env.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { LATEST } from '../../../base/model/offset-marks.ts'
@@ -141,8 +141,8 @@ async function findTopicOfEarlierRun(folder: Folder, { client }: RestoreContext)
     return { topicId, firstEpoch: Number(configValue(TIER_FIRST_EPOCH)), existedBefore: true }
   }
 
-  // A folder's name ends with the id of the topic that created it. If that is the existing topic, the command was aimed
-  // at the cluster that still runs, and the advice to delete the topic would destroy these very records.
+  // A folder that a topic has created itself ends with that topic's id. If that is the existing topic, the command was
+  // aimed at the cluster that still runs, and the advice to delete the topic would destroy these very records.
   const isTopicsOwnFolder = folder.name.endsWith(topicId)
   const advice = isTopicsOwnFolder
     ? 'this folder is its tier, so there is nothing to restore. --as makes a copy'
@@ -167,7 +167,7 @@ function lastLeaderEpochOf({ manifests }: Folder): number {
 }
 
 /** The configs are worked out here and not read from the cluster, because a dry run has not created the topic. */
-function effectiveConfigsOf({ topic }: Folder, oldDefaults: Configs, brokerSettings: ServerProperty[]): Configs {
+function effectiveConfigsOf({ topic }: Folder, oldDefaults: Configs, brokerSettings: BrokerSettingLookup[]): Configs {
   const newDefaults = inheritedConfigs(undefined, brokerSettings[0]!)
   return { ...newDefaults, ...topic.configs, ...oldDefaults }
 }

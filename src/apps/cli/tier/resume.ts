@@ -26,7 +26,7 @@ interface ResumeOutcome {
   readonly cleanup: readonly string[]
 }
 
-export function resumeCleanup(options: TierOptions, { client }: ClusterSession): Promise<Result> {
+export function resumeRetentionAfterRestore(options: TierOptions, { client }: ClusterSession): Promise<Result> {
   requireSelection(options, 'resume')
 
   return withStore(options, async (opened) => {

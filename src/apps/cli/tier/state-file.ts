@@ -2,7 +2,8 @@
 // checksum: the same document that brokers save in the store, but not compressed. state.ts calls this file on the
 // command's main thread.
 //
-// Invariant: an export replaces nothing but an earlier export, and only once the new one is complete on disk.
+// Invariant: an export replaces nothing but an earlier export or an empty file, and only once the new one is complete
+// on disk.
 
 import { randomUUID } from 'node:crypto'
 import { readFile, rename, rm, stat, writeFile } from 'node:fs/promises'

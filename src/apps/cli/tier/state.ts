@@ -1,7 +1,8 @@
 // Implements the three subcommands of `millrace state`. The state of a cluster is all that it has beside its records:
 // topics, configs, schemas, committed offsets, ACLs, quotas and users (services/backup/state.ts).
 // - `export` reads the state from a cluster, and writes it to a file.
-// - `import` adds the state in such a file to a cluster. It needs no store, and creates the topics empty.
+// - `import` adds the state in such a file to a cluster. It needs no store. It creates the topics empty, and reports
+//   each tiered one as an error instead.
 // - `list` shows the states that brokers have saved in the store of tiered storage. It needs no broker.
 //
 // commands.ts calls them on the command's main thread.

@@ -1,11 +1,11 @@
 // Carries the configs that a topic takes from its broker over to a cluster with other defaults. Pure.
-import { effectiveTopicConfig, type ServerProperty, topicConfigs } from '../topic-configs.ts'
+import { type BrokerSettingLookup, effectiveTopicConfig, topicConfigs } from '../topic-configs.ts'
 import { AS_TOTAL, validateTiering } from './topic-tiering.ts'
 
 type Configs = Readonly<Record<string, string>>
 
 /** Returns the values that come from the broker's settings. */
-export function inheritedConfigs(own: ReadonlyMap<string, string> | undefined, server: ServerProperty): Configs {
+export function inheritedConfigs(own: ReadonlyMap<string, string> | undefined, server: BrokerSettingLookup): Configs {
   const inherited: Record<string, string> = {}
   for (const definition of topicConfigs.values()) {
     const { value, source } = effectiveTopicConfig(definition, own, server)
@@ -17,7 +17,7 @@ export function inheritedConfigs(own: ReadonlyMap<string, string> | undefined, s
 /**
  * Returns what the topic needs beside its own configs, so that every value stays in effect on each of these brokers.
  */
-export function pinnedConfigs(own: Configs, inherited: Configs, servers: readonly ServerProperty[]): Configs {
+export function pinnedConfigs(own: Configs, inherited: Configs, servers: readonly BrokerSettingLookup[]): Configs {
   const pinned: Record<string, string> = {}
   for (const [name, definition] of topicConfigs) {
     const value = inherited[name] ?? definition.default

@@ -1,13 +1,17 @@
 // Evicts the segments of one replica: it removes them from this disk once the tier has their records and the topic's
-// local retention has passed. Clients can still read those records, through tier-reads.ts.
+// local retention has passed. It evicts sooner if the disk is nearly full, or has lost records that the tier can serve.
+// Clients can still read those records, through tier-reads.ts.
 //
 // Each replica evicts by itself, whether it leads or follows, and takes nobody's word for what the tier has. So a
 // broker that points at a wrong or empty bucket loses nothing.
+// A *run* is an uploaded range of batches, and a *round* is one turn of the replica's background work. To *adopt* a
+// manifest is to take it as the replica's view of the tier. The *tier file* keeps the log start offset on this disk.
 //
 // Owner: the shard. The replica's rounds call it (tiered-replica.ts, tier-leader.ts).
 //
-// Invariant: a segment is evicted only after a manifest that was read in the same round has shown its offsets, epochs
-// and records, and the store has shown the objects that hold them. After the eviction they may be the only copy.
+// Invariant: a segment is evicted only after a manifest that was read in the same round has shown its offsets and
+// epochs, the last common batch has not been found to differ, and the store has shown the objects that hold its
+// records. After the eviction they may be the only copy.
 
 import type { CallTier } from '../../../services/tier/contract.ts'
 import type { Manifest, Run } from '../../../services/tier/format/manifest.ts'
@@ -88,7 +92,8 @@ export class Evictions {
     const log = this.#log
     const { trustedMs, storage } = this.#options
 
-    // The disk keeps the records of a run that is damaged or incomplete in the tier, since it may have the only copy.
+    // The disk keeps the records of a run that is marked as damaged in the tier, since it may have the only copy. A
+    // leader also keeps those of an incomplete run, to upload them again. A follower does not.
     const firstMarkedRun = this.#view.markedRuns().find(({ endOffset }) => endOffset > log.localStartOffset)
     const markedOffset = firstMarkedRun?.baseOffset ?? offsetMax
     const partialOffset = this.#firstRunToComplete()?.baseOffset ?? offsetMax

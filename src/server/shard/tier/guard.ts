@@ -2,8 +2,8 @@
 //
 // A call to the store can take minutes. Meanwhile the replica may lose its leadership, or be truncated, moved or
 // deleted, and what was planned before the call would then be wrong. So each operation of tiered-replica.ts creates a
-// guard when it begins, and calls `throwIfOutdated` after its awaits. Locking the replica for that time is not an
-// option, because a leader change must not wait for the store.
+// guard before it calls the store, and calls `throwIfOutdated` after its awaits. Locking the replica for that time is
+// not an option, because a leader change must not wait for the store.
 //
 // Owner: the shard.
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'

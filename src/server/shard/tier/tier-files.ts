@@ -4,7 +4,8 @@
 // checkpoints keep it. The log start offset is the first that clients can read, from the disk or from the tier, and the
 // tier file keeps it. Without that file the two are the same, so an eviction would count as a deletion.
 //
-// Owner: the shard. Retention and DeleteRecords call `advanceStart`, and the tiered replica calls the rest.
+// Owner: the shard. Whatever moves the log start calls `advanceStart`: retention, DeleteRecords, a follower, a mirror,
+// and the clearing of a tier. Only the tiered replica calls the rest.
 //
 // Invariant: a change takes effect in memory only once it is durable, so that a crash takes back nothing that clients
 // have seen.

@@ -4,7 +4,7 @@
 // That difference matters because a group may consume a mirror topic before its promotion. The mirror may lower or
 // delete its own copies, but not what consumers are known to have committed here. A committed offset does not say who
 // wrote it, so the mirror coordinator keeps a history of what it has copied. The history is only in memory. After a
-// restart, the offsets of a group that has had members here still count as its own, because ListGroups shows that.
+// restart, `isCopiedOffset` guesses from leader epochs, and from whether ListGroups shows that a consumer has joined.
 //
 // Pure. ../commits.ts owns the histories and builds the comparisons, which it shares with offset-deletions.ts. Maps by
 // partition have keys of the form `topic-partition`, from `nameOf`.

@@ -39,12 +39,14 @@ export async function copyOffsetDeletions(
     return
   }
 
-  // A unit is deleted only if each of its offsets is a remembered copy.
+  // A unit is deleted only if each of its offsets is a remembered copy. An offset that has changed here since it was
+  // copied is kept, without a remark. One that was set here to the source's value counts as a copy.
   const notKnownCopies = localOnly.filter((local) => history.copiedOffsets.get(nameOf(local)) !== local.offset)
   const keptUnits = new Set(notKnownCopies.map(deletionUnitOf))
   const staleCopies = localOnly.filter((local) => !keptUnits.has(deletionUnitOf(local)))
 
-  // A deleted group loses its history below. If it has offsets left, the next pass reports them as unexplained.
+  // The history of a deleted group loses these offsets below. If that leaves it empty, the next pass reports what is
+  // left of them as unexplained.
   if (!isGroupDeleted) {
     const unexplained = notKnownCopies.filter((local) => !history.copiedOffsets.has(nameOf(local)))
     remarkOnUnexplainedOffsets(comparison, unexplained)

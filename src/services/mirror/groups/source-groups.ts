@@ -62,7 +62,7 @@ export interface SourceGroup {
   readonly offsets: readonly SourceOffset[]
 }
 
-type GroupReadContext = Pick<PassContext, 'source' | 'metadata' | 'remarks' | 'isFinal'>
+type GroupReadContext = Pick<PassContext, 'source' | 'metadata' | 'remarks' | 'decidesPromotion'>
 
 /** Resolves to the source's groups whose ids match `pattern`, in no particular order. */
 export async function readSourceGroups(context: GroupReadContext, pattern: string): Promise<SourceGroup[]> {
@@ -151,19 +151,20 @@ export function isStateWithMembers(groupState: string): boolean {
 /** The state is read before the offsets. So if the group has no members, the offsets include their last commit. */
 async function readGroup(coordinator: Client, listed: ListedGroup, context: GroupReadContext): Promise<SourceGroup> {
   const { groupId, protocolType } = listed
-  const { isFinal, metadata } = context
+  const { decidesPromotion, metadata } = context
 
   // ListGroups has no state before Apache Kafka 2.6.
   let { groupState } = listed
-  if (!groupState) groupState = isFinal ? await readGroupState(coordinator, groupId) : 'Empty'
+  if (!groupState) groupState = decidesPromotion ? await readGroupState(coordinator, groupId) : 'Empty'
   const hasMembers = CONSUMING_PROTOCOL_TYPES.includes(protocolType) && isStateWithMembers(groupState)
 
   let subscription: readonly string[] | null = null
-  if (isFinal && hasMembers) subscription = await readSubscription(coordinator, listed, [...metadata.topics.keys()])
+  if (decidesPromotion && hasMembers)
+    subscription = await readSubscription(coordinator, listed, [...metadata.topics.keys()])
 
   // A group with members may have a transaction open at any time. If it consumes the promoted topics, its members
   // refuse the promotion anyway, and otherwise its unstable offsets must not hold that up.
-  const requireStable = isFinal && !hasMembers
+  const requireStable = decidesPromotion && !hasMembers
   const isShareGroup = protocolType === 'share'
   const offsets = isShareGroup
     ? await readStartOffsets(coordinator, groupId, context)

@@ -32,7 +32,8 @@ export interface Run extends TieredRun {
   readonly name: string
   /**
    * The result of `fingerprintOf` for the run's last offset, so that a replica can compare its log without a download.
-   * It is null if that offset has no fingerprint, and absent if it is unknown, as after some repairs.
+   * It is null if that offset has no fingerprint or the run was shortened, and a comparison there is then skipped. It
+   * is absent after some repairs, and the batch is then downloaded, as after some repairs.
    */
   readonly lastFingerprint?: number | null
   /** A repair has given up some of the run's records. */

@@ -69,7 +69,7 @@ export function logNumberOf(key: string): number {
   return Number(/\.(\d+)\.log$/.exec(key)?.[1] ?? -1)
 }
 
-/** A group that `list` returns has at least one key. */
+/** A group that `listGroups` returns has at least one key. */
 export function isPage({ keys }: ObjectGroup): boolean {
   return keys[0]!.endsWith('.page')
 }

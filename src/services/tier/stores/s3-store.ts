@@ -3,7 +3,7 @@
 //
 // Owner: the thread that opened it, which is the tier thread or a `millrace tier` command.
 //
-// Other stores differ from S3 in small ways, and this class adapts to them without a setting. A store may refuse
+// Other stores differ from S3 in small ways, and millrace adapts to them without a setting. A store may refuse
 // checksums, want etags without quotes, return no etag for a write, or know only the first version of ListObjects.
 import type { S3Settings } from '../../../base/config/tier/resolve-tier.ts'
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
@@ -23,11 +23,15 @@ const XML_ENTITIES: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: 
 type ListCursor = Readonly<Record<string, string>>
 
 export class S3Store implements Store {
+  /** probe.ts turns this off if the store wants etags without quotes. */
   quotesEtags = true
   readonly #prefix: string
   readonly #crc32c: Crc32c
   readonly #requests: S3Requests
-  /** This turns false for good when the store says that it does not support the checksum header. */
+  /**
+   * This turns false for good when the store says that it does not support the checksum header, or responds to a PUT
+   * with 501.
+   */
   #acceptsChecksums = true
 
   constructor(settings: S3Settings, crc32c: Crc32c) {
@@ -36,6 +40,7 @@ export class S3Store implements Store {
     this.#requests = new S3Requests(settings)
   }
 
+  /** A string as `expectedEtag` must match, null requires that there is no object, and undefined sets no condition. */
   async put(key: string, body: Uint8Array, expectedEtag?: string | null): Promise<string | null> {
     const sendsChecksum = this.#acceptsChecksums
     const headers = this.#putHeaders(body, sendsChecksum, expectedEtag)
