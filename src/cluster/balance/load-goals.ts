@@ -97,7 +97,7 @@ const NEW_LAYOUT_DURATION_FACTOR = COOLDOWN_FACTOR + 2
  */
 const LULL_MS = 72 * HOUR_MS
 
-/** What the two goals know about the cluster when they begin a round. Planned moves do not change it. */
+/** The two goals begin a round with these facts about the cluster. Planned moves do not change them. */
 interface LoadRound {
   readonly plan: Plan
   /** This is the mean load of the open brokers. */

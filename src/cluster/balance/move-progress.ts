@@ -24,7 +24,7 @@ const RATE_EXPIRY_MS = 2 * RATE_WINDOW_MS
  */
 const STANDSTILL_MS = 60_000
 
-/** What is remembered of a running move from round to round. */
+/** This history of a running move is kept from round to round. */
 interface CopyHistory {
   readonly firstSeenMs: number
   copiedBytes: number

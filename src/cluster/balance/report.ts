@@ -95,7 +95,7 @@ function refusalOf({ image, settings }: Plan, broker: Broker, { unfit }: BrokerR
   return broker.hasRoom(0, settings.diskShare) ? null : 'full'
 }
 
-/** What the report needs to know of a round, besides its plan. */
+/** The report needs these facts of a round, besides its plan. */
 export interface RoundOutcome {
   readonly brokerRows: BalancedBroker[]
   /** This says why the balancer may not move anything unasked, and is null if it may. */

@@ -13,7 +13,7 @@ import type { TokenSecrets } from './delegation-tokens.ts'
 import { Session } from './session.ts'
 
 /**
- * What is known of a connection when it reaches a thread: after its TLS handshake, or from another shard. Plain data.
+ * A connection brings this plain data when it reaches a thread: after its TLS handshake, or from another shard.
  */
 export interface KnownIdentity {
   /** The principal of the client's certificate. */

@@ -1,5 +1,5 @@
-// What follows a TLS handshake, on a broker listener and on a controller listener: the client's principal, or a line in
-// the log.
+// A TLS handshake, on a broker listener or on a controller listener, ends here with the client's principal or with a
+// line in the log.
 import type { ListenerSecurity } from '../../base/config/security/security-settings.ts'
 import { COUNTER, type Counters } from '../../base/observe/counters.ts'
 import type { LimitedLog } from '../../base/observe/limited-log.ts'

@@ -83,14 +83,14 @@ interface PlanningContext extends AclFacts {
   affectsMovedApplication(acl: Acl): boolean
 }
 
-/** What becomes of the Denys that are new in the source. Those that are not withheld are copied. */
+/** This plan covers the Denys that are new in the source. Those that are not withheld are copied. */
 interface NewDenyPlan {
   readonly withheldDenys: ReadonlySet<Acl>
   /** Each of these Denys of Read is created in place of a withheld Deny of All. */
   readonly readSubstitutes: readonly Acl[]
 }
 
-/** What becomes of the copied ACLs that the source has deleted. */
+/** This plan covers the copied ACLs that the source has deleted. */
 interface DeletionPlan {
   readonly deletions: readonly Acl[]
   readonly keptAllows: readonly Acl[]

@@ -58,7 +58,7 @@ export interface GroupsOfPass {
   readonly earliestGroupIds: ReadonlySet<string>
 }
 
-/** What is needed to examine any group in one pass. */
+/** All groups of one pass are examined with these facts. */
 interface CommitsPass extends GroupsOfPass {
   readonly context: PassContext
   /** The mirror topics whose offsets are copied, by name. */

@@ -67,7 +67,7 @@ export interface CopyRules {
   readonly awaitsFinding?: boolean
 }
 
-/** What the owner has read of the local log's last batch. */
+/** The owner reads these fields from the local log's last batch. */
 export interface LastBatch {
   /** The batch's CRC. It is null if there is no batch, or if compaction has changed the batch. */
   readonly fingerprint: number | null
@@ -84,7 +84,7 @@ export interface FetchedPartition {
 }
 
 /**
- * What the owner must do to the log after a response:
+ * After a response, the owner must do one of these to the log:
  * - `append`: append the whole batches between two byte positions of the response's records. There may be none.
  * - `restart`: delete all records, and start the log anew at `offset`.
  * - null: nothing.

@@ -34,7 +34,7 @@ export function nextChange(topic: ViewedTopic): TopicChange | null {
   const { state } = topic
   if (!isReadOnly(state)) return null
 
-  // What only a leader's memory has is stored first, because the next leader would not know it. A finding is a
+  // State that only a leader's memory has is stored first, because the next leader would not know it. A finding is a
   // difference from the source, such as lost records.
   const findings = findingsOf(topic)
   if (findings.length > state.findings.length) return changeOf(topic, { findings })

@@ -14,7 +14,7 @@ import { activeGroupsOf, type SourceGroup } from './groups/source-groups.ts'
 import { namesOf } from './local.ts'
 import { existsInSource, type PassContext } from './pass-context.ts'
 
-/** What a pass has learned about the source's groups. */
+/** A pass learns these facts about the source's groups. */
 export interface GroupFacts {
   /** The names of the topics for which the pass has examined the groups. */
   readonly examinedTopics: readonly string[]

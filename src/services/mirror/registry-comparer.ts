@@ -27,7 +27,7 @@ const SOURCE_SCHEMAS_CHARACTERS_MAX = 256 << 20
 export const NO_TOPIC = ''
 
 /**
- * What the mirror's user can see of the source's `_schemas` topic:
+ * The mirror's user has one of these views of the source's `_schemas` topic:
  * - `read`: the topic was read.
  * - `denied`: it exists, and the user lacks Read on it.
  * - `hidden`: the user lacks even Describe on it, so it may exist or not.

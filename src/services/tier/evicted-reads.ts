@@ -38,7 +38,7 @@ export interface EvictedReadsOptions {
   partitionAt(place: Place): { readonly folder: PartitionFolder; readonly reader: RunReader }
 }
 
-/** What one attempt at a read works with. */
+/** One attempt at a read works with these runs. */
 interface ReadableRuns {
   readonly reader: RunReader
   readonly allRuns: readonly Run[]

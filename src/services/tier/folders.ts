@@ -32,7 +32,7 @@ const PARTITION_FOLDER_PATTERN = /^\d{1,6}\/$/
 /** CreateTopics takes the broker's default for this replication factor. */
 const DEFAULT_REPLICATION_FACTOR = -1
 
-/** What the store knows about the topic in one folder. */
+/** The store has these facts about the topic in one folder. */
 export interface Folder extends Pick<Manifest, 'owner' | 'topic' | 'deletedAtMs'> {
   readonly name: string
   /**

@@ -26,13 +26,13 @@ export interface TierStart {
   readonly holds: SharedArrayBuffer
 }
 
-/** What the tier thread may call on the control thread. */
+/** The tier thread may call these on the control thread. */
 export interface TierHost {
   /** Writes the message to the broker's log as an error. */
   onError(message: string): void
 }
 
-/** What the control thread may call on the tier thread. */
+/** The control thread may call these on the tier thread. */
 export interface TierThreadApi extends TierPortApi {
   /** Serves a shard's port until either thread closes it or ends. */
   connect(port: MessagePort): void

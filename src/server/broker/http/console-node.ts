@@ -1,4 +1,4 @@
-// What the console's thread is told about its node: who may read, and how it reaches the brokers. All of it is plain
+// The node tells the console's thread who may read, and how it reaches the brokers. All of it is plain
 // data.
 import { randomBytes } from 'node:crypto'
 import { isLoopback, isWildcard } from '../../../base/config/listeners.ts'

@@ -34,7 +34,7 @@ export interface ShardTier {
   report(): TierReport
 }
 
-/** What tiered storage needs from the code that keeps the shard's logs. */
+/** Tiered storage needs these parts of the code that keeps the shard's logs. */
 interface ShardLogs
   extends Pick<TieringOptions, 'storage' | 'manager' | 'starts' | 'areAllInSync' | 'trustedMs' | 'inspect'> {
   readonly rebuildAborted: RebuildAborted

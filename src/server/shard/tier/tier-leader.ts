@@ -48,7 +48,7 @@ export class TierLeader {
   readonly #evictions: Evictions
   readonly #compactions: TierCompactions
   readonly #options: TierLeaderOptions
-  /** What the last check of the marked runs has found wrong with each. */
+  /** The last check of the marked runs has found this damage in each. */
   #damageByRunName = new Map<string, string>()
 
   constructor(log: PartitionLog, view: TierView, evictions: Evictions, options: TierLeaderOptions) {

@@ -23,7 +23,7 @@ import type { SourceGroup, SourceOffset } from './source-groups.ts'
  */
 export const NOT_A_COPY = -1
 
-/** What the mirror coordinator remembers of one local group from pass to pass. */
+/** The mirror coordinator keeps this history of one local group from pass to pass. */
 export interface GroupHistory {
   readonly isShareGroup: boolean
   /** The group is known to have had members in this cluster. For a share group, a restart forgets this. */

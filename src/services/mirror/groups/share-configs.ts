@@ -61,7 +61,7 @@ export interface DeadLetterRoute {
   readonly consumedTopics: readonly string[]
 }
 
-/** What the later steps of the pass need to know of the configs that will apply in this cluster. */
+/** The later steps of the pass need these facts about the configs that will apply in this cluster. */
 export interface ShareConfigFacts {
   /** The groups that begin at the first record of a partition in which they have no start offset. */
   readonly earliestGroupIds: Set<string>

@@ -23,7 +23,7 @@ export const CHUNK_BYTES = 4 << 20
 /** Larger objects need fewer requests, but each is sent in one PUT, and is in memory until that has ended. */
 const OBJECT_BYTES = 16 << 20
 
-/** What readers and writers of runs need for moving bytes to and from the store. */
+/** Readers and writers of runs use these to move bytes to and from the store. */
 export interface Transfers {
   readonly crc32c: Crc32c
   /** Resolves when the rate limit allows this many bytes to be transferred, and counts them for the metrics. */

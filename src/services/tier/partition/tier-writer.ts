@@ -27,7 +27,7 @@ import {
 import type { PartitionFolder } from './partition-folder.ts'
 import { type SweepChecker, Sweeper } from './sweeper.ts'
 
-/** What a leader's shard says about itself and its log, at the time of a call. */
+/** A leader's shard describes itself and its log with this, at the time of a call. */
 export interface Leader extends LocalRange {
   readonly topicId: string
   readonly leaderEpoch: number

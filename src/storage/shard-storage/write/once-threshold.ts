@@ -65,7 +65,7 @@ const EXPIRY_MS = 30_000
 
 const UNKNOWN_SPEED = Number.POSITIVE_INFINITY
 
-/** What the disk has done since `beganMs`. */
+/** A window counts the disk's work since `beganMs`. */
 class MeasurementWindow {
   /** All bytes of batches that went to the journal or to segments. */
   writtenBytes = 0

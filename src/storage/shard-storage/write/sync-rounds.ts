@@ -28,7 +28,7 @@ import { List } from '../../../base/lib/list.ts'
  */
 const SECOND_ROUND_SHARE = 0.95
 
-/** What the rounds need from the code that does the writes. */
+/** The rounds call the code that does the writes through this. */
 export interface RoundWriter<Log> {
   waitingBytesOf(log: Log): number
   /**
