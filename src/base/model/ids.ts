@@ -19,6 +19,9 @@ export const NO_BROKER = -1
  */
 export const NO_EPOCH = -1
 
+/** Kafka writes this where an offset is unknown, such as for a group that has committed none. */
+export const NO_OFFSET = -1
+
 /** The metadata log's partition: always topic `__cluster_metadata`, partition 0. */
 export const METADATA_TOPIC = '__cluster_metadata'
 export const METADATA_PARTITION = 0

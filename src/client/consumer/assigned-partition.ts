@@ -11,15 +11,14 @@
 //
 // To move a partition, as for a seek, the consumer *restarts* it: it stops and releases this object, and creates
 // another. So a late response or handler can only touch the old object, and nothing has to be reset.
+
 import { setMaxListeners } from 'node:events'
+import { NO_OFFSET } from '../../base/model/ids.ts'
 import { nameOf, type TopicPartition } from '../partitions.ts'
 import type { TopicLeaders } from '../routing/topic-leaders.ts'
 import type { PartitionPosition } from './partition-position.ts'
 import { type BatchDecoder, type DecodedRecord, type HandlerOrder, PartitionWork } from './partition-work.ts'
 import type { OffsetAndEpoch } from './positions.ts'
-
-/** OffsetFetch reports this for a partition without a committed offset. */
-export const NO_COMMITTED_OFFSET = -1
 
 export class AssignedPartition<Decoded extends DecodedRecord> implements TopicPartition {
   readonly leaders: TopicLeaders
@@ -36,7 +35,7 @@ export class AssignedPartition<Decoded extends DecodedRecord> implements TopicPa
   position: PartitionPosition | null = null
 
   /** This is the group's committed offset, as this member has last read or written it. */
-  committedOffset = NO_COMMITTED_OFFSET
+  committedOffset = NO_OFFSET
   /** This is the offset that the program has stored with its results, or null if it relies on the group's offsets. */
   stored: number | null = null
   /**

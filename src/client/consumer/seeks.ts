@@ -18,9 +18,9 @@
 // the partition is revoked then, `drop` ends the seek, and the program gets a notice.
 //
 // Invariant: a partition's latest seek wins. Stage 1 always has the latest, so it is consulted first.
-import { NO_EPOCH } from '../../base/model/ids.ts'
+import { NO_EPOCH, NO_OFFSET } from '../../base/model/ids.ts'
 import { ignoreTransient } from '../routing/retries.ts'
-import { type AssignedPartition, NO_COMMITTED_OFFSET } from './assigned-partition.ts'
+import type { AssignedPartition } from './assigned-partition.ts'
 import type { DecodedRecord } from './partition-work.ts'
 import { type IsolationLevel, type OffsetSpec, offsetWithinLog } from './positions.ts'
 
@@ -79,7 +79,7 @@ export class PendingSeeks<Decoded extends DecodedRecord> {
     partition.resumeOverride = { offset, epoch: NO_EPOCH }
     // This forces the commit even if the member has last committed the same offset, because a transaction may have
     // committed another since.
-    partition.committedOffset = NO_COMMITTED_OFFSET
+    partition.committedOffset = NO_OFFSET
 
     // The program may have asked for another seek during the look-up. That one stays in stage 1.
     const isLatest = this.#targetsByName.get(partition.name) === target

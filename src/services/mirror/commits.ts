@@ -20,6 +20,7 @@
 
 import { forEachLimited } from '../../base/lib/limited.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { NO_OFFSET } from '../../base/model/ids.ts'
 import type { PartitionReport } from '../../base/model/mirror.ts'
 import type { ViewedTopic } from '../../client/admin/mirrors.ts'
 import { type Client, hasCode } from '../../client/client.ts'
@@ -46,7 +47,6 @@ const GROUPS_AT_ONCE = 8
  * the coordinators. The time was chosen to be short: the next pass tries again anyway.
  */
 const COORDINATOR_RETRY_MS = 1000
-const NO_OFFSET = -1
 
 /** The groups of both clusters, as the pass has read them. */
 export interface GroupsOfPass {

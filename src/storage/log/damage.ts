@@ -6,8 +6,8 @@
 // Invariant: a hole is durable before the bytes that reveal it are removed from their segment.
 
 import { type OffsetRange, withRange } from '../../base/model/damage.ts'
+import { NO_OFFSET } from '../../base/model/ids.ts'
 
-export const NO_OFFSET = -1
 /** This is the `requiredEnd` of a log that has lost its end, and does not know where that was. */
 export const UNKNOWN_END = Number.POSITIVE_INFINITY
 

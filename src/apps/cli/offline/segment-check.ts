@@ -3,6 +3,7 @@
 import type { Disk, DiskFile } from '../../../base/lib/env.ts'
 import { withFile } from '../../../base/lib/with-file.ts'
 import { holesInWords } from '../../../base/model/damage.ts'
+import { NO_OFFSET } from '../../../base/model/ids.ts'
 import type { Native } from '../../../base/native/contract.ts'
 import {
   batchBaseOffset,
@@ -13,7 +14,7 @@ import {
   isBatchIntact,
 } from '../../../base/wire/record-batch.ts'
 import { BatchOrder } from '../../../storage/log/batch-order.ts'
-import { type Damage, NO_OFFSET } from '../../../storage/log/damage.ts'
+import type { Damage } from '../../../storage/log/damage.ts'
 import { type BatchVisitor, forEachBatch } from '../../../storage/log/read/batch-iteration.ts'
 import type { RecoveredLog } from '../../../storage/log/recovered-log.ts'
 import { EpochCheck } from '../../../storage/log/segment/epoch-check.ts'

@@ -9,9 +9,8 @@
 // memory, so the wait for `millrace.tier.roll.ms` begins again after a restart.
 
 import type { Clock } from '../../../base/lib/env.ts'
+import { NO_OFFSET } from '../../../base/model/ids.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
-
-const NO_OFFSET = -1
 
 export interface SegmentRollerOptions {
   clock: Clock

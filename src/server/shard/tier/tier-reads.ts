@@ -18,6 +18,7 @@
 // Invariant: each lease has one hold on its chunk, which `#release` gives back. A response takes a hold of its own, so
 // a lease may end while its bytes are still being sent.
 
+import { NO_OFFSET } from '../../../base/model/ids.ts'
 import { type CallTier, type LoadedChunk, placeOf, UNREAD_MS_MAX } from '../../../services/tier/contract.ts'
 import { BatchTable } from '../../../services/tier/format/batch-table.ts'
 import type { Aborted } from '../../../services/tier/format/run-index.ts'
@@ -48,7 +49,6 @@ const DOWNLOADS_PER_LOG_MAX = 16
 
 /** A response has at most the batches of one chunk, and some of the next. */
 const CHUNKS_PER_RESPONSE_MAX = 2
-const NO_OFFSET = -1
 const NO_ABORTED: readonly Aborted[] = []
 
 /** A shard's hold on one cached chunk of a log. */

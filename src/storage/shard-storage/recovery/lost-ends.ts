@@ -5,12 +5,13 @@
 // only replica keeps all that it has. If its end is unknown, it skips so many offsets that it uses none twice.
 
 import { SKIPPED_OFFSETS } from '../../../base/model/damage.ts'
+import { NO_OFFSET } from '../../../base/model/ids.ts'
 import { PartitionMap } from '../../../base/model/partition-map.ts'
 import { type Uuid, uuidFromWords } from '../../../base/model/uuid.ts'
 import type { PartitionCheckpoint } from '../../journal/checkpoint-row.ts'
 import type { JournalReader } from '../../journal/journal-reader.ts'
 import type { JournalEntry } from '../../journal/write-format.ts'
-import { NO_OFFSET, UNKNOWN_END } from '../../log/damage.ts'
+import { UNKNOWN_END } from '../../log/damage.ts'
 import { ENTRY_REFERENCE, isBatchEntry } from '../../log/entry-kinds.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 

@@ -5,8 +5,10 @@
 //
 // A replica learns of a commit only from its leader, so committed records may lie beyond its high watermark. They are
 // read last, and only where the damaged log still knows their epoch.
+
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
 import type { OffsetRange } from '../../../base/model/damage.ts'
+import { NO_OFFSET } from '../../../base/model/ids.ts'
 import {
   BATCH_HEADER_BYTES,
   batchBaseOffset,
@@ -15,7 +17,6 @@ import {
   batchLeaderEpoch,
   isBatchIntactAt,
 } from '../../../base/wire/record-batch.ts'
-import { NO_OFFSET } from '../../log/damage.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { contradictsEpochs } from '../../log/segment/epoch-check.ts'
 

@@ -15,9 +15,10 @@ import {
   lossInWords,
   type OffsetRange,
 } from '../../../base/model/damage.ts'
+import { NO_OFFSET } from '../../../base/model/ids.ts'
 import { COUNTER, type Counters } from '../../../base/observe/counters.ts'
 import type { Log } from '../../../base/observe/log.ts'
-import { type Damage, NO_OFFSET } from '../../log/damage.ts'
+import type { Damage } from '../../log/damage.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import type { Segment } from '../../log/segment/segment.ts'
 import { giveUpEnd } from '../../shard-storage/recovery/lost-ends.ts'
