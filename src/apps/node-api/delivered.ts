@@ -14,9 +14,9 @@ export interface ConsumedRecord<Value = Buffer> extends LogRecord<Value> {
 }
 
 /** @internal The assignment that has delivered a record. */
-export interface Source {
+export interface DeliveryOrigin {
   readonly group: GroupReading<Delivered>
-  readonly of: AssignedPartition<Delivered>
+  readonly assigned: AssignedPartition<Delivered>
   readonly isOrdered: boolean
   readonly epoch: number
 }
@@ -30,19 +30,19 @@ export class Delivered implements ConsumedRecord {
   declare readonly key: Buffer | null
   declare readonly value: Buffer | null
   declare readonly headers: readonly LogHeader[]
-  readonly #source: Source
+  readonly #origin: DeliveryOrigin
 
   constructor(
-    source: Source,
+    origin: DeliveryOrigin,
     offset: number,
     timestamp: number,
     key: Buffer | null,
     value: Buffer | null,
     headers: readonly LogHeader[],
   ) {
-    this.#source = source
-    this.topic = source.of.topic
-    this.partition = source.of.partition
+    this.#origin = origin
+    this.topic = origin.assigned.topic
+    this.partition = origin.assigned.partition
     this.offset = offset
     this.timestamp = timestamp
     this.key = key
@@ -51,7 +51,7 @@ export class Delivered implements ConsumedRecord {
   }
 
   static withValue(record: Delivered, value: unknown): Delivered {
-    return new Delivered(record.#source, record.offset, record.timestamp, record.key, value as Buffer, record.headers)
+    return new Delivered(record.#origin, record.offset, record.timestamp, record.key, value as Buffer, record.headers)
   }
 
   /** A transaction that has consumed the batch commits the offset after its last record. */
@@ -60,10 +60,10 @@ export class Delivered implements ConsumedRecord {
   }
 
   /** Returns the offset after a record or a batch that a handler was given, or null for anything else. */
-  static after(given: object): (Source & OffsetAndEpoch) | null {
-    if (given instanceof Delivered) return { ...given.#source, offset: given.offset + 1 }
+  static after(given: object): (DeliveryOrigin & OffsetAndEpoch) | null {
+    if (given instanceof Delivered) return { ...given.#origin, offset: given.offset + 1 }
     return batchEnds.get(given) ?? null
   }
 }
 
-const batchEnds = new WeakMap<object, Source & OffsetAndEpoch>()
+const batchEnds = new WeakMap<object, DeliveryOrigin & OffsetAndEpoch>()

@@ -231,7 +231,7 @@ class GroupMember implements Driver {
 
   #decode(partition: AssignedPartition<Delivered>, records: Delivered[], batch: Uint8Array): void {
     const epoch = batchLeaderEpoch(viewOf(batch), 0)
-    const source = { group: this.#group, of: partition, isOrdered: this.#settings.order !== 'key', epoch }
+    const source = { group: this.#group, assigned: partition, isOrdered: this.#settings.order !== 'key', epoch }
     forEachRecord(batch, (offset, timestamp, key, value, headers) => {
       records.push(new Delivered(source, offset, timestamp, key, value, headers))
     })

@@ -13,7 +13,7 @@ import { Sender, type SenderOptions } from '../../client/producer/sender.ts'
 import { TransactionSession } from '../../client/producer/transaction-session.ts'
 import { onAbort, retrying } from '../../client/routing/retries.ts'
 import type { ConsumedBatch } from './consuming.ts'
-import { type ConsumedRecord, Delivered, type Source } from './delivered.ts'
+import { type ConsumedRecord, Delivered, type DeliveryOrigin } from './delivered.ts'
 import type { SendOptions, Topic } from './topic.ts'
 
 /** The options of `transaction`. */
@@ -111,8 +111,9 @@ export class TransactionalProducer {
   async #addOffsets({ offsets }: OpenTransaction): Promise<void> {
     for (const [group, all] of groupBy(offsets.values(), (each) => each.group)) {
       const identity = () => {
-        const lost = all.find(({ of }) => of.isLost)
-        if (lost !== undefined) throw new Error(`this member of group ${group.groupId} no longer has ${lost.of.name}`)
+        const lost = all.find(({ assigned }) => assigned.isLost)
+        if (lost !== undefined)
+          throw new Error(`this member of group ${group.groupId} no longer has ${lost.assigned.name}`)
         return { memberId: group.member.memberId, generationId: group.member.epoch, groupInstanceId: group.instanceId }
       }
       const mayRetry = (error: unknown) => {
@@ -120,7 +121,7 @@ export class TransactionalProducer {
         return hasCode(error, ErrorCode.IllegalGeneration, ErrorCode.StaleMemberEpoch)
       }
       const owner = { groupId: group.groupId, coordinator: group.coordinator, identity }
-      const rows = all.map(({ of: { topic, partition }, offset, epoch }) => ({ topic, partition, offset, epoch }))
+      const rows = all.map(({ assigned: { topic, partition }, offset, epoch }) => ({ topic, partition, offset, epoch }))
       await group.waitForCommit()
       await retrying({ timeoutMs: STALE_EPOCH_MS, mayRetry }, () => this.#session.addOffsets(owner, rows))
     }
@@ -139,7 +140,7 @@ class OpenTransaction implements Transaction {
   isOpen = true
   /** The error of the first send that has failed. */
   failure: unknown = null
-  readonly offsets = new Map<Source['of'], Source & OffsetAndEpoch>()
+  readonly offsets = new Map<DeliveryOrigin['assigned'], DeliveryOrigin & OffsetAndEpoch>()
   readonly #openTopic: (name: string) => Promise<Topic>
   readonly #topics = new Map<string, Promise<Topic>>()
   #pendingCount = 0
@@ -164,8 +165,8 @@ class OpenTransaction implements Transaction {
       throw new TypeError('consumed takes the record or batch that consume or consumeBatches has passed to a handler')
     if (!end.isOrdered)
       throw new TypeError("consumed cannot be used with order: 'key', where earlier records may be unfinished")
-    end.of.isTransactional = true
-    if (end.offset > (this.offsets.get(end.of)?.offset ?? -1)) this.offsets.set(end.of, end)
+    end.assigned.isTransactional = true
+    if (end.offset > (this.offsets.get(end.assigned)?.offset ?? -1)) this.offsets.set(end.assigned, end)
   }
 
   /** Resolves when every send is acknowledged. */
