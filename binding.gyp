@@ -5,7 +5,7 @@
   'targets': [
     {
       'target_name': 'millrace',
-      # Each file but the last includes the sources of its folder. The slowest to compile comes first.
+      # Each file but the last includes the sources of its folder. The largest comes first, so that it does not finish last.
       'sources': ['native/net.cc', 'native/disk.cc', 'native/records.cc', 'native/tls.cc', 'native/addon.cc'],
       'include_dirs': ['native', "<!(node -p \"require('node-addon-api').include_dir\")"],
       # The last: what cannot be thrown into a worker that is being terminated is dropped, not fatal.

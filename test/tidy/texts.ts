@@ -158,8 +158,8 @@ function hasFigure(text: string, figure: string): boolean {
 }
 
 /**
- * With files that take this long in all, `npm test` takes about 75 s on two cores. Types, lint, the build and the
- * imports of the tests are more than half of that.
+ * With a list of 90,800 ms, `npm test` took 72 s and 134 CPU-seconds on two cores, including types, lint and the build.
+ * The budget leaves a little room above that.
  */
 const QUICK_TIER_BUDGET_MS = 95_000
 
