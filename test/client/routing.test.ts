@@ -1,11 +1,11 @@
 // The mechanisms under all routing. The failovers of whole commands are in test/apps/cli.
 import { getEventListeners } from 'node:events'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { Polling } from '../../src/apps/cli/polling.ts'
 import { ErrorCode } from '../../src/base/model/error-codes.ts'
 import { Client, isRequestFailure, RefusedError } from '../../src/client/client.ts'
 import { ConnectionError } from '../../src/client/connection.ts'
 import { firstToRespond } from '../../src/client/routing/connections.ts'
-import { KnownBrokers } from '../../src/client/routing/known-brokers.ts'
 import { NodeLink } from '../../src/client/routing/node-link.ts'
 import { pause, retrying } from '../../src/client/routing/retries.ts'
 import { Router } from '../../src/client/routing/router.ts'
@@ -97,11 +97,15 @@ test('states are saved over one connection, which is replaced when it is lost', 
 })
 
 test('a command that keeps running never goes on in another cluster', async () => {
-  const both = await Promise.all([startBroker(), startBroker()])
-  const brokers = new KnownBrokers(
-    both.map(({ address }) => address),
-    { clientId: 'test' },
-  )
-  brokers.putLast((await brokers.use(itself)).address)
-  await expect(brokers.use(itself)).rejects.toThrow('is a broker of another cluster')
+  const own = await TestBroker.start()
+  const ownAddress = { host: '127.0.0.1', port: own.port }
+  const stranger = await startBroker()
+  const polling = new Polling([ownAddress, stranger.address])
+  try {
+    polling.putLast((await polling.use(itself)).address)
+    expect((await polling.use(itself)).address).toEqual(ownAddress)
+  } finally {
+    await own.destroy()
+  }
+  await expect(polling.use(itself)).rejects.toThrow('a broker of another cluster responds')
 })

@@ -1,4 +1,5 @@
-// The brokers of one cluster and the connections to them, for producers and consumers that outlast any one broker.
+// The brokers of one cluster and the connections to them, for all that outlasts any one broker: producers, consumers,
+// mirrors, and commands that keep running.
 //
 // A broker responds in order, so requests that may block there (Fetch, JoinGroup) use separate lanes.
 import { setMaxListeners } from 'node:events'
@@ -49,7 +50,7 @@ export class Router {
   readonly closed: AbortSignal = this.#closing.signal
   /** By node id. A broker stays when it is fenced: it may be the first one to return. */
   readonly #addresses = new Map<number, Address>()
-  /** It is undefined until a broker has responded. */
+  /** It is null until a broker has responded. */
   #clusterId: string | null = null
 
   constructor(bootstrap: readonly SecuredAddress[], options: RouterOptions) {
@@ -70,6 +71,17 @@ export class Router {
   /** Names connections that nobody else uses. */
   newLane(): string {
     return `${++this.#laneCount}`
+  }
+
+  /** Has every broker that a Metadata response has named, by node id. */
+  get brokerAddresses(): ReadonlyMap<number, Address> {
+    return this.#addresses
+  }
+
+  /** Returns the bootstrap addresses, and then those of the other brokers. */
+  knownAddresses(): Address[] {
+    const known = [...this.#bootstrap, ...this.#addresses.values()]
+    return [...new Map(known.map((each) => [formatAddress(each), each])).values()]
   }
 
   addressOf(nodeId: number): Address | undefined {
@@ -116,22 +128,31 @@ export class Router {
   }
 
   /**
-   * Resolves to the first response of any broker. Several may get the request. Rejects when every broker has failed, or
-   * with the first error that is not retriable. Each caller counts its own `turn`, which chooses the broker to begin
+   * Works like `atFirst`, with all known brokers. Each caller counts its own `turn`, which chooses the broker to begin
    * with, so that one that has lost the controllers cannot keep it on stale metadata.
    */
   atAny<Response>(turn: number, send: (broker: Client, address: Address) => Promise<Response>): Promise<Response> {
-    const known = [...this.#bootstrap, ...this.#addresses.values()]
-    const all = [...new Map(known.map((each) => [formatAddress(each), each])).values()]
+    const all = this.knownAddresses()
     const first = turn % all.length
-    const inTurn = [...all.slice(first), ...all.slice(0, first)]
+    return this.atFirst([...all.slice(first), ...all.slice(0, first)], 'any', send)
+  }
+
+  /**
+   * Resolves to the first response of these brokers, which are tried in order. Several may get the request. Rejects
+   * when every broker has failed, or with the first error that is not retriable.
+   */
+  atFirst<Response>(
+    addresses: readonly Address[],
+    lane: string,
+    send: (broker: Client, address: Address) => Promise<Response>,
+  ): Promise<Response> {
     let moved: OtherClusterError | null = null
     const attempt = (address: Address) =>
-      this.use('any', address, (broker) => send(broker, address), ANY_BROKER_MS).catch((error) => {
+      this.use(lane, address, (broker) => send(broker, address), ANY_BROKER_MS).catch((error) => {
         if (error instanceof OtherClusterError && this.#isBootstrap(address)) moved = error
         throw error
       })
-    return firstToRespond(inTurn, STAGGER_MS, attempt, (error) => !isTransient(error)).catch((error) => {
+    return firstToRespond(addresses, STAGGER_MS, attempt, (error) => !isTransient(error)).catch((error) => {
       // No broker of this cluster responds, and its bootstrap address leads elsewhere: that is a failover.
       if (moved === null || !(error instanceof ConnectionError)) throw error
       throw new RefusedError(ErrorCode.InconsistentClusterId, `${moved.message}: connect again to use that one`)

@@ -1,10 +1,10 @@
 // The commands that keep running lose their only bootstrap broker, and the views describe the outage. The tests are one
 // history of one cluster.
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { Polling } from '../../../src/apps/cli/polling.ts'
 import { alterPartitionReassignmentsApi } from '../../../src/base/wire/generated/45-alter-partition-reassignments.ts'
 import { quorumFrom } from '../../../src/client/admin/health/controllers.ts'
 import { Client } from '../../../src/client/client.ts'
-import { KnownBrokers } from '../../../src/client/routing/known-brokers.ts'
 import { createTopics } from '../../kit/admin.ts'
 import { SmallCluster } from '../../kit/small-cluster.ts'
 import { millrace } from './millrace.ts'
@@ -92,7 +92,7 @@ test('`cluster moves --wait` and `cluster spread` outlast their broker and the q
   })
   await shows('cluster moves', /^single +1/m)
   const lost = others[1]!
-  const use = vi.spyOn(KnownBrokers.prototype, 'use')
+  const use = vi.spyOn(Polling.prototype, 'use')
   const ended = ['cluster moves --wait', 'cluster spread -r 2'].map((line) => millrace(line, cluster.addressOf(lost)))
   const polled = () => new Set(use.mock.contexts.filter((_, i) => use.mock.settledResults[i]?.type === 'fulfilled'))
   await vi.waitFor(() => expect(polled().size).toBe(2), SOON)

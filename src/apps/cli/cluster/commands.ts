@@ -6,10 +6,10 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Argument, type Command, InvalidArgumentError, Option } from 'commander'
 import type { SettingsError } from '../../../base/config/settings.ts'
-import { KnownBrokers } from '../../../client/routing/known-brokers.ts'
 import { collect, integerParser } from '../arguments.ts'
+import { Polling } from '../polling.ts'
 import { type Amount, showingProgress } from '../progress.ts'
-import { CLIENT, type RemoteOptions, type Result, remote, runInView, runRemote } from '../remote.ts'
+import { type RemoteOptions, type Result, remote, runInView, runRemote } from '../remote.ts'
 import type { Terminal } from '../terminal.ts'
 import { drain, pauseBalancer, resumeBalancer, showBalance, undrain } from './balance.ts'
 import { canStop } from './can-stop.ts'
@@ -152,8 +152,8 @@ function failingOver(
   leaving: number | null,
   terminal: Terminal,
 ): RunOptions['withBroker'] {
-  const brokers = new KnownBrokers(bootstrap, CLIENT, leaving)
-  return (action) => brokers.retry(action, (message) => terminal.writeError(`millrace: ${message}`))
+  const polling = new Polling(bootstrap, leaving)
+  return (action) => polling.retry(action, (message) => terminal.writeError(`millrace: ${message}`))
 }
 
 /** `leaving` is the node that must lose all its replicas, or null. */

@@ -6,9 +6,9 @@ import { dataLossLines } from '../../../client/admin/data-loss.ts'
 import { describeGroup } from '../../../client/admin/groups.ts'
 import { UNKNOWN, unknownLines } from '../../../client/admin/unknown-offsets.ts'
 import { VIEW_TIMEOUT_MS } from '../../../client/routing/connections.ts'
-import { KnownBrokers } from '../../../client/routing/known-brokers.ts'
 import { isTransient, pause } from '../../../client/routing/retries.ts'
-import { CLIENT, forEachNamed, type RemoteOptions, usingCluster } from '../remote.ts'
+import { Polling } from '../polling.ts'
+import { forEachNamed, type RemoteOptions, usingCluster } from '../remote.ts'
 import { type Cell, shownText, table } from '../table.ts'
 import type { RecordStreams } from '../terminal.ts'
 import { type Lag, lagsOf, type Sample } from './lag.ts'
@@ -29,11 +29,11 @@ export async function watchGroups(
 ): Promise<void> {
   const stopping = new AbortController()
   streams.onInterrupt(() => stopping.abort())
-  const brokers = new KnownBrokers(bootstrap, CLIENT)
+  const polling = new Polling(bootstrap)
   let before: Sample | null = null
   while (!stopping.signal.aborted) {
     const isFirst: boolean = before === null
-    const { results, problems } = await describeAll(brokers, groups).catch((error) => {
+    const { results, problems } = await describeAll(polling, groups).catch((error) => {
       // Only at the start is it likelier that the address is wrong than that the cluster is down.
       if (isFirst || !isTransient(error)) throw error
       return { results: [], problems: `millrace: ${error.message}`.split('\n') }
@@ -50,14 +50,14 @@ export async function watchGroups(
   }
 }
 
-function describeAll(brokers: KnownBrokers, groups: readonly string[]) {
-  return brokers.use(async (client) => {
+function describeAll(polling: Polling, groups: readonly string[]) {
+  return polling.use(async (client) => {
     const { results, errors } = await usingCluster(client, VIEW_TIMEOUT_MS, (cluster) =>
       forEachNamed(groups, (group) => describeGroup(cluster, group)),
     )
     const problems = [...errors, ...unknownLines(results.flatMap(({ unknown }) => unknown))]
     // This broker may have lost the controllers, and name leaders that have been replaced.
-    if (problems.length > 0) brokers.putLast(client.address)
+    if (problems.length > 0) polling.putLast(client.address)
     return { results, problems }
   })
 }

@@ -32,10 +32,10 @@ import {
 } from '../../../client/admin/mirrors.ts'
 import type { Client } from '../../../client/client.ts'
 import { Connections } from '../../../client/routing/connections.ts'
-import { KnownBrokers } from '../../../client/routing/known-brokers.ts'
 import { NOTICE_MS, pause } from '../../../client/routing/retries.ts'
 import type { Local } from '../../../services/mirror/local.ts'
 import { matcherOf } from '../../../services/mirror/source.ts'
+import { Polling } from '../polling.ts'
 import { CLIENT, type RemoteOptions } from '../remote.ts'
 import { shownText } from '../table.ts'
 import { InputError, type Terminal } from '../terminal.ts'
@@ -74,7 +74,7 @@ export class MirrorOperation<Options extends MirrorOptions = MirrorOptions> {
   readonly source: string
   readonly options: Options
   readonly terminal: Terminal
-  readonly #brokers: KnownBrokers
+  readonly #polling: Polling
   /** This command has stored these versions of the topics' states, by topic id. */
   readonly #storedVersions = new Map<string, number>()
   #hasConnected = false
@@ -83,7 +83,7 @@ export class MirrorOperation<Options extends MirrorOptions = MirrorOptions> {
     this.source = source
     this.options = options
     this.terminal = terminal
-    this.#brokers = new KnownBrokers(options.bootstrap, CLIENT)
+    this.#polling = new Polling(options.bootstrap)
   }
 
   /** Runs `action` with connections to this cluster and a fresh view. The action must be safe to repeat. */
@@ -246,8 +246,8 @@ export class MirrorOperation<Options extends MirrorOptions = MirrorOptions> {
 
     // The first step is not retried, so that a wrong `--bootstrap` fails at once. Once a broker has responded, a
     // failure is more likely a restart or an election, and the command should not stop halfway because of that.
-    if (!this.#hasConnected) return this.#brokers.use(attempt)
-    return this.#brokers.retry(attempt, (line) => this.terminal.writeError(`millrace: ${line}`))
+    if (!this.#hasConnected) return this.#polling.use(attempt)
+    return this.#polling.retry(attempt, (line) => this.terminal.writeError(`millrace: ${line}`))
   }
 }
 
