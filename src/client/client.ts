@@ -1,9 +1,11 @@
 // A small Kafka client for the command and for tests. It has one connection to one broker and negotiates versions. It
 // neither retries nor joins groups.
+
 import { formatAddress } from '../base/config/listeners.ts'
 import { checkOptions, type OptionKinds } from '../base/config/options.ts'
 import { realClock } from '../base/lib/real-env.ts'
 import { ErrorCode, errorName } from '../base/model/error-codes.ts'
+import { SOFTWARE } from '../base/model/protocol-values.ts'
 import { DecodeError } from '../base/wire/errors.ts'
 import {
   type ApiVersionsResponse,
@@ -25,8 +27,6 @@ import {
 } from './security.ts'
 import type { Throttle } from './throttle.ts'
 
-/** @internal */
-export const SOFTWARE = { clientSoftwareName: 'millrace', clientSoftwareVersion: '1', clusterId: null, nodeId: -1 }
 /** @internal */
 export const DEFAULT_OPTIONS = { clientId: 'millrace', timeoutMs: 30_000 }
 

@@ -1,9 +1,11 @@
 // `millrace feature`: shows and updates the cluster's feature levels (KIP-584), like Apache Kafka's `kafka-features`.
+
 import { type Command, InvalidArgumentError } from 'commander'
+import { SOFTWARE } from '../../base/model/protocol-values.ts'
 import { apiVersionsApi } from '../../base/wire/generated/18-api-versions.ts'
 import { updateFeaturesApi } from '../../base/wire/generated/57-update-features.ts'
 import { errorLines } from '../../client/admin/errors.ts'
-import { type Client, SOFTWARE, throwIfError } from '../../client/client.ts'
+import { type Client, throwIfError } from '../../client/client.ts'
 import { changing, type RemoteOptions, type Result, remote, runRemote } from './remote.ts'
 import { table } from './table.ts'
 import type { Terminal } from './terminal.ts'

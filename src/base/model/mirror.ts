@@ -13,7 +13,7 @@ export const PHASES = [
 ] as const
 export type Phase = (typeof PHASES)[number]
 
-/** What this cluster takes from one source. */
+/** Describes what this cluster takes from one source. */
 export interface MirrorLink {
   readonly name: string
   /** Each change raises it by one, and the controller rejects any other, so that no decision rests on a stale state. */

@@ -3,7 +3,8 @@
 /** Every request and every response begins with its size, an int32. */
 export const FRAME_SIZE_BYTES = 4
 
-/** The isolation level of a consumer that skips open and aborted transactions. read_uncommitted is 0. */
+/** These are the isolation levels. A consumer with the second skips open and aborted transactions. */
+export const READ_UNCOMMITTED = 0
 export const READ_COMMITTED = 1
 
 /** The replica id of a client in ListOffsets. It gets the leader's offsets. */
@@ -42,6 +43,20 @@ export const BROKER_DEFAULT = -1
 export const CONFIG_SET = 0
 export const CONFIG_DELETE = 1
 
+/** DescribeConfigs says where each value comes from. These are the numbers of Kafka's `ConfigSource`. */
+export const DYNAMIC_TOPIC_CONFIG = 1
+export const DYNAMIC_BROKER_CONFIG = 2
+export const DYNAMIC_DEFAULT_BROKER_CONFIG = 3
+export const DEFAULT_CONFIG = 5
+export const DYNAMIC_CLIENT_METRICS_CONFIG = 7
+export const DYNAMIC_GROUP_CONFIG = 8
+
+/** A replication factor is an int16. */
+export const REPLICATION_FACTOR_MAX = 32_767
+
+/** In DeleteRecords, this offset stands for the high watermark. */
+export const UP_TO_HIGH_WATERMARK = -1
+
 /** These endpoint types of DescribeCluster list the brokers, and the controllers. */
 export const BROKER_ENDPOINTS = 1
 export const CONTROLLER_ENDPOINTS = 2
@@ -65,3 +80,6 @@ export const RECOVERY_STATE_UNCHANGED = -1
 /** The recovery state of a leader that was elected uncleanly, until it has reported itself to the controller. */
 export const RECOVERING = 1
 export const RECOVERED = 0
+
+/** With this body of ApiVersions, millrace names itself as a client of another node. */
+export const SOFTWARE = { clientSoftwareName: 'millrace', clientSoftwareVersion: '1', clusterId: null, nodeId: -1 }

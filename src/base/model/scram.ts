@@ -21,7 +21,7 @@ export function scramMechanism(nameOrType: string | number): ScramMechanism | un
   return SCRAM_MECHANISMS.find(({ name, type }) => name === nameOrType || type === nameOrType)
 }
 
-/** What a server stores of a password. */
+/** A server stores this in place of a password. */
 export interface ScramKeys {
   readonly salt: Uint8Array
   readonly iterations: number

@@ -4,7 +4,7 @@
 import { readFileSync } from 'node:fs'
 import { nodeTls } from './node-tls.ts'
 
-const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
+export const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
 
 let authorities: string | undefined
 

@@ -1,4 +1,4 @@
-// What a keystore or a truststore holds, whatever its format.
+// Describes what a keystore or a truststore holds, whatever its format.
 import { createPrivateKey, type KeyObject, type PrivateKeyInput, X509Certificate } from 'node:crypto'
 
 export interface StoreContents {

@@ -1,4 +1,5 @@
 // Lists ACLs, names their parts, and checks new ones.
+
 import { isIP } from 'node:net'
 import { javaAddress, parseRange } from '../../base/lib/ip-address.ts'
 import {
@@ -17,9 +18,10 @@ import {
   WILDCARD,
 } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { SOFTWARE } from '../../base/model/protocol-values.ts'
 import { apiVersionsApi } from '../../base/wire/generated/18-api-versions.ts'
 import { describeAcls } from '../apis.ts'
-import { type Client, SOFTWARE, throwIfError } from '../client.ts'
+import { type Client, throwIfError } from '../client.ts'
 
 const { Read, Write, Create, Delete, Alter, Describe, DescribeConfigs, AlterConfigs } = Operation
 const { Topic, Group, Cluster, TransactionalId, DelegationToken, User } = ResourceType

@@ -4,7 +4,7 @@
 import { chunksOf } from '../../base/lib/chunks.ts'
 import { ErrorCode, errorName } from '../../base/model/error-codes.ts'
 import { DURABLE, LOG_END_TIMESTAMP } from '../../base/model/offset-marks.ts'
-import { DEBUGGING_REPLICA_ID } from '../../base/model/protocol-values.ts'
+import { DEBUGGING_REPLICA_ID, UP_TO_HIGH_WATERMARK } from '../../base/model/protocol-values.ts'
 import { type WritableTxnMarker, writeTxnMarkersApi } from '../../base/wire/generated/27-write-txn-markers.ts'
 import { describeProducersApi, type ProducerState } from '../../base/wire/generated/61-describe-producers.ts'
 import { deleteRecords } from '../apis.ts'
@@ -17,8 +17,6 @@ import { addressesIn, metadataOf } from '../routing/metadata.ts'
 import type { NodeLink } from '../routing/node-link.ts'
 import { errorLines } from './errors.ts'
 
-/** In DeleteRecords, this offset stands for the high watermark. */
-const HIGH_WATERMARK = -1
 const TIMEOUT_MS = 30_000
 
 type Marker = Omit<WritableTxnMarker, 'topics'>
@@ -93,7 +91,7 @@ export class Cluster extends Brokers {
 
   /** Deletes the records before `offset`, or all. Resolves to the new log start offsets, in the order of `wanted`. */
   deleteRecords(wanted: readonly TopicPartition[], offset: number | 'everything'): Promise<FoundOffset[]> {
-    const before = offset === 'everything' ? HIGH_WATERMARK : offset
+    const before = offset === 'everything' ? UP_TO_HIGH_WATERMARK : offset
     return this.callLeaders<FoundOffset>(wanted, { offset: -1 }, async (leader, partitions) => {
       const { topics } = await leader.request(deleteRecords, {
         topics: topicRows(partitions, () => ({ offset: before })),

@@ -2,12 +2,14 @@
 // ApiVersions and logs in. Then its user's requests go out, and their responses come back in order.
 //
 // Owner: the shard's loop, through BrokerConnections. Its user hears from it only within a tick.
+
 import { isIP } from 'node:net'
 import { LIMITS } from '../../base/config/limits.ts'
 import type { LoginSettings } from '../../base/config/security/security-settings.ts'
 import { nextBackoffMs } from '../../base/lib/backoff.ts'
 import type { Arena } from '../../base/memory/arena.ts'
 import { ErrorCode, errorName } from '../../base/model/error-codes.ts'
+import { SOFTWARE } from '../../base/model/protocol-values.ts'
 import type { ResolveName } from '../../base/native/contract.ts'
 import { DecodeError } from '../../base/wire/errors.ts'
 import { saslHandshakeApi } from '../../base/wire/generated/17-sasl-handshake.ts'
@@ -36,7 +38,6 @@ import { NoMemoryError, type Output } from './output.ts'
 
 /** Every broker that can be followed supports this version. */
 const API_VERSIONS_VERSION = 3
-const SOFTWARE = { clientSoftwareName: 'millrace', clientSoftwareVersion: '1', clusterId: null, nodeId: -1 }
 /** The timeout for a new connection's first response. */
 const OPEN_MS_MAX = 5000
 /** The reconnect backoff. It doubles each time, until a response arrives. */

@@ -9,6 +9,14 @@ import { SETTER_CONFIGS } from '../../base/config/groups/dead-letter-topics.ts'
 import { GROUP_CONFIGS } from '../../base/config/groups/group-configs.ts'
 import type { BrokerSettingLookup } from '../../base/config/topic-configs.ts'
 import { chunksOf } from '../../base/lib/chunks.ts'
+import {
+  DEFAULT_CONFIG,
+  DYNAMIC_BROKER_CONFIG,
+  DYNAMIC_CLIENT_METRICS_CONFIG,
+  DYNAMIC_DEFAULT_BROKER_CONFIG,
+  DYNAMIC_GROUP_CONFIG,
+  DYNAMIC_TOPIC_CONFIG,
+} from '../../base/model/protocol-values.ts'
 import type { DescribeConfigsResult } from '../../base/wire/generated/32-describe-configs.ts'
 import { listConfigResourcesApi } from '../../base/wire/generated/74-list-config-resources.ts'
 import { describeConfigs } from '../../client/apis.ts'
@@ -26,14 +34,6 @@ export type ConfigResource = Pick<SavedResource, 'resourceType' | 'resourceName'
 
 /** The broker resource with this name has the dynamic defaults of all brokers. No other type allows an empty name. */
 export const ALL_BROKERS = ''
-
-/** DescribeConfigs says where each value comes from. These are the numbers of Kafka's `ConfigSource`. */
-const DYNAMIC_TOPIC_CONFIG = 1
-const DYNAMIC_BROKER_CONFIG = 2
-const DYNAMIC_DEFAULT_BROKER_CONFIG = 3
-const DEFAULT_CONFIG = 5
-const DYNAMIC_CLIENT_METRICS_CONFIG = 7
-const DYNAMIC_GROUP_CONFIG = 8
 
 interface ResourceTypeFacts {
   /** Messages call a resource of this type by this word. */

@@ -6,6 +6,7 @@
 
 import { chunksOf } from '../../base/lib/chunks.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { DEFAULT_CONFIG, DYNAMIC_TOPIC_CONFIG } from '../../base/model/protocol-values.ts'
 import type {
   DescribeConfigsRequest,
   DescribeConfigsResourceResult,
@@ -17,10 +18,6 @@ import { type ClientApi, describeConfigs } from '../../client/apis.ts'
 import { type Client, RefusedError } from '../../client/client.ts'
 import { NAMES_PER_REQUEST_MAX } from '../backup/session.ts'
 import type { Remarks } from './remarks.ts'
-
-// These are two values of `config_source` in Kafka's protocol.
-const DYNAMIC_TOPIC_CONFIG = 1
-const DEFAULT_CONFIG = 5
 
 // The reader rejects an array whose count is too large for the response, by these two sizes of an element. The smallest
 // element is a config with two empty strings and three booleans. The size in memory is an estimate.

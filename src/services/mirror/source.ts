@@ -17,7 +17,7 @@ import { isSameValue } from '../../base/lib/same-value.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { SurveyedTopic } from '../../base/model/mirror.ts'
 import { EARLIEST, LATEST } from '../../base/model/offset-marks.ts'
-import { READ_COMMITTED } from '../../base/model/protocol-values.ts'
+import { READ_COMMITTED, READ_UNCOMMITTED } from '../../base/model/protocol-values.ts'
 import type { MetadataResponse, MetadataResponseTopic } from '../../base/wire/generated/03-metadata.ts'
 import { describeConfigs } from '../../client/apis.ts'
 import { type Client, RefusedError, throwIfError } from '../../client/client.ts'
@@ -47,7 +47,6 @@ const KEYSTORES_AGE_MS_MAX = 60_000
  * chosen, not measured, and limits the time to compile the pattern.
  */
 const PATTERN_CHARACTERS_MAX = 4000
-const READ_UNCOMMITTED = 0
 
 export interface SourceMetadata {
   /** It is empty if the source reports none. */

@@ -1,7 +1,6 @@
 // Groups adjacent segments for compaction to merge: as many as fit one segment by their current sizes, so that a
 // shrinking log does not end up in ever smaller files. Pure; the rules are Apache Kafka's.
-
-const RELATIVE_OFFSET_MAX = 2 ** 31 - 1
+import { RELATIVE_OFFSET_MAX } from '../log/segment/rolling.ts'
 
 export interface SegmentSizes {
   readonly baseOffset: number

@@ -1,15 +1,16 @@
 // Checks a node's settings for listeners that anybody may use, for certificates that expire or cannot be read, and for
 // an exposed HTTP port.
+
 import { X509Certificate } from 'node:crypto'
 import { formatAddress, isLoopback } from '../../../base/config/listeners.ts'
 import type { TlsSettings } from '../../../base/config/security/security-settings.ts'
 import type { Settings } from '../../../base/config/settings.ts'
 import { DAY_MS } from '../../../base/lib/units.ts'
+import { PEM_CERTIFICATE } from '../../../base/tls/default-authorities.ts'
 import { loadTlsOptions } from '../../../base/tls/options.ts'
 import type { Finding } from './findings.ts'
 
 const DAYS_LEFT_MIN = 30
-const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
 
 export function securityFindings(settings: Settings, wallMs: number): Finding[] {
   const { listeners, http } = settings.security

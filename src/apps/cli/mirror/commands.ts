@@ -6,6 +6,7 @@
 // its name. `--help` lists subcommands and flags in the order in which they are added here.
 
 import { type Command, InvalidArgumentError } from 'commander'
+import { REPLICATION_FACTOR_MAX } from '../../../base/model/protocol-values.ts'
 import { VIEW_TIMEOUT_MS } from '../../../client/routing/connections.ts'
 import { REQUEST_MS } from '../../../client/routing/router.ts'
 import { matcherOf } from '../../../services/mirror/source.ts'
@@ -42,9 +43,6 @@ const TOPICS_FILTER_HELP = 'only the topics that match this regular expression'
  */
 const TIMEOUT_SECONDS_DEFAULT = 300
 const TIMEOUT_SECONDS_MAX = 1_000_000
-
-/** A replication factor is an int16 in Kafka's protocol. */
-const REPLICATION_FACTOR_MAX = 32_767
 
 /** Describes a subcommand that changes a mirror, and then waits for the effect. */
 interface OperationCommand {

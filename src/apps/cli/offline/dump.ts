@@ -9,6 +9,7 @@ import {
 } from '../../../storage/log/producers/aborted-transactions.ts'
 import { OffsetIndex } from '../../../storage/log/segment/offset-index.ts'
 import { decodeProducerSnapshot } from '../../../storage/log/segment/producer-snapshot.ts'
+import { OFFSET_ENTRY_BYTES, TIME_ENTRY_BYTES } from '../../../storage/log/segment/rolling.ts'
 import { BLOCK_BYTES, decodeChecksums } from '../../../storage/log/segment/segment-checksums.ts'
 import { TimeIndex } from '../../../storage/log/segment/time-index.ts'
 import { dumpBatches } from './dump-batches.ts'
@@ -21,8 +22,6 @@ type Dump = (context: DumpContext, path: string) => Promise<string | null>
 const TEXT_BYTES_MAX = 64 << 20
 const WHOLE_BYTES_MAX = 256 << 20
 const INDEX_ENTRIES_AT_ONCE = 8192
-const OFFSET_ENTRY_BYTES = 8
-const TIME_ENTRY_BYTES = 12
 
 /** The first pattern that matches the end of the path decides. */
 const KINDS: readonly (readonly [RegExp, Dump])[] = [

@@ -7,6 +7,7 @@
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { listOf } from '../../../base/config/config-value.ts'
+import { REPLICATION_FACTOR_MAX } from '../../../base/model/protocol-values.ts'
 import { NO_TIMEOUT } from '../../../client/routing/brokers.ts'
 import type { ClusterSession } from '../../../services/backup/session.ts'
 import { STATE_PARTS, type StatePart } from '../../../services/backup/state.ts'
@@ -32,9 +33,6 @@ type TierActions = typeof import('./actions.ts')
 type StoreActionName = 'listFolders' | 'verifyFolders' | 'repairFolders' | 'removeFolder' | 'listStates'
 /** These actions need both the store and a cluster. */
 type ClusterActionName = 'restoreFromStore' | 'resumeRetentionAfterRestore'
-
-/** A replication factor is an int16 in Kafka's protocol. */
-const REPLICATION_FACTOR_MAX = 32_767
 
 const QUICK_HELP = 'check only that each object exists at its full length, and download no records'
 const ACCEPT_LOSS_HELP = 'go on without the records that the store has lost'

@@ -4,7 +4,7 @@
 // offset the state comes from a marker in the same response, or else from the partition's producers (KIP-664).
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
-import { READ_COMMITTED } from '../../../base/model/protocol-values.ts'
+import { READ_COMMITTED, READ_UNCOMMITTED } from '../../../base/model/protocol-values.ts'
 import { describeProducersApi } from '../../../base/wire/generated/61-describe-producers.ts'
 import {
   batchBaseOffset,
@@ -19,8 +19,6 @@ import { batchesIn } from '../../../client/records.ts'
 import { fetchWithinQuota } from '../../../client/within-quota.ts'
 import type { RegistryLink } from '../registry-link.ts'
 import type { Uncommitted } from './responses.ts'
-
-const READ_UNCOMMITTED = 0
 
 export interface Source {
   readonly topic: string

@@ -1,4 +1,4 @@
-// What the server's side of every SASL mechanism has in common.
+// Defines what the server's side of every SASL mechanism has in common.
 import type { MechanismSettings } from '../../config/security/security-settings.ts'
 import type { ScramKeys, ScramMechanism } from '../../model/scram.ts'
 

@@ -1,7 +1,9 @@
 // Advises a cluster that was formatted without eligible leader replicas (KIP-966) to enable them.
+
 import { ELR_FEATURE } from '../../../base/model/ids.ts'
+import { SOFTWARE } from '../../../base/model/protocol-values.ts'
 import { apiVersionsApi } from '../../../base/wire/generated/18-api-versions.ts'
-import { type Client, SOFTWARE } from '../../client.ts'
+import type { Client } from '../../client.ts'
 
 export const ELR_ADVICE = {
   why: 'a partition stays offline until its last leader is back, even if another replica has every record',

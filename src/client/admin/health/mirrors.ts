@@ -86,7 +86,7 @@ export async function surveyMirrors(cluster: Cluster, brokers: readonly Surveyed
   return mirrorStatuses(await viewMirrors(cluster, stored))
 }
 
-/** What is being retried is only advice: an outage of the source must not stop a rolling restart here. */
+/** A retried problem is only advice: an outage of the source must not stop a rolling restart here. */
 export function judgeMirrors(
   mirrors: readonly MirrorStatus[] | Unknown,
 ): Pick<Status, 'problems' | 'advice' | 'mirrors'> {

@@ -64,7 +64,7 @@ function validateName(name: string): ApiError | null {
 }
 
 function validateConfigs(before: ResourceConfigs, configs: ResourceConfigs): ApiError | null {
-  // What another release has stored must not block other changes.
+  // A config that another release has stored must not block other changes.
   const judged = [...configs].filter(([name, value]) => topicConfigs.has(name) || before.get(name) !== value)
   const message = validateTopicConfigs(new Map(judged)) ?? validateTieringChange(before, configs)
   return message === null ? null : { code: ErrorCode.InvalidConfig, message }

@@ -27,7 +27,7 @@ import {
 } from './log-scan.ts'
 import { type OffsetRange, WrittenTogether } from './written-together.ts'
 
-const SEGMENT_NAME = /^\d{20}\.log$/
+export const SEGMENT_NAME = /^\d{20}\.log$/
 const SEGMENT_BYTES_MAX = 1024 * 1024 * 1024
 
 export interface MetadataLogOptions {

@@ -4,14 +4,12 @@
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { isReadOnly } from '../../../base/model/mirror.ts'
+import { UP_TO_HIGH_WATERMARK } from '../../../base/model/protocol-values.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { LogStarts } from '../../../storage/upkeep/log-starts.ts'
 import type { DeletionResult, OwnerArgument } from '../../api/owner-calls.ts'
 import type { Replication } from '../replica/replication.ts'
 import type { CommitWaits } from './commit-waits.ts'
-
-/** The offset by which a request means the high watermark. */
-const HIGH_WATERMARK = -1
 
 export interface RecordDeletionsOptions {
   starts: LogStarts
@@ -34,9 +32,9 @@ export class RecordDeletions {
     if (log === null) return failed(ErrorCode.UnknownTopicOrPartition)
     if (log.isClosed) return failed(log.closedError)
     if (!log.config.cleanupPolicy.delete || isReadOnly(log.config.mirror)) return failed(ErrorCode.PolicyViolation)
-    if (offset === HIGH_WATERMARK || offset > log.highWatermark) await this.#options.commits.committed(log)
+    if (offset === UP_TO_HIGH_WATERMARK || offset > log.highWatermark) await this.#options.commits.committed(log)
     if (log.isClosed) return failed(log.closedError)
-    const target = offset === HIGH_WATERMARK ? log.highWatermark : offset
+    const target = offset === UP_TO_HIGH_WATERMARK ? log.highWatermark : offset
     if (target < 0 || target > log.highWatermark) return failed(ErrorCode.OffsetOutOfRange)
     try {
       while (target > log.logStartOffset && !log.isClosed) {

@@ -4,6 +4,7 @@
 // Owner: the shard. Each question is at most one call to the tier thread, and rejects with `TierTimeout` if the store
 // does not respond in time.
 
+import { NO_TIMESTAMP } from '../../../base/wire/record-batch.ts'
 import { type CallTier, placeOf } from '../../../services/tier/contract.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { TimedOffset } from '../../../storage/log/read/record-search.ts'
@@ -14,7 +15,6 @@ import type { TierCalls } from './tier-calls.ts'
  * `remote.list.offsets.request.timeout.ms`.
  */
 const DEFAULT_TIMEOUT_MS = 30_000
-const NO_TIMESTAMP = -1
 
 export class TierOffsets {
   readonly #calls: TierCalls

@@ -14,7 +14,7 @@ import { canonicalText } from '../../../base/config/values.ts'
 import { chunksOf } from '../../../base/lib/chunks.ts'
 import { ErrorCode, isRetriable } from '../../../base/model/error-codes.ts'
 import { isReadOnly } from '../../../base/model/mirror.ts'
-import { SHARE_OFFSET_RESET } from '../../../base/model/protocol-values.ts'
+import { DYNAMIC_GROUP_CONFIG, SHARE_OFFSET_RESET } from '../../../base/model/protocol-values.ts'
 import type { DescribeConfigsResult } from '../../../base/wire/generated/32-describe-configs.ts'
 import { listConfigResourcesApi } from '../../../base/wire/generated/74-list-config-resources.ts'
 import { configsOf, setConfigs } from '../../../client/admin/configs.ts'
@@ -28,9 +28,6 @@ import { ALL_TOPICS } from '../remarks.ts'
 import { matcherOf } from '../source.ts'
 import type { LocalGroup } from './local-groups.ts'
 import type { SourceGroup } from './source-groups.ts'
-
-/** In Kafka's protocol, this `config_source` means that a value is set on the group itself. */
-const DYNAMIC_GROUP_CONFIG = 8
 
 const SHARE_GROUP_CONFIG = /^(share|millrace\.share|errors)\./
 /** The timing of sessions, heartbeats and assignments protects no record, so it stays each cluster's own. */

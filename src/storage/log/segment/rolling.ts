@@ -2,9 +2,10 @@
 import type { TopicSettings } from '../../../base/config/topic-configs.ts'
 import type { BatchMeasures, Segment } from './segment.ts'
 
-const RELATIVE_OFFSET_MAX = 2 ** 31 - 1
-const OFFSET_ENTRY_BYTES = 8
-const TIME_ENTRY_BYTES = 12
+/** An index entry has its offset as an int32, relative to the base offset of the segment. */
+export const RELATIVE_OFFSET_MAX = 2 ** 31 - 1
+export const OFFSET_ENTRY_BYTES = 8
+export const TIME_ENTRY_BYTES = 12
 
 /**
  * Whether the batch, which ends at `lastOffset`, needs a new segment. The time is passed in an object, because V8 would

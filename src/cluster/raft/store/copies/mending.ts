@@ -11,13 +11,12 @@ import { isWithoutRoom } from '../../../../base/lib/patient-disk.ts'
 import { readAround } from '../../../../base/lib/read-around.ts'
 import { withFile } from '../../../../base/lib/with-file.ts'
 import { CorruptLogError, scanSegment } from '../log-scan.ts'
-import { segmentsIn } from '../metadata-log.ts'
+import { SEGMENT_NAME, segmentsIn } from '../metadata-log.ts'
 import { parseQuorumState, type StoredElection } from '../quorum-state.ts'
 import { listSnapshots, snapshotId } from '../snapshot.ts'
 import { COPY_SUFFIX, hasCopy } from './copying-disk.ts'
 
 const QUORUM_STATE = 'quorum-state'
-const SEGMENT_NAME = /^\d{20}\.log$/
 const PIECE_BYTES = 256 << 10
 
 /** The part of a file that is intact. */
