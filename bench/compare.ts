@@ -1,6 +1,6 @@
 // Compares millrace with its peers. Each row is a workload that all sides run in turn, A B C C B A.
 //
-//   npm run bench:compare -- --rows 1,3,5 [--pairs 5] [--peers kafka] [--settings tuned] [--directory=PATH] [--small]
+//   npm run bench:compare -- --rows 1,6,23 [--pairs 5] [--peers kafka] [--settings tuned] [--directory=PATH] [--small]
 //
 //   --rows       numbers of bench/rows; by default all
 //   --pairs      how many valid pairs to take
@@ -86,25 +86,16 @@ function positive(flag: 'disk-gb' | 'cap-mb' | 'cap-writes'): number | undefined
   return text === undefined ? undefined : Number(text)
 }
 
-function canRun(peer: Peer, row: Row): boolean {
-  return peer.rows?.includes(row.number) !== false && row.admits?.(peer) !== false
-}
-
 async function compareWith(settings: string): Promise<void> {
   const known = (side: Peer) => (settings in side.settings ? settings : 'tuned')
   const sidesFor = (group: Row[]): Sides => [
     { peer: millrace, settings: group[0]!.settings ?? given.ours ?? known(millrace) },
-    ...peers
-      .filter((peer) => group.some((row) => canRun(peer, row)))
-      .map((peer) => ({ peer, settings: group[0]!.settings ?? known(peer) })),
+    ...peers.map((peer) => ({ peer, settings: group[0]!.settings ?? known(peer) })),
   ]
-  // Rows with the same nodes and settings share their servers, since a warm-up is long. A row that fills them has its
-  // own.
-  const groups = new Map<string | Row, Row[]>()
+  // Rows with the same nodes and settings share their servers, since a warm-up is long.
+  const groups = new Map<string, Row[]>()
   for (const row of rows) {
-    const key = row.fill === undefined ? `${row.nodes ?? 1} ${row.settings}` : row
-    for (const peer of peers) if (!canRun(peer, row)) console.log(`# ${peer.title} cannot run row ${row.number}`)
-    if (!peers.some((peer) => canRun(peer, row))) continue
+    const key = `${row.nodes ?? 1} ${row.settings}`
     if (row.keepsServer) groups.set(key, [...(groups.get(key) ?? []), row])
     else await attempt(row, sidesFor([row]))
   }
@@ -118,7 +109,7 @@ async function attemptAll(group: Row[], sides: Sides): Promise<void> {
       const folder = join(directory, `${index}-${side.peer.name}-${side.settings}-${number}`)
       side.server = await side.peer.start({ directory: folder, settings: side.settings, nodes, isSmall })
       side.shown = side.server.settings
-      await prepare(side, group[0]!)
+      await warmUpSide(side, group[0]!)
     }
     for (const row of group) await attempt(row, sides)
   } catch (error) {
@@ -129,19 +120,17 @@ async function attemptAll(group: Row[], sides: Sides): Promise<void> {
   }
 }
 
-/** Fills the server once, or else warms it up. */
-async function prepare(side: Side, { fill, nodes = 1 }: Row): Promise<void> {
+async function warmUpSide(side: Side, { nodes = 1 }: Row): Promise<void> {
   const { name, startMs, settings } = side.server!
   console.log(`# ${name} ready after ${(startMs / 1000).toFixed(1)} s: ${JSON.stringify(settings)}`)
   const startedAt = performance.now()
-  await new Run({ row: { number: 0, nodes, sample: fill ?? warmUp }, side, directory, isSmall }).sample()
+  await new Run({ row: { number: 0, nodes, sample: warmUp }, side, directory, isSmall }).sample()
   const took = (performance.now() - startedAt) / 1000
-  console.log(`# ${name} ${fill === undefined ? 'warmed up' : 'filled'} for ${took.toFixed(0)} s`)
+  console.log(`# ${name} warmed up for ${took.toFixed(0)} s`)
 }
 
 /** Results are kept after each variant, so a run that is cut short loses only one. */
-async function attempt(row: Row, [ours, ...others]: Sides): Promise<void> {
-  const theirs = others.filter(({ peer }) => canRun(peer, row))
+async function attempt(row: Row, [ours, ...theirs]: Sides): Promise<void> {
   const names = theirs.map(({ peer, settings }) => `${peer.title}, ${settings}`).join('; ')
   console.log(`\n## ${row.number}: ${row.title} — ${names}; against millrace, ${ours.settings}`)
   try {
@@ -241,7 +230,7 @@ async function measure(row: Row, variant: string, sides: Sides, shapes: Shapes, 
 }
 
 function describe(row: Row, ours: Side, theirs: Side) {
-  const { number, name, title, floor, floors, ceiling, axis } = row
+  const { number, name, title, floor, floors, ceiling } = row
   const side = ({ peer, settings, shown = {} }: Side) => ({
     name: peer.name,
     title: peer.title,
@@ -250,7 +239,7 @@ function describe(row: Row, ours: Side, theirs: Side) {
   })
   const durability = durabilityText(row, ours, theirs)
   return {
-    row: { number, name, title, durability, floor, floors, ceiling, axis },
+    row: { number, name, title, durability, floor, floors, ceiling },
     ...(diskName !== '' && { disk: diskName }),
     ours: side(ours),
     theirs: side(theirs),

@@ -32,7 +32,11 @@ const LOADS = [
   { rows: ['produce 1 KB, records/s'], recordBytes: 1000 },
   { rows: ['consume 100 B, records/s'], recordBytes: 100, count: 1_500_000 },
   { rows: ['consume 1 KB, records/s'], recordBytes: 1000, count: 600_000 },
-  { rows: ['lone send, p50 ms', 'p99', 'until consumed too, p50 ms', 'p99'], recordBytes: 100, isLone: true },
+  {
+    rows: ['lone send, p50 ms', 'lone send, p99 ms', 'until consumed, p50 ms', 'until consumed, p99 ms'],
+    recordBytes: 100,
+    isLone: true,
+  },
 ]
 
 const { values: given } = parseArgs({

@@ -79,7 +79,7 @@ if (row.keepsServer) {
   side.server = await millrace.start({ directory: join(directory, 'kept'), settings, nodes: row.nodes })
   for (const pid of side.server.pids) pids.add(pid)
   // This sample lets the JIT compiler work first.
-  await new Run({ ...options, row: { ...row, sample: row.fill ?? row.sample } }).sample()
+  await new Run(options).sample()
 }
 const profiler = startProfiler()
 while (!existsSync(recording) || statSync(recording).size === 0) await sleep(20)

@@ -17,6 +17,7 @@ import { bytesInFlight, EVERYDAY } from './compare/everyday.ts'
 import { describeMachine } from './compare/machine.ts'
 import { keepPage, machineLines, say, tableHead, tableRow } from './compare/page.ts'
 import type { Values } from './compare/pairs.ts'
+import { residentMb } from './compare/processes.ts'
 import { printSample } from './compare/report.ts'
 import { Run, type Sampler } from './compare/run.ts'
 import { spreadOf, spreadText } from './compare/statistics.ts'
@@ -30,6 +31,7 @@ const COLUMNS = {
   cores: "broker's cores",
   generator: "generator's cores",
   written: 'device writes, B per B',
+  residentMb: 'resident, MB',
 }
 
 const cores = availableParallelism()
@@ -122,7 +124,9 @@ async function warmUpRound(run: Run): Promise<number> {
  */
 async function measure(run: Run) {
   const { values, cpu, load: sent } = await EVERYDAY.java.sample(run, { ...load, warmUpSeconds: 6 })
-  return { cpu, values: { ...values, cores: cpu.charged / cpu.seconds, generator: sent.cpuSeconds! / sent.seconds } }
+  const cores = cpu.charged / cpu.seconds
+  const generator = sent.cpuSeconds! / sent.seconds
+  return { cpu, values: { ...values, cores, generator, residentMb: residentMb(run.server.pids) } }
 }
 
 function countOf(text: string): number {

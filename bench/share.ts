@@ -16,7 +16,7 @@ import { startKafka } from '../test/kit/kafka-process.ts'
 import { runToEnd } from '../test/kit/run.ts'
 import { javaCommand } from './compare/java.ts'
 import { charge, describeMachine } from './compare/machine.ts'
-import { keepPage, machineLines, say } from './compare/page.ts'
+import { keepPage, machineLines, say, tableHead, tableRow } from './compare/page.ts'
 import { preciseCpuSeconds } from './compare/processes.ts'
 import { spreadOf, spreadText } from './compare/statistics.ts'
 import { jvmOf, settings as kafkaSettings } from './peers/kafka.ts'
@@ -58,8 +58,8 @@ for (let pair = 0; pair < pairs; pair++) {
     for (const side of pair % 2 === 0 ? sides : [...sides].reverse()) side.samples[load].push(await sample(side, load))
 }
 const text = (values: number[]) => spreadText(spreadOf(values))
-say("\n| load | Kafka, CPU µs a record | millrace | Kafka's / millrace's | Kafka, records/s | millrace |")
-say('|---|---|---|---|---|---|')
+const cpuTitles = ['Kafka, CPU µs a record', 'millrace, CPU µs a record', "Kafka's / millrace's"]
+say('', tableHead('load', ...cpuTitles, 'Kafka, records/s', 'millrace, records/s'))
 for (const load of loads) {
   const [theirs, ours] = sides.map(({ samples }) => samples[load].map(({ cpuMicros }) => cpuMicros))
   const rates = sides.map(({ samples }) => samples[load].map(({ rate }) => rate))
@@ -69,9 +69,7 @@ for (const load of loads) {
 const [theirFirstMs, ourFirstMs] = sides.map(({ samples }) =>
   text(loads.flatMap((load) => samples[load].map(({ firstRecordMs }) => firstRecordMs))),
 )
-say(
-  `\nA new group gets its first record after ${theirFirstMs} ms from Kafka, and after ${ourFirstMs} ms from millrace.`,
-)
+say('', tableHead('a new group', 'Kafka', 'millrace'), tableRow('first record, ms', theirFirstMs!, ourFirstMs!))
 await Promise.all(sides.map(({ node }) => node.stop()))
 await removeDirectory(directory)
 if (given.keep) keepPage('share')

@@ -38,34 +38,6 @@ export async function createTopic(server: Nodes, name: string, topic: Topic): Pr
   await untilLed(server, name, topic.partitions, TOPIC_TIMEOUT_MS)
 }
 
-/** Creates topics until there are enough or the time runs out, and resolves to the number of partitions. */
-export async function createMany(
-  server: Nodes,
-  {
-    prefix,
-    topics,
-    perRequest,
-    timeoutMs,
-    ...topic
-  }: Topic & { prefix: string; topics: number; perRequest: number; timeoutMs: number },
-): Promise<number> {
-  const deadline = performance.now() + timeoutMs
-  let created = 0
-  const create = async (client: Client) => {
-    while (created < topics && performance.now() < deadline) {
-      const names = Array.from({ length: Math.min(perRequest, topics - created) }, () => `${prefix}${created++}`)
-      await admin.createTopics(
-        client,
-        names.map((name) => ({ name, replicationFactor: 1, ...topic })),
-        TOPIC_TIMEOUT_MS,
-      )
-    }
-  }
-  await admin.withClient({ port: server.ports[0]! }, create, { timeoutMs })
-  if (created > 0) await untilLed(server, `${prefix}${created - 1}`, topic.partitions, timeoutMs)
-  return created * topic.partitions
-}
-
 export function deleteTopic(server: Nodes, name: string): Promise<void> {
   return withFirstNode(server, (client) => admin.deleteTopic(client, name))
 }

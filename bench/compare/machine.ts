@@ -10,7 +10,7 @@ import { median } from './statistics.ts'
 const CHUNK_BYTES = 4 << 20
 const FILL_STEP_BYTES = 256 << 20
 /** Changes to these paths are noted with the commit. */
-const MEASURED = ['.', ':!bench/results', ':!bench/RESULTS.md']
+const MEASURED = ['.', ':!bench/results']
 const root = fileURLToPath(new URL('../..', import.meta.url))
 /** See "Page cache" in bench/README.md. */
 export const IS_UNFILLED = process.env.MILLRACE_UNFILLED === '1'

@@ -1,11 +1,8 @@
 // The contracts between the driver and the peers.
 import type { NodeSettings } from '../../test/kit/settings.ts'
-import type { Load, LoadSummary } from './load.ts'
 import type { Server } from './server.ts'
 
 export type Shape = { connections: number; inflight: number }
-/** A closed loop of requests with one record each, which every peer can take. */
-export type SimpleLoad = Load & Shape & { recordBytes: number; seconds: number }
 
 export interface StartOptions {
   /** A server that finds data here starts on it. */
@@ -18,15 +15,13 @@ export interface StartOptions {
   overrides?: NodeSettings
 }
 
-/** A module of bench/peers. A peer that does not speak Kafka's protocol has `load`, `createTopic` and `deleteTopic`. */
+/** A module of bench/peers. */
 export interface Peer {
   name: string
   title: string
   settings: Record<string, unknown>
   /** For each node. A warm-up ends sooner if the pace is flat. */
   warmUpSecondsMax: number
-  /** The rows that it can run. The default is all. */
-  rows?: number[]
   /** It drops records, so nothing can be read back. */
   forgets?: boolean
   /** The topic configs that make it fsync before it acknowledges. */
@@ -35,9 +30,6 @@ export interface Peer {
   /** Installs the peer into the cache if it is missing, and returns its version. */
   install(): string
   start(options: StartOptions): Promise<Server>
-  load?(server: Server, load: SimpleLoad): Promise<LoadSummary>
-  createTopic?(server: Server, name: string, isSynced: boolean): Promise<void>
-  deleteTopic?(server: Server, name: string): Promise<void>
 }
 
 export interface Side {

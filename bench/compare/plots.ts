@@ -20,9 +20,7 @@ type Chart = { setOption(option: object): void; renderToSVGString(): string; dis
 /** Resolves to the text of an SVG. */
 export async function plot(result: Result): Promise<string> {
   const echarts = await importPackage<{ init(element: null, theme: null, options: object): Chart }>('echarts')
-  const panels = result.row.axis
-    ? [['p50', 'p99'].map((key) => axisPanel(result, key))]
-    : result.variants.map((variant) => panelsOf(result, variant))
+  const panels = result.variants.map((variant) => panelsOf(result, variant))
   const width = Math.max(...panels.map((row) => row.length)) * PANEL_WIDTH
   const height = panels.length * PANEL_HEIGHT + 30
   const option: Layout = { title: [], grid: [], xAxis: [], yAxis: [], series: [] }
@@ -31,7 +29,7 @@ export async function plot(result: Result): Promise<string> {
     for (const [column, panel] of row.entries()) place(option, panel, column * PANEL_WIDTH, line * PANEL_HEIGHT + 30)
   }
   const chart = echarts.init(null, null, { renderer: 'svg', ssr: true, width, height })
-  chart.setOption({ animation: false, backgroundColor: '#ffffff', legend: { top: 28, right: 16 }, ...option })
+  chart.setOption({ animation: false, backgroundColor: '#ffffff', ...option })
   const svg = chart.renderToSVGString()
   chart.dispose()
   return `${svg}\n`
@@ -44,26 +42,6 @@ function panelsOf(result: Result, { variant, pairs, measures, targets }: Variant
   const bars = targetsFirst.slice(0, MEASURES_MAX).map((measure) => barPanel(names, variant, measure, valid))
   // Kept pairs have no histograms, so after `--again` the curves show the last run.
   return valid.some(({ ours, theirs }) => ours.buckets && theirs.buckets) ? [...bars, curvePanel(variant, valid)] : bars
-}
-
-/** Plots the medians of a measure along the row's axis. Only these series have names, and so a legend. */
-function axisPanel(result: Result, key: string): Panel {
-  const points = result.variants.map(({ variant, measures, pairs }) => ({
-    at: Number.parseFloat(variant),
-    ...compare(measures, pairs).find((each) => each.key === key)!,
-  }))
-  return {
-    title: points[0]!.label,
-    subtitle: '',
-    xAxis: { type: 'value', name: result.row.axis, nameLocation: 'middle', nameGap: 26 },
-    yAxis: { type: 'log' },
-    series: SIDES.map((side, index) => ({
-      type: 'line',
-      name: result[side].title,
-      color: COLOURS[index],
-      data: points.map((point) => [point.at, point[side].median]),
-    })),
-  }
 }
 
 function barPanel(

@@ -1,4 +1,4 @@
-// Presents results: on the terminal, as a page for each row, and as RESULTS.md. Targets appear on the terminal only.
+// Presents results: on the terminal, and as a page for each row. Targets appear on the terminal only.
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { propertiesOf } from '../../test/kit/settings.ts'
@@ -7,13 +7,11 @@ import { machineLines, RESULTS, tableHead, tableRow } from './page.ts'
 import { type Comparison, compare, type Measures, type Pair, type Sample, type Targets, validOf } from './pairs.ts'
 import type { Shape } from './peer.ts'
 import { plot } from './plots.ts'
-import { compactJson, type Result, readResults, resultName, type VariantResult } from './results.ts'
+import { compactJson, type Result, resultName, type VariantResult } from './results.ts'
 import { digits, isTelling, rangeText, spreadOf, spreadText } from './statistics.ts'
 
 /** Git ignores this folder. */
 const RAW = join(RESULTS, '../../.cache/bench')
-/** A greater ratio says only that the peer was overloaded, or that one side needs next to nothing. */
-const RATIO_MAX = 100
 const LEGEND = [
   'Each cell gives the median [least–greatest] of the valid pairs. The ratio is taken pair by pair; above 1 it favours millrace.',
   "The prediction is the 95 % interval for another pair's ratio. The last run, if there were several, is compared with the",
@@ -35,16 +33,15 @@ export function printResult(result: Result): void {
   }
 }
 
-/** Writes the row's page and compact JSON, and RESULTS.md again. Raw samples and most plots go outside git. */
+/** Writes the row's page and compact JSON. Raw samples and the plot go outside git. */
 export async function keepResult(folder: string, result: Result): Promise<void> {
   const name = resultName(result)
   const raw = folder === RESULTS ? RAW : join(folder, 'raw')
   mkdirSync(raw, { recursive: true })
   writeFileSync(join(folder, `${name}.json`), compactJson(result))
   writeFileSync(join(folder, `${name}.md`), pageOf(result, folder))
-  if (folder === RESULTS) writeFileSync(join(RESULTS, '../RESULTS.md'), summaryOf(readResults(folder)))
   writeFileSync(join(raw, `${name}.json`), JSON.stringify(result))
-  writeFileSync(join(result.row.axis ? folder : raw, `${name}.svg`), await plot(result))
+  writeFileSync(join(raw, `${name}.svg`), await plot(result))
 }
 
 export function pageOf(result: Result, folder: string): string {
@@ -65,56 +62,6 @@ export function pageOf(result: Result, folder: string): string {
     ...[ours, theirs].map(({ title, settings }) => `- ${title}: \`${propertiesOf(settings).join(' ')}\``),
     '',
   ].join('\n')
-}
-
-export function summaryOf(results: Result[]): string {
-  const repeats = results
-    .flatMap(({ variants }) => variants.flatMap(({ measures, pairs }) => compare(measures, pairs)))
-    .flatMap(({ repeat }) => repeat ?? [])
-  const repeated = `Of ${repeats.length} ratios that were measured again, ${repeats.filter(({ isWithin }) => isWithin).length} were within their 95 % prediction interval.`
-  return [
-    '# Results',
-    '',
-    '`npm run bench:compare` writes this page from the latest result of each row. The results come from different',
-    'commits, so compare figures only within a table. Each heading links to all measures and settings; [README.md](README.md) has',
-    'the method.',
-    '',
-    LEGEND[0],
-    `In an open loop, a latency ratio above ${RATIO_MAX} means that the peer did not keep up with the rate.`,
-    ...(repeats.length === 0 ? [] : [repeated]),
-    '',
-    ...results.flatMap(summaryLines),
-  ].join('\n')
-}
-
-/** A variant shows its measures that have a target, or all if none has. */
-function summaryLines(result: Result): string[] {
-  const { row, machine, ours, theirs, variants } = result
-  const [commit, date] = [machine.commit, machine.date].map((each) => each.split('; ').at(-1)!)
-  const rows = variants.flatMap(({ variant, measures, targets, pairs }) =>
-    compare(measures, pairs)
-      .filter(({ key }) => key in targets || Object.keys(targets).length === 0)
-      .map((each) => {
-        const ratio = each.ratio.median > RATIO_MAX ? `above ${RATIO_MAX}` : spreadText(each.ratio)
-        return tableRow(
-          variant,
-          each.label,
-          spreadText(each.ours),
-          spreadText(each.theirs),
-          ratio,
-          validOf(pairs).length,
-        )
-      }),
-  )
-  return [
-    `## [Row ${row.number}: ${row.title}](results/${resultName(result)}.md)`,
-    '',
-    `${sidesText(result)}. ${machine.cpu}, ${machine.kernel}, commit ${commit}, ${date!.slice(0, 10)}.`,
-    '',
-    tableHead('variant', 'measure', ours.title, theirs.title, 'ratio', 'pairs'),
-    ...rows,
-    '',
-  ]
 }
 
 function sidesText({ ours, theirs, disk }: Result): string {

@@ -1,5 +1,5 @@
-// The result of a row, and the compact JSON in which it is kept for `--again` and RESULTS.md.
-import { readdirSync, readFileSync } from 'node:fs'
+// The result of a row, and the compact JSON in which it is kept for `--again`.
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { NodeSettings } from '../../test/kit/settings.ts'
 import type { Machine } from './machine.ts'
@@ -19,7 +19,7 @@ export interface VariantResult {
 
 /** `chosen` is the name of a side's settings. */
 export interface Result extends Record<Which, { name: string; title: string; chosen: string; settings: NodeSettings }> {
-  row: Pick<Row, 'number' | 'name' | 'title' | 'floor' | 'floors' | 'ceiling' | 'axis'> & { durability: string }
+  row: Pick<Row, 'number' | 'name' | 'title' | 'floor' | 'floors' | 'ceiling'> & { durability: string }
   /** The name of the loop device's kind. It is missing for the machine's own disk. */
   disk?: string
   machine: Machine
@@ -33,11 +33,6 @@ export function resultName({ row, ours, theirs, disk }: Omit<Result, 'machine' |
 
 export function readResult(folder: string, name: string): Result {
   return JSON.parse(readFileSync(join(folder, `${name}.json`), 'utf8'))
-}
-
-export function readResults(folder: string): Result[] {
-  const names = readdirSync(folder).flatMap((file) => /^row-.*(?=\.json$)/.exec(file) ?? [])
-  return names.sort().map((name) => readResult(folder, name))
 }
 
 /** Leaves out histograms and the details of CPU time, and rounds to six digits. */

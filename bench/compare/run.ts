@@ -8,7 +8,7 @@ import { untilHostIsQuiet } from './host.ts'
 import { type Load, type LoadSummary, runLoad } from './load.ts'
 import { type Cpu, charge, fillPageCache, IS_UNFILLED, probeSync, syncFileSystem, watchHost } from './machine.ts'
 import type { Measures, Targets, Values } from './pairs.ts'
-import type { Peer, Shape, Side, SimpleLoad } from './peer.ts'
+import type { Shape, Side } from './peer.ts'
 import { holdsRemovedSegment } from './processes.ts'
 import type { Server } from './server.ts'
 
@@ -50,18 +50,12 @@ export interface Row extends Workload {
   /** The run of load/ceiling.ts that measures the load generator alone. */
   ceiling?: string | undefined
   variants: string[]
-  /** The variants' names begin with numbers on this axis. The plot then shows latency along it, and is kept. */
-  axis?: string | undefined
   byVariant?: Record<string, Partial<Workload>>
   nodes?: number
   /** Both sides use these settings, whatever the command line says. */
   settings?: string
   /** One server takes all samples. Otherwise each sample calls `run.start`. */
   keepsServer?: boolean
-  /** It runs once, in place of the warm-up. */
-  fill?: Sampler
-  /** By default a row admits every peer. */
-  admits?(peer: Peer): boolean
 }
 
 export async function loadRows(): Promise<Row[]> {
@@ -135,13 +129,13 @@ export class Run {
     const { peer } = this.options.side
     if (peer.forgets) return name
     const configs = { ...topic.configs, ...(isSynced && peer.syncedTopic) }
-    await (peer.createTopic?.(this.server, name, isSynced) ?? createTopic(this.server, name, { ...topic, configs }))
+    await createTopic(this.server, name, { ...topic, configs })
     this.#topics.push(name)
     return name
   }
 
   load(mode: string, load: Load): Promise<LoadSummary> {
-    return this.options.side.peer.load?.(this.server, load as SimpleLoad) ?? runLoad(this.server, mode, load)
+    return runLoad(this.server, mode, load)
   }
 
   charge(): () => Cpu {
@@ -175,7 +169,7 @@ export class Run {
    */
   async readBack({ topic, partitions, batch }: Load, { records, checksum }: Written): Promise<void> {
     const { peer } = this.options.side
-    if (peer.forgets || peer.load) return
+    if (peer.forgets) return
     const expected = batch ? {} : { verify: 1, expectRecords: records, expectChecksum: checksum }
     const read = await this.load('fetch', { topic, partitions, connections: Math.min(partitions, 8), ...expected })
     if (read.records !== records) throw new Error(`${topic} has ${read.records} of ${records} records`)
@@ -215,12 +209,12 @@ export class Run {
   }
 
   async #cleanUp(): Promise<void> {
-    const { peer, server } = this.options.side
+    const { server } = this.options.side
     if (server === undefined) {
       await this.server?.kill()
       rmSync(this.#dataDirectory, { recursive: true, force: true })
     } else {
-      for (const topic of this.#topics) await (peer.deleteTopic ?? deleteTopic)(server, topic)
+      for (const topic of this.#topics) await deleteTopic(server, topic)
       if (this.#topics.length > 0) await this.idle(this.size(REMOVAL_SECONDS, 0))
       for (let left = REMOVAL_SECONDS_MAX; left > 0 && server.pids.some(holdsRemovedSegment); left--) await this.idle(1)
     }

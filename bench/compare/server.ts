@@ -4,7 +4,6 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type BrokerProcess, startBroker } from '../../test/kit/broker-process.ts'
 import { NodeProcess } from '../../test/kit/node-process.ts'
-import type { Environment } from '../../test/kit/run.ts'
 import type { NodeSettings } from '../../test/kit/settings.ts'
 
 /** Start times are measured, so this is finer than the kit's `until`. */
@@ -39,7 +38,6 @@ export function startPlainBroker(directory: string, settings: NodeSettings): Pro
 interface Launch extends Pick<Server, 'name' | 'ports' | 'settings'> {
   readonly directory: string
   readonly commands: readonly string[][]
-  readonly environment?: Environment
 }
 
 export class ServerProcesses implements Server {
@@ -49,17 +47,16 @@ export class ServerProcesses implements Server {
   readonly startedAt: number
   startMs = Number.NaN
   readonly #nodes: NodeProcess[]
-  readonly #launch: (index: number) => NodeProcess
 
-  constructor({ name, directory, ports, settings, commands, environment }: Launch) {
+  constructor({ name, directory, ports, settings, commands }: Launch) {
     mkdirSync(directory, { recursive: true })
     this.name = name
     this.ports = ports
     this.settings = settings
-    this.#launch = (index) =>
-      new NodeProcess(commands[index]!, { stderrPath: join(directory, `stderr.${index}`), cwd: directory, environment })
     this.startedAt = performance.now()
-    this.#nodes = commands.map((_, index) => this.#launch(index))
+    this.#nodes = commands.map(
+      (command, index) => new NodeProcess(command, { stderrPath: join(directory, `stderr.${index}`), cwd: directory }),
+    )
   }
 
   get pids(): number[] {
@@ -90,13 +87,5 @@ export class ServerProcesses implements Server {
 
   kill(): Promise<unknown> {
     return Promise.all(this.#nodes.map((node) => node.kill()))
-  }
-
-  killOne(index: number): Promise<void> {
-    return this.#nodes[index]!.kill()
-  }
-
-  startOne(index: number): void {
-    this.#nodes[index] = this.#launch(index)
   }
 }

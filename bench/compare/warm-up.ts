@@ -33,12 +33,10 @@ export async function warmUp(run: Run) {
   const topic = await run.topic({ partitions: 4, replicationFactor: run.options.row.nodes ?? 1 })
   const shared = { topic, partitions: 4, connections: 4, seconds: run.size(0.5, 0.1), bytesMax: 128 << 20 }
   return untilFlat(run, async () => {
-    if (run.options.side.peer.load === undefined) {
-      const batches = { ...shared, inflight: 5, acks: -1, records: 16, recordBytes: 1000 }
-      await run.load('produce', batches)
-      await run.load('fetch', { ...shared, maxBytes: 1 << 20 })
-      await run.load('end-to-end', { ...batches, records: 1, rate: 4000, seconds: run.size(1, 0.1), drain: 0 })
-    }
+    const batches = { ...shared, inflight: 5, acks: -1, records: 16, recordBytes: 1000 }
+    await run.load('produce', batches)
+    await run.load('fetch', { ...shared, maxBytes: 1 << 20 })
+    await run.load('end-to-end', { ...batches, records: 1, rate: 4000, seconds: run.size(1, 0.1), drain: 0 })
     const small = { connections: 100, inflight: 1, acks: 1, records: 1, recordBytes: 100, seconds: run.size(2, 0.5) }
     const { requests, seconds } = await run.load('connections', { ...shared, ...small })
     return requests / seconds

@@ -2,7 +2,7 @@
 // `--peers 30f03356` is a commit of this repository, which is built into the cache. The ratios show what a change
 // costs.
 //
-//   MILLRACE_BEFORE=../before npm run bench:compare -- --peers before --settings default,os --rows 1,3 --pairs 3
+//   MILLRACE_BEFORE=../before npm run bench:compare -- --peers before --settings default,os --rows 1,6 --pairs 3
 //   --output=/tmp/before
 import { execFileSync } from 'node:child_process'
 import { resolve } from 'node:path'

@@ -5,8 +5,7 @@
 //   fsync     default, with millrace's guarantee: every batch is fsynced before it is acknowledged
 //   tuned     for two cores and ample memory: 4 GiB of touched heap (2 GiB each for three nodes), two network threads,
 //             1 MiB socket buffers, and broker sessions of 3 s
-//   synced    tuned, with 32 I/O threads for rows 9 and 10, since each blocks in its fsync; more than 8 slow row 5 down
-//   flushed   synced, with an fsync for every batch of every topic, internal ones included: for row 21
+//   synced    tuned, with 32 I/O threads for row 10, since each blocks in its fsync
 //   zgc       tuned, with the collector that has the shortest pauses and takes more CPU
 //
 // The distribution logs at INFO. Here Kafka logs only errors, which favours it.
@@ -57,7 +56,6 @@ export const settings = {
   fsync: { ...DEFAULT, properties: { ...AS_SHIPPED, 'log.flush.interval.messages': 1 } },
   tuned: { heap: touched, collector: G1, properties: FOR_TWO_CORES },
   synced: { heap: touched, collector: G1, properties: FOR_SYNCS },
-  flushed: { heap: touched, collector: G1, properties: { ...FOR_SYNCS, 'log.flush.interval.messages': 1 } },
   zgc: { heap: touched, collector: ['-XX:+UseZGC'], properties: FOR_TWO_CORES },
 }
 

@@ -1,7 +1,7 @@
 // Measures throughput and CPU per GB for 1 KB records in batches of 128 KB, with acks=1.
 
 import { ACKS_1 } from '../compare/durability.ts'
-import type { Row, Run } from '../compare/run.ts'
+import type { Row } from '../compare/run.ts'
 import { BYTE_MEASURES, byteValues, GB, p99 } from '../compare/values.ts'
 
 export default {
@@ -22,11 +22,9 @@ export default {
     { connections: 2, inflight: 2 },
     { connections: 4, inflight: 1 },
   ],
-  sample: (run) => produceLargeBatches(run, 1),
+  async sample(run) {
+    const topic = await run.topic({ partitions: 4 })
+    const batches = { acks: 1, records: 128, recordBytes: 1000, bytesMax: run.size(2 * GB, GB / 16) }
+    return byteValues(await run.charged('produce', { topic, partitions: 4, ...run.shape, ...batches }))
+  },
 } satisfies Row
-
-export async function produceLargeBatches(run: Run, acks: number) {
-  const topic = await run.topic({ partitions: 4 })
-  const batches = { records: 128, recordBytes: 1000, bytesMax: run.size(2 * GB, GB / 16) }
-  return byteValues(await run.charged('produce', { topic, partitions: 4, ...run.shape, acks, ...batches }))
-}

@@ -20,7 +20,7 @@ const BATCHES: Record<string, Values> = {
 export default {
   number: 13,
   name: 'kill',
-  title: 'kill −9 with 8 GB written, or 2 GB in 1-record batches',
+  title: 'A start after kill −9',
   durability:
     'with acks=1, acknowledged records survive the process on both sides. Kafka is ready only when its previous session has ' +
     'expired: broker.session.timeout.ms, 9 s by default',

@@ -6,7 +6,7 @@ import { runKafka } from '../../kit/kafka.ts'
 import { createTopic, rotations, untilInSync } from '../lib/cluster-admin.ts'
 import { type Report, ROOT } from '../lib/verify.ts'
 
-const PROGRAM = join(ROOT, 'bench/compare/Transactions.java')
+const PROGRAM = join(ROOT, 'test/verify/mixed/Transactions.java')
 const TOPIC = 'payments'
 
 export async function transactions(cluster: Cluster, { check }: Report, isSmall: boolean): Promise<void> {

@@ -1,0 +1,37 @@
+// Lists the runs behind the figures of the manual. scripts/pages/performance.ts takes the figures from their results.
+
+export interface Measurement {
+  readonly name: string
+  /** A program of this folder, and its arguments. */
+  readonly command: readonly string[]
+}
+
+/** Three pairs give a median that one disturbed sample cannot move. */
+function compare(...options: string[]): string[] {
+  return ['compare.ts', '--pairs', '3', ...options]
+}
+
+function everyday(settings: string, variants: string): string[] {
+  return compare('--rows', '23', '--settings', settings, '--variants', variants)
+}
+
+export const MEASUREMENTS: readonly Measurement[] = [
+  { name: 'defaults', command: everyday('default', 'java,wide,large,single,light') },
+  { name: 'fsync', command: everyday('fsync', 'java,wide') },
+  { name: 'cache', command: everyday('cache', 'java,large') },
+  { name: 'idle', command: compare('--rows', '17', '--settings', 'default') },
+  { name: 'node-clients', command: ['node-clients.ts', '--keep'] },
+  { name: 'replicated', command: compare('--rows', '24', '--settings', 'default', '--variants', 'java') },
+  { name: 'shards', command: ['shards.ts', '--keep'] },
+  { name: 'engine', command: ['embedded.mjs', '--stores', 'millrace,lmdb,better-sqlite3,pino', '--keep'] },
+  { name: 'consumers', command: compare('--rows', '6', '--settings', 'default', '--variants', 'catch-up') },
+  {
+    name: 'kill',
+    command: compare('--rows', '13', '--settings', 'default', '--variants', '128 KB batches', '--bytes', '2000000000'),
+  },
+  { name: 'tls', command: ['tls.ts', '--keep'] },
+  // This is the newest release of MirrorMaker that these runs have been tried with.
+  { name: 'mirror', command: ['mirror.ts', '--mirror-maker', '4.3.1', '--keep'] },
+  { name: 'share', command: ['share.ts', '--keep'] },
+  { name: 'tiering', command: ['tiering.ts', '--keep'] },
+]
