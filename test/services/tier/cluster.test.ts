@@ -1,9 +1,10 @@
 // Replicas of a tiered partition: new ones, and leaders that lack what the tier has.
 
-import { existsSync, renameSync } from 'node:fs'
+import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { listOffsetsApi } from '../../../src/base/wire/generated/02-list-offsets.ts'
+import { millrace } from '../../apps/cli/millrace.ts'
 import { createTopics, reassign } from '../../kit/admin.ts'
 import { batchOf } from '../../kit/batches.ts'
 import { alterTopic, Client, deleteRecords, epochEnd, produce } from '../../kit/client.ts'
@@ -103,4 +104,34 @@ test('a tier with other leader epochs is truncated only by consent, and a follow
   await fill(await at(1), 1200, 1400, 8)
   await untilEvicted(await at(1), 350)
   expect(await read(await at(1))).toEqual([...numbers(0, 50), ...numbers(1000, 1400)])
+})
+
+test('a follower keeps and reports what a repair has given up, until it leads and uploads them', async () => {
+  const { cluster, directory, at } = await start([1, 2], {}, { 'local.retention.bytes': '-2' })
+  const leader = await at(1)
+  const status = async () => (await millrace(`status --bootstrap 127.0.0.1:${cluster.portOf(1)}`)).join('\n')
+  const segmentsOf = (id: number) =>
+    readdirSync(`${cluster.dataOf(id)}/events-0`).filter((name) => name.endsWith('.log'))
+
+  // Only the leader evicts, because the follower is down. The follower also falls behind the tier.
+  await fill(leader, 0, 250)
+  await cluster.stop(2)
+  await fill(leader, 250, 450)
+  await alterTopic(leader, 'events', { 'local.retention.bytes': 1 })
+  await untilEvicted(leader, 400)
+
+  const keys = readdirSync(directory, { recursive: true, encoding: 'utf8' })
+  rmSync(`${directory}/${keys.filter((key) => key.endsWith('.log')).sort()[1]}`)
+  const repair = await millrace(`tier repair --all --accept-loss -o millrace.tier.url=file://${directory}`)
+  expect(repair.join('\n')).toContain('offsets 100 to 199 are lost')
+
+  await cluster.start(2)
+  await cluster.untilReplicas('events', [1, 2])
+  await until(() => !segmentsOf(2).includes('00000000000000000000.log'))
+  expect(segmentsOf(2)).toContain('00000000000000000100.log')
+  await until(async () => (await status()).includes('events-0: this follower has offsets 100 to 199'))
+
+  await cluster.stop(1)
+  await untilEvicted(await at(2), 400)
+  expect(await read(await at(2))).toEqual(numbers(0, 450))
 })

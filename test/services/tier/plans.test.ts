@@ -1,6 +1,8 @@
 // The log has segments of 10 records and 100 bytes from offset 0 to 50. The tier has the first three, dated 1, 2 and 3
 // s.
 import { expect, test } from 'vitest'
+import { Evictions, type EvictionsOptions } from '../../../src/server/shard/tier/evictions.ts'
+import type { ReplicaGuard } from '../../../src/server/shard/tier/guard.ts'
 import {
   bytesFrom,
   dueCompaction,
@@ -10,6 +12,7 @@ import {
   uploadableRanges,
   uploadDueOffset,
 } from '../../../src/server/shard/tier/plans.ts'
+import type { TierView } from '../../../src/server/shard/tier/tier-view.ts'
 import type { Manifest } from '../../../src/services/tier/format/manifest.ts'
 import type { Span } from '../../../src/services/tier/partition/tier-writer.ts'
 import { Damage } from '../../../src/storage/log/damage.ts'
@@ -133,3 +136,28 @@ test.each([
     expect([uploadDueOffset(log, wallMs, false), uploadDueOffset(log, wallMs, true)]).toEqual([end, 40])
   },
 )
+
+test('a follower with a full disk keeps an incomplete run, and watches the manifest until it is complete', async () => {
+  const log = logOf({ partition: { isLeader: false }, logStartOffset: 0 })
+  const view = { manifest, markedRuns: () => [], confirmAndAdopt: async () => undefined }
+  const options = {
+    call: async () => new Map(),
+    storage: { isNearlyFull: true },
+    starts: {
+      advanceLocal: async (starts: { offset: number }[]) => Object.assign(log, { localStartOffset: starts[0]!.offset }),
+    },
+    tierFiles: { prepareEviction: async () => undefined },
+    trustedMs: () => 0,
+  }
+  const evictions = new Evictions(log, view as unknown as TierView, options as unknown as EvictionsOptions)
+  async function roundWith(adopted: Manifest) {
+    view.manifest = adopted
+    await evictions.adoptAndEvict(adopted, { throwIfOutdated: () => undefined } as unknown as ReplicaGuard)
+    return [log.localStartOffset, evictions.isDue(), evictions.problem]
+  }
+
+  const repairedRuns = manifest.runs.with(1, { ...manifest.runs[1]!, isPartial: true })
+  const repaired = { ...manifest, runs: repairedRuns }
+  expect(await roundWith(repaired)).toEqual([10, true, expect.stringContaining('offsets 10 to 19')])
+  expect(await roundWith(manifest)).toEqual([30, false, null])
+})

@@ -12,6 +12,9 @@
 // Invariant: a segment is evicted only after a manifest that was read in the same round has shown its offsets and
 // epochs, the last common batch has not been found to differ, and the store has shown the objects that hold its
 // records. After the eviction they may be the only copy.
+//
+// Invariant: a replica keeps an incomplete run that it could upload again, whatever its role and however full its disk.
+// A log has no gaps, so all later segments stay too. Only a leader uploads, so a follower reports that to the operator.
 
 import type { CallTier } from '../../../services/tier/contract.ts'
 import type { Manifest, Run } from '../../../services/tier/format/manifest.ts'
@@ -50,9 +53,21 @@ export class Evictions {
     this.#options = options
   }
 
-  /** Returns whether the last adopted manifest would let the log evict something now. It does not call the store. */
+  /** A problem for the operator that does not make the rounds fail, or null. A leader mends it by itself. */
+  get problem(): string | null {
+    const run = this.#log.partition.isLeader ? undefined : this.#blockingRun()
+    if (run === undefined) return null
+
+    const offsets = `offsets ${run.baseOffset} to ${run.endOffset - 1}, of which the tier has lost some`
+    return `this follower has ${offsets}, and evicts no more: let it lead to upload them`
+  }
+
+  /**
+   * Returns whether the last adopted manifest would let the log evict something now. It does not call the store. An
+   * eviction that waits for an incomplete run is due too, because only a new manifest shows that the wait is over.
+   */
   isDue(): boolean {
-    return this.#evictionEndOffset(Number.POSITIVE_INFINITY) > this.#log.localStartOffset
+    return this.#evictionEndOffsetIgnoringPartialRuns(Number.POSITIVE_INFINITY) > this.#log.localStartOffset
   }
 
   /** Adopts a manifest that this round has read or written, and evicts what it and the local retention allow. */
@@ -89,25 +104,37 @@ export class Evictions {
 
   /** Returns the offset up to which the log should evict, at most `offsetMax`. */
   #evictionEndOffset(offsetMax: number): number {
+    const partialOffset = this.#firstRunToComplete()?.baseOffset ?? offsetMax
+    return this.#evictionEndOffsetIgnoringPartialRuns(Math.min(offsetMax, partialOffset))
+  }
+
+  #evictionEndOffsetIgnoringPartialRuns(offsetMax: number): number {
     const log = this.#log
     const { trustedMs, storage } = this.#options
 
-    // The disk keeps the records of a run that is marked as damaged in the tier, since it may have the only copy. A
-    // leader also keeps those of an incomplete run, to upload them again. A follower does not.
+    // The disk keeps the records of a run that is marked as damaged in the tier, since it may have the only copy.
     const firstMarkedRun = this.#view.markedRuns().find(({ endOffset }) => endOffset > log.localStartOffset)
     const markedOffset = firstMarkedRun?.baseOffset ?? offsetMax
-    const partialOffset = this.#firstRunToComplete()?.baseOffset ?? offsetMax
 
-    const limitOffset = Math.min(offsetMax, markedOffset, partialOffset)
-    return evictionEndOffset(log, limitOffset, trustedMs(), storage.isNearlyFull)
+    return evictionEndOffset(log, Math.min(offsetMax, markedOffset), trustedMs(), storage.isNearlyFull)
+  }
+
+  /** Returns the incomplete run for whose sake the disk keeps segments that it would otherwise evict now. */
+  #blockingRun(): Run | undefined {
+    const run = this.#firstRunToComplete()
+    if (run === undefined) return undefined
+
+    const wantedOffset = this.#evictionEndOffsetIgnoringPartialRuns(Number.POSITIVE_INFINITY)
+    return wantedOffset > this.#evictionEndOffset(Number.POSITIVE_INFINITY) ? run : undefined
   }
 
   /**
-   * Returns the first run of which a repair has given up some records, if this replica leads and can upload it again.
+   * Returns the first run of which a repair has given up some records, if this replica could upload it again as the
+   * leader. A run whose beginning is evicted does not count: no upload could replace it, so the wait would never end.
    */
   #firstRunToComplete(): Run | undefined {
     const { manifest } = this.#view
-    if (!this.#log.partition.isLeader || manifest === null) return undefined
+    if (manifest === null) return undefined
 
     return replaceableRuns(this.#log, manifest, (run) => run.isPartial === true)[0]
   }

@@ -14,13 +14,13 @@
 // checks it after its awaits (guard.ts). That check is also why `log.tier` is not null where the code relies on it.
 
 import type { CallTier, TierReport } from '../../../services/tier/contract.ts'
-import { divergenceOf, epochAt, type Manifest } from '../../../services/tier/format/manifest.ts'
+import { divergenceOf, epochAt, type Manifest, type Run } from '../../../services/tier/format/manifest.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { SnapshotProducer } from '../../../storage/log/producers/producer-state.ts'
 import type { Segment } from '../../../storage/log/segment/segment.ts'
 import { Evictions, type EvictionsOptions } from './evictions.ts'
 import { ReplicaGuard } from './guard.ts'
-import { bytesFrom, bytesOf } from './plans.ts'
+import { bytesFrom, bytesOf, replaceableRuns } from './plans.ts'
 import { SegmentRoller, type SegmentRollerOptions } from './segment-roller.ts'
 import { TierLeader, type TierLeaderOptions } from './tier-leader.ts'
 import { TierView, type TierViewOptions } from './tier-view.ts'
@@ -70,8 +70,8 @@ export class TieredReplica {
     const { isLeader } = log.partition
     const partitionName = `${log.identity.topic}-${log.identity.partition}`
 
-    const leaderProblem = isLeader ? this.#leader.problem : null
-    const problem = this.problem ?? leaderProblem
+    const roleProblem = isLeader ? this.#leader.problem : this.#evictions.problem
+    const problem = this.problem ?? roleProblem
     const failureReport = problem === null ? {} : { failures: 1, problem: `${partitionName}: ${problem}` }
     if (!isLeader) return failureReport
 
@@ -215,6 +215,10 @@ export class TieredReplica {
     const manifest = await call('read', this.#view.place)
     guard.throwIfOutdated()
     if (manifest === null || !hasRuns(manifest)) return
+
+    // Skipping empties the log, which may have the last full copy of a run that a repair has left incomplete.
+    const canComplete = (run: Run) => run.isPartial === true && run.endOffset <= this.log.endOffset
+    if (replaceableRuns(this.log, manifest, canComplete).length > 0) return
 
     const isBehindTier = manifest.endOffset > this.log.endOffset
     // A tier that goes beyond the leader's high watermark may have records that are not that leader's.
