@@ -4,13 +4,17 @@ import { realRandom } from '../../../src/base/lib/real-env.ts'
 import { crc32c } from '../../../src/base/native/stand-in/crc32c.ts'
 import { emptyBatchAt } from '../../../src/base/wire/record-batch-builder.ts'
 import { emptyManifest, extended } from '../../../src/services/tier/format/manifest.ts'
+import { compactRuns } from '../../../src/services/tier/partition/compaction.ts'
+import { IndexCache } from '../../../src/services/tier/partition/index-cache.ts'
 import { PartitionFolder } from '../../../src/services/tier/partition/partition-folder.ts'
 import { RunChecker } from '../../../src/services/tier/partition/run-checker.ts'
+import { RunReader } from '../../../src/services/tier/partition/run-reader.ts'
 import { RunWriter, UNPACED } from '../../../src/services/tier/partition/run-writer.ts'
 import { TierWriter } from '../../../src/services/tier/partition/tier-writer.ts'
 import { planned } from '../../../src/services/tier/repair/rebuild.ts'
 import { surveyPartition } from '../../../src/services/tier/repair/survey.ts'
 import { MemoryStore } from '../../../src/services/tier/stores/memory-store.ts'
+import { KeyHash } from '../../../src/storage/cleaner/key-hash.ts'
 import { numbers } from './history.ts'
 
 const topic = { name: 't', partitions: 1, replicationFactor: 1, configs: {} }
@@ -158,4 +162,24 @@ test('a run of several objects loses only the one that is missing, also without 
     await folder.store.remove(folder.keyOf(run.name, extension))
     expect((await survey()).findings.flatMap(({ offsets = [] }) => offsets)).toEqual([3, 6])
   }
+})
+
+test('a compaction neither merges an incomplete run nor lets it pass for complete', async () => {
+  const { folder, writer, upload, list } = partition()
+  const incompleteRun = { ...(await upload(10, 20)), isPartial: true as const }
+  await list(await upload(0, 10), incompleteRun, await upload(20, 30), await upload(30, 40))
+
+  const transfers = { crc32c, pace: UNPACED }
+  const reader = new RunReader(folder, new IndexCache(), transfers)
+  const memory = { mapBytes: 2 ** 16, mapLoadFactor: 0.9 }
+  const job = { endOffset: 40, keptOffset: 40, timeMs: 1, deleteRetentionMs: 0, groupBytes: 2 ** 20 }
+  await compactRuns(leader(40), job, { writer, reader, transfers, hash: new KeyHash(realRandom), memory })
+
+  const { runs } = (await folder.readManifest())!.manifest
+  expect(runs.map(({ baseOffset, isPartial }) => [baseOffset, isPartial])).toEqual([
+    [0, undefined],
+    [10, true],
+    [20, undefined],
+  ])
+  expect(runs[1]!.name).not.toBe(incompleteRun.name)
 })

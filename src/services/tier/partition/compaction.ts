@@ -14,6 +14,8 @@
 // - Only this pass removes the tombstones and transaction markers of a tiered topic. The local cleaner cannot see the
 //   older values in the tier, which would come back without their tombstone.
 // - Groups are swapped oldest first. So a pass that stops halfway never leaves a value whose tombstone is gone.
+// - A run that a repair has left incomplete keeps its offsets and its `isPartial`. The replicas that still have all its
+//   records keep them only because of that flag, and only if the whole run is on their disk.
 
 import {
   batchBaseOffset,
@@ -110,13 +112,17 @@ async function mapDirtyKeys(
   return { map, mappedEndOffset: endOffset }
 }
 
-/** Divides the runs into groups of adjacent ones with at most `bytesMax`. A larger run forms a group of its own. */
+/**
+ * Divides the runs into groups of adjacent ones with at most `bytesMax`. A larger run forms a group of its own, and so
+ * does an incomplete one.
+ */
 function groupBySize(runs: readonly Run[], bytesMax: number): Run[][] {
   const groups: Run[][] = []
   let groupBytes = 0
   for (const run of runs) {
     const lastGroup = groups.at(-1)
-    if (lastGroup === undefined || groupBytes + run.bytes > bytesMax) {
+    const mustStayApart = run.isPartial || lastGroup?.at(-1)?.isPartial
+    if (lastGroup === undefined || mustStayApart || groupBytes + run.bytes > bytesMax) {
       groups.push([run])
       groupBytes = run.bytes
     } else {
@@ -182,7 +188,8 @@ class GroupRewriter {
     // consumer that is told of such a transaction but never sees its marker would drop the producer's later records.
     const { producers } = await reader.indexOf(lastRun)
     const { endOffset, writtenMs } = lastRun
-    return output.finish({ baseOffset, endOffset, writtenMs }, { aborted: [], producers })
+    const newRun = await output.finish({ baseOffset, endOffset, writtenMs }, { aborted: [], producers })
+    return lastRun.isPartial ? { ...newRun, isPartial: true } : newRun
   }
 
   /** The unchanged batches before the first change were not kept in memory, so they are downloaded again. */
