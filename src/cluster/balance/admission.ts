@@ -11,16 +11,18 @@
 
 import { LEAVING_AT_ONCE } from '../../base/config/balance-definitions.ts'
 import { assert } from '../../base/lib/assert.ts'
+import { avoidanceOf } from '../metadata/balance-state.ts'
 import { UNHURRIED_GOALS } from '../metadata/move-notes.ts'
 import { storedTopicDefault } from '../metadata/topic-defaults.ts'
 import { isReassigned } from '../metadata/topics.ts'
 import type { Move, Plan } from './plan.ts'
 
 /**
- * A round begins this many elections and cancellations. That bounds the metadata which the brokers must apply at once,
- * and still moves ten thousand leaderships in five rounds.
+ * A round begins this many moves that copy nothing: elections, cancellations, and reassignments that only drop
+ * replicas. That bounds the metadata which the brokers must apply at once, and still moves ten thousand leaderships in
+ * five rounds.
  */
-const ELECTIONS_PER_ROUND_MAX = 2000
+const COPYLESS_MOVES_PER_ROUND_MAX = 2000
 
 /**
  * A broker sends this many copies at once, and receives as many. With two, one goes on while the next is being begun.
@@ -41,10 +43,8 @@ interface CopyTally {
   bytes: number
 }
 
-/** One reassignment counts in these three tallies. */
+/** One copy counts in these two tallies. */
 interface MoveTallies {
-  /** This has the replicas that leave the move's source. */
-  readonly removals: CopyTally
   /** This has the copies that the partition's leader sends. A new replica fetches from there, not from the source. */
   readonly sent: CopyTally
   /** This has the copies that the move's target receives. */
@@ -58,12 +58,17 @@ export class Admission {
   readonly #deferredSourceIds = new Set<number>()
   /** These brokers are the targets of deferred moves, so they have less load than the layout shows. */
   readonly #deferredTargetIds = new Set<number>()
-  #electionCount = 0
+  /** By leaving broker, this counts the reassignments that are copying or admitted, for the operator's limit. */
+  readonly #removalCounts = new Map<number, number>()
+  #copylessMoveCount = 0
 
   constructor(plan: Plan) {
     this.#plan = plan
     // An operator's reassignments do not count, because they may have a throttle that lets them take days.
-    for (const move of plan.copyingMoves) this.#addToTallies(move)
+    for (const move of plan.copyingMoves) {
+      this.#countRemoval(move)
+      this.#addToTallies(move)
+    }
   }
 
   /**
@@ -94,16 +99,25 @@ export class Admission {
   }
 
   #admitWithinLimits(move: Move): boolean {
-    if (move.kind !== 'replica') {
-      this.#electionCount++
-      return this.#electionCount <= ELECTIONS_PER_ROUND_MAX
-    }
+    if (move.kind !== 'replica') return this.#admitCopylessMove()
 
     // This only gives a running move another purpose (see running-moves.ts), and begins no further copy.
     if (isReassigned(move.partition.state)) return true
+    if (this.#isAtOperatorsLimit(move)) return false
 
-    const { removals, sent, received } = this.#talliesOf(move)
-    if (this.#isAtOperatorsLimit(move, removals)) return false
+    // A move that lowers the replication factor has no target, and copies nothing.
+    const isAdmitted = move.targetIds.length === 0 ? this.#admitCopylessMove() : this.#admitCopy(move)
+    if (isAdmitted) this.#countRemoval(move)
+    return isAdmitted
+  }
+
+  #admitCopylessMove(): boolean {
+    this.#copylessMoveCount++
+    return this.#copylessMoveCount <= COPYLESS_MOVES_PER_ROUND_MAX
+  }
+
+  #admitCopy(move: Move): boolean {
+    const { sent, received } = this.#talliesOf(move)
     if (this.#isAtCopyLimit(move, sent) || this.#isAtCopyLimit(move, received)) return false
 
     this.#addToTallies(move)
@@ -111,12 +125,27 @@ export class Admission {
   }
 
   /** An operator who removes a broker may limit how many of its partitions are reassigned at a time. */
-  #isAtOperatorsLimit({ goal, sourceIds }: Move, removals: CopyTally): boolean {
-    if (goal !== 'leaving') return false
+  #isAtOperatorsLimit(move: Move): boolean {
+    if (move.goal !== 'leaving') return false
 
-    // Despite its name, this function reads any stored setting of a broker.
-    const limit = storedTopicDefault(this.#plan.image.configs, sourceIds[0] ?? -1, LEAVING_AT_ONCE)?.value
-    return limit !== undefined && removals.count >= Number(limit)
+    return this.#leavingIdsOf(move).some((id) => {
+      // Despite its name, this function reads any stored setting of a broker.
+      const limit = storedTopicDefault(this.#plan.image.configs, id, LEAVING_AT_ONCE)?.value
+      return limit !== undefined && (this.#removalCounts.get(id) ?? 0) >= Number(limit)
+    })
+  }
+
+  #countRemoval(move: Move): void {
+    for (const id of this.#leavingIdsOf(move)) this.#removalCounts.set(id, (this.#removalCounts.get(id) ?? 0) + 1)
+  }
+
+  /**
+   * Returns the leaving brokers that the move helps to empty. A move that lowers the replication factor may have other
+   * sources too, and one that raises it has none.
+   */
+  #leavingIdsOf({ sourceIds, partition }: Move): number[] {
+    const candidateIds = sourceIds.length > 0 ? sourceIds : partition.state.replicas
+    return candidateIds.filter((id) => avoidanceOf(this.#plan.image, id) === 'leaving')
   }
 
   #isAtCopyLimit({ partition }: Move, tally: CopyTally): boolean {
@@ -126,19 +155,17 @@ export class Admission {
   }
 
   #addToTallies(move: Move): void {
-    const { removals, sent, received } = this.#talliesOf(move)
-    for (const tally of [removals, sent, received]) {
+    const { sent, received } = this.#talliesOf(move)
+    for (const tally of [sent, received]) {
       tally.count++
-      // A move that lowers the replication factor has no target, and copies nothing.
-      if (move.targetIds.length > 0) tally.bytes += move.partition.sizeBytes
+      tally.bytes += move.partition.sizeBytes
     }
   }
 
   /** Copies that only even out are tallied apart from the urgent ones, so that a repair never waits for them. */
-  #talliesOf({ goal, sourceIds, targetIds, partition }: Move): MoveTallies {
+  #talliesOf({ goal, targetIds, partition }: Move): MoveTallies {
     const urgency = UNHURRIED_GOALS.has(goal) ? 'unhurried' : 'urgent'
     return {
-      removals: this.#tally(`removed from ${sourceIds[0]}`),
       sent: this.#tally(`${urgency} sent by ${partition.state.leader}`),
       received: this.#tally(`${urgency} received by ${targetIds[0]}`),
     }

@@ -158,6 +158,30 @@ test('a removal lowers the replication factor only if asked, and names a partiti
   expect(model.replicaCounts()).toEqual([2, 2, 1])
 })
 
+test('lowering the replication factor copies nothing, so it does not wait for the limits on copies', () => {
+  const model = new ClusterModel(3)
+  model.addTopic(12, () => [1, 2, 3], busy)
+  model.run(MINUTE)
+  model.lowersFactor = true
+  model.setState(3, '2', LEAVING_FACTOR)
+  model.setState(3, 'leaving')
+  expect(model.run(1000, 1000).length).toBe(12)
+  expect(model.replicaCounts()).toEqual([12, 12, 0])
+})
+
+test.each([1, 4])("a removal that changes the replication factor to %i keeps to the operator's limit", (factor) => {
+  const model = new ClusterModel(5)
+  model.addTopic(12, () => [1, 2, 3])
+  model.run(MINUTE)
+  model.lowersFactor = true
+  model.setState(3, `${factor}`, LEAVING_FACTOR)
+  model.setState(3, '5', LEAVING_AT_ONCE)
+  model.setState(3, 'leaving')
+  expect(model.run(1000, 1000).length).toBe(5)
+  model.run(4 * MINUTE)
+  expect(model.replicaCounts()[2]).toBe(0)
+})
+
 test('a dead broker is no spare capacity, and the others still balance', () => {
   const model = new ClusterModel(3)
   model.addTopic(12, () => [1, 2, 3], busy)
