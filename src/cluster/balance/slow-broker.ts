@@ -17,6 +17,9 @@
 // in-sync replica after every hiccup. So the broker must go unreported for a backoff, which is short at first, and
 // doubles with each relapse.
 //
+// A broker that freezes for longer than its session is fenced, which ends its mark before it has recovered. It may be
+// reported again as it returns. That is still the same fault, so it gets the same backoff and not a doubled one.
+//
 // Invariant: at most one broker is marked. The mark trades an in-sync replica for latency, and that must not spread
 // over the cluster when many brokers are slow for a common cause.
 //
@@ -56,8 +59,12 @@ const RECOVERED_MS = 4000
 /** The last time that a broker's mark was removed. */
 interface MarkRemoval {
   readonly removedMs: number
-  /** The broker gets this backoff if it relapses. */
-  readonly relapseBackoffMs: number
+  /** This was the backoff of the mark. */
+  readonly backoffMs: number
+  /** The mark has ended because the broker was fenced, and not because it had recovered. */
+  readonly wasFenced: boolean
+  /** The broker was first seen alive after the removal at this time. It is null until then. */
+  returnedMs: number | null
 }
 
 export class SlowBroker {
@@ -76,9 +83,10 @@ export class SlowBroker {
 
   /**
    * Records that a leader has reported this broker, and returns whether it should be marked now, in place of any other.
-   * The id may be `NO_BROKER`, which is ignored.
+   * It must be called for every heartbeat, with `NO_BROKER` if that has no report, to notice when a broker returns.
    */
   onReported(brokerId: number, nowMs: number): boolean {
+    this.#recordReturns(nowMs)
     if (!this.#image.brokers.isAlive(brokerId)) return false
     this.#lastReportedMs.set(brokerId, nowMs)
 
@@ -88,9 +96,7 @@ export class SlowBroker {
       this.#recordRemoval(markedId, nowMs)
     }
 
-    const removal = this.#lastRemovals.get(brokerId)
-    const isRelapse = removal !== undefined && nowMs - removal.removedMs < RELAPSE_MS
-    this.#backoffMs = isRelapse ? removal.relapseBackoffMs : BACKOFF_MS_MIN
+    this.#backoffMs = this.#backoffMsOfNewMark(brokerId, nowMs)
     return true
   }
 
@@ -118,8 +124,23 @@ export class SlowBroker {
     return this.#image.brokers.isAlive(brokerId) && nowMs - reportedMs < windowMs
   }
 
+  #backoffMsOfNewMark(brokerId: number, nowMs: number): number {
+    const removal = this.#lastRemovals.get(brokerId)
+    if (removal === undefined || nowMs - removal.removedMs >= RELAPSE_MS) return BACKOFF_MS_MIN
+
+    const { backoffMs, wasFenced, returnedMs } = removal
+    const isSameFault = wasFenced && nowMs - (returnedMs ?? nowMs) < BACKOFF_MS_MIN
+    return isSameFault ? backoffMs : nextBackoffMs(backoffMs, BACKOFF_MS_MAX)
+  }
+
   #recordRemoval(brokerId: number, nowMs: number): void {
-    const relapseBackoffMs = nextBackoffMs(this.#backoffMs, BACKOFF_MS_MAX)
-    this.#lastRemovals.set(brokerId, { removedMs: nowMs, relapseBackoffMs })
+    const wasFenced = !this.#image.brokers.isAlive(brokerId)
+    this.#lastRemovals.set(brokerId, { removedMs: nowMs, backoffMs: this.#backoffMs, wasFenced, returnedMs: null })
+  }
+
+  #recordReturns(nowMs: number): void {
+    for (const [brokerId, removal] of this.#lastRemovals) {
+      if (this.#image.brokers.isAlive(brokerId)) removal.returnedMs ??= nowMs
+    }
   }
 }

@@ -136,6 +136,42 @@ test('one broker at most is slow; it loses its leadership, and each relapse doub
   }
 })
 
+test('a freeze that outlasts the session doubles the backoff once, although the broker is marked twice', () => {
+  const play = new ClusterPlay().join(1, 2, 3)
+  const slow = new SlowBroker(play.committed, 0)
+  const mark = (nowMs: number) => {
+    expect(slow.onReported(1, nowMs)).toBe(true)
+    play.do('mark-slow', { brokerId: 1 })
+  }
+  const expectEnd = (endMs: number) => {
+    expect([slow.hasEnded(endMs - 1), slow.hasEnded(endMs)]).toEqual([false, true])
+    play.do('mark-slow', { brokerId: -1 })
+  }
+  /** The broker is fenced after 9 s, and is back after 30 s. */
+  const freeze = (nowMs: number) => {
+    mark(nowMs)
+    play.do('broker-died', { brokerId: 1, brokerEpoch: play.epochOf(1) })
+    expect(slow.hasEnded(nowMs + 9000)).toBe(true)
+    play.do('mark-slow', { brokerId: -1 })
+    slow.onReported(-1, nowMs + 10_000)
+    play.beat(1)
+    slow.onReported(-1, nowMs + 30_000)
+  }
+
+  freeze(0)
+  mark(31_000)
+  expectEnd(31_000 + 10_000)
+
+  freeze(100_000)
+  mark(131_000)
+  expectEnd(131_000 + 20_000)
+
+  // This time the broker is well after its return, so the next report is a relapse.
+  freeze(200_000)
+  mark(260_000)
+  expectEnd(260_000 + 80_000)
+})
+
 test('only the backlog of a copy counts against the throttle', () => {
   const copy = new CopyProgress()
   const counted = [
