@@ -179,3 +179,7 @@ test('the first bootstrap broker that responds is used, and the exit code is 1 i
     expect.stringMatching(/^! millrace: cannot connect to ::1:1: /),
   ])
 })
+
+test('`cluster balance` says that a single node has no balancer', async () => {
+  expect(await millrace('cluster balance')).toEqual(['exit 1', expect.stringContaining('a single node has none')])
+})

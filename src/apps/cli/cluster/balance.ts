@@ -131,7 +131,9 @@ export async function undrain(node: number, client: Client): Promise<Result> {
 async function requireBalancer(client: Client): Promise<Balance> {
   const balance = await balanceOf(client)
   if (balance !== null) return balance
-  throw new InputError('there is no balancer: that needs a cluster whose active controller is millrace 0.3 or later')
+  throw new InputError(
+    'there is no balancer: a single node has none, and a cluster needs an active controller of millrace 0.3 or later',
+  )
 }
 
 function brokerIn({ brokers }: Balance, node: number) {
