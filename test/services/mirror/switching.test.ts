@@ -1,6 +1,7 @@
 // Promotion, failover and reversal, also with transactions, tiers and schemas.
 import { mkdirSync } from 'node:fs'
-import { afterEach, expect, test } from 'vitest'
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
+import { MirrorOperation } from '../../../src/apps/cli/mirror/operation.ts'
 import { EARLIEST_LOCAL } from '../../../src/base/model/offset-marks.ts'
 import { batchOf } from '../../kit/batches.ts'
 import { offsetAt, produce } from '../../kit/client.ts'
@@ -208,4 +209,50 @@ test('schemas follow with their ids, the registry is read-only meanwhile, and it
   await east.ok('mirror reverse west --discard')
   await expect.poll(() => call('east', '/subjects')).toEqual(['a', 'b'])
   expect(await call('east', '/schemas/ids/2')).toMatchObject({ schema: '"long"' })
+})
+
+/** Runs `overtake` just before or just after the next command first stores a change. */
+function overtakeNextCommand(moment: 'before' | 'after', overtake: () => Promise<unknown>): void {
+  const spy = vi.spyOn(MirrorOperation.prototype, 'storeChanges')
+  onTestFinished(() => spy.mockRestore())
+  spy.mockImplementationOnce(async function (this: MirrorOperation, decide) {
+    spy.mockRestore()
+    if (moment === 'before') await overtake()
+    await this.storeChanges(decide)
+    if (moment === 'after') await overtake()
+  })
+}
+
+test('a resume that a promotion has overtaken fails, and new topics do not follow again', async () => {
+  const { east, west } = await startSites({ east: {}, west: {} })
+  await east.create('orders', {}, ['a'])
+  await west.ok('mirror start east --topics orders')
+  await west.ok('mirror pause east')
+
+  overtakeNextCommand('before', () => west.ok('mirror promote east'))
+  expect((await west.run('mirror resume east')).join()).toMatch(/^exit 1.*orders is writable, not mirroring/)
+  expect((await west.ok('mirror status')).join()).toContain('new topics do not follow')
+})
+
+test('resume, pause, start and reverse fail if they are overtaken after storing a change', async () => {
+  const { east, west } = await startSites({ east: {}, west: {} })
+  for (const topic of ['a', 'b', 'c']) await east.create(topic, {}, ['x'])
+  await west.ok('mirror start east --topics .*')
+
+  const commandsByTopic = { a: 'resume east --topics a', b: 'pause east --topics b', c: 'start east' }
+  for (const [topic, command] of Object.entries(commandsByTopic)) {
+    overtakeNextCommand('after', () => west.ok(`mirror failover east --topics ${topic}`))
+    expect.soft((await west.run(`mirror ${command}`)).join()).toMatch(new RegExp(`^exit 1.*${topic} is writable, not`))
+  }
+
+  // The resume comes once the fence has settled, so that the reversal gets past its wait for that.
+  const { waitFor } = MirrorOperation.prototype
+  const spy = vi.spyOn(MirrorOperation.prototype, 'waitFor')
+  onTestFinished(() => spy.mockRestore())
+  spy.mockImplementation(async function (this: MirrorOperation, timeoutMessage, listPending) {
+    const view = await waitFor.call(this, timeoutMessage, listPending)
+    if (timeoutMessage.includes('stay fenced')) await east.ok('mirror resume west')
+    return view
+  })
+  expect((await east.run('mirror reverse west --topics a')).join()).toMatch(/^exit 1.*a is writable, not mirroring/)
 })

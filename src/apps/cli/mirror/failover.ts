@@ -17,6 +17,7 @@ import type { Result } from '../remote.ts'
 import { shownText } from '../table.ts'
 import { producerIdWarnings } from './earlier-releases.ts'
 import { ELECTION_GRACE_MS, type MirrorOperation } from './operation.ts'
+import { requirePhase } from './outcome.ts'
 import { refusal } from './refusal.ts'
 import { lagText } from './status.ts'
 import { FOLLOWING_PHASES, STOPPING_PHASES, selectTopicsToSwitch } from './switching.ts'
@@ -47,6 +48,10 @@ export async function failOver(operation: MirrorOperation): Promise<Result> {
     await storeFailover(operation, topicsBefore)
     const readOnlyPhases = [...FOLLOWING_PHASES, ...STOPPING_PHASES]
     finalView = await operation.waitToLeavePhases(new Set(topicsBefore.keys()), readOnlyPhases)
+
+    // A topic that was deleted meanwhile is left out of the result, and does not fail the others.
+    const remainingNames = finalView.topics.map(({ name }) => name).filter((name) => topicsBefore.has(name))
+    requirePhase(finalView, remainingNames, 'writable')
   }
 
   const topics = finalView.topics.flatMap((topicAfter) => {

@@ -77,6 +77,8 @@ export class MirrorOperation<Options extends MirrorOptions = MirrorOptions> {
   readonly #polling: Polling
   /** This command has stored these versions of the topics' states, by topic id. */
   readonly #storedVersions = new Map<string, number>()
+  /** This command has stored this version of the link, or none if it is 0. */
+  #storedLinkVersion = 0
   #hasConnected = false
 
   constructor(source: string, options: Options, terminal: Terminal) {
@@ -117,6 +119,7 @@ export class MirrorOperation<Options extends MirrorOptions = MirrorOptions> {
       if (isStale) return ['the mirror keeps changing']
 
       for (const { topicId, state } of changes.topics ?? []) this.#storedVersions.set(topicId, state.version)
+      for (const { version } of changes.links ?? []) this.#storedLinkVersion = version
       return []
     })
   }
@@ -228,8 +231,11 @@ export class MirrorOperation<Options extends MirrorOptions = MirrorOptions> {
    * A broker learns of a change a moment after the controller has accepted it. Until then its view has the old phases,
    * and a wait could take those for the outcome of the change.
    */
-  #lacksOwnChanges({ topics }: MirrorView): boolean {
-    return topics.some(({ topicId, state }) => state.version < (this.#storedVersions.get(topicId) ?? 0))
+  #lacksOwnChanges(view: MirrorView): boolean {
+    const link = this.findLink(view)
+    if (link !== undefined && link.version < this.#storedLinkVersion) return true
+
+    return view.topics.some(({ topicId, state }) => state.version < (this.#storedVersions.get(topicId) ?? 0))
   }
 
   /** Runs `action` on a new connection to any broker of this cluster. */

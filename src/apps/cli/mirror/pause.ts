@@ -7,6 +7,7 @@ import type { ViewedTopic } from '../../../client/admin/mirrors.ts'
 import { namesOf } from '../../../services/mirror/local.ts'
 import type { Result } from '../remote.ts'
 import type { MirrorOperation } from './operation.ts'
+import { requirePhase } from './outcome.ts'
 import { FOLLOWING_PHASES } from './switching.ts'
 
 export async function pauseMirror(operation: MirrorOperation): Promise<Result> {
@@ -14,11 +15,11 @@ export async function pauseMirror(operation: MirrorOperation): Promise<Result> {
   const view = await operation.readView()
   const names = namesOf(operation.selectTopics(view, FOLLOWING_PHASES))
 
-  if (!options.dryRun) await pauseTopics(operation)
+  if (!options.dryRun) await pauseTopics(operation, names)
   return { json: { source, topics: names }, text: `paused ${names.length} topics of ${source}` }
 }
 
-async function pauseTopics(operation: MirrorOperation): Promise<void> {
+async function pauseTopics(operation: MirrorOperation, names: readonly string[]): Promise<void> {
   // The link changes first, so that no new mirror topic appears after the existing ones have been paused.
   await operation.storeChanges((view) => ({ links: operation.linkChangesToFollow(view, false) }))
   await operation.storeChanges((view) => {
@@ -26,10 +27,11 @@ async function pauseTopics(operation: MirrorOperation): Promise<void> {
     return { topics: copyingTopics.map((topic) => changeOf(topic, { phase: 'paused' })) }
   })
 
-  await operation.waitFor('some leaders still copy', ({ view }) => {
+  const finalView = await operation.waitFor('some leaders still copy', ({ view }) => {
     const pausedTopics = operation.selectTopics(view, ['paused'])
     return namesOf(pausedTopics.filter(hasOutdatedLeader))
   })
+  requirePhase(finalView, names, 'paused')
 }
 
 /** Tells whether a leader still acts on another version of the state. A partition without a report is not awaited. */

@@ -20,6 +20,7 @@ import type { Result } from '../remote.ts'
 import { shownText } from '../table.ts'
 import { producerIdWarnings } from './earlier-releases.ts'
 import type { MirrorOperation } from './operation.ts'
+import { requirePhase } from './outcome.ts'
 import { findRecordObstacles } from './promotion-obstacles.ts'
 import { refusal } from './refusal.ts'
 import { rehearsePromotion } from './rehearsal.ts'
@@ -56,6 +57,7 @@ export async function promoteMirror(operation: MirrorOperation): Promise<Result>
     await operation.storeChanges((current) => ({ links: operation.linkChangesToFollow(current, link.isFollowing) }))
     throw refusal(await explainCancellation(operation, unpromotedNames))
   }
+  requirePhase(finalView, names, 'writable')
 
   // The topics are writable by now, so a source that cannot be reached is only worth a warning.
   const finalSurvey = await operation.querySource('survey', { names }).catch(unknownOf)

@@ -12,12 +12,13 @@
 // again, unless `--topics` is given or a fence is lifted.
 
 import { changeOf, type MirrorState, type Phase } from '../../../base/model/mirror.ts'
-import type { ViewedTopic } from '../../../client/admin/mirrors.ts'
+import type { MirrorView, ViewedTopic } from '../../../client/admin/mirrors.ts'
 import { namesOf } from '../../../services/mirror/local.ts'
 import type { Result } from '../remote.ts'
 import { InputError } from '../terminal.ts'
 import { type DiscardsByTopic, planDiscards } from './discard.ts'
 import type { MirrorOperation } from './operation.ts'
+import { requirePhase } from './outcome.ts'
 import { rewindGroups } from './rewind-groups.ts'
 import { FOLLOWING_PHASES } from './switching.ts'
 import { waitUntilCopying } from './wait-until-copying.ts'
@@ -54,8 +55,10 @@ export async function resumeMirror(operation: MirrorOperation): Promise<Result> 
   if (options.dryRun) return result
 
   await storeResume(operation, resumedTopics, discards)
-  await operation.waitToLeavePhases(new Set(discards.keys()), ['truncating'])
-  if (mirrorTopics.length > 0) await waitUntilCopying(operation, namesOf(mirrorTopics))
+  let finalView = await operation.waitToLeavePhases(new Set(discards.keys()), ['truncating'])
+  if (mirrorTopics.length > 0) finalView = await waitUntilCopying(operation, namesOf(mirrorTopics))
+  requirePhase(finalView, namesOf(mirrorTopics), 'mirroring')
+  requirePhase(finalView, namesOf(fencedTopics), 'writable')
   return result
 }
 
@@ -64,8 +67,12 @@ async function storeResume(
   topics: readonly ViewedTopic[],
   discards: DiscardsByTopic,
 ): Promise<void> {
-  // Lifting a fence undoes a reversal. This cluster is then not meant to follow the source, so the link stays as it is.
-  const liftsFence = topics.some(({ state }) => state.phase === 'fenced')
+  const fencedNames = namesOf(topics.filter(({ state }) => state.phase === 'fenced'))
+  const mirrorNames = namesOf(topics.filter(({ state }) => state.phase !== 'fenced'))
+  const requireNotOvertaken = (view: MirrorView) => {
+    requirePhase(view, mirrorNames, 'mirroring', [...FOLLOWING_PHASES, 'truncating'])
+    requirePhase(view, fencedNames, 'writable', ['fenced'])
+  }
 
   // If the controller rejects a change as stale, the callback below runs again with a new view. A resume raises the
   // `attempt` of a topic, which then tells which topics are done.
@@ -74,14 +81,23 @@ async function storeResume(
   const isPending = ({ topicId, state }: ViewedTopic) => attemptsBefore.get(topicId) === state.attempt
 
   await operation.storeChanges((view) => {
-    const isFollowing = true
-    const links = liftsFence ? [] : operation.linkChangesToFollow(view, isFollowing)
+    requireNotOvertaken(view)
     const pendingTopics = operation.selectTopics(view, RESUMABLE_PHASES).filter(isPending)
     const topicChanges = pendingTopics.map((topic) => {
       const discard = discards.get(topic.name)
       return changeOf(topic, { ...resumedStateOf(topic.state), ...discard?.stateChange })
     })
-    return { links, topics: topicChanges }
+    return { topics: topicChanges }
+  })
+
+  // Lifting a fence undoes a reversal. This cluster is then not meant to follow the source, so the link stays as it is.
+  if (fencedNames.length > 0) return
+
+  // The link changes last, so that a resume that loses to a promotion does not make the ended mirror follow again.
+  await operation.storeChanges((view) => {
+    requireNotOvertaken(view)
+    const isFollowing = true
+    return { links: operation.linkChangesToFollow(view, isFollowing) }
   })
 }
 

@@ -31,6 +31,7 @@ import { settledReports } from '../../../services/mirror/phases.ts'
 import type { Result } from '../remote.ts'
 import { lossLine, type PartitionLoss } from './losses.ts'
 import type { MirrorOperation } from './operation.ts'
+import { requirePhase } from './outcome.ts'
 import { FROM_FIRST_RECORD, reversedLink } from './reverse-link.ts'
 import { planTruncation, type TruncationPlan } from './reverse-plan.ts'
 import { findReversals, type TopicReversal } from './reverse-topics.ts'
@@ -79,7 +80,8 @@ export async function reverseMirror(operation: MirrorOperation): Promise<Result>
   await changePhase(operation, reversals, 'fenced', (reversal) => truncatingState(reversal, plan, promotedCluster))
 
   await operation.waitToLeavePhases(new Set(names), ['fenced', 'truncating'])
-  await waitUntilCopying(operation, names)
+  const finalView = await waitUntilCopying(operation, names)
+  requirePhase(finalView, names, 'mirroring')
   return { json: { source, topics: names, losses: plan.losses }, text: mirrorLines.join('\n'), warnings }
 }
 

@@ -24,6 +24,7 @@ import { InputError } from '../terminal.ts'
 import { servesQuery } from './earlier-releases.ts'
 import { type AdoptableTopic, findAdoptableTopics } from './existing-topics.ts'
 import type { MirrorOperation } from './operation.ts'
+import { requirePhase } from './outcome.ts'
 import { refusal } from './refusal.ts'
 import { requireExpectedSource, requireSourceOnAllBrokers } from './source-checks.ts'
 import { linkWithOptions, type StartOptions } from './start-options.ts'
@@ -59,10 +60,12 @@ export async function startMirror(operation: StartOperation): Promise<Result> {
   if (options.dryRun) return { json, text, warnings: planWarnings }
 
   await storePlan(operation, plan)
-  const notices = await waitUntilCopying(operation, plan.mirroredNames)
+  const finalView = await waitUntilCopying(operation, plan.mirroredNames)
+  requirePhase(finalView, plan.namesByPhase.get('mirroring') ?? [], 'mirroring')
   if (options.ignoreSchemas) await requireIgnoreSchemasStored(operation)
 
   const replicaWarnings = await operation.withCluster((local) => singleReplicaWarnings(local, plan.mirroredNames))
+  const notices = operation.lastPass(finalView)?.notices ?? []
   // The coordinator's notices can repeat a warning of the plan.
   const warnings = new Set([...planWarnings, ...notices.map(shownText), ...replicaWarnings])
   return { json, text, warnings: [...warnings] }

@@ -9,7 +9,7 @@
 
 import { isCopying, type MirrorLink, type Pass } from '../../../base/model/mirror.ts'
 import { findingLines, problemLines } from '../../../client/admin/health/mirrors.ts'
-import { findingsOf, type ViewedTopic } from '../../../client/admin/mirrors.ts'
+import { findingsOf, type MirrorView, type ViewedTopic } from '../../../client/admin/mirrors.ts'
 import { namesOf } from '../../../services/mirror/local.ts'
 import { ELECTION_GRACE_MS, type MirrorOperation } from './operation.ts'
 import { refusal } from './refusal.ts'
@@ -17,21 +17,18 @@ import { refusal } from './refusal.ts'
 const FAILURE = 'the mirror is stored, and does not work yet'
 
 /**
- * Resolves to the notices of the coordinator's pass, which are warnings for the operator. A named topic that is in a
- * phase without copying, such as `paused`, is not waited for.
+ * Resolves to the last view. A named topic that is in a phase without copying, such as `paused`, is not waited for, so
+ * the caller must check the phases in that view.
  *
  * It rejects without waiting for `--timeout` in two cases. A partition that has stopped at a difference from the source
  * needs an operator, so that counts at once. Any other error, transient or not, counts once there have been errors for
  * longer than an election takes.
  */
-export async function waitUntilCopying(
-  operation: MirrorOperation,
-  topicNames: readonly string[],
-): Promise<readonly string[]> {
+export function waitUntilCopying(operation: MirrorOperation, topicNames: readonly string[]): Promise<MirrorView> {
   let lastHealthyMs = performance.now()
 
   // The callback returns a line for each thing that is still awaited. An empty list ends the wait.
-  const finalView = await operation.waitFor(FAILURE, ({ view }) => {
+  return operation.waitFor(FAILURE, ({ view }) => {
     const pass = operation.lastPass(view)
     const topicsByName = new Map(view.topics.map((topic) => [topic.name, topic]))
     const existingTopics = topicNames.flatMap((name) => topicsByName.get(name) ?? [])
@@ -54,8 +51,6 @@ export async function waitUntilCopying(
       ...[...uncreatedNames, ...idleNames].map((name) => `${name} has not begun`),
     ]
   })
-
-  return operation.lastPass(finalView)?.notices ?? []
 }
 
 /** A topic whose leaders have not all reported yet is left out. That is normal for a new topic, and no problem. */

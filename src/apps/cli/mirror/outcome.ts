@@ -1,0 +1,28 @@
+// Checks that a mirror command has had its effect. Other commands and the brokers change the same topics concurrently,
+// so a wait can also end because another change has won. This file is pure.
+
+import type { Phase, StoredMirrors } from '../../../base/model/mirror.ts'
+import { refusal } from './refusal.ts'
+
+/** Throws unless each named topic is in `expectedPhase` or in one of `interimPhases`, which may still lead there. */
+export function requirePhase(
+  { topics }: StoredMirrors,
+  topicNames: readonly string[],
+  expectedPhase: Phase,
+  interimPhases: readonly Phase[] = [],
+): void {
+  const phasesByName = new Map(topics.map(({ name, state }) => [name, state.phase]))
+
+  const reasons: string[] = []
+  for (const name of topicNames) {
+    const phase = phasesByName.get(name)
+    if (phase === undefined) reasons.push(`${name} has been deleted`)
+    else if (phase !== expectedPhase && !interimPhases.includes(phase)) {
+      reasons.push(`${name} is ${phase}, not ${expectedPhase}`)
+    }
+  }
+
+  if (reasons.length > 0) {
+    throw refusal(['another change has overtaken this command: see millrace mirror status', ...reasons])
+  }
+}
