@@ -15,13 +15,13 @@
 //   consumer's fetch could fail and reset its position.
 // - A copy also follows the source backwards, and is deleted when the source deletes the offset. A stale copy would
 //   make the group skip records.
-// - An offset that the group is known to have committed here by itself is never lowered or deleted. Once the source has
-//   caught up with it, it counts as a copy.
+// - An offset that the group is known to have committed here by itself is never lowered or deleted. It stays the
+//   group's own when the source reaches it, and is replaced by a copy only when the source passes it.
 
 import { forEachLimited } from '../../base/lib/limited.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { NO_OFFSET } from '../../base/model/ids.ts'
-import type { PartitionReport } from '../../base/model/mirror.ts'
+import { FIRST_GENERATION, type PartitionReport } from '../../base/model/mirror.ts'
 import type { ViewedTopic } from '../../client/admin/mirrors.ts'
 import { type Client, hasCode } from '../../client/client.ts'
 import { nameOf } from '../../client/partitions.ts'
@@ -79,6 +79,8 @@ interface OffsetDecision extends SourceOffset {
   readonly newOffset: number
   /** The group has got further here by itself than in the source, and keeps its offset. */
   readonly isAhead: boolean
+  /** `newOffset` is the group's own offset, and no copy, even if the source has the same. */
+  readonly isOwn: boolean
 }
 
 export class CopiedCommits {
@@ -160,7 +162,7 @@ export class CopiedCommits {
   #updateHistory({ groupId, isShareGroup }: SourceGroup, localGroup: LocalGroup | undefined): GroupHistory {
     let history = this.#histories.get(groupId)
     if (history === undefined || history.isShareGroup !== isShareGroup) {
-      history = { isShareGroup, wasJoined: false, copiedOffsets: new Map() }
+      history = { isShareGroup, wasJoined: false, copiedOffsets: new Map(), unconfirmedOffsets: new Map() }
       this.#histories.set(groupId, history)
     }
 
@@ -226,13 +228,16 @@ export class CopiedCommits {
     if (context.isValidateOnly) return
 
     const changed = decisions.filter(({ localOffset, newOffset }) => newOffset !== localOffset)
+    for (const decision of changed) history.unconfirmedOffsets.set(nameOf(decision), decision.newOffset)
     await writeLocalOffsets(coordinator, group, changed)
     for (const decision of decisions) {
-      history.copiedOffsets.set(nameOf(decision), decision.isAhead ? NOT_A_COPY : decision.newOffset)
+      history.copiedOffsets.set(nameOf(decision), decision.isOwn ? NOT_A_COPY : decision.newOffset)
+      history.unconfirmedOffsets.delete(nameOf(decision))
     }
   }
 
-  #decideOffset({ sourceOffset, report }: CopyableOffset, { localOffsets, history }: GroupComparison): OffsetDecision {
+  #decideOffset({ sourceOffset, report }: CopyableOffset, comparison: GroupComparison): OffsetDecision {
+    const { localOffsets, history, topics } = comparison
     const local = localOffsets.get(nameOf(sourceOffset))
     const localOffset = local?.offset ?? NO_OFFSET
     const isCopy = local !== undefined && isCopiedOffset(local, sourceOffset, history)
@@ -240,7 +245,13 @@ export class CopiedCommits {
 
     // An offset that was only raised to the log start offset is not the group's own progress.
     const isAhead = newOffset > Math.max(sourceOffset.offset, report.startOffset)
-    return { ...sourceOffset, epoch: -1, localOffset, newOffset, isAhead }
+
+    // After a reversal, the offsets here date from when this cluster was the source. They count as copies once the two
+    // clusters agree, unless a pass has seen the group ahead or with members. Otherwise a reset would not follow.
+    const isReversed = topics.get(sourceOffset.topic)!.state.generation > FIRST_GENERATION
+    const mayPredateReversal = isReversed && history.copiedOffsets.get(nameOf(sourceOffset)) !== NOT_A_COPY
+    const isOwn = isAhead || (newOffset === localOffset && !isCopy && !mayPredateReversal)
+    return { ...sourceOffset, epoch: -1, localOffset, newOffset, isAhead, isOwn }
   }
 }
 

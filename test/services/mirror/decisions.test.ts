@@ -8,11 +8,15 @@ import {
   Permission,
   ResourceType,
 } from '../../../src/base/model/acl.ts'
-import type { Remark } from '../../../src/base/model/mirror.ts'
+import { NEVER_MIRRORED, NEW_LINK, type Remark } from '../../../src/base/model/mirror.ts'
+import type { ViewedTopic } from '../../../src/client/admin/mirrors.ts'
 import { type AclFacts, digestOf, planAcls } from '../../../src/services/mirror/acl-plan.ts'
+import { CopiedCommits } from '../../../src/services/mirror/commits.ts'
+import { readSourceGroups } from '../../../src/services/mirror/groups/source-groups.ts'
 import { probesFor } from '../../../src/services/mirror/groups/visibility.ts'
 import { missingHolds } from '../../../src/services/mirror/holds.ts'
 import { LastKnownRemarks } from '../../../src/services/mirror/last-known-remarks.ts'
+import type { PassContext } from '../../../src/services/mirror/pass-context.ts'
 import { Remarks } from '../../../src/services/mirror/remarks.ts'
 
 /** Reads `Allow alice Write Topic orders`. A name that ends with a dot is a prefix. */
@@ -189,4 +193,52 @@ test('a gap is remembered through an outage and a pause, and ends with a pass th
   expect(pass(['a', 'b'], { kind: 'gap', topics: null, text: 'hidden' })).toEqual([['a', 'b']])
   expect([pass(['a', 'b'], outage), known.isChecked('a')]).toEqual([[['a', 'b']], true])
   expect(pass(['a'])).toEqual([['b']])
+})
+
+/** Copies the start offset of one share group between two stubs. The local one applies each write, and then fails. */
+class QueueCopy {
+  localOffset = -1
+  readonly #commits = new CopiedCommits()
+
+  /** Resolves to the kinds of the pass's remarks. */
+  async runPass(sourceOffset: number, sourceErrorCode = 0): Promise<string[]> {
+    const describe = (startOffset: number, errorCode: number) => {
+      const topics = [{ topicName: 'jobs', partitions: [{ partitionIndex: 0, startOffset, lag: 0, errorCode }] }]
+      return { groupId: 'workers', errorCode: 0, topics }
+    }
+    // This one response serves as both the listing and the description of the group.
+    const sourceGroup = { ...describe(sourceOffset, sourceErrorCode), protocolType: 'share', groupState: 'Empty' }
+    const sourceBroker = { request: async () => ({ errorCode: 0, groups: [sourceGroup] }) }
+    const localBroker = {
+      request: async (_: unknown, { topics }: { topics?: [{ partitions: [{ startOffset: number }] }] }) => {
+        if (topics === undefined) return { groups: [describe(this.localOffset, 0)] }
+        this.localOffset = topics[0].partitions[0].startOffset
+        throw new Error('the response is lost')
+      },
+    }
+    const callOn = (broker: object) => (_: unknown, call: (broker: object) => unknown) => call(broker)
+    const context = {
+      link: NEW_LINK,
+      remarks: new Remarks(),
+      metadata: { topics: new Map(), brokerIds: [1] },
+      source: { callBroker: callOn(sourceBroker) },
+      local: { cluster: { callGroupCoordinator: callOn(localBroker) } },
+    } as unknown as PassContext
+    const topic = {
+      name: 'jobs',
+      state: { ...NEVER_MIRRORED, phase: 'mirroring' },
+      reports: [{ isVerified: true, startOffset: 0, highWatermark: 10, lagRecords: 0 }],
+    } as unknown as ViewedTopic
+
+    const sourceGroups = await readSourceGroups(context, '.*')
+    const localGroups = new Map([['workers', { isShareGroup: true, hasMembers: false, wasJoined: false }]])
+    await this.#commits.copy(context, { sourceGroups, localGroups, earliestGroupIds: new Set() }, [topic])
+    return context.remarks.collected.map(({ kind }) => kind)
+  }
+}
+
+test('an offset is a copy even if the response to its write was lost', async () => {
+  const queue = new QueueCopy()
+  for (const sourceOffset of [3, 3, 5, 5, 2]) await queue.runPass(sourceOffset)
+  expect(queue.localOffset).toBe(2)
 })

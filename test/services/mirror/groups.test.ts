@@ -243,3 +243,37 @@ test('a hold keeps what the source deletes, until the group has read it here', a
   await east.write('orders', ['next'])
   await west.untilRange('orders', 10, 11)
 })
+
+test("a group's own offset stays its own when the source reaches it, until the source passes it", async () => {
+  const { east, west } = await startSites({ east: {}, west: {} })
+  await east.create('orders', {}, TEN)
+  await east.commit('billing', 'orders', 2)
+  // Each start waits for a pass that has begun after it.
+  const runPass = () => west.ok('mirror start east --topics orders')
+  await runPass()
+  await expect.poll(() => west.committed('billing', 'orders')).toBe(2)
+  await west.commit('billing', 'orders', 5)
+
+  const localOffsets = []
+  for (const sourceOffset of [5, 3, 6, 3]) {
+    await east.commit('billing', 'orders', sourceOffset)
+    await runPass()
+    localOffsets.push(await west.committed('billing', 'orders'))
+  }
+  expect(localOffsets).toEqual([5, 5, 6, 3])
+})
+
+test('after a reversal, an offset that both sites have follows a reset', async () => {
+  const { east, west } = await startSites({ east: {}, west: {} })
+  await east.create('orders', {}, TEN)
+  await east.ok('consume orders --group billing --count 5')
+  await west.ok('mirror start east --topics orders')
+  await expect.poll(() => west.committed('billing', 'orders')).toBe(5)
+  await west.ok('mirror failover east')
+  await east.ok('mirror reverse west')
+  await east.ok('mirror start west')
+
+  await west.commit('billing', 'orders', 1)
+  await east.ok('mirror start west')
+  expect(await east.committed('billing', 'orders')).toBe(1)
+})

@@ -30,6 +30,8 @@ export interface GroupHistory {
   wasJoined: boolean
   /** By partition: the offset that was last copied, or `NOT_A_COPY`. Nothing is known of a partition that is absent. */
   readonly copiedOffsets: Map<string, number>
+  /** By partition: a copy whose write has not been acknowledged. The write may have taken effect all the same. */
+  readonly unconfirmedOffsets: Map<string, number>
 }
 
 /** One group in one pass. */
@@ -53,6 +55,8 @@ export interface GroupComparison {
  * rule would make it skip some.
  */
 export function isCopiedOffset(local: LocalOffset, source: SourceOffset, history: GroupHistory): boolean {
+  if (history.unconfirmedOffsets.get(nameOf(local)) === local.offset) return true
+
   const copiedOffset = history.copiedOffsets.get(nameOf(local))
   if (copiedOffset !== undefined) return copiedOffset === local.offset
 

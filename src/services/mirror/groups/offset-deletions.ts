@@ -40,7 +40,7 @@ export async function copyOffsetDeletions(
   }
 
   // A unit is deleted only if each of its offsets is a remembered copy. An offset that has changed here since it was
-  // copied is kept, without a remark. One that was set here to the source's value counts as a copy.
+  // copied is kept, without a remark.
   const notKnownCopies = localOnly.filter((local) => history.copiedOffsets.get(nameOf(local)) !== local.offset)
   const keptUnits = new Set(notKnownCopies.map(deletionUnitOf))
   const staleCopies = localOnly.filter((local) => !keptUnits.has(deletionUnitOf(local)))
