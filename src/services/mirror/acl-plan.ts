@@ -259,6 +259,8 @@ function unprotectedTopicsOf({ withheldDenys, readSubstitutes }: NewDenyPlan, co
   const substituteDigests = new Set(readSubstitutes.map(digestOf))
   const leavesReadingOpen = (deny: Acl) => {
     if (context.affectsMovedApplication(deny)) return deny.operation !== Operation.Write
+    // A consumer needs Describe for Metadata, so this Deny keeps it out in the source. It never gets a substitute.
+    if (deny.operation === Operation.Describe) return true
     // A Deny of All gets no substitute if it is withheld only to keep another topic open.
     return isAllOperationsOnTopic(deny) && !substituteDigests.has(digestOf({ ...deny, operation: Operation.Read }))
   }

@@ -160,6 +160,25 @@ test('a new topic also waits for a Deny that is withheld to keep another topic o
   expect(plan).toMatchObject({ creations: [], unprotectedTopics: ['shop.payroll'] })
 })
 
+test.each([
+  ['a producer', [WRITE, READ], false],
+  ['an open topic', [], true],
+])('a new topic waits for a Deny of Describe that is withheld for %s', (_, allows, allowsIfNoAcl) => {
+  const localAcls = allows.map(acl)
+  const deny = acl('Deny alice Describe Topic shop.')
+  const plan = planAcls({
+    sourceAcls: [...localAcls, deny],
+    localAcls,
+    copiedDigests: localAcls.map(digestOf),
+    mirroredTopics: ['shop.carts'],
+    upcomingTopics: ['shop.payroll', 'logs'],
+    promotedTopics: [],
+    activeGroups: [],
+    allowsIfNoAcl,
+  })
+  expect(plan).toMatchObject({ withheld: [deny], unprotectedTopics: ['shop.payroll'] })
+})
+
 test("a lower limit of the source's hold follows only while this cluster holds nothing", () => {
   const hold = (groups: string, bytes: number) => [
     { name: 'millrace.retention.hold.groups', value: groups, isOverride: groups !== '' },
