@@ -256,3 +256,26 @@ test('resume, pause, start and reverse fail if they are overtaken after storing 
   })
   expect((await east.run('mirror reverse west --topics a')).join()).toMatch(/^exit 1.*a is writable, not mirroring/)
 })
+
+test('a reversal takes the options of every mirror that its topics came from', async () => {
+  const port = await freePort()
+  const { east, west } = await startSites({
+    east: { listeners: `PLAINTEXT://127.0.0.1:${port}` },
+    west: {
+      'millrace.mirror.source.east.bootstrap.servers': `127.0.0.1:${port}`,
+      'millrace.mirror.source.orient.bootstrap.servers': `127.0.0.1:${port}`,
+    },
+  })
+  for (const topic of ['logs', 'orders']) await east.create(topic, {}, ['a'])
+  await west.ok('mirror start east --topics logs.* --groups audit')
+  await west.ok('mirror start orient --topics orders.* --groups billing')
+  for (const source of ['east', 'orient']) await west.ok(`mirror failover ${source}`)
+  await west.create('orders-2', {}, ['x'])
+  await west.commit('audit', 'logs', 1)
+  await west.commit('billing', 'orders', 1)
+
+  await east.ok('mirror reverse west')
+  expect(await east.ok('mirror start west')).toContain('mirroring 3 topics of west: logs, orders, orders-2')
+  await expect.poll(() => east.committed('audit', 'logs')).toBe(1)
+  await expect.poll(() => east.committed('billing', 'orders')).toBe(1)
+})

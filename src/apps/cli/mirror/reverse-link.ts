@@ -3,21 +3,42 @@
 // file, which is pure.
 //
 // The new link takes its options from the promoted cluster's link to this cluster, so that the same topics, groups and
-// ACLs are mirrored in the other direction.
+// ACLs are mirrored in the other direction. That cluster has several such links if it knows this one by several names.
+// Their options are then combined.
 
 import { isReadOnly, type MirrorLink, NEW_LINK, type StoredMirrors } from '../../../base/model/mirror.ts'
 import type { MirrorView } from '../../../client/admin/mirrors.ts'
+import { matcherOf } from '../../../services/mirror/source.ts'
+import { InputError } from '../terminal.ts'
 import type { MirrorOperation } from './operation.ts'
 
 /** With this value of `fromMs`, a new mirror topic begins at the first record of its source. */
 export const FROM_FIRST_RECORD = -1
 
-/** `forwardLink` is the promoted cluster's link to this cluster. It is undefined after `mirror remove` there. */
+/**
+ * Returns the names of the promoted cluster's links from which the topics came. The topics of an earlier reversal count
+ * too, because the new link replaces theirs.
+ */
+export function forwardLinkNames(
+  source: string,
+  view: MirrorView,
+  promotedCluster: StoredMirrors,
+  topicNames: readonly string[],
+): string[] {
+  const reversedEarlier = view.topics.filter(({ state }) => state.source === source && isReadOnly(state))
+  const reversedNames = new Set([...topicNames, ...reversedEarlier.map(({ name }) => name)])
+  const formerCopies = promotedCluster.topics.filter(
+    ({ name, state }) => reversedNames.has(name) && state.sourceClusterId === view.clusterId,
+  )
+  return [...new Set(formerCopies.map(({ state }) => state.source))].sort()
+}
+
+/** `forwardLinks` are the promoted cluster's links to this cluster, without those that it has removed. */
 export function reversedLink(
   operation: MirrorOperation,
   view: MirrorView,
   promotedCluster: StoredMirrors,
-  forwardLink: MirrorLink | undefined,
+  forwardLinks: readonly MirrorLink[],
 ): MirrorLink {
   const { source, options } = operation
   const storedLink = operation.findLink(view) ?? NEW_LINK
@@ -29,20 +50,33 @@ export function reversedLink(
     fromMs: FROM_FIRST_RECORD,
     isFollowing: true,
   }
-  if (forwardLink === undefined) return { ...link, topics: options.topics ?? storedLink.topics }
+  if (forwardLinks.length === 0) return { ...link, topics: options.topics ?? storedLink.topics }
 
-  link = { ...link, groups: forwardLink.groups }
+  link = { ...link, groups: unionOf(forwardLinks.map(({ groups }) => groups)) }
 
   // While the promoted cluster still mirrors from this one, the two must not both follow new topics and ACLs. Those
   // could otherwise be copied back and forth in a circle.
-  if (hasEnded(forwardLink, promotedCluster)) {
-    const topics = options.topics ?? forwardLink.topics
-    link = { ...link, topics, hasAcls: forwardLink.hasAcls, acls: forwardLink.acls }
+  if (forwardLinks.every((forwardLink) => hasEnded(forwardLink, promotedCluster))) {
+    const topics = options.topics ?? unionOf(forwardLinks.map((forwardLink) => forwardLink.topics))
+    const hasAcls = forwardLinks.some((forwardLink) => forwardLink.hasAcls)
+    const acls = [...new Set(forwardLinks.flatMap((forwardLink) => forwardLink.acls))].sort()
+    link = { ...link, topics, hasAcls, acls }
   }
 
   // A controller of an earlier release rejects a property that it does not know, so this one is added only if it is
   // true.
-  return forwardLink.ignoresSchemas ? { ...link, ignoresSchemas: true } : link
+  return forwardLinks.every(({ ignoresSchemas }) => ignoresSchemas) ? { ...link, ignoresSchemas: true } : link
+}
+
+/** Returns a pattern that matches what any of these does. An empty pattern stands for no name. */
+function unionOf(patterns: readonly string[]): string {
+  const union = [...new Set(patterns)].filter((pattern) => pattern !== '').join('|')
+  try {
+    matcherOf(union)
+  } catch {
+    throw new InputError("the mirrors' patterns cannot be combined: shorten them with `mirror start` in the other site")
+  }
+  return union
 }
 
 /** A mirror has ended if it follows no new topics, and all of its topics are writable. */

@@ -18,7 +18,6 @@ import {
   changeOf,
   type DeletedTopic,
   deletedTopicsOf,
-  type MirrorLink,
   type MirrorState,
   type Phase,
   type StoredMirrors,
@@ -32,7 +31,7 @@ import type { Result } from '../remote.ts'
 import { lossLine, type PartitionLoss } from './losses.ts'
 import type { MirrorOperation } from './operation.ts'
 import { requirePhase } from './outcome.ts'
-import { FROM_FIRST_RECORD, reversedLink } from './reverse-link.ts'
+import { FROM_FIRST_RECORD, forwardLinkNames, reversedLink } from './reverse-link.ts'
 import { planTruncation, type TruncationPlan } from './reverse-plan.ts'
 import { findReversals, type TopicReversal } from './reverse-topics.ts'
 import { rewindGroups } from './rewind-groups.ts'
@@ -49,13 +48,13 @@ export async function reverseMirror(operation: MirrorOperation): Promise<Result>
   const reversals = await findReversals(operation, view, promotedCluster)
   const names = reversals.map(({ localTopic }) => localTopic.name)
   const mirrorLines = names.map((name) => `${name} mirrors ${source}`)
-  // Each promoted topic has the name under which the other cluster knows this one. `findReversals` returns at least
-  // one.
-  const forwardName = reversals[0]!.promotedTopic.state.source
-  const forwardLink = promotedCluster.links.find(({ name }) => name === forwardName)
+  const forwardNames = forwardLinkNames(source, view, promotedCluster, names)
+  const forwardLinks = promotedCluster.links.filter(({ name }) => forwardNames.includes(name))
+  // This call only checks that the links can be combined, before anything is fenced.
+  reversedLink(operation, view, promotedCluster, forwardLinks)
 
   const estimate = await operation.withCluster((local) => planTruncation(local, reversals))
-  const warnings = await warningsOf(operation, promotedCluster, forwardLink)
+  const warnings = await warningsOf(operation, promotedCluster, forwardNames)
   // This call only checks that the groups have no members, so that such a group is found before anything is fenced.
   await operation.withCluster((local) => rewindGroups(local, estimate.groupLimits, { isDryRun: true }))
   if (estimate.losses.length > 0 && !options.discard) return refusedResult(source, estimate.losses)
@@ -74,7 +73,7 @@ export async function reverseMirror(operation: MirrorOperation): Promise<Result>
   printLosses(operation, plan.losses)
   await operation.withCluster((local) => rewindGroups(local, plan.groupLimits, { isDryRun: false }))
   await operation.storeChanges((current) => ({
-    links: [reversedLink(operation, current, promotedCluster, forwardLink)],
+    links: [reversedLink(operation, current, promotedCluster, forwardLinks)],
     forgottenTopics: deletedNamesToMirrorAgain(operation, current),
   }))
   await changePhase(operation, reversals, 'fenced', (reversal) => truncatingState(reversal, plan, promotedCluster))
@@ -155,25 +154,29 @@ function deletedNamesToMirrorAgain(operation: MirrorOperation, view: MirrorView)
   return names.map((name) => ({ source, name }))
 }
 
-/** `forwardLink` has the options with which the promoted cluster mirrored this one, unless they have been removed. */
+/** `forwardNames` name the links by which the promoted cluster mirrored this one. It may have removed them since. */
 async function warningsOf(
   operation: MirrorOperation,
   promotedCluster: StoredMirrors,
-  forwardLink: MirrorLink | undefined,
+  forwardNames: readonly string[],
 ): Promise<string[]> {
   const { source } = operation
-  if (forwardLink === undefined) {
-    return [`${source} has removed its mirror, whose options are gone: give --topics and --acls to \`mirror start\``]
+  const warnings: string[] = []
+  const storedNames = new Set(namesOf(promotedCluster.links))
+  if (forwardNames.some((name) => !storedNames.has(name))) {
+    warnings.push(
+      `${source} has removed its mirror, whose options are gone: give --topics and --acls to \`mirror start\``,
+    )
   }
 
   // A topic that the promoted cluster has deleted is not reversed. Its stale original here would be mirrored back to
   // that cluster after the next swap.
-  const deletedNames = [...deletedTopicsOf(promotedCluster, forwardLink.name)]
-  if (deletedNames.length === 0) return []
+  const deletedNames = [...new Set(forwardNames.flatMap((name) => [...deletedTopicsOf(promotedCluster, name)]))]
+  if (deletedNames.length === 0) return warnings
 
   const staleTopics = await operation.withCluster(({ cluster }) => cluster.partitionsOf(deletedNames))
-  if (staleTopics.size === 0) return []
-  return [`these were deleted in ${source}, and stay writable here: ${someOf([...staleTopics.keys()])}`]
+  if (staleTopics.size === 0) return warnings
+  return [...warnings, `these were deleted in ${source}, and stay writable here: ${someOf([...staleTopics.keys()])}`]
 }
 
 /**
