@@ -27,6 +27,7 @@ interface RememberedRemark extends Remark {
 export class LastKnownRemarks {
   #remembered: RememberedRemark[] = []
   #checkedTopics = new Set<string>()
+  #previousMirrorTopics = new Set<string>()
 
   /** The remarks of each kind are cut off as in a report, because every query of the mirrors' state carries them. */
   get remarks(): Remark[] {
@@ -46,9 +47,10 @@ export class LastKnownRemarks {
 
   /**
    * Takes the remarks of a pass. `examinedTopics` are those that the pass has compared with the source.
-   * `mirrorTopics` are this cluster's read-only mirrors of that source, including paused ones.
+   * `mirrorTopics` are this cluster's read-only mirrors of that source, including paused ones. `isFollowing` says that
+   * the link follows new topics, without which a pass does not look at the topics that have no mirror.
    */
-  update(pass: Remarks, examinedTopics: readonly string[], mirrorTopics: readonly string[]): void {
+  update(pass: Remarks, examinedTopics: readonly string[], mirrorTopics: readonly string[], isFollowing = true): void {
     const failures = pass.collected.filter(({ kind }) => kind === 'failure')
     const failedTopics = new Set(failures.flatMap(({ topics }) => (topics === ALL_TOPICS ? examinedTopics : topics)))
     const refreshedTopics = new Set(examinedTopics.filter((name) => !failedTopics.has(name)))
@@ -56,10 +58,17 @@ export class LastKnownRemarks {
       mirrorTopics.filter((name) => refreshedTopics.has(name) || this.#checkedTopics.has(name)),
     )
 
-    // A remark can also concern a topic of the source that has no mirror yet. A pass with a failure may not
-    // have looked at those, so it keeps them. Any other pass drops them, even that of a paused mirror.
+    // A remark can also concern a topic of the source that has no mirror yet. A pass with a failure may not have
+    // looked at those, and that of a paused mirror has not. Both keep them, until the mirror has ended.
+    const isPaused = !isFollowing && mirrorTopics.length > 0
+    const keepsUpcomingTopics = failures.length > 0 || isPaused
     const mirrored = new Set(mirrorTopics)
-    const keepsOldRemarks = (name: string) => (mirrored.has(name) ? !refreshedTopics.has(name) : failures.length > 0)
+    const previouslyMirrored = this.#previousMirrorTopics
+    this.#previousMirrorTopics = mirrored
+    const keepsOldRemarks = (name: string) => {
+      if (mirrored.has(name)) return !refreshedTopics.has(name)
+      return keepsUpcomingTopics && !previouslyMirrored.has(name)
+    }
 
     const remarkByText = new Map<string, RememberedRemark>()
     for (const remark of this.#remembered) {

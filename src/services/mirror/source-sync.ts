@@ -109,7 +109,7 @@ export class SourceSync {
       }
 
       const readOnlyNames = namesOf(readOnly)
-      this.#lastKnown.update(remarks, examinedNames, readOnlyNames)
+      this.#lastKnown.update(remarks, examinedNames, readOnlyNames, link.isFollowing)
 
       const pass: Pass = {
         source: link.name,

@@ -261,3 +261,17 @@ test('an offset is a copy even if the response to its write was lost', async () 
   for (const sourceOffset of [3, 3, 5, 5, 2]) await queue.runPass(sourceOffset)
   expect(queue.localOffset).toBe(2)
 })
+
+test('a pause keeps the remarks about topics without a mirror, but not those about promoted topics', () => {
+  const known = new LastKnownRemarks()
+  const remarks = new Remarks()
+  remarks.add('problem', ['taken'], 'not mirrored')
+  remarks.add('gap', ['a'], 'hidden')
+  known.update(remarks, ['a', 'b'], ['a', 'b'])
+
+  const isFollowing = false
+  known.update(new Remarks(), [], ['b'], isFollowing)
+  expect(known.remarks.map(({ text }) => text)).toEqual(['not mirrored'])
+  known.update(new Remarks(), [], [], isFollowing)
+  expect(known.remarks).toEqual([])
+})

@@ -279,3 +279,20 @@ test('a reversal takes the options of every mirror that its topics came from', a
   await expect.poll(() => east.committed('audit', 'logs')).toBe(1)
   await expect.poll(() => east.committed('billing', 'orders')).toBe(1)
 })
+
+test('a failover after a pause still names the topics that are not mirrored', async () => {
+  const { east, west } = await startSites({ east: {}, west: {} })
+  for (const topic of ['logs', 'orders']) await east.create(topic, {}, ['a'])
+  await west.ok('mirror start east --topics .*')
+  await west.create('taken', {}, ['mine'])
+  await east.create('taken', {})
+  const remark = 'not mirrored, because they exist here: taken'
+  await west.untilStatus(new RegExp(remark))
+
+  await west.ok('mirror pause east')
+  // The status has only the last pass's problems, so it shows when a pass has seen the pause.
+  await west.untilStatus(/^exit 0/)
+  expect((await west.ok('mirror failover east --dry-run')).join()).toContain(remark)
+  await west.ok('mirror resume east --topics orders')
+  expect((await west.ok('mirror failover east')).join()).toContain(remark)
+})
