@@ -278,6 +278,9 @@ function selectCopyableOffsets(comparison: GroupComparison, resetsToEarliest: bo
     if (report === undefined) continue
     if (!report.isVerified && !context.isValidateOnly) continue
 
+    // The error is among the remarks already. It does not show that the source lacks the offset.
+    if (sourceOffset.isUnread) continue
+
     if (sourceOffset.offset >= 0) {
       copyable.push({ sourceOffset, report })
       if (context.decidesPromotion && hasSettledBeyondStartOffset(sourceOffset, report)) redelivering.push(sourceOffset)

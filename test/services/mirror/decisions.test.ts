@@ -8,6 +8,7 @@ import {
   Permission,
   ResourceType,
 } from '../../../src/base/model/acl.ts'
+import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { NEVER_MIRRORED, NEW_LINK, type Remark } from '../../../src/base/model/mirror.ts'
 import type { ViewedTopic } from '../../../src/client/admin/mirrors.ts'
 import { type AclFacts, digestOf, planAcls } from '../../../src/services/mirror/acl-plan.ts'
@@ -274,4 +275,10 @@ test('a pause keeps the remarks about topics without a mirror, but not those abo
   expect(known.remarks.map(({ text }) => text)).toEqual(['not mirrored'])
   known.update(new Remarks(), [], [], isFollowing)
   expect(known.remarks).toEqual([])
+})
+
+test('a start offset that cannot be read is a failure, and only a missing one is a gap', async () => {
+  const queue = new QueueCopy()
+  expect(await queue.runPass(-1, ErrorCode.CoordinatorNotAvailable)).toEqual(['failure'])
+  expect(await queue.runPass(-1)).toEqual(['gap'])
 })

@@ -41,6 +41,8 @@ const CONSUMING_PROTOCOL_TYPES = ['consumer', 'streams', 'share']
 export interface SourceOffset extends TopicPartition {
   /** It is -1 if the offset cannot be read, or if a share group has the partition and no start offset in it. */
   readonly offset: number
+  /** The source has responded with an error, so it is unknown whether the group has an offset there. */
+  readonly isUnread?: true
   /** The leader epoch that was committed with the offset, or -1. */
   readonly epoch: number
   readonly metadata: string
@@ -234,7 +236,7 @@ function reportUnreadOffset(
 ): SourceOffset {
   const prefix = `the offset of the group ${groupId} in ${nameOf(partition)} cannot be read`
   remarks.addError([partition.topic], prefix, new RefusedError(errorCode, null))
-  return { ...partition, offset: -1, epoch: -1, metadata: '', lag: null }
+  return { ...partition, offset: -1, isUnread: true, epoch: -1, metadata: '', lag: null }
 }
 
 async function readGroupState(coordinator: Client, groupId: string): Promise<string> {
