@@ -1,5 +1,7 @@
 // The pure decisions of a pass: which ACLs and holds follow, which groups are probed, and what a failover is told.
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { ELECTION_GRACE_MS, type MirrorOperation } from '../../../src/apps/cli/mirror/operation.ts'
+import { waitUntilCopying } from '../../../src/apps/cli/mirror/wait-until-copying.ts'
 import {
   type Acl,
   ALL_OPERATIONS,
@@ -281,4 +283,24 @@ test('a start offset that cannot be read is a failure, and only a missing one is
   const queue = new QueueCopy()
   expect(await queue.runPass(-1, ErrorCode.CoordinatorNotAvailable)).toEqual(['failure'])
   expect(await queue.runPass(-1)).toEqual(['gap'])
+})
+
+test('a command gives up only on the problems of a pass that has used its options', async () => {
+  let nowMs = 0
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => nowMs)
+  onTestFinished(() => clock.mockRestore())
+  const pollAfterGrace = (linkVersion: number) => {
+    const operation = {
+      requireLink: () => ({ ...NEW_LINK, version: 2 }),
+      lastPass: () => ({ source: 'east', linkVersion, problems: ['ACLs are not copied'], notices: [] }),
+      waitFor: async (_: string, listPending: (local: object) => string[]) => {
+        nowMs += ELECTION_GRACE_MS + 1
+        return listPending({ view: { topics: [] } })
+      },
+    }
+    return waitUntilCopying(operation as unknown as MirrorOperation, [])
+  }
+
+  expect(await pollAfterGrace(1)).toEqual(['the first broker has not finished a pass over the source'])
+  await expect(pollAfterGrace(2)).rejects.toThrow('ACLs are not copied')
 })

@@ -29,20 +29,20 @@ export function waitUntilCopying(operation: MirrorOperation, topicNames: readonl
 
   // The callback returns a line for each thing that is still awaited. An empty list ends the wait.
   return operation.waitFor(FAILURE, ({ view }) => {
+    // The link is the mirror's stored options.
+    const link = operation.requireLink(view)
     const pass = operation.lastPass(view)
     const topicsByName = new Map(view.topics.map((topic) => [topic.name, topic]))
     const existingTopics = topicNames.flatMap((name) => topicsByName.get(name) ?? [])
     const copyingTopics = existingTopics.filter(({ state }) => isCopying(state))
 
-    const problems = problemsOf(pass, copyingTopics)
+    const problems = problemsOf(pass, link, copyingTopics)
     if (problems.length === 0) lastHealthyMs = performance.now()
     const stoppedTopics = copyingTopics.filter(hasStoppedPartition)
     if (stoppedTopics.length > 0 || performance.now() - lastHealthyMs > ELECTION_GRACE_MS) {
       throw refusal([FAILURE, ...stoppedTopics.flatMap(findingLines), ...problems])
     }
 
-    // The link is the mirror's stored options.
-    const link = operation.requireLink(view)
     const uncreatedNames = topicNames.filter((name) => !topicsByName.has(name))
     const idleNames = namesOf(copyingTopics.filter((topic) => !hasBegunCopying(topic, link)))
     return [
@@ -54,9 +54,11 @@ export function waitUntilCopying(operation: MirrorOperation, topicNames: readonl
 }
 
 /** A topic whose leaders have not all reported yet is left out. That is normal for a new topic, and no problem. */
-function problemsOf(pass: Pass | undefined, topics: readonly ViewedTopic[]): string[] {
+function problemsOf(pass: Pass | undefined, link: MirrorLink, topics: readonly ViewedTopic[]): string[] {
   const fullyReported = topics.filter(({ reports }) => !reports.includes(undefined))
-  return [...(pass?.problems ?? []), ...problemLines(fullyReported)]
+  // The options that were just stored may be the remedy for the problems of an earlier pass.
+  const passProblems = pass?.linkVersion === link.version ? pass.problems : []
+  return [...passProblems, ...problemLines(fullyReported)]
 }
 
 function hasStoppedPartition(topic: ViewedTopic): boolean {
