@@ -4,7 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { Polling } from '../../src/apps/cli/polling.ts'
 import { ErrorCode } from '../../src/base/model/error-codes.ts'
 import { Client, isRequestFailure, RefusedError } from '../../src/client/client.ts'
-import { ConnectionError } from '../../src/client/connection.ts'
+import { AuthenticationError, ConnectionError } from '../../src/client/connection.ts'
 import { firstToRespond } from '../../src/client/routing/connections.ts'
 import { NodeLink } from '../../src/client/routing/node-link.ts'
 import { pause, retrying } from '../../src/client/routing/retries.ts'
@@ -108,4 +108,12 @@ test('a command that keeps running never goes on in another cluster', async () =
     await own.destroy()
   }
   await expect(polling.use(itself)).rejects.toThrow('a broker of another cluster responds')
+})
+
+test('a command that keeps running skips a broker that rejects its login', async () => {
+  const { address } = await startBroker()
+  const connect = vi.spyOn(Client, 'connect').mockRejectedValueOnce(new AuthenticationError('the user is unknown'))
+  onTestFinished(() => connect.mockRestore())
+  const polling = new Polling([{ host: '127.0.0.1', port: 1 }, address])
+  expect((await polling.use(itself)).address).toEqual(address)
 })

@@ -61,6 +61,7 @@ export class Polling {
     this.#ranks.set(formatAddress(address), ++this.#rankCount)
   }
 
+  /** A broker that rejects the login is skipped like any other: it alone may have an expired certificate. */
   async #connect(lane: string): Promise<Client> {
     const { client, metadata } = await this.#router.atFirst(this.#addressesInOrder(), lane, async (client) => ({
       client,

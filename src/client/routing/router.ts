@@ -128,23 +128,25 @@ export class Router {
   }
 
   /**
-   * Works like `atFirst`, with all known brokers. Each caller counts its own `turn`, which chooses the broker to begin
-   * with, so that one that has lost the controllers cannot keep it on stale metadata.
+   * Works like `atFirst`, with all known brokers, and rejects with the first error that is not retriable. Each caller
+   * counts its own `turn`, which chooses the broker to begin with, so that one that has lost the controllers cannot
+   * keep it on stale metadata.
    */
   atAny<Response>(turn: number, send: (broker: Client, address: Address) => Promise<Response>): Promise<Response> {
     const all = this.knownAddresses()
     const first = turn % all.length
-    return this.atFirst([...all.slice(first), ...all.slice(0, first)], 'any', send)
+    return this.atFirst([...all.slice(first), ...all.slice(0, first)], 'any', send, (error) => !isTransient(error))
   }
 
   /**
    * Resolves to the first response of these brokers, which are tried in order. Several may get the request. Rejects
-   * when every broker has failed, or with the first error that is not retriable.
+   * when every broker has failed, or with the first error that `isFinal`.
    */
   atFirst<Response>(
     addresses: readonly Address[],
     lane: string,
     send: (broker: Client, address: Address) => Promise<Response>,
+    isFinal: (error: unknown) => boolean = () => false,
   ): Promise<Response> {
     let moved: OtherClusterError | null = null
     const attempt = (address: Address) =>
@@ -152,7 +154,7 @@ export class Router {
         if (error instanceof OtherClusterError && this.#isBootstrap(address)) moved = error
         throw error
       })
-    return firstToRespond(addresses, STAGGER_MS, attempt, (error) => !isTransient(error)).catch((error) => {
+    return firstToRespond(addresses, STAGGER_MS, attempt, isFinal).catch((error) => {
       // No broker of this cluster responds, and its bootstrap address leads elsewhere: that is a failover.
       if (moved === null || !(error instanceof ConnectionError)) throw error
       throw new RefusedError(ErrorCode.InconsistentClusterId, `${moved.message}: connect again to use that one`)
