@@ -23,6 +23,8 @@ export interface TieredRun {
   readonly largestTimestamp: number
   /** The time of the last write to its segment's file. */
   readonly writtenMs: number
+  /** A repair has given up some of its records. */
+  readonly isPartial?: true
 }
 
 /** Retention treats an evicted run like a segment. */

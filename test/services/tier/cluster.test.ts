@@ -135,3 +135,24 @@ test('a follower keeps and reports what a repair has given up, until it leads an
   await untilEvicted(await at(2), 400)
   expect(await read(await at(2))).toEqual(numbers(0, 450))
 })
+
+test('a new replica does not copy a run that a repair has left incomplete, and so goes on evicting', async () => {
+  const { cluster, directory, at } = await start([1], {}, { 'local.retention.bytes': '1' })
+  const leader = await at(1)
+  await fill(leader, 0, 450)
+  await untilEvicted(leader, 400)
+
+  // The first response to the new replica has all of the first run, which is only an empty batch now.
+  const keys = readdirSync(directory, { recursive: true, encoding: 'utf8' })
+  rmSync(`${directory}/${keys.filter((key) => key.endsWith('.log')).sort()[0]}`)
+  const repair = await millrace(`tier repair --all --accept-loss -o millrace.tier.url=file://${directory}`)
+  expect(repair.join('\n')).toContain('offsets 0 to 99 are lost')
+
+  await reassign(cluster.anyClient, 'events', [1, 2])
+  await cluster.untilReplicas('events', [1, 2])
+  expect(cluster.processOf(2).log).toContain("truncating the log fully, to start at the tier's end")
+
+  await fill(leader, 450, 650)
+  const segments = () => readdirSync(`${cluster.dataOf(2)}/events-0`).filter((name) => name.endsWith('.log'))
+  await until(() => segments().every((name) => Number.parseInt(name, 10) >= 500))
+})

@@ -6,6 +6,7 @@ import type { ReplicaGuard } from '../../../src/server/shard/tier/guard.ts'
 import {
   bytesFrom,
   dueCompaction,
+  evictableBytesOf,
   evictionEndOffset,
   replaceableRuns,
   sealedRangesWithin,
@@ -160,4 +161,11 @@ test('a follower with a full disk keeps an incomplete run, and watches the manif
   const repaired = { ...manifest, runs: repairedRuns }
   expect(await roundWith(repaired)).toEqual([10, true, expect.stringContaining('offsets 10 to 19')])
   expect(await roundWith(manifest)).toEqual([30, false, null])
+})
+
+test('the bytes from an incomplete run on do not count as room that an eviction could make', () => {
+  const evictableWith = (tierRuns: object[]) =>
+    evictableBytesOf(logOf({ logStartOffset: 0, tier: { runs: tierRuns, endOffset: 30 } }))
+  expect(evictableWith(runs)).toBe(300)
+  expect(evictableWith([runs[0]!, { ...runs[1]!, isPartial: true }, runs[2]!])).toBe(100)
 })

@@ -289,6 +289,11 @@ export class ReplicaFetcher implements LinkUser {
       return
     }
     const hasRoom = !partition.isRequestedWithoutRoom && this.#options.hasRoom(partition)
+    const isBehind = hasRoom && highWatermark > requestedOffset
+    if (isBehind && log.tier !== null && this.#nowMs() >= partition.tierCheckMs) {
+      this.#skipTieredRecords(partition, highWatermark)
+      return
+    }
     const error =
       recordsLength > 0 && hasRoom
         ? this.#options.followerAppends.append(log, recordsOffset, recordsLength, block, partition.confirmedGap)
@@ -310,11 +315,18 @@ export class ReplicaFetcher implements LinkUser {
     else if (error !== ErrorCode.None) this.#onRejected(partition, error, data, block)
     else if (recordsLength > 0 && log.endOffset === requestedOffset)
       this.#onBadBatch(partition, ErrorCode.CorruptMessage)
-    else if (log.tier !== null && highWatermark > log.endOffset && this.#nowMs() >= partition.tierCheckMs) {
-      // A replica in the ISR is never behind the high watermark, so no producer waits for this.
-      partition.tierCheckMs = this.#nowMs() + TIER_CHECK_MS
-      this.#partitions.suspendDuring(partition, this.#options.changes.catchUp(log, highWatermark))
-    }
+  }
+
+  /**
+   * Lets a follower that is behind begin at the tier's end. A replica in the ISR is never behind the high watermark, so
+   * no producer waits for this.
+   *
+   * The records that have just arrived are dropped, because the leader may have read them from the tier. A follower
+   * that had copied an incomplete run from there would be taken for one that still has the run's lost records.
+   */
+  #skipTieredRecords(partition: FollowedPartition, highWatermark: number): void {
+    partition.tierCheckMs = this.#nowMs() + TIER_CHECK_MS
+    this.#partitions.suspendDuring(partition, this.#options.changes.catchUp(partition.log, highWatermark))
   }
 
   /**

@@ -166,7 +166,11 @@ function locallyExpiredEndOffset(log: PartitionLog, limitOffset: number, timeMs:
 export function evictableBytesOf(log: PartitionLog): number {
   if (log.tier === null) return 0
 
-  const endOffset = evictionEndOffset(log, Number.POSITIVE_INFINITY, 0, true)
+  // An incomplete run stays on the disk, and so does all that follows it: see evictions.ts.
+  const keptRun = log.tier.runs.find(
+    (run) => run.isPartial && Math.max(run.baseOffset, log.logStartOffset) >= log.localStartOffset,
+  )
+  const endOffset = evictionEndOffset(log, keptRun?.baseOffset ?? Number.POSITIVE_INFINITY, 0, true)
   return bytesFrom(log, log.localStartOffset) - bytesFrom(log, endOffset)
 }
 

@@ -209,6 +209,11 @@ export class TieredReplica {
     return !isLogNewer
   }
 
+  /** Whether this follower evicts no more until a leader has completed a run, which may take the operator days. */
+  get isEvictionBlocked(): boolean {
+    return this.#evictions.problem !== null
+  }
+
   /** Lets a follower skip the records that the tier has, so that it fetches only the rest from its leader. */
   async catchUp(leaderHighWatermark: number, call: CallTier): Promise<void> {
     const guard = new ReplicaGuard(this.log, this.#options.storage)

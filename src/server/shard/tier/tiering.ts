@@ -131,7 +131,7 @@ export class Tiering {
       replica.trackUploadLag(nowMs)
 
       // A nearly full disk cannot wait for the interval to evict. But a failing replica still keeps to its backoff.
-      const isUrgent = storage.isNearlyFull && replica.failureCount === 0
+      const isUrgent = storage.isNearlyFull && replica.failureCount === 0 && !replica.isEvictionBlocked
       const isDue = nowMs >= replica.nextRoundMs || isUrgent
       if (isDue && !this.#rounds.has(replica)) this.#beginRound(replica, nowMs)
     }
