@@ -327,8 +327,11 @@ function remarkOnDeviations(comparison: GroupComparison, decisions: readonly Off
 
 /** A group coordinator takes no offsets from outside for a group with members. So the decisions are only reported. */
 function leaveOffsetsToMembers(comparison: GroupComparison, decisions: readonly OffsetDecision[]): void {
-  const { copiedOffsets } = comparison.history
+  const { copiedOffsets, unconfirmedOffsets } = comparison.history
   for (const decision of decisions) {
+    // The members may commit the very offset of a write that they have caused to be refused. It is then their own.
+    unconfirmedOffsets.delete(nameOf(decision))
+
     const isUntouchedCopy = copiedOffsets.get(nameOf(decision)) === decision.localOffset
     if (!isUntouchedCopy) copiedOffsets.set(nameOf(decision), NOT_A_COPY)
   }

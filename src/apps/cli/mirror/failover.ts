@@ -48,10 +48,7 @@ export async function failOver(operation: MirrorOperation): Promise<Result> {
     await storeFailover(operation, topicsBefore)
     const readOnlyPhases = [...FOLLOWING_PHASES, ...STOPPING_PHASES]
     finalView = await operation.waitToLeavePhases(new Set(topicsBefore.keys()), readOnlyPhases)
-
-    // A topic that was deleted meanwhile is left out of the result, and does not fail the others.
-    const remainingNames = finalView.topics.map(({ name }) => name).filter((name) => topicsBefore.has(name))
-    requirePhase(finalView, remainingNames, 'writable')
+    requirePhase(finalView, [...topicsBefore.keys()], 'writable')
   }
 
   const topics = finalView.topics.flatMap((topicAfter) => {

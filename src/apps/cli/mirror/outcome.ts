@@ -4,7 +4,10 @@
 import type { Phase, StoredMirrors } from '../../../base/model/mirror.ts'
 import { refusal } from './refusal.ts'
 
-/** Throws unless each named topic is in `expectedPhase` or in one of `interimPhases`, which may still lead there. */
+/**
+ * Throws unless each named topic is in `expectedPhase` or in one of `interimPhases`, which may still lead there. A topic
+ * that is gone does not count, because an operator may delete one that is stuck, to let the others finish.
+ */
 export function requirePhase(
   { topics }: StoredMirrors,
   topicNames: readonly string[],
@@ -16,10 +19,8 @@ export function requirePhase(
   const reasons: string[] = []
   for (const name of topicNames) {
     const phase = phasesByName.get(name)
-    if (phase === undefined) reasons.push(`${name} has been deleted`)
-    else if (phase !== expectedPhase && !interimPhases.includes(phase)) {
-      reasons.push(`${name} is ${phase}, not ${expectedPhase}`)
-    }
+    if (phase === undefined || phase === expectedPhase || interimPhases.includes(phase)) continue
+    reasons.push(`${name} is ${phase}, not ${expectedPhase}`)
   }
 
   if (reasons.length > 0) {

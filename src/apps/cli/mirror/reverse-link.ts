@@ -11,6 +11,7 @@ import type { MirrorView } from '../../../client/admin/mirrors.ts'
 import { matcherOf } from '../../../services/mirror/source.ts'
 import { InputError } from '../terminal.ts'
 import type { MirrorOperation } from './operation.ts'
+import { SCHEMAS_SUFFIX } from './start-options.ts'
 
 /** With this value of `fromMs`, a new mirror topic begins at the first record of its source. */
 export const FROM_FIRST_RECORD = -1
@@ -57,7 +58,7 @@ export function reversedLink(
   // While the promoted cluster still mirrors from this one, the two must not both follow new topics and ACLs. Those
   // could otherwise be copied back and forth in a circle.
   if (forwardLinks.every((forwardLink) => hasEnded(forwardLink, promotedCluster))) {
-    const topics = options.topics ?? unionOf(forwardLinks.map((forwardLink) => forwardLink.topics))
+    const topics = options.topics ?? unionOfTopics(forwardLinks.map((forwardLink) => forwardLink.topics))
     const hasAcls = forwardLinks.some((forwardLink) => forwardLink.hasAcls)
     const acls = [...new Set(forwardLinks.flatMap((forwardLink) => forwardLink.acls))].sort()
     link = { ...link, topics, hasAcls, acls }
@@ -66,6 +67,13 @@ export function reversedLink(
   // A controller of an earlier release rejects a property that it does not know, so this one is added only if it is
   // true.
   return forwardLinks.every(({ ignoresSchemas }) => ignoresSchemas) ? { ...link, ignoresSchemas: true } : link
+}
+
+/** The registry's topic stays the last alternative, where `--schemas` and `--no-schemas` look for it. */
+function unionOfTopics(patterns: readonly string[]): string {
+  const hasSchemas = (pattern: string) => pattern.endsWith(SCHEMAS_SUFFIX)
+  const union = unionOf(patterns.map((each) => (hasSchemas(each) ? each.slice(0, -SCHEMAS_SUFFIX.length) : each)))
+  return patterns.some(hasSchemas) ? `${union}${SCHEMAS_SUFFIX}` : union
 }
 
 /** Returns a pattern that matches what any of these does. An empty pattern stands for no name. */

@@ -8,7 +8,7 @@ import { type MirrorLink, NEW_LINK } from '../../../base/model/mirror.ts'
 import type { MirrorOptions } from './operation.ts'
 
 /** A link has no field for `--schemas`. That flag adds the registry's topic to the pattern, as its last alternative. */
-const SCHEMAS_SUFFIX = '|_schemas'
+export const SCHEMAS_SUFFIX = '|_schemas'
 
 /** A link has this rate if there is no limit. On the command line that is 0. */
 const NO_RATE_LIMIT = -1
