@@ -43,6 +43,7 @@ export interface ReadingOptions<Decoded extends DecodedRecord> extends ReadRange
   readonly budget: FetchBudget
   /** If this is true, each partition is read up to the end that it has at first. Otherwise new records are awaited. */
   readonly untilEnd: boolean
+  /** This says how records form tasks: in order for each `partition`, in order for each `key`, or as one `batch`. */
   readonly order: HandlerOrder
   /** At most this many tasks run at once, over all partitions. */
   readonly concurrency: number
@@ -147,7 +148,10 @@ export class Reading<Decoded extends DecodedRecord> {
     return this.#runningTasks.size
   }
 
-  /** Counts the offsets that are fetched, and those to fetch in all. The total is null while an end is unknown. */
+  /**
+   * Counts the offsets that are fetched, and those to fetch in all. Partitions that have not begun are left out. The
+   * total is null while the end of one of the others is unknown.
+   */
   get progress(): { done: number; total: number | null } {
     let done = 0
     let total = 0
@@ -170,7 +174,10 @@ export class Reading<Decoded extends DecodedRecord> {
     return partition
   }
 
-  /** Starts to fetch an added partition, unless it is stopping by now. It is called at most once for each. */
+  /**
+   * Starts to fetch an added partition, unless it is stopping by now. It is called at most once for each. `origin` says
+   * where: at the configured start, at the log start, at the target of a seek, or at a committed offset.
+   */
   begin(partition: AssignedPartition<Decoded>, origin: Origin): void {
     if (partition.isStopping) return
 
@@ -366,7 +373,8 @@ export class Reading<Decoded extends DecodedRecord> {
       this.#finishOrGiveBack(task, partition)
     } catch (error) {
       task.abortController = null
-      // The recovery is not awaited, so that other tasks can run during this one's backoff.
+      // The recovery is not awaited, so that other tasks can run during this one's backoff. The partition can become
+      // drained meanwhile, except while a record is being given up: `HandlerFailures` counts that as running.
       this.#recover(task, partition, error).catch(this.fail)
     }
 

@@ -5,8 +5,8 @@
 // the disk as full as before. The planner would conclude that its moves were not enough, and take further replicas.
 //
 // The estimate needs no list of deleted files. A disk's used bytes are those of live logs plus other bytes. When the
-// logs shrink and the other bytes grow at the same time, the difference is a deleted log. When the other bytes shrink,
-// its space is taken to have been freed.
+// logs shrink and the other bytes grow at the same time, the smaller of the two changes counts as a deleted log. When
+// the other bytes shrink, its space is taken to have been freed.
 
 /**
  * The estimate is dropped this long after the last deletion, because foreign files that grew at the same moment would

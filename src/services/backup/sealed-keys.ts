@@ -1,8 +1,8 @@
 // Encrypts ("seals") the SCRAM credentials of users with `millrace.state.secret`, and decrypts them again. A saved
 // state lies in a bucket or in a file, where others may read it, so the credentials never leave a broker in the clear.
 //
-// A broker's control thread seals them when DescribeUserScramCredentials asks for the keys, which is an extension of
-// millrace. The `millrace` command unseals them during a restore (users.ts).
+// A broker's control thread seals those of all users together when DescribeUserScramCredentials asks for the keys,
+// which is an extension of millrace. The `millrace` command unseals them during a restore (users.ts).
 //
 // The sealed bytes are a stored format. The sizes are in bytes:
 //

@@ -52,7 +52,8 @@ const NOT_READY_ERRORS: readonly number[] = [
  * Repeats `attempt` while the cluster responds that a leader or a coordinator is not ready.
  *
  * A lost connection is not retried, although the client's usual policy would do that. Some attempts produce a batch of
- * schemas without idempotence, and that batch may have been written before the connection broke.
+ * schemas without idempotence, and that batch may have been written before the connection broke. A batch can still be
+ * written twice, because a leader that is replaced after the append returns NotLeaderOrFollower.
  */
 export function retryUntilReady<Result>(attempt: () => Promise<Result>): Promise<Result> {
   return retrying({ timeoutMs: READY_TIMEOUT_MS, mayRetry: isNotReady }, attempt)

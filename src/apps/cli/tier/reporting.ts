@@ -2,7 +2,7 @@
 // subcommand runs inside `withReport`, on the command's main thread, and adds lines to a report as it goes.
 //
 // A restore may fail after it has changed a great deal. So an error does not discard the report: the operator sees what
-// was done, and then the error.
+// was done, and then the error. With `--json` the output is then `null`, and only the warnings and errors are shown.
 
 import type { Report } from '../../../services/backup/report.ts'
 import type { Result } from '../remote.ts'
@@ -22,7 +22,8 @@ export async function withReport(action: (report: Report) => Promise<unknown>): 
   } catch (error) {
     report.errors.push((error as Error).message)
     const hasOnlyErrors = report.done.length === 0 && report.warnings.length === 0
-    if (hasOnlyErrors) throw new InputError(report.errors.join('; '))
+    // Nothing escapes the message of a thrown error later, so its control characters are escaped here.
+    if (hasOnlyErrors) throw new InputError(report.errors.map(shownText).join('; '))
   }
 
   // The lines have names from the store and the cluster, so their control characters must not reach the terminal.

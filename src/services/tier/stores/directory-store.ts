@@ -7,7 +7,8 @@
 // - A put writes a temporary file, fsyncs it, renames it and fsyncs the directory. So a reader never sees half an
 //   object, and an object is durable when its put resolves. Replicas delete their segments on the strength of that.
 // - A conditional put compares and renames under a file lock, so only one of several racing writers wins.
-// - The root is never created here. It may be a mount that is missing, and must then not look like an empty store.
+// - The root is never created here, so that a missing mount does not look like an empty store. That works only if the
+//   root lies below the mount point, because an unmounted mount point still exists. `remove` does not check the root.
 
 import { createHash, randomUUID } from 'node:crypto'
 import { dirname } from 'node:path'
@@ -57,7 +58,8 @@ export class DirectoryStore implements Store {
 
     if (expectedEtag === undefined) {
       // The temporary name begins with the object's name. If a crash leaves the file behind, partition/sweeper.ts takes
-      // it for an object of the same upload, and removes it with the others.
+      // it for an object of the same upload, and removes it with the others. Other folders are not swept, so their
+      // readers skip every name with a dot.
       await replaceFile(path, `${path}.${randomUUID()}`, bytes, bytesPerSync)
       return ''
     }

@@ -6,7 +6,9 @@
 //   queue 2          background fsyncs, for which no client waits
 //   the others       all other fsyncs; each goes to the queue with the fewest tasks
 //
-// Owner: the shard. The drainer, direct writes and timed flushes call it.
+// Owner: the shard. The drainer, checkpoints, timed flushes and direct writes call it. A direct write takes batches of
+// a topic with `millrace.durability=os` to the page cache. A batch that is written once is no direct write: it goes to
+// these queues together with its fsync.
 //
 // Invariant: the fsyncs of one file run one after the other. Of two concurrent ones, only one would report that the
 // disk has lost bytes, and the other would succeed. So while a file has an fsync queued or in flight, its next one goes
@@ -58,7 +60,8 @@ export class SegmentSyncs {
 
   /**
    * Resolves when everything written to the segment's file so far survives a power cut, and so does the file's name. It
-   * does nothing if the segment is gone. `flags` go to the disk queue.
+   * does nothing if the segment is gone. `flags` may have DISK_BACKGROUND if no client waits for the fsync, and
+   * DISK_EVICT to drop the fsynced bytes from the page cache.
    */
   async sync(segment: Segment, flags = 0): Promise<void> {
     const file = this.#files.fileOf(segment) ?? (await this.#files.open(segment))
@@ -72,6 +75,7 @@ export class SegmentSyncs {
     try {
       // Bytes that are written after this moment may miss the fsync, so they do not count as synced.
       const { drainedBytes } = segment
+      // Nothing is written at this position. It only tells DISK_EVICT where the bytes that it may drop end.
       await fileSyncs.queue.write(file.descriptor, drainedBytes, NO_SLICES, 0, flags | DISK_SYNC)
       if (!segment.isNameDurable) await this.#disk.syncDirectory(segment.identity.directory)
 

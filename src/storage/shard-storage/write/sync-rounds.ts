@@ -1,7 +1,8 @@
 // Gathers logs into sync rounds. It serves batches that are *written once*: they go straight to their segment and are
 // fsynced there, instead of being copied into the journal first. A sync round is a group of logs whose segment writes
 // and fsyncs go to the disk together, so that they share its cache flush and the file system's commit. commits.ts adds
-// the logs, and does the writes. A large write is worth an fsync of its own, and does not come here.
+// the logs, and does the writes. A write of at least `largeOnceBytes` (limits.ts) is worth an fsync of its own, and
+// does not come here.
 //
 // At most two rounds are in flight, each on a disk queue of its own (segment-syncs.ts). The second fills the page cache
 // while the first is being fsynced, and then they take turns at the disk: see native/disk/disk_queue.cc.
@@ -12,8 +13,8 @@
 // - While one round is in flight, a second begins only when it has nearly as many bytes.
 // - When a round has just ended and none is in flight, the next takes all logs that were already waiting. The logs of
 //   the ended round join it only until it has half of the logs of both groups. Their producers have just been
-//   acknowledged and are about to send more, so those that wait for another tick bring more bytes. Evenly loaded logs
-//   so settle into two groups of the same size, which alternate.
+//   acknowledged and are about to send more, so those that wait for a later round bring more bytes. Evenly loaded
+//   logs so settle into two groups of the same size, which alternate.
 //
 // A log with few bytes waits for the round in flight, however slow that is. If no round is in flight and none has just
 // ended, the next tick begins one with all logs.
@@ -32,8 +33,11 @@ const SECOND_ROUND_SHARE = 0.95
 export interface RoundWriter<Log> {
   waitingBytesOf(log: Log): number
   /**
-   * Begins the log's write on the round's queue, which is 0 or 1. Returns false if the write cannot begin. The rounds
+   * Begins the log's write on the round's queue, which is 0 or 1. Returns false if the write cannot begin, as when the
+   * log is closed, too many writes are in flight, or the journal is not done with the log's earlier batches. The rounds
    * forget the log in both cases, so the writer must add a refused log again, or give it up.
+   *
+   * A write that must first wait for a drain or for its file goes to the disk alone, but still counts in the round.
    */
   begin(log: Log, roundQueue: number): boolean
   /** Called after the last write of a round has begun. */
