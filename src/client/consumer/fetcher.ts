@@ -174,6 +174,7 @@ export class Fetcher<Decoded extends DecodedRecord> {
     }
   }
 
+  /** All partitions must have been removed, or a later round would connect again. */
   close(): void {
     for (const leaderId of this.#loop.leaderIds) this.#disconnect(leaderId, 'the consumer is closed')
   }

@@ -16,7 +16,8 @@ import type { Steps } from './steps.ts'
 /**
  * A restarted broker leads again when it has been ready for this long, or for `millrace.balance.imbalance.ms` if that
  * is shorter. The time was chosen, not measured. It keeps leaderships from a broker that fails again right after its
- * start, while the others carry its load for that much longer.
+ * start, while the others carry its load for that much longer. It needs `auto.leader.rebalance.enable`, and a balancer
+ * that may move things unasked.
  */
 const RETURN_MS = 60_000
 
@@ -29,6 +30,7 @@ export class Leaderships {
     this.#durations = durations
   }
 
+  /** While this is true, the planner runs its rounds even if the balancer is off. */
   get hasDisplacedBrokers(): boolean {
     return this.#displacedIds.size > 0
   }
@@ -54,7 +56,8 @@ export class Leaderships {
 
   /** Returns the brokers that should now lead all partitions of which they are the preferred leader. */
   #returningBrokers(plan: Plan, readiness: BrokerReadiness, restraint: string | null): Set<Broker> {
-    const { movesLeaders, imbalanceMs } = plan.settings
+    const { hasAutoLeaderRebalance, imbalanceMs } = plan.settings
+    // An unready broker is catching up, lacks a mirror's source, or is not known to be reachable by its peers.
     const unreadyIds = new Set([...readiness.recovering, ...readiness.unfit.keys(), ...readiness.untried])
 
     const isReturning = ({ id }: Broker) => {
@@ -63,7 +66,7 @@ export class Leaderships {
       if (this.#displacedIds.has(id)) return true
 
       // The layout assumes that preferred leaders lead, so this does not wait for the controller's periodic election.
-      if (!movesLeaders || restraint !== null) return false
+      if (!hasAutoLeaderRebalance || restraint !== null) return false
       return this.#durations.observe(`recovered ${id}`) >= Math.min(imbalanceMs, RETURN_MS)
     }
     return new Set(plan.openBrokers.filter(isReturning))

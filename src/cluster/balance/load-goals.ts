@@ -128,12 +128,12 @@ export class LoadGoals {
     const strayed = new Set(hasEnoughTraffic ? openBrokers.filter((broker) => this.#hasStrayed(round, broker)) : [])
     const isNothingMoving = () => plan.moves.length === 0 && plan.copyingMoves.length === 0
 
-    if (settings.movesLeaders) yield* evenTraffic(round, strayed, 'leader')
+    if (settings.hasAutoLeaderRebalance) yield* evenTraffic(round, strayed, 'leader')
 
     if (yield* this.#areCountsDue(round)) {
       yield* this.#evenCounts(round, 'replicaCount')
       // Leaders are evened out once the replicas are in place, because only an in-sync replica can take one.
-      if (settings.movesLeaders && isNothingMoving()) yield* this.#evenCounts(round, 'leaderCount')
+      if (settings.hasAutoLeaderRebalance && isNothingMoving()) yield* this.#evenCounts(round, 'leaderCount')
     }
 
     // Copying a replica for its traffic is the last resort. While some broker cannot take leaderships yet, the copy
@@ -186,7 +186,7 @@ export class LoadGoals {
       return `${id},${replicaCount},${leaderCount},${takesReplicas},${hasRoom}`
     })
 
-    const unchangedMs = this.#durations.observe(`shape ${settings.movesLeaders} ${brokerSummaries.join()}`)
+    const unchangedMs = this.#durations.observe(`shape ${settings.hasAutoLeaderRebalance} ${brokerSummaries.join()}`)
     return unchangedMs <= NEW_LAYOUT_DURATION_FACTOR * settings.imbalanceMs
   }
 

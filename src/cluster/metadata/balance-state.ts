@@ -28,7 +28,7 @@ export function balanceSettings(image: MetadataImage, file: Settings) {
     diskShare: dynamicSetting(configs, file, 'millrace.balance.disk.percent') / 100,
     bytesPerSecond: dynamicSetting(configs, file, 'millrace.balance.bytes.per.second'),
     slowMs: dynamicSetting(configs, file, 'millrace.balance.slow.ms'),
-    movesLeaders: file['auto.leader.rebalance.enable'],
+    hasAutoLeaderRebalance: file['auto.leader.rebalance.enable'],
   }
 }
 

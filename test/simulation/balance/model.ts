@@ -74,7 +74,7 @@ export class ClusterModel {
     diskShare: 0.8,
     bytesPerSecond: 50e6,
     slowMs: 100,
-    movesLeaders: true,
+    hasAutoLeaderRebalance: true,
   }
   readonly play = new ClusterPlay({ elr: true, sessionTimeoutMs: Infinity, balanceIntervalMs: 5 * MINUTE })
   readonly brokers = new Map<number, ModelBroker>()

@@ -6,19 +6,17 @@
 // cluster is gone. A folder that cannot be read is reported, and does not stop the others.
 
 import type { Settings } from '../../../base/config/settings.ts'
+import { TOPIC_PREFIX_LENGTH } from '../../../base/config/tier/topic-tiering.ts'
 import { realRandom } from '../../../base/lib/real-env.ts'
 import { loadNative } from '../../../base/native/load.ts'
 import type { Report } from '../../../services/backup/report.ts'
-import { type NamedState, newestOfEach, SavedStates } from '../../../services/tier/cluster/saved-states.ts'
+import { type NamedState, newestOfEachCluster, SavedStates } from '../../../services/tier/cluster/saved-states.ts'
 import { type Folder, Folders } from '../../../services/tier/folders.ts'
 import { openStore } from '../../../services/tier/stores/open-store.ts'
 import type { Store } from '../../../services/tier/stores/store.ts'
 import type { Result } from '../remote.ts'
 import { loadBrokerSettings, type TierOptions } from './options.ts'
 import { withReport } from './reporting.ts'
-
-/** A folder's name begins with this many characters of its topic's name. It must agree with `defaultFolder`. */
-const TOPIC_PREFIX_LENGTH = 200
 
 /** This is everything that a subcommand works with. It is valid until the action of `withStore` ends. */
 export interface OpenedStore {
@@ -53,7 +51,7 @@ export function withStore(options: TierOptions, action: (opened: OpenedStore) =>
     try {
       // The states are read first, because they also tell of the folders whose objects are all lost.
       const { states, damages: stateDamages } = await new SavedStates(store).list()
-      const folders = new Folders(store, realRandom, newestOfEach(states))
+      const folders = new Folders(store, realRandom, newestOfEachCluster(states))
 
       const selectedFolders = await readSelectedFolders(folders, options, report)
       if (selectedFolders.length === 0) throwIfFolderWasNamed(options)
@@ -72,6 +70,7 @@ async function readSelectedFolders(folders: Folders, options: TierOptions, repor
 
     try {
       const folder = await folders.read(name)
+      // The folder has been removed, or neither a manifest nor a saved state describes it.
       if (folder === null) continue
       if (options.topic === undefined || folder.topic.name === options.topic) selected.push(folder)
     } catch (error) {

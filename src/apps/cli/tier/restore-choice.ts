@@ -8,7 +8,7 @@
 // folder belongs to the state that lists its owner, which is the id of the topic that may write to it.
 
 import { versionCount } from '../../../services/registry/state/restoring.ts'
-import { type NamedState, newestOfEach } from '../../../services/tier/cluster/saved-states.ts'
+import { type NamedState, newestOfEachCluster } from '../../../services/tier/cluster/saved-states.ts'
 import type { Folder } from '../../../services/tier/folders.ts'
 import type { OpenedStore } from './opened-store.ts'
 
@@ -29,7 +29,7 @@ interface RestoreCandidates {
 export function chooseWhatToRestore(opened: OpenedStore, localTopicIds: ReadonlySet<string>): RestoreChoice {
   const { options, selectedFolders, states } = opened
   const isLocal = ({ topicIds }: NamedState) => topicIds.some((topicId) => localTopicIds.has(topicId))
-  const foreignStates = newestOfEach(states).filter((state) => !isLocal(state))
+  const foreignStates = newestOfEachCluster(states).filter((state) => !isLocal(state))
 
   // `--all` leaves deleted topics out. An operator can still bring one back by naming it.
   const folders = options.all ? selectedFolders.filter(({ deletedAtMs }) => deletedAtMs === null) : selectedFolders
@@ -106,7 +106,7 @@ function belongsTo({ owner, manifests }: Folder, state: NamedState, localTopicId
   return state.topicIds.includes(formerOwner || owner)
 }
 
-/** `newestOfEach` keeps one state of each cluster, so it drops the second of two that are of the same one. */
+/** `newestOfEachCluster` drops the second of two states that are of the same cluster. */
 function isSameCluster(first: NamedState, second: NamedState): boolean {
-  return newestOfEach([first, second]).length === 1
+  return newestOfEachCluster([first, second]).length === 1
 }

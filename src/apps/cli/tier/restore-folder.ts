@@ -60,7 +60,10 @@ interface TargetTopic {
   readonly existedBefore: boolean
 }
 
-/** `isAbandoned` says that the caller has found no running cluster that uploads to the folder. */
+/**
+ * `isAbandoned` says that the caller has seen the folder's cluster stay silent. The survey then ignores that cluster's
+ * last heartbeat, and does not take an unfinished object for an upload in progress.
+ */
 export async function restoreFolder(
   original: Folder,
   isAbandoned: boolean,
@@ -73,14 +76,15 @@ export async function restoreFolder(
   if (lastLeaderEpochOf(original) === REMOVED_EPOCH) throw new Error('some of its partitions have been removed')
 
   // Where the new brokers have other defaults than the old ones, the topic gets the old values as configs of its own.
-  const brokerSettings = await readBrokerSettings(context)
-  const oldDefaults = topic.inherited ? pinnedConfigs(topic.configs, topic.inherited, brokerSettings) : {}
+  const settingsOfEachBroker = await readBrokerSettings(context)
+  const oldDefaults = topic.inherited ? pinnedConfigs(topic.configs, topic.inherited, settingsOfEachBroker) : {}
 
   // A survey may download the whole topic, so a name or a replication factor that the cluster refuses is found first.
   const validated = await createOrFindTopic({ ...original, topic }, oldDefaults, { ...context, isDryRun: true })
   if (isCopy && validated.existedBefore) throw new Error(`the cluster has a topic ${topic.name} already`)
 
-  // If an earlier run has handed the folder over, that run has also surveyed and repaired it.
+  // If an earlier run has handed the folder over, that run has also surveyed and repaired it. The folder's owner is
+  // that of its first partition, which is handed over last.
   const isHandedOver = validated.topicId === original.owner
   const surveys = isHandedOver ? [] : await surveyFolder(original, opened, isAbandoned)
   requireLossAccepted(original, surveys, opened)
@@ -88,7 +92,9 @@ export async function restoreFolder(
   let folder: Folder = { ...original, topic, manifests: manifestsAfterRepair(original, surveys) }
   if (!context.isDryRun) {
     if (isCopy) {
-      const copyName = await folders.copy(surveys, topic, Math.floor(realClock.wallMs()))
+      // The copy counts as deleted until it is handed over, so that `restore --all` skips an unfinished one.
+      const deletedAtMs = Math.floor(realClock.wallMs())
+      const copyName = await folders.copy(surveys, topic, deletedAtMs)
       folder = { ...folder, name: copyName }
     } else {
       await repairPartitions(surveys, opened)
@@ -100,7 +106,7 @@ export async function restoreFolder(
   }
 
   const summary = summarizeFolder(folder)
-  const cleanup = previewCleanup(folder, effectiveConfigsOf(folder, oldDefaults, brokerSettings))
+  const cleanup = previewCleanup(folder, effectiveConfigsOf(folder, oldDefaults, settingsOfEachBroker))
   reportRestoredTopic(folder, summary, oldDefaults, cleanup, report)
   return { ...summary, findings: findingsOf(surveys), cleanup }
 }
@@ -167,8 +173,12 @@ function lastLeaderEpochOf({ manifests }: Folder): number {
 }
 
 /** The configs are worked out here and not read from the cluster, because a dry run has not created the topic. */
-function effectiveConfigsOf({ topic }: Folder, oldDefaults: Configs, brokerSettings: BrokerSettingLookup[]): Configs {
-  const newDefaults = inheritedConfigs(undefined, brokerSettings[0]!)
+function effectiveConfigsOf(
+  { topic }: Folder,
+  oldDefaults: Configs,
+  settingsOfEachBroker: BrokerSettingLookup[],
+): Configs {
+  const newDefaults = inheritedConfigs(undefined, settingsOfEachBroker[0]!)
   return { ...newDefaults, ...topic.configs, ...oldDefaults }
 }
 

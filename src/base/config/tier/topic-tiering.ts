@@ -34,9 +34,11 @@ export interface TopicTiering {
   readonly firstEpoch: number
 }
 
-/** A file name has at most 255 bytes. */
+/** A folder's name has at most this much of its topic's name, so that it fits a file name of 255 bytes with the id. */
+export const TOPIC_PREFIX_LENGTH = 200
+
 export function defaultFolder(topic: string, topicId: string): string {
-  return `${topic.slice(0, 200)}-${topicId}`
+  return `${topic.slice(0, TOPIC_PREFIX_LENGTH)}-${topicId}`
 }
 
 export function isTrue(configs: Configs | undefined, name: string): boolean {

@@ -20,7 +20,10 @@ export { TierTimeout } from './tier-calls.ts'
 export type { ChunkLease } from './tier-reads.ts'
 
 export interface ShardTier {
-  /** Uploads and evicts in the background, and brings a replica that is behind its tier up to date. */
+  /**
+   * Uploads and evicts in the background. `claim` brings a new leader that is behind its tier up to date, and `catchUp`
+   * a follower. `discard` removes the tier's records from an offset on, before a mirror truncates its log there.
+   */
   readonly replicas: Pick<Tiering, 'open' | 'close' | 'claim' | 'catchUp' | 'discard'>
   /** Stores the log start offset of a tiered log. */
   readonly files: Pick<TierFiles, 'advanceStart'>

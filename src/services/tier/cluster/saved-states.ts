@@ -112,7 +112,7 @@ export function encodeState(state: ClusterState): Buffer {
  * Returns the newest state of each cluster. `states` must begin with the newest. Two states count as those of one
  * cluster if they share a topic id. The cluster id cannot tell, because a new cluster may be given the old one.
  */
-export function newestOfEach(states: readonly NamedState[]): NamedState[] {
+export function newestOfEachCluster(states: readonly NamedState[]): NamedState[] {
   const newest: NamedState[] = []
   const seenTopicIds = new Set<string>()
   for (const state of states) {

@@ -3,7 +3,10 @@
 // made it, and so that a follower or `millrace tier verify` can tell the partition's leader.
 //
 // Anybody who reads a run may mark it. Shards poll the marks, and the leader reports the damage, and uploads the run
-// again if its disk still has the records. The mark is removed when the run is found intact, or has left the manifest.
+// again if its disk still has the records.
+//
+// Any broker removes a mark when a full check finds the run intact, and the leader does when it drops the run. Commands
+// only add marks. So a mark stays if a command or the topic's deletion removes its run, and then matches no manifest.
 //
 // Owner: the tier thread, which has one instance for all partitions, or a `millrace tier` command.
 

@@ -25,6 +25,7 @@ export const REMOVED_EPOCH = 2 ** 31
  * Resolves to true if nothing was left to do, so that the caller need not come back.
  */
 export async function removePartition(folder: PartitionFolder, deleted: Manifest, isDue: boolean): Promise<boolean> {
+  // This rejects if the manifest is corrupt, or is missing beside its records. `millrace tier remove` handles both.
   const previous = await folder.readManifestForWrite()
   const manifest = previous?.manifest ?? deleted
 

@@ -1,7 +1,7 @@
 // Sums up, for each partition, the journal entries that have no batch: log start offsets, intents, references,
 // truncations and leader epochs. journal-entry-writer.ts writes them, and storage/log/entry-kinds.ts defines the kinds.
 //
-// This runs only at startup. Recovery reads the journals twice (recovery/replay.ts), and its first pass feeds the
+// This runs only at startup. Recovery makes two passes over the journals (recovery/replay.ts). The first feeds the
 // collector here. The result is needed before any log is opened, because it says how far a log's segments can be
 // trusted, and what to ignore in them and in the journals.
 //
@@ -45,9 +45,9 @@ export interface JournalEntries {
   leaderEpochs: (readonly [epoch: number, startOffset: number])[]
   /** The start offset after a full truncation that is newer than the log's row, or null. That voids the log's files. */
   fullTruncationOffset: number | null
-  /** The log has evicted segments that its tier has. */
+  /** The log has evicted segments that its tier has, or was about to. */
   isTiered: boolean
-  /** The journal has the batch at offset 0, and so all of the log. */
+  /** The journal has the batch at offset 0. Recovery can then know the log's start, and notice a lost segment. */
   hasFirstBatch: boolean
 }
 
@@ -64,7 +64,7 @@ export const NO_ENTRIES: JournalEntries = {
   hasFirstBatch: false,
 }
 
-/** Returns whether the entries affect the log's files. A leader epoch, for one, does not. */
+/** Returns whether recovery must open the log even if it has no directory. An intent or an epoch proves no file. */
 export function concernsFiles({ logStartOffset, syncedOffset, truncations }: JournalEntries): boolean {
   return logStartOffset > 0 || syncedOffset > 0 || truncations.length > 0
 }
@@ -110,6 +110,7 @@ export class EntryCollector {
         break
       case ENTRY_REFERENCE:
       case ENTRY_SYNCED:
+        // Only journals of formats 1 to 4 have ENTRY_SYNCED. It counts as a reference here.
         entries.syncedOffset = Math.max(entries.syncedOffset, offset)
         break
       case ENTRY_INTENT:
