@@ -1,6 +1,6 @@
 // Measures every figure that the manual cites, on one build, and writes the manual's tables.
 //
-//   npm run bench:manual [-- --only idle,tls]
+//   npm run bench:manual [-- --only idle,kill]
 //
 // A run that was interrupted, or in which a measurement failed, can be started again. It then skips what it has already
 // measured for this commit. `--only` repeats the measurements that it names, and leaves the tables as they are.

@@ -29,9 +29,4 @@ export const MEASUREMENTS: readonly Measurement[] = [
     name: 'kill',
     command: compare('--rows', '13', '--settings', 'default', '--variants', '128 KB batches', '--bytes', '2000000000'),
   },
-  { name: 'tls', command: ['tls.ts', '--keep'] },
-  // This is the newest release of MirrorMaker that these runs have been tried with.
-  { name: 'mirror', command: ['mirror.ts', '--mirror-maker', '4.3.1', '--keep'] },
-  { name: 'share', command: ['share.ts', '--keep'] },
-  { name: 'tiering', command: ['tiering.ts', '--keep'] },
 ]

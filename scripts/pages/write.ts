@@ -6,14 +6,17 @@ import { apiTables } from './apis.ts'
 import { exportTables } from './exports.ts'
 import { metricTables } from './metrics.ts'
 import { optionTables } from './options.ts'
+import { performanceTables, readmeTables } from './performance.ts'
 import { settingsTables } from './settings.ts'
 
 /** The tables of each page, by name. A table stands between two comments that name it. */
 export const GENERATED: Readonly<Record<string, () => Record<string, string> | Promise<Record<string, string>>>> = {
+  'README.md': readmeTables,
   'docs/apis.md': apiTables,
   'docs/exports.md': exportTables,
   'docs/metrics.md': metricTables,
   'docs/options.md': optionTables,
+  'docs/performance.md': performanceTables,
   'docs/settings.md': settingsTables,
 }
 

@@ -1,6 +1,9 @@
 // The generated tables of the manual are current and complete.
+import { execFileSync } from 'node:child_process'
 import { afterAll, expect, test } from 'vitest'
 import { ENTRIES } from '../../scripts/pages/exports.ts'
+import { CITED_RESULTS } from '../../scripts/pages/performance.ts'
+import { commonFact, ResultPage } from '../../scripts/pages/result-page.ts'
 import { GENERATED, regenerate } from '../../scripts/pages/write.ts'
 import { DEFINITIONS } from '../../src/base/config/definitions.ts'
 import { topicConfigs } from '../../src/base/config/topic-configs.ts'
@@ -23,6 +26,22 @@ afterAll(async () => {
 
 test.each(Object.keys(GENERATED))('%s is current; if not, `npm run docs:pages` writes it', async (page) => {
   expect(readPage(page)).toBe(await regenerate(page))
+})
+
+test('only the results that the manual cites are committed', () => {
+  const cwd = new URL('../../bench/results', import.meta.url)
+  const files = execFileSync('git', ['ls-files'], { cwd, encoding: 'utf8' }).trim().split('\n')
+  const names = new Set(files.map((file) => file.replace(/\.\w+$/, '')))
+  expect([...names].sort()).toEqual(CITED_RESULTS.map(({ name }) => name).sort())
+})
+
+test('results of two commits, or a figure that a result lacks, stop the tables', () => {
+  const table = '| load | ours | theirs |\n|---|---|---|\n| MB/s | 1,438 [2–3] | unknown |'
+  const older = new ResultPage('older', `${table}\n\n- commit: 30f03356`)
+  const newer = new ResultPage('newer', '- commit: 35364730')
+  expect(older.median('MB/s', 'ours')).toBe('1,438')
+  expect(() => older.median('MB/s', 'theirs')).toThrow('older.md has no figure for "MB/s" and "theirs"')
+  expect(() => commonFact([older, newer], 'commit')).toThrow('older has 30f03356, newer has 35364730')
 })
 
 test('the page of exports has every entry of the package', () => {

@@ -128,7 +128,7 @@ function anchorsOf(text: string): Set<string> {
 
 /**
  * Figures that no measurement has: each row of a table in docs/performance.md must agree with the result that it, or
- * the row above it, links to, also in the commit that it names; README.md must agree with docs/performance.md.
+ * the row above it, links to. Each figure of README.md that has a unit must be in docs/performance.md.
  */
 export function unmeasuredFigures(files: Files): string[] {
   const performance = files.get('docs/performance.md') ?? ''
@@ -137,17 +137,15 @@ export function unmeasuredFigures(files: Files): string[] {
     if (!line.startsWith('|')) result = ''
     result = /\]\(\.\.\/(bench\/results\/[^)]+)\)/.exec(line)?.[1] ?? result
     const figures = [...line.matchAll(/(?<=\| )\d[\d.,]*(?=( million)? \|)/g)].map(([figure]) => figure)
-    const commits = result === '' ? [] : (line.match(/(?<=\| `)[\da-f]{7,}(?=`)/g) ?? [])
     const measured = files.get(result) ?? ''
     return figures
       .filter((figure) => !hasFigure(measured, figure))
-      .concat(commits.filter((commit) => !measured.includes(commit)))
       .map(
         (figure) =>
           `docs/performance.md says ${figure}, but ${result === '' ? 'links to no result' : `${result} does not`}`,
       )
   })
-  const inReadme = [...(files.get('README.md') ?? '').matchAll(/\b\d+,\d{3}\b/g)]
+  const inReadme = [...(files.get('README.md') ?? '').matchAll(/\b\d+,\d{3}\b|\b\d[\d.]*(?=\s(MB|CPU-s|s\b))/g)]
     .filter(([figure]) => !hasFigure(performance, figure))
     .map(([figure]) => `README.md says ${figure}, but docs/performance.md does not`)
   return [...inTables, ...inReadme]

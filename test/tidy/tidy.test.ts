@@ -266,10 +266,7 @@ describe('each rule bites', () => {
       'docs/performance.md says 438, but bench/results/a.md does not',
     ])
     expect(unmeasured('| a load | 438 | |')).toEqual(['docs/performance.md says 438, but links to no result'])
-    expect(unmeasured(`| ${link} | \`06e507b3\` |`)).toEqual([
-      'docs/performance.md says 06e507b3, but bench/results/a.md does not',
-    ])
-    expect(unmeasured('', '1,439 requests')).toHaveLength(1)
+    expect(unmeasured('', '1,439 requests, 40.3 MB/s and 16 KB batches')).toHaveLength(2)
   })
 
   test('imports of a file or a name that is not there, in dist/ too', () => {

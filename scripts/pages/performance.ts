@@ -1,0 +1,228 @@
+// The tables of docs/performance.md and of the README, from the results of `npm run bench:manual`.
+import { type Row, table } from './markdown.ts'
+import { commonFact, ResultPage } from './result-page.ts'
+
+/** This pairs the manual's title of a measure, or of a load, with the one in a result. */
+type Titles = Readonly<Record<string, string>>
+
+const DEFAULTS = new ResultPage('row-23-everyday-kafka-default')
+const BOTH_FSYNC = new ResultPage('row-23-everyday-kafka-fsync')
+const BOTH_CACHE = new ResultPage('row-23-everyday-kafka-cache')
+const REPLICATED = new ResultPage('row-24-everyday-replicated-kafka-default')
+const IDLE = new ResultPage('row-17-idle-kafka-default')
+const NODE_CLIENTS = new ResultPage('node-clients')
+const ENGINE = new ResultPage('embedded')
+const SHARDS = new ResultPage('shards')
+const CONSUMERS = new ResultPage('row-06-consume-kafka-default')
+const KILL = new ResultPage('row-13-kill-kafka-default')
+
+/** Only these pages of bench/results are committed. */
+export const CITED_RESULTS = [
+  DEFAULTS,
+  BOTH_FSYNC,
+  BOTH_CACHE,
+  REPLICATED,
+  IDLE,
+  NODE_CLIENTS,
+  ENGINE,
+  SHARDS,
+  CONSUMERS,
+  KILL,
+]
+
+const THROUGHPUT = 'throughput, MB/s'
+const CPU_PER_GB = 'CPU with write-back, s/GB'
+const DEVICE_WRITES = 'device writes, B per B'
+
+const BYTE_MEASURES: Titles = {
+  'MB/s': THROUGHPUT,
+  'sustained, MB/s': 'sustained, until everything is written back, MB/s',
+  'CPU-s/GB': CPU_PER_GB,
+  'p99, ms': 'p99, ms',
+  'longest wait, ms': 'maximum, ms',
+}
+
+/** The keys are the variants of the rows in bench/rows. */
+const LOADS = {
+  java: { title: "Java's defaults: 16 KB batches, 12 partitions", measures: BYTE_MEASURES },
+  wide: { title: '2 KB batches, 600 partitions', measures: BYTE_MEASURES },
+  large: { title: '128 KB batches, 6 partitions', measures: BYTE_MEASURES },
+  single: {
+    title: '100 producers, one record of 200 B in each request',
+    measures: {
+      'requests/s': 'requests, /s',
+      'CPU-µs per request': 'CPU with write-back, µs per request',
+      'p99, ms': 'p99, ms',
+    },
+  },
+  light: {
+    title: '1,000 records a second, one in each request',
+    measures: { 'median, ms': 'p50, ms', 'p99, ms': 'p99, ms', 'CPU, cores': 'CPU with write-back, cores' },
+  },
+  'catch-up': { title: '1 KB records from the page cache', measures: { 'MB/s': THROUGHPUT, 'CPU-s/GB': CPU_PER_GB } },
+  '128 KB batches': {
+    title: 'A start after `kill -9`',
+    measures: {
+      'written before, GB': 'written before, GB',
+      'until a record is acknowledged, s': 'first record acknowledged, s',
+    },
+  },
+  idle: {
+    title: 'An empty broker',
+    measures: {
+      'first start, s': 'first start, s',
+      'memory, MB': 'resident, MB',
+      'CPU, % of a core': 'CPU of the brokers alone, % of a core',
+    },
+  },
+}
+
+/** The calculation for a large host assumes these: four NVMe drives of 2 GB/s each, and a network of 25 Gbit/s. */
+const HOST_CORES = 32
+const HOST_DRIVES_GB_PER_SECOND = 8
+const HOST_NETWORK_GB_PER_SECOND = 25 / 8
+
+export function performanceTables(): Record<string, string> {
+  return {
+    machine: machineTable(),
+    'both fsync': comparison(BOTH_FSYNC, ['java', 'wide']),
+    'both cache': comparison(BOTH_CACHE, ['java', 'large']),
+    defaults: comparison(DEFAULTS, ['java', 'wide', 'large', 'single']),
+    latency: comparison(DEFAULTS, ['light']),
+    replicated: comparison(REPLICATED, ['java']),
+    idle: comparison(IDLE, ['idle']),
+    consumers: comparison(CONSUMERS, ['catch-up']),
+    kill: comparison(KILL, ['128 KB batches']),
+    disk: diskTable(),
+    'node clients': nodeClientsTable(),
+    engine: engineTable(),
+    shards: shardsTable(),
+    'large host': largeHostTable(),
+  }
+}
+
+export function readmeTables(): Record<string, string> {
+  const guarantees: [string, ResultPage][] = [
+    ['Both fsync', BOTH_FSYNC],
+    ['Both acknowledge from the page cache', BOTH_CACHE],
+    ["Each one's default", DEFAULTS],
+  ]
+  const rows = guarantees.map(([guarantee, page]) => {
+    const java = page.section('java')
+    const cellOf = (side: string) => `${java.median(THROUGHPUT, side)} MB/s, ${java.median(CPU_PER_GB, side)} CPU-s/GB`
+    return [guarantee, cellOf('millrace'), cellOf('Apache Kafka')]
+  })
+  return { headlines: table(['Guarantee', 'millrace', 'Apache Kafka'], rows) }
+}
+
+function machineTable(): string {
+  const factOf = (key: string) => commonFact(CITED_RESULTS, key)
+  const commit = factOf('commit')
+  if (!/^[\da-f]+$/.test(commit)) throw new Error(`the results are of ${commit}: commit, and measure again`)
+
+  const kafka = /Apache Kafka [\d.]+/.exec(DEFAULTS.fact('Apache Kafka'))![0]
+  const machine = `${factOf('cpu')}, ${factOf('memoryGb')} GB of memory, ${factOf('kernel')}`
+  return table(['Build', 'Peer', 'Machine'], [[`\`${commit}\` on Node ${factOf('node')}`, kafka, machine]])
+}
+
+function comparison(page: ResultPage, variants: readonly (keyof typeof LOADS)[]): string {
+  const rows = variants.flatMap((variant) => {
+    const { title, measures } = LOADS[variant]
+    const section = page.section(variant)
+    return Object.entries(measures).map(([shown, measured], index) => [
+      index === 0 ? title : '',
+      shown,
+      section.median(measured, 'millrace'),
+      section.median(measured, 'Apache Kafka'),
+    ])
+  })
+  return tableWithLink(page, ['Load', 'Measure', 'millrace', 'Kafka'], rows)
+}
+
+function diskTable(): string {
+  const columns: Titles = {
+    'Bytes written for each byte': DEVICE_WRITES,
+    'millrace, MB/s': THROUGHPUT,
+    'Bare loop, appending': 'bare loop, once, appended, MB/s',
+    'Bare loop, preallocated': 'bare loop, once, preallocated, MB/s',
+    'Bare loop, writing twice': 'bare loop, twice, MB/s',
+  }
+  const rows = (['java', 'wide', 'large'] as const).map((variant) => [
+    LOADS[variant].title,
+    ...Object.values(columns).map((measure) => DEFAULTS.section(variant).median(measure, 'millrace')),
+  ])
+  return tableWithLink(DEFAULTS, ['Load', ...Object.keys(columns)], rows)
+}
+
+function nodeClientsTable(): string {
+  const peers = ['kafkajs', '@platformatic/kafka', '@confluentinc/kafka-javascript']
+  const clients: Titles = {
+    '`millrace/client`': 'millrace',
+    ...Object.fromEntries(peers.map((name) => [`${name} ${NODE_CLIENTS.fact(name)}`, name])),
+  }
+  const loads: Titles = {
+    'Produce 100 B, records/s': 'produce 100 B, records/s',
+    'Produce 1 KB, records/s': 'produce 1 KB, records/s',
+    'Consume 100 B in a group, records/s': 'consume 100 B, records/s',
+    'Consume 1 KB in a group, records/s': 'consume 1 KB, records/s',
+    'A lone send, median, ms': 'lone send, p50 ms',
+    'A lone send, p99, ms': 'lone send, p99 ms',
+    'Producer to consumer, median, ms': 'until consumed, p50 ms',
+    'Producer to consumer, p99, ms': 'until consumed, p99 ms',
+  }
+  return excerpt(NODE_CLIENTS, 'Load', loads, clients)
+}
+
+function engineTable(): string {
+  const stores: Titles = {
+    millrace: 'millrace',
+    lmdb: 'lmdb',
+    'SQLite (better-sqlite3)': 'better-sqlite3',
+    "pino's file": 'pino',
+  }
+  const columns: Titles = {
+    'Without fsync, million records/s': 'not durable, M/s',
+    'With fsync, records/s': 'durable, 64 in flight, /s',
+  }
+  return excerpt(ENGINE, 'Store', stores, columns)
+}
+
+function shardsTable(): string {
+  const brokers: Titles = { '1 shard': '1', '8 shards': '8', '8 shards, forced to spread': '8 forced' }
+  const columns: Titles = { 'MB/s': 'MB/s', 'CPU-s/GB': 'CPU, s/GB', 'Memory, MB': 'resident, MB' }
+  return excerpt(SHARDS, "Java's defaults", brokers, columns)
+}
+
+function largeHostTable(): string {
+  const variants = ['java', 'wide'] as const
+  const rateText = (gbPerSecond: number) => `${gbPerSecond.toFixed(1)} GB/s`
+  const costOf = (variant: string, measure: string) => Number(DEFAULTS.section(variant).median(measure, 'millrace'))
+  const cpuLimits = variants.map((variant) => rateText(HOST_CORES / costOf(variant, CPU_PER_GB)))
+  // On such fast drives both loads go through the journal, as only `wide` does on every disk.
+  const driveLimit = rateText(HOST_DRIVES_GB_PER_SECOND / costOf('wide', DEVICE_WRITES))
+
+  return table(
+    ['Limit', ...variants.map((variant) => LOADS[variant].title)],
+    [
+      [`${HOST_CORES} cores`, ...cpuLimits],
+      [`Drives that write ${HOST_DRIVES_GB_PER_SECOND} GB/s`, ...variants.map(() => driveLimit)],
+      ['A network of 25 Gbit/s', ...variants.map(() => rateText(HOST_NETWORK_GB_PER_SECOND))],
+    ],
+  )
+}
+
+/** Returns some rows and columns of a page's table, under the manual's titles. */
+function excerpt(page: ResultPage, corner: string, rows: Titles, columns: Titles): string {
+  const cells = Object.entries(rows).map(([shown, measured]) => [
+    shown,
+    ...Object.values(columns).map((column) => page.median(measured, column)),
+  ])
+  return tableWithLink(page, [corner, ...Object.keys(columns)], cells)
+}
+
+function tableWithLink(page: ResultPage, header: Row, rows: readonly Row[]): string {
+  return table(
+    [...header, 'Ranges'],
+    rows.map((row, index) => [...row, index === 0 ? page.link : '']),
+  )
+}
