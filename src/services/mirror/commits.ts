@@ -228,7 +228,7 @@ export class CopiedCommits {
     if (context.isValidateOnly) return
 
     const changed = decisions.filter(({ localOffset, newOffset }) => newOffset !== localOffset)
-    for (const decision of changed) history.unconfirmedOffsets.set(nameOf(decision), decision.newOffset)
+    for (const decision of changed) noteUnconfirmedWrite(history, decision)
     await writeLocalOffsets(coordinator, group, changed)
     for (const decision of decisions) {
       history.copiedOffsets.set(nameOf(decision), decision.isOwn ? NOT_A_COPY : decision.newOffset)
@@ -323,6 +323,13 @@ function remarkOnDeviations(comparison: GroupComparison, decisions: readonly Off
 
   const ahead = decisions.filter(({ isAhead }) => isAhead)
   remarkOnPartitions(comparison, 'notice', ahead, 'is ahead of the source, and keeps its own commits in')
+}
+
+/** An earlier write that has taken effect is confirmed first, because this one may fail without any. */
+function noteUnconfirmedWrite({ copiedOffsets, unconfirmedOffsets }: GroupHistory, decision: OffsetDecision): void {
+  const name = nameOf(decision)
+  if (unconfirmedOffsets.get(name) === decision.localOffset) copiedOffsets.set(name, decision.localOffset)
+  unconfirmedOffsets.set(name, decision.newOffset)
 }
 
 /** A group coordinator takes no offsets from outside for a group with members. So the decisions are only reported. */

@@ -32,7 +32,8 @@ export function missingHolds(
     if (!sourceValue || sourceValue === localLimit?.value) continue
 
     // A higher limit is always copied. A lower one protects the disk, but could cut a hold of this cluster short. So it
-    // is copied only while the topic has neither a hold nor this limit of its own.
+    // is copied only while the topic has neither a hold nor this limit of its own, as when it is being created. Both
+    // limits are at least 1, so no -1 stands for "unlimited" here.
     const isHigher = Number(sourceValue) > Number(localLimit?.value)
     const isFirstHold = localGroups.length === 0 && !localLimit?.isOverride
     if (isHigher || isFirstHold) updates.push({ name, value: sourceValue })

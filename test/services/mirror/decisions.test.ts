@@ -1,5 +1,6 @@
 // The pure decisions of a pass: which ACLs and holds follow, which groups are probed, and what a failover is told.
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { findAdoptableTopics } from '../../../src/apps/cli/mirror/existing-topics.ts'
 import { ELECTION_GRACE_MS, type MirrorOperation } from '../../../src/apps/cli/mirror/operation.ts'
 import { waitUntilCopying } from '../../../src/apps/cli/mirror/wait-until-copying.ts'
 import {
@@ -220,6 +221,7 @@ test('a gap is remembered through an outage and a pause, and ends with a pass th
 /** Copies the start offset of one share group between two stubs. The local one applies each write, and then fails. */
 class QueueCopy {
   localOffset = -1
+  losesRequests = false
   readonly #commits = new CopiedCommits()
 
   /** Resolves to the kinds of the pass's remarks. */
@@ -234,6 +236,7 @@ class QueueCopy {
     const localBroker = {
       request: async (_: unknown, { topics }: { topics?: [{ partitions: [{ startOffset: number }] }] }) => {
         if (topics === undefined) return { groups: [describe(this.localOffset, 0)] }
+        if (this.losesRequests) throw new Error('the request is lost')
         this.localOffset = topics[0].partitions[0].startOffset
         throw new Error('the response is lost')
       },
@@ -303,4 +306,25 @@ test('a command gives up only on the problems of a pass that has used its option
 
   expect(await pollAfterGrace(1)).toEqual(['the first broker has not finished a pass over the source'])
   await expect(pollAfterGrace(2)).rejects.toThrow('ACLs are not copied')
+})
+
+test('such an offset stays a copy when the next write fails without effect', async () => {
+  const queue = new QueueCopy()
+  for (const sourceOffset of [3, 3, 5]) await queue.runPass(sourceOffset)
+  queue.losesRequests = true
+  await queue.runPass(7)
+  queue.losesRequests = false
+  await queue.runPass(2)
+  expect(queue.localOffset).toBe(2)
+})
+
+test('a local topic without a leader is not adopted, and nobody is told to delete it', async () => {
+  const local = {
+    client: { request: async () => ({ topics: [{ name: 'orders', partitions: [{ partitionIndex: 0 }] }] }) },
+    cluster: { offsets: async () => [{ topic: 'orders', partition: 0, offset: -1 }] },
+    view: { topics: [] },
+  }
+  await expect(findAdoptableTopics(local as never, [{ name: 'orders', ends: [5] }] as never)).rejects.toThrow(
+    'no leader says whether they are empty: orders-0',
+  )
 })

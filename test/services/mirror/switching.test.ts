@@ -234,6 +234,17 @@ test('a resume that a promotion has overtaken fails, and new topics do not follo
   expect((await west.ok('mirror status')).join()).toContain('new topics do not follow')
 })
 
+test('a resume that a pause has overtaken does not make new topics follow', async () => {
+  const { east, west } = await startSites({ east: {}, west: {} })
+  await east.create('orders', {}, ['a'])
+  await west.ok('mirror start east --topics orders')
+  await west.ok('mirror pause east')
+
+  overtakeNextCommand('after', () => west.ok('mirror pause east'))
+  expect((await west.run('mirror resume east')).join()).toMatch(/^exit 1.*orders is paused, not mirroring/)
+  expect((await west.ok('mirror status')).join()).toContain('new topics do not follow')
+})
+
 test('resume, pause, start and reverse fail if they are overtaken after storing a change', async () => {
   const { east, west } = await startSites({ east: {}, west: {} })
   for (const topic of ['a', 'b', 'c']) await east.create(topic, {}, ['x'])
@@ -268,6 +279,9 @@ test('a reversal takes the options of every mirror that its topics came from', a
   })
   for (const topic of ['logs', 'orders']) await east.create(topic, {}, ['a'])
   await west.ok('mirror start east --topics logs.* --groups audit')
+  expect((await west.run('mirror start orient --topics logs')).join()).toMatch(
+    /^exit 1.*belong to another mirror: logs/,
+  )
   await west.ok('mirror start orient --topics orders.* --groups billing')
   for (const source of ['east', 'orient']) await west.ok(`mirror failover ${source}`)
   await west.create('orders-2', {}, ['x'])

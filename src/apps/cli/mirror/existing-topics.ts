@@ -8,6 +8,7 @@
 import { type MirrorTopic, NEVER_MIRRORED, type SurveyedTopic } from '../../../base/model/mirror.ts'
 import { LATEST } from '../../../base/model/offset-marks.ts'
 import { topicsOf } from '../../../client/admin/topics.ts'
+import { nameOf } from '../../../client/partitions.ts'
 import { someOf } from '../../../services/backup/report.ts'
 import { partitionsOf } from '../../../services/backup/topics.ts'
 import { type Local, namesOf } from '../../../services/mirror/local.ts'
@@ -35,19 +36,34 @@ export async function findAdoptableTopics(
       sourceTopic: sourceTopicsByName.get(name!)!,
     }))
 
-  // An end offset that is unknown is -1, so such a partition is not taken for an empty one.
-  const ends = await cluster.offsets(existingTopics.flatMap(partitionsOf), LATEST)
-  const namesWithRecords = new Set(ends.filter(({ offset }) => offset !== 0).map(({ topic }) => topic))
+  // The caller has left out the topics that this mirror has already.
   const namesOfOtherMirrors = new Set(namesOf(view.topics))
+  const takenNames = namesOf(existingTopics).filter((name) => namesOfOtherMirrors.has(name))
+  if (takenNames.length > 0) {
+    throw new InputError(
+      `these topics belong to another mirror: ${someOf(takenNames)}. Narrow --topics, or see \`millrace mirror status\``,
+    )
+  }
 
+  // The controller does not repeat this check. A record that arrives before the adoption is left to the leader, which
+  // compares its log with the source's before it copies.
+  const ends = await cluster.offsets(existingTopics.flatMap(partitionsOf), LATEST)
+  const namesWithRecords = new Set(ends.filter(({ offset }) => offset > 0).map(({ topic }) => topic))
   const conflictingTopics = existingTopics.filter(({ name, partitions, sourceTopic }) => {
     // A topic can gain partitions, but cannot lose any.
     const hasMorePartitions = partitions > sourceTopic.ends.length
-    return namesWithRecords.has(name) || namesOfOtherMirrors.has(name) || hasMorePartitions
+    return namesWithRecords.has(name) || hasMorePartitions
   })
   if (conflictingTopics.length > 0) {
     throw new InputError(
       `these topics exist here, with records or with more partitions: ${someOf(namesOf(conflictingTopics))}. Delete them, narrow --topics, or see \`millrace mirror reverse\``,
+    )
+  }
+
+  const unknownEnds = ends.filter(({ offset }) => offset < 0)
+  if (unknownEnds.length > 0) {
+    throw new InputError(
+      `these partitions exist here, but no leader says whether they are empty: ${someOf(unknownEnds.map(nameOf))}. See \`millrace status\`, and try again`,
     )
   }
 

@@ -5,8 +5,8 @@ import type { Phase, StoredMirrors } from '../../../base/model/mirror.ts'
 import { refusal } from './refusal.ts'
 
 /**
- * Throws unless each named topic is in `expectedPhase` or in one of `interimPhases`, which may still lead there. A topic
- * that is gone does not count, because an operator may delete one that is stuck, to let the others finish.
+ * Throws unless each named topic is in `expectedPhase` or in one of `interimPhases`, which may still lead there. A
+ * topic that is gone does not count, because an operator may delete one that is stuck, to let the others finish.
  */
 export function requirePhase(
   { topics }: StoredMirrors,

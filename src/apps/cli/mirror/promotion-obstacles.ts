@@ -28,6 +28,7 @@ export function findRecordObstacles(
     .flatMap((topic) => obstaclesOfTopic(source, topic, firstByName.get(topic.name), secondByName.get(topic.name)))
 
   // A promotion of the whole mirror ends the following of new topics. One that has no copy yet would be left behind.
+  // With `--topics`, the survey has only the selected mirror topics, so this finds nothing.
   const mirroredNames = new Set(namesOf(operation.selectTopics(view)))
   const unmirroredNames = namesOf(secondSurvey.topics).filter((name) => !mirroredNames.has(name))
   const missingCopies = unmirroredNames.map(

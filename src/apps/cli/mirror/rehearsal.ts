@@ -1,6 +1,7 @@
 // Asks the mirror coordinator whether a promotion would succeed. The coordinator is the unfenced broker with the lowest
 // id. It regularly goes over the source to copy offsets, configs and ACLs, which is called a pass, and it ends a
-// promotion with a final pass. A rehearsal is that final pass without any change.
+// promotion with a final pass. A rehearsal is that final pass without a change of phase. If all topics are mirroring,
+// it copies offsets, configs and ACLs as a regular pass does, even for a dry run.
 //
 // The command could check groups and schemas by itself, but its rules could then drift from the coordinator's. With a
 // rehearsal, the dry run and the real promotion get the same verdict. promote.ts calls this file on the command's main

@@ -25,13 +25,14 @@ export async function removeMirror(operation: MirrorOperation): Promise<Result> 
 
 async function removeLink(operation: MirrorOperation): Promise<void> {
   await operation.storeChanges((view) => {
-    // The mirror may have created a topic since the first check.
+    // The mirror may have created a topic since the first check. The controller checks this too, which closes the race.
     requireNoReadOnlyTopics(operation, view)
 
     const link = operation.findLink(view)
     return { removedLinks: link === undefined ? [] : [{ name: link.name, version: link.version }] }
   })
 
+  // This waits only for the broker that the command is connected to. The text is the message for a timeout.
   await operation.waitFor('the mirror is removed, and a broker still shows it', ({ view }) => {
     const link = operation.findLink(view)
     return link === undefined ? [] : [link.name]

@@ -12,7 +12,7 @@
 // again, unless `--topics` is given or a fence is lifted.
 
 import { changeOf, type MirrorState, type Phase } from '../../../base/model/mirror.ts'
-import type { MirrorView, ViewedTopic } from '../../../client/admin/mirrors.ts'
+import type { ViewedTopic } from '../../../client/admin/mirrors.ts'
 import { namesOf } from '../../../services/mirror/local.ts'
 import type { Result } from '../remote.ts'
 import { InputError } from '../terminal.ts'
@@ -69,10 +69,6 @@ async function storeResume(
 ): Promise<void> {
   const fencedNames = namesOf(topics.filter(({ state }) => state.phase === 'fenced'))
   const mirrorNames = namesOf(topics.filter(({ state }) => state.phase !== 'fenced'))
-  const requireNotOvertaken = (view: MirrorView) => {
-    requirePhase(view, mirrorNames, 'mirroring', [...FOLLOWING_PHASES, 'truncating'])
-    requirePhase(view, fencedNames, 'writable', ['fenced'])
-  }
 
   // If the controller rejects a change as stale, the callback below runs again with a new view. A resume raises the
   // `attempt` of a topic, which then tells which topics are done.
@@ -81,7 +77,9 @@ async function storeResume(
   const isPending = ({ topicId, state }: ViewedTopic) => attemptsBefore.get(topicId) === state.attempt
 
   await operation.storeChanges((view) => {
-    requireNotOvertaken(view)
+    requirePhase(view, mirrorNames, 'mirroring', [...FOLLOWING_PHASES, 'truncating'])
+    requirePhase(view, fencedNames, 'writable', ['fenced'])
+
     const pendingTopics = operation.selectTopics(view, RESUMABLE_PHASES).filter(isPending)
     const topicChanges = pendingTopics.map((topic) => {
       const discard = discards.get(topic.name)
@@ -95,7 +93,8 @@ async function storeResume(
 
   // The link changes last, so that a resume that loses to a promotion does not make the ended mirror follow again.
   await operation.storeChanges((view) => {
-    requireNotOvertaken(view)
+    // This view has the changes above, so a topic that is paused or promoting has been changed again.
+    requirePhase(view, mirrorNames, 'mirroring', ['truncating'])
     const isFollowing = true
     return { links: operation.linkChangesToFollow(view, isFollowing) }
   })

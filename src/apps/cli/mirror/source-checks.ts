@@ -1,6 +1,7 @@
-// Checks the source of a mirror before a command stores any change. The source is known only by a name in the settings
-// of each broker, so it can be missing on one of them, or its address can lead to the wrong cluster. `start`, `resume`,
-// `promote` and `reverse` call these checks on the command's main thread.
+// Checks the source of a mirror, on the command's main thread. The source is known only by a name in the settings of
+// each broker, so it can be missing on one of them, or its address can lead to the wrong cluster.
+//
+// `start` and `reverse` run both checks. `promote` and `resume --discard` check only the source's cluster id.
 
 import { isReadOnly } from '../../../base/model/mirror.ts'
 import type { MirrorView } from '../../../client/admin/mirrors.ts'

@@ -14,6 +14,7 @@ import type { Result } from '../remote.ts'
 import { shownText, table } from '../table.ts'
 import { InputError } from '../terminal.ts'
 
+/** LAG counts records. SECONDS is the longest time since a partition was caught up. STOPPED counts partitions. */
 const COLUMNS = ['TOPIC', 'STATE', 'PARTITIONS', 'LAG', 'SECONDS', 'STOPPED']
 
 type MirrorTopicStatus = MirrorStatus['topics'][number]
