@@ -1,8 +1,9 @@
 // A store is damaged, or slow, under a node that runs.
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { Client } from '../../../src/client/client.ts'
 import { fetchRecords } from '../../../src/client/records.ts'
+import { Folders } from '../../../src/services/tier/folders.ts'
 import { millrace } from '../../apps/cli/millrace.ts'
 import { batchOf } from '../../kit/batches.ts'
 import { alterTopic, createTopic, fetch, offsetAt, produce } from '../../kit/client.ts'
@@ -136,4 +137,13 @@ test('a node without the directory of a partition loses only what the tier lacks
   expect((await fetchRecords(client, 'events', 0, 0)).map(({ offset }) => offset)).toEqual([...numbers(0, 400), 451])
   await node.broker.stop()
   expect((await millrace(`log check ${node.broker.directory}`)).join('\n')).toMatch(/^exit 0/)
+})
+
+test('a topic whose folder cannot be read is not said to be missing, and the error stays text', async () => {
+  const node = await startUploaded()
+  const failing = vi.spyOn(Folders.prototype, 'read').mockRejectedValue(new Error('the store is \x1b[2Jbusy'))
+  onTestFinished(() => failing.mockRestore())
+  expect(await node.offline('tier verify --topic events')).toMatch(
+    /^exit 1.*the store is \\x1b\[2Jbusy; the store may have events, but could not be read/s,
+  )
 })

@@ -54,7 +54,7 @@ export function withStore(options: TierOptions, action: (opened: OpenedStore) =>
       const folders = new Folders(store, realRandom, newestOfEachCluster(states))
 
       const selectedFolders = await readSelectedFolders(folders, options, report)
-      if (selectedFolders.length === 0) throwIfFolderWasNamed(options)
+      if (selectedFolders.length === 0) throwIfFolderWasNamed(options, report)
 
       return await action({ options, settings, url, store, folders, selectedFolders, states, stateDamages, report })
     } finally {
@@ -86,7 +86,10 @@ function mayBeSelected(folderName: string, { folder, topic }: TierOptions): bool
   return topic === undefined || folderName.startsWith(topic.slice(0, TOPIC_PREFIX_LENGTH))
 }
 
-function throwIfFolderWasNamed({ folder, topic }: TierOptions): void {
+function throwIfFolderWasNamed({ folder, topic }: TierOptions, { errors }: Report): void {
   const wanted = folder === undefined ? topic : `folder ${folder}`
-  if (wanted !== undefined) throw new Error(`the store has no ${wanted}: see \`millrace tier list\``)
+  if (wanted === undefined) return
+
+  if (errors.length > 0) throw new Error(`the store may have ${wanted}, but could not be read`)
+  throw new Error(`the store has no ${wanted}: see \`millrace tier list\``)
 }

@@ -22,8 +22,9 @@ export async function withReport(action: (report: Report) => Promise<unknown>): 
   } catch (error) {
     report.errors.push((error as Error).message)
     const hasOnlyErrors = report.done.length === 0 && report.warnings.length === 0
-    // Nothing escapes the message of a thrown error later, so its control characters are escaped here.
-    if (hasOnlyErrors) throw new InputError(report.errors.map(shownText).join('; '))
+    // Nothing escapes the message of a thrown error later, so its control characters are escaped here. It keeps its
+    // line breaks, because a settings file with several faults gets a line for each.
+    if (hasOnlyErrors) throw new InputError(report.errors.join('; ').split('\n').map(shownText).join('\n'))
   }
 
   // The lines have names from the store and the cluster, so their control characters must not reach the terminal.

@@ -57,6 +57,8 @@ async function findLocalFolders(client: Client, { selectedFolders, url }: Opened
 
   const localFolders = selectedFolders.filter(({ owner }) => localTopicIds.has(owner))
   if (localFolders.length === 0) throw new Error(`no such topic of this cluster has its folder in ${url}`)
+
+  // A folder has its owner's name even after `restore --as`, because that makes a copy under the new name.
   return new Map(localFolders.map((folder) => [folder.topic.name, folder]))
 }
 
@@ -73,6 +75,7 @@ async function resumeTopic(
     ...folder.damages.map((damage) => `it is unknown what retention would delete: ${damage}`),
   ]
 
+  // A dry run needs no consent, so it shows what the command would do with `--yes`.
   const lacksConsent = cleanup.length > 0 && !options.yes && !options.dryRun
   let errors: readonly string[]
   if (lacksConsent) {
