@@ -9,6 +9,7 @@
 // Invariant: the runs follow each other without a gap, and cover the offsets from `startOffset` up to `endOffset`. The
 // first run may begin before `startOffset`, because the log start offset can lie in the middle of a run.
 
+import { assert } from '../../../base/lib/assert.ts'
 import {
   batchAttributes,
   batchBaseOffset,
@@ -154,6 +155,7 @@ export function endingAt(manifest: Manifest, offset: number): Manifest {
 export function extended(manifest: Manifest, newRuns: readonly Run[], logEpochs: EpochStarts): Manifest {
   const oldEndOffset = manifest.endOffset
   const endOffset = newRuns.at(-1)?.endOffset ?? oldEndOffset
+  assertAdjacent([...manifest.runs.slice(-1), ...newRuns])
 
   const epochsFromOldEnd: EpochStarts = [
     [epochAt(logEpochs, oldEndOffset), oldEndOffset],
@@ -174,7 +176,19 @@ export function replacing(manifest: Manifest, oldRuns: readonly Run[], newRuns: 
   const areUnchanged = oldRuns.every((oldRun, index) => isSameRun(oldRun, manifest.runs[firstIndex + index]))
   if (!areUnchanged) throw new Error('the runs have changed while they were rewritten')
 
-  return { ...manifest, runs: manifest.runs.toSpliced(firstIndex, oldRuns.length, ...newRuns) }
+  const runs = manifest.runs.toSpliced(firstIndex, oldRuns.length, ...newRuns)
+  const newRunsWithNeighbours = runs.slice(Math.max(0, firstIndex - 1), firstIndex + newRuns.length + 1)
+  assertAdjacent(newRunsWithNeighbours)
+  return { ...manifest, runs }
+}
+
+/** Replicas evict what a manifest covers, so a gap between its runs would lose records. */
+export function assertAdjacent(runs: readonly Pick<Run, 'baseOffset' | 'endOffset'>[]): void {
+  for (let i = 1; i < runs.length; i++) {
+    const { endOffset } = runs[i - 1]!
+    const { baseOffset } = runs[i]!
+    assert(baseOffset === endOffset, 'each run begins where the one before it ends', { baseOffset, endOffset })
+  }
 }
 
 /** The name alone is not enough, because a truncation shortens a run and keeps its name. */

@@ -4,7 +4,7 @@
 //
 // Invariant: the chosen pieces follow each other without a gap or an overlap, as a manifest's runs must.
 import type { EpochStarts } from '../../../storage/log/tier-state.ts'
-import { epochAt, type Manifest, type Run } from '../format/manifest.ts'
+import { assertAdjacent, epochAt, type Manifest, type Run } from '../format/manifest.ts'
 import type { Span } from '../partition/tier-writer.ts'
 import type { Loss, RunScan } from './run-scan.ts'
 
@@ -82,6 +82,7 @@ export function choosePieces(
 
     truncatePieces(pieces, baseOffset)
     pieces.push(piece)
+    assertAdjacent(pieces.slice(-2))
 
     for (const [epoch, epochStart] of best?.scan?.epochs ?? []) {
       const lastEpoch = epochs.at(-1)?.[0] ?? -1
