@@ -60,3 +60,12 @@ test('a partition whose leadership went away and came back between two requests 
   follow()
   expect(nextRequest()).toEqual([1, 0])
 })
+
+test('a follower whose responses are a minute apart appends one between two looks at the tier', () => {
+  const partition = new FollowedPartition({} as never, {} as never, 1)
+  const looksAt = (seconds: number, offset: number) => {
+    partition.requestedOffset = offset
+    return partition.takeTierCheck(seconds * 1000)
+  }
+  expect([looksAt(0, 0), looksAt(60, 0), looksAt(120, 10), looksAt(121, 20)]).toEqual([true, false, true, false])
+})

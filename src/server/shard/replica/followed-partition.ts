@@ -6,6 +6,9 @@ import type { CopyProgress } from '../../../cluster/replication/copy-progress.ts
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
 
+/** Each look at the tier's end is a request to the store. This is the default interval of a leader's uploads. */
+const TIER_CHECK_MS = 30_000
+
 export class FollowedPartition implements Timed {
   readonly route: PartitionRoute
   readonly log: PartitionLog
@@ -27,8 +30,6 @@ export class FollowedPartition implements Timed {
   isStartMoving = false
   /** Batches of transactions are being fsynced, although the topic does not require that. */
   isSyncing = false
-  /** The next time at which a follower that is behind looks at the tier's end. */
-  tierCheckMs = 0
   /** The number of errors since the last records, or since the leader epoch changed. */
   failures = 0
   /** The leader epoch and offset of the last request, to which a response refers. */
@@ -43,6 +44,8 @@ export class FollowedPartition implements Timed {
   /** The end of the backoff. */
   deadlineMs = 0
   heapIndex = -1
+  #nextTierCheckMs = 0
+  #lastTierCheckOffset = -1
 
   constructor(route: PartitionRoute, log: PartitionLog, leaderId: number) {
     this.route = route
@@ -61,5 +64,17 @@ export class FollowedPartition implements Timed {
   get mayBeFetched(): boolean {
     const { isClosed, isTruncating } = this.log
     return !this.isGone && !this.isSuspended && !isClosed && !isTruncating && this.isSafe
+  }
+
+  /**
+   * Returns whether a follower that is behind should look at the tier's end now, and if so takes that as done. It drops
+   * a response for each look. So it never looks twice at one offset, or a throttled copy might drop every response.
+   */
+  takeTierCheck(nowMs: number): boolean {
+    if (nowMs < this.#nextTierCheckMs || this.requestedOffset === this.#lastTierCheckOffset) return false
+
+    this.#nextTierCheckMs = nowMs + TIER_CHECK_MS
+    this.#lastTierCheckOffset = this.requestedOffset
+    return true
   }
 }

@@ -46,7 +46,6 @@ const LIST_VERSION_MIN = 4
 const NO_ROOM_MS = 5
 /** An error from stale metadata is logged after this many consecutive retries. */
 const FAILURES_BEFORE_WARNING = 10
-const TIER_CHECK_MS = 30_000
 
 export interface FetchSettings {
   readonly waitMs: number
@@ -288,9 +287,10 @@ export class ReplicaFetcher implements LinkUser {
       this.#truncate(partition, truncationOffsetFor(log.leaderEpochs, log.endOffset, divergingEpoch))
       return
     }
+    this.#options.throttles.onReceived(log.identity, recordsLength)
     const hasRoom = !partition.isRequestedWithoutRoom && this.#options.hasRoom(partition)
     const isBehind = hasRoom && highWatermark > requestedOffset
-    if (isBehind && log.tier !== null && this.#nowMs() >= partition.tierCheckMs) {
+    if (isBehind && log.tier !== null && partition.takeTierCheck(this.#nowMs())) {
       this.#skipTieredRecords(partition, highWatermark)
       return
     }
@@ -298,7 +298,6 @@ export class ReplicaFetcher implements LinkUser {
       recordsLength > 0 && hasRoom
         ? this.#options.followerAppends.append(log, recordsOffset, recordsLength, block, partition.confirmedGap)
         : (ErrorCode.None as ErrorCode)
-    this.#options.throttles.onReceived(log.identity, recordsLength)
     this.#options.copies.onFetched(partition, recordsLength, highWatermark)
     if (highWatermark > requestedOffset) log.markLate()
     log.partition.onLeaderHighWatermark(highWatermark)
@@ -325,7 +324,6 @@ export class ReplicaFetcher implements LinkUser {
    * that had copied an incomplete run from there would be taken for one that still has the run's lost records.
    */
   #skipTieredRecords(partition: FollowedPartition, highWatermark: number): void {
-    partition.tierCheckMs = this.#nowMs() + TIER_CHECK_MS
     this.#partitions.suspendDuring(partition, this.#options.changes.catchUp(partition.log, highWatermark))
   }
 
