@@ -16,7 +16,7 @@ import {
 import type { Api } from '../base/wire/generated/apis.ts'
 import type { ClientApi } from './apis.ts'
 import { type Address, Connection, ConnectionError, type Send } from './connection.ts'
-import { Session } from './login.ts'
+import { SaslSession } from './login.ts'
 import {
   type ClientSecurity,
   type ClientTlsOptions,
@@ -114,7 +114,7 @@ export class Client {
   readonly #connection: Connection
   readonly #security: ClientSecurity
   /** It is null without SASL. */
-  readonly #session: Session | null
+  readonly #session: SaslSession | null
   /** The versions that the broker supports, by API key. */
   readonly #served: ReadonlyMap<number, { minVersion: number; maxVersion: number }>
   readonly #features: ApiVersionsResponse['supportedFeatures']
@@ -156,7 +156,7 @@ export class Client {
     this.servesShareExtensions = unattemptedRelease
     this.#connection = connection
     this.#security = security
-    this.#session = security.login && new Session(security.login, formatAddress(address))
+    this.#session = security.login && new SaslSession(security.login, formatAddress(address))
     this.#features = supportedFeatures
     this.#served = new Map(apiKeys.map((api) => [api.apiKey, api]))
   }

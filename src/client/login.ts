@@ -26,7 +26,7 @@ const HANDSHAKE = { ...saslHandshakeApi, minVersion: 1 }
 /** The broker has rejected the credentials. Other authentication errors are about certificates. */
 export class LoginError extends AuthenticationError {}
 
-export class Session {
+export class SaslSession {
   readonly #login: Login
   readonly #broker: string
   #renewAtMs = Number.POSITIVE_INFINITY

@@ -85,7 +85,7 @@ const EXTENSION_NAME = /^(?!auth$)[A-Za-z]+$/
 const EXTENSION_VALUE = /^[ -~\t\r\n]+$/
 const PASSWORD_MECHANISMS = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512']
 
-/** @internal Reads the stores. Throws an Error in words. */
+/** @internal Reads the stores. Throws an error that says why one cannot be used. */
 export function clientSecurityOf({ tls, login }: ConnectionSecurity): ClientSecurity {
   return { tls: tls && loaded(tls), login }
 }

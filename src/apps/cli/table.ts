@@ -2,6 +2,9 @@
 // blanks.
 export type Cell = string | number
 
+/** This fills a cell that has no value. */
+export const NONE = '-'
+
 export function table(titles: readonly string[], rows: readonly (readonly Cell[])[]): string {
   const lines = [titles, ...rows]
   const widths = titles.map((_, column) => lines.reduce((most, line) => Math.max(most, shown(line[column]!).length), 0))

@@ -24,7 +24,7 @@ import { pageFile } from './page-files.ts'
 import { BadRequest, Body, Query } from './query.ts'
 import { RegistryLink } from './registry-link.ts'
 import type { Access, LoggedIn, LoginMethods } from './responses.ts'
-import { type Session, Sessions } from './sessions.ts'
+import { type ConsoleSession, Sessions } from './sessions.ts'
 import { type Workspace, Workspaces } from './workspaces.ts'
 
 /** A login costs this thread a PBKDF2 and the broker a connection, before anybody is known. */
@@ -35,7 +35,7 @@ const NO_OWN_LOGIN =
 
 interface Caller {
   /** It is null for the holder of the token, and for a reader on loopback. */
-  readonly session: Session | null
+  readonly session: ConsoleSession | null
   readonly mayChange: boolean
 }
 
@@ -118,7 +118,7 @@ export class ConsolePages implements ConsoleApi {
     }
   }
 
-  #logOut(session: Session): void {
+  #logOut(session: ConsoleSession): void {
     this.#sessions.end(session)
     this.#workspaces.end(identityOf(session))
   }
@@ -153,13 +153,13 @@ export class ConsolePages implements ConsoleApi {
     })
   }
 
-  #registryOf(session: Session | null): RegistryLink | undefined {
+  #registryOf(session: ConsoleSession | null): RegistryLink | undefined {
     if (!this.#node.hasRegistry) return undefined
     return new RegistryLink(this.#askRegistry, session && authorizationOf(session.credentials))
   }
 
   async #as(
-    session: Session | null,
+    session: ConsoleSession | null,
     action: (workspace: Workspace) => Promise<ConsoleResponse>,
   ): Promise<ConsoleResponse> {
     const { ofNode, ofUsers } = this.#routes
@@ -171,6 +171,6 @@ export class ConsolePages implements ConsoleApi {
 }
 
 /** Each session has a workspace of its own, so that a new password does not keep an old one's session alive. */
-function identityOf({ slot, expiresAtMs }: Session): string {
+function identityOf({ slot, expiresAtMs }: ConsoleSession): string {
   return `${slot} ${expiresAtMs}`
 }

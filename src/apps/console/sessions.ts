@@ -14,7 +14,7 @@ const CIPHER = 'aes-256-gcm'
 const NONCE_BYTES = 12
 const TAG_BYTES = 16
 
-export interface Session {
+export interface ConsoleSession {
   readonly user: string
   readonly credentials: Credentials
   readonly slot: number
@@ -40,27 +40,27 @@ export class Sessions {
   }
 
   /** Returns null if the token is not this process's, or its session has ended. */
-  of(token: string, wallMs: number): Session | null {
+  of(token: string, wallMs: number): ConsoleSession | null {
     const session = this.#unseal(token)
     return session !== null && wallMs < session.expiresAtMs && this.#holds(session) ? session : null
   }
 
-  end(session: Session): void {
+  end(session: ConsoleSession): void {
     if (this.#holds(session)) this.#slots[session.slot] = -session.expiresAtMs
   }
 
-  #holds({ slot, expiresAtMs }: Session): boolean {
+  #holds({ slot, expiresAtMs }: ConsoleSession): boolean {
     return this.#slots[slot] === expiresAtMs
   }
 
-  #seal(session: Session): string {
+  #seal(session: ConsoleSession): string {
     const nonce = randomBytes(NONCE_BYTES)
     const cipher = createCipheriv(CIPHER, this.#key, nonce)
     const sealed = Buffer.concat([cipher.update(JSON.stringify(session)), cipher.final()])
     return Buffer.concat([nonce, cipher.getAuthTag(), sealed]).toString('base64url')
   }
 
-  #unseal(token: string): Session | null {
+  #unseal(token: string): ConsoleSession | null {
     const bytes = Buffer.from(token, 'base64url')
     const start = NONCE_BYTES + TAG_BYTES
     if (bytes.length <= start) return null

@@ -42,7 +42,7 @@ export class TopicLog<Value = Uint8Array | string> extends Topic<Value> {
         expectedOffset === undefined
           ? accumulator.put(target, this.encoded(record))
           : accumulator.putAt(target, [this.encoded(record)], expectedOffset)
-      return accumulator.awaitedOf(batch, 1).offsetOf(batch.recordCount - 1)
+      return accumulator.awaitRecords(batch, 1).promiseOffset(batch.recordCount - 1)
     } catch (error) {
       return Promise.reject(error)
     }

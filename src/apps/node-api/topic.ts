@@ -130,7 +130,7 @@ export class Topic<Value = Uint8Array | string> {
         options === undefined
           ? accumulator.put(this.#targets.ofKey(record?.key), this.encoded(record))
           : this.#putWith(this.encoded(record), options)
-      return accumulator.awaitedOf(batch, 1).placeOf(batch.recordCount - 1)
+      return accumulator.awaitRecords(batch, 1).promiseSentRecord(batch.recordCount - 1)
     } catch (error) {
       return Promise.reject(error)
     }
@@ -176,7 +176,7 @@ export class Topic<Value = Uint8Array | string> {
         while (!accumulator.isWithin(accumulator.options.roomBytes)) await accumulator.room().catch(awaited.interrupt)
         try {
           const batch = accumulator.put(target, this.encoded(record))
-          accumulator.awaitedOf(batch, 0).join(awaited, batch.recordCount - 1)
+          accumulator.awaitRecords(batch, 0).join(awaited, batch.recordCount - 1)
         } catch (error) {
           awaited.interrupt(error)
         }
@@ -186,7 +186,7 @@ export class Topic<Value = Uint8Array | string> {
       const all = Array.from(records, (record) => this.encoded(record))
       if (all.length === 0) throw new TypeError('a conditional append needs a record')
       const batch = accumulator.putAt(target, all, expectedOffset)
-      for (const index of all.keys()) accumulator.awaitedOf(batch, 0).join(awaited, index)
+      for (const index of all.keys()) accumulator.awaitRecords(batch, 0).join(awaited, index)
     }
     return awaited.settled()
   }

@@ -12,10 +12,17 @@ export const CONSUMER_REPLICA_ID = -1
 /** With this replica id, ListOffsets gets the offsets of any replica. */
 export const DEBUGGING_REPLICA_ID = -2
 
+/** From these versions on, the requests name their topics by id. */
+export const FETCH_TOPIC_IDS_FROM = 13
+export const OFFSET_COMMIT_TOPIC_IDS_FROM = 10
+export const OFFSET_FETCH_TOPIC_IDS_FROM = 10
+/** From this version on, a missing group or a stale member also has its own error (KIP-1319). */
+export const TXN_OFFSET_COMMIT_TOPIC_IDS_FROM = 6
+
 /** The session id of a Fetch that has no fetch session. */
 export const NO_SESSION = 0
 
-/** A request with the first of these epochs opens a share session, and one with the second closes it. */
+/** A request with the first of these epochs opens a fetch or share session, and one with the second closes it. */
 export const OPENING_EPOCH = 0
 export const CLOSING_EPOCH = -1
 

@@ -18,7 +18,7 @@ export interface IssuerRequest {
   readonly form?: { readonly fields: Record<string, string>; readonly authorization: string }
 }
 
-/** Rejects with an error in words, which never quotes the URL. */
+/** Rejects with an error that names the cause, and never quotes the URL. */
 export async function askIssuer(
   url: URL,
   { tls, timeoutMs, bytesMax, form }: IssuerRequest,

@@ -15,7 +15,7 @@ const SUITE_12 =
 /** Java lists this signal among its suites. */
 const NO_SUITE = 'TLS_EMPTY_RENEGOTIATION_INFO_SCSV'
 
-/** A version is enabled only if the list has a suite for it. Throws an error in words. */
+/** A version is enabled only if the list has a suite for it. Throws an error that says what is wrong with the list. */
 export function ciphersOf({
   protocols,
   cipherSuites,

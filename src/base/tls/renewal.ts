@@ -24,7 +24,8 @@ export function validateDates(chain: string, wallMs: number): string | null {
 export function validateRenewal(before: string, after: string, wallMs: number, rules: RenewalRules): string | null {
   const old = new X509Certificate(before)
   const renewed = new X509Certificate(after)
-  const [oldSubject, subject] = [old, renewed].map(({ raw }) => formatName(subjectOf(raw)))
+  const oldSubject = formatName(subjectOf(old.raw))
+  const subject = formatName(subjectOf(renewed.raw))
   if (subject !== oldSubject && !rules['ssl.allow.dn.changes']) {
     return `has the subject ${subject} instead of ${oldSubject}, which needs ssl.allow.dn.changes=true or a restart`
   }

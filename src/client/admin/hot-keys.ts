@@ -115,13 +115,14 @@ async function sample(
   const tallies = new Map<string, Tally>()
   let size = 0
   for (let place = 0; place < places; place++) {
-    const [first, next] = [place, place + 1].map((each) => from + Math.floor((count * each) / places))
-    const { records } = await fetchOnce(leader, topic, partition, first!, FETCH).catch((error) => {
+    const first = from + Math.floor((count * place) / places)
+    const next = from + Math.floor((count * (place + 1)) / places)
+    const { records } = await fetchOnce(leader, topic, partition, first, FETCH).catch((error) => {
       // Retention may have passed this place by now.
       if (error instanceof RefusedError && error.code === ErrorCode.OffsetOutOfRange) return { records: [] }
       throw error
     })
-    for (const { key } of records.slice(0, RECORDS_PER_PLACE).filter(({ offset }) => offset < next!)) {
+    for (const { key } of records.slice(0, RECORDS_PER_PLACE).filter(({ offset }) => offset < next)) {
       size++
       if (key === null) continue
       const hash = createHash('sha256').update(key).digest('base64')

@@ -8,6 +8,7 @@
 //   round trip in which the topic can be replaced unnoticed.
 // - If the cluster has no topic ids, nothing can be checked.
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { OFFSET_COMMIT_TOPIC_IDS_FROM } from '../../base/model/protocol-values.ts'
 import { ZERO_UUID } from '../../base/model/uuid.ts'
 import { offsetCommitApi } from '../../base/wire/generated/08-offset-commit.ts'
 import type { Client } from '../client.ts'
@@ -16,8 +17,7 @@ import { metadataOf } from '../routing/metadata.ts'
 import type { MemberPartition } from './member.ts'
 import type { OffsetAndEpoch } from './positions.ts'
 
-const FIRST_VERSION_WITH_TOPIC_IDS = 10
-const OFFSET_COMMIT_BY_NAME = { ...offsetCommitApi, maxVersion: FIRST_VERSION_WITH_TOPIC_IDS - 1 }
+const OFFSET_COMMIT_BY_NAME = { ...offsetCommitApi, maxVersion: OFFSET_COMMIT_TOPIC_IDS_FROM - 1 }
 
 /** These fields of the request let the coordinator refuse the commit of a member that is fenced. */
 export interface CommittingMember {
@@ -39,7 +39,7 @@ export async function commitAsMember(
   offsets: readonly OffsetToCommit[],
 ): Promise<number[]> {
   const hasTopicIds = offsets.every(({ topicId }) => topicId !== ZERO_UUID)
-  const isById = hasTopicIds && coordinator.versionOf(offsetCommitApi) >= FIRST_VERSION_WITH_TOPIC_IDS
+  const isById = hasTopicIds && coordinator.versionOf(offsetCommitApi) >= OFFSET_COMMIT_TOPIC_IDS_FROM
   const mustCheckIds = hasTopicIds && !isById
   const offsetsToSend = mustCheckIds ? await withoutDeletedTopics(coordinator, offsets) : offsets
 

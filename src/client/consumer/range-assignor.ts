@@ -3,11 +3,14 @@
 // In the classic protocol the group's leader assigns the partitions, so `ClassicMember` calls `assignRanges` when it is
 // the leader. Each topic is divided by itself. Its subscribers are sorted by member id, and each gets a range of
 // consecutive partitions. If the division leaves a remainder, the first subscribers get one partition more.
+//
+// Unlike Kafka's assignor, this one ignores racks, and does not sort static members by their instance ids.
 import { type NamedPartitions, writeConsumerProtocolAssignment } from '../../base/wire/generated/consumer-protocol.ts'
 import { Writer } from '../../base/wire/writer.ts'
 
 /** Every client reads version 0 of subscriptions and assignments, and this assignor needs no later field. */
 const FORMAT_VERSION = 0
+const IS_FLEXIBLE = false
 const NO_USER_DATA = Buffer.alloc(0)
 
 export interface Subscription {
@@ -47,9 +50,9 @@ export function assignRanges(
 export function encodeSubscription(topics: readonly string[]): Uint8Array {
   const writer = new Writer()
   writer.writeInt16(FORMAT_VERSION)
-  writer.writeArrayCount(topics.length, false)
-  writer.writeStrings(topics, false)
-  writer.writeBytes(NO_USER_DATA, false)
+  writer.writeArrayCount(topics.length, IS_FLEXIBLE)
+  writer.writeStrings(topics, IS_FLEXIBLE)
+  writer.writeBytes(NO_USER_DATA, IS_FLEXIBLE)
   return writer.written()
 }
 

@@ -124,7 +124,7 @@ export class Accumulator {
   }
 
   /** Returns the batch's awaited records, to which the caller adds `promises`. The batch no longer lingers. */
-  awaitedOf(batch: Batch, promises: number): AwaitedRecords {
+  awaitRecords(batch: Batch, promises: number): AwaitedRecords {
     this.#charge(batch, promises * PROMISE_BYTES)
     if (batch.awaited !== null) return batch.awaited
     batch.awaited = new AwaitedRecords()

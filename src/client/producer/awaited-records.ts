@@ -19,12 +19,12 @@ export class AwaitedRecords {
   readonly #list: unknown[] = []
   readonly #appends: { readonly append: AwaitedAppend; readonly first: number; last: number }[] = []
 
-  offsetOf(index: number): Promise<number> {
+  promiseOffset(index: number): Promise<number> {
     this.#list.push(~index)
     return new Promise(this.#keep)
   }
 
-  placeOf(index: number): Promise<SentRecord> {
+  promiseSentRecord(index: number): Promise<SentRecord> {
     this.#list.push(index)
     return new Promise(this.#keep)
   }

@@ -1,5 +1,6 @@
 // A member of a share group (KIP-932): its heartbeats bring its assignment, which it shares with other members.
 import { randomBytes } from 'node:crypto'
+import { isSameValue } from '../../base/lib/same-value.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { JOINING_EPOCH, LEAVING_EPOCH } from '../../base/model/protocol-values.ts'
 import { randomUuid } from '../../base/model/uuid.ts'
@@ -20,7 +21,7 @@ export class ShareMember {
   assignment: readonly TopicPartitions[] = []
   readonly #topics: Topics
   /** The names that the coordinator was last told. */
-  #subscribed = ''
+  #subscribed: readonly string[] = []
   readonly #coordinator: CoordinatorConnection
   #epoch = JOINING_EPOCH
   /** The last response may be lost, so the next request is a full one, which always gets the assignment. */
@@ -37,8 +38,8 @@ export class ShareMember {
     const names = [...this.#topics.keys()]
     // A group takes no member without topics, and a pattern may match none yet.
     if (names.length === 0 && this.#epoch === JOINING_EPOCH) return UNASSIGNED_MS
-    const topics = this.#isInDoubt || this.#subscribed !== `${names}` ? names : null
-    this.#subscribed = `${names}`
+    const topics = this.#isInDoubt || !isSameValue(names, this.#subscribed) ? names : null
+    this.#subscribed = names
     this.#isInDoubt = true
     const response = await this.#send(this.#epoch, topics)
     this.#epoch = response?.memberEpoch ?? JOINING_EPOCH

@@ -66,6 +66,7 @@ function* relieveDisk(plan: Plan, source: Broker, disk: Disk): Steps {
   const largestFirst = yield* plan.heaviestFirst((partition) => {
     const isOnDisk = partition.replicas.includes(source) && partition.diskOn(source) === disk
     const canMove = isOnDisk && !partition.isExcluded && partition.state.leader >= 0
+    // `heaviestFirst` leaves out weights below 1, so this division drops the replicas below `REPLICA_SHARE_MIN`.
     return canMove ? partition.sizeBytes / (REPLICA_SHARE_MIN * disk.totalBytes) : 0
   })
 

@@ -2,7 +2,7 @@
 // log, so each new active controller starts them afresh.
 import type { MetadataImage } from '../metadata/image.ts'
 
-interface Session {
+interface BrokerSession {
   /** A later incarnation has another epoch, and so another session. */
   readonly brokerEpoch: number
   /** The time of the last heartbeat; null before the first. */
@@ -17,7 +17,7 @@ interface Session {
 
 export class BrokerSessions {
   readonly #timeoutMs: number
-  readonly #sessions = new Map<number, Session>()
+  readonly #sessions = new Map<number, BrokerSession>()
 
   /** Each unfenced broker gets a full session from `nowMs` on. */
   constructor(timeoutMs: number, { brokers, offset }: MetadataImage, nowMs: number) {
@@ -27,7 +27,7 @@ export class BrokerSessions {
     }
   }
 
-  get(brokerId: number): Readonly<Session> | undefined {
+  get(brokerId: number): Readonly<BrokerSession> | undefined {
     return this.#sessions.get(brokerId)
   }
 

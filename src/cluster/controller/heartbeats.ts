@@ -1,6 +1,7 @@
 // Decides BrokerHeartbeat and the expiry of sessions: brokers are unfenced, fenced, and led through a controlled
 // shutdown. Pure.
 import { CORDONED_DIRECTORIES_VERSION } from '../../base/config/cordoned-directories.ts'
+import { isSameValue } from '../../base/lib/same-value.ts'
 import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
 import { decideLease } from './balance/leases.ts'
 import { validateBrokerEpoch } from './broker-epoch.ts'
@@ -152,7 +153,7 @@ function cordonDirectories(state: ControllerState, { brokerId, cordonedLogDirs }
   const isSupported = (state.image.features.get('metadata.version') ?? 0) >= CORDONED_DIRECTORIES_VERSION
   if (!isSupported || cordonedLogDirs === null) return []
   const known = state.image.brokers.get(brokerId)!.cordonedLogDirs
-  const isSame = known !== null && [...new Set(known)].sort().join() === [...new Set(cordonedLogDirs)].sort().join()
+  const isSame = known !== null && isSameValue([...new Set(known)].sort(), [...new Set(cordonedLogDirs)].sort())
   return isSame ? [] : [registrationChange(state, brokerId, { cordonedLogDirs: [...cordonedLogDirs] })]
 }
 

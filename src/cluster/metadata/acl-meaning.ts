@@ -73,7 +73,7 @@ export function matchesName(acl: Acl, name: string): boolean {
 }
 
 /** Returns the end of a sentence about an ACL that does not do what it says, or null. */
-export function doubtOf(acl: Acl): string | null {
+export function warningOf(acl: Acl): string | null {
   const parts = unknownPartsOf(acl).join(' and ')
   if (parts !== '')
     return `has an unknown ${parts}, so it ${isDeny(acl) ? 'denies all that it could mean' : 'allows nothing'}`

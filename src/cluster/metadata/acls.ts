@@ -4,13 +4,13 @@
 import { type Acl, PatternType, WILDCARD } from '../../base/model/acl.ts'
 import type { Uuid } from '../../base/model/uuid.ts'
 import type { AccessControlEntryRecord } from '../../base/wire/generated/metadata-records.ts'
-import { doubtOf, hasKnownPattern, hasKnownType, matchesName, matchesType } from './acl-meaning.ts'
+import { hasKnownPattern, hasKnownType, matchesName, matchesType, warningOf } from './acl-meaning.ts'
 
 export class AclsImage {
   /** It rises with every change, so that a cache of verdicts can tell when it is stale. */
   version = 0
   /** The ACLs that do not do what they say, each with the reason. */
-  readonly doubts = new Map<Acl, string>()
+  readonly warnings = new Map<Acl, string>()
   /** No lookup finds these, since their resource type or pattern type is unknown. */
   private readonly unplaced = new Set<Acl>()
   private readonly byId = new Map<Uuid, AccessControlEntryRecord>()
@@ -46,8 +46,8 @@ export class AclsImage {
     const key = patternKey(acl.resourceType, acl.patternType, acl.resourceName)
     this.byId.set(acl.id, acl)
     this.byPattern.set(key, (this.byPattern.get(key) ?? new Set<AccessControlEntryRecord>()).add(acl))
-    const doubt = doubtOf(acl)
-    if (doubt !== null) this.doubts.set(acl, doubt)
+    const warning = warningOf(acl)
+    if (warning !== null) this.warnings.set(acl, warning)
     if (!hasKnownType(acl) || !hasKnownPattern(acl)) this.unplaced.add(acl)
     this.onChanged(acl, 1)
   }
@@ -58,7 +58,7 @@ export class AclsImage {
     const key = patternKey(acl.resourceType, acl.patternType, acl.resourceName)
     const others = this.byPattern.get(key)!
     this.byId.delete(id)
-    this.doubts.delete(acl)
+    this.warnings.delete(acl)
     this.unplaced.delete(acl)
     others.delete(acl)
     if (others.size === 0) this.byPattern.delete(key)

@@ -37,7 +37,7 @@ export function metadataNotices({ security, configs }: MetadataImage): string[] 
       resources.get(text)!.push(resource || 'all brokers')
     }
   }
-  const ofAcls = Array.from(security.acls.doubts, ([acl, doubt]) => `the ACL "${formatAcl(acl)}" ${doubt}`)
+  const ofAcls = Array.from(security.acls.warnings, ([acl, warning]) => `the ACL "${formatAcl(acl)}" ${warning}`)
   const ofConfigs = Array.from(
     resources,
     ([text, names]) =>

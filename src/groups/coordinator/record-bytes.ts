@@ -4,6 +4,10 @@
 // buffer.
 import type { Reader } from '../../base/wire/reader.ts'
 
+/** The size of a tombstone in a batch, without its strings. A character takes at most three bytes. */
+export const TOMBSTONE_BYTES = 64
+export const CHARACTER_BYTES_MAX = 3
+
 /** Decoding a record may allocate this multiple of its size, plus the minimum below. */
 const DECODE_FACTOR = 64
 const DECODE_BYTES_MIN = 4096

@@ -17,7 +17,7 @@ import type { Timed } from '../../base/lib/deadlines.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { LOG_END_READER } from '../../base/model/ids.ts'
-import { NO_SESSION, READ_COMMITTED } from '../../base/model/protocol-values.ts'
+import { FETCH_TOPIC_IDS_FROM, NO_SESSION, OPENING_EPOCH, READ_COMMITTED } from '../../base/model/protocol-values.ts'
 import { QuotaKey } from '../../base/model/quota.ts'
 import { FetchRequest, FetchResponse, fetchApi, writeFetchResponse } from '../../base/wire/generated/01-fetch.ts'
 import type { Writer } from '../../base/wire/writer.ts'
@@ -29,14 +29,12 @@ import type { CallPool } from './call-pool.ts'
 import type { FetchPart, PartOwner } from './fetch-part.ts'
 import { FetchParts, type PartsContext } from './fetch-parts.ts'
 import { fillResponse, type ResponseContext } from './fetch-response.ts'
-import { INITIAL_EPOCH } from './fetch-sessions.ts'
 import type { Gate } from './gate.ts'
 import { leaderEpochError } from './leader-error.ts'
 import { LEADER, nearestReplica } from './replica-selector.ts'
 
 const ZSTD_FROM = 10
 const FOLLOWERS_SERVE_FROM = 11
-const TOPIC_IDS_FROM = 13
 /** As the size limit of a read: return only the partition's offsets, because the response is full. */
 export const OFFSETS_ONLY = -1
 /** The memory that one partition takes in the call and in the response. */
@@ -123,7 +121,7 @@ export class FetchCall extends Call implements Timed, PartOwner {
 
   /** Whether topics are identified by id rather than by name. */
   get usesTopicIds(): boolean {
-    return this.apiVersion >= TOPIC_IDS_FROM
+    return this.apiVersion >= FETCH_TOPIC_IDS_FROM
   }
 
   get isolation(): FetchIsolation {
@@ -147,7 +145,7 @@ export class FetchCall extends Call implements Timed, PartOwner {
   /** The memory that the request's partitions will take, including those of the session that it continues. */
   partBytes({ sessions }: FetchContext): number {
     const { sessionId, sessionEpoch, topics } = this.request
-    let count = sessionEpoch > INITIAL_EPOCH ? sessions.partitionCountOf(sessionId) : 0
+    let count = sessionEpoch > OPENING_EPOCH ? sessions.partitionCountOf(sessionId) : 0
     for (let i = 0; i < topics.count; i++) count += topics.at(i).partitions.count
     return count * PART_BYTES
   }

@@ -5,17 +5,16 @@
 
 import { Operation } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { OFFSET_COMMIT_TOPIC_IDS_FROM } from '../../base/model/protocol-values.ts'
 import { offsetCommitCodec } from '../../base/wire/generated/08-offset-commit.ts'
 import { defineShardApi } from './define-api.ts'
 import { validatePartitions, withoutInvalid } from './group-topics.ts'
 import { isGroupAllowed } from './permissions.ts'
 
-const TOPIC_ID_VERSION = 10
-
 export const offsetCommit = defineShardApi(offsetCommitCodec, async (request, context) => {
   const { apiVersion, groups } = context
   const localErrors = isGroupAllowed(context, Operation.Read, request.groupId)
-    ? validatePartitions(request.topics, context, apiVersion >= TOPIC_ID_VERSION)
+    ? validatePartitions(request.topics, context, apiVersion >= OFFSET_COMMIT_TOPIC_IDS_FROM)
     : request.topics.map(({ partitions }) => partitions.map(() => ErrorCode.GroupAuthorizationFailed))
   const topics = withoutInvalid(request.topics, localErrors)
   const result =

@@ -5,6 +5,7 @@
 
 import { Operation } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { OFFSET_FETCH_TOPIC_IDS_FROM } from '../../base/model/protocol-values.ts'
 import type { Uuid } from '../../base/model/uuid.ts'
 import type { Unthrottled } from '../../base/wire/codec.ts'
 import {
@@ -22,7 +23,6 @@ import { isTopicAllowed, silently } from './permissions.ts'
 /** From this version on, the response has an error code for the whole group. */
 const GROUP_ERROR_VERSION = 2
 const SEVERAL_GROUPS_VERSION = 8
-const TOPIC_ID_VERSION = 10
 const NONE = -1
 
 export const offsetFetch = defineShardApi(offsetFetchCodec, async (request, context) => {
@@ -85,7 +85,7 @@ interface RequestedTopic extends NamedTopic {
 
 /** Returns the error that keeps a topic's offsets from the caller, or ErrorCode.None. */
 function validateTopic({ name, topicId }: NamedTopic, context: ShardContext): ErrorCode {
-  const known = context.apiVersion < TOPIC_ID_VERSION ? name : context.image.topics.byId(topicId!)?.name
+  const known = context.apiVersion < OFFSET_FETCH_TOPIC_IDS_FROM ? name : context.image.topics.byId(topicId!)?.name
   if (known === undefined) return ErrorCode.UnknownTopicId
   return isTopicAllowed(context, Operation.Describe, known) ? ErrorCode.None : ErrorCode.TopicAuthorizationFailed
 }

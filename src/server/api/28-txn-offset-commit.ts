@@ -7,6 +7,7 @@
 
 import { Operation, ResourceType } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { TXN_OFFSET_COMMIT_TOPIC_IDS_FROM } from '../../base/model/protocol-values.ts'
 import { type TxnOffsetCommitRequest, txnOffsetCommitCodec } from '../../base/wire/generated/28-txn-offset-commit.ts'
 import { defineShardApi, type RequestContext } from './define-api.ts'
 import { validatePartitions, withoutInvalid } from './group-topics.ts'
@@ -14,13 +15,12 @@ import { isGroupAllowed } from './permissions.ts'
 
 /** Before this version, producers may treat COORDINATOR_LOAD_IN_PROGRESS as fatal. */
 const LOADING_FROM = 2
-const TOPIC_IDS_FROM = 6
 
 export const txnOffsetCommit = defineShardApi(txnOffsetCommitCodec, async (request, context) => {
   const authorizationError = authorize(request, context)
   const localErrors =
     authorizationError === ErrorCode.None
-      ? validatePartitions(request.topics, context, context.apiVersion >= TOPIC_IDS_FROM)
+      ? validatePartitions(request.topics, context, context.apiVersion >= TXN_OFFSET_COMMIT_TOPIC_IDS_FROM)
       : request.topics.map(({ partitions }) => partitions.map(() => authorizationError))
   const topics = withoutInvalid(request.topics, localErrors)
   const validRequest = { ...request, topics }

@@ -41,14 +41,13 @@ function credentialOf(upsertion: ScramCredentialUpsertion): CredentialChange {
   const { name, mechanism, iterations, salt } = upsertion
   const { storedKey, serverKey } = keysIn(upsertion)
   // The fields are copied, because a Buffer would bring its whole pool along to the other threads.
-  const [ownSalt, ownStoredKey, ownServerKey] = [salt, storedKey, serverKey].map((bytes) => Uint8Array.from(bytes))
   return {
     type: 'UserScramCredentialRecord',
     name,
     mechanism,
-    salt: ownSalt!,
-    storedKey: ownStoredKey!,
-    serverKey: ownServerKey!,
+    salt: Uint8Array.from(salt),
+    storedKey: Uint8Array.from(storedKey),
+    serverKey: Uint8Array.from(serverKey),
     iterations,
   }
 }

@@ -3,13 +3,13 @@
 // Owner: its call. The parts are reused by the next request.
 
 import { ErrorCode } from '../../base/model/error-codes.ts'
-import { NO_SESSION } from '../../base/model/protocol-values.ts'
+import { CLOSING_EPOCH, NO_SESSION, OPENING_EPOCH } from '../../base/model/protocol-values.ts'
 import type { FetchPartition } from '../../base/wire/generated/01-fetch.ts'
 import { ROWS_KEPT_MAX } from '../../base/wire/rows.ts'
 import { type FetchIsolation, LOG_END, LOG_END_PROMPT } from '../../storage/log/read/commit-limit.ts'
 import { FetchPart, type PartOwner } from './fetch-part.ts'
 import type { FetchSession, SessionPartition } from './fetch-session.ts'
-import { type FetchSessions, FINAL_EPOCH, INITIAL_EPOCH } from './fetch-sessions.ts'
+import type { FetchSessions } from './fetch-sessions.ts'
 import type { PartitionWatcher } from './partition-watcher.ts'
 import { LEADER } from './replica-selector.ts'
 
@@ -48,7 +48,7 @@ export class FetchParts {
 
   /** The client has had a full response for the session before. */
   get isIncremental(): boolean {
-    return this.session !== null && this.#call.request.sessionEpoch > INITIAL_EPOCH
+    return this.session !== null && this.#call.request.sessionEpoch > OPENING_EPOCH
   }
 
   /** Finds the partitions of the request. Returns the error for the whole request, or ErrorCode.None. */
@@ -57,10 +57,10 @@ export class FetchParts {
     const { principal } = this.#call.caller!
     this.#count = 0
     this.session = null
-    if (request.sessionEpoch === FINAL_EPOCH || request.sessionEpoch === INITIAL_EPOCH) {
+    if (request.sessionEpoch === CLOSING_EPOCH || request.sessionEpoch === OPENING_EPOCH) {
       if (request.sessionId !== NO_SESSION && sessions.find(request.sessionId, principal, nowMs))
         sessions.remove(request.sessionId)
-      const isNew = request.sessionEpoch === INITIAL_EPOCH && mayCreateSession
+      const isNew = request.sessionEpoch === OPENING_EPOCH && mayCreateSession
       const session = isNew ? sessions.create(principal, byId, nowMs, replicaId >= 0) : null
       if (session === null) {
         this.#addRequested()

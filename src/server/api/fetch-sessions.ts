@@ -8,9 +8,6 @@ import { FetchSession } from './fetch-session.ts'
 
 /** As in Kafka, a session that has been unused for this long may be evicted. */
 const UNUSED_MS = 120_000
-/** The session epochs of a full fetch that closes its session, and of one that creates a session. */
-export const FINAL_EPOCH = -1
-export const INITIAL_EPOCH = 0
 
 export class FetchSessions {
   /** Least recently used first. */

@@ -17,7 +17,7 @@ export interface TopicSpec {
 /** A topic's name, or its description. */
 export type GivenTopic = string | TopicSpec
 
-/** @internal Throws a TypeError in words. */
+/** @internal Throws a TypeError that names the call, and says what is wrong with its topics. */
 export function checkTopics(call: string, topics: unknown): void {
   if (!Array.isArray(topics)) throw new TypeError(`${call}: topics is not an array`)
   for (const topic of topics.filter((each) => typeof each !== 'string')) {

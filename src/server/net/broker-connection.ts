@@ -30,7 +30,7 @@ import {
 import type { Writer } from '../../base/wire/writer.ts'
 import type { ClientApi } from '../../client/apis.ts'
 import { AuthenticationError } from '../../client/connection.ts'
-import { Session } from '../../client/login.ts'
+import { SaslSession } from '../../client/login.ts'
 import type { ApiVersionRange, BrokerLink, LinkUser } from '../shard/inter-broker/broker-links.ts'
 import { AddressWatch } from './address-watch.ts'
 import type { OutboundTls } from './outbound-tls.ts'
@@ -100,7 +100,7 @@ export class BrokerConnection implements BrokerLink {
   #loginEnd: { readonly error: Error | null } | null = null
   #isLoggingIn = false
   /** The SASL session of the socket. It is null on a listener without SASL. */
-  #session: Session | null = null
+  #session: SaslSession | null = null
   #nextRequest = 0
   #nextResponse = 0
   /** The length of a response that is longer than a block, until it has its memory. */
@@ -300,7 +300,7 @@ export class BrokerConnection implements BrokerLink {
     const { apiKeys } = readApiVersionsResponse(reader, API_VERSIONS_VERSION)
     this.#versions = new Map(apiKeys.map((api) => [api.apiKey, api]))
     const { login } = this.#connections.security
-    this.#session = login && new Session(login, `${this.#host}:${this.#port}`)
+    this.#session = login && new SaslSession(login, `${this.#host}:${this.#port}`)
     if (this.#session === null) this.#becomeReady()
     else this.#logIn(this.#session)
   }
@@ -311,7 +311,7 @@ export class BrokerConnection implements BrokerLink {
   }
 
   /** Logs in, or re-authenticates behind the requests in flight. The user's next requests wait for that. */
-  #logIn(session: Session): void {
+  #logIn(session: SaslSession): void {
     const { wake } = this.#connections
     const attempt = this.#attempt
     const end = (error: Error | null) => {

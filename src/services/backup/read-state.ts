@@ -3,7 +3,8 @@
 // it to write the state to a file.
 //
 // Invariant: if any part cannot be read, the whole read rejects. A new state replaces the saved one, so a state with a
-// missing part would destroy the only copy of that part.
+// missing part would destroy the only copy of that part. The dynamic configs of a fenced broker are the exception: they
+// are left out, so that offsets are still saved while a broker is down.
 
 import { inheritedConfigs } from '../../base/config/tier/inherited-configs.ts'
 import { realClock } from '../../base/lib/real-env.ts'
@@ -37,9 +38,10 @@ export async function readState(
   const schemas = await readSchemas(session, knownSchemas)
   const { topics, topicIds } = await readTopics(session)
 
-  // The state keeps one set of topic defaults. If the brokers differ, it has those of the first one.
+  // The state keeps one set of topic defaults. If the brokers differ, it has those of the first in Metadata.
   const brokerSettings = await readBrokerSettings(session)
-  const inherited = inheritedConfigs(undefined, brokerSettings[0]!)
+  const noTopicOverrides = undefined
+  const inherited = inheritedConfigs(noTopicOverrides, brokerSettings[0]!)
   const resources = await readResources(session)
 
   return {

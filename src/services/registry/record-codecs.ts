@@ -50,7 +50,7 @@ export class RecordCodecs {
     return this.#read(topic, record, 'value', (schema, payload) => ({ value: schema.decodeValue(payload) }))
   }
 
-  /** The encoder throws an error in words for JSON that does not match the schema. */
+  /** The encoder throws an error that says how the JSON does not match the schema. */
   async encoder(path: string, message?: string): Promise<(json: string) => Buffer> {
     const { id, schema } = await this.#writableAt(path)
     return (json) =>

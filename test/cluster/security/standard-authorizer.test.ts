@@ -222,5 +222,5 @@ test.each([
     true,
   ])
   image.remove(uuid(2))
-  expect([may(Read), image.doubts.size]).toEqual([true, 0])
+  expect([may(Read), image.warnings.size]).toEqual([true, 0])
 })

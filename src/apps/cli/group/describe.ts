@@ -4,9 +4,7 @@ import { dataLossLines } from '../../../client/admin/data-loss.ts'
 import { describeGroup, type GroupDescription } from '../../../client/admin/groups.ts'
 import { connectionFailuresOf, UNKNOWN, unknownLines } from '../../../client/admin/unknown-offsets.ts'
 import { forEachNamed, type Result } from '../remote.ts'
-import { shownText, table } from '../table.ts'
-
-const NONE = '-'
+import { NONE, shownText, table } from '../table.ts'
 
 export async function describeGroupsOf(
   cluster: Cluster,

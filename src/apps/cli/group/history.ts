@@ -3,9 +3,7 @@ import type { Cluster } from '../../../client/admin/cluster.ts'
 import { historyOf } from '../../../client/admin/groups.ts'
 import { type PastRebalance, pastRebalance } from '../../../client/admin/rebalances.ts'
 import type { Result } from '../remote.ts'
-import { table } from '../table.ts'
-
-const NONE = '-'
+import { NONE, table } from '../table.ts'
 
 export async function showHistory(cluster: Cluster, group: string): Promise<Result> {
   const rebalances = (await historyOf(cluster, group)).map(pastRebalance)

@@ -9,11 +9,10 @@ import { VIEW_TIMEOUT_MS } from '../../../client/routing/connections.ts'
 import { isTransient, pause } from '../../../client/routing/retries.ts'
 import { Polling } from '../polling.ts'
 import { forEachNamed, type RemoteOptions, usingCluster } from '../remote.ts'
-import { type Cell, shownText, table } from '../table.ts'
+import { type Cell, NONE, shownText, table } from '../table.ts'
 import type { RecordStreams } from '../terminal.ts'
 import { type Lag, lagsOf, type Sample } from './lag.ts'
 
-const NONE = '-'
 const TITLES = ['GROUP', 'TOPIC', 'PARTITION', 'LAG', 'IN/S', 'OUT/S', 'CAUGHT UP IN', 'CLIENT']
 /** The lines of the screen that are not rows: the headings, the summary and the cursor. */
 const OTHER_LINES = 4

@@ -64,7 +64,8 @@ function printerOf(part: FormatPart): OutputFormat {
  * Alone, `%h` is kcat's list. With braces it is rpk's: a format for each header, whose `%k` and `%v` are the header's.
  */
 function headersPrinter(format: string | undefined): OutputFormat {
-  const [first, later] = [format ?? '%k=%v', format ?? ',%k=%v'].map(parseOutputFormat) as [OutputFormat, OutputFormat]
+  const first = parseOutputFormat(format ?? '%k=%v')
+  const later = parseOutputFormat(format ?? ',%k=%v')
   const asRecord = ({ key, keyBytes = Buffer.from(key), value }: RecordHeader) => ({
     key: keyBytes,
     value,

@@ -32,8 +32,7 @@ export async function readSchemaFile(path: string, type: string | undefined, inp
 /** Both Avro and JSON Schema are saved as .json, and `{"type": "string"}` is valid in either. */
 function typeOf(schema: string): string | undefined {
   if (/^\s*(syntax|edition)\s*=/m.test(schema)) return 'PROTOBUF'
-  const [isAvro, isJson] = [/"type"\s*:\s*"(record|enum|fixed)"/, /"\$schema"\s*:|"type"\s*:\s*"object"/].map((sign) =>
-    sign.test(schema),
-  )
+  const isAvro = /"type"\s*:\s*"(record|enum|fixed)"/.test(schema)
+  const isJson = /"\$schema"\s*:|"type"\s*:\s*"object"/.test(schema)
   return isAvro === isJson ? undefined : isAvro ? 'AVRO' : 'JSON'
 }

@@ -6,12 +6,10 @@ import { listedTransactions, openTransactionsIn } from '../../../client/admin/op
 import type { TopicChoice } from '../../../client/partitions.ts'
 import { parseOffset, parseTopicChoice } from '../arguments.ts'
 import { type RemoteOptions, type Result, remote, runInCluster } from '../remote.ts'
-import { table } from '../table.ts'
+import { NONE, table } from '../table.ts'
 import type { Terminal } from '../terminal.ts'
 import { abortPartition, abortTransactions } from './abort.ts'
 import { describeTransactionsOf } from './describe.ts'
-
-const NONE = '-'
 
 interface ListOptions extends RemoteOptions {
   readonly all?: boolean

@@ -12,9 +12,7 @@ import { fencingEpochOf, openTransactionsIn } from '../../../client/admin/open-t
 import { throwIfError } from '../../../client/client.ts'
 import { nameOf, type TopicPartition } from '../../../client/partitions.ts'
 import { forEachNamed, type Result } from '../remote.ts'
-import { table } from '../table.ts'
-
-const NONE = '-'
+import { NONE, table } from '../table.ts'
 
 interface Described {
   readonly transactionalId: string

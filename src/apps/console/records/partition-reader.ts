@@ -15,7 +15,7 @@ import { hasSchemaId, type RecordPart } from '../../../base/wire/schema-id.ts'
 import { type FetchedRecord, recordAt } from '../../../client/records.ts'
 import type { Decoded, RecordCodecs } from '../../../services/registry/record-codecs.ts'
 import type { Uncommitted } from './responses.ts'
-import { fetchBatches, type Source, type StoredBatch } from './stored-batches.ts'
+import { type BatchSource, fetchBatches, type StoredBatch } from './stored-batches.ts'
 
 /** A shard's producers wait while it reads and encrypts a response, so responses are small. */
 const FETCHED_BYTES_MAX = 128 << 10
@@ -52,12 +52,12 @@ export class PartitionReader {
   /** The bytes of the batches so far, after decompression. */
   bytes = 0
   readonly problems: string[] = []
-  readonly #source: Source
+  readonly #source: BatchSource
   readonly #filter: Filter | null
   #bytesPerOffset = 0
   #decodeUntilMs = 0
 
-  constructor(source: Source, filter: Filter | null) {
+  constructor(source: BatchSource, filter: Filter | null) {
     this.partition = source.partition
     this.#source = source
     this.#filter = filter

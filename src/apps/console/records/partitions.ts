@@ -5,7 +5,7 @@ import { type Client, RefusedError } from '../../../client/client.ts'
 import type { Link } from '../broker-link.ts'
 import { BadRequest } from '../query.ts'
 import { describeTopic } from '../topics.ts'
-import type { Source } from './stored-batches.ts'
+import type { BatchSource } from './stored-batches.ts'
 
 /** Proxies pass a URL with a list of this length. */
 export const POSITIONS_LENGTH_MAX = 6000
@@ -31,14 +31,14 @@ export class Leaders {
   }
 
   /** Returns null if the partition has no reachable leader. */
-  find(partition: number): Source | null {
+  find(partition: number): BatchSource | null {
     const { topic } = this
     const leader = this.#leaders.get(partition)
     if (leader === undefined) throw new BadRequest(`${topic} has no partition ${partition}`)
     return leader && { topic, partition, leader }
   }
 
-  require(partition: number): Source {
+  require(partition: number): BatchSource {
     const source = this.find(partition)
     if (source !== null) return source
     throw new RefusedError(ErrorCode.LeaderNotAvailable, `${this.topic}-${partition} has no reachable leader`)

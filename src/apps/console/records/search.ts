@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type Filter, PartitionReader, type StoredRecord } from './partition-reader.ts'
 import type { Message } from './responses.ts'
 import { messageFrom } from './shown.ts'
-import type { Source } from './stored-batches.ts'
+import type { BatchSource } from './stored-batches.ts'
 
 const SEARCH_MS_MAX = 1000
 /** Without a filter, this many partitions are fetched at a time. Each may return a whole batch, however long. */
@@ -24,7 +24,7 @@ const PROBLEMS_MAX = 5
 const IN_LIST = { bytesMax: 400, headersMax: 8 }
 
 /** The offsets of a partition from `from` up to, but not including, `to`. */
-export interface Range extends Source {
+export interface Range extends BatchSource {
   readonly from: number
   readonly to: number
 }
@@ -67,7 +67,7 @@ class Scan {
   readonly reader: PartitionReader
   /** The matches that have not been returned yet, in search order. There are `limit` at most. */
   readonly found: Message[] = []
-  readonly #range: Source & { from: number; to: number }
+  readonly #range: BatchSource & { from: number; to: number }
   readonly #options: SearchOptions
   #stepBack: number
 

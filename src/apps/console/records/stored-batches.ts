@@ -20,7 +20,7 @@ import { fetchWithinQuota } from '../../../client/within-quota.ts'
 import type { RegistryLink } from '../registry-link.ts'
 import type { Uncommitted } from './responses.ts'
 
-export interface Source {
+export interface BatchSource {
   readonly topic: string
   readonly partition: number
   readonly leader: Client
@@ -41,7 +41,7 @@ export interface Fetched {
 }
 
 /** The first batch comes whole, also if it is larger than `maxBytes`. */
-export async function fetchBatches(source: Source, offset: number, maxBytes: number): Promise<Fetched> {
+export async function fetchBatches(source: BatchSource, offset: number, maxBytes: number): Promise<Fetched> {
   const stable = await fetchOnce(source, offset, maxBytes, READ_COMMITTED)
   if (stable.batches.length > 0 || offset >= stable.highWatermark) return stable
   const { batches, response } = await fetchOnce(source, offset, maxBytes, READ_UNCOMMITTED)
@@ -58,7 +58,12 @@ export async function fetchBatches(source: Source, offset: number, maxBytes: num
   return { batches, response }
 }
 
-async function fetchOnce({ topic, partition, leader }: Source, offset: number, maxBytes: number, isolation: number) {
+async function fetchOnce(
+  { topic, partition, leader }: BatchSource,
+  offset: number,
+  maxBytes: number,
+  isolation: number,
+) {
   const request = fetchRequest(topic, [[partition, offset]], { maxBytes })
   request.isolationLevel = isolation
   const { bytes, data } = await fetchWithinQuota(leader, request)
@@ -72,7 +77,7 @@ async function fetchOnce({ topic, partition, leader }: Source, offset: number, m
   return { batches, response: bytes, highWatermark }
 }
 
-async function markOpen({ topic, partition, leader }: Source, batches: readonly StoredBatch[]): Promise<void> {
+async function markOpen({ topic, partition, leader }: BatchSource, batches: readonly StoredBatch[]): Promise<void> {
   const request = { topics: [{ name: topic, partitionIndexes: [partition] }] }
   const { topics } = await leader.request(describeProducersApi, request)
   const { activeProducers } = topics[0]!.partitions[0]!

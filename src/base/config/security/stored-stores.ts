@@ -50,7 +50,7 @@ export function validateStoredSecurity(
   return isAffected ? FIXED_SECURITY : null
 }
 
-/** Throws an error in words. */
+/** Throws an error that says what is wrong with the stored settings. */
 export function withStoredStores(
   settings: TlsSettings,
   listener: string,

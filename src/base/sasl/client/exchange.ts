@@ -8,7 +8,7 @@ export type Login = LoginSettings | GivenToken
 
 /**
  * Yields each token to send, and gets the server's response. It returns when the login is complete, and throws an Error
- * in words.
+ * that says why if the login fails.
  */
 export type SaslExchange = AsyncGenerator<Uint8Array, void, Uint8Array>
 

@@ -3,6 +3,7 @@
 // Records travel as they lie in the log. The reader of a response gets their bytes, and record-batches.ts splits them.
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { METADATA_PARTITION, METADATA_TOPIC, NO_BROKER } from '../../../base/model/ids.ts'
+import { FETCH_TOPIC_IDS_FROM } from '../../../base/model/protocol-values.ts'
 import { METADATA_TOPIC_ID } from '../../../base/model/uuid.ts'
 import {
   FetchRequest as FetchBody,
@@ -21,7 +22,6 @@ export interface FetchedRecords extends FetchResponse {
   readonly records: Uint8Array
 }
 
-const TOPIC_IDS_FROM = 13
 /**
  * A response has at most this many bytes of records, since both control threads copy them in one turn. The first batch
  * is always whole.
@@ -56,7 +56,8 @@ export const fetch: QuorumApi<FetchRequest, FetchedRecords> = {
   readRequest(reader, version, cluster) {
     const body = readFetchRequest(reader, version, new FetchBody())
     const topic = body.topics.count === 1 ? body.topics.at(0) : undefined
-    const isMetadata = version < TOPIC_IDS_FROM ? topic?.topic === METADATA_TOPIC : topic?.topicId === METADATA_TOPIC_ID
+    const isMetadata =
+      version < FETCH_TOPIC_IDS_FROM ? topic?.topic === METADATA_TOPIC : topic?.topicId === METADATA_TOPIC_ID
     if (!isMetadata || topic!.partitions.count !== 1 || !isOfCluster(body.clusterId, cluster)) {
       return validateClusterId(body.clusterId, cluster)
     }

@@ -119,13 +119,16 @@ export class Descriptions {
   }
 
   onList({ token, request }: RequestEvent<ListGroupsRequest, ListGroupsResponse>): void {
-    const [hasState, hasType] = [request.statesFilter, request.typesFilter].map((filter) => {
+    const matcherOf = (filter: readonly string[]) => {
       const wanted = new Set(filter.map((each) => each.trim().toLowerCase()))
       return (value: string) => wanted.size === 0 || wanted.has(value.toLowerCase())
-    })
+    }
+    const hasState = matcherOf(request.statesFilter)
+    const hasType = matcherOf(request.typesFilter)
+
     const groups = []
     for (const { id, protocolType, state, kind } of this.#groups.all())
-      if (hasState!(state) && hasType!(kind))
+      if (hasState(state) && hasType(kind))
         groups.push({ groupId: id, protocolType: protocolType ?? '', groupState: state, groupType: kind })
     this.#turn.respond(token, { errorCode: ErrorCode.None, groups })
   }

@@ -4,14 +4,14 @@
 //             appended again, and the group takes no change meanwhile. So the log always holds a prefix of the group's
 //             changes, and nothing is ever reloaded.
 import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { BATCH_HEADER_BYTES } from '../../../base/wire/record-batch.ts'
 import type { CoordinatorRecord } from '../contract.ts'
 import type { CoordinatorMemory } from '../memory.ts'
 import { type Settled, Timer, type Turn } from '../turn.ts'
 import type { GroupSettings } from './contract.ts'
 
 const RETRY_MS = 250
-/** The bytes that a batch has beside its records, and that a record has beside its key and value. */
-const BATCH_BYTES = 61
+/** The bytes that a record has beside its key and value. */
 const RECORD_BYTES = 24
 
 interface Write {
@@ -55,7 +55,9 @@ export class GroupWrites {
   validate(groupId: string, records: readonly CoordinatorRecord[]): ErrorCode {
     if (records.length === 0) return ErrorCode.None
     if (this.#backlogs.get(groupId)?.hasFailed) return ErrorCode.CoordinatorNotAvailable
-    return BATCH_BYTES + bytesOf(records) > this.#settings.batchBytesMax ? ErrorCode.MessageTooLarge : ErrorCode.None
+    return BATCH_HEADER_BYTES + bytesOf(records) > this.#settings.batchBytesMax
+      ? ErrorCode.MessageTooLarge
+      : ErrorCode.None
   }
 
   /** The records reach the log together, unless the coordinator ends first. */
@@ -98,7 +100,7 @@ export class GroupWrites {
 
   #append(groupId: string, backlog: Backlog): void {
     // A merged batch may have failed by its size.
-    let bytesLeft = backlog.hasFailed ? 0 : this.#settings.batchBytesMax - BATCH_BYTES
+    let bytesLeft = backlog.hasFailed ? 0 : this.#settings.batchBytesMax - BATCH_HEADER_BYTES
     const merged = backlog.writes.filter(({ bytes }, i) => {
       bytesLeft -= bytes
       return i === 0 || bytesLeft >= 0

@@ -1,6 +1,7 @@
 // OffsetCommit and OffsetDelete. The response is sent once the change is durable.
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { OFFSET_COMMIT_TOPIC_IDS_FROM } from '../../../base/model/protocol-values.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type {
   OffsetCommitRequest,
@@ -20,7 +21,6 @@ import type { Groups } from './groups.ts'
 import type { CommittedOffset, OffsetWrite } from './offsets.ts'
 
 const GROUP_ID_NOT_FOUND_FROM = 9
-const TOPIC_IDS_FROM = 10
 
 /** The offsets of an OffsetCommit or a TxnOffsetCommit. */
 type RequestedOffsets = Pick<OffsetCommitRequest, 'topics' | 'retentionTimeMs'>
@@ -159,7 +159,7 @@ export class OffsetCommits {
 
   #topicOf(name: string, id: Uuid, apiVersion: number): { name: string; id: Uuid } | ErrorCode {
     const { topics } = this.#options
-    if (apiVersion >= TOPIC_IDS_FROM) {
+    if (apiVersion >= OFFSET_COMMIT_TOPIC_IDS_FROM) {
       const foundName = topics.nameOf(id)
       return foundName === undefined ? ErrorCode.UnknownTopicId : { name: foundName, id }
     }

@@ -2,6 +2,7 @@
 // appends in flight.
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { OFFSET_FETCH_TOPIC_IDS_FROM } from '../../../base/model/protocol-values.ts'
 import { type Uuid, ZERO_UUID } from '../../../base/model/uuid.ts'
 import type {
   OffsetFetchRequest,
@@ -17,7 +18,6 @@ import type { Groups } from './groups.ts'
 import type { CommittedOffset } from './offsets.ts'
 
 const GROUPS_FROM = 8
-const TOPIC_IDS_FROM = 10
 /**
  * The limit for one response, in which each offset is an object until it is encoded. Kafka's largest clusters have
  * fewer partitions.
@@ -95,7 +95,7 @@ export class OffsetFetches {
     isStable: boolean,
   ): OffsetFetchResponseTopics[] {
     const group = this.#groups.find(groupId)
-    const byId = apiVersion >= TOPIC_IDS_FROM
+    const byId = apiVersion >= OFFSET_FETCH_TOPIC_IDS_FROM
     if (requested === null) return group ? this.#all(group, byId, isStable) : []
     return requested.map(({ name, topicId, partitionIndexes }) => {
       const known = byId ? this.#topics.nameOf(topicId!) : name

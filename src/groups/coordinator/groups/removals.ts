@@ -11,6 +11,7 @@ import type { Uuid } from '../../../base/model/uuid.ts'
 import type { DeleteGroupsRequest, DeleteGroupsResponse } from '../../../base/wire/generated/42-delete-groups.ts'
 import { appendError } from '../append-error.ts'
 import type { MetadataEvent, RequestEvent } from '../contract.ts'
+import { CHARACTER_BYTES_MAX, TOMBSTONE_BYTES } from '../record-bytes.ts'
 import { Timer, type Turn } from '../turn.ts'
 import { Change } from './change.ts'
 import type { ClassicGroup } from './classic/group.ts'
@@ -25,10 +26,6 @@ import type { CommittedOffset, OffsetWrite } from './offsets.ts'
 import { ShareGroup } from './share/group.ts'
 import type { ShareGroups } from './share/share-groups.ts'
 import { tombstonesOf } from './tombstones.ts'
-
-/** The size of a tombstone in a batch, without its strings. A character takes at most three bytes. */
-const TOMBSTONE_BYTES = 64
-const CHARACTER_BYTES_MAX = 3
 
 export class Removals {
   readonly #turn: Turn

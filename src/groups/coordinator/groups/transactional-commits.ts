@@ -5,6 +5,7 @@
 // partition.
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { TXN_OFFSET_COMMIT_TOPIC_IDS_FROM } from '../../../base/model/protocol-values.ts'
 import type {
   TxnOffsetCommitRequest,
   TxnOffsetCommitResponse,
@@ -20,8 +21,6 @@ import type { Groups } from './groups.ts'
 import type { OffsetCommits } from './offset-commits.ts'
 import type { OffsetWrite } from './offsets.ts'
 
-/** From this version on, topics have ids, and a missing group or a stale member has its own error (KIP-1319). */
-const TOPIC_IDS_FROM = 6
 /** Topics are validated as in these versions of OffsetCommit. */
 const BY_NAME_VERSION = 9
 const BY_ID_VERSION = 10
@@ -46,7 +45,7 @@ export class TransactionalCommits {
   onCommit(event: RequestEvent<TxnOffsetCommitRequest, TxnOffsetCommitResponse>): void {
     const { request } = event
     const group = request.generationId < 0 ? this.#groups.admit(request.groupId) : this.#groups.find(request.groupId)
-    const version = event.apiVersion >= TOPIC_IDS_FROM ? BY_ID_VERSION : BY_NAME_VERSION
+    const version = event.apiVersion >= TXN_OFFSET_COMMIT_TOPIC_IDS_FROM ? BY_ID_VERSION : BY_NAME_VERSION
     const requested = { topics: request.topics, retentionTimeMs: -1 }
     const groupError = validateCommit(group, event, this.#commits.everyOf(requested, version))
     const growthOf = (write: OffsetWrite) => group!.offsets.pendingGrowthOf(write)
@@ -135,5 +134,5 @@ function validateCommit(
     group?.validateCommit({ memberId, instanceId, epoch, isTransactional: true, apiVersion, every }) ??
     ErrorCode.GroupIdNotFound
   const isNewError = error === ErrorCode.GroupIdNotFound || error === ErrorCode.StaleMemberEpoch
-  return isNewError && apiVersion < TOPIC_IDS_FROM ? ErrorCode.IllegalGeneration : error
+  return isNewError && apiVersion < TXN_OFFSET_COMMIT_TOPIC_IDS_FROM ? ErrorCode.IllegalGeneration : error
 }

@@ -4,6 +4,7 @@
 // There may be a million ids, so a pass scans them in slices, and continues when a slice's tombstones have settled.
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { CHARACTER_BYTES_MAX, TOMBSTONE_BYTES } from '../record-bytes.ts'
 import { Timer } from '../turn.ts'
 import type { TransactionMachineOptions, TransactionTurn } from './contract.ts'
 import { idTombstone } from './transaction-records.ts'
@@ -13,9 +14,6 @@ import type { TransactionalIds } from './transactional-ids.ts'
 const SLICE_IDS = 1000
 /** A shorter delay would run the next slice in the same step. */
 const SLICE_DELAY_MS = 1
-/** The size of a tombstone in a batch, without its id. A character takes at most three bytes. */
-const TOMBSTONE_BYTES = 64
-const CHARACTER_BYTES_MAX = 3
 
 export class Expiry {
   readonly #turn: TransactionTurn

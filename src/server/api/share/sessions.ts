@@ -24,7 +24,7 @@ export interface SessionConnection {
   onEnded: (() => void) | null
 }
 
-interface Session extends Member {
+interface ShareSession extends Member {
   readonly connection: SessionConnection
   readonly partitions: Map<string, PartitionId>
   epoch: number
@@ -41,8 +41,8 @@ export interface ShareSessionsOptions {
 
 export class ShareSessions {
   readonly #options: ShareSessionsOptions
-  readonly #byKey = new Map<string, Session>()
-  readonly #byConnection = new Map<SessionConnection, Set<Session>>()
+  readonly #byKey = new Map<string, ShareSession>()
+  readonly #byConnection = new Map<SessionConnection, Set<ShareSession>>()
   /** The releases of closed sessions that some shard has yet to carry out. */
   readonly #releases = new Map<string, Promise<unknown>>()
   #partitionCount = 0
@@ -56,7 +56,7 @@ export class ShareSessions {
     const { groupId, memberId } = step
     const { shards, totals, sessionsMax } = this.#options
     const dropped = this.drop(step)
-    const session: Session = { groupId, memberId, connection, partitions: new Map(), epoch: OPENING_EPOCH }
+    const session: ShareSession = { groupId, memberId, connection, partitions: new Map(), epoch: OPENING_EPOCH }
     this.#add(session)
     await Promise.all([
       dropped,
@@ -121,7 +121,7 @@ export class ShareSessions {
     return Array.from({ length: shards.count - 1 }, (_, i) => (i < shardIndex ? i : i + 1))
   }
 
-  #add(session: Session): void {
+  #add(session: ShareSession): void {
     const { connection } = session
     const ofConnection = this.#byConnection.get(connection) ?? new Set()
     this.#byConnection.set(connection, ofConnection.add(session))
@@ -132,12 +132,12 @@ export class ShareSessions {
     this.#options.counters.add(COUNTER.shareSessions, 1)
   }
 
-  #close(session: Session): void {
+  #close(session: ShareSession): void {
     this.#remove(session)
     void this.release(session)
   }
 
-  #remove(session: Session): void {
+  #remove(session: ShareSession): void {
     const { connection, partitions } = session
     const ofConnection = this.#byConnection.get(connection)!
     ofConnection.delete(session)

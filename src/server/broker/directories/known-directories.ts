@@ -9,6 +9,7 @@ import { type Disk, DiskError } from '../../../base/lib/env.ts'
 import { readSmallFile, replaceSmallFile } from '../../../base/lib/files.ts'
 import { missingMountOf } from '../../../base/lib/mounts.ts'
 import { join } from '../../../base/lib/paths.ts'
+import { isSameValue } from '../../../base/lib/same-value.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import { type LogDirectory, LogDirectoryError, readLogDirectory } from '../../../cluster/raft/store/log-directory.ts'
 
@@ -57,11 +58,11 @@ export class KnownDirectories {
   /** Resolves to whether the directory is new, so that it is to be formatted. Rejects if its disk may be missing. */
   async isNew(path: string): Promise<boolean> {
     if ((await readLogDirectory(this.#disk, path)) !== null) return false
-    const doubt = this.#doubtOf(path)
-    if (doubt === null) return true
+    const sign = this.#signOfEarlierUse(path)
+    if (sign === null) return true
     const clusterId = this.#formatted[0]?.clusterId ?? '<id>'
     throw new MissingDiskError(
-      `${path} has no meta.properties, and ${doubt}. If its disk is not mounted, mount it and start again. If the disk is new, ` +
+      `${path} has no meta.properties, and ${sign}. If its disk is not mounted, mount it and start again. If the disk is new, ` +
         `format it first: \`millrace format --ignore-formatted --cluster-id ${clusterId}\` with the settings of this node`,
     )
   }
@@ -75,12 +76,12 @@ export class KnownDirectories {
     if (!isComplete && known === null) return
     // A directory that was taken out of log.dirs is forgotten, but not while it may be the one that is missing.
     const kept = isComplete ? ids : [...new Set([...known!, ...ids])].filter((id) => id !== '')
-    if (kept.join() !== known?.join())
+    if (!isSameValue(kept, known))
       await replaceSmallFile(this.#disk, join(this.#firstPath, FILE), `${kept.join('\n')}\n`)
   }
 
   /** Returns the reason why the empty directory may not be new, or null if it is new. */
-  #doubtOf(path: string): string | null {
+  #signOfEarlierUse(path: string): string | null {
     const mountPoint = missingMountOf(path)
     if (mountPoint !== null) return `${mountPoint} is in /etc/fstab and not mounted`
     const [other] = this.#formatted

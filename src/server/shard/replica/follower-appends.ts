@@ -100,8 +100,8 @@ export class FollowerAppends {
       const [status, count, , stoppedAt] = this.#result
       for (let i = 0; i < count!; i++) {
         const at = i * BATCH_WORDS
-        const doubt = confirmedGap === null ? ErrorCode.None : this.#doubt(log, at, end, confirmedGap)
-        const error = doubt === ErrorCode.None ? this.#append(log, at, block) : doubt
+        const jumpError = confirmedGap === null ? ErrorCode.None : this.#checkJump(log, at, end, confirmedGap)
+        const error = jumpError === ErrorCode.None ? this.#append(log, at, block) : jumpError
         if (error !== ErrorCode.None) return error
       }
       from = stoppedAt!
@@ -138,7 +138,7 @@ export class FollowerAppends {
    * No CRC covers a batch's base offset or its leader epoch. Where either jumps, the next batch must continue from
    * there. A log without gaps takes its first one only on the leader's word.
    */
-  #doubt(log: PartitionLog, at: number, end: number, confirmedGap: number): ErrorCode {
+  #checkJump(log: PartitionLog, at: number, end: number, confirmedGap: number): ErrorCode {
     const rows = this.#rows
     const baseOffset = fromWords(rows[at + BATCH_BASE_OFFSET]!, rows[at + BATCH_BASE_OFFSET + 1]!)
     const leaderEpoch = rows[at + BATCH_LEADER_EPOCH]!

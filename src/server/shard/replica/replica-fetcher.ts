@@ -11,6 +11,7 @@
 import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
 import { FetchSessionEpoch } from '../../../base/model/fetch-session-epoch.ts'
 import { EARLIEST, LATEST } from '../../../base/model/offset-marks.ts'
+import { FETCH_TOPIC_IDS_FROM } from '../../../base/model/protocol-values.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import {
   FetchRequest,
@@ -39,7 +40,6 @@ import type { ReplicationThrottles } from './replication-throttles.ts'
 
 /** From this version on, a response has the diverging epoch (KIP-595). */
 const FETCH_VERSION_MIN = 12
-const TOPIC_IDS_FROM = 13
 /** From this version on, ListOffsets validates the leader epoch (KIP-320). */
 const LIST_VERSION_MIN = 4
 /** The backoff when there is no memory for a request. */
@@ -258,7 +258,7 @@ export class ReplicaFetcher implements LinkUser {
     this.#session.onResponse(sessionId)
     for (let i = 0; i < responses.count; i++) {
       const { topic, topicId, partitions } = responses.at(i)
-      const id = this.#version >= TOPIC_IDS_FROM ? topicId : this.#options.topicIdOf(topic)
+      const id = this.#version >= FETCH_TOPIC_IDS_FROM ? topicId : this.#options.topicIdOf(topic)
       if (id === undefined) continue
       for (let j = 0; j < partitions.count; j++) {
         const data = partitions.at(j)

@@ -33,7 +33,7 @@ export interface AcquirerOptions
 }
 
 /** The acquirer uses this part of a share partition. */
-export interface Source {
+export interface AcquireSource {
   readonly handle: number
   readonly cursor: BatchCursor
   readonly settings: ShareGroupConfigs
@@ -60,7 +60,7 @@ export class Acquirer {
   }
 
   /** Returns null if nothing was acquired. */
-  acquire(acquisition: Acquisition, source: Source, room: Room): AcquiredPart | null {
+  acquire(acquisition: Acquisition, source: AcquireSource, room: Room): AcquiredPart | null {
     const { tables, shardIndex } = this.#options
     const { handle, cursor, settings, limit } = source
     const opens = settings.isOrderedByKey || settings.delayMsMax > 0 || cursor.hasGaps
@@ -112,7 +112,7 @@ export class Acquirer {
   }
 
   /** The wall clock is read first, so that a pause between the two readings makes a record late and never early. */
-  #factsOf({ handle, cursor, settings }: Source) {
+  #factsOf({ handle, cursor, settings }: AcquireSource) {
     const { clock, random } = this.#options
     const batch = this.#plain.of(handle, cursor.bytes())
     this.#keySeed ??= random.uint32()
@@ -120,7 +120,7 @@ export class Acquirer {
     return recordFactsOf(batch, settings, clock.nowMs(), wallMs, this.#keySeed)
   }
 
-  #keptOf({ handle, cursor }: Source): Set<number> | null {
+  #keptOf({ handle, cursor }: AcquireSource): Set<number> | null {
     if (!isCompacted(cursor.bytes())) return null
     this.#leftBytes -= cursor.length
     return offsetsIn(this.#plain.of(handle, cursor.bytes()))
@@ -133,7 +133,7 @@ export class Acquirer {
   }
 
   /** Returns false if memory is short, or if the copy would be no smaller. */
-  #addThinned({ handle, cursor }: Source, { acquired }: Acquisition): boolean {
+  #addThinned({ handle, cursor }: AcquireSource, { acquired }: Acquisition): boolean {
     const { tables, pieces, arena, shardIndex, crc32c, counters } = this.#options
     const plain = this.#plain.of(handle, cursor.bytes())
     const thinned = thinnedBatch(plain, acquired, crc32c)

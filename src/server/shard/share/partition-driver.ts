@@ -20,7 +20,7 @@ import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
 import type { AcquiredPart, Room } from '../../api/share/contract.ts'
 import type { ShareGroupConfigs } from '../coordinators/group-settings.ts'
-import type { Acquirer, Source } from './acquire.ts'
+import type { Acquirer, AcquireSource } from './acquire.ts'
 import { BatchCursor, type BatchCursorOptions } from './batch-cursor.ts'
 import type { DeadLetterSource, DeadLetters } from './dead-letters.ts'
 import type { Failures } from './failures.ts'
@@ -67,7 +67,7 @@ export interface DriverOwner {
   onEnded(driver: PartitionDriver, addedCount: number): void
 }
 
-export class PartitionDriver extends GrowthWatcher implements Timed, Source {
+export class PartitionDriver extends GrowthWatcher implements Timed, AcquireSource {
   readonly groupId: string
   readonly route: PartitionRoute
   readonly cursor: BatchCursor
@@ -93,8 +93,8 @@ export class PartitionDriver extends GrowthWatcher implements Timed, Source {
   #loadedSettings: ShareGroupConfigs
   /** A load or a check of the state is in flight. */
   #isAsking = false
-  /** Nothing is acquired until a check has succeeded that began after the last doubt. */
-  #doubtCount = 0
+  /** This counts the reasons to check the stored state. Nothing is acquired until a later check has succeeded. */
+  #dueCheckCount = 0
   #trustedUntilMs = 0
   #nowMs = 0
   #usedMs = 0
@@ -144,7 +144,7 @@ export class PartitionDriver extends GrowthWatcher implements Timed, Source {
   /** Records are on their way, so that even a fetch that does not wait should not be answered empty. */
   get isBusy(): boolean {
     return (
-      this.#machine !== null && (this.#doubtCount > 0 || this.cursor.isWaiting || this.#nowMs < this.#pausedUntilMs)
+      this.#machine !== null && (this.#dueCheckCount > 0 || this.cursor.isWaiting || this.#nowMs < this.#pausedUntilMs)
     )
   }
 
@@ -201,9 +201,9 @@ export class PartitionDriver extends GrowthWatcher implements Timed, Source {
   join(memberId: string, proposedStart = Number.POSITIVE_INFINITY): void {
     if (this.#machine === null) this.#proposedStart = Math.min(this.#proposedStart, proposedStart)
     this.#usedMs = this.#options.clock.nowMs()
-    if (this.#members.has(memberId) && (this.#usedMs < this.#trustedUntilMs || this.#doubtCount > 0)) return
+    if (this.#members.has(memberId) && (this.#usedMs < this.#trustedUntilMs || this.#dueCheckCount > 0)) return
     this.#members.add(memberId)
-    this.#doubtCount++
+    this.#dueCheckCount++
     this.#owner.mark(this)
   }
 
@@ -211,9 +211,9 @@ export class PartitionDriver extends GrowthWatcher implements Timed, Source {
   listOpen(kind: OpenKind, from: number): OpenRecords[] | null {
     if (!this.begin()) return null
     this.#listedUntilMs = this.#nowMs + LISTED_MS
-    if (this.#nowMs >= this.#trustedUntilMs && this.#doubtCount === 0) this.#doubtCount++
+    if (this.#nowMs >= this.#trustedUntilMs && this.#dueCheckCount === 0) this.#dueCheckCount++
     this.#owner.mark(this)
-    if (this.#machine === null || this.#doubtCount > 0) return null
+    if (this.#machine === null || this.#dueCheckCount > 0) return null
     return this.#machine.listOpen(kind, from, this.limit).map((range) => ({
       ...range,
       failure: range.deliveryCount > 0 ? this.#options.failures.of(this, range.firstOffset) : null,
@@ -283,7 +283,7 @@ export class PartitionDriver extends GrowthWatcher implements Timed, Source {
       return
     }
     const isPaused = this.#nowMs < this.#pausedUntilMs
-    const mustAsk = machine === null || this.#doubtCount > 0 || (hasWaiting && this.#nowMs >= this.#trustedUntilMs)
+    const mustAsk = machine === null || this.#dueCheckCount > 0 || (hasWaiting && this.#nowMs >= this.#trustedUntilMs)
     if (mustAsk && !this.#isAsking && !isPaused) void this.#ask()
     const dueMs = isPaused ? this.#pausedUntilMs : this.#nowMs + (hasWaiting ? TRUSTED_MS : UNUSED_MS)
     const addedCount = (machine?.openCount ?? 0) - this.#openCount
@@ -312,14 +312,14 @@ export class PartitionDriver extends GrowthWatcher implements Timed, Source {
   }
 
   async #ask(): Promise<void> {
-    const doubtCount = this.#doubtCount
+    const dueCheckCount = this.#dueCheckCount
     this.#isAsking = true
     const isAnswered = await (this.#machine === null ? this.#load() : this.#check())
     this.#isAsking = false
     if (!this.begin()) return
     this.#onCoordinatorResult('read', isAnswered)
     // Java's consumer throws on a coordinator's error, so the fetches wait instead.
-    if (isAnswered) this.#doubtCount -= doubtCount
+    if (isAnswered) this.#dueCheckCount -= dueCheckCount
     else this.#pause(LOAD_RETRY_MS)
     this.step()
   }

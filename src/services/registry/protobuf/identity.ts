@@ -78,9 +78,8 @@ export function identityOf(
       options(each),
     ]),
   ])
-  const [publics, weaks] = [file.publicDependency, file.weakDependency].map((list) =>
-    list.map((i) => file.dependency[i]),
-  )
+  const publics = file.publicDependency.map((i) => file.dependency[i])
+  const weaks = file.weakDependency.map((i) => file.dependency[i])
   return JSON.stringify([
     [file.syntax, file.edition, file.package, options(file)],
     [publics!, weaks!, [...publics!, ...weaks!, ...file.dependency]].map((paths) => listed([...new Set(paths)])),

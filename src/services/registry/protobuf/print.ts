@@ -69,7 +69,8 @@ export class Printer {
   }
 
   #members(parent: File | Message, scope: string): string[] {
-    const [nested, fields] = 'field' in parent ? [parent.nestedType, parent.field] : [parent.messageType, []]
+    const nested = 'field' in parent ? parent.nestedType : parent.messageType
+    const fields = 'field' in parent ? parent.field : []
     const messages = this.#style.movedLast ? withLast(nested, this.#style.movedLast) : nested
     const positions = new Map(messages.map((each, i) => [each, i]))
     const implied = this.#impliedMessages([...fields, ...parent.extension], messages, scope)

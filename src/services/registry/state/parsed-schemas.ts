@@ -9,7 +9,7 @@ import type { State } from './state.ts'
 
 const KEPT_WEIGHT_MAX = 3_000_000
 
-type Source = SchemaSource & { readonly subject: string }
+type SubjectSchema = SchemaSource & { readonly subject: string }
 
 export interface Fingerprint {
   readonly digest: string
@@ -27,7 +27,7 @@ export class ParsedSchemas {
     this.#state = state
   }
 
-  parse(source: Source, origin: Origin): Parsed {
+  parse(source: SubjectSchema, origin: Origin): Parsed {
     // Nothing is forgotten during a parse, or a shared reference would count twice.
     if (this.#weight > KEPT_WEIGHT_MAX) {
       this.#kept.clear()
@@ -47,7 +47,7 @@ export class ParsedSchemas {
     return known.get(version)!
   }
 
-  #parse(source: Source, origin: Origin, depth: number): Parsed {
+  #parse(source: SubjectSchema, origin: Origin, depth: number): Parsed {
     const imports = new Imports(depth)
     for (const { name, subject, version } of source.references) {
       const target =

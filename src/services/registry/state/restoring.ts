@@ -14,11 +14,12 @@ export function conflictBetween(saved: readonly StoredRecord[], present: readonl
   const idOf = ({ subject, id }: Version) => `${contextOf(subject)}${id}`
   const nameOf = ({ subject, version }: Version) => `version ${version} of ${subject}`
   const versions = versionsIn(present)
-  const [byId, byName] = [idOf, nameOf].map((keyOf) => new Map(versions.map((each) => [keyOf(each), each])))
+  const byId = new Map(versions.map((each) => [idOf(each), each]))
+  const byName = new Map(versions.map((each) => [nameOf(each), each]))
   for (const each of versionsIn(saved)) {
-    if (!isSameDefinition(each, byId!.get(idOf(each)) ?? each))
+    if (!isSameDefinition(each, byId.get(idOf(each)) ?? each))
       return `the cluster has given the id ${each.id} to another schema`
-    if ((byName!.get(nameOf(each)) ?? each).id !== each.id) return `the cluster has another ${nameOf(each)}`
+    if ((byName.get(nameOf(each)) ?? each).id !== each.id) return `the cluster has another ${nameOf(each)}`
   }
   return null
 }

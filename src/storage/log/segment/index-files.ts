@@ -6,6 +6,7 @@
 // that were once valid pass this check. So their removal is made durable before others replace them.
 import type { Disk, DiskFile } from '../../../base/lib/env.ts'
 import { fromWords } from '../../../base/lib/int64.ts'
+import { BATCH_HEADER_BYTES } from '../../../base/wire/record-batch.ts'
 import { storeAborted } from './aborted-index.ts'
 import { indexTurns } from './index-turns.ts'
 import { OffsetIndex } from './offset-index.ts'
@@ -163,7 +164,7 @@ export async function loadLargestTimestamp(
 
 async function isLastRight(segment: Segment, file: DiskFile, offsets: OffsetIndex): Promise<boolean> {
   const last = offsets.count - 1
-  const headers = batchHeaders(file, offsets.positionAt(last), segment.drainedBytes, HEADER_BYTES)
+  const headers = batchHeaders(file, offsets.positionAt(last), segment.drainedBytes, BATCH_HEADER_BYTES)
   const { value: header } = await headers.next()
   return header !== undefined && header.lastOffset - segment.baseOffset === offsets.offsetAt(last)
 }
@@ -171,7 +172,7 @@ async function isLastRight(segment: Segment, file: DiskFile, offsets: OffsetInde
 /** Loads the first batch's timestamp if the segment does not know it yet. It stays unknown if the batch has none. */
 export async function loadFirstTimestamp(segment: Segment, file: DiskFile): Promise<void> {
   if (segment.firstTimestamp >= 0) return
-  for await (const { maxTimestamp } of batchHeaders(file, 0, segment.drainedBytes, HEADER_BYTES)) {
+  for await (const { maxTimestamp } of batchHeaders(file, 0, segment.drainedBytes, BATCH_HEADER_BYTES)) {
     segment.firstTimestamp = maxTimestamp
     return
   }
@@ -251,7 +252,6 @@ export interface BatchHeader {
   producerId: number
 }
 
-const HEADER_BYTES = 61
 const LENGTH_OVERHEAD = 12
 const READ_BYTES = 64 << 10
 
@@ -269,12 +269,12 @@ export async function* batchHeaders(
   const buffer = new Uint8Array(readBytes)
   const view = new DataView(buffer.buffer)
   let position = start
-  while (position + HEADER_BYTES <= end) {
+  while (position + BATCH_HEADER_BYTES <= end) {
     const read = await file.read(buffer.subarray(0, Math.min(readBytes, end - position)), position)
     let at = 0
-    while (at + HEADER_BYTES <= read) {
+    while (at + BATCH_HEADER_BYTES <= read) {
       const length = view.getInt32(at + 8) + LENGTH_OVERHEAD
-      if (length < HEADER_BYTES || position + at + length > end) return
+      if (length < BATCH_HEADER_BYTES || position + at + length > end) return
       const baseOffset = fromWords(view.getInt32(at + 4), view.getInt32(at))
       yield {
         position: position + at,

@@ -13,6 +13,7 @@
 // directory in its way.
 import type { Disk } from '../../../base/lib/env.ts'
 import { dirname } from '../../../base/lib/paths.ts'
+import { DAY_MS } from '../../../base/lib/units.ts'
 import { METADATA_TOPIC } from '../../../base/model/ids.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import { removeDirectory, renamedDirectory, STRAY, setAside, topicIdIn } from './renamed-directories.ts'
@@ -21,7 +22,7 @@ const NAME = /^.+-(\d+)\.([0-9A-Za-z]+)-stray$/
 const COMPLETE = /^[0-9a-f]{12}7[0-9a-f]{19}$/
 const ANY_UUID = /^[0-9a-f]{32}$/
 const TIME_DIGITS = 12
-export const STRAYS_KEPT_MS = 86_400_000
+export const STRAYS_KEPT_MS = DAY_MS
 
 /** The partitions that metadata knows, as far as a log directory needs them. */
 export interface KnownPartitions {

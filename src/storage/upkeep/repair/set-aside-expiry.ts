@@ -3,11 +3,12 @@
 //
 // The shards of a directory share the limit without a lock, so it may be exceeded by one file for each shard.
 import type { Disk } from '../../../base/lib/env.ts'
+import { DAY_MS } from '../../../base/lib/units.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import { SET_ASIDE_BYTES_MAX, SET_ASIDE_PREFIX } from '../../shard-storage/disk/set-aside.ts'
 
 /** This is the default retention, so that the files do not outlive most records by much. */
-const KEPT_MS = 7 * 86_400_000
+const KEPT_MS = 7 * DAY_MS
 const EXPIRY_CHECK_MS = 3_600_000
 /** The first check waits until a start is over, because it lists the whole log directory. */
 const FIRST_CHECK_MS = 60_000

@@ -5,9 +5,9 @@ export const CONSUMER_PROTOCOL_TYPE = 'consumer'
 
 /** Counts the partitions of `after` that `before` lacks. Returns null if either cannot be decoded. */
 export function countGained(before: Uint8Array, after: Uint8Array): number | null {
-  const [old, now] = [before, after].map((bytes) =>
-    bytes.length === 0 ? [] : readAssignment(bytes)?.assignedPartitions,
-  )
+  const partitionsIn = (bytes: Uint8Array) => (bytes.length === 0 ? [] : readAssignment(bytes)?.assignedPartitions)
+  const old = partitionsIn(before)
+  const now = partitionsIn(after)
   if (old === undefined || now === undefined) return null
   const had = new Map(old.map(({ topic, partitions }) => [topic, new Set(partitions)]))
   return now.reduce(

@@ -6,6 +6,7 @@
 // longest rebalance timeout. Then the missing dynamic members are removed, while static members stay until their
 // sessions expire.
 
+import { isSameValue } from '../../../../base/lib/same-value.ts'
 import { ErrorCode } from '../../../../base/model/error-codes.ts'
 import type { Unthrottled } from '../../../../base/wire/codec.ts'
 import { subscribedTopicsOf } from '../../../../base/wire/consumer-protocol.ts'
@@ -344,10 +345,10 @@ export function causeBy(member: GroupMember, kind: Cause['kind'], reason: string
 
 /** Clients say why they rejoin (KIP-800). */
 function causeOfRejoining(group: ClassicGroup, member: GroupMember, { protocols, reason }: JoinGroupRequest): Cause {
-  const [before, after] = [member.protocols, protocols].map((each) =>
-    [...(subscribedTopicsOf(each[0]!.metadata) ?? [])].sort().join(),
-  )
-  if (group.usesConsumerProtocol && before !== after)
+  const topicsIn = (metadata: Uint8Array) => [...(subscribedTopicsOf(metadata) ?? [])].sort()
+  const before = topicsIn(member.protocols[0]!.metadata)
+  const after = topicsIn(protocols[0]!.metadata)
+  if (group.usesConsumerProtocol && !isSameValue(before, after))
     return causeBy(member, 'subscription', 'its subscription has changed')
   return causeBy(member, 'rejoin', reason ? `it has rejoined: ${reason}` : 'it has rejoined')
 }

@@ -1,6 +1,7 @@
 // ConsumerGroupHeartbeat: a member joins, reports what it owns, learns its assignment, and leaves. The response waits
 // until the group's records are committed.
 import { ErrorCode } from '../../../../base/model/error-codes.ts'
+import { LEAVING_EPOCH } from '../../../../base/model/protocol-values.ts'
 import type { Unthrottled } from '../../../../base/wire/codec.ts'
 import type {
   ConsumerGroupHeartbeatRequest,
@@ -12,7 +13,7 @@ import { Change } from '../change.ts'
 import type { GroupMachineOptions } from '../contract.ts'
 import type { GroupWrites } from '../group-writes.ts'
 import type { Groups } from '../groups.ts'
-import { fencedMessage, isEpochValid, LEAVE_EPOCH } from '../modern/member.ts'
+import { fencedMessage, isEpochValid } from '../modern/member.ts'
 import { areSame, fromList, type Partitions, toList } from '../modern/partitions.ts'
 import {
   BEING_DELETED,
@@ -179,7 +180,7 @@ export class ConsumerHeartbeats {
     const member = findMember(group, memberId, instanceId)
     if ('code' in member) return rejection(member)
     const error =
-      memberEpoch === LEAVE_EPOCH
+      memberEpoch === LEAVING_EPOCH
         ? membership.remove(group, [member], 'leave', 'it has left')
         : membership.suspend(group, member)
     return error === ErrorCode.None

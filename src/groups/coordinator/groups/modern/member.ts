@@ -1,4 +1,6 @@
 // A member of a group whose coordinator assigns. It is a value, and each of its three parts is one record in the log.
+
+import { LEAVING_EPOCH } from '../../../../base/model/protocol-values.ts'
 import { textBytes } from '../../memory.ts'
 import { count, has, NO_PARTITIONS, type Partitions, some } from './partitions.ts'
 
@@ -10,10 +12,6 @@ export const MemberState = {
   /** Others still hold some of the member's target. */
   Unreleased: 2,
 } as const
-
-export const LEAVE_EPOCH = -1
-/** A static member has left for a while, and its partitions wait for its successor. */
-export const STATIC_LEAVE_EPOCH = -2
 
 const MEMBER_BYTES = 1536
 const TOPIC_BYTES = 320
@@ -55,7 +53,7 @@ export interface ModernMember<Subscription extends BaseSubscription = BaseSubscr
 
 export const NO_ASSIGNMENT: Assignment = {
   epoch: 0,
-  previousEpoch: LEAVE_EPOCH,
+  previousEpoch: LEAVING_EPOCH,
   state: MemberState.Stable,
   assigned: NO_PARTITIONS,
   revoking: NO_PARTITIONS,

@@ -1,6 +1,7 @@
 // Accepts the edits of one kind of group, and keeps what lives beside their state: the members' timers, and the pace of
 // their heartbeats.
 import { ErrorCode } from '../../../../base/model/error-codes.ts'
+import { STATIC_LEAVING_EPOCH } from '../../../../base/model/protocol-values.ts'
 import { Timer, type Turn } from '../../turn.ts'
 import type { Change } from '../change.ts'
 import type { GroupMachineOptions, ModernGroupSettings } from '../contract.ts'
@@ -8,7 +9,7 @@ import type { GroupWrites } from '../group-writes.ts'
 import { type Cause, type Historian, rebalanceMember } from '../history.ts'
 import type { ModernEdit } from './edit.ts'
 import type { ModernGroup } from './group.ts'
-import { isReconciled, MemberState, type ModernMember, STATIC_LEAVE_EPOCH } from './member.ts'
+import { isReconciled, MemberState, type ModernMember } from './member.ts'
 import { QUICK_AFTER_CHANGE_MS } from './pace.ts'
 import { NO_PARTITIONS, since } from './partitions.ts'
 import { Progress } from './progress.ts'
@@ -126,7 +127,7 @@ export abstract class ModernMembership<Of extends ModernGroup, Edit extends Mode
     const { heldBytes } = group.home.memory
     edit.assign(id, {
       ...current,
-      epoch: STATIC_LEAVE_EPOCH,
+      epoch: STATIC_LEAVING_EPOCH,
       assigned: since(current.assigned, 0),
       revoking: NO_PARTITIONS,
     })

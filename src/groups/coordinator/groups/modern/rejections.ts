@@ -1,8 +1,9 @@
 // The errors that the heartbeats of consumer, streams and share groups have in common.
 import { ErrorCode } from '../../../../base/model/error-codes.ts'
+import { STATIC_LEAVING_EPOCH } from '../../../../base/model/protocol-values.ts'
 import { appendError } from '../../append-error.ts'
 import type { ModernGroup } from './group.ts'
-import { type BaseSubscription, type ModernMember, STATIC_LEAVE_EPOCH } from './member.ts'
+import type { BaseSubscription, ModernMember } from './member.ts'
 
 export interface Rejection {
   readonly code: number
@@ -50,7 +51,7 @@ export function findMember<Subscription extends BaseSubscription>(
 
 /** Returns why a member with this id cannot take the place of a static one, or null. */
 export function validateSuccessor(group: ModernGroup, predecessor: ModernMember, id: string): Rejection | null {
-  if (!group.isClassic(predecessor) && predecessor.current.epoch !== STATIC_LEAVE_EPOCH)
+  if (!group.isClassic(predecessor) && predecessor.current.epoch !== STATIC_LEAVING_EPOCH)
     return { code: ErrorCode.UnreleasedInstanceId, message: 'Another member has this instance id, and has not left.' }
   return id !== predecessor.id && group.members.has(id)
     ? { code: ErrorCode.InvalidRequest, message: 'Another member has this member id.' }

@@ -1,7 +1,7 @@
 // ShareGroupHeartbeat: a member joins, learns its assignment, and leaves. The response waits until the group's records
 // are committed.
 import { ErrorCode } from '../../../../base/model/error-codes.ts'
-import { MEMBER_ID_LENGTH_MAX } from '../../../../base/model/protocol-values.ts'
+import { LEAVING_EPOCH, MEMBER_ID_LENGTH_MAX } from '../../../../base/model/protocol-values.ts'
 import type { Unthrottled } from '../../../../base/wire/codec.ts'
 import type {
   ShareGroupHeartbeatRequest as Request,
@@ -10,7 +10,7 @@ import type {
 import type { RequestEvent } from '../../contract.ts'
 import { Change } from '../change.ts'
 import { distinct } from '../consumer/records.ts'
-import { fencedMessage, isEpochValid, LEAVE_EPOCH } from '../modern/member.ts'
+import { fencedMessage, isEpochValid } from '../modern/member.ts'
 import { areSame, NO_PARTITIONS, toList } from '../modern/partitions.ts'
 import { notFound, type Rejection, writeRejection } from '../modern/rejections.ts'
 import { ShareGroup } from './group.ts'
@@ -41,7 +41,7 @@ export class ShareHeartbeats {
       turn.respond(token, shareFailure({ code: ErrorCode.InvalidRequest, message }))
       return
     }
-    const response = request.memberEpoch === LEAVE_EPOCH ? this.#leave(request) : this.#heartbeat(event)
+    const response = request.memberEpoch === LEAVING_EPOCH ? this.#leave(request) : this.#heartbeat(event)
     // An error too may rest on a change that is not durable yet.
     writes.whenCommitted(request.groupId, (error) =>
       turn.respond(token, error === ErrorCode.None ? response : shareFailure(writeRejection(error))),
@@ -128,7 +128,7 @@ function problemOf({ groupId, memberId, memberEpoch, rackId, subscribedTopicName
     return `MemberId must have 1 to ${MEMBER_ID_LENGTH_MAX} characters.`
   if (groupId.trim() === '') return "GroupId can't be empty."
   if (rackId?.trim() === '') return "RackId can't be empty."
-  if (memberEpoch < LEAVE_EPOCH) return 'MemberEpoch is invalid.'
+  if (memberEpoch < LEAVING_EPOCH) return 'MemberEpoch is invalid.'
   return memberEpoch === 0 && !subscribedTopicNames?.length ? 'A join needs SubscribedTopicNames.' : null
 }
 

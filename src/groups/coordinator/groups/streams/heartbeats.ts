@@ -2,6 +2,7 @@
 // with the topology's topics is a status, and not an error. The response waits until the group's records are committed.
 import { isSameValue } from '../../../../base/lib/same-value.ts'
 import { ErrorCode } from '../../../../base/model/error-codes.ts'
+import { STATIC_LEAVING_EPOCH } from '../../../../base/model/protocol-values.ts'
 import type { Unthrottled } from '../../../../base/wire/codec.ts'
 import type {
   Status,
@@ -16,7 +17,7 @@ import type { Rebalances } from '../classic/rebalance.ts'
 import type { GroupMachineOptions } from '../contract.ts'
 import type { GroupWrites } from '../group-writes.ts'
 import type { Groups } from '../groups.ts'
-import { fencedMessage, isEpochValid, STATIC_LEAVE_EPOCH } from '../modern/member.ts'
+import { fencedMessage, isEpochValid } from '../modern/member.ts'
 import { areSame, type Partitions, some } from '../modern/partitions.ts'
 import {
   BEING_DELETED,
@@ -207,7 +208,7 @@ export class StreamsHeartbeats {
     const member = findMember(group, memberId, instanceId)
     if ('code' in member) return streamsFailure(member)
     const code =
-      memberEpoch === STATIC_LEAVE_EPOCH
+      memberEpoch === STATIC_LEAVING_EPOCH
         ? membership.suspend(group, member)
         : membership.remove(
             group,
@@ -221,7 +222,7 @@ export class StreamsHeartbeats {
 }
 
 function hasLeft({ current }: Member): boolean {
-  return current.epoch === STATIC_LEAVE_EPOCH
+  return current.epoch === STATIC_LEAVING_EPOCH
 }
 
 function validateMember(

@@ -1,11 +1,11 @@
 // Validates a StreamsGroupHeartbeat request by itself, without its group. Pure.
 import { ErrorCode } from '../../../../base/model/error-codes.ts'
+import { LEAVING_EPOCH, STATIC_LEAVING_EPOCH } from '../../../../base/model/protocol-values.ts'
 import type {
   StreamsGroupHeartbeatRequest,
   Subtopology,
   Topology,
 } from '../../../../base/wire/generated/88-streams-group-heartbeat.ts'
-import { LEAVE_EPOCH, STATIC_LEAVE_EPOCH } from '../modern/member.ts'
 import { repartitionSizes, sourcesOf } from './topology.ts'
 
 /** Sizing a topology takes time by the square of this. */
@@ -33,7 +33,7 @@ function problemOf(request: StreamsGroupHeartbeatRequest): string | null {
   if (groupId.trim() === '') return "GroupId can't be empty."
   if (rackId?.trim() === '') return "RackId can't be empty."
   if (instanceId?.trim() === '') return "InstanceId can't be empty."
-  if (memberEpoch < (instanceId === null ? LEAVE_EPOCH : STATIC_LEAVE_EPOCH)) return 'MemberEpoch is invalid.'
+  if (memberEpoch < (instanceId === null ? LEAVING_EPOCH : STATIC_LEAVING_EPOCH)) return 'MemberEpoch is invalid.'
   if (lists.includes(null) && lists.some((list) => list !== null))
     return 'The lists of tasks must all be null, or none.'
   if (memberEpoch !== 0) return topology === null ? null : 'Only a join may have a topology.'
