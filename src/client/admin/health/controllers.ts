@@ -78,7 +78,8 @@ export async function quorumFrom(
   return { ...partition, addressProblems }
 }
 
-function quorumOf(last: PartitionData, first: PartitionData): Quorum {
+/** Describes the quorum as of `last`. A node counts as heard if it has fetched since `first`, of the same leader. */
+export function quorumOf(last: PartitionData, first: PartitionData): Quorum {
   const { leaderId: leader, leaderEpoch: epoch, currentVoters, observers } = last
   const sinceMs = leaderTimeMs(first)
   const nowMs = leaderTimeMs(last)

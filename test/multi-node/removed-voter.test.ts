@@ -1,0 +1,31 @@
+// An operator means to remove the dead one of three voters, and names a live one.
+import { expect, onTestFinished, test } from 'vitest'
+import { updateFeaturesApi } from '../../src/base/wire/generated/57-update-features.ts'
+import { millrace } from '../apps/cli/millrace.ts'
+import { millraceCommand } from '../kit/broker-process.ts'
+import { NodeProcess } from '../kit/node-process.ts'
+import { SmallCluster } from '../kit/small-cluster.ts'
+
+test('a voter keeps its vote while the others have no live majority', async () => {
+  const cluster = await SmallCluster.start()
+  onTestFinished(() => cluster.close())
+  const bootstrap = cluster.addressOf(1)
+  const command = async (line: string) => (await millrace(`${line} -b ${bootstrap}`)).join('\n')
+  const featureUpdates = [{ feature: 'kraft.version', maxVersionLevel: 1, allowDowngrade: false, upgradeType: 1 }]
+  const upgrade = { timeoutMs: 30_000, featureUpdates, validateOnly: false }
+  await expect.poll(() => cluster.anyClient.request(updateFeaturesApi, upgrade)).toMatchObject({ errorCode: 0 })
+
+  await cluster.kill(3)
+  await expect.poll(() => command('status')).toMatch(/node [12] is active/)
+
+  const removal = new NodeProcess(millraceCommand(['cluster', 'remove', '2', '-b', bootstrap]), {
+    stderrPath: `${cluster.directory}/remove`,
+  })
+  onTestFinished(async () => void (await removal.kill()))
+  await removal.waitForOutput(/node 2 keeps its vote/)
+  expect(await command('status')).toMatch(/is active.*voters are 1, 2, 3/)
+
+  await cluster.start(3)
+  await removal.waitForOutput(/stop node 2 now/)
+  await expect.poll(() => command('status')).toMatch(/is active.*voters are 1, 3/)
+})
