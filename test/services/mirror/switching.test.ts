@@ -310,3 +310,15 @@ test('a failover after a pause still names the topics that are not mirrored', as
   await west.ok('mirror resume east --topics orders')
   expect((await west.ok('mirror failover east')).join()).toContain(remark)
 })
+
+test('the lag of a paused topic is unknown, and a failover warns of the pause', async () => {
+  const { east, west } = await startSites({ east: {}, west: {} })
+  await east.create('orders', {}, ['a'])
+  await west.ok('mirror start east --topics orders')
+  await west.untilStatus(/lag 0 records/)
+  await west.ok('mirror pause east')
+  await east.write('orders', ['b'])
+
+  expect((await west.ok('mirror status')).join()).toContain('lag unknown records')
+  expect((await west.ok('mirror failover east')).join()).toMatch(/warning: these were paused.*: orders/)
+})

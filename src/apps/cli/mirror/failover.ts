@@ -62,11 +62,19 @@ export async function failOver(operation: MirrorOperation): Promise<Result> {
     text: topics.flatMap(outcomeLines).join('\n'),
     warnings: [
       ...[...topicsBefore.values()].flatMap(findingLines),
+      ...pauseWarnings(source, [...topicsBefore.values()]),
       ...gaps.map(shownText),
       ...notices.map(shownText),
       ...producerIdWarnings(initialView),
     ],
   }
+}
+
+/** The last known lag of a paused topic is often 0, which must not look as if it had everything. */
+function pauseWarnings(source: string, topics: readonly ViewedTopic[]): string[] {
+  const pausedNames = topics.filter(({ state }) => state.phase === 'paused').map(({ name }) => name)
+  if (pausedNames.length === 0) return []
+  return [`these were paused, and lack the records and offsets that ${source} has got since: ${someOf(pausedNames)}`]
 }
 
 /** A mirror topic that has been created since the first view is failed over too, and is added to `topicsBefore`. */

@@ -37,11 +37,12 @@ export function mirrorStatuses({ links, topics, passes }: MirrorView): MirrorSta
   })
 }
 
-/** The lag in records is unknown while a partition fails, because the source may have grown since. */
+/** The lag in records is unknown while a partition fails or is paused, because the source may have grown since. */
 function currentFiguresOf(topics: readonly ViewedTopic[]) {
   const figures = figuresOf(topics)
   const isCurrent = topics.every(({ reports }) => reports.every((each) => each && currentLagOf(each) !== null))
-  return isCurrent ? figures : { ...figures, lagRecords: null }
+  const isAnyPaused = topics.some(({ state }) => state.phase === 'paused')
+  return isCurrent && !isAnyPaused ? figures : { ...figures, lagRecords: null }
 }
 
 /** The lag in records is the last one that was known. */
