@@ -120,9 +120,12 @@ async function sendChanges(cluster: Cluster, changes: MirrorChanges) {
   return responses
 }
 
-/** The stored findings come first. A leader's own count only if it knows of the last `resume`. */
+/**
+ * The stored findings come first. A leader's own count only if it knows of the last `resume`. Its report may be newer
+ * than `state`, because the state is read first, and storing a finding raises the version.
+ */
 export function findingsOf({ state, reports }: ViewedTopic): Finding[] {
-  const reported = reports.flatMap((report) => (report?.version === state.version ? report.findings : []))
+  const reported = reports.flatMap((report) => (report && report.version >= state.version ? report.findings : []))
   const byKind = groupBy([...state.findings, ...reported], ({ partition, isStop }) => `${partition} ${isStop}`)
   return Array.from(byKind.values(), ([first]) => first!)
 }

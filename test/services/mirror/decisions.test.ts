@@ -13,7 +13,7 @@ import {
 } from '../../../src/base/model/acl.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { NEVER_MIRRORED, NEW_LINK, type Remark } from '../../../src/base/model/mirror.ts'
-import type { ViewedTopic } from '../../../src/client/admin/mirrors.ts'
+import { findingsOf, type ViewedTopic } from '../../../src/client/admin/mirrors.ts'
 import { type AclFacts, digestOf, planAcls } from '../../../src/services/mirror/acl-plan.ts'
 import { CopiedCommits } from '../../../src/services/mirror/commits.ts'
 import { readSourceGroups } from '../../../src/services/mirror/groups/source-groups.ts'
@@ -327,4 +327,11 @@ test('a local topic without a leader is not adopted, and nobody is told to delet
   await expect(findAdoptableTopics(local as never, [{ name: 'orders', ends: [5] }] as never)).rejects.toThrow(
     'no leader says whether they are empty: orders-0',
   )
+})
+
+test('a finding shows while it is being stored, and one from before a resume does not', () => {
+  const findings = [{ partition: 0, isStop: true, text: 'the source has another batch' }]
+  const state = { ...NEVER_MIRRORED, version: 5 }
+  const reportedAt = (version: number) => findingsOf({ state, reports: [{ version, findings }] } as never)
+  expect([4, 5, 6].map(reportedAt)).toEqual([[], findings, findings])
 })
