@@ -179,7 +179,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'direct-before-its-row': {
     breaks: /is not at \d+, but undefined/,
-    seed: 27,
+    seed: 54,
     install: () => replaceMethod(CheckpointMarks.prototype, 'hasWalkedRow', () => () => true),
   },
   'round-fsyncs-only-its-last-file': {
@@ -275,7 +275,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'moved-log-left-in-the-old-journal': {
     breaks: LOSES_SYNCED,
-    seed: 44,
+    seed: 123,
     install: () => replaceMethod(Storage.prototype, 'passJournal', asyncNothing),
   },
   'directory-not-synced': {
@@ -347,7 +347,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'cleaned-segment-not-synced': {
     breaks: TAKES_GARBAGE,
-    seed: 69,
+    seed: 74,
     install: () => syncOnly((path) => !path.endsWith('.cleaned')),
   },
   'full-disk-ends-the-node': {
@@ -463,7 +463,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'topic-recreated-elsewhere': {
     breaks: /another task is writing this file/,
-    seed: 186,
+    seed: 241,
     install: () =>
       replaceMethod(
         Routes.prototype,
