@@ -14,8 +14,13 @@ export function isEarlier(name: string): boolean {
   return name === 'before' || /^[0-9a-f]{7,40}$/.test(name)
 }
 
+/** Returns the folder of the built millrace of that name. */
+export function earlierFolder(name: string): string {
+  return name === 'before' ? folderBefore() : installRelease(fullHashOf(name))
+}
+
 export function earlierPeer(name: string): Peer {
-  const folder = name === 'before' ? folderBefore() : installRelease(fullHashOf(name))
+  const folder = earlierFolder(name)
   return {
     name,
     title: `millrace ${name}`,
