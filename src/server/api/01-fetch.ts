@@ -8,6 +8,9 @@
 // A request with a newer leader epoch than the local metadata waits for that metadata, because a new leader may get
 // requests before it knows that it leads.
 //
+// An idle follower's fetch waits far beyond its `maxWaitMs` if the follower allows that. Such a follower interrupts the
+// wait with another request when it has something to say: see server/shard/replica/replica-fetcher.ts.
+//
 // A fetch that finds its quota exhausted gets an empty response at once, and its session's partitions stay due.
 //
 //   v7   sessions (KIP-227)            v9   leader epoch check    v10  zstd
@@ -55,7 +58,7 @@ export interface FetchContext extends PartsContext, ResponseContext {
   readonly selectsByRack: boolean
   /** How long a fetch waits for metadata that its client already has. It is 0 on a single node. */
   readonly metadataWaitMsMax: number
-  /** The longest that a follower's fetch waits, whatever its request says. */
+  /** The longest wait of a follower that cannot interrupt its fetch, whatever its request says. */
   readonly followerWaitMsMax: number
   /**
    * Reads up to `bytesMax` of the partition, or OFFSETS_ONLY. Then calls `call.onRead(part)` once, possibly before this
@@ -95,6 +98,8 @@ export class FetchCall extends Call implements Timed, PartOwner {
   /** The deadlines of the wait for records (the request's max_wait_ms) and of the wait for metadata. */
   #waitDeadlineMs = 0
   #metadataDeadlineMs = 0
+  /** The deadline that takes the place of `#waitDeadlineMs` while all partitions are idle. */
+  #idleDeadlineMs = 0
   /** The request has a newer leader epoch for some partition than the local metadata. */
   #isAhead = false
   /** The deadline after which a follower gets new high watermarks without records; -1 while there are none. */
@@ -132,6 +137,15 @@ export class FetchCall extends Call implements Timed, PartOwner {
   /** Followers and older consumers may only fetch from the leader. */
   get mustLead(): boolean {
     return this.replicaId >= 0 || this.apiVersion < FOLLOWERS_SERVE_FROM
+  }
+
+  /** A follower that cannot interrupt its fetch lists a new partition only after the response. */
+  get isPollingFollower(): boolean {
+    return this.replicaId >= 0 && this.request.idleWaitMs < 0
+  }
+
+  get #isInterruptible(): boolean {
+    return this.replicaId >= 0 && this.request.idleWaitMs >= 0
   }
 
   get rackId(): string {
@@ -183,8 +197,11 @@ export class FetchCall extends Call implements Timed, PartOwner {
       this.ready()
       return
     }
-    const waitMsMax = this.replicaId >= 0 ? context.followerWaitMsMax : LIMITS.fetchWaitMsMax
-    this.#waitDeadlineMs = context.nowMs + Math.max(0, Math.min(this.request.maxWaitMs, waitMsMax))
+    const waitMsMax = this.isPollingFollower ? context.followerWaitMsMax : LIMITS.fetchWaitMsMax
+    const waitMs = Math.max(0, Math.min(this.request.maxWaitMs, waitMsMax))
+    const idleWaitMs = this.#isInterruptible ? Math.min(this.request.idleWaitMs, waitMsMax) : 0
+    this.#waitDeadlineMs = context.nowMs + waitMs
+    this.#idleDeadlineMs = context.nowMs + Math.max(waitMs, idleWaitMs)
     this.#metadataDeadlineMs = context.nowMs + context.metadataWaitMsMax
     this.#readAll()
   }
@@ -217,6 +234,10 @@ export class FetchCall extends Call implements Timed, PartOwner {
   onDeadline(): void {
     this.#isLastRead = true
     this.onGrown()
+  }
+
+  override onRequestBehind(): void {
+    if (this.#isInterruptible) this.onDeadline()
   }
 
   override hurry(): boolean {
@@ -339,7 +360,8 @@ export class FetchCall extends Call implements Timed, PartOwner {
       this.#respond(bytes)
       return
     }
-    if (this.#parts.hasCommitNews) {
+    if (this.#isInterruptible && this.#parts.areIdle) this.deadlineMs = this.#idleDeadlineMs
+    else if (this.#parts.hasCommitNews) {
       if (this.#commitNewsDeadlineMs < 0) this.#commitNewsDeadlineMs = this.#context.nowMs + COMMIT_NEWS_MS
       this.deadlineMs = Math.min(this.deadlineMs, this.#commitNewsDeadlineMs)
     }

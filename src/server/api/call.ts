@@ -75,6 +75,9 @@ export abstract class Call {
     return true
   }
 
+  /** A later request of the connection is waiting for this call to end. */
+  onRequestBehind(): void {}
+
   /** Notes that `shard` owns one of the call's partitions. */
   protected visits(shard: number): void {
     if (this.shard === NO_SHARD) this.shard = shard

@@ -131,6 +131,11 @@ export class FetchPart extends PartitionWatcher implements RecordsSource {
     )
   }
 
+  /** The reader has caught up, and knows all that a response could tell it. */
+  get isIdle(): boolean {
+    return this.mayIdle && !this.isWorthSending
+  }
+
   override onGrown(): void {
     this.call.onGrown()
   }

@@ -93,6 +93,13 @@ export class FetchParts {
     return ErrorCode.None
   }
 
+  /** Whether the response would be empty, and every partition of the session would wake the call if that changed. */
+  get areIdle(): boolean {
+    if (!this.isIncremental) return false
+    for (let i = 0; i < this.#count; i++) if (!this.#parts[i]!.isIdle) return false
+    return true
+  }
+
   /** Whether there is a new high watermark for a follower that serves consumers. */
   get hasCommitNews(): boolean {
     if (!this.isIncremental) return false
@@ -134,7 +141,7 @@ export class FetchParts {
     for (let i = 0; i < this.#count; i++) {
       const part = this.#parts[i]!
       const { member } = part
-      if (isIncremental && part.mayIdle && !part.isWorthSending) member!.isAwake = false
+      if (isIncremental && part.isIdle) member!.isAwake = false
       else {
         this.#parts[i] = this.#parts[kept]!
         this.#parts[kept++] = part

@@ -45,6 +45,8 @@ const BACKOFF_MS_MIN = 20
 const BACKOFF_MS_MAX = 500
 const NO_TOKEN = -1
 const NO_SOCKET = -1
+/** This stands for the API key of an interruption among the requests in flight. */
+const INTERRUPTION = -1
 
 /** Owns the sockets, and the memory for what they receive. */
 export interface ConnectionHost {
@@ -131,6 +133,13 @@ export class BrokerConnection implements BrokerLink {
     return !this.#isLoggingIn && this.#write(apiKey, apiVersion, writeBody)
   }
 
+  /** Every broker responds to ApiVersions, whoever asks and without touching a disk. */
+  interrupt(): boolean {
+    if (!this.send(apiVersionsApi.key, API_VERSIONS_VERSION, writeApiVersions)) return false
+    this.#inFlight[this.#inFlight.length - 2] = INTERRUPTION
+    return true
+  }
+
   #write(apiKey: number, apiVersion: number, writeBody: (writer: Writer) => void): boolean {
     const { output, requestTimeoutMs } = this.#connections
     if (!output.hasRoom) return false
@@ -184,7 +193,8 @@ export class BrokerConnection implements BrokerLink {
     const { reader } = this.#user
     reader.reset(arena.bytes, arena.view, offset, offset + length, LIMITS.requestDecodeBytesMax)
     try {
-      readResponseHeader(reader, responseHeaderVersion(apiKey, apiVersion!), this.#responseHeader)
+      const sentKey = apiKey === INTERRUPTION ? apiVersionsApi.key : apiKey
+      readResponseHeader(reader, responseHeaderVersion(sentKey, apiVersion!), this.#responseHeader)
       if (this.#responseHeader.correlationId !== this.#nextResponse) {
         this.#fail('it sent a response with the wrong correlation id')
         return
@@ -196,7 +206,7 @@ export class BrokerConnection implements BrokerLink {
         this.#inFlight.length === 0 ? Number.POSITIVE_INFINITY : this.#connections.nowMs() + requestTimeoutMs
       if (apiKey === saslHandshakeApi.key || apiKey === saslAuthenticateApi.key) this.#onLoginResponse!(reader)
       else if (this.#state === 'opening') this.#onVersions(reader)
-      else {
+      else if (apiKey !== INTERRUPTION) {
         this.#backoffMs = BACKOFF_MS_MIN
         this.#user.onResponse(reader, arena.blockOf(offset))
       }
@@ -268,9 +278,7 @@ export class BrokerConnection implements BrokerLink {
 
   #greet(socket: number): void {
     this.#socket = socket
-    const isSent = this.#write(apiVersionsApi.key, API_VERSIONS_VERSION, (writer) =>
-      writeApiVersionsRequest(writer, API_VERSIONS_VERSION, SOFTWARE),
-    )
+    const isSent = this.#write(apiVersionsApi.key, API_VERSIONS_VERSION, writeApiVersions)
     if (isSent) this.deadlineMs = this.#connections.nowMs() + OPEN_MS_MAX
     else this.#fail('there is no memory for the ApiVersions request')
   }
@@ -373,4 +381,8 @@ export class BrokerConnection implements BrokerLink {
     this.#nextResponse = this.#nextRequest
     this.#longBytes = 0
   }
+}
+
+function writeApiVersions(writer: Writer): void {
+  writeApiVersionsRequest(writer, API_VERSIONS_VERSION, SOFTWARE)
 }

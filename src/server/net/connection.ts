@@ -161,6 +161,11 @@ export class Connection implements CallOwner, Timed {
     }
   }
 
+  /** A frame cannot begin before the oldest call has ended. */
+  onDeferred(): void {
+    this.#first?.onRequestBehind()
+  }
+
   /** Memory is short, so the queued calls should stop waiting. Returns false if one cannot. */
   hurry(): boolean {
     let isSoon = true

@@ -355,6 +355,7 @@ export class FrameLoop {
     if (connection.deferred.length > 0 || !this.#mayBegin(connection, offset)) {
       connection.deferred.push(this.#setAside(offset, length), length, this.nowMicros())
       this.#pause(connection)
+      connection.onDeferred()
       return
     }
     this.#begin(connection, offset, length, this.nowMicros())
@@ -418,6 +419,7 @@ export class FrameLoop {
         next += 3
       }
       removeFirst(deferred, next)
+      if (deferred.length > 0) connection.onDeferred()
       this.connections.forgetIfIdle(connection)
       const { requestsMax, requestBytesMax } = this.#options.limits
       const isLight = connection.inFlight <= requestsMax / 2 && connection.inFlightBytes <= requestBytesMax / 2

@@ -15,7 +15,7 @@ function stage() {
     endPoint: () => ({ host: 'there', port: 9092 }),
   }
   const users: LinkUser[] = []
-  const link = { isReady: true, versionOf: () => 0, send: () => true, close: () => undefined }
+  const link = { isReady: true, versionOf: () => 0, send: () => true, interrupt: () => true, close: () => undefined }
   const requests = new BrokerRequests({
     nodeId: 1,
     image: { brokers } as unknown as MetadataImage,

@@ -277,9 +277,15 @@ export class Broker implements ShardHost {
 
   // --- requests of others -------------------------------------------------------------------------------------------
 
-  serve(apiKey: number, version: number, message: Message, respond: (message: Message) => void): void {
+  serve(
+    apiKey: number,
+    version: number,
+    message: Message,
+    respond: (message: Message) => void,
+    interruption?: AbortSignal,
+  ): void {
     this.enter(() => {
-      if (apiKey === fetchApi.key) this.shard!.fetch(version, message, respond)
+      if (apiKey === fetchApi.key) this.shard!.fetch(version, message, respond, interruption)
       else respond(this.shard!.listOffsets(version, message))
     })
   }

@@ -9,7 +9,7 @@ import { arena, type Message, write } from './memory.ts'
 /** The node id of the controllers' machines. */
 export const CONTROLLERS = 0
 /** The timeout of every request. */
-const TIMEOUT_MS = 1500
+export const TIMEOUT_MS = 1500
 /** The factor by which a late message takes longer. */
 const LATE_TIMES = 20
 const REOPEN_MS = 50
@@ -152,6 +152,8 @@ class Link implements BrokerLink {
   #isClosed = false
   /** Counts connections. */
   #connection = 0
+  /** Ends the wait of the last request, at the other broker. */
+  #interruption = new AbortController()
 
   constructor(network: Network, from: Broker, to: Broker, user: LinkUser) {
     this.#network = network
@@ -170,6 +172,8 @@ class Link implements BrokerLink {
     const message = write(writeBody)
     const connection = this.#connection
     const { run } = this.#to
+    this.#interruption = new AbortController()
+    const { signal } = this.#interruption
     const isSame = () => connection === this.#connection && !this.#isClosed && this.#from.run === this.#fromRun
     const fail = () => {
       if (isSame()) this.#fail()
@@ -180,7 +184,7 @@ class Link implements BrokerLink {
       (respond) => {
         // The connection is refused. Another process may listen by now.
         if (this.#to.shard === null || this.#to.run !== run) respond(null)
-        else this.#to.serve(apiKey, apiVersion, message, respond)
+        else this.#to.serve(apiKey, apiVersion, message, respond, signal)
       },
       (response) => {
         this.#from.enter(() => {
@@ -195,6 +199,14 @@ class Link implements BrokerLink {
       },
       () => this.#from.enter(fail),
     )
+    return true
+  }
+
+  /** If it is lost, the fetch waits to its end. */
+  interrupt(): boolean {
+    const interruption = this.#interruption
+    if (!this.#network.isLost(this.#from.id, this.#to.id))
+      this.#to.later(this.#network.delayMs(), () => interruption.abort(null))
     return true
   }
 

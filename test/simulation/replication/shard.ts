@@ -41,6 +41,7 @@ import { LogManager, type LogManagerOptions } from '../../../src/storage/shard-s
 import { Routes } from '../../../src/storage/shard-storage/routes.ts'
 import { notSimulated, simulatedCore } from '../shard-core.ts'
 import { arena, headersOnly, type Message, write } from './memory.ts'
+import { TIMEOUT_MS } from './network.ts'
 import { Storage, type StorageHost } from './storage.ts'
 import type { StoredBatch } from './stored-log.ts'
 
@@ -68,7 +69,11 @@ export interface ShardHost extends StorageHost {
 let settings: Settings | null = null
 const settingsOf = (): Settings => {
   settings ??= loadSettings({
-    overrides: ['replica.fetch.backoff.ms=200', `replica.lag.time.max.ms=${LAG_MS}`],
+    overrides: [
+      'replica.fetch.backoff.ms=200',
+      `replica.lag.time.max.ms=${LAG_MS}`,
+      `replica.socket.timeout.ms=${TIMEOUT_MS}`,
+    ],
   }).settings
   return settings
 }
@@ -309,14 +314,29 @@ export class Shard {
     }
   }
 
-  fetch(version: number, { offset, end }: Message, respond: (message: Message) => void): void {
+  fetch(
+    version: number,
+    { offset, end }: Message,
+    respond: (message: Message) => void,
+    interruption?: AbortSignal,
+  ): void {
     const call = this.#calls.take()
     this.#reader.reset(arena.bytes, arena.view, offset, end, DECODED_BYTES_MAX)
     readFetchRequest(this.#reader, version, call.request)
     call.apiVersion = version
     call.caller = { principal: '', clientId: '', clientHost: '', listenerName: LISTENER }
-    call.owner = { pin: () => undefined, onReady: (ready) => respond(this.#encoded(ready)) }
+    // The call serves another request after its response.
+    let isInFlight = true
+    const onReady = (ready: Call) => {
+      isInFlight = false
+      respond(this.#encoded(ready))
+    }
+    call.owner = { pin: () => undefined, onReady }
     call.start(this.#fetches)
+
+    const interrupt = () => isInFlight && call.onRequestBehind()
+    if (interruption?.aborted) interrupt()
+    else interruption?.addEventListener('abort', interrupt)
   }
 
   /** Serves a follower's ListOffsets request. */

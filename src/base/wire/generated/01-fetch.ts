@@ -3,6 +3,9 @@
 //
 // v7 sessions   v9 leader epoch check   v12 flexible, diverging epoch   v13 topic ids   v15 replica state   v16 leader
 // endpoints   v17 replica directory   v18 the follower's high watermark
+//
+// Tag 10000 is millrace's own. A follower that sends it lets the leader wait that long, in place of `maxWaitMs`, while
+// the leader has nothing to tell or to learn. The wait ends when the next request arrives on the connection.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { TWO_32 } from '../../lib/int64.ts'
@@ -25,6 +28,7 @@ export class FetchRequest implements Row {
   readonly topics: Rows<FetchTopic>
   readonly forgottenTopicsData: Rows<ForgottenTopic>
   rackId = ''
+  idleWaitMs = -1
   private readonly stores = new FetchRequestStores()
 
   constructor() {
@@ -46,6 +50,7 @@ export class FetchRequest implements Row {
     this.topics.clear()
     this.forgottenTopicsData.clear()
     this.rackId = ''
+    this.idleWaitMs = -1
   }
 }
 
@@ -93,6 +98,8 @@ export function readFetchRequest(reader: Reader, version: number, into: FetchReq
         into.clusterId = reader.readNullableString(true)
       } else if (tag === 1 && version >= 15) {
         readReplicaState(reader, version, into.replicaState)
+      } else if (tag === 10000) {
+        into.idleWaitMs = reader.readInt32()
       } else reader.position = tagEnd
       reader.endTag(tagEnd)
     }
@@ -136,6 +143,12 @@ export function writeFetchRequest(writer: Writer, version: number, value: FetchR
     if (version >= 15 && (value.replicaState.replicaId !== -1 || value.replicaState.replicaEpoch !== -1)) {
       const mark = writer.beginTag(1)
       writeReplicaState(writer, version, value.replicaState)
+      writer.endTag(mark)
+      tags++
+    }
+    if (value.idleWaitMs !== -1) {
+      const mark = writer.beginTag(10000)
+      writer.writeInt32(value.idleWaitMs)
       writer.endTag(mark)
       tags++
     }

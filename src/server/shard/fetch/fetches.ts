@@ -39,7 +39,10 @@ export interface FetchesOptions extends ShardCore {
 
 /** For this long after this broker has become a partition's leader, its followers may be about to fetch it. */
 const FOLLOWERS_COME_MS = 1000
-/** Followers' fetches wait no longer than this meanwhile, because only their next request can list the partition. */
+/**
+ * Followers of Apache Kafka and of earlier releases cannot interrupt a fetch. Theirs wait no longer than this meanwhile,
+ * because only their next request can list the partition.
+ */
 const COMING_WAIT_MS = 20
 
 export class Fetches implements FetchContext, ImageListener {
@@ -61,8 +64,8 @@ export class Fetches implements FetchContext, ImageListener {
   #resumed = new List<FetchCall>()
   /** The fetches whose clients have newer metadata than this shard. */
   readonly #awaitingMetadata = new Set<FetchCall>()
-  /** The followers' fetches that are waiting. */
-  readonly #followerFetches = new Set<FetchCall>()
+  /** The waiting fetches of followers that cannot interrupt them. */
+  readonly #pollingFetches = new Set<FetchCall>()
   #followersComeUntilMs = Number.NEGATIVE_INFINITY
   readonly #crossShardReads: Pool<CrossShardRead> = new Pool(() => new CrossShardRead(this))
   readonly #watching: Pool<CrossShardWatch> = new Pool(() => new CrossShardWatch(this))
@@ -92,13 +95,13 @@ export class Fetches implements FetchContext, ImageListener {
   }
 
   /**
-   * Ends the followers' waits when this broker leads the partition: each has one fetch in flight, and only the next can
-   * list it.
+   * Ends the waits of polling followers when this broker leads the partition: each has one fetch in flight, and only
+   * the next can list it.
    */
   partitionChanged({ partitions }: TopicImage, partition: number): void {
     if (partitions[partition]!.leader !== this.nodeId) return
     this.#followersComeUntilMs = this.nowMs + FOLLOWERS_COME_MS
-    for (const call of this.#followerFetches) call.onDeadline()
+    for (const call of this.#pollingFetches) call.onDeadline()
   }
 
   /** An idle partition is never read, so its consumer would not learn that it has lost its right. */
@@ -219,12 +222,12 @@ export class Fetches implements FetchContext, ImageListener {
 
   addDeadline(call: FetchCall): void {
     this.#deadlines.add(call)
-    if (call.replicaId >= 0) this.#followerFetches.add(call)
+    if (call.isPollingFollower) this.#pollingFetches.add(call)
   }
 
   removeDeadline(call: FetchCall): void {
     this.#deadlines.remove(call)
-    if (call.replicaId >= 0) this.#followerFetches.delete(call)
+    if (call.isPollingFollower) this.#pollingFetches.delete(call)
   }
 
   forEachAborted(

@@ -37,6 +37,11 @@ export interface BrokerLink {
    * `isReady`.
    */
   send(apiKey: number, apiVersion: number, writeBody: (writer: Writer) => void): boolean
+  /**
+   * Sends a request that only makes the other broker end the wait of the fetch in flight. The user does not get its
+   * response. Returns false as `send` does.
+   */
+  interrupt(): boolean
   /** Closes the link permanently. Its user gets no more events. */
   close(): void
 }

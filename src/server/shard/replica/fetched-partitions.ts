@@ -66,6 +66,11 @@ export class FetchedPartitions {
     return this.#suspendedCount < this.#all.size && this.#areSafe()
   }
 
+  /** Whether the next request would differ from the last. */
+  get haveChanged(): boolean {
+    return this.#dirty.count > 0
+  }
+
   /** The time until the first suspended partition resumes. A fetch must not wait at the leader for longer. */
   get resumeInMs(): number {
     if (this.#suspendedCount > this.#backoffs.size) return CHANGE_WAIT_MS

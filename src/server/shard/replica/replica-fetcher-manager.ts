@@ -18,6 +18,12 @@ import type { ReplicationThrottles } from './replication-throttles.ts'
 
 /** The backoff before a log is opened again while its earlier files are being removed. */
 const REOPEN_MS = 50
+/**
+ * An idle fetch waits for this share of replica.socket.timeout.ms. A single connection can break without a sign, in a
+ * firewall or a proxy, while both nodes are well. One request for each timeout is the least that notices that as soon
+ * as a busy link would. The rest of the timeout is for the response to arrive.
+ */
+const IDLE_WAIT_SHARE = 0.8
 
 export interface ReplicaFetcherManagerOptions extends ShardCore, FollowerChangesOptions {
   links: BrokerLinks
@@ -45,8 +51,10 @@ export class ReplicaFetcherManager implements ImageListener {
     this.#reader = new Reader(names, topicIds)
     // A response takes at most half of the memory for replication, which leaves room for the next one.
     const bytesMax = Math.min(settings['replica.fetch.response.max.bytes'], replicationBytes(arena.bytes.length) / 2)
+    const waitMs = settings['replica.fetch.wait.max.ms']
     this.#settings = {
-      waitMs: settings['replica.fetch.wait.max.ms'],
+      waitMs,
+      idleWaitMs: Math.max(waitMs, Math.floor(IDLE_WAIT_SHARE * settings['replica.socket.timeout.ms'])),
       bytesMax,
       partitionBytesMax: Math.min(settings['replica.fetch.max.bytes'], bytesMax),
       backoffMsMax: settings['replica.fetch.backoff.ms'],
@@ -112,15 +120,9 @@ export class ReplicaFetcherManager implements ImageListener {
     if (this.#isOpen) this.#reconcile(topic.image, partition)
   }
 
-  /**
-   * If the partition is here now, its fetcher reconnects: the fetch in flight does not list it, and may wait long at
-   * the leader.
-   */
   onMoved({ topic, partition }: PartitionRoute): void {
     if (!this.#isOpen) return
     this.#reconcile(topic.image, partition)
-    const followed = this.#find(topic.image.topicId, partition)
-    if (followed !== undefined) this.#fetchers.get(followed.leaderId)!.close()
     this.#connect()
   }
 

@@ -4,6 +4,10 @@
 // Owner: the shard. A response, an fsync and the next fetch follow each other. The next fetch acknowledges the last
 // response, so it waits until those records are as durable as their topics promise.
 //
+// An idle link is silent: a leader with nothing to tell holds the fetch until shortly before it would time out. If the
+// follower has something to say meanwhile, such as a new partition, it interrupts that wait. Apache Kafka and earlier
+// releases ignore both, and respond after replica.fetch.wait.max.ms.
+//
 // While the disk is full, records are dropped, and each partition is fetched once a backoff. The responses still tell
 // what the leader has deleted, which frees room here.
 //
@@ -44,11 +48,15 @@ const FETCH_VERSION_MIN = 12
 const LIST_VERSION_MIN = 4
 /** The backoff when there is no memory for a request. */
 const NO_ROOM_MS = 5
+/** A fetch whose wait ends within this time is not worth the request that would interrupt it. */
+const INTERRUPTED_WAIT_MS_MIN = 5
 /** An error from stale metadata is logged after this many consecutive retries. */
 const FAILURES_BEFORE_WARNING = 10
 
 export interface FetchSettings {
+  /** The longest wait of a fetch at the leader, and the longest while none of its partitions has anything to tell. */
   readonly waitMs: number
+  readonly idleWaitMs: number
   /** The most bytes in one response, and for each of its partitions. */
   readonly bytesMax: number
   readonly partitionBytesMax: number
@@ -95,6 +103,8 @@ export class ReplicaFetcher implements LinkUser {
   #address = ''
   /** The kind of the request in flight. */
   #inFlight: RequestKind = 'none'
+  /** Until this time it is worth interrupting the fetch in flight. It is in the past once that has been done. */
+  #interruptibleUntilMs = Number.NEGATIVE_INFINITY
   /**
    * The partitions that got OFFSET_OUT_OF_RANGE; and, in the same order, the leader's log end offsets once they are
    * known.
@@ -179,13 +189,26 @@ export class ReplicaFetcher implements LinkUser {
     this.#partitions.run(nowMs)
     if (nowMs < this.#resumeAtMs && this.#resumeAtMs !== Number.POSITIVE_INFINITY) return
     this.#resumeAtMs = Number.POSITIVE_INFINITY
-    if (this.#link === null || !this.#link.isReady || this.#inFlight !== 'none') return
-    if (this.#outOfRange.length > 0) this.#sendListOffsets(this.#link)
+    if (this.#link === null || !this.#link.isReady) return
+    if (this.#inFlight !== 'none') {
+      if (this.#mustInterrupt) this.#interrupt(this.#link)
+    } else if (this.#outOfRange.length > 0) this.#sendListOffsets(this.#link)
     else if (this.#partitions.areReady) this.#sendFetch(this.#link)
   }
 
   nextDeadlineMs(): number {
-    return Math.min(this.#resumeAtMs, this.#partitions.nextDeadlineMs())
+    // A partition may have changed after this fetcher's turn in the tick.
+    const isDue = this.#resumeAtMs === Number.POSITIVE_INFINITY && this.#mustInterrupt
+    return isDue ? this.#nowMs() : Math.min(this.#resumeAtMs, this.#partitions.nextDeadlineMs())
+  }
+
+  get #mustInterrupt(): boolean {
+    return this.#inFlight === 'records' && this.#partitions.haveChanged && this.#nowMs() < this.#interruptibleUntilMs
+  }
+
+  #interrupt(link: BrokerLink): void {
+    if (link.interrupt()) this.#interruptibleUntilMs = Number.NEGATIVE_INFINITY
+    else this.#resumeAtMs = this.#nowMs() + NO_ROOM_MS
   }
 
   #nowMs(): number {
@@ -222,13 +245,17 @@ export class ReplicaFetcher implements LinkUser {
     this.#fillRequest()
     const { isFull } = this.#session
     this.#partitions.fill(this.#request, isFull)
-    this.#request.maxWaitMs = Math.min(this.#options.settings.waitMs, this.#partitions.resumeInMs)
+    const { waitMs, idleWaitMs } = this.#options.settings
+    const { resumeInMs } = this.#partitions
+    this.#request.maxWaitMs = Math.min(waitMs, resumeInMs)
+    this.#request.idleWaitMs = Math.min(idleWaitMs, resumeInMs)
     if (isFull && this.#request.topics.count === 0) return
     if (!link.send(fetchApi.key, this.#version, this.#writeFetch)) {
       this.#resumeAtMs = this.#nowMs() + NO_ROOM_MS
       return
     }
     this.#inFlight = 'records'
+    this.#interruptibleUntilMs = this.#nowMs() + this.#request.idleWaitMs - INTERRUPTED_WAIT_MS_MIN
     this.#partitions.onSent(isFull)
   }
 
