@@ -226,7 +226,10 @@ const KAFKA_DEFINITIONS = {
       'Enables follower fetching (KIP-392). With `org.apache.kafka.common.replica.RackAwareReplicaSelector`, a consumer fetches from an in-sync replica in its `client.rack`. If not set, consumers fetch from the leader.',
   },
   'replica.socket.timeout.ms': { documentation: 'The timeout of requests to other brokers.' },
-  'max.incremental.fetch.session.cache.slots': { documentation: 'The maximum number of incremental fetch sessions.' },
+  'max.incremental.fetch.session.cache.slots': {
+    documentation:
+      'The maximum number of fetch sessions of consumers, on all shards together. Followers always get a session, and do not count.',
+  },
   'group.min.session.timeout.ms': { documentation: 'The minimum session timeout of a group member.' },
   'group.max.session.timeout.ms': { documentation: 'The maximum session timeout of a group member.' },
   'group.initial.rebalance.delay.ms': {

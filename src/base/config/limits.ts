@@ -37,8 +37,13 @@ export const LIMITS = {
   electionWaitMsMax: 100,
   /** The longest wait of a ListOffsets for an fsync, when the disk is full or slow. */
   commitWaitMsMax: 1000,
-  /** The memory for the partitions of a shard's fetch sessions. */
+  /** The memory for the partitions of the consumers' fetch sessions on one shard. */
   fetchSessionBytesMax: 128 * MIB,
+  /**
+   * A follower adds at most this many partitions to its session with one fetch, and its leader reads at most as many.
+   * That takes a few milliseconds, whereas all partitions of a failover at once would stall both shards.
+   */
+  replicaFetchPartitionsMax: 2048,
   /** The number of calls that a shard pools for later requests. */
   callsKeptMax: 4096,
   /** The memory that pooled calls may keep, for Produce and for Fetch each. */

@@ -17,6 +17,12 @@ export class List<Item> {
     this.count = 0
   }
 
+  /** Removes the first `count` items. */
+  removeFirst(count: number): void {
+    if (count < this.count) this.#items.copyWithin(0, count, this.count)
+    this.count -= count
+  }
+
   /** Empties the list, and frees its memory if it was filled beyond `keptMax`. */
   clearAndKeep(keptMax: number): void {
     if (this.count > keptMax) this.#items.length = 0

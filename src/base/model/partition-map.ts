@@ -19,6 +19,21 @@ export class PartitionMap<Value> {
     else values.set(partition, value)
   }
 
+  /** Removes the partition's value, and returns it. */
+  take(topicId: Uuid, partition: number): Value | undefined {
+    const values = this.#byTopic.get(topicId)
+    const value = values?.get(partition)
+    if (values?.delete(partition) && values.size === 0) this.#byTopic.delete(topicId)
+    return value
+  }
+
+  /** Removes the values of all partitions of the topic, and returns them. */
+  takeTopic(topicId: Uuid): Iterable<Value> {
+    const values = this.#byTopic.get(topicId)?.values() ?? []
+    this.#byTopic.delete(topicId)
+    return values
+  }
+
   forEach(visit: (value: Value, topicId: Uuid, partition: number) => void): void {
     for (const [topicId, values] of this.#byTopic) {
       for (const [partition, value] of values) visit(value, topicId, partition)
@@ -30,4 +45,4 @@ export class PartitionMap<Value> {
   }
 }
 
-export type ReadonlyPartitionMap<Value> = Omit<PartitionMap<Value>, 'set'>
+export type ReadonlyPartitionMap<Value> = Omit<PartitionMap<Value>, 'set' | 'take' | 'takeTopic'>

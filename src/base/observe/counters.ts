@@ -95,6 +95,8 @@ export const COUNTER_NAMES = [
   /** The pauses that quotas have imposed, and their total length. */
   'throttledRequests',
   'throttledMs',
+  /** A gauge: the fetch sessions of consumers, each of which takes one of the node's slots. */
+  'fetchSessions',
   /** A gauge: the share sessions that are open now. */
   'shareSessions',
   /** These count the records of share groups. */

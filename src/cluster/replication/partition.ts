@@ -26,6 +26,13 @@ export interface LocalLog {
   }
 }
 
+/** Compares a request's leader epoch with the replica's. Without `mayServe` the same epoch is rejected too. */
+export function fencingErrorOf(currentLeaderEpoch: number, leaderEpoch: number, mayServe: boolean): ErrorCode {
+  if (currentLeaderEpoch > leaderEpoch) return ErrorCode.UnknownLeaderEpoch
+  if (currentLeaderEpoch >= 0 && currentLeaderEpoch < leaderEpoch) return ErrorCode.FencedLeaderEpoch
+  return mayServe ? ErrorCode.None : ErrorCode.NotLeaderOrFollower
+}
+
 export class Partition extends HighWatermarkTracker {
   leaderEpoch: number
   /** A partition without other replicas leads from the start. */
@@ -132,9 +139,7 @@ export class Partition extends HighWatermarkTracker {
   checkLeaderEpoch(currentLeaderEpoch: number, mustLead = true): ErrorCode {
     const { closedError } = this.#log
     if (closedError !== ErrorCode.None) return closedError
-    if (currentLeaderEpoch > this.leaderEpoch) return ErrorCode.UnknownLeaderEpoch
-    if (currentLeaderEpoch >= 0 && currentLeaderEpoch < this.leaderEpoch) return ErrorCode.FencedLeaderEpoch
-    return this.isLeader || !mustLead ? ErrorCode.None : ErrorCode.NotLeaderOrFollower
+    return fencingErrorOf(currentLeaderEpoch, this.leaderEpoch, this.isLeader || !mustLead)
   }
 
   #inSyncMin(): number {

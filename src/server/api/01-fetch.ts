@@ -47,6 +47,11 @@ const PART_BYTES = 512
  * records arrive within this time; without the wait the follower would fetch twice as often.
  */
 const COMMIT_NEWS_MS = 5
+/**
+ * How long a follower's fetch waits although other partitions wait for their turn, if none of its own has progressed.
+ * Replicas that may not join their ISRs yet are never idle, and would otherwise be fetched without a pause.
+ */
+const BACKLOG_WAIT_MS = 10
 /** The limit on the slices of one response, so that it always fits into one flush. */
 export const RESPONSE_ROWS_MAX = 3072
 
@@ -348,6 +353,7 @@ export class FetchCall extends Call implements Timed, PartOwner {
       this.#context.awaitMetadata(this)
       return
     }
+    if (this.#parts.hasBacklog) this.#shortenWait()
     this.deadlineMs = this.#waitDeadlineMs
     const bytes = this.#trim()
     const isDue = this.#isLastRead || bytes >= Math.min(this.#minBytes(), this.#responseBytesMax())
@@ -367,6 +373,11 @@ export class FetchCall extends Call implements Timed, PartOwner {
     }
     this.#wait(this.deadlineMs)
     this.#parts.watch(this.#context)
+  }
+
+  #shortenWait(): void {
+    if (this.#parts.haveProgressed) this.#isLastRead = true
+    this.#waitDeadlineMs = Math.min(this.#waitDeadlineMs, this.#context.nowMs + BACKLOG_WAIT_MS)
   }
 
   #wait(deadlineMs: number): void {

@@ -13,6 +13,11 @@ const SEVERAL_SHARDS = -2
 export interface CallOwner {
   /** This shard holds state that the next requests need, so the connection must not move to another shard. */
   pin(): void
+  /**
+   * The connection has a new follower's session. `close` is called when the connection ends, leaves the shard, or gets
+   * another one.
+   */
+  ownSession(close: () => void): void
   /** The call can be encoded now. Called exactly once for each call. */
   onReady(call: Call): void
 }

@@ -2,8 +2,9 @@
 //
 // Owner: its call. The parts are reused by the next request.
 
+import { LIMITS } from '../../base/config/limits.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
-import { CLOSING_EPOCH, NO_SESSION, OPENING_EPOCH } from '../../base/model/protocol-values.ts'
+import { CLOSING_EPOCH, OPENING_EPOCH } from '../../base/model/protocol-values.ts'
 import type { FetchPartition } from '../../base/wire/generated/01-fetch.ts'
 import { ROWS_KEPT_MAX } from '../../base/wire/rows.ts'
 import { type FetchIsolation, LOG_END, LOG_END_PROMPT } from '../../storage/log/read/commit-limit.ts'
@@ -33,6 +34,8 @@ export class FetchParts {
   #count = 0
   /** Null without a session. */
   session: FetchSession | null = null
+  /** A follower's session has more partitions with changes than one fetch reads. The rest wait for the next fetch. */
+  hasBacklog = false
 
   constructor(call: PartOwner) {
     this.#call = call
@@ -57,15 +60,18 @@ export class FetchParts {
     const { principal } = this.#call.caller!
     this.#count = 0
     this.session = null
+    this.hasBacklog = false
     if (request.sessionEpoch === CLOSING_EPOCH || request.sessionEpoch === OPENING_EPOCH) {
-      if (request.sessionId !== NO_SESSION && sessions.find(request.sessionId, principal, nowMs))
-        sessions.remove(request.sessionId)
+      const replaced = sessions.find(request.sessionId, principal, nowMs)
+      if (replaced !== undefined) sessions.remove(replaced)
       const isNew = request.sessionEpoch === OPENING_EPOCH && mayCreateSession
       const session = isNew ? sessions.create(principal, byId, nowMs, replicaId >= 0) : null
       if (session === null) {
         this.#addRequested()
         return ErrorCode.None
       }
+      // A follower sends a full fetch after it has reconnected, so its session is of no use without its connection.
+      if (session.isFollower) this.#call.owner!.ownSession(closerOf(sessions, session))
       this.#addToSession(session)
       this.session = session
       this.takeAwake(true)
@@ -82,7 +88,7 @@ export class FetchParts {
     if (session.byId !== byId) return ErrorCode.FetchSessionTopicIdError
     this.#updateSession(session)
     if (session.count === 0) {
-      sessions.remove(session.id)
+      sessions.remove(session)
       this.#addRequested()
       return ErrorCode.None
     }
@@ -112,10 +118,21 @@ export class FetchParts {
 
   /** Adds the session partitions that have changes. `isFirstRead` is true before the request has waited. */
   takeAwake(isFirstRead = false): void {
-    if (this.session === null) return
-    const { awake } = this.session
-    for (let i = 0; i < awake.count; i++) if (!awake.at(i).isGone) this.#addMember(awake.at(i), isFirstRead)
-    awake.clear()
+    if (this.session === null || this.hasBacklog) return
+    const { awake, isFollower } = this.session
+    const countMax = isFollower && this.isIncremental ? LIMITS.replicaFetchPartitionsMax : Number.POSITIVE_INFINITY
+    let taken = 0
+    for (; taken < awake.count && this.#count < countMax; taken++) {
+      if (!awake.at(taken).isGone) this.#addMember(awake.at(taken), isFirstRead)
+    }
+    awake.removeFirst(taken)
+    this.hasBacklog = awake.count > 0
+  }
+
+  /** Whether some partition has become idle or has something to tell, so that the next fetch would differ. */
+  get haveProgressed(): boolean {
+    for (let i = 0; i < this.#count; i++) if (this.#parts[i]!.mayIdle || this.#parts[i]!.isWorthSending) return true
+    return false
   }
 
   /**
@@ -153,7 +170,7 @@ export class FetchParts {
     }
     for (let i = kept; i < this.#count; i++) release(this.#parts[i]!)
     this.#count = kept
-    if (isIncremental && this.session!.awake.count > 0) this.#call.onGrown()
+    if (isIncremental && !this.hasBacklog && this.session!.awake.count > 0) this.#call.onGrown()
   }
 
   /** The call has stopped waiting. Session partitions keep watching. */
@@ -306,6 +323,11 @@ export class FetchParts {
     part.rows = 0
     return part
   }
+}
+
+/** A closure within `begin` would make each fetch allocate its variables. */
+function closerOf(sessions: FetchSessions, session: FetchSession): () => void {
+  return () => sessions.remove(session)
 }
 
 function release(part: FetchPart): void {

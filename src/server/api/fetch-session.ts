@@ -11,7 +11,7 @@ import { List } from '../../base/lib/list.ts'
 import { PartitionWatcher } from './partition-watcher.ts'
 
 /** The memory of one partition, including its watch on another shard but not its topic's name. */
-const PARTITION_BYTES = 640
+export const PARTITION_BYTES = 640
 
 /** The call that uses a session. */
 export interface SessionUser {
@@ -64,7 +64,6 @@ export class FetchSession {
   readonly principal: string
   /** Whether topics are identified by id (v13+) rather than by name. */
   readonly byId: boolean
-  /** The session is a follower's. A consumer's session never evicts it while it is in use. */
   readonly isFollower: boolean
   /** The epoch that the next request must carry. */
   epoch = 1

@@ -28,6 +28,7 @@ export class Connection implements CallOwner, Timed {
   readonly home: ConnectionHome
   readonly #loop: ConnectionLoop
   #session: Session | null = null
+  #closeFollowerSession: (() => void) | null = null
   #first: Call | null = null
   #last: Call | null = null
   /** The queued calls, plus the responses whose slices have not been sent. */
@@ -107,6 +108,16 @@ export class Connection implements CallOwner, Timed {
 
   pin(): void {
     this.home.pin()
+  }
+
+  ownSession(close: () => void): void {
+    this.closeFollowerSession()
+    this.#closeFollowerSession = close
+  }
+
+  closeFollowerSession(): void {
+    this.#closeFollowerSession?.()
+    this.#closeFollowerSession = null
   }
 
   /** The connection is open, and has nothing in flight: no request, no pause, no login and no share session. */

@@ -107,6 +107,7 @@ export class Connections {
       native.attachNote(descriptor, JSON.stringify(identity))
     }
     connection.isClosed = true
+    connection.closeFollowerSession()
     this.#byNumber[connection.number] = undefined
     counters.add(COUNTER.openConnections, -1)
     counters.add(COUNTER.connectionsEnded, 1)
@@ -170,6 +171,7 @@ export class Connections {
     this.#options.counters.add(COUNTER.openConnections, -1)
     this.#countEnd(addressSlot)
     this.#options.output.forget(number)
+    connection.closeFollowerSession()
     connection.onEnded?.()
   }
 

@@ -21,6 +21,7 @@ import {
 } from '../../storage/shard-storage/recovery/shard-recovery.ts'
 import { recoverStrays } from '../../storage/shard-storage/recovery/stray-recovery.ts'
 import { Truncations } from '../../storage/shard-storage/removal/truncations.ts'
+import type { PartitionRoute } from '../../storage/shard-storage/routes.ts'
 import { type LastCheckpoint, Storage } from '../../storage/shard-storage/storage.ts'
 import type { UnknownPartition } from '../../storage/shard-storage/unknown-partition.ts'
 import { LogStarts } from '../../storage/upkeep/log-starts.ts'
@@ -187,7 +188,17 @@ export class LocalLogs {
       },
     )
     const isDiskFull = () => storage.isFull
-    this.followed = { followerAppends, truncations, starts, directWrites, replicas, isDiskFull, tier: this.tier.get }
+    const mayLackLog = (route: PartitionRoute) => manager.mayLackLog(route)
+    this.followed = {
+      followerAppends,
+      truncations,
+      starts,
+      directWrites,
+      replicas,
+      isDiskFull,
+      mayLackLog,
+      tier: this.tier.get,
+    }
   }
 
   /** Opens the logs and recovers them up to the last durable record. The metadata must be applied first. */

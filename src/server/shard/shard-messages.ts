@@ -53,6 +53,9 @@ export class ShardMessages {
       case kind.RELIEVE:
         this.#shard.relieve()
         return
+      case kind.EVICT_SESSIONS:
+        reading.fetches.sessions.evictUnused(core.nowMs())
+        return
     }
     if (metadataVersionOf(words, at) > core.image.version) {
       this.#parked.push({ thread, words: words.slice(at, at + MESSAGE_WORDS) })

@@ -90,7 +90,7 @@ export abstract class ShardParts {
         image.listen(each)
     for (const each of [logs.manager, coordination.coordinators, reading.fetches, this.shownBrokers, this.mirrors])
       image.listen(each)
-    if (replication !== null) image.listen(replication.fences)
+    if (replication !== null) for (const each of [replication.fences, replication.emptyPartitions]) image.listen(each)
     if (replication?.followers) image.listen(replication.followers)
   }
 
@@ -153,7 +153,7 @@ export abstract class ShardParts {
     return new LocalLogs(this.core, {
       shard: this.options,
       shareStartOf: (key) => this.shareGroups.get().shareStates.startOffsetOf(key),
-      onLed: (log) => this.replication?.isrChanges.onLed(log),
+      onLed: (log) => this.replication?.onLed(log),
       onTierBuilt: () => this.#listParts(),
       onDamageChanged: (log) => {
         this.replication?.fences.onDamageChanged(log)

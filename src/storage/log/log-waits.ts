@@ -6,8 +6,13 @@ import { OffsetPromises } from '../../base/lib/offset-promises.ts'
 import { type AwaitsOffset, CommitQueue } from './commit-queue.ts'
 import { GrowthWatchers } from './growth-watchers.ts'
 
-/** A message between shards has three bytes for the count. */
-const COUNT_MASK = 0xffffff
+/** A message between shards has three bytes for the count. The highest bit of those marks a partition without a log. */
+const COUNT_MASK = 0x7fffff
+
+/** Turns the number of changes of a partition without a log into a `changeCount` that no log ever has. */
+export function changeCountWithoutLog(changes: number): number {
+  return (changes & COUNT_MASK) + COUNT_MASK + 1
+}
 
 export class LogWaits {
   /**

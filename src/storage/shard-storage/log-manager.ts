@@ -172,6 +172,17 @@ export class LogManager implements ImageListener {
     return this.#removals.isBusy(this.identityOf(route)) ? null : this.#openWithoutFiles(route)
   }
 
+  /**
+   * Whether the partition is on this shard and has never had a record here, so that replication can do without its log.
+   * The log of a tiered topic is needed all the same, because the tier may have records.
+   */
+  mayLackLog(route: PartitionRoute): boolean {
+    const { routes, sleeping } = this.#options
+    if (route.log !== null || this.#isLost || !this.#isLocal(route) || sleeping.has(route)) return false
+    if (routes.byHandle(route.handle) !== route || this.configOf(route.topic.image.name).tiering.isOn) return false
+    return this.#removals.isIdle || !this.#removals.isBusy(this.identityOf(route))
+  }
+
   #openWithoutFiles(route: PartitionRoute): PartitionLog {
     const log = this.open(route, emptyLogAt(this.identityOf(route), 0), 0)
     // The log may be direct at once: recovery walks a log without a row, and the journal has none of its batches. A

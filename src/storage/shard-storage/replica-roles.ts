@@ -115,16 +115,19 @@ export class ReplicaRoles {
   }
 
   #othersOf(image: PartitionImage): OtherReplicas {
-    const { replicas, isr, addingReplicas, removingReplicas, eligibleLeaderReplicas, partitionEpoch } = image
     const { hasFollowers, nodeId } = this.#options
-    if (!hasFollowers) return NO_OTHERS
-    const isOther = (id: number) => id !== nodeId
-    let others: OtherReplicas = { all: replicas.filter(isOther), inSync: isr.filter(isOther), partitionEpoch }
-    if (image.directories.some(isMarkedDamaged)) {
-      others = { ...others, damaged: replicas.filter((_, i) => isMarkedDamaged(image.directories[i])) }
-    }
-    if (!isReassigned(image)) return others
-    const isCopying = (id: number) => !isr.includes(id) && !eligibleLeaderReplicas.includes(id)
-    return { ...others, copying: addingReplicas.filter(isCopying), removesLeader: removingReplicas.includes(nodeId) }
+    return hasFollowers ? otherReplicasOf(image, nodeId) : NO_OTHERS
   }
+}
+
+export function otherReplicasOf(image: PartitionImage, nodeId: number): OtherReplicas {
+  const { replicas, isr, addingReplicas, removingReplicas, eligibleLeaderReplicas, partitionEpoch } = image
+  const isOther = (id: number) => id !== nodeId
+  let others: OtherReplicas = { all: replicas.filter(isOther), inSync: isr.filter(isOther), partitionEpoch }
+  if (image.directories.some(isMarkedDamaged)) {
+    others = { ...others, damaged: replicas.filter((_, i) => isMarkedDamaged(image.directories[i])) }
+  }
+  if (!isReassigned(image)) return others
+  const isCopying = (id: number) => !isr.includes(id) && !eligibleLeaderReplicas.includes(id)
+  return { ...others, copying: addingReplicas.filter(isCopying), removesLeader: removingReplicas.includes(nodeId) }
 }

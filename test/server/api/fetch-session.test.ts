@@ -1,7 +1,10 @@
 // The fetch session cache: what it keeps, and which session it evicts.
 import { expect, test } from 'vitest'
+import { Counters, createCountersMemory, TotalCounters } from '../../../src/base/observe/counters.ts'
 import type { FetchSession } from '../../../src/server/api/fetch-session.ts'
 import { FetchSessions } from '../../../src/server/api/fetch-sessions.ts'
+import { NodeSessionSlots } from '../../../src/server/shard/fetch/node-session-slots.ts'
+import { sessionSlots } from './session-slots.ts'
 
 const USER = 'User:alice'
 
@@ -9,9 +12,10 @@ const NAME = 'x'.repeat(1000)
 /** The memory of one partition of such a topic. */
 const BYTES = 2640
 
-function sessionsOf(bytesMax: number) {
+function sessionsOf(bytesMax: number, slots = sessionSlots(100), partitionCount = 0) {
   let id = 0
-  return new FetchSessions(100, bytesMax, { uint32: () => ++id, bytes: () => new Uint8Array(0) })
+  const random = { uint32: () => ++id, bytes: () => new Uint8Array(0) }
+  return new FetchSessions({ slots, bytesMax, partitionCount: () => partitionCount, random })
 }
 
 function add(session: FetchSession, partition: number): void {
@@ -59,7 +63,7 @@ test('forgotten partitions and removed sessions free their memory; an oversized 
     sessions.measure(session)
     if (round % 2 === 0) session.remove(NAME, '', 1)
     sessions.measure(session)
-    sessions.remove(session.id)
+    sessions.remove(session)
     expect(sessions.find(kept.id, USER, 0)).toBe(kept)
   }
   const large = sessions.create(USER, false, 0)!
@@ -68,26 +72,56 @@ test('forgotten partitions and removed sessions free their memory; an oversized 
   expect(sessions.find(large.id, USER, 0)).toBeUndefined()
 })
 
-test("a follower's session evicts a consumer's, and stays while it is in use", () => {
-  let id = 0
-  const sessions = new FetchSessions(2, 10 * BYTES, { uint32: () => ++id, bytes: () => new Uint8Array(0) })
-  const consumer = sessions.create(USER, true, 0)!
+test('a follower gets a session although no slot is free, and takes none', () => {
+  const sessions = sessionsOf(10 * BYTES, sessionSlots(1))
   const first = sessions.create(USER, true, 0, true)!
-  expect(sessions.create(USER, true, 1000)).toBeNull()
-  const second = sessions.create(USER, true, 1000, true)!
-  expect([consumer, first, second].map((session) => sessions.find(session.id, USER, 1000) !== undefined)).toEqual([
+  const consumer = sessions.create(USER, true, 0)!
+  const second = sessions.create(USER, true, 0, true)!
+  expect(sessions.create(USER, true, 0)).toBeNull()
+  expect([first, consumer, second].map(({ id }) => sessions.find(id, USER, 0))).toEqual([first, consumer, second])
+})
+
+test("consumers never take a follower's memory, which grows with the cluster's partitions and has a limit too", () => {
+  const sessions = sessionsOf(BYTES, sessionSlots(1), 100)
+  const grow = (session: FetchSession, count: number) => {
+    for (let i = 0; i < count; i++) session.add('', 'id', session.count)
+    sessions.measure(session)
+  }
+  const follower = sessions.create(USER, true, 0, true)!
+  const consumer = sessions.create(USER, true, 0)!
+  grow(follower, 200)
+  grow(consumer, 200)
+  expect([follower.isClosed, consumer.isClosed]).toEqual([false, true])
+  grow(follower, 10)
+  expect(follower.isClosed).toBe(true)
+})
+
+test('one shard may take all slots of the node, and returns its unused ones when another has none', () => {
+  const memory = createCountersMemory(2)
+  let nowMs = 0
+  let messageCount = 0
+  const send = (shard: number) => {
+    messageCount++
+    shards[shard]!.evictUnused(nowMs)
+  }
+  const shards = [0, 1].map((shardIndex) => {
+    const settings = { 'max.incremental.fetch.session.cache.slots': 3 }
+    const counts = { counters: new Counters(memory, shardIndex), totals: new TotalCounters(memory) }
+    const slots = new NodeSessionSlots({ settings, ...counts, channels: { send }, shardIndex, shardCount: 2 } as never)
+    return sessionsOf(BYTES, slots)
+  })
+  const create = (shard: number) => shards[shard]!.create(USER, true, nowMs)
+
+  const [active] = [create(0), create(0), create(0)]
+  expect([create(0), create(1), create(1), messageCount]).toEqual([null, null, null, 1])
+
+  nowMs = 120_000
+  shards[0]!.find(active!.id, USER, nowMs)
+  expect([create(1), create(1), create(1), create(1)].map((session) => session !== null)).toEqual([
     false,
     true,
     true,
+    false,
   ])
-  expect([sessions.create(USER, true, 2000), sessions.create(USER, true, 2000, true)]).toEqual([null, null])
-  // A shortage of memory does not evict it either.
-  sessions.remove(second.id)
-  const greedy = sessions.create(USER, true, 2000)!
-  for (let partition = 0; partition < 11; partition++) add(greedy, partition)
-  sessions.measure(greedy)
-  expect([sessions.find(greedy.id, USER, 2000), sessions.find(first.id, USER, 2000)]).toEqual([undefined, first])
-  // The follower has gone.
-  expect([sessions.create(USER, true, 2000), sessions.create(USER, true, 122_000)]).not.toContain(null)
-  expect(sessions.find(first.id, USER, 122_000)).toBeUndefined()
+  expect(active!.isClosed).toBe(false)
 })

@@ -22,6 +22,7 @@ import type { PartitionWatcher } from '../../../src/server/api/partition-watcher
 import { Routes } from '../../../src/storage/shard-storage/routes.ts'
 import { brokerRecord, partitionChange, partitionRecord, topicRecord, uuid } from '../../cluster/metadata/records.ts'
 import { seededRandom } from '../../kit/random.ts'
+import { sessionSlots } from './session-slots.ts'
 import { Strict } from './strict-authorizer.ts'
 
 const VERSION = 12
@@ -58,6 +59,8 @@ class World implements FetchContext {
   /** The parts whose reads the test completes. */
   readonly reading: FetchPart[] = []
   isSlow = false
+  /** It is false for a follower outside the ISR. */
+  mayIdle = true
   held = 0
   readonly resuming: FetchCall[] = []
   readonly pool: CallPool<FetchCall> = new CallPool(
@@ -71,7 +74,12 @@ class World implements FetchContext {
 
   constructor(sessionsMax = 2) {
     const random = seededRandom(1)
-    this.sessions = new FetchSessions(sessionsMax, 1 << 30, { uint32: random, bytes: () => new Uint8Array(0) })
+    this.sessions = new FetchSessions({
+      slots: sessionSlots(sessionsMax),
+      bytesMax: 1 << 30,
+      partitionCount: () => 0,
+      random: { uint32: random, bytes: () => new Uint8Array(0) },
+    })
     const image = this.#image
     const records = [1, 2].flatMap((id) => [topicRecord(`t${id}`, id), ...[0, 1, 2].map((p) => partitionRecord(id, p))])
     const elsewhere = [
@@ -109,6 +117,16 @@ class World implements FetchContext {
   remove(): void {
     this.routes.removeTopic(this.routes.topicByName('t1')!.image)
     for (const partition of [0, 1, 2]) this.#tell('t1', partition)
+  }
+
+  /** Creates the topic t3. */
+  createWide(partitionCount: number): void {
+    const image = new MetadataImage()
+    const partitions = Array.from({ length: partitionCount }, (_, partition) => partitionRecord(3, partition))
+    image.apply({ offset: 1, epoch: 1, records: [topicRecord('t3', 3), ...partitions] })
+    const topic = image.topics.byName('t3')!
+    this.routes.addTopic(topic)
+    for (const partition of partitions.keys()) this.routes.addPartition(topic, partition)
   }
 
   /** Recreates t1, with another id and one partition. */
@@ -191,7 +209,7 @@ class World implements FetchContext {
     part.byteLength = error !== 0 || bytes === 0 ? 0 : Math.min(bytes, Math.max(100, Math.floor(bytesMax / 100) * 100))
     part.rows = part.byteLength > 0 ? 1 : 0
     part.hasMore = part.byteLength < bytes
-    part.mayIdle = error === 0 && bytes === 0 && !hasUncommitted
+    part.mayIdle = this.mayIdle && error === 0 && bytes === 0 && !hasUncommitted
     this.held += part.rows
     part.call.onRead(part)
   }
@@ -236,7 +254,7 @@ class World implements FetchContext {
 
 class RecordsWriter extends Writer {
   constructor() {
-    super(new Uint8Array(4096))
+    super(new Uint8Array(1 << 18))
   }
 
   protected override appendRecords(source: RecordsSource): void {
@@ -255,6 +273,7 @@ interface Request {
   version?: number
   /** Set for a follower. */
   replicaId?: number
+  idleWaitMs?: number
   /** Applies to all partitions. */
   leaderEpoch?: number
   namesTwice?: boolean
@@ -277,6 +296,7 @@ function begin(world: World, wanted: Request) {
     sessionId: wanted.sessionId ?? 0,
     sessionEpoch: wanted.sessionEpoch ?? -1,
     replicaId: wanted.replicaId ?? -1,
+    idleWaitMs: wanted.idleWaitMs ?? -1,
     rackId: wanted.rackId ?? '',
   })
   const idOf = (name: string) => uuid(Number(name.slice(1)))
@@ -302,6 +322,7 @@ function begin(world: World, wanted: Request) {
   let response: Response | null = null
   call.owner = {
     pin: () => {},
+    ownSession: () => {},
     onReady() {
       const writer = new RecordsWriter()
       call.encode(writer)
@@ -762,6 +783,89 @@ describe('a session', () => {
     const topics = { t1: { 2147483646: 0 } }
     expect(next(id, 1, { topics }).parts).toEqual([`t1-2147483646 !${ErrorCode.UnknownTopicOrPartition}`])
     expect(next(id, 2, { forgotten: { t1: [2147483646, -1, 5] } }).parts).toEqual([])
+  })
+})
+
+describe("a follower's session", () => {
+  const FOLLOWER = { replicaId: 9, maxWaitMs: 100, idleWaitMs: 24_000 }
+  const open = (topics: NonNullable<Request['topics']> = BOTH) =>
+    send(world, { ...FOLLOWER, maxWaitMs: 0, topics, sessionEpoch: 0 }).sessionId
+
+  test('is silent while its partitions are idle, and gets records at once', () => {
+    const sessionId = open()
+    const idle = begin(world, { ...FOLLOWER, sessionId, sessionEpoch: 1 })
+    world.pass(23_999)
+    expect(idle.response()).toBeNull()
+    world.pass(1)
+    expect(idle.response()).toMatchObject({ error: 0, parts: [] })
+
+    const woken = begin(world, { ...FOLLOWER, sessionId, sessionEpoch: 2 })
+    world.pass(5000)
+    world.grow('t1', 1, 100)
+    expect(woken.response()!.parts).toEqual(['t1-1 100'])
+  })
+
+  test('gets a new high watermark within max_wait_ms, however long it may be idle', () => {
+    const sessionId = open()
+    const early = begin(world, { ...FOLLOWER, sessionId, sessionEpoch: 1 })
+    world.grow('t1', 1, 0)
+    world.pass(100)
+    expect(early.response()!.parts).toEqual(['t1-1 0'])
+
+    const late = begin(world, { ...FOLLOWER, sessionId, sessionEpoch: 2 })
+    world.pass(5000)
+    world.grow('t1', 1, 0)
+    world.pass(0)
+    expect(late.response()!.parts).toEqual(['t1-1 0'])
+  })
+
+  test('stops waiting for the next request of its connection, unless it has not asked for the long wait', () => {
+    const responseAfterRequest = (wanted: Request) => {
+      const { call, response } = begin(world, { ...FOLLOWER, sessionId: open(), sessionEpoch: 1, ...wanted })
+      call.onRequestBehind()
+      world.settle()
+      return response()
+    }
+    expect(responseAfterRequest({})).toMatchObject({ error: 0, parts: [] })
+    expect(responseAfterRequest({ idleWaitMs: -1 })).toBeNull()
+  })
+
+  test('is the only kind that waits beyond max_wait_ms', () => {
+    const sessionId = send(world, { topics: BOTH, sessionEpoch: 0 }).sessionId
+    const consumer = begin(world, { sessionId, sessionEpoch: 1, maxWaitMs: 100, idleWaitMs: 24_000 })
+    world.pass(100)
+    expect(consumer.response()).not.toBeNull()
+  })
+
+  describe('with more changes than one fetch reads', () => {
+    const COUNT = LIMITS.replicaFetchPartitionsMax + 10
+    const openWide = () => {
+      world.createWide(COUNT)
+      return open({ t3: { ...new Array(COUNT).fill(0) } })
+    }
+
+    test('gets them in turns, without a wait between', () => {
+      const sessionId = openWide()
+      for (let partition = 0; partition < COUNT; partition++) world.at('t3', partition).highWatermark++
+      world.sessions.wakeAll()
+
+      const first = send(world, { ...FOLLOWER, sessionId, sessionEpoch: 1 })
+      const second = begin(world, { ...FOLLOWER, sessionId, sessionEpoch: 2 })
+      world.pass(100)
+      expect(first.parts).toHaveLength(LIMITS.replicaFetchPartitionsMax)
+      expect(new Set([...first.parts, ...second.response()!.parts]).size).toBe(COUNT)
+    })
+
+    test('pauses between turns if none of them ever becomes idle', () => {
+      const sessionId = openWide()
+      world.mayIdle = false
+      world.sessions.wakeAll()
+
+      const { response } = begin(world, { ...FOLLOWER, sessionId, sessionEpoch: 1 })
+      expect(response()).toBeNull()
+      world.pass(10)
+      expect(response()).toMatchObject({ error: 0, parts: [] })
+    })
   })
 })
 

@@ -101,7 +101,7 @@ class World implements ProduceContext {
     const call = this.pool.take()
     call.apiVersion = version
     call.caller = { principal: ANONYMOUS, clientId: '', clientHost: '', listenerName: 'PLAINTEXT' }
-    call.owner = { pin: () => {}, onReady: (ready) => this.ready.push(ready) }
+    call.owner = { pin: () => {}, ownSession: () => {}, onReady: (ready) => this.ready.push(ready) }
     fill(call.request, partitions, acks, bytes)
     call.start(this)
     return call

@@ -3,6 +3,7 @@
 
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import type { PartitionChangeRecord } from '../../../src/base/wire/generated/metadata-records.ts'
+import { listOf } from '../../../src/base/wire/rows.ts'
 import { Controller } from '../../../src/cluster/controller/controller.ts'
 import { BrokersImage } from '../../../src/cluster/metadata/brokers.ts'
 import { TopicsImage } from '../../../src/cluster/metadata/topics.ts'
@@ -12,6 +13,7 @@ import { LeaderEpochs } from '../../../src/cluster/replication/leader-epochs.ts'
 import type { Partition } from '../../../src/cluster/replication/partition.ts'
 import { PartitionReads } from '../../../src/server/shard/fetch/partition-reads.ts'
 import { Appends } from '../../../src/server/shard/produce/appends.ts'
+import { EmptyPartitions } from '../../../src/server/shard/replica/empty-partitions.ts'
 import { FetchedPartitions } from '../../../src/server/shard/replica/fetched-partitions.ts'
 import { FollowedPartition } from '../../../src/server/shard/replica/followed-partition.ts'
 import { FollowerChanges } from '../../../src/server/shard/replica/follower-changes.ts'
@@ -102,6 +104,16 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
     climate: ONE_NEEDED,
     install: () => replaceMethod(IsrTracker.prototype, 'joining', () => () => []),
   },
+  'a new log does not wait for a replica that was proposed while the partition had none': {
+    breaks: LACKS_COMMITTED,
+    climate: { ...ONE_NEEDED, silentMs: 3000, calmMsMax: 500, metadataMsMax: 300, disturbances: ['restart', 'kill'] },
+    install: () => replaceMethod(IsrChanges.prototype, 'resumeProposal', () => () => undefined),
+  },
+  'a follower without a log is not woken by the first record': {
+    breaks: /partitions are healthy|replicas are equal in the end/,
+    climate: { ...THREE, silentMs: 500, loss: 0, disturbances: [] },
+    install: () => replaceMethod(EmptyPartitions.prototype, 'onLed', () => () => undefined),
+  },
   'a leaving replica stops counting before the controller has confirmed the shrink': {
     breaks: LACKS_COMMITTED,
     climate: ONE_NEEDED,
@@ -190,8 +202,8 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
           (original: PartitionReads['read']) =>
             function (this: PartitionReads, ...given: Parameters<PartitionReads['read']>) {
               const result = original.apply(this, given)
-              const [log, , , data] = given
-              if (data.divergingEpoch >= 0) told.set(log!.identity.directory, data.highWatermark)
+              const [route, , , data] = given
+              if (data.divergingEpoch >= 0) told.set(route!.log!.identity.directory, data.highWatermark)
               return result
             },
         ),
@@ -272,8 +284,8 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
         (original: PartitionReads['read']) =>
           function (this: PartitionReads, ...given: Parameters<PartitionReads['read']>) {
             const result = original.apply(this, given)
-            const [log, { replicaId, fetchOffset }, , { divergingEpoch }] = given
-            if (divergingEpoch >= 0) log!.partition.onReplicaFetched(replicaId, fetchOffset)
+            const [route, { replicaId, fetchOffset }, , { divergingEpoch }] = given
+            if (divergingEpoch >= 0) route!.log!.partition.onReplicaFetched(replicaId, fetchOffset)
             return result
           },
       ),
@@ -357,30 +369,26 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
     install: () => {
       const gone = new WeakMap<FetchedPartitions, FollowedPartition[]>()
       return all(
-        replaceMethod(
-          FetchedPartitions.prototype,
-          'remove',
-          (original: FetchedPartitions['remove']) =>
-            function (this: FetchedPartitions, partition: FollowedPartition) {
-              original.call(this, partition)
-              gone.set(this, [...(gone.get(this) ?? []), partition])
-            },
-        ),
-        replaceMethod(
-          FetchedPartitions.prototype,
-          'fill',
-          (original: FetchedPartitions['fill']) =>
-            function (this: FetchedPartitions, ...[request, isNew]: Parameters<FetchedPartitions['fill']>) {
-              original.call(this, request, isNew)
-              for (const { isInSession, route } of gone.get(this) ?? []) {
-                if (isNew || !isInSession) continue
-                const topic = request.forgottenTopicsData.add()
-                topic.topicId = route.topic.image.topicId
-                topic.partitions.push(route.partition)
-              }
-              gone.delete(this)
-            },
-        ),
+        around(FetchedPartitions.prototype, 'remove', (original, partitions, partition) => {
+          original(partition)
+          gone.set(partitions, [...(gone.get(partitions) ?? []), partition])
+        }),
+        // The request that lists the partition again also removes it.
+        around(FetchedPartitions.prototype, 'fill', (original, partitions, request, ...rest) => {
+          original(request, ...rest)
+          const listed = listOf(request.topics).flatMap((topic) => listOf(topic.partitions))
+          const isListed = ({ route }: FollowedPartition) => listed.some((row) => row.partition === route.partition)
+          const left = gone.get(partitions) ?? []
+          gone.set(
+            partitions,
+            left.filter((each) => !isListed(each)),
+          )
+          for (const { route } of left.filter(isListed)) {
+            const topic = request.forgottenTopicsData.add()
+            topic.topicId = route.topic.image.topicId
+            topic.partitions.push(route.partition)
+          }
+        }),
       )
     },
   },

@@ -50,6 +50,8 @@ export interface Climate {
   /** The longest time between two disturbances. */
   readonly calmMsMax: number
   readonly chaosMs: number
+  /** Clients begin this late. Until then the partitions have no records, and their replicas no logs. */
+  readonly silentMs: number
   readonly producerCount: number
   /** The longest time between two batches of a producer. */
   readonly produceMsMax: number
@@ -101,5 +103,6 @@ export function climateOf(random: Random): Climate {
     chaosMs: 4000,
     producerCount: random.oneOf([1, 2]),
     produceMsMax: random.oneOf([60, 200]),
+    silentMs: random.oneOf([0, 0, 0, 0, 2500]),
   }
 }

@@ -32,13 +32,14 @@ import { FollowerAppends } from '../../../src/server/shard/replica/follower-appe
 import type { FollowedLogs } from '../../../src/server/shard/replica/follower-changes.ts'
 import type { IsrChanges } from '../../../src/server/shard/replica/isr-changes.ts'
 import type { ReplicaFetcherManager } from '../../../src/server/shard/replica/replica-fetcher-manager.ts'
-import { assembleReplication } from '../../../src/server/shard/replica/replication.ts'
+import { assembleReplication, type Replication } from '../../../src/server/shard/replica/replication.ts'
 import { Batch } from '../../../src/storage/log/batch.ts'
 import type { PartitionLog } from '../../../src/storage/log/partition-log.ts'
 import { type FetchIsolation, limitOf } from '../../../src/storage/log/read/commit-limit.ts'
 import { Segment } from '../../../src/storage/log/segment/segment.ts'
 import { LogManager, type LogManagerOptions } from '../../../src/storage/shard-storage/log-manager.ts'
 import { Routes } from '../../../src/storage/shard-storage/routes.ts'
+import { sessionSlots } from '../../server/api/session-slots.ts'
 import { notSimulated, simulatedCore } from '../shard-core.ts'
 import { arena, headersOnly, type Message, write } from './memory.ts'
 import { TIMEOUT_MS } from './network.ts'
@@ -99,6 +100,7 @@ export class Shard {
   readonly manager: LogManager
   readonly #host: ShardHost
   readonly #routes: Routes
+  readonly #replication: Replication
   readonly #isr: IsrChanges
   readonly #fetches: Fetches
   readonly #followers: ReplicaFetcherManager
@@ -137,6 +139,7 @@ export class Shard {
       hasFollowers: true,
       routes: this.#routes,
       settings: settingsOf(),
+      settingsOf: (topic) => this.manager.configOf(topic),
       native: headersOnly,
       random: { uint32: () => host.random() * 2 ** 32, bytes: (count) => new Uint8Array(count) },
       log: {
@@ -172,7 +175,7 @@ export class Shard {
       checkpoint: done,
       reroute: nothing,
       beginEpoch: (log: PartitionLog) => this.storage.beginEpoch(log),
-      onLed: (log: PartitionLog) => this.#isr.onLed(log),
+      onLed: (log: PartitionLog) => this.#replication.onLed(log),
     } as unknown as LogManagerOptions)
     const common = {
       ...core,
@@ -192,12 +195,14 @@ export class Shard {
       truncations: this.storage,
       starts: { advance: ([start]) => this.storage.advanceStart(start!.log, start!.offset) },
       isDiskFull: () => false,
+      mayLackLog: (route) => this.manager.mayLackLog(route),
       directWrites: this.storage,
       // No disk is damaged here.
       replicas: { read: notSimulated, verify: async (_brokerId, _log, offset) => offset },
       tier: notSimulated,
     }
     const replication = assembleReplication(core, logs, (changes) => host.alterIsr(changes))
+    this.#replication = replication
     this.#isr = replication.isrChanges
     this.#followers = replication.followers!
     const { tables } = core
@@ -223,7 +228,12 @@ export class Shard {
     })
     this.#fetches = new Fetches({
       ...core,
-      sessions: new FetchSessions(PARTITIONS_MAX, DECODED_BYTES_MAX, core.random),
+      sessions: new FetchSessions({
+        slots: sessionSlots(PARTITIONS_MAX),
+        bytesMax: DECODED_BYTES_MAX,
+        partitionCount: () => 0,
+        random: core.random,
+      }),
       fetchBytesMax: DECODED_BYTES_MAX,
       selectsByRack: false,
       allCounters: { get: () => this.storage.appendedBatches },
@@ -233,6 +243,7 @@ export class Shard {
     this.#calls = new CallPool(() => new FetchCall(this.#calls, openGate), { callsMax: 100, bytesMax: 1 << 30 })
     image.listen(this.manager)
     image.listen(replication.throttles)
+    image.listen(replication.emptyPartitions)
     image.listen(this.#followers)
     image.begin(metadata)
     this.#recover()
@@ -258,7 +269,7 @@ export class Shard {
   }
 
   onIsrAltered(...results: Parameters<IsrChanges['onResponses']>): void {
-    this.#isr.onResponses(...results)
+    this.#replication.onIsrAltered(...results)
   }
 
   tick(action: () => void): void {
@@ -331,7 +342,7 @@ export class Shard {
       isInFlight = false
       respond(this.#encoded(ready))
     }
-    call.owner = { pin: () => undefined, onReady }
+    call.owner = { pin: () => undefined, ownSession: () => undefined, onReady }
     call.start(this.#fetches)
 
     const interrupt = () => isInFlight && call.onRequestBehind()

@@ -136,7 +136,7 @@ export class World implements Surroundings, ClientsHost, ControllersHost {
       () => 'topics are made',
     )
     this.network.isCalm = false
-    this.#beginClients()
+    this.after(climate.silentMs, () => this.#beginClients())
     this.#look()
     this.#disturbLater()
     await this.#playUntil(this.nowMs + climate.chaosMs)

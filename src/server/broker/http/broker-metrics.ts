@@ -260,6 +260,11 @@ export class BrokerMetrics {
           value: snapshots.reduce((sum, each) => sum + each[`shareAcknowledgements:${type}`], 0),
         })),
       ),
+      gauge(
+        'fetch_sessions',
+        'Fetch sessions of consumers. Their sum over all shards is limited by max.incremental.fetch.session.cache.slots.',
+        samplesOf('fetchSessions'),
+      ),
       gauge('share_sessions', 'Open sessions of members of share groups.', samplesOf('shareSessions')),
       gauge(
         'journal_size_bytes',

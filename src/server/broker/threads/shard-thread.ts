@@ -215,7 +215,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
         control.notify.onApplied(shard.image.offset)
         wake(shardIndex)
       },
-      onIsrAltered: (responses) => shard.replication?.isrChanges.onResponses(responses),
+      onIsrAltered: (responses) => shard.replication?.onIsrAltered(responses),
       renewCertificates({ listeners, toBrokers }) {
         if (native.kind !== 'addon') tlsAccepts.configure(listeners)
         if (toBrokers !== null) outboundTls?.renew(toBrokers)

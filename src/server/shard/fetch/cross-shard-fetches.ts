@@ -5,13 +5,12 @@ import { Pool } from '../../../base/lib/pool.ts'
 import type { SliceTables } from '../../../base/memory/slices.ts'
 import { GrowthWatcher } from '../../../storage/log/growth-watchers.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
-import { watchersOf } from '../../../storage/log/read/commit-limit.ts'
 import type { Routes } from '../../../storage/shard-storage/routes.ts'
 import { FetchMessage, FetchResponseMessage } from '../cross-shard/messages/fetch.ts'
 import { ticketOf } from '../cross-shard/messages/message.ts'
 import { WatchMessage, WatchResponseMessage } from '../cross-shard/messages/watch.ts'
 import type { ShardChannels } from '../cross-shard/shard-channels.ts'
-import { hasMoved, type PartitionReads, takeOffsets, takeTable } from './partition-reads.ts'
+import { type PartitionReads, takeOffsets, takeTable } from './partition-reads.ts'
 
 export interface CrossShardFetchesOptions {
   routes: Routes
@@ -39,20 +38,20 @@ export class CrossShardFetches {
     const { channels, reads, routes } = this.#options
     const request = this.#fetch.read(words, at)
     const result = this.#fetchResult
-    const log = routes.logOf(routes.byHandle(request.handle))
+    const route = routes.byHandle(request.handle)
     result.clear()
-    if (reads.read(log, request, request.bytesMax, result)) {
+    if (reads.read(route, request, request.bytesMax, result)) {
       result.ticket = request.ticket
       channels.respond(thread, result)
-    } else this.#readFile(thread, log!, { ...request })
+    } else this.#readFile(thread, route!.log!, { ...request })
   }
 
   onWatch(thread: number, words: Int32Array, at: number): void {
-    const { routes } = this.#options
+    const { routes, reads } = this.#options
     const watch = this.#watch.read(words, at)
-    const { ticket, handle, isolation } = watch
-    const log = routes.logOf(routes.byHandle(handle))
-    if (log === null || hasMoved(log, watch)) {
+    const { ticket, handle } = watch
+    const watchers = reads.watchersOf(routes.byHandle(handle), watch)
+    if (watchers === null) {
       this.#completeWatch(thread, ticket)
       return
     }
@@ -60,7 +59,7 @@ export class CrossShardFetches {
     guest.thread = thread
     guest.ticket = ticket
     this.#guests.set(guestKey(thread, ticket), guest)
-    watchersOf(log, isolation).add(guest)
+    watchers.add(guest)
   }
 
   onCancel(thread: number, words: Int32Array, at: number): void {

@@ -14,7 +14,7 @@ import type { BrokersImage } from '../../../cluster/metadata/brokers.ts'
 import type { ImageListener } from '../../../cluster/metadata/listener.ts'
 import type { TopicImage } from '../../../cluster/metadata/topics.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
-import { awaitsSync, watchersOf } from '../../../storage/log/read/commit-limit.ts'
+import { awaitsSync } from '../../../storage/log/read/commit-limit.ts'
 import type { Routes } from '../../../storage/shard-storage/routes.ts'
 import type { FetchCall, FetchContext } from '../../api/01-fetch.ts'
 import type { FetchPart } from '../../api/fetch-part.ts'
@@ -24,7 +24,7 @@ import { FetchMessage, FetchResponseMessage } from '../cross-shard/messages/fetc
 import { WatchCancel, WatchMessage } from '../cross-shard/messages/watch.ts'
 import type { Requester } from '../cross-shard/shard-channels.ts'
 import type { ShardCore } from '../shard-core.ts'
-import { hasMoved, type PartitionReads, takeTable } from './partition-reads.ts'
+import { type PartitionReads, takeTable } from './partition-reads.ts'
 
 export interface FetchesOptions extends ShardCore {
   sessions: FetchSessions
@@ -127,9 +127,8 @@ export class Fetches implements FetchContext, ImageListener {
     const { shardIndex, channels, reads, metadataVersion } = this.#options
     if (route.shard === shardIndex) {
       part.tableArena = shardIndex
-      const log = this.routes.logOf(route)
-      if (reads.read(log, part, bytesMax, part)) this.#onRead(part, bytesMax, shardIndex)
-      else this.#readFile(part, log!, bytesMax)
+      if (reads.read(route, part, bytesMax, part)) this.#onRead(part, bytesMax, shardIndex)
+      else this.#readFile(part, route.log!, bytesMax)
       return
     }
     this.#options.counters.add(COUNTER.peerFetches, 1)
@@ -158,11 +157,11 @@ export class Fetches implements FetchContext, ImageListener {
   watch(watcher: PartitionWatcher): void {
     const { route, isolation, mustLead, highWatermark, changeCount, fetchOffset } = watcher
     if (route === null) return
-    const { shardIndex, channels, metadataVersion } = this.#options
+    const { shardIndex, channels, reads, metadataVersion } = this.#options
     if (route.shard === shardIndex) {
-      const { log } = route
-      if (log === null || hasMoved(log, watcher)) watcher.onGrown()
-      else watchersOf(log, isolation).add(watcher)
+      const watchers = reads.watchersOf(route, watcher)
+      if (watchers === null) watcher.onGrown()
+      else watchers.add(watcher)
       return
     }
     const watching = this.#watching.take()

@@ -8,6 +8,7 @@ import { Codec } from '../../../base/model/codec.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { COUNTER } from '../../../base/observe/counters.ts'
 import type { EpochEnd } from '../../../cluster/replication/leader-epochs.ts'
+import type { GrowthWatchers } from '../../../storage/log/growth-watchers.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { AbortedSearch } from '../../../storage/log/read/aborted-search.ts'
 import {
@@ -19,8 +20,10 @@ import {
   limitOf,
   type StableRead,
   TXN_COMMITTED,
+  watchersOf,
 } from '../../../storage/log/read/commit-limit.ts'
 import { type LogReader, UnreadableOffsetError } from '../../../storage/log/read/reader.ts'
+import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
 import { OFFSETS_ONLY } from '../../api/01-fetch.ts'
 import type { PartitionData, PartitionFetch } from '../cross-shard/partition-fetch.ts'
 import { countReplica, validateReplica } from '../replica/replica-fetches.ts'
@@ -28,7 +31,8 @@ import type { Replication } from '../replica/replication.ts'
 import type { ShardCore } from '../shard-core.ts'
 import type { ShardTier } from '../tier/shard-tier.ts'
 
-export interface PartitionReadsOptions extends Pick<ShardCore, 'image' | 'tables' | 'counters' | 'onReadFailure'> {
+export interface PartitionReadsOptions
+  extends Pick<ShardCore, 'image' | 'routes' | 'tables' | 'counters' | 'onReadFailure'> {
   replication: Replication | null
   reader: Pick<LogReader, 'isInMemory' | 'readMemory' | 'readFile' | 'readOpenFile'>
   tier: () => ShardTier
@@ -44,15 +48,20 @@ export class PartitionReads {
     this.#options = options
   }
 
-  /** Fills in `result`, which must be clear. Returns false if only the bytes are missing, which need `readFile`. */
-  read(log: PartitionLog | null, fetch: PartitionFetch, bytesMax: number, result: PartitionData): boolean {
+  /**
+   * Fills in `result`, which must be clear. Returns false if only the bytes are missing, which need `readFile` with the
+   * route's log. `route` is undefined for a deleted partition.
+   */
+  read(route: PartitionRoute | undefined, fetch: PartitionFetch, bytesMax: number, result: PartitionData): boolean {
+    if (route?.log === null && this.#options.replication?.emptyPartitions.read(route, fetch, result)) return true
+    const log = this.#options.routes.logOf(route)
     if (log === null) {
       result.error = ErrorCode.NotLeaderOrFollower
       return true
     }
     const { fetchOffset, isolation } = fetch
     const diverging = divergence(log, fetch.lastFetchedEpoch, fetchOffset)
-    result.error = this.#validate(log, fetch, diverging)
+    result.error = this.#validate(route!, log, fetch, diverging)
     if (result.error !== ErrorCode.None) return true
     if (!log.partition.isLeader) this.#options.replication?.followers?.onRead(log)
     takeOffsets(result, log)
@@ -102,6 +111,14 @@ export class PartitionReads {
       this.#onSent(log, replicaId, tables.byteLength)
       onTable(tables)
     })
+  }
+
+  /** Returns the list in which a fetch waits for more, or null if it must read again instead. */
+  watchersOf(route: PartitionRoute | undefined, seen: Waiting): GrowthWatchers | null {
+    if (route === undefined) return null
+    const { log } = route
+    if (log === null) return this.#options.replication?.emptyPartitions.watchersOf(route, seen.changeCount) ?? null
+    return hasMoved(log, seen) ? null : watchersOf(log, seen.isolation)
   }
 
   /** Returns the error for a read from `offset` on that has failed. */
@@ -163,7 +180,7 @@ export class PartitionReads {
    * Validates in Apache Kafka's order. As there, the topic's compression.type counts, not the codec of a producer's
    * batches.
    */
-  #validate(log: PartitionLog, fetch: PartitionFetch, diverging: EpochEnd | null): number {
+  #validate(route: PartitionRoute, log: PartitionLog, fetch: PartitionFetch, diverging: EpochEnd | null): number {
     const { fetchOffset, currentLeaderEpoch, lastFetchedEpoch, supportsZstd, replicaId, mustLead } = fetch
     if (!supportsZstd && log.config.codec === Codec.Zstd) return ErrorCode.UnsupportedCompressionType
     const epochError = log.partition.checkLeaderEpoch(currentLeaderEpoch, mustLead)
@@ -173,7 +190,8 @@ export class PartitionReads {
     if (!log.partition.isLeader && log.checkReadable(fetchOffset) !== ErrorCode.None)
       return ErrorCode.NotLeaderOrFollower
     const { replication, image } = this.#options
-    const replicaError = replicaId < 0 ? ErrorCode.None : validateReplica(image, log, fetch)
+    const replicaError =
+      replicaId < 0 ? ErrorCode.None : validateReplica(route.topic.image.partitions[route.partition]!, fetch)
     if (replicaError !== ErrorCode.None) return replicaError
     // A record from an epoch that has not begun came from another log.
     if (lastFetchedEpoch > log.partition.leaderEpoch) return ErrorCode.OffsetOutOfRange
@@ -206,7 +224,7 @@ interface Waiting {
  * Whether the fetch must read again instead of waiting: its limit has moved, its offset was deleted, or the leader has
  * changed.
  */
-export function hasMoved(log: PartitionLog, seen: Waiting): boolean {
+function hasMoved(log: PartitionLog, seen: Waiting): boolean {
   const { isolation, mustLead, highWatermark, changeCount, fetchOffset } = seen
   if (changeCount >= 0 && changeCount !== log.waits.changeCount) return true
   if (log.isClosed || (mustLead && !log.partition.isLeader) || log.logStartOffset > fetchOffset) return true

@@ -17,6 +17,7 @@ import type { ShardOptions } from '../shard-options.ts'
 import { CommitWaits } from './commit-waits.ts'
 import { CrossShardFetches } from './cross-shard-fetches.ts'
 import { Fetches } from './fetches.ts'
+import { NodeSessionSlots } from './node-session-slots.ts'
 import { PartitionReads } from './partition-reads.ts'
 import { epochEndOf, Queries } from './queries.ts'
 import { RecordDeletions } from './record-deletions.ts'
@@ -43,10 +44,15 @@ export function assembleReading(
   const reads = new PartitionReads({ ...core, replication, tier, reader, aborted, suspect: verify })
   const metadataWaitMsMax = core.hasFollowers ? LIMITS.newerMetadataWaitMsMax : 0
   const metadataWaits = new MetadataWaits({ clock, waitMsMax: metadataWaitMsMax, wake })
-  const sessionsMax = Math.ceil(settings['max.incremental.fetch.session.cache.slots'] / core.shardCount)
+  const sessions = new FetchSessions({
+    slots: new NodeSessionSlots(core),
+    bytesMax: LIMITS.fetchSessionBytesMax,
+    partitionCount: () => core.image.topics.partitionCount,
+    random: core.random,
+  })
   const fetches = new Fetches({
     ...core,
-    sessions: new FetchSessions(sessionsMax, LIMITS.fetchSessionBytesMax, core.random),
+    sessions,
     fetchBytesMax: settings['fetch.max.bytes'],
     selectsByRack: settings['replica.selector.class'] === RACK_AWARE_SELECTOR,
     metadataWaitMsMax,

@@ -2,11 +2,15 @@
 //
 // Owner: the leader's fetcher. A partition that backs off, or whose log is being changed, is suspended: it leaves the
 // fetch session, so it delays no other. An incremental request lists only the partitions that have changed, which are
-// marked dirty for it.
+// marked dirty for it. Metadata may bring very many partitions at once. They wait in a queue, of which each request
+// takes a part, so that no request is long and no acknowledgement waits behind them.
 import { Deadlines } from '../../../base/lib/deadlines.ts'
 import { List } from '../../../base/lib/list.ts'
+import { Queue } from '../../../base/lib/queue.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
-import type { FetchRequest } from '../../../base/wire/generated/01-fetch.ts'
+import { NO_EPOCH } from '../../../base/model/ids.ts'
+import type { FetchPartition, FetchRequest, FetchTopic, ForgottenTopic } from '../../../base/wire/generated/01-fetch.ts'
+import type { Rows } from '../../../base/wire/rows.ts'
 import { backoffMs } from '../../../cluster/replication/follower.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
 import type { CopyThrottle } from './copy-throttle.ts'
@@ -29,6 +33,8 @@ export interface FetchedPartitionsOptions {
   /** The most bytes of one partition in a response. */
   readonly bytesMax: number
   readonly backoffMsMax: number
+  /** The most partitions that one request takes from the queue, and the most that have left which it removes. */
+  readonly addedMax: number
   /** Returns how long the partition is throttled; 0 if it is not. */
   readonly throttleMs: (partition: FollowedPartition) => number
   readonly copies: Pick<CopyThrottle, 'applies' | 'waitMs' | 'bytesFor'>
@@ -47,6 +53,9 @@ export class FetchedPartitions {
   /** The throttled copies in the request that is being filled. */
   #copyCount = 0
   readonly #dirty = new List<FollowedPartition>()
+  readonly #queue = new Queue<FollowedPartition>()
+  /** The partitions that are no longer fetched from this leader, but are still in its session. */
+  readonly #left = new Set<PartitionRoute>()
   /** The partitions that may have records which are not durable yet. */
   readonly #unsafe = new List<FollowedPartition>()
   readonly #backoffs = new Deadlines<FollowedPartition>()
@@ -68,26 +77,39 @@ export class FetchedPartitions {
 
   /** Whether the next request would differ from the last. */
   get haveChanged(): boolean {
-    return this.#dirty.count > 0
+    return this.#dirty.count > 0 || this.hasBacklog
   }
 
-  /** The time until the first suspended partition resumes. A fetch must not wait at the leader for longer. */
+  /** Whether changes wait for their turn in a later request. */
+  get hasBacklog(): boolean {
+    return this.#queue.length + this.#left.size > 0
+  }
+
+  /** The time until the next partition is due. The request from `fill` must not wait at the leader for longer. */
   get resumeInMs(): number {
+    if (this.#queue.length > 0 || this.#left.size > this.#options.addedMax) return 0
     if (this.#suspendedCount > this.#backoffs.size) return CHANGE_WAIT_MS
     return Math.max(0, Math.ceil(this.#backoffs.nextMs() - this.#options.nowMs()))
   }
 
   add(partition: FollowedPartition): void {
     this.#all.set(partition.route, partition)
-    this.markDirty(partition)
-    this.#unsafe.push(partition)
+    this.enqueue(partition)
+    if (partition.openLog !== null) this.#unsafe.push(partition)
   }
 
   remove(partition: FollowedPartition): void {
     this.resume(partition)
     partition.isGone = true
     this.#all.delete(partition.route)
-    this.markDirty(partition)
+    if (partition.isInSession) this.#left.add(partition.route)
+  }
+
+  /** Makes one of the next requests list the partition. */
+  enqueue(partition: FollowedPartition): void {
+    if (partition.isQueued) return
+    partition.isQueued = true
+    this.#queue.push(partition)
   }
 
   /** Makes the next request list the partition, or remove it from the session. */
@@ -156,89 +178,124 @@ export class FetchedPartitions {
 
   // --- the next request ---------------------------------------------------------------------------------------------
 
-  /** Adds the partitions to the request. With `isNew` it is a full request, which lists all that may be fetched. */
-  fill(request: FetchRequest, isFull: boolean): void {
+  /**
+   * Adds the partitions to the request. A full request begins a session, which the next requests complete. With
+   * `listsAll` it has every partition that may be fetched, for a leader that grants no session.
+   */
+  fill(request: FetchRequest, isFull: boolean, listsAll = false): void {
+    if (isFull) this.#beginSession()
+    this.#dequeue(listsAll ? Number.POSITIVE_INFINITY : this.#options.addedMax)
+
     this.#copyCount = 0
-    if (isFull) {
-      for (const partition of this.#all.values()) this.#addTo(partition, request)
-      return
-    }
     for (let i = 0; i < this.#dirty.count; i++) {
       const partition = this.#dirty.at(i)
-      this.#addTo(partition, request)
-      if (partition.isInSession && !partition.mayBeFetched && !this.#isBack(partition)) forget(partition, request)
+      if (partition.isGone) continue
+      // A partition that has left and returned is first removed from the session. The leader does not repeat a high
+      // watermark that was ignored meanwhile, and it forgets a partition that one request both lists and removes.
+      if (this.#left.has(partition.route)) this.enqueue(partition)
+      else this.#addTo(partition, request)
+      if (partition.isInSession && !partition.mayBeFetched) forget(partition.route, request)
     }
-  }
-
-  /**
-   * Whether the leadership left and returned between two requests. A leader forgets a partition that a request both
-   * lists and removes.
-   */
-  #isBack({ isGone, route }: FollowedPartition): boolean {
-    return isGone && this.#all.get(route)?.mayBeFetched === true
+    if (this.#left.size > 0) for (const route of this.#nextLeft()) forget(route, request)
   }
 
   /** Records that the request from `fill` was sent. */
-  onSent(isFull: boolean): void {
-    if (isFull) for (const partition of this.#all.values()) partition.isInSession = partition.mayBeFetched
+  onSent(): void {
     for (let i = 0; i < this.#dirty.count; i++) {
       const partition = this.#dirty.at(i)
       partition.isDirty = false
       partition.isInSession = partition.mayBeFetched
     }
     this.#dirty.clear()
+    if (this.#left.size > 0) for (const route of this.#nextLeft()) this.#left.delete(route)
+  }
+
+  #beginSession(): void {
+    this.#left.clear()
+    for (const partition of this.#all.values()) {
+      partition.isInSession = false
+      if (!partition.isDirty) this.enqueue(partition)
+    }
+  }
+
+  #dequeue(countMax: number): void {
+    for (let count = 0; count < countMax && this.#queue.length > 0; ) {
+      const partition = this.#queue.shift()!
+      partition.isQueued = false
+      if (partition.isGone) continue
+      this.markDirty(partition)
+      count++
+    }
+  }
+
+  /** Yields the partitions that have left, as many as one request removes from the session. */
+  *#nextLeft(): Generator<PartitionRoute> {
+    let count = 0
+    for (const route of this.#left) {
+      if (count++ === this.#options.addedMax) return
+      yield route
+    }
   }
 
   #addTo(partition: FollowedPartition, request: FetchRequest): void {
     if (!partition.mayBeFetched) {
       // The log is still being truncated to an earlier leader's end.
-      if (!partition.isGone && !partition.isSuspended) this.backOff(partition, ErrorCode.NotLeaderOrFollower)
+      if (!partition.isSuspended) this.backOff(partition, ErrorCode.NotLeaderOrFollower)
       return
     }
-    const { copies, bytesMax } = this.#options
-    const isCopy = copies.applies(partition)
+
+    const { copies, bytesMax, hasRoom, nowMs } = this.#options
+    const log = partition.openLog
+    const isCopy = log !== null && copies.applies(partition)
     const throttleMs = isCopy ? copies.waitMs(partition) : this.#options.throttleMs(partition)
     if (throttleMs > 0) {
       this.#throttle(partition, throttleMs)
       return
     }
-    const { route, log } = partition
-    const { name, topicId } = route.topic.image
-    const { topics } = request
-    let topic = topics.count > 0 ? topics.at(topics.count - 1) : null
-    if (topic === null || topic.topicId !== topicId) {
-      topic = topics.add()
-      topic.topic = name
-      topic.topicId = topicId
-    }
-    const requested = topic.partitions.add()
-    requested.partition = route.partition
-    requested.currentLeaderEpoch = log.partition.leaderEpoch
-    requested.fetchOffset = log.endOffset
-    requested.lastFetchedEpoch = log.lastRecordEpoch
-    requested.logStartOffset = log.logStartOffset
-    partition.isRequestedWithoutRoom = !this.#options.hasRoom(partition)
+
+    partition.requestedEpoch = partition.leaderEpoch
+    partition.requestedOffset = partition.endOffset
+    partition.isRequestedWithoutRoom = !hasRoom(partition)
     const wantedBytes = isCopy ? Math.min(bytesMax, copies.bytesFor(partition, this.#copyCount++)) : bytesMax
+    const requested = addPartition(partition.route, request)
+    requested.currentLeaderEpoch = partition.requestedEpoch
+    requested.fetchOffset = partition.requestedOffset
+    requested.lastFetchedEpoch = log?.lastRecordEpoch ?? NO_EPOCH
+    requested.logStartOffset = log?.logStartOffset ?? 0
     requested.partitionMaxBytes = partition.isRequestedWithoutRoom ? WITHOUT_ROOM_BYTES : wantedBytes
-    partition.isRead = !log.waits.consumers.isEmpty || this.#options.nowMs() - partition.readAtMs < READ_MS
+    if (log === null) return
+
+    partition.isRead = !log.waits.consumers.isEmpty || nowMs() - partition.readAtMs < READ_MS
     if (partition.isRead) requested.highWatermark = log.highWatermark
-    partition.requestedEpoch = log.partition.leaderEpoch
-    partition.requestedOffset = log.endOffset
   }
 
   #areSafe(): boolean {
     const unsafe = this.#unsafe
     for (; unsafe.count > 0; unsafe.count--) {
-      const { isGone, isSuspended, isSafe, log } = unsafe.at(unsafe.count - 1)
-      if (!isSafe && !isGone && !isSuspended && !log.isClosed && !log.isTruncating) return false
+      const { isGone, isSuspended, isSafe, isUnavailable } = unsafe.at(unsafe.count - 1)
+      if (!isSafe && !isGone && !isSuspended && !isUnavailable) return false
     }
     return true
   }
 }
 
-function forget({ route }: FollowedPartition, request: FetchRequest): void {
-  const topic = request.forgottenTopicsData.add()
-  topic.topic = route.topic.image.name
-  topic.topicId = route.topic.image.topicId
-  topic.partitions.push(route.partition)
+function addPartition(route: PartitionRoute, request: FetchRequest): FetchPartition {
+  const requested = lastTopicOf(route, request.topics).partitions.add()
+  requested.partition = route.partition
+  return requested
+}
+
+function forget(route: PartitionRoute, request: FetchRequest): void {
+  lastTopicOf(route, request.forgottenTopicsData).partitions.push(route.partition)
+}
+
+/** Returns the last of `topics`, and first adds one unless that is the route's. */
+function lastTopicOf<Topic extends FetchTopic | ForgottenTopic>(route: PartitionRoute, topics: Rows<Topic>): Topic {
+  const { name, topicId } = route.topic.image
+  if (topics.count > 0 && topics.at(topics.count - 1).topicId === topicId) return topics.at(topics.count - 1)
+
+  const topic = topics.add()
+  topic.topic = name
+  topic.topicId = topicId
+  return topic
 }

@@ -1,6 +1,8 @@
 // The fetch state of one partition that this broker follows. A change of leader creates a new object.
 //
-// Owner: its ReplicaFetcher.
+// Owner: its ReplicaFetcher. A partition without records is followed without a log, until its leader has something for
+// it or a client reads it here.
+import { assert } from '../../../base/lib/assert.ts'
 import type { Timed } from '../../../base/lib/deadlines.ts'
 import type { CopyProgress } from '../../../cluster/replication/copy-progress.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
@@ -11,8 +13,9 @@ const TIER_CHECK_MS = 30_000
 
 export class FollowedPartition implements Timed {
   readonly route: PartitionRoute
-  readonly log: PartitionLog
   readonly leaderId: number
+  /** The route's log may be replaced after this partition is gone, so the first one that is seen is kept. */
+  #log: PartitionLog | null
   /** The partition is no longer followed, or has another leader. */
   isGone = false
   /** The partition is not fetched, because it backs off or its log is being changed. */
@@ -24,6 +27,8 @@ export class FollowedPartition implements Timed {
   readAtMs = Number.NEGATIVE_INFINITY
   /** The next fetch must list the partition, or remove it from the session. */
   isDirty = false
+  /** The partition waits for its turn to be marked dirty. */
+  isQueued = false
   /** The leader's log start offset, capped by the high watermark and the local log end. */
   leaderStartOffset = 0
   /** A change of the log start offset is in flight. */
@@ -47,10 +52,37 @@ export class FollowedPartition implements Timed {
   #nextTierCheckMs = 0
   #lastTierCheckOffset = -1
 
-  constructor(route: PartitionRoute, log: PartitionLog, leaderId: number) {
+  constructor(route: PartitionRoute, leaderId: number) {
     this.route = route
-    this.log = log
+    this.#log = route.log
     this.leaderId = leaderId
+  }
+
+  /** It is null while the partition has no log here. */
+  get openLog(): PartitionLog | null {
+    if (this.#log === null && !this.isGone) this.#log = this.route.log
+    return this.#log
+  }
+
+  get log(): PartitionLog {
+    const log = this.openLog
+    assert(log !== null, 'a followed partition has a log before it gets records')
+    return log
+  }
+
+  get leaderEpoch(): number {
+    const { topic, partition } = this.route
+    return (this.openLog?.partition ?? topic.image.partitions[partition]!).leaderEpoch
+  }
+
+  get endOffset(): number {
+    return this.openLog?.endOffset ?? 0
+  }
+
+  /** The log is closed, or is being truncated. */
+  get isUnavailable(): boolean {
+    const log = this.openLog
+    return log !== null && (log.isClosed || log.isTruncating)
   }
 
   /**
@@ -58,12 +90,12 @@ export class FollowedPartition implements Timed {
    * earlier ones.
    */
   get isSafe(): boolean {
-    return !this.isSyncing && this.log.promisedOffset === this.log.endOffset
+    const log = this.openLog
+    return log === null || (!this.isSyncing && log.promisedOffset === log.endOffset)
   }
 
   get mayBeFetched(): boolean {
-    const { isClosed, isTruncating } = this.log
-    return !this.isGone && !this.isSuspended && !isClosed && !isTruncating && this.isSafe
+    return !this.isGone && !this.isSuspended && !this.isUnavailable && this.isSafe
   }
 
   /**

@@ -12,6 +12,7 @@ import {
 } from '../../../base/wire/record-batch.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { Truncations } from '../../../storage/shard-storage/removal/truncations.ts'
+import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
 import type { DirectWrites } from '../../../storage/shard-storage/write/direct-writes.ts'
 import type { LogStarts } from '../../../storage/upkeep/log-starts.ts'
 import type { ShardCore } from '../shard-core.ts'
@@ -29,6 +30,8 @@ export interface FollowedLogs {
   followerAppends: Pick<FollowerAppends, 'append'>
   directWrites: Pick<DirectWrites, 'whenWritten' | 'sync'>
   isDiskFull: () => boolean
+  /** See `LogManager.mayLackLog`. */
+  mayLackLog: (route: PartitionRoute) => boolean
 }
 
 export type FollowerChangesOptions = FollowedLogs & Pick<ShardCore, 'arena' | 'onFailure'>

@@ -12,7 +12,6 @@ import {
   type IsrChangeResponse,
   type IsrContext,
   type IsrTracker,
-  type ProposedMember,
   verdictOf,
   withIsr,
 } from '../../../cluster/replication/isr-tracker.ts'
@@ -102,6 +101,20 @@ export class IsrChanges implements IsrContext {
       if (log.partition.isr.others.partitionEpoch === partitionEpoch) this.#onResponse(log, log.partition.isr, response)
     }
     this.#options.wake()
+  }
+
+  /** Proposes an ISR of this broker and the followers in `change`. */
+  submit(change: IsrChange): void {
+    const { nodeId, image, wake } = this.#options
+    const self = { brokerId: nodeId, brokerEpoch: image.brokers.get(nodeId)?.epoch ?? -1 }
+    this.#proposals.push({ ...change, members: [self, ...change.members] })
+    wake()
+  }
+
+  /** Gives a log that was just opened the tracker of a proposal that was made without it. */
+  resumeProposal(log: PartitionLog, tracker: IsrTracker): void {
+    log.partition.isr = tracker
+    this.#countJoining(log, tracker)
   }
 
   /** Runs once a tick. */
@@ -198,8 +211,9 @@ export class IsrChanges implements IsrContext {
     const runsAhead = acknowledgedEnd > 0 && !isBeingRemoved && this.#options.lease.isHeld
     const members = tracker.propose(log, this, runsAhead ? 0 : acknowledgedEnd)
     if (members !== null) {
-      this.#proposals.push(this.#changeOf(log, tracker, members))
-      this.#options.wake()
+      const { topicId, partition } = log.identity
+      const { leaderEpoch } = log.partition
+      this.submit({ topicId, partition, leaderEpoch, partitionEpoch: tracker.others.partitionEpoch, members })
     }
     this.#countJoining(log, tracker)
   }
@@ -209,14 +223,6 @@ export class IsrChanges implements IsrContext {
     log.partition.setJoiningReplicas(joining)
     if (joining.length > 0) this.#joining.add(log)
     else this.#joining.delete(log)
-  }
-
-  #changeOf(log: PartitionLog, { others }: IsrTracker, members: readonly ProposedMember[]): IsrChange {
-    const { nodeId, image } = this.#options
-    const { topicId, partition } = log.identity
-    const { leaderEpoch } = log.partition
-    const self = { brokerId: nodeId, brokerEpoch: image.brokers.get(nodeId)?.epoch ?? -1 }
-    return { topicId, partition, leaderEpoch, partitionEpoch: others.partitionEpoch, members: [self, ...members] }
   }
 
   #checkLater(log: PartitionLog): void {

@@ -105,7 +105,7 @@ export class ReplicaFetcherManager implements ImageListener {
   /** See `ReplicaFetcher`. Resolves to false if the log is not followed. */
   async refetch(log: PartitionLog, offset: number): Promise<boolean> {
     const partition = this.#find(log.identity.topicId, log.identity.partition)
-    return partition?.log === log && this.#fetchers.get(partition.leaderId)!.refetch(partition, offset)
+    return partition?.openLog === log && this.#fetchers.get(partition.leaderId)!.refetch(partition, offset)
   }
 
   // --- a partition moves to another shard: see moving-partition.ts ---------------------------------------------------
@@ -169,7 +169,7 @@ export class ReplicaFetcherManager implements ImageListener {
     const isFollower = isHere && leader >= 0 && leader !== nodeId
     const known = this.#find(topic.topicId, partition)
     if (known !== undefined) {
-      if (isFollower && known.leaderId === leader && known.log === route.log) {
+      if (isFollower && known.leaderId === leader && known.openLog === route.log) {
         this.#fetchers.get(leader)!.onChanged(known)
         return
       }
@@ -180,14 +180,17 @@ export class ReplicaFetcherManager implements ImageListener {
   }
 
   #follow(route: PartitionRoute, leaderId: number): void {
-    const log = this.#options.routes.logOf(route)
-    if (log === null) {
+    const { nodeId, routes, mayLackLog } = this.#options
+    // The copy of a replica that a reassignment adds is throttled and reported by its log.
+    const isAdded = route.topic.image.partitions[route.partition]!.addingReplicas.includes(nodeId)
+    const needsLog = isAdded || !mayLackLog(route)
+    if (needsLog && routes.logOf(route) === null) {
       this.#unopened.push(route)
       this.#reopenAtMs = 0
       this.#options.wake()
       return
     }
-    const followed = new FollowedPartition(route, log, leaderId)
+    const followed = new FollowedPartition(route, leaderId)
     const { topicId } = route.topic.image
     let partitions = this.#followed.get(topicId)
     if (partitions === undefined) {
@@ -204,9 +207,13 @@ export class ReplicaFetcherManager implements ImageListener {
 
   #reopen(nowMs: number): void {
     if (nowMs < this.#reopenAtMs) return
-    const routes = this.#unopened
+    const unopened = this.#unopened
     this.#unopened = []
-    for (const { topic, partition } of routes) this.#reconcile(topic.image, partition)
+    for (const route of unopened) {
+      // Such a replica has a directory by now, which only its log would remove again.
+      this.#options.routes.logOf(route)
+      this.#reconcile(route.topic.image, route.partition)
+    }
     this.#reopenAtMs = this.#unopened.length > 0 ? nowMs + REOPEN_MS : Number.POSITIVE_INFINITY
     this.#connect()
   }
@@ -240,6 +247,7 @@ export class ReplicaFetcherManager implements ImageListener {
       find: (topicId, partition) => this.#find(topicId, partition),
       topicIdOf: (name) => routes.topicByName(name)?.image.topicId,
       hasRoom: (partition) => this.#hasRoom(partition),
+      openLog: ({ route }) => routes.logOf(route),
       followerAppends,
       changes: this.#changes,
       throttles,

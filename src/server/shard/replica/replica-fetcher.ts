@@ -12,10 +12,11 @@
 // what the leader has deleted, which frees room here.
 //
 // Invariant: a response is applied to a partition only if it was requested in the partition's current leader epoch.
+import { LIMITS } from '../../../base/config/limits.ts'
 import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
 import { FetchSessionEpoch } from '../../../base/model/fetch-session-epoch.ts'
 import { EARLIEST, LATEST } from '../../../base/model/offset-marks.ts'
-import { FETCH_TOPIC_IDS_FROM } from '../../../base/model/protocol-values.ts'
+import { FETCH_TOPIC_IDS_FROM, NO_SESSION } from '../../../base/model/protocol-values.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import {
   FetchRequest,
@@ -76,6 +77,8 @@ export interface ReplicaFetcherOptions {
   readonly topicIdOf: (name: string) => string | undefined
   /** Whether the disk has room for the partition's records. */
   readonly hasRoom: (partition: FollowedPartition) => boolean
+  /** Opens the log of a partition that is followed without one. */
+  readonly openLog: (partition: FollowedPartition) => void
   readonly followerAppends: Pick<FollowerAppends, 'append'>
   readonly changes: FollowerChanges
   readonly throttles: ReplicationThrottles
@@ -94,6 +97,8 @@ export class ReplicaFetcher implements LinkUser {
   readonly #options: ReplicaFetcherOptions
   readonly #partitions: FetchedPartitions
   readonly #session = new FetchSessionEpoch()
+  /** The leader has answered the last full fetch without a session, as Apache Kafka does when its cache is full. */
+  #isSessionRefused = false
   readonly #request = new FetchRequest()
   readonly #response = new FetchResponse()
   #version = 0
@@ -120,9 +125,20 @@ export class ReplicaFetcher implements LinkUser {
     this.#options = options
     this.reader = options.reader
     const { settings, throttles, copies, hasRoom, nowMs, wake } = options
-    const throttleMs = ({ log }: FollowedPartition) => throttles.followerThrottleMs(log.identity)
+    const throttleMs = ({ openLog }: FollowedPartition) =>
+      openLog === null ? 0 : throttles.followerThrottleMs(openLog.identity)
+    const addedMax = LIMITS.replicaFetchPartitionsMax
     const { partitionBytesMax: bytesMax, backoffMsMax } = settings
-    this.#partitions = new FetchedPartitions({ bytesMax, backoffMsMax, throttleMs, copies, hasRoom, nowMs, wake })
+    this.#partitions = new FetchedPartitions({
+      bytesMax,
+      backoffMsMax,
+      addedMax,
+      throttleMs,
+      copies,
+      hasRoom,
+      nowMs,
+      wake,
+    })
   }
 
   get isEmpty(): boolean {
@@ -158,10 +174,10 @@ export class ReplicaFetcher implements LinkUser {
    * apply.
    */
   onChanged(partition: FollowedPartition): void {
-    if (partition.requestedEpoch === partition.log.partition.leaderEpoch) return
+    if (partition.requestedEpoch === partition.leaderEpoch) return
     partition.failures = 0
     if (partition.heapIndex >= 0) this.#partitions.resume(partition)
-    this.#partitions.markDirty(partition)
+    this.#partitions.enqueue(partition)
   }
 
   /** A consumer reads the partition here, so the leader must send new high watermarks promptly. */
@@ -244,19 +260,23 @@ export class ReplicaFetcher implements LinkUser {
     }
     this.#fillRequest()
     const { isFull } = this.#session
-    this.#partitions.fill(this.#request, isFull)
+    this.#partitions.fill(this.#request, isFull, isFull && this.#isSessionRefused)
     const { waitMs, idleWaitMs } = this.#options.settings
     const { resumeInMs } = this.#partitions
     this.#request.maxWaitMs = Math.min(waitMs, resumeInMs)
     this.#request.idleWaitMs = Math.min(idleWaitMs, resumeInMs)
-    if (isFull && this.#request.topics.count === 0) return
+    if (isFull && this.#request.topics.count === 0) {
+      // The partitions whose turn it was are all suspended now.
+      if (this.#partitions.hasBacklog) this.#resumeAtMs = this.#nowMs()
+      return
+    }
     if (!link.send(fetchApi.key, this.#version, this.#writeFetch)) {
       this.#resumeAtMs = this.#nowMs() + NO_ROOM_MS
       return
     }
     this.#inFlight = 'records'
     this.#interruptibleUntilMs = this.#nowMs() + this.#request.idleWaitMs - INTERRUPTED_WAIT_MS_MIN
-    this.#partitions.onSent(isFull)
+    this.#partitions.onSent()
   }
 
   #fillRequest(): void {
@@ -282,6 +302,7 @@ export class ReplicaFetcher implements LinkUser {
       return
     }
     this.#hasWarned = false
+    if (this.#session.isFull) this.#isSessionRefused = sessionId === NO_SESSION
     this.#session.onResponse(sessionId)
     for (let i = 0; i < responses.count; i++) {
       const { topic, topicId, partitions } = responses.at(i)
@@ -290,15 +311,30 @@ export class ReplicaFetcher implements LinkUser {
       for (let j = 0; j < partitions.count; j++) {
         const data = partitions.at(j)
         const partition = this.#options.find(id, data.partitionIndex)
-        if (partition !== undefined && this.#isCurrent(partition)) this.#onPartitionData(partition, data, block)
+        if (partition === undefined || !this.#isCurrent(partition)) continue
+        if (partition.openLog === null) this.#onEmptyPartitionData(partition, data, block)
+        else this.#onPartitionData(partition, data, block)
       }
     }
   }
 
   /** Whether the partition was requested from this leader, in its current epoch and at its current log end. */
-  #isCurrent({ leaderId, isSuspended, requestedEpoch, requestedOffset, log }: FollowedPartition): boolean {
-    const isSame = requestedEpoch === log.partition.leaderEpoch && requestedOffset === log.endOffset
-    return leaderId === this.#options.leaderId && isSame && !isSuspended && !log.isClosed && !log.isTruncating
+  #isCurrent(partition: FollowedPartition): boolean {
+    const { leaderId, isSuspended, isUnavailable, requestedEpoch, requestedOffset } = partition
+    const isSame = requestedEpoch === partition.leaderEpoch && requestedOffset === partition.endOffset
+    return leaderId === this.#options.leaderId && isSame && !isSuspended && !isUnavailable
+  }
+
+  /** Handles a response for a partition without a log. Only one that shows records at the leader opens the log. */
+  #onEmptyPartitionData(partition: FollowedPartition, data: PartitionData, block: number): void {
+    if (!showsRecords(data)) {
+      if (data.errorCode !== ErrorCode.None) this.#onError(partition, data.errorCode)
+      else if (partition.isRequestedWithoutRoom) this.#partitions.backOff(partition, ErrorCode.KafkaStorageError)
+      return
+    }
+
+    this.#options.openLog(partition)
+    if (this.#isCurrent(partition)) this.#onPartitionData(partition, data, block)
   }
 
   #onPartitionData(partition: FollowedPartition, data: PartitionData, block: number): void {
@@ -544,6 +580,12 @@ export class ReplicaFetcher implements LinkUser {
     this.#hasWarned = true
     this.#resumeAtMs = this.#nowMs() + this.#options.settings.backoffMsMax
   }
+}
+
+/** Whether the leader has or had any record in the partition. */
+function showsRecords({ errorCode, recordsLength, highWatermark, logStartOffset }: PartitionData): boolean {
+  if (errorCode === ErrorCode.None) return recordsLength > 0 || highWatermark > 0 || logStartOffset > 0
+  return errorCode === ErrorCode.OffsetOutOfRange || errorCode === ErrorCode.OffsetMovedToTieredStorage
 }
 
 function nameOf({ route }: FollowedPartition): { topic: string; partition: number } {

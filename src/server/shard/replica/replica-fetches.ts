@@ -5,6 +5,7 @@
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
+import type { PartitionImage } from '../../../cluster/metadata/topics.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { PartitionFetch } from '../cross-shard/partition-fetch.ts'
 import type { Replication } from './replication.ts'
@@ -13,12 +14,16 @@ import type { Replication } from './replication.ts'
  * Returns the error for a broker that is not a follower of the partition. That broker may have newer metadata, so the
  * error is retriable: UNKNOWN_LEADER_EPOCH, or NOT_LEADER_OR_FOLLOWER if it sent no epoch.
  */
-export function validateReplica(image: MetadataImage, { identity }: PartitionLog, fetch: PartitionFetch): ErrorCode {
-  const partition = image.topics.byId(identity.topicId)?.partitions[identity.partition]
+export function validateReplica(partition: PartitionImage, fetch: PartitionFetch): ErrorCode {
   // The leader does not follow itself.
-  const isFollower = partition?.leader !== fetch.replicaId && partition?.replicas.includes(fetch.replicaId)
+  const isFollower = partition.leader !== fetch.replicaId && partition.replicas.includes(fetch.replicaId)
   if (isFollower) return ErrorCode.None
   return fetch.currentLeaderEpoch < 0 ? ErrorCode.NotLeaderOrFollower : ErrorCode.UnknownLeaderEpoch
+}
+
+/** Whether the metadata has a later incarnation of the follower's broker than the one that has sent the fetch. */
+export function isFromEarlierBroker({ brokers }: MetadataImage, { replicaId, replicaEpoch }: PartitionFetch): boolean {
+  return replicaEpoch >= 0 && brokers.isAlive(replicaId) && brokers.get(replicaId)!.epoch > replicaEpoch
 }
 
 /**
@@ -26,16 +31,14 @@ export function validateReplica(image: MetadataImage, { identity }: PartitionLog
  * the fetch waited. Rejects a fetch with a stale broker epoch (KIP-903).
  */
 export function countReplica(
-  { brokers }: MetadataImage,
+  image: MetadataImage,
   replication: Replication | null,
   log: PartitionLog,
   fetch: PartitionFetch,
 ): ErrorCode {
   const { replicaId, replicaEpoch, replicaLogStartOffset, fetchOffset, isFirstRead } = fetch
   if (!isFirstRead) return ErrorCode.None
-  const isStaleInMetadata =
-    replicaEpoch >= 0 && brokers.isAlive(replicaId) && brokers.get(replicaId)!.epoch > replicaEpoch
-  if (isStaleInMetadata || log.partition.isr?.isStaleBrokerEpoch(replicaId, replicaEpoch))
+  if (isFromEarlierBroker(image, fetch) || log.partition.isr?.isStaleBrokerEpoch(replicaId, replicaEpoch))
     return ErrorCode.NotLeaderOrFollower
   log.partition.onReplicaFetched(replicaId, fetchOffset)
   replication?.isrChanges.onFetched(log, fetch)

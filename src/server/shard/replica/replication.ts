@@ -1,9 +1,12 @@
 // Assembles a shard's parts for replication, as a leader and as a follower. A single node has none of them.
+import type { IsrChangeResponse } from '../../../cluster/replication/isr-tracker.ts'
+import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { ShardCore } from '../shard-core.ts'
 import type { ShardOptions } from '../shard-options.ts'
 import { CopyTargets } from './copy-targets.ts'
 import { CopyThrottle } from './copy-throttle.ts'
 import { DamageFences } from './damage-fences.ts'
+import { EmptyPartitions } from './empty-partitions.ts'
 import type { FollowedLogs } from './follower-changes.ts'
 import { IsrChanges } from './isr-changes.ts'
 import { LowWatermarkWaits } from './low-watermark-waits.ts'
@@ -33,14 +36,26 @@ export function assembleReplication(
   const copyTargets = new CopyTargets()
   const peerRequests = core.newBrokerRequests(PROBE_LIMITS)
   const peers = new PeerProbes(peerRequests, core.clock)
+  const isrChanges = new IsrChanges({ ...core, lagMsMax: settings['replica.lag.time.max.ms'], alterIsr })
+  const emptyPartitions = new EmptyPartitions({ ...core, ...logs, isrChanges })
   return {
+    /** This broker has become the leader of the log, or its ISR was updated. */
+    onLed(log: PartitionLog): void {
+      emptyPartitions.onLed(log)
+      isrChanges.onLed(log)
+    },
+    onIsrAltered(responses: readonly IsrChangeResponse[]): void {
+      emptyPartitions.onResponses(responses)
+      isrChanges.onResponses(responses)
+    },
+    isrChanges,
+    emptyPartitions,
     throttles,
     copies,
     copyTargets,
     peerRequests,
     peers,
     slowReplicas: new SlowReplicas({ ...core, peers, copyTargets, throttles, onSlowBroker }),
-    isrChanges: new IsrChanges({ ...core, lagMsMax: settings['replica.lag.time.max.ms'], alterIsr }),
     fences: new DamageFences({ ...core, markDamaged }),
     lowWatermarkWaits: new LowWatermarkWaits({ ...core, wake: core.wakeAgain }),
     /** Null without connections to other brokers. */

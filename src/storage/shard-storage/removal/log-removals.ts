@@ -52,6 +52,10 @@ export class LogRemovals {
     this.#options = options
   }
 
+  get isIdle(): boolean {
+    return this.#busy.size === 0
+  }
+
   /** Whether the partition's log has to wait before it is opened. */
   isBusy({ directory, topicId }: LogIdentity): boolean {
     return this.#busy.get(directory) === topicId

@@ -16,3 +16,4 @@ export const COORDINATOR_CANCEL = 14
 export const WRITE_MARKER = 15
 export const WRITE_MARKER_RESPONSE = 16
 export const CALL = 17
+export const EVICT_SESSIONS = 18
