@@ -19,7 +19,8 @@ export class List<Item> {
 
   /** Removes the first `count` items. */
   removeFirst(count: number): void {
-    if (count < this.count) this.#items.copyWithin(0, count, this.count)
+    // `copyWithin` takes a slow path for an array of objects.
+    for (let i = count; i < this.count; i++) this.#items[i - count] = this.#items[i]!
     this.count -= count
   }
 

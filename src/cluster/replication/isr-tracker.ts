@@ -64,7 +64,8 @@ export interface IsrChange {
 
 /** One partition of an AlterPartition response. The state is valid only without an error. */
 export interface IsrChangeResponse {
-  readonly change: IsrChange
+  /** The proposed members are left out, because copying them to the shard's thread would double the cost. */
+  readonly change: Omit<IsrChange, 'members'>
   readonly error: number
   readonly leaderEpoch: number
   readonly partitionEpoch: number

@@ -43,6 +43,8 @@ export class ReplicaRoles {
     const committedBefore = Math.max(highWatermark, log.localStartOffset)
     if (image.leader !== nodeId) log.partition.makeFollower(committedBefore)
     else {
+      // An empty partition has no log when this broker is elected, so it prepares for its followers now: see `#lead`.
+      if (log.endOffset === 0) log.writes.onFollowerRead()
       log.partition.makeLeader(committedBefore, this.#othersOf(image))
       onLed(log)
     }

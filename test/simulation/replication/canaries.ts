@@ -2,6 +2,7 @@
 // Apache Kafka had.
 
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import type { FetchRequest } from '../../../src/base/wire/generated/01-fetch.ts'
 import type { PartitionChangeRecord } from '../../../src/base/wire/generated/metadata-records.ts'
 import { listOf } from '../../../src/base/wire/rows.ts'
 import { Controller } from '../../../src/cluster/controller/controller.ts'
@@ -37,7 +38,7 @@ const TOPIC: TopicPlan = {
   isDurable: true,
   isUncleanAllowed: false,
 }
-const THREE: Partial<Climate> = { brokerCount: 3, topics: [TOPIC], hasElr: false }
+const THREE: Partial<Climate> = { brokerCount: 3, topics: [TOPIC], hasElr: false, silentMs: 0 }
 const ELIGIBLE: Partial<Climate> = { ...THREE, hasElr: true, disturbances: ['power-cut', 'kill', 'restart', 'divide'] }
 const ONE_NEEDED: Partial<Climate> = { ...THREE, topics: [{ ...TOPIC, inSyncMin: 1 }] }
 
@@ -374,7 +375,7 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
           gone.set(partitions, [...(gone.get(partitions) ?? []), partition])
         }),
         // The request that lists the partition again also removes it.
-        around(FetchedPartitions.prototype, 'fill', (original, partitions, request, ...rest) => {
+        around(FetchedPartitions.prototype, 'fill', (original, partitions, request: FetchRequest, ...rest) => {
           original(request, ...rest)
           const listed = listOf(request.topics).flatMap((topic) => listOf(topic.partitions))
           const isListed = ({ route }: FollowedPartition) => listed.some((row) => row.partition === route.partition)

@@ -111,7 +111,8 @@ export class AlterPartitionManager {
     const results = new Map<IsrRequester, IsrChangeResponse[]>()
     let areAllDecided = true
     for (const each of pending) {
-      const { change, requester } = each
+      const { requester } = each
+      const { members: _, ...change } = each.change
       const key = keyOf(change.topicId, change.partition)
       const result = byPartition.get(key)
       if (result === undefined || verdictOf(result.errorCode) === 'unjudged') {

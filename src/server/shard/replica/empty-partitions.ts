@@ -80,8 +80,8 @@ export class EmptyPartitions implements ImageListener {
     const tracker = this.#proposing.take(topicId, partition)
     const isUndecided = tracker !== undefined && log.partition.isr?.isSettledAt(tracker.others.partitionEpoch)
     if (isUndecided) this.#options.isrChanges.resumeProposal(log, tracker)
-    // The new log must hear from each follower, even if it gets no record.
-    this.#wake(topicId, partition)
+    // The new log must hear from each follower, even if it gets no record. It may have been opened outside of a tick.
+    if (this.#wakeFollowers(topicId, partition)) this.#options.wake()
   }
 
   /** An accepted proposal stands until the metadata has its ISR, because a new log takes its ISR from there. */
@@ -92,14 +92,14 @@ export class EmptyPartitions implements ImageListener {
       if (this.#proposing.get(topicId, partition)?.others.partitionEpoch !== partitionEpoch) continue
       this.#proposing.take(topicId, partition)
       this.#rejectionCount++
-      this.#wake(topicId, partition)
+      this.#wakeFollowers(topicId, partition)
     }
   }
 
   partitionChanged({ topicId, partitions }: TopicImage, partition: number): void {
     const proposedEpoch = this.#proposing.get(topicId, partition)?.others.partitionEpoch
     if (proposedEpoch !== partitions[partition]!.partitionEpoch) this.#proposing.take(topicId, partition)
-    this.#wake(topicId, partition)
+    this.#wakeFollowers(topicId, partition)
   }
 
   topicDeleted({ topicId }: TopicImage): void {
@@ -139,12 +139,11 @@ export class EmptyPartitions implements ImageListener {
     return changeCountWithoutLog(stateOf(route).partitionEpoch + this.#rejectionCount)
   }
 
-  #wake(topicId: string, partition: number): void {
+  /** Returns whether any may have waited. */
+  #wakeFollowers(topicId: string, partition: number): boolean {
     const watchers = this.#watchers.take(topicId, partition)
-    if (watchers === undefined) return
-    watchers.wake()
-    // A log may be opened outside of a tick.
-    this.#options.wake()
+    watchers?.wake()
+    return watchers !== undefined
   }
 }
 
