@@ -23,6 +23,7 @@ const TIMED = [
   'failover',
   'hostile',
   'install',
+  'large-cluster',
   'partitions',
   'quotas',
   'recovery-time',

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Client } from '../../../src/client/client.ts'
 import { createTopics, electPreferredLeaders, metadataOf } from '../../kit/admin.ts'
 import { ClientHistory } from '../../kit/client-history.ts'
-import { type Cluster, startCluster } from '../../kit/cluster.ts'
+import { type Cluster, type ClusterOptions, startCluster } from '../../kit/cluster.ts'
 import { type NodeSettings, STRESS_SETTINGS } from '../../kit/settings.ts'
 import { retry } from '../../kit/until.ts'
 import { recordsOf, waitFor } from '../lib/cluster-admin.ts'
@@ -34,6 +34,10 @@ export interface WorldOptions {
   readonly topics?: readonly Topic[]
   readonly settings?: NodeSettings
   readonly network?: TestNetwork
+  /** These options take the place of three nodes with stress settings. */
+  readonly cluster?: ClusterOptions
+  /** The partitions of each topic. Each has a producer. */
+  readonly partitions?: number
   /** The least time between two batches of a producer. */
   readonly intervalMs?: number
   /** Large keys fill segments. */
@@ -47,27 +51,30 @@ export class World {
   readonly producers: Producer[] = []
   readonly #report: Report
   readonly #topics: (Topic & { history: ClientHistory })[]
+  readonly #partitionsOfTopic: number
   readonly #stopReaders: (() => Promise<string[]>)[] = []
   readonly #suspended = new Set<number>()
   readonly #recoveriesMs: number[] = []
   #ledger: TopicLedger | null = null
 
-  private constructor(cluster: Cluster, report: Report, topics: readonly Topic[]) {
+  private constructor(cluster: Cluster, report: Report, topics: readonly Topic[], partitionsOfTopic: number) {
     this.cluster = cluster
+    this.#partitionsOfTopic = partitionsOfTopic
     this.#report = report
     this.#topics = topics.map((topic) => ({ ...topic, history: new ClientHistory() }))
   }
 
   /** Every other producer has five batches in flight, and the rest one. */
   static async begin(report: Report, random: () => number, options: WorldOptions = {}): Promise<World> {
-    const { topics = [ORDERS], settings, network, intervalMs = 10, keyBytes = 0 } = options
-    const cluster = await startCluster(report.directory, { ...network, settings: { ...STRESS_SETTINGS, ...settings } })
-    const world = new World(cluster, report, topics)
-    const created = topics.map((topic) => ({ ...topic, partitions: PARTITIONS, replicationFactor: NODES }))
+    const { topics = [ORDERS], settings, network, partitions = PARTITIONS, intervalMs = 10, keyBytes = 0 } = options
+    const stressed = { ...network, settings: { ...STRESS_SETTINGS, ...settings } }
+    const cluster = await startCluster(report.directory, options.cluster ?? stressed)
+    const world = new World(cluster, report, topics, partitions)
+    const created = topics.map((topic) => ({ ...topic, partitions, replicationFactor: NODES }))
     await cluster.withClient(1, (client) => createTopics(client, created))
     await world.untilInSync()
     for (const { name: topic, isLossy = false, history } of world.#topics) {
-      for (let partition = 0; partition < PARTITIONS; partition++) {
+      for (let partition = 0; partition < partitions; partition++) {
         const load = { inFlightMax: partition % 2 === 0 ? 5 : 1, intervalMs, keyBytes, isLossy }
         world.producers.push(new Producer(cluster, { topic, partition, random, history, ...load }))
         if (partition < READERS && !isLossy)
@@ -133,7 +140,7 @@ export class World {
     return retry(async () => {
       const all = await this.partitions()
       const lacking = all.filter(({ leaderId, isrNodes }) => leaderId < 0 || isrNodes.length < NODES)
-      if (lacking.length === 0 && all.length === this.#topics.length * PARTITIONS) return
+      if (lacking.length === 0 && all.length === this.#topics.length * this.#partitionsOfTopic) return
       const states = lacking.map(({ name, leaderId, isrNodes }) => `${name} has leader ${leaderId}, ISR ${isrNodes}`)
       throw new Error(`not all replicas are in sync: ${states.join('; ')}`)
     }, TIMEOUT_MS)

@@ -1,0 +1,146 @@
+// Does a large cluster lose nothing when nodes fail, and do its producers wait no longer than those of a small one? It
+// has 24 brokers with default settings, of which three are controllers. Idempotent producers with acks=all write ten
+// records a second to each of 24 partitions, and 1,000 other partitions stay idle. Three nodes of the last release
+// have the same load and the same faults first, and give the waits to compare with.
+//
+//   npm run verify -- large-cluster [--brokers 24] [--seed N] [--small] [--keep]     needs a clone with its history
+//
+//   kill     kill -9 of the active controller, and of other nodes
+//   freeze   the same nodes are suspended until their partitions have other leaders and smaller ISRs
+//            (or, once each, for longer than their session)
+//   restart  a rolling restart of all nodes
+import { mkdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { produceRecords } from '../../src/client/records.ts'
+import { createTopics } from '../kit/admin.ts'
+import { seededFractions } from '../kit/random.ts'
+import { World } from './failover/world.ts'
+import { leadersBy, untilInSync, waitFor } from './lib/cluster-admin.ts'
+import { installRelease, RELEASES } from './lib/releases.ts'
+import { type Report, verify } from './lib/verify.ts'
+
+const CONTROLLERS = 3
+const LONGER_MS_MAX = 1000
+/** A wait depends on when the last heartbeat was, and on who is elected. So each fault comes several times. */
+const REPEATS = 4
+const HEARTBEAT_MS = 2000
+/** This outlasts an election and a session. Producers wait for a frozen leader all that time, as Java's would. */
+const LONG_FREEZE_MS = 15_000
+/** The high watermark of a partition may wait for a lost follower, so its wait can begin after the fault. */
+const SETTLE_MS = 500
+const IDLE = 'idle'
+
+type LongestWaits = Map<string, number>
+
+const options = {
+  brokers: { type: 'string', default: '24' },
+  seed: { type: 'string', default: `${Date.now() % 1_000_000}` },
+} as const
+
+await verify('large-cluster', options, async ({ small, seed, ...flags }, report) => {
+  const random = seededFractions(Number(seed))
+  const brokers = small ? 5 : Number(flags.brokers)
+  report.say(`seed ${seed}`)
+
+  // The few faults of a small run would say nothing about the longest waits.
+  const before = small
+    ? null
+    : await play('three nodes of the last release', 3, installRelease(RELEASES.at(-1)!.commit))
+  const waits = await play(`${brokers} brokers`, brokers)
+  for (const [fault, beforeMs] of before ?? []) {
+    const ms = waits.get(fault)!
+    const claim = `${fault}: the longest wait is ${ms.toFixed(0)} ms, against ${beforeMs.toFixed(0)} ms on three nodes`
+    report.check(ms <= beforeMs + LONGER_MS_MAX, claim)
+  }
+
+  async function play(name: string, nodeCount: number, release?: string): Promise<LongestWaits> {
+    report.say(name)
+    const world = await begin(
+      { ...report, directory: join(report.directory, `${nodeCount}-nodes`) },
+      nodeCount,
+      release,
+    )
+    const { cluster } = world
+    const longest: LongestWaits = new Map()
+    const suffer = async (fault: string, id: number, action: () => Promise<void>) => {
+      await sleep(random() * HEARTBEAT_MS)
+      world.beginGap()
+      await action()
+      await world.recover()
+      await untilInSync(cluster, id, [IDLE])
+      await world.electPreferredLeaders()
+      await sleep(SETTLE_MS)
+      await world.untilAcknowledged()
+      longest.set(fault, Math.max(longest.get(fault) ?? 0, world.longestGapMs))
+    }
+    const bounce = async (id: number, bringDown: () => Promise<void>) => {
+      await bringDown()
+      await sleep(SETTLE_MS)
+      await world.untilAcknowledged(world.producers, id)
+      await cluster.start(id)
+    }
+
+    for (let round = 0; round < (small ? 1 : 2 * REPEATS); round++) {
+      const isController = round % 2 === 1
+      const role = isController ? 'the active controller' : 'another node'
+      const killed = await victim(world, isController)
+      await suffer(`kill of ${role}`, killed, () => bounce(killed, () => cluster.kill(killed)))
+      const frozen = await victim(world, isController)
+      await suffer(`freeze of ${role}`, frozen, () => world.whileSuspended(frozen, () => untilReplaced(world, frozen)))
+    }
+    for (const isController of small ? [] : [false, true]) {
+      const frozen = await victim(world, isController)
+      await suffer('long freeze', frozen, () => world.whileSuspended(frozen, () => sleep(LONG_FREEZE_MS)))
+    }
+    for (const id of small ? cluster.ids.slice(0, 1) : cluster.ids) {
+      await suffer('rolling restart', id, () => bounce(id, () => cluster.stop(id)))
+    }
+
+    for (const [fault, ms] of longest) report.say(`${fault}: the longest wait is ${ms.toFixed(0)} ms`)
+    await world.end()
+    await writeToIdlePartitions(world)
+    await cluster.close()
+    return longest
+  }
+
+  async function begin(own: Report, nodeCount: number, release?: string): Promise<World> {
+    mkdirSync(own.directory)
+    const build = release === undefined ? {} : { release }
+    const cluster = {
+      ...build,
+      ids: Array.from({ length: nodeCount }, (_, index) => index + 1),
+      rolesOf: (id: number) => (id <= CONTROLLERS ? 'broker,controller' : 'broker'),
+      launch: () => ({ ...build, shards: null }),
+    }
+    const world = await World.begin(own, random, { cluster, partitions: brokers, intervalMs: 100 })
+    const idle = { name: IDLE, partitions: small ? 20 : 1000, replicationFactor: 3 }
+    await world.cluster.withClient(1, (client) => createTopics(client, [idle]))
+    return world
+  }
+
+  async function victim(world: World, isController: boolean): Promise<number> {
+    const controller = await world.controller()
+    const others = world.cluster.ids.filter((id) => id !== controller)
+    return isController ? controller : others[Math.floor(random() * others.length)]!
+  }
+
+  async function untilReplaced(world: World, id: number): Promise<void> {
+    const isReplaced = async () =>
+      (await world.partitions()).every(({ leaderId, isrNodes }) => leaderId > 0 && !isrNodes.includes(id))
+    await waitFor(`node ${id} has left all ISRs`, isReplaced)
+  }
+
+  /** Each write waits for the whole ISR, so it shows that both followers still listen to their idle partition. */
+  async function writeToIdlePartitions({ cluster }: World): Promise<void> {
+    const leaders = await leadersBy(cluster, 1, IDLE)
+    let longestMs = 0
+    for (const [partition, leader] of leaders.entries()) {
+      const startedMs = performance.now()
+      await cluster.withClient(leader, (client) => produceRecords(client, IDLE, partition, [{ value: 'first' }]))
+      longestMs = Math.max(longestMs, performance.now() - startedMs)
+    }
+    const claim = `the first records of ${leaders.length} idle partitions took at most ${longestMs.toFixed(0)} ms each`
+    report.check(longestMs <= 5000, claim)
+  }
+})
