@@ -31,12 +31,18 @@ export interface EmptyPartitionsOptions
   readonly isrChanges: IsrChanges
 }
 
+/** An empty partition that this broker leads, from the first fetch of a follower on. */
+interface LedPartition {
+  readonly followers: GrowthWatchers
+  /** The metadata as of the partition's last change. */
+  state: PartitionImage
+  /** There is a tracker only from a proposal until the metadata shows its outcome, or it is rejected. */
+  proposal: IsrTracker | null
+}
+
 export class EmptyPartitions implements ImageListener {
   readonly #options: EmptyPartitionsOptions
-  /** The followers that wait for each partition. */
-  readonly #watchers = new PartitionMap<GrowthWatchers>()
-  /** A partition has a tracker only from a proposal until the metadata shows its outcome, or it is rejected. */
-  readonly #proposing = new PartitionMap<IsrTracker>()
+  readonly #led = new PartitionMap<LedPartition>()
   #rejectionCount = 0
 
   constructor(options: EmptyPartitionsOptions) {
@@ -49,62 +55,79 @@ export class EmptyPartitions implements ImageListener {
     const isFromEmptyFollower = replicaId >= 0 && fetchOffset === 0 && lastFetchedEpoch < 0 && supportsZstd
     if (!isFromEmptyFollower || !this.#options.mayLackLog(route)) return false
 
-    const state = stateOf(route)
-    result.error = this.#validate(state, fetch)
+    result.error = this.#validate(stateOf(route), fetch)
     if (result.error !== ErrorCode.None) return true
 
-    const isInSync = state.isr.includes(replicaId)
-    if (!isInSync && fetch.isFirstRead) this.#propose(route, fetch)
+    const led = this.#find(route) ?? this.#add(route)
+    const isInSync = led.state.isr.includes(replicaId)
+    if (!isInSync && fetch.isFirstRead) led.proposal ??= this.#propose(route, fetch)
     result.highWatermark = 0
     result.lastStableOffset = 0
     result.logStartOffset = 0
-    result.changeCount = this.#changeCountOf(route)
+    result.changeCount = this.#changeCountOf(led)
     // A replica joins only by fetching, but any outcome of a proposal wakes it.
-    result.mayIdle = isInSync || this.#proposing.get(route.topic.image.topicId, route.partition) !== undefined
+    result.mayIdle = isInSync || led.proposal !== null
     return true
   }
 
   /** Returns the list in which a follower waits, or null if the partition has changed since its `read`. */
   watchersOf(route: PartitionRoute, changeCount: number): GrowthWatchers | null {
-    if (!this.#options.mayLackLog(route) || changeCount !== this.#changeCountOf(route)) return null
-
-    const { topicId } = route.topic.image
-    const watchers = this.#watchers.get(topicId, route.partition) ?? new GrowthWatchers()
-    this.#watchers.set(topicId, route.partition, watchers)
-    return watchers
+    const led = this.#find(route)
+    return led !== undefined && changeCount === this.#changeCountOf(led) ? led.followers : null
   }
 
   /** This broker leads the log, which may just have been opened. */
   onLed(log: PartitionLog): void {
-    const { topicId, partition } = log.identity
-    const tracker = this.#proposing.take(topicId, partition)
-    const isUndecided = tracker !== undefined && log.partition.isr?.isSettledAt(tracker.others.partitionEpoch)
-    if (isUndecided) this.#options.isrChanges.resumeProposal(log, tracker)
+    const { isrChanges, wake } = this.#options
+    const led = this.#led.take(log.identity.topicId, log.identity.partition)
+    if (led === undefined) return
+
+    const { proposal, state, followers } = led
+    if (proposal !== null && log.partition.isr?.isSettledAt(state.partitionEpoch))
+      isrChanges.resumeProposal(log, proposal)
     // The new log must hear from each follower, even if it gets no record. It may have been opened outside of a tick.
-    if (this.#wakeFollowers(topicId, partition)) this.#options.wake()
+    followers.wake()
+    wake()
   }
 
   /** An accepted proposal stands until the metadata has its ISR, because a new log takes its ISR from there. */
   onResponses(responses: readonly IsrChangeResponse[]): void {
     for (const { change, error } of responses) {
-      const { topicId, partition, partitionEpoch } = change
       if (verdictOf(error) !== 'unaltered') continue
-      if (this.#proposing.get(topicId, partition)?.others.partitionEpoch !== partitionEpoch) continue
-      this.#proposing.take(topicId, partition)
+      const led = this.#led.get(change.topicId, change.partition)
+      if (led?.state.partitionEpoch !== change.partitionEpoch) continue
+
+      led.proposal = null
       this.#rejectionCount++
-      this.#wakeFollowers(topicId, partition)
+      led.followers.wake()
     }
   }
 
   partitionChanged({ topicId, partitions }: TopicImage, partition: number): void {
-    const proposedEpoch = this.#proposing.get(topicId, partition)?.others.partitionEpoch
-    if (proposedEpoch !== partitions[partition]!.partitionEpoch) this.#proposing.take(topicId, partition)
-    this.#wakeFollowers(topicId, partition)
+    const { nodeId, isrChanges } = this.#options
+    const led = this.#led.get(topicId, partition)
+    if (led === undefined) return
+
+    const state = partitions[partition]!
+    if (state.leader === nodeId) isrChanges.countChange(led.state.isr, state.isr, state.replicas)
+    else this.#led.take(topicId, partition)
+    if (state.partitionEpoch !== led.state.partitionEpoch) led.proposal = null
+    led.state = state
+    led.followers.wake()
   }
 
   topicDeleted({ topicId }: TopicImage): void {
-    this.#proposing.takeTopic(topicId)
-    for (const watchers of this.#watchers.takeTopic(topicId)) watchers.wake()
+    for (const { followers } of this.#led.takeTopic(topicId)) followers.wake()
+  }
+
+  #find({ topic, partition }: PartitionRoute): LedPartition | undefined {
+    return this.#led.get(topic.image.topicId, partition)
+  }
+
+  #add(route: PartitionRoute): LedPartition {
+    const led = { followers: new GrowthWatchers(), state: stateOf(route), proposal: null }
+    this.#led.set(route.topic.image.topicId, route.partition, led)
+    return led
   }
 
   #validate(state: PartitionImage, fetch: PartitionFetch): ErrorCode {
@@ -116,34 +139,27 @@ export class EmptyPartitions implements ImageListener {
     return fetch.isFirstRead && isFromEarlierBroker(image, fetch) ? ErrorCode.NotLeaderOrFollower : ErrorCode.None
   }
 
-  #propose(route: PartitionRoute, { replicaId, replicaEpoch }: PartitionFetch): void {
+  /** Returns null if the replica may not join now. */
+  #propose(route: PartitionRoute, { replicaId, replicaEpoch }: PartitionFetch): IsrTracker | null {
     const { nodeId, isrChanges, settingsOf } = this.#options
-    const { name, topicId } = route.topic.image
-    const { partition } = route
-    if (!isrChanges.mayJoin(replicaId, replicaEpoch) || this.#proposing.get(topicId, partition) !== undefined) return
+    if (!isrChanges.mayJoin(replicaId, replicaEpoch)) return null
 
+    const { name, topicId } = route.topic.image
     const state = stateOf(route)
     const tracker = new IsrTracker(otherReplicasOf(state, nodeId))
     tracker.fetched(replicaId, replicaEpoch, 0, 0, isrChanges.nowMs)
     const emptyLog = { highWatermark: 0, endOffset: 0, config: settingsOf(name), leaderEpochs: NO_EPOCHS }
     const members = tracker.propose(emptyLog, isrChanges)
-    if (members === null) return
+    if (members === null) return null
 
-    this.#proposing.set(topicId, partition, tracker)
     const { leaderEpoch, partitionEpoch } = state
-    isrChanges.submit({ topicId, partition, leaderEpoch, partitionEpoch, members })
+    isrChanges.submit({ topicId, partition: route.partition, leaderEpoch, partitionEpoch, members })
+    return tracker
   }
 
   /** Both numbers only grow, so their sum changes with either. */
-  #changeCountOf(route: PartitionRoute): number {
-    return changeCountWithoutLog(stateOf(route).partitionEpoch + this.#rejectionCount)
-  }
-
-  /** Returns whether any may have waited. */
-  #wakeFollowers(topicId: string, partition: number): boolean {
-    const watchers = this.#watchers.take(topicId, partition)
-    watchers?.wake()
-    return watchers !== undefined
+  #changeCountOf({ state }: LedPartition): number {
+    return changeCountWithoutLog(state.partitionEpoch + this.#rejectionCount)
   }
 }
 

@@ -71,8 +71,11 @@ export class IsrChanges implements IsrContext {
 
   /** Schedules a lag check for a partition that this broker has begun to lead, or whose ISR was updated. */
   onLed(log: PartitionLog): void {
-    this.#countChanges(log)
-    if (log.partition.isr !== null) this.#checkLater(log)
+    const { partition } = log
+    const { all = NOBODY, inSync = NOBODY } = partition.isr?.others ?? {}
+    this.countChange(partition.countedInSync ?? inSync, inSync, all)
+    partition.countedInSync = inSync
+    if (partition.isr !== null) this.#checkLater(log)
   }
 
   /** A follower has everything before its fetch offset. */
@@ -155,13 +158,9 @@ export class IsrChanges implements IsrContext {
   }
 
   /** A replica that a reassignment has taken away has not fallen behind, so it counts as no shrink. */
-  #countChanges({ partition }: PartitionLog): void {
+  countChange(before: readonly number[], inSync: readonly number[], replicas: readonly number[]): void {
     const { counters } = this.#options
-    const { all = NOBODY, inSync = NOBODY } = partition.isr?.others ?? {}
-    const before = partition.countedInSync ?? inSync
-    partition.countedInSync = inSync
-
-    if (before.some((id) => all.includes(id) && !inSync.includes(id))) counters.add(COUNTER.isrShrinks, 1)
+    if (before.some((id) => replicas.includes(id) && !inSync.includes(id))) counters.add(COUNTER.isrShrinks, 1)
     if (inSync.some((id) => !before.includes(id))) counters.add(COUNTER.isrExpansions, 1)
   }
 

@@ -8,7 +8,14 @@ import type { MetadataImage } from '../../../cluster/metadata/image.ts'
 import type { PartitionImage } from '../../../cluster/metadata/topics.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { PartitionFetch } from '../cross-shard/partition-fetch.ts'
-import type { Replication } from './replication.ts'
+import type { IsrChanges } from './isr-changes.ts'
+import type { LowWatermarkWaits } from './low-watermark-waits.ts'
+
+/** These parts of a shard follow the progress of the followers. */
+interface FetchListeners {
+  readonly isrChanges: IsrChanges
+  readonly lowWatermarkWaits: LowWatermarkWaits
+}
 
 /**
  * Returns the error for a broker that is not a follower of the partition. That broker may have newer metadata, so the
@@ -32,7 +39,7 @@ export function isFromEarlierBroker({ brokers }: MetadataImage, { replicaId, rep
  */
 export function countReplica(
   image: MetadataImage,
-  replication: Replication | null,
+  replication: FetchListeners | null,
   log: PartitionLog,
   fetch: PartitionFetch,
 ): ErrorCode {
