@@ -23,6 +23,8 @@ export const MEASUREMENTS: readonly Measurement[] = [
   { name: 'node-clients', command: ['node-clients.ts', '--keep'] },
   { name: 'replicated', command: compare('--rows', '24', '--settings', 'default', '--variants', 'java') },
   { name: 'shards', command: ['shards.ts', '--keep'] },
+  { name: 'scale-idle', command: ['scale/idle.ts', '--keep'] },
+  { name: 'scale-partitions', command: ['scale/partitions.ts', '--keep'] },
   { name: 'engine', command: ['embedded.mjs', '--stores', 'millrace,lmdb,better-sqlite3,pino', '--keep'] },
   { name: 'consumers', command: compare('--rows', '6', '--settings', 'default', '--variants', 'catch-up') },
   {

@@ -82,20 +82,22 @@ test('a new topic is replicated over links that are silent, also under the name 
 })
 
 test('consumers on any shard get all slots for sessions, and a follower gets a session beyond them', async () => {
-  const clients = await Promise.all([0, 1].map(() => Client.connect(cluster.portOf(1))))
-  const [consumer, follower] = clients as [Client, Client]
+  const consumer = await Client.connect(cluster.portOf(1))
+  const follower = await Client.connect(cluster.portOf(1))
   const sessionOf = async (client: Client, replicaId = -1) =>
     (await fetchAll(client, 'first', [[1, 0]], { sessionEpoch: 0, maxWaitMs: 0, replicaId })).sessionId
 
   // One connection is served by one shard.
   for (let i = 0; i < SESSION_SLOTS; i++) expect(await sessionOf(consumer)).toBeGreaterThan(0)
   expect(await sessionOf(follower)).toBe(0)
-  const [replaced, kept] = [await sessionOf(follower, 2), await sessionOf(follower, 2)]
+  const replaced = await sessionOf(follower, 2)
+  const kept = await sessionOf(follower, 2)
 
   const errorIn = async (sessionId: number) =>
     (await fetchAll(follower, 'first', [], { sessionId, sessionEpoch: 1, maxWaitMs: 0, replicaId: 2 })).errorCode
   expect([await errorIn(replaced), await errorIn(kept)]).toEqual([ErrorCode.FetchSessionIdNotFound, ErrorCode.None])
-  for (const client of clients) client.close()
+  consumer.close()
+  follower.close()
 })
 
 test('more empty partitions than one fetch lists fail over, regain their ISRs, and keep their first records', async () => {

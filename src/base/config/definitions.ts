@@ -216,7 +216,7 @@ const KAFKA_DEFINITIONS = {
   'replica.fetch.wait.max.ms': {
     default: '100',
     documentation:
-      'How long a follower fetch waits at the leader for new records. After a leader change, a partition may wait this long for its followers. The default in Kafka is 500.',
+      'How long a follower fetch waits at the leader for new records. While all its partitions are idle, a leader of this release holds it for four fifths of `replica.socket.timeout.ms` instead, and responds at once to any change. With any other leader, a new partition may wait this long for its followers. The default in Kafka is 500.',
   },
   'replica.fetch.backoff.ms': {
     documentation: 'The backoff of a follower after a fetch error. If the cause is stale metadata, it starts at 5 ms.',
@@ -225,7 +225,10 @@ const KAFKA_DEFINITIONS = {
     documentation:
       'Enables follower fetching (KIP-392). With `org.apache.kafka.common.replica.RackAwareReplicaSelector`, a consumer fetches from an in-sync replica in its `client.rack`. If not set, consumers fetch from the leader.',
   },
-  'replica.socket.timeout.ms': { documentation: 'The timeout of requests to other brokers.' },
+  'replica.socket.timeout.ms': {
+    documentation:
+      'The timeout of requests to other brokers. A follower notices within this time that a connection has broken without a sign, so an idle one fetches once in four fifths of it.',
+  },
   'max.incremental.fetch.session.cache.slots': {
     documentation:
       'The maximum number of fetch sessions of consumers, on all shards together. Followers always get a session, and do not count.',

@@ -1,8 +1,8 @@
 // Manages the logs of this shard's partitions. A log is opened by recovery or by its first request, and is closed and
 // removed when its partition leaves this broker. replica-roles.ts makes it a leader or a follower.
 //
-// Owner: the shard. An idle partition with nothing on disk is only a route. Its first request creates its log, and the
-// first drain its directory and files. After startup, small logs may sleep in the same way: see
+// Owner: the shard. An idle partition with nothing on disk is only a route. A client's first request creates its log,
+// and the first drain its directory and files. After startup, small logs may sleep in the same way: see
 // recovery/sleeping-logs.ts.
 
 import type { Settings } from '../../base/config/settings.ts'

@@ -112,7 +112,8 @@ test('one shard may take all slots of the node, and returns its unused ones when
   })
   const create = (shard: number) => shards[shard]!.create(USER, true, nowMs)
 
-  const [active] = [create(0), create(0), create(0)]
+  const active = create(0)
+  expect([create(0), create(0)]).not.toContain(null)
   expect([create(0), create(1), create(1), messageCount]).toEqual([null, null, null, 1])
 
   nowMs = 120_000
