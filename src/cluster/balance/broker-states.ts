@@ -26,7 +26,10 @@ const RECOVERY_MS_MAX = 1_800_000
  */
 const SILENT_MS = 30_000
 
-export type Heartbeat = Pick<BrokerHeartbeatRequest, 'brokerId' | 'slowBroker' | 'loads' | 'leaseClaims'>
+export type Heartbeat = Pick<
+  BrokerHeartbeatRequest,
+  'brokerId' | 'slowBroker' | 'loads' | 'isLoadRepeated' | 'leaseClaims'
+>
 
 /** A broker is `unreachable` if its peers cannot connect to it, and `unconfigured` if it lacks a mirror's source. */
 type Unfitness = 'unreachable' | 'unconfigured'
@@ -52,6 +55,7 @@ export class BrokerStates {
   readonly #image: MetadataImage
   readonly #survey: Survey
   readonly #durations: Durations
+  readonly #eveningDurations: Durations
   readonly #lastHeartbeats = new Map<number, LastHeartbeat>()
   /**
    * By broker, this is the broker epoch in which it has recovered. A broker that later drops out of an ISR stays
@@ -59,19 +63,21 @@ export class BrokerStates {
    */
   readonly #recoveredEpochs = new Map<number, number>()
 
-  constructor(image: MetadataImage, survey: Survey, durations: Durations) {
+  constructor(image: MetadataImage, survey: Survey, durations: Durations, eveningDurations: Durations) {
     this.#image = image
     this.#survey = survey
     this.#durations = durations
+    this.#eveningDurations = eveningDurations
   }
 
-  onHeartbeat({ brokerId, slowBroker, loads, leaseClaims }: Heartbeat, nowMs: number): void {
+  onHeartbeat({ brokerId, slowBroker, loads, isLoadRepeated, leaseClaims }: Heartbeat, nowMs: number): void {
     this.#lastHeartbeats.set(brokerId, {
       receivedMs: nowMs,
       supportsBalancer: slowBroker !== undefined,
       supportsLeases: leaseClaims !== undefined,
     })
 
+    if (isLoadRepeated) return
     const report = loads?.[0]
     if (report === undefined) this.#survey.forgetReport(brokerId)
     else this.#survey.onReport(brokerId, report)
@@ -132,7 +138,7 @@ export class BrokerStates {
 
       // Some of the replicas that are still to come bring their leadership along, so a broker that is being filled
       // would end up with too many.
-      const isBeingFilled = this.#durations.heldLastRound(conditions.brokerBeingFilled(id))
+      const isBeingFilled = this.#eveningDurations.heldLastRound(conditions.brokerBeingFilled(id))
       broker.takesLeaders = isRecovered && isFit && !isBeingFilled
 
       // A new replica waits for the report of its target's disks, except in mode `off`, in which nobody reports.

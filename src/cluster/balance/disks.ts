@@ -31,22 +31,26 @@ export const LOAD_MOVE_MARGIN = 0.15
 const REPLICA_SHARE_MIN = 1e-5
 
 export function* relieveDisks(plan: Plan, durations: Durations): Steps {
-  const { diskShare } = plan.settings
-
   // Fenced brokers are included, because a broker with a full disk has itself fenced, and goes on reporting.
   for (const broker of plan.brokers) {
     for (const disk of broker.disks) {
-      // A relief can take several rounds. While it still finds moves, it goes on below the limit.
-      const reliefCondition = `filling ${disk.id}`
-      const toleratedShare = durations.heldLastRound(reliefCondition) ? diskShare - RELIEVED_MARGIN : diskShare
-      const usedShare = (disk.usedBytes - disk.leavingBytes) / disk.totalBytes
-      if (usedShare <= toleratedShare) continue
+      if (!needsRelief(disk, plan.settings.diskShare, durations)) continue
 
       const moveCountBefore = plan.moves.length
       yield* relieveDisk(plan, broker, disk)
-      if (plan.moves.length > moveCountBefore) durations.observe(reliefCondition)
+      if (plan.moves.length > moveCountBefore) durations.observe(reliefConditionOf(disk))
     }
   }
+}
+
+/** A relief can take several rounds. While it still finds moves, it goes on below the limit. */
+export function needsRelief(disk: Disk, diskShare: number, durations: Durations): boolean {
+  const toleratedShare = durations.heldLastRound(reliefConditionOf(disk)) ? diskShare - RELIEVED_MARGIN : diskShare
+  return (disk.usedBytes - disk.leavingBytes) / disk.totalBytes > toleratedShare
+}
+
+function reliefConditionOf({ id }: Disk): string {
+  return `filling ${id}`
 }
 
 function* relieveDisk(plan: Plan, source: Broker, disk: Disk): Steps {

@@ -1,8 +1,9 @@
 // Measures for how long conditions have held without a break, such as "broker 3 is down". Pure.
 //
 // The planner plans each round from scratch, but most goals act only on a condition that has lasted for a while. The
-// `Planner` owns one `Durations` for all of them. A condition is a string, and code that finds it true calls `observe`.
-// Nothing ever ends a condition explicitly: it ends when a whole round passes in which nobody has observed it.
+// `Planner` owns the `Durations` for them. A condition is a string, and code that finds it true calls `observe`.
+// Nothing ever ends a condition explicitly: it ends when a whole round passes in which nobody has observed it. A round
+// that is abandoned before `endRound` leaves no trace.
 //
 // Nothing here is stored, so a new controller counts every duration from its own start.
 import type { Goal } from '../metadata/move-notes.ts'
@@ -24,9 +25,12 @@ export class Durations {
   #nowMs = 0
 
   beginRound(nowMs: number): void {
-    this.#lastRound = this.#thisRound
     this.#thisRound = new Map()
     this.#nowMs = nowMs
+  }
+
+  endRound(): void {
+    this.#lastRound = this.#thisRound
   }
 
   /**

@@ -1,5 +1,5 @@
 // Estimates how many bytes of a disk are taken by logs that have been deleted, but whose space is not free yet. Pure.
-// Unlike the rest of this folder it runs on every broker: `LoadReporter` has one for each log directory.
+// Unlike the rest of this folder it runs on every broker: `DiskUsage` has one for each log directory.
 //
 // When a replica has moved away, its files are removed after a delay, and in steps. Until then the file system reports
 // the disk as full as before. The planner would conclude that its moves were not enough, and take further replicas.

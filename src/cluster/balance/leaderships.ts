@@ -67,7 +67,9 @@ export class Leaderships {
 
       // The layout assumes that preferred leaders lead, so this does not wait for the controller's periodic election.
       if (!hasAutoLeaderRebalance || restraint !== null) return false
-      return this.#durations.observe(`recovered ${id}`) >= Math.min(imbalanceMs, RETURN_MS)
+      const remainingMs = Math.min(imbalanceMs, RETURN_MS) - this.#durations.observe(`recovered ${id}`)
+      if (remainingMs > 0) plan.planAgainIn(remainingMs)
+      return remainingMs <= 0
     }
     return new Set(plan.openBrokers.filter(isReturning))
   }

@@ -74,7 +74,7 @@ const MOVING_BYTES_PER_SECOND = 1e6
  * below the rate at which traffic causes moves, also for a new layout. With one threshold for both, moves for counts
  * just below it could create an imbalance that the next small rise of the traffic would have to undo.
  */
-const BUSY_BYTES_PER_SECOND = 250e3
+export const BUSY_BYTES_PER_SECOND = 250e3
 
 /**
  * After a move for traffic, a partition makes no other move of that kind for this many times

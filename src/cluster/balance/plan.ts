@@ -14,6 +14,7 @@ import type { MetadataImage } from '../metadata/image.ts'
 import type { Goal, MoveNote } from '../metadata/move-notes.ts'
 import type { PartitionImage } from '../metadata/topics.ts'
 import { type Broker, type BrokerRank, type Disk, Layout, Partition, UNFIT } from './layout.ts'
+import type { Counts } from './settled-partitions.ts'
 
 /** An obstacle names this many of its partitions and counts the others, so that it stays one line. */
 const NAMED_PARTITIONS_MAX = 3
@@ -115,6 +116,10 @@ export class Plan extends Layout<TrackedPartition> {
   readonly moves: BalancerMove[] = []
   /** A notice tells the operator something that needs no action, unlike an obstacle. */
   readonly notices = new Set<string>()
+  /** By broker, this counts the partitions that an urgent round has left out of `topics`. */
+  settledCounts: ReadonlyMap<number, Counts> = new Map()
+  /** At this time the first wait of an urgent goal runs out. */
+  dueMs = Number.POSITIVE_INFINITY
   /** The key is the text of the obstacle. */
   readonly #obstacles = new Map<string, BlockedPartitions>()
 
@@ -143,6 +148,11 @@ export class Plan extends Layout<TrackedPartition> {
       const others = count > names.length ? ` and ${count - names.length} more` : ''
       return `${text}: ${names.join(', ')}${others}`
     })
+  }
+
+  /** Asks for a round after this time, because an urgent goal waits until then. */
+  planAgainIn(remainingMs: number): void {
+    this.dueMs = Math.min(this.dueMs, this.nowMs + remainingMs)
   }
 
   /**

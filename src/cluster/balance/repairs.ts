@@ -97,6 +97,7 @@ export function* rebuildLost(plan: Plan, durations: Durations): Steps {
 
       const subject = broker.isServing ? `a log directory of broker ${broker.id}` : `broker ${broker.id}`
       if (offlineMs < settings.lostMs) {
+        plan.planAgainIn(settings.lostMs - offlineMs)
         const remainingSeconds = Math.ceil((settings.lostMs - offlineMs) / 1000)
         plan.notices.add(`${subject} is offline, and counts as lost in ${remainingSeconds} s`)
       } else if (partition.isExcluded) {

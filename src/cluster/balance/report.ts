@@ -61,6 +61,16 @@ export function* brokerRowsOf(plan: Plan, survey: Survey, readiness: BrokerReadi
   return [...rows.values()]
 }
 
+/** An urgent round does not add up the sizes and the traffic, so its rows repeat those of the last full round. */
+export function withAmountsOf(fullRows: readonly BalancedBroker[], rows: readonly BalancedBroker[]): BalancedBroker[] {
+  const fullRowsById = new Map(fullRows.map((row) => [row.id, row]))
+  return rows.map((row) => {
+    const fullRow = row.sizeBytes === UNKNOWN ? undefined : fullRowsById.get(row.id)
+    const { sizeBytes = UNKNOWN, inRate = UNKNOWN, outRate = UNKNOWN } = fullRow ?? {}
+    return { ...row, sizeBytes, inRate, outRate }
+  })
+}
+
 function emptyRowOf(plan: Plan, broker: Broker, readiness: BrokerReadiness): BalancedBroker {
   const refusal = refusalOf(plan, broker, readiness)
   return {
@@ -70,6 +80,7 @@ function emptyRowOf(plan: Plan, broker: Broker, readiness: BrokerReadiness): Bal
     diskPercent: Math.max(UNKNOWN, ...broker.disks.map(usedPercentOf)),
     replicaCount: 0,
     leaderCount: 0,
+    ...plan.settledCounts.get(broker.id),
     sizeBytes: 0,
     inRate: 0,
     outRate: 0,

@@ -21,6 +21,7 @@ import { moveNoteOf } from '../metadata/move-notes.ts'
 import { isReassigned, type PartitionImage } from '../metadata/topics.ts'
 import { Broker } from './layout.ts'
 import { type Move, Plan, type RunningMove, TrackedPartition } from './plan.ts'
+import { SettledPartitions } from './settled-partitions.ts'
 import type { Steps } from './steps.ts'
 
 /**
@@ -92,8 +93,11 @@ export class Survey {
     this.#reports.delete(brokerId)
   }
 
-  /** Returns a plan without new moves, whose layout is the cluster as the running reassignments will leave it. */
-  *buildPlan(settings: BalanceSettings, nowMs: number): Steps<Plan> {
+  /**
+   * Returns a plan without new moves, whose layout is the cluster as the running reassignments will leave it. With
+   * `isTroubled`, the plan is one for an urgent round: it leaves out the settled partitions, and so their load too.
+   */
+  *buildPlan(settings: BalanceSettings, nowMs: number, isTroubled: ((broker: Broker) => boolean) | null): Steps<Plan> {
     const image = this.#image
     this.#forgetRemovedBrokersAndTopics()
     this.laggingBrokerIds.clear()
@@ -102,14 +106,21 @@ export class Survey {
     const reports = new Map(this.#reports)
     const brokers = Array.from(image.brokers.all(), (broker) => brokerOf(image, broker, reports.get(broker.id)))
     const plan = new Plan(brokers, image, settings, nowMs)
+    const settled = isTroubled && new SettledPartitions(brokers.flatMap((each) => (isTroubled(each) ? [] : each.id)))
 
     // The image shares one object among partitions in the same state, so these can share their list of replicas too.
     const replicasByState = new Map<PartitionImage, readonly Broker[]>()
     for (const { name, topicId, partitions } of image.topics.all()) {
-      const trackedPartitions = this.#partitionsByTopic.get(topicId) ?? []
+      const trackedPartitions: TrackedPartition[] = this.#partitionsByTopic.get(topicId) ?? new Array(partitions.length)
+      this.#partitionsByTopic.set(topicId, trackedPartitions)
+      const planned: TrackedPartition[] = []
       const isExcluded = isTrue(image.configs.ofTopic(name) ?? NO_CONFIGS, BALANCE_EXCLUDE)
 
-      for (const [index, state] of partitions.entries()) {
+      for (let index = 0; index < partitions.length; index++) {
+        if (plan.endsStep()) yield
+        const state = partitions[index]!
+        if (settled?.tryToCount(state)) continue
+
         let replicas = replicasByState.get(state)
         if (replicas === undefined) {
           this.#recordLaggingBrokers(state)
@@ -118,17 +129,20 @@ export class Survey {
         }
 
         trackedPartitions[index] ??= new TrackedPartition(name, topicId, index)
-        const partition = trackedPartitions[index]
+        const partition = trackedPartitions[index]!
         partition.isExcluded = isExcluded
         partition.replicas = replicas
         this.#addPartition(plan, partition, state, reports.get(state.leader))
-        if (plan.endsStep()) yield
+        planned.push(partition)
       }
-
-      this.#partitionsByTopic.set(topicId, trackedPartitions)
-      plan.topics.push(trackedPartitions)
+      plan.topics.push(planned)
     }
 
+    if (settled !== null) plan.settledCounts = settled.counts
+    for (const [id, { replicaCount, leaderCount }] of plan.settledCounts) {
+      plan.broker(id).replicaCount += replicaCount
+      plan.broker(id).leaderCount += leaderCount
+    }
     this.#applyTransfers(plan, reports)
     return plan
   }

@@ -14,7 +14,7 @@ export const brokerHeartbeat = defineControlApi(
   async (request, context) => {
     const result = await context.submit('heartbeat', request)
     if (result.error !== null) return errorResponse(result.error)
-    context.balancer()?.onHeartbeat(request)
+    const hasLoad = context.balancer()?.onHeartbeat(request)
     const { isCaughtUp, isFenced, shouldShutDown, leaseResponses } = result
     return {
       errorCode: ErrorCode.None,
@@ -22,6 +22,7 @@ export const brokerHeartbeat = defineControlApi(
       isFenced,
       shouldShutDown,
       ...(leaseResponses && { leaseResponses }),
+      ...(hasLoad && { hasLoad }),
     }
   },
   { clusterOperation: Operation.ClusterAction, errorResponse },

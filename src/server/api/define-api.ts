@@ -142,7 +142,8 @@ export interface ControlContext extends RequestContext {
   addressProblems(): Promise<string[]>
   /** It is null unless this node is a controller of a cluster. */
   balancer(): {
-    onHeartbeat(heartbeat: BrokerHeartbeatRequest): void
+    /** Returns whether the balancer has a load report of that broker. */
+    onHeartbeat(heartbeat: BrokerHeartbeatRequest): boolean
     report(): Promise<BalanceReport | null>
     recallLeases(brokerIds: readonly number[], timeoutMs: number): Promise<void>
   } | null

@@ -5,7 +5,7 @@ import { BROKER_STATE } from '../../../src/base/config/balance-definitions.ts'
 import type { LoadReport } from '../../../src/base/wire/generated/63-broker-heartbeat.ts'
 import { FreedSpace } from '../../../src/cluster/balance/freed-space.ts'
 import type { Move } from '../../../src/cluster/balance/plan.ts'
-import { Planner, type Round } from '../../../src/cluster/balance/planner.ts'
+import { Planner, type Round, type Scope } from '../../../src/cluster/balance/planner.ts'
 import { runToEnd } from '../../../src/cluster/balance/steps.ts'
 import { registeredFeatures } from '../../../src/cluster/controller/features.ts'
 import { storedPause } from '../../../src/cluster/metadata/balance-pause.ts'
@@ -82,6 +82,9 @@ export class ClusterModel {
   partitions: ModelPartition[] = []
   planner = new Planner(this.play.committed, 0)
   report!: Round['report']
+  outlook!: Round['outlook']
+  /** This gives the scope of each round. */
+  nextScope = (): Scope => 'full'
   /** Reports arrive this many steps late, and their rates are off by up to this share. */
   delay = 0
   noise = 0
@@ -215,7 +218,8 @@ export class ClusterModel {
       this.#report(id, broker, logBytes[id - 1]!)
     }
     const settings = { ...this.settings, paused: storedPause(play.committed) }
-    const { command, begun, report } = runToEnd(this.planner.round(settings, play.nowMs, play.nowMs))
+    const steps = this.planner.round(settings, play.nowMs, play.nowMs, this.nextScope())
+    const { command, begun, report, outlook } = runToEnd(steps)
     this.beforeCommand(begun)
     const results = this.#checked(begun.length > 0 ? this.partitions : [], () => play.do('apply-moves', command).result)
     const applied = begun.filter((_, i) => results[i])
@@ -226,6 +230,7 @@ export class ClusterModel {
     }
     this.moves.push(...applied)
     this.report = report
+    this.outlook = outlook
   }
 
   /** This judges the balancer's commands, and the completions of reassignments. */

@@ -26,6 +26,10 @@ export class World {
     )
     this.#model.delay = random.below(3)
     this.#model.noise = random.oneOf([0, 0.05])
+
+    // Every other history has the rounds of a large cluster, of which most are urgent ones.
+    let roundCount = 0
+    if (seed % 2 === 1) this.#model.nextScope = () => (roundCount++ % 3 === 0 ? 'full' : 'urgent')
   }
 
   run(): Record<string, number> {

@@ -6,6 +6,7 @@
 // The tags from 10000 on are millrace's own, for the balancer.
 // The size and rates of a report are the means of its unlisted partitions.
 // A request has one claim of the lease, and the response has one element for it.
+// After a response with hasLoad, isLoadRepeated stands in for a report that has not changed.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'
@@ -34,6 +35,7 @@ export interface BrokerHeartbeatRequest {
   slowBroker?: number
   loads?: LoadReport[]
   leaseClaims?: LeaseClaim[]
+  isLoadRepeated?: boolean
 }
 
 export function readBrokerHeartbeatRequest(reader: Reader, version: number): BrokerHeartbeatRequest {
@@ -67,6 +69,8 @@ export function readBrokerHeartbeatRequest(reader: Reader, version: number): Bro
       into.loads = readItems(reader, version, reader.readArrayCount(true, 43, 424), readLoadReport)
     } else if (tag === 10002) {
       into.leaseClaims = readItems(reader, version, reader.readArrayCount(true, 11, 80), readLeaseClaim)
+    } else if (tag === 10003) {
+      into.isLoadRepeated = reader.readBool()
     } else reader.position = tagEnd
     reader.endTag(tagEnd)
   }
@@ -113,6 +117,12 @@ export function writeBrokerHeartbeatRequest(writer: Writer, version: number, val
     const mark = writer.beginTag(10002)
     writer.writeArrayCount(value.leaseClaims.length, true)
     for (const item of value.leaseClaims) writeLeaseClaim(writer, version, item)
+    writer.endTag(mark)
+    tags++
+  }
+  if (value.isLoadRepeated !== undefined) {
+    const mark = writer.beginTag(10003)
+    writer.writeBool(value.isLoadRepeated)
     writer.endTag(mark)
     tags++
   }
@@ -373,6 +383,7 @@ export interface BrokerHeartbeatResponse {
   isFenced: boolean
   shouldShutDown: boolean
   leaseResponses?: LeaseResponse[]
+  hasLoad?: boolean
 }
 
 export function readBrokerHeartbeatResponse(reader: Reader, version: number): BrokerHeartbeatResponse {
@@ -395,6 +406,8 @@ export function readBrokerHeartbeatResponse(reader: Reader, version: number): Br
     const tagEnd = reader.readTagEnd()
     if (tag === 10000) {
       into.leaseResponses = readItems(reader, version, reader.readArrayCount(true, 10, 72), readLeaseResponse)
+    } else if (tag === 10001) {
+      into.hasLoad = reader.readBool()
     } else reader.position = tagEnd
     reader.endTag(tagEnd)
   }
@@ -419,6 +432,12 @@ export function writeBrokerHeartbeatResponse(
     const mark = writer.beginTag(10000)
     writer.writeArrayCount(value.leaseResponses.length, true)
     for (const item of value.leaseResponses) writeLeaseResponse(writer, version, item)
+    writer.endTag(mark)
+    tags++
+  }
+  if (value.hasLoad !== undefined) {
+    const mark = writer.beginTag(10001)
+    writer.writeBool(value.hasLoad)
     writer.endTag(mark)
     tags++
   }

@@ -1,6 +1,6 @@
 // Runs the balancer while this node is the active controller. The `Planner` in cluster/balance decides what should
-// move, and is pure. This driver gives it the heartbeats and the time, runs its rounds on a timer, submits their
-// commands to the controller, and keeps the last report for the API and the metrics.
+// move, and is pure. This driver gives it the heartbeats and the time, runs its rounds when `RoundPace` says
+// so, submits their commands to the controller, and keeps the last report for the API and the metrics.
 //
 // Thread: control. That thread also answers heartbeats, so a round runs in short slices, and the event loop turns
 // between them. The metadata can change at each of those points, and the node can lose its leadership of the quorum.
@@ -17,9 +17,10 @@ import { NO_BROKER } from '../../../base/model/ids.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import type { BalanceReport } from '../../../base/wire/generated/46-list-partition-reassignments.ts'
 import type { BrokerHeartbeatRequest } from '../../../base/wire/generated/63-broker-heartbeat.ts'
+import { ClusterWatch } from '../../../cluster/balance/cluster-watch.ts'
 import type { BalancerMove } from '../../../cluster/balance/plan.ts'
-import { Planner } from '../../../cluster/balance/planner.ts'
-import type { Steps } from '../../../cluster/balance/steps.ts'
+import { type Outlook, Planner, type Round, type Scope } from '../../../cluster/balance/planner.ts'
+import { RoundPace } from '../../../cluster/balance/round-pace.ts'
 import {
   avoidanceOf,
   type BalanceSettings,
@@ -40,20 +41,6 @@ import { finishRemoval } from './finish-removal.ts'
 const SLICE_MS = 2
 
 /**
- * The pause after a round is at least `pauseMsMin`, and at least `pauseFactor` times as long as the planning took. A
- * fixed interval would let the rounds of a large cluster occupy the thread.
- */
-interface Pace {
-  readonly pauseMsMin: number
-  readonly pauseFactor: number
-}
-
-/** While moves run, the next ones should follow soon, and planning may take a fifth of the thread's time. */
-const MOVING_PACE: Pace = { pauseMsMin: 500, pauseFactor: 4 }
-/** Otherwise a round comes about as often as a broker's heartbeat, and planning may take 1 % of the time. */
-const QUIET_PACE: Pace = { pauseMsMin: 2000, pauseFactor: 100 }
-
-/**
  * The driver finishes the removal of a broker that has been empty for this long. The delay lets
  * `millrace cluster remove` do so first, if it is still running.
  */
@@ -69,6 +56,14 @@ const REPORT_WAIT_MS = 300
 const RECALL_MS_MAX = 5000
 const RECALL_POLL_MS = 20
 
+/** This is the outlook of a round that is skipped, because the balancer is off and has nothing to do. */
+const IDLE_OUTLOOK: Outlook = {
+  hasUrgentMoves: false,
+  isEveningOut: false,
+  isCalm: true,
+  dueMs: Number.POSITIVE_INFINITY,
+}
+
 export interface BalanceDriverOptions {
   readonly clock: Clock
   readonly settings: Settings
@@ -80,9 +75,18 @@ export interface BalanceDriverOptions {
 interface ControllerTerm {
   readonly epoch: number
   readonly planner: Planner
+  readonly watch: ClusterWatch
+  readonly pace: RoundPace
   lastReport: BalanceReport | null
-  /** A command that marks a slow broker is in flight, so the metadata does not show the mark yet. */
-  isMarkingSlowBroker: boolean
+  /** A command that sets or removes the mark of a slow broker is in flight, so the metadata does not show that yet. */
+  isChangingSlowMark: boolean
+}
+
+interface PlannedRound {
+  readonly round: Round
+  readonly scope: Scope
+  /** This is the time of the slices, without the other work that the thread has done between them. */
+  readonly planningMs: number
 }
 
 export class BalanceDriver {
@@ -92,15 +96,11 @@ export class BalanceDriver {
   readonly #nextRoundAlarm: Alarm
   #term: ControllerTerm | null = null
   #runningRound: Promise<void> | null = null
-  /** No request for a report begins a round before this time, so that polling cannot keep the thread planning. */
-  #nextRequestedRoundMs = 0
   #isClosed = false
 
   constructor(options: BalanceDriverOptions) {
     this.#options = options
-    this.#nextRoundAlarm = new Alarm(options.clock, () => {
-      void this.#startOrJoinRound({ isRequested: false })
-    })
+    this.#nextRoundAlarm = new Alarm(options.clock, () => this.#startOrScheduleRound())
   }
 
   /** Returns null unless this node is the active controller, and has finished a round in this term. */
@@ -114,11 +114,12 @@ export class BalanceDriver {
    */
   async report(): Promise<BalanceReport | null> {
     const { clock, plane } = this.#options
-    if (this.lastReport === null) {
+    const term = this.#refreshTerm()
+    if (term === null || term.lastReport === null) {
       // A round in progress may belong to an earlier term, and would then leave no report.
       await this.#requestRoundAfterCurrent()
-    } else if (clock.nowMs() >= this.#nextRequestedRoundMs) {
-      await Promise.race([this.#startOrJoinRound({ isRequested: true }), clock.sleep(REPORT_WAIT_MS)])
+    } else if (clock.nowMs() >= term.pace.nextRequestedRoundMs) {
+      await Promise.race([this.#startOrJoinRound('requested'), clock.sleep(REPORT_WAIT_MS)])
     }
 
     if (!plane.isActive) throw new NotLeaderError('this node is not the active controller')
@@ -139,28 +140,30 @@ export class BalanceDriver {
     // The other half of the request's timeout is left for the election.
     const untilMs = clock.nowMs() + Math.min(timeoutMs / 2, RECALL_MS_MAX)
     term.planner.recallLeases(brokerIds, untilMs)
+    term.pace.onNews()
     // The recall reaches the controller with the command of a round, and a round in progress may be past that point.
     void this.#requestRoundAfterCurrent()
 
     while (isAnyLeaseHeld() && clock.nowMs() < untilMs) await clock.sleep(RECALL_POLL_MS)
   }
 
-  /** Takes a heartbeat that the controller has accepted. The first one of a term starts the rounds. */
-  onHeartbeat(heartbeat: BrokerHeartbeatRequest): void {
-    const { clock } = this.#options
+  /**
+   * Takes a heartbeat that the controller has accepted. The first one of a term starts the rounds. Returns whether the
+   * balancer now has a load report of that broker, which the broker then need not send again.
+   */
+  onHeartbeat(heartbeat: BrokerHeartbeatRequest): boolean {
     const term = this.#refreshTerm()
-    if (term === null) return
+    if (term === null) return false
 
-    const { planner } = term
-    planner.onHeartbeat(heartbeat, clock.nowMs())
-    if (term.isMarkingSlowBroker) return
+    const settings = this.#balanceSettings()
+    term.planner.onHeartbeat(heartbeat, this.#options.clock.nowMs())
+    if (!term.isChangingSlowMark) this.#reviewSlowMark(term, heartbeat, settings)
 
-    // The planner learns of a slow broker even when the balancer may not act, so that the report can name it.
-    const slowBrokerId = heartbeat.slowBroker ?? NO_BROKER
-    const shouldMark = planner.slow.onReported(slowBrokerId, clock.nowMs())
-    if (shouldMark && planner.restraint(this.#balanceSettings()) === null) {
-      this.#markSlowBroker(term, slowBrokerId, heartbeat.brokerId)
-    }
+    const finding = term.watch.onHeartbeat(heartbeat, settings)
+    if (finding === 'news') term.pace.onNews()
+    else if (finding === 'change') term.pace.onChange()
+    if (finding !== 'nothing') this.#scheduleRound()
+    return term.planner.hasReportOf(heartbeat.brokerId)
   }
 
   close(): void {
@@ -186,77 +189,139 @@ export class BalanceDriver {
       this.#term = {
         epoch: plane.epoch,
         planner: new Planner(plane.image, clock.nowMs()),
+        watch: new ClusterWatch(plane.image),
+        pace: new RoundPace(clock.nowMs()),
         lastReport: null,
-        isMarkingSlowBroker: false,
+        isChangingSlowMark: false,
       }
-      this.#scheduleRound(MOVING_PACE.pauseMsMin)
+      this.#scheduleRound()
     }
     return this.#term
   }
 
-  #markSlowBroker(term: ControllerTerm, brokerId: number, reportedBy: number): void {
-    const { plane, log } = this.#options
-    log.warn(
-      { brokerId, reportedBy },
-      'a broker is far slower than its peers: it loses its leaderships, and leaves the ISRs that can spare it',
-    )
-    this.#countBegun('slow', 1)
+  /** Producers wait for a slow broker, so its mark is set and removed by heartbeats, and never waits for a round. */
+  #reviewSlowMark(term: ControllerTerm, heartbeat: BrokerHeartbeatRequest, settings: BalanceSettings): void {
+    const { clock, plane, log } = this.#options
+    const { planner } = term
 
-    term.isMarkingSlowBroker = true
-    void plane
-      .submit('mark-slow', { brokerId })
-      .catch(this.#logFailure)
-      .then(() => {
-        term.isMarkingSlowBroker = false
-        // A broker with a leader lease keeps its leaderships until a round finds that it has given the lease up.
-        if (this.#runningRound === null) this.#scheduleRound(MOVING_PACE.pauseMsMin)
-      })
+    // The planner learns of a slow broker even when the balancer may not act, so that the report can name it.
+    const brokerId = heartbeat.slowBroker ?? NO_BROKER
+    if (planner.slow.onReported(brokerId, clock.nowMs()) && planner.restraint(settings) === null) {
+      log.warn(
+        { brokerId, reportedBy: heartbeat.brokerId },
+        'a broker is far slower than its peers: it loses its leaderships, and leaves the ISRs that can spare it',
+      )
+      this.#countBegun('slow', 1)
+      void this.#changeSlowMark(term, brokerId)
+      return
+    }
+
+    // The mark ends with the broker's backoff, or as soon as the balancer may no longer act unasked.
+    if (!hiddenConfigs(plane.image).has(SLOW_BROKER)) return
+    if (planner.restraint(settings) !== null || planner.slow.hasEnded(clock.nowMs())) {
+      void this.#changeSlowMark(term, NO_BROKER)
+    }
   }
 
-  #scheduleRound(delayMs: number): void {
-    this.#nextRoundAlarm.set(this.#options.clock.nowMs() + delayMs)
+  async #changeSlowMark(term: ControllerTerm, brokerId: number): Promise<void> {
+    const { plane, log } = this.#options
+    term.isChangingSlowMark = true
+    try {
+      await plane.submit('mark-slow', { brokerId })
+      if (brokerId === NO_BROKER) log.info('no broker is marked as slow any more')
+    } catch (error) {
+      this.#logFailure(error)
+    }
+    term.isChangingSlowMark = false
+
+    // Only a round takes the leaderships of a broker that had a lease, or gives them back.
+    term.pace.onNews()
+    this.#scheduleRound()
+  }
+
+  /** A round in progress schedules the next one when it ends. */
+  #scheduleRound(): void {
+    if (this.#term !== null && this.#runningRound === null) this.#nextRoundAlarm.set(this.#term.pace.next.atMs)
+  }
+
+  /** The alarm may ring too early, because a requested round has put the next one off. */
+  #startOrScheduleRound(): void {
+    const next = this.#refreshTerm()?.pace.next
+    if (next === undefined) return
+
+    if (next.atMs <= this.#options.clock.nowMs()) void this.#startOrJoinRound(next.scope)
+    else this.#scheduleRound()
   }
 
   /** Resolves after a round that has begun after this call. */
   #requestRoundAfterCurrent(): Promise<void> {
-    return Promise.resolve(this.#runningRound).then(() => this.#startOrJoinRound({ isRequested: true }))
+    return Promise.resolve(this.#runningRound).then(() => this.#startOrJoinRound('requested'))
   }
 
   /**
    * Resolves when the round in progress has ended, or else a new one. It never rejects: a round that fails is logged,
-   * and the next one is scheduled all the same. A requested round runs even if the balancer is off and has nothing to
-   * do.
+   * and the next one is scheduled all the same. A requested round is a full one that runs even if the balancer is off
+   * and has nothing to do.
    */
-  #startOrJoinRound({ isRequested }: { isRequested: boolean }): Promise<void> {
-    this.#runningRound ??= this.#runRound(isRequested)
-      .catch(this.#logFailure)
-      .then((pauseMs) => {
-        this.#runningRound = null
-        if (this.#refreshTerm() !== null) this.#scheduleRound(pauseMs ?? QUIET_PACE.pauseMsMin)
-      })
+  #startOrJoinRound(kind: Scope | 'requested'): Promise<void> {
+    this.#runningRound ??= this.#runRound(kind).then(() => {
+      this.#runningRound = null
+      this.#refreshTerm()
+      this.#scheduleRound()
+    })
     return this.#runningRound
   }
 
-  /** Plans a round and carries it out. Resolves to the pause before the next one. */
-  async #runRound(isRequested: boolean): Promise<number> {
-    const { clock, plane, log } = this.#options
+  async #runRound(kind: Scope | 'requested'): Promise<void> {
+    const { clock } = this.#options
     const term = this.#refreshTerm()
-    if (term === null) return QUIET_PACE.pauseMsMin
-    const { planner } = term
-    const settings = this.#balanceSettings()
+    if (term === null) return
+    const { pace } = term
 
-    if (this.#shouldRemoveSlowMark(planner, settings)) {
-      await plane.submit('mark-slow', { brokerId: NO_BROKER })
-      log.info('no broker is marked as slow any more')
+    pace.onBegun()
+    try {
+      const settings = this.#balanceSettings()
+      if (kind !== 'requested' && isOffAndIdle(term, settings)) {
+        pace.onEnded('full', 0, clock.nowMs(), IDLE_OUTLOOK)
+        return
+      }
+
+      const { round, scope, planningMs } = await this.#plan(term, settings, kind === 'urgent' ? 'urgent' : 'full')
+      const isOutdated = this.#refreshTerm() !== term || this.#balanceSettings().mode !== settings.mode
+      if (isOutdated) pace.onNews()
+      else await this.#carryOut(term, round)
+      pace.onEnded(scope, planningMs, clock.nowMs(), round.outlook)
+    } catch (error) {
+      this.#logFailure(error)
+      pace.onEnded('full', 0, clock.nowMs())
     }
-    if (!isRequested && isOffAndIdle(term, settings)) return QUIET_PACE.pauseMsMin
+  }
 
-    const steps = planner.round(settings, clock.nowMs(), clock.wallMs())
-    const { result: round, planningMs } = await this.#runInSlices(steps)
-    const isOutdated = this.#refreshTerm() !== term || this.#balanceSettings().mode !== settings.mode
-    if (isOutdated) return MOVING_PACE.pauseMsMin
+  /** Plans a round in slices. A long full round gives way to an urgent one as soon as there is news. */
+  async #plan(term: ControllerTerm, settings: BalanceSettings, scope: Scope): Promise<PlannedRound> {
+    const { clock } = this.#options
+    const { planner, pace } = term
+    const steps = planner.round(settings, clock.nowMs(), clock.wallMs(), scope)
+    let planningMs = 0
+    for (;;) {
+      const sliceBeganMs = clock.nowMs()
+      let step = steps.next()
+      while (!step.done && clock.nowMs() - sliceBeganMs < SLICE_MS) step = steps.next()
+      planningMs += clock.nowMs() - sliceBeganMs
 
-    const { command, begun, report, emptyForMs } = round
+      if (step.done) return { round: step.value, scope, planningMs }
+      await nextTurn()
+
+      if (scope === 'full' && pace.shouldAbandon(planningMs, clock.nowMs())) {
+        pace.onAbandoned(planningMs, clock.nowMs())
+        pace.onBegun()
+        return this.#plan(term, this.#balanceSettings(), 'urgent')
+      }
+    }
+  }
+
+  async #carryOut(term: ControllerTerm, { command, begun, report, emptyForMs }: Round): Promise<void> {
+    const { plane, log } = this.#options
     const wasApplied = await plane.submit('apply-moves', command)
     this.#logAndCountMoves(begun.filter((_, i) => wasApplied[i]))
 
@@ -267,33 +332,6 @@ export class BalanceDriver {
       }
     }
     this.#publishReport(term, report)
-    this.#nextRequestedRoundMs = clock.nowMs() + MOVING_PACE.pauseFactor * planningMs
-
-    const isMoving = report.runningCount > 0 || command.hints.recalled.length > 0
-    const { pauseMsMin, pauseFactor } = isMoving ? MOVING_PACE : QUIET_PACE
-    return Math.max(pauseMsMin, pauseFactor * planningMs)
-  }
-
-  /** The mark ends with the broker's backoff, or as soon as the balancer may no longer act unasked. */
-  #shouldRemoveSlowMark(planner: Planner, settings: BalanceSettings): boolean {
-    const { clock, plane } = this.#options
-    if (!hiddenConfigs(plane.image).has(SLOW_BROKER)) return false
-    return planner.restraint(settings) !== null || planner.slow.hasEnded(clock.nowMs())
-  }
-
-  /** `planningMs` is the time of the slices, without the other work that the thread has done between them. */
-  async #runInSlices<Result>(steps: Steps<Result>): Promise<{ result: Result; planningMs: number }> {
-    const { clock } = this.#options
-    let planningMs = 0
-    for (;;) {
-      const sliceBeganMs = clock.nowMs()
-      let step = steps.next()
-      while (!step.done && clock.nowMs() - sliceBeganMs < SLICE_MS) step = steps.next()
-      planningMs += clock.nowMs() - sliceBeganMs
-
-      if (step.done) return { result: step.value, planningMs }
-      await nextTurn()
-    }
   }
 
   /** Obstacles are logged only when their number grows, because each round finds the same ones again. */
@@ -326,7 +364,7 @@ export class BalanceDriver {
   }
 
   /** A command is expected to fail when the node loses its leadership or shuts down, so that is not logged. */
-  readonly #logFailure = (error: unknown): undefined => {
+  #logFailure(error: unknown): void {
     if (error instanceof NotLeaderError || this.#isClosed) return
     this.#options.log.error({ err: error }, 'the balancer has failed, and tries again')
   }

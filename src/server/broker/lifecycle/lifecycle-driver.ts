@@ -9,7 +9,7 @@ import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import { brokerRegistrationApi } from '../../../base/wire/generated/62-broker-registration.ts'
-import { brokerHeartbeatApi } from '../../../base/wire/generated/63-broker-heartbeat.ts'
+import { brokerHeartbeatApi, type LoadReport } from '../../../base/wire/generated/63-broker-heartbeat.ts'
 import type { ActiveController } from '../active-controller.ts'
 import { ControllerChannel } from '../control/controller-channel.ts'
 import type { NodeConnector } from '../node-connector.ts'
@@ -49,6 +49,8 @@ export class LifecycleDriver {
   readonly #mayStop = signal()
   #timer: NodeJS.Timeout | undefined
   #isClosed = false
+  /** The active controller has confirmed that it has this report. One of an earlier release never does. */
+  #confirmedReport: LoadReport | undefined
 
   constructor(options: LifecycleDriverOptions) {
     const { clock, controller, connect, settings } = options
@@ -181,17 +183,22 @@ export class LifecycleDriver {
     const { reporter, lease } = this.#options
     const { offlineLogDirs, isReady, wantShutDown, currentMetadataOffset } = heartbeat
     const claim = lease.claim()
+    const loads = isReady && !wantShutDown ? reporter.loads(currentMetadataOffset) : []
+    const isLoadRepeated = loads.length > 0 && loads[0] === this.#confirmedReport
+    // A request that fails may have arrived all the same.
+    this.#confirmedReport = undefined
     const response = await this.#channel.request(brokerHeartbeatApi, {
       ...heartbeat,
       brokerId,
       offlineLogDirs: [...offlineLogDirs],
       cordonedLogDirs: isReady ? reporter.cordonedLogDirs : null,
       slowBroker: reporter.slowBroker,
-      loads: isReady && !wantShutDown ? reporter.loads(currentMetadataOffset) : [],
+      ...(isLoadRepeated ? { isLoadRepeated } : { loads }),
       leaseClaims: [claim],
     })
 
-    const { errorCode, isFenced, shouldShutDown, leaseResponses } = response
+    const { errorCode, isFenced, shouldShutDown, leaseResponses, hasLoad } = response
+    if (hasLoad) this.#confirmedReport = loads[0]
     if (errorCode === ErrorCode.None) lease.onResponse(claim, leaseResponses?.[0])
     return { type: 'heartbeat-response', error: errorCode as ErrorCode, isFenced, shouldShutDown }
   }
