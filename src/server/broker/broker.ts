@@ -21,7 +21,7 @@ import { ErrorCode } from '../../base/model/error-codes.ts'
 import { randomUuid } from '../../base/model/uuid.ts'
 import type { Native } from '../../base/native/contract.ts'
 import { loadNative } from '../../base/native/load.ts'
-import { type CounterSnapshot, Counters } from '../../base/observe/counters.ts'
+import { type CounterSnapshot, Counters, TotalCounters } from '../../base/observe/counters.ts'
 import { warnOfDamagedFile } from '../../base/observe/damaged-file.ts'
 import { ErrorCounts } from '../../base/observe/error-counts.ts'
 import { LimitedLog } from '../../base/observe/limited-log.ts'
@@ -49,6 +49,7 @@ import { Strays } from './directories/strays.ts'
 import type { newTopics } from './given-topics.ts'
 import { ownRoute } from './http/console-node.ts'
 import { ClusterMembership } from './lifecycle/cluster-membership.ts'
+import { trafficBytesOf } from './lifecycle/load-reporter.ts'
 import { LoneMembership } from './lifecycle/lone-membership.ts'
 import type { Membership } from './lifecycle/membership.ts'
 import { listenAddress } from './listen-address.ts'
@@ -247,6 +248,7 @@ class LocalBroker implements EngineBroker {
             connect,
             registration,
             ledTraffic: () => this.#shards.ledTraffic(),
+            trafficBytes: () => trafficBytesOf(new TotalCounters(this.shared.counters)),
             missingSources: () => this.#services.mirrors.missingSources(),
             reach: (brokerId) => this.#shards.reach(brokerId, this.#directories!.metadata.clusterId),
             isAllReplicated: () => this.#shards.isAllReplicated(),

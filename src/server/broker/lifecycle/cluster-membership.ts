@@ -45,6 +45,7 @@ export interface ClusterMembershipOptions {
   /** The registration, which is complete once the listeners are bound. */
   readonly registration: () => Registration
   readonly ledTraffic: LoadReporterOptions['ledTraffic']
+  readonly trafficBytes: LoadReporterOptions['trafficBytes']
   readonly missingSources: LoadReporterOptions['missingSources']
   readonly reach: PeerReachOptions['reach']
   readonly isAllReplicated: LeaseDriverOptions['isAllReplicated']

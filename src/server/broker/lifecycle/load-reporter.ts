@@ -3,27 +3,35 @@
 //
 // Owner: the control thread. A heartbeat never waits for a shard or a disk: it takes the last report, and starts the
 // next.
+//
+// A new report calls every shard, and visits the open logs there. So a broker with many logs makes fewer reports, and
+// an idle one hardly any. Every heartbeat still has the disks looked at, and one that fills causes a report at once.
 
 import { isCordoned } from '../../../base/config/cordoned-directories.ts'
-import { diskReserveBytes } from '../../../base/config/limits.ts'
 import type { Settings } from '../../../base/config/settings.ts'
 import type { Clock } from '../../../base/lib/env.ts'
-import { statfs } from '../../../base/lib/node-files.ts'
 import { NO_BROKER } from '../../../base/model/ids.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
+import { COUNTER, type TotalCounters } from '../../../base/observe/counters.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import type { LoadReport } from '../../../base/wire/generated/63-broker-heartbeat.ts'
-import { FreedSpace } from '../../../cluster/balance/freed-space.ts'
 import { balanceSettings } from '../../../cluster/metadata/balance-state.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
 import { dynamicSetting } from '../../../cluster/metadata/topic-defaults.ts'
 import { joinTraffic, type LedTraffic } from '../../shard/reports/led-traffic.ts'
 import type { DataDirectories } from '../directories/data-directories.ts'
+import { DiskUsage } from './disk-usage.ts'
+import { LedPartitions } from './led-partitions.ts'
 import type { PeerReach } from './peer-reach.ts'
 
+// The times below were chosen, not measured.
+
+/** News sends heartbeats more often than their interval, and those take the last report. */
 const INTERVAL_MS_MIN = 1000
-/** A report visits every partition, so a large cluster makes fewer. */
-const INTERVAL_MS_PER_PARTITION = 0.2
+/** A visit of a log takes about a microsecond, so the reports take less than 1 % of a core. */
+const INTERVAL_MS_PER_LOG = 0.2
+/** Retention, compaction and the tier change the sizes of logs without any traffic. */
+const IDLE_INTERVAL_MS = 30_000
 /** A shard repeats its finding every few rounds, for as long as it holds. */
 const SUSPICION_ROUNDS = 10
 
@@ -36,21 +44,43 @@ export interface LoadReporterOptions {
   readonly log: Log
   /** Resolves to a report for each shard. */
   readonly ledTraffic: () => Promise<LedTraffic[]>
+  /** Returns a number that grows whenever a log of this broker is written or read. */
+  readonly trafficBytes: () => number
   /** Returns the sources of mirror topics that this broker's settings lack. */
   readonly missingSources: () => string[]
 }
 
+/** The report's fields that need no shard. */
+type Surroundings = Pick<LoadReport, 'reachedBrokers' | 'unreachedBrokers' | 'missingSources'>
+
+interface Measurement {
+  readonly atMs: number
+  readonly offset: number
+  readonly trafficBytes: number
+  /** This is the text of the surroundings, which is only compared. */
+  readonly surroundings: string
+  /** Neither traffic nor a change of the metadata has come between the measurement before and this one. */
+  readonly wasIdle: boolean
+}
+
 export class LoadReporter {
   readonly #options: LoadReporterOptions
-  readonly #freed: readonly FreedSpace[]
+  readonly #disks: DiskUsage
+  readonly #ledPartitions: LedPartitions
   #report: LoadReport | null = null
-  #last: { readonly atMs: number; readonly offset: number } | null = null
-  #isMeasuring = false
+  #last: Measurement | null = null
+  #intervalMs = INTERVAL_MS_MIN
+  #checkedMs = Number.NEGATIVE_INFINITY
+  /** The traffic of the next report has all come after this time. */
+  #countedSinceMs = 0
+  #isChecking = false
   #suspect = { id: NO_BROKER, untilMs: 0 }
 
   constructor(options: LoadReporterOptions) {
+    const { image, settings, directories } = options
     this.#options = options
-    this.#freed = options.directories.all.map(() => new FreedSpace())
+    this.#disks = new DiskUsage(directories, settings['millrace.journal.bytes'])
+    this.#ledPartitions = new LedPartitions(image, settings['node.id'])
   }
 
   /** Returns whether that is news, which must not wait for the next heartbeat. */
@@ -73,32 +103,53 @@ export class LoadReporter {
     )
   }
 
-  /** The shards must be open, and have the metadata up to `offset`. */
+  /**
+   * Returns the last report, which is the same object until there is a new one. The shards must be open, and have the
+   * metadata up to `offset`.
+   */
   loads(offset: number): LoadReport[] {
     const { clock, image, settings, log } = this.#options
-    const intervalMs = Math.max(INTERVAL_MS_MIN, INTERVAL_MS_PER_PARTITION * image.topics.partitionCount)
-    if (balanceSettings(image, settings).mode === 'off') this.#report = this.#last = null
-    else if (!this.#isMeasuring && (this.#last === null || clock.nowMs() - this.#last.atMs >= intervalMs)) {
-      this.#isMeasuring = true
-      void this.#measure(offset)
+    if (balanceSettings(image, settings).mode === 'off') {
+      this.#report = null
+      this.#last = null
+    } else if (!this.#isChecking && clock.nowMs() - this.#checkedMs >= INTERVAL_MS_MIN) {
+      this.#isChecking = true
+      this.#checkedMs = clock.nowMs()
+      void this.#reportIfDue(offset)
         .catch((error) => log.debug({ err: error }, 'the load could not be measured'))
-        .then(() => (this.#isMeasuring = false))
+        .then(() => (this.#isChecking = false))
     }
     return this.#report === null ? [] : [this.#report]
   }
 
-  async #measure(offset: number): Promise<void> {
-    const { clock, image, settings, peers, ledTraffic, missingSources } = this.#options
-    const before = this.#last
+  async #reportIfDue(offset: number): Promise<void> {
+    const { clock, peers, missingSources } = this.#options
+    const last = this.#last
     const atMs = clock.nowMs()
-    this.#last = { atMs, offset }
-    const reach = peers.survey()
-    const shards = await ledTraffic()
+    const trafficBytes = this.#options.trafficBytes()
+    const surroundings = { ...peers.survey(), missingSources: missingSources() }
+    const isIdle = last?.offset === offset && last.trafficBytes === trafficBytes
+    const next = { atMs, offset, trafficBytes, surroundings: JSON.stringify(surroundings), wasIdle: isIdle }
+
+    // An idle broker makes one more report, which says that its traffic has ended, and covers its newest leaderships.
+    const intervalMs = isIdle && last.wasIdle ? Math.max(this.#intervalMs, IDLE_INTERVAL_MS) : this.#intervalMs
+    const isDue = last?.surroundings !== next.surroundings || atMs - last.atMs >= intervalMs
+    if (isDue || (await this.#disks.hasChanged())) await this.#measure(next, surroundings)
+    else if (isIdle && last.wasIdle) this.#countedSinceMs = atMs
+  }
+
+  async #measure(measurement: Measurement, surroundings: Surroundings): Promise<void> {
+    const { atMs, offset } = measurement
+    const before = this.#last
+    const seconds = before === null ? Number.POSITIVE_INFINITY : (atMs - this.#countedSinceMs) / 1000
+    this.#last = measurement
+    this.#countedSinceMs = atMs
+
+    const shards = await this.#options.ledTraffic()
+    const logCount = shards.reduce((sum, each) => sum + each.logCount, 0)
+    this.#intervalMs = Math.max(INTERVAL_MS_MIN, INTERVAL_MS_PER_LOG * logCount)
+
     const { listed, rest, copies } = joinTraffic(shards)
-    let restCount = -listed.length
-    for (const { partitions } of image.topics.all())
-      for (const { leader } of partitions) if (leader === settings['node.id']) restCount++
-    const seconds = before === null ? Number.POSITIVE_INFINITY : (atMs - before.atMs) / 1000
     const meansOf = ({ sizeBytes, evictableBytes, inBytes, outBytes }: typeof rest, count: number) => ({
       sizeBytes: Math.round(sizeBytes / count),
       evictableBytes: Math.round(evictableBytes / count),
@@ -108,31 +159,18 @@ export class LoadReporter {
     this.#report = {
       fromOffset: before?.offset ?? -1,
       toOffset: offset,
-      ...meansOf(rest, Math.max(1, restCount)),
-      ...reach,
-      missingSources: missingSources(),
+      ...meansOf(rest, Math.max(1, this.#ledPartitions.count - listed.length)),
+      ...surroundings,
       copies,
       partitions: listed.map((each) => ({ topicId: each.topicId, partition: each.partition, ...meansOf(each, 1) })),
-      disks: await this.#disks(shards, atMs),
+      disks: await this.#disks.measure(shards, atMs),
     }
   }
+}
 
-  async #disks(shards: readonly LedTraffic[], nowMs: number): Promise<LoadReport['disks']> {
-    const { directories, settings } = this.#options
-    const reserveBytes = diskReserveBytes(settings['millrace.journal.bytes'], shards.length)
-    const disks: LoadReport['disks'] = []
-    for (const [i, directory] of directories.all.entries()) {
-      if (directory.failure !== null) continue
-      const id = directory.identity!.directoryId
-      const { blocks, bfree, bavail, bsize } = await statfs(directory.path)
-      const itsShards = shards.filter((_, shard) => directories.ofShard(shard) === directory)
-      const logBytes = itsShards.reduce((sum, each) => sum + each.logBytes, 0)
-      const evictableBytes = itsShards.reduce((sum, each) => sum + each.evictableBytes, 0)
-      const occupiedBytes = this.#freed[i]!.measure((blocks - bfree) * bsize, logBytes, nowMs)
-      const usedBytes = Math.max(0, occupiedBytes - evictableBytes)
-      // A disk is full where it refuses records, so neither root's blocks nor the journals' reserve count.
-      disks.push({ id, totalBytes: Math.max(1, (blocks - bfree + bavail) * bsize - reserveBytes), usedBytes })
-    }
-    return disks
-  }
+/** Followers and coordinators do not count their batches as appended, but those pass the journal or go around it. */
+export function trafficBytesOf(totals: TotalCounters): number {
+  const { appendedBytes, journalBytes, directBytes, fetchedMemoryBytes, fetchedFileBytes } = COUNTER
+  const counters = [appendedBytes, journalBytes, directBytes, fetchedMemoryBytes, fetchedFileBytes]
+  return counters.reduce((sum, counter) => sum + totals.get(counter), 0)
 }

@@ -27,6 +27,8 @@ export class LedTraffic {
   /** The size of all logs, led or followed, and its evictable part. */
   logBytes = 0
   evictableBytes = 0
+  /** The number of open logs, which the report has had to visit. */
+  logCount = 0
 }
 
 export async function ledTraffic(
@@ -35,7 +37,6 @@ export async function ledTraffic(
   nodeId: number,
 ): Promise<LedTraffic> {
   const traffic = new LedTraffic()
-  let count = 0
   for (const log of logs) {
     const { inBytes, outBytes, isClosed } = log
     const { topicId, partition } = log.identity
@@ -50,7 +51,7 @@ export async function ledTraffic(
     if (image.topics.byId(topicId)?.partitions[partition]?.addingReplicas.includes(nodeId))
       traffic.copies.push({ topicId, partition, copiedBytes: sizeBytes - evictableBytes })
 
-    if (++count % LOGS_PER_TURN > 0) continue
+    if (++traffic.logCount % LOGS_PER_TURN > 0) continue
     shorten(traffic)
     await nextTurn()
   }
