@@ -183,9 +183,19 @@ test('only the backlog of a copy counts against the throttle', () => {
   expect([copy.onFetched(70, 200, 13_000, 200), copy.hasCaughtUp]).toEqual([8000, true])
 })
 
+test('a fetch of a copy covers two round trips at its rate, and at least 5 ms', () => {
+  const copy = new CopyProgress()
+  const bytesAfter = (ms: number) => {
+    copy.onResponse(ms)
+    return copy.fetchBytesAt(50e6)
+  }
+  expect([copy.fetchBytesAt(50e6), ...[10, 500, 8, 1].map(bytesAfter)]).toEqual([250e3, 1e6, 1e6, 800e3, 250e3])
+})
+
 test('a copy yields to delays, and not to distance', () => {
   const copy = new CopyProgress()
   const pauseAfter = (ms: number) => {
+    copy.onResponse(ms)
     copy.yieldAfterResponse(ms)
     return copy.pausedUntilMs - ms
   }

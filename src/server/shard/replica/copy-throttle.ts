@@ -13,11 +13,6 @@ import type { ShardCore } from '../shard-core.ts'
 import type { FollowedPartition } from './followed-partition.ts'
 import type { ReplicationThrottles } from './replication-throttles.ts'
 
-/**
- * In-sync partitions share a response and its fsync with the copies. So the copies of one request get only this much of
- * a second's bytes.
- */
-const REQUEST_SHARE = 1 / 200
 const PARTITION_BYTES_MIN = 16 << 10
 
 type Options = Pick<ShardCore, 'nodeId' | 'image' | 'settings' | 'counters' | 'totals' | 'nowMs'>
@@ -59,13 +54,13 @@ export class CopyThrottle implements ImageListener {
   bytesFor(partition: FollowedPartition, place: number): number {
     partition.copy ??= new CopyProgress()
     partition.copy.requestedMs = this.#options.nowMs()
-    return Math.ceil(
-      Math.max(PARTITION_BYTES_MIN, (this.#bytesPerSecond * REQUEST_SHARE) / 2 ** place) + partition.copy.freeBytes,
-    )
+    const backlogBytes = partition.copy.fetchBytesAt(this.#bytesPerSecond) / 2 ** place
+    return Math.ceil(Math.max(PARTITION_BYTES_MIN, backlogBytes) + partition.copy.freeBytes)
   }
 
   onFetched(partition: FollowedPartition, bytes: number, highWatermark: number): void {
     if (partition.copy === null || !this.applies(partition)) return
+    if (bytes > 0) partition.copy.onResponse(this.#options.nowMs())
     const backlogBytes = partition.copy.onFetched(
       partition.requestedOffset,
       partition.log.endOffset,
