@@ -25,7 +25,9 @@ test.each<[string, (model: ClusterModel) => void]>([
     model.settings = { ...model.settings, imbalanceMs: Number.POSITIVE_INFINITY }
     model.run(MINUTE)
     disturb(model)
-    const moves = model.run(60 * MINUTE).map(({ partition, goal, replicas }) => `${partition.name} ${goal} ${replicas}`)
+    const moves = model
+      .run(30 * MINUTE, MINUTE)
+      .map(({ partition, goal, replicas }) => `${partition.name} ${goal} ${replicas}`)
     return { moves, counts: model.report.brokers.map(({ replicaCount, leaderCount }) => [replicaCount, leaderCount]) }
   })
   expect(full!.moves).not.toEqual([])
