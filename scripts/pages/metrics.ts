@@ -56,6 +56,9 @@ function stagedFamilies(): Promise<Family[]> {
         { ...committed, endOffset: { unknown: 'offline' } },
       ],
       leftOut: 0,
+      sums: [{ group: 'readers', topic: 'orders', records: 1 }],
+      sumsLeftOut: 0,
+      ageMs: 0,
     }),
     clientMetrics: async () => ({
       series: [false, true].map((isDelta) => ({

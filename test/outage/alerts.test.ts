@@ -13,7 +13,7 @@ import { securityMetrics } from '../../src/server/broker/http/security-metrics.t
 import { tierMetrics } from '../../src/server/broker/http/tier-metrics.ts'
 import { totalOf } from '../../src/services/tier/contract.ts'
 import { brokerRecord, partitionRecord, topicRecord } from '../cluster/metadata/records.ts'
-import { late, STATE, shardWith, stage, stagedMirror } from '../server/broker/staged-metrics.ts'
+import { late, NO_LAGS, STATE, shardWith, stage, stagedMirror } from '../server/broker/staged-metrics.ts'
 import { ALERTS, firingAlerts, hasPromtool, rulesText } from './promtool.ts'
 
 const NOW_MS = 1_000_000
@@ -91,6 +91,7 @@ function faultyNode(): Promise<string> {
   const shard = shardWith({
     state: async () => state,
     groupLags: async () => ({
+      ...NO_LAGS,
       lags: [
         { ...at, group: 'readers', committedOffset: 3, endOffset: { unknown: 'offline' }, secondsToLoss: Number.NaN },
         { ...at, group: 'slow', committedOffset: 3, endOffset: 9, secondsToLoss: 600 },

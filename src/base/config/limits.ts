@@ -117,6 +117,8 @@ export const LIMITS = {
   partitionsMovedMax: 64,
   /** The number of group partitions whose lag the metrics show, with two series each. */
   groupLagsMax: 2048,
+  /** The number of pairs of a group and a topic whose summed lag the metrics show, with one series each. */
+  groupLagSumsMax: 10_000,
   /** The number of partitions whose offsets the metrics show, with three series each. */
   partitionOffsetsMax: 1024,
   /**

@@ -17,13 +17,14 @@ import type { Brokers } from './inter-broker/broker-requests.ts'
 import type { LocalLogs } from './local-logs.ts'
 import {
   type GroupLag,
-  type GroupLags,
+  type GroupLagsLimits,
   type GroupLagsOptions,
   groupLags,
   lagsAt,
   type Position,
 } from './reports/group-lags.ts'
 import { KeptForecasts } from './reports/kept-forecasts.ts'
+import { LagScrapes, type ScrapedLags } from './reports/lag-scrapes.ts'
 import { type Found, LeaderOffsets } from './reports/leader-offsets.ts'
 import { logSizes } from './reports/log-sizes.ts'
 import { type PartitionLoad, partitionLoads } from './reports/partition-loads.ts'
@@ -51,9 +52,11 @@ export interface ShardReportsOptions extends Pick<ShardCore, 'clock' | 'image' |
 export class ShardReports {
   readonly #options: ShardReportsOptions
   readonly #forecasts = new KeptForecasts()
+  readonly #lagScrapes: LagScrapes
 
   constructor(options: ShardReportsOptions) {
     this.#options = options
+    this.#lagScrapes = new LagScrapes(options.clock)
   }
 
   get groupHeldBytes(): number {
@@ -130,9 +133,9 @@ export class ShardReports {
     return offsets.map(({ topic, partition, logEndOffset }) => ({ topic, partition, offset: logEndOffset }))
   }
 
-  /** Reports at most `countMax` lags of the groups that this shard coordinates. */
-  groupLags(countMax: number): Promise<GroupLags> {
-    return groupLags(this.#options, countMax, this.#forecasts)
+  /** Reports the lags of the groups that this shard coordinates. */
+  groupLags(limits: GroupLagsLimits): Promise<ScrapedLags> {
+    return this.#lagScrapes.scrape(() => groupLags(this.#options, limits, this.#forecasts))
   }
 
   endOffsets(partitions: readonly PartitionName[]): Promise<Found[]> {

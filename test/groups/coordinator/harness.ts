@@ -176,11 +176,10 @@ export class Bench {
 
   /** Returns the committed offsets as the metrics see them. */
   everyCommitted(): string[] {
-    const found: string[] = []
-    this.#machine.forEachCommitted(0, (group, topic, partition, offset) => {
-      found.push(`${group} ${topic} ${partition}: ${offset}`)
-    })
-    return found
+    return Array.from(
+      this.#machine.committedPositions(0),
+      ({ group, topic, partition, committedOffset }) => `${group} ${topic} ${partition}: ${committedOffset}`,
+    )
   }
 
   /** The last group record of the log. */

@@ -4,7 +4,7 @@ import { COUNTER } from '../../../src/base/observe/counters.ts'
 import { counter, render } from '../../../src/base/observe/prometheus.ts'
 import { MetadataImage } from '../../../src/cluster/metadata/image.ts'
 import { brokerRecord, partitionRecord, topicRecord } from '../../cluster/metadata/records.ts'
-import { late, shardWith, stage } from './staged-metrics.ts'
+import { late, NO_LAGS, shardWith, stage } from './staged-metrics.ts'
 
 const linesOf = (text: string, series: string) => text.split('\n').filter((line) => line.startsWith(series))
 
@@ -117,7 +117,7 @@ test('consumer lag is shown for a limited number of partitions, with a count of 
     return { group, topic: 'orders', partition, committedOffset, endOffset, secondsToLoss: Number.POSITIVE_INFINITY }
   }
   const shard = (lags: ReturnType<typeof lag>[], leftOut: number) =>
-    shardWith({ groupLags: () => Promise.resolve({ lags, leftOut }) })
+    shardWith({ groupLags: () => Promise.resolve({ ...NO_LAGS, lags, leftOut }) })
   const shards = [
     shard([lag('a"', 0, 4, 10), lag('a"', 1, 12, 10)], 5),
     late,
@@ -132,9 +132,27 @@ test('consumer lag is shown for a limited number of partitions, with a count of 
     'millrace_group_committed_offset{group="a\\"",topic="orders",partition="1"} 12',
     'millrace_group_committed_offset{group="b",topic="orders",partition="0"} 0',
     'millrace_group_lags_left_out 6',
+    'millrace_group_topic_lags_left_out 0',
+    'millrace_group_lags_age_seconds 0',
   ])
   const withLagging = stage({ shards: [shards[0]!, shards[2]!, shard([lag('d', 0, 0, 1)], 0)], groupLagsMax: 3 })
   expect(await withLagging.metrics.text()).toContain('millrace_group_lag{group="d",topic="orders",partition="0"} 1')
+})
+
+test('the sums of lag add up over the shards, and an unknown one is NaN', async () => {
+  const shard = (records: number, ageMs: number) => {
+    const sums = [
+      { group: 'a', topic: 'orders', records: 2 },
+      { group: 'b', topic: 'orders', records },
+    ]
+    return shardWith({ groupLags: async () => ({ ...NO_LAGS, sums, ageMs }) })
+  }
+  const text = await stage({ shards: [shard(1, 0), shard(Number.NaN, 15_000)] }).metrics.text()
+  expect([...linesOf(text, 'millrace_group_topic_lag{'), ...linesOf(text, 'millrace_group_lags_age')]).toEqual([
+    'millrace_group_topic_lag{group="a",topic="orders"} 4',
+    'millrace_group_topic_lag{group="b",topic="orders"} NaN',
+    'millrace_group_lags_age_seconds 15',
+  ])
 })
 
 test('durable offset, high watermark and log end offset are shown for a limited number of partitions', async () => {

@@ -9,10 +9,11 @@ import { createHistogramsMemory, Histograms } from '../../../src/base/observe/hi
 import { MetadataImage } from '../../../src/cluster/metadata/image.ts'
 import { BrokerMetrics, type BrokerMetricsOptions } from '../../../src/server/broker/http/broker-metrics.ts'
 import { mirrorMetrics } from '../../../src/server/broker/http/mirror-metrics.ts'
+import type { ScrapedLags } from '../../../src/server/shard/reports/lag-scrapes.ts'
 import { totalOf } from '../../../src/services/tier/contract.ts'
 
 const never = new Promise<never>(() => undefined)
-const NO_LAGS = { lags: [], leftOut: 0 }
+export const NO_LAGS: ScrapedLags = { lags: [], leftOut: 0, sums: [], sumsLeftOut: 0, ageMs: 0 }
 const NO_OFFSETS = { offsets: [], lags: [], leftOut: 0 }
 export const STATE = {
   connections: [2],
@@ -71,6 +72,7 @@ export function stage(options: Partial<BrokerMetricsOptions> = {}) {
     image: new MetadataImage(),
     shards: [shardWith({})],
     groupLagsMax: 3,
+    groupLagSumsMax: 3,
     partitionOffsetsMax: 2,
     counters: [counters],
     histograms: [histograms],

@@ -6,6 +6,7 @@ import { LATEST } from '../../../src/base/model/offset-marks.ts'
 import type { ListOffsetsRequest } from '../../../src/base/wire/generated/02-list-offsets.ts'
 import type { MetadataImage } from '../../../src/cluster/metadata/image.ts'
 import { type GroupLag, type GroupLagsOptions, groupLags } from '../../../src/server/shard/reports/group-lags.ts'
+import { LagScrapes } from '../../../src/server/shard/reports/lag-scrapes.ts'
 
 type Committed = readonly [group: string, topic: string, partition: number, offset: number]
 
@@ -17,6 +18,7 @@ const FENCED = 4
 /** `ends` and `leaders` describe `orders`, by partition. For an end that is null, the leader responds with an error. */
 function stage(committed: readonly Committed[], ends: readonly (number | null)[], leaders: readonly number[] = []) {
   const requested: number[] = []
+  const askedBrokers: number[] = []
   const endOf = ({ partitionIndex, timestamp }: { partitionIndex: number; timestamp: number }) => {
     if (timestamp !== LATEST) return { partitionIndex, errorCode: ErrorCode.None, offset: 0 }
     requested.push(partitionIndex)
@@ -30,23 +32,26 @@ function stage(committed: readonly Committed[], ends: readonly (number | null)[]
       brokers: { isAlive: (id: number) => id > 0 && id !== FENCED },
     } as unknown as MetadataImage,
     coordinators: {
-      forEachCommitted: (_, visit) => {
-        for (const each of committed) visit(...each, 0)
+      *committedPositions() {
+        for (const [group, topic, partition, committedOffset] of committed)
+          yield { group, topic, partition, committedOffset, recordsPerSecond: 0 }
       },
     },
-    shareCoordinators: { forEachStarted: () => undefined },
+    shareCoordinators: { *startedPartitions() {} },
     clock: { nowMs: () => 0, wallMs: () => 0 },
     wake: () => undefined,
     settingsOf: () => ({ cleanupPolicy: { delete: false } }) as TopicSettings,
     brokerRequests: {
       send: async <Response>(broker: number, _codec: unknown, request: unknown, waitMsMax?: number) => {
+        askedBrokers.push(broker)
         if (broker !== SELF && broker !== OTHER) return waitMsMax === undefined ? new Promise<never>(() => {}) : null
         const { partitions } = (request as ListOffsetsRequest).topics[0]!
         return { topics: [{ name: 'orders', partitions: partitions.map(endOf) }] } as Response
       },
     },
   }
-  return { requested, lags: (countMax: number) => groupLags(options, countMax) }
+  const lags = (groupLagsMax: number, groupLagSumsMax = 10) => groupLags(options, { groupLagsMax, groupLagSumsMax })
+  return { requested, askedBrokers, lags }
 }
 
 const shown = ({ group, partition, committedOffset, endOffset }: GroupLag) =>
@@ -119,4 +124,37 @@ test('end offsets are requested from the leaders on other brokers, and an unknow
     'a 4: 1 of offline',
     'a 5: 1 of NOT_LEADER_OR_FOLLOWER',
   ])
+})
+
+test.each([3, 5000])('the sums have every partition, if the lags of %i are shown', async (countMax) => {
+  const ends = Array<number>(1000).fill(10)
+  const offsetsOf = (group: string, offset: number) => ends.map((_, i): Committed => [group, 'orders', i, offset])
+  const { requested, lags } = stage([...offsetsOf('a', 9), ...offsetsOf('b', 3), ...offsetsOf('c', 0)], ends)
+  const { sums, sumsLeftOut } = await lags(countMax, 2)
+  expect(sums.map(({ group, records }) => `${group} ${records}`)).toEqual(['a 1000', 'b 7000'])
+  expect(sumsLeftOut).toBe(1000)
+  expect(requested.length).toBeLessThanOrEqual(ends.length + 3)
+})
+
+test('a silent leader is waited for on one page only, and makes the sums with its partitions unknown', async () => {
+  const leaders = Array.from({ length: 1000 }, (_, partition) => (partition % 2 === 0 ? SELF : SILENT))
+  const committed = leaders.map((leader, i): Committed => [leader === SELF ? 'served' : 'stuck', 'orders', i, 0])
+  const { askedBrokers, lags } = stage(committed, Array(1000).fill(1), leaders)
+  expect((await lags(3)).sums.map(({ records }) => records)).toEqual([500, Number.NaN])
+  expect(askedBrokers.filter((id) => id === SILENT)).toHaveLength(1)
+})
+
+test('a measurement that outlasts its scrape answers the next one, with its age', async () => {
+  let nowMs = 0
+  const scrapes = new LagScrapes({ nowMs: () => nowMs, sleep: async () => undefined })
+  const slow = stage([['a', 'orders', 0, 1]], [3]).lags(10)
+  expect(await scrapes.scrape(() => slow)).toMatchObject({ sums: [], ageMs: Number.NaN })
+
+  await slow
+  await new Promise(setImmediate)
+  const endless = () => new Promise<never>(() => {})
+  nowMs = 15_000
+  expect(await scrapes.scrape(endless)).toMatchObject({ sums: [{ records: 2 }], ageMs: 15_000 })
+  nowMs = 301_000
+  expect(await scrapes.scrape(endless)).toMatchObject({ sums: [], ageMs: Number.NaN })
 })

@@ -183,7 +183,7 @@ test('a coordinator knows what other replicas lack, though consumers do not get 
   await start(disk, 2)
   for (let i = 0; i < 100; i++) await node.tick()
   expect([node.logOf(OFFSETS_TOPIC, 0).highWatermark, await fetch(OFFSETS_TOPIC, 0)]).toEqual([0, 0])
-  const { lags } = await node.settle(node.shards[0]!.reports.groupLags(10))
+  const { lags } = await node.settle(node.shards[0]!.reports.groupLags({ groupLagsMax: 10, groupLagSumsMax: 10 }))
   expect(lags).toMatchObject([{ group: 'shop', topic: 'journaled', committedOffset: 7 }])
 })
 

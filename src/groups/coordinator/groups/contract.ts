@@ -53,13 +53,14 @@ export interface GroupTopics {
   mayDescribe(caller: Caller, name: string): boolean
 }
 
-export type VisitCommitted = (
-  groupId: string,
-  topic: string,
-  partition: number,
-  offset: number,
-  recordsPerSecond: number,
-) => void
+/** A group's durable offset in one partition, and the pace at which it advances. */
+export interface CommittedPosition {
+  readonly group: string
+  readonly topic: string
+  readonly partition: number
+  readonly committedOffset: number
+  readonly recordsPerSecond: number
+}
 
 /** Each member is the Kafka setting of the same name. */
 export interface GroupSettings {

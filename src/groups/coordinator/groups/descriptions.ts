@@ -31,7 +31,7 @@ import type { Turn } from '../turn.ts'
 import type { ClassicGroup } from './classic/group.ts'
 import { NO_ASSIGNMENT } from './classic/member.ts'
 import { describeConsumerGroup, undescribed } from './consumer/descriptions.ts'
-import type { GroupMachineOptions, VisitCommitted } from './contract.ts'
+import type { GroupMachineOptions } from './contract.ts'
 import type { Groups } from './groups.ts'
 import type { OffsetFetches } from './offset-fetches.ts'
 import { describeShareGroup, initializedOf, undescribedShare } from './share/descriptions.ts'
@@ -73,12 +73,13 @@ export class Descriptions {
         return { ...undescribed(id, ErrorCode.None, null), history: group.home.history.all(this.#turn.nowMs) }
       if (request.onlyForecasts && group) {
         const forecasts: LossForecast[] = []
-        const visit: VisitCommitted = (_, topic, partition, committedOffset, recordsPerSecond) =>
+        const add = (topic: string, partition: number, committedOffset: number, recordsPerSecond: number) =>
           forecasts.push({ topic, partition, committedOffset, recordsPerSecond, seconds: Number.NaN })
-        this.#fetches.forEachDurable(this.#turn.wallMs, visit, [group])
+        for (const each of this.#fetches.positions(this.#turn.wallMs, [group]))
+          add(each.topic, each.partition, each.committedOffset, each.recordsPerSecond)
         const shared = this.#groups.findShare(id)
         for (const { topicName, partitions } of shared ? initializedOf(shared, this.#options.topics) : [])
-          for (const { partitionIndex, startOffset } of partitions) visit(id, topicName, partitionIndex, startOffset, 0)
+          for (const { partitionIndex, startOffset } of partitions) add(topicName, partitionIndex, startOffset, 0)
         return { ...undescribed(id, ErrorCode.None, null), forecasts }
       }
       if (consumers) return describeConsumerGroup(consumers, this.#options)

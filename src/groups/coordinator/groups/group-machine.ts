@@ -41,7 +41,7 @@ import { ConsumerGroup } from './consumer/group.ts'
 import { ConsumerHeartbeats } from './consumer/heartbeats.ts'
 import { Membership } from './consumer/membership.ts'
 import { Regexes } from './consumer/regexes.ts'
-import type { GroupEffects, GroupEvent, GroupMachineOptions, VisitCommitted } from './contract.ts'
+import type { CommittedPosition, GroupEffects, GroupEvent, GroupMachineOptions } from './contract.ts'
 import { Descriptions } from './descriptions.ts'
 import { readGroupRecord } from './group-records.ts'
 import { GroupWrites } from './group-writes.ts'
@@ -168,9 +168,9 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
     return this.#turn.nextDeadlineMs()
   }
 
-  /** Visits the durable committed offsets of all existing topics. */
-  forEachCommitted(wallMs: number, visit: VisitCommitted): void {
-    this.#fetches.forEachDurable(wallMs, visit)
+  /** Yields the durable committed offsets of all existing topics. */
+  committedPositions(wallMs: number): Iterable<CommittedPosition> {
+    return this.#fetches.positions(wallMs)
   }
 
   replay(key: Uint8Array, value: Uint8Array | null): void {

@@ -12,7 +12,7 @@ import type {
 } from '../../../base/wire/generated/09-offset-fetch.ts'
 import type { RequestEvent } from '../contract.ts'
 import type { Turn } from '../turn.ts'
-import type { GroupTopics, VisitCommitted } from './contract.ts'
+import type { CommittedPosition, GroupTopics } from './contract.ts'
 import type { Group } from './group.ts'
 import type { Groups } from './groups.ts'
 import type { CommittedOffset } from './offsets.ts'
@@ -50,16 +50,17 @@ export class OffsetFetches {
     else this.#respond(event)
   }
 
-  /** Visits every group's offsets in existing topics. */
-  forEachDurable(wallMs: number, visit: VisitCommitted, groups: Iterable<Group> = this.#groups.all()): void {
+  /** Yields every group's offsets in existing topics. */
+  *positions(wallMs: number, groups: Iterable<Group> = this.#groups.all()): Generator<CommittedPosition> {
     for (const group of groups) {
       for (const topic of group.offsets.topics()) {
         const topicId = this.#topics.idOf(topic)
         if (topicId === undefined) continue
-        group.offsets.forEachDurable(topic, (partition, value) => {
-          if (belongs(value, topicId))
-            visit(group.id, topic, partition, value.offset, group.offsets.recordsPerSecond(topic, partition, wallMs))
-        })
+        for (const [partition, value] of group.offsets.durableOf(topic)) {
+          if (!belongs(value, topicId)) continue
+          const recordsPerSecond = group.offsets.recordsPerSecond(topic, partition, wallMs)
+          yield { group: group.id, topic, partition, committedOffset: value.offset, recordsPerSecond }
+        }
       }
     }
   }
@@ -116,10 +117,10 @@ export class OffsetFetches {
       const topicId = this.#topics.idOf(name)
       if (byId && topicId === undefined) continue
       const partitions: OffsetFetchResponsePartitions[] = []
-      group.offsets.forEachDurable(name, (index, value) => {
+      for (const [index, value] of group.offsets.durableOf(name)) {
         if (isStable && group.offsets.isPending(name, index)) partitions.push(unstable(index))
         else if (belongs(value, topicId)) partitions.push(partitionResult(index, value, ErrorCode.None))
-      })
+      }
       if (partitions.length > 0) topics.push({ name, topicId: topicId ?? ZERO_UUID, partitions })
     }
     return topics

@@ -188,8 +188,8 @@ export class GroupOffsets {
     for (const partitions of this.#topics.values()) for (const entry of partitions.values()) visit(entry)
   }
 
-  forEachDurable(topic: string, visit: (partition: number, value: CommittedOffset) => void): void {
-    for (const [partition, { durable }] of this.#topics.get(topic) ?? []) if (durable) visit(partition, durable)
+  *durableOf(topic: string): Generator<[partition: number, value: CommittedOffset]> {
+    for (const [partition, { durable }] of this.#topics.get(topic) ?? []) if (durable) yield [partition, durable]
   }
 
   #entry(topic: string, partition: number): Entry {

@@ -35,10 +35,10 @@ export interface ShareProgress {
   openCountBefore(offset: number): number
 }
 
-/** `settledCount` is the number of settled records after the start offset, or -1 if their leader has not stored it. */
-export type VisitShareState = (
-  key: SharePartitionKey,
-  startOffset: number,
-  settledCount: number,
-  progress: ShareProgress,
-) => void
+export interface StartedPartition {
+  readonly key: SharePartitionKey
+  readonly startOffset: number
+  /** The number of settled records after the start offset, or -1 if their leader has not stored it. */
+  readonly settledCount: number
+  readonly progress: ShareProgress
+}

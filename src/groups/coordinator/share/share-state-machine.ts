@@ -20,7 +20,7 @@ import { appendError } from '../append-error.ts'
 import type { CoordinatorEvent, CoordinatorMachine } from '../contract.ts'
 import { Handlers } from '../handlers.ts'
 import { Turn } from '../turn.ts'
-import type { ShareStateEffects, ShareStateOptions, VisitShareState } from './contract.ts'
+import type { ShareStateEffects, ShareStateOptions, StartedPartition } from './contract.ts'
 import { type PartitionState, UNSET } from './partition-state.ts'
 import { PartitionStates } from './partition-states.ts'
 import { Pruning } from './pruning.ts'
@@ -89,9 +89,11 @@ export class ShareStateMachine implements CoordinatorMachine<CoordinatorEvent, S
   }
 
   /** Visits the share partitions that have a start offset. */
-  forEachStarted(visit: VisitShareState): void {
-    for (const state of this.#states.all())
-      if (state.startOffset !== UNSET) visit(state.key, state.startOffset, state.deliveryCompleteCount, state)
+  *startedPartitions(): Generator<StartedPartition> {
+    for (const state of this.#states.all()) {
+      const { key, startOffset, deliveryCompleteCount } = state
+      if (startOffset !== UNSET) yield { key, startOffset, settledCount: deliveryCompleteCount, progress: state }
+    }
   }
 
   close(): void {

@@ -14,15 +14,14 @@ import { ACKNOWLEDGE_TYPES } from '../../../base/observe/counters.ts'
 import { ErrorCounts } from '../../../base/observe/error-counts.ts'
 import { HISTOGRAM, type Histograms, stagesOf, sumOf } from '../../../base/observe/histograms.ts'
 import { buildInfo, processMetrics } from '../../../base/observe/process-metrics.ts'
-import { counter, type Family, gauge, histogram, render, type Sample } from '../../../base/observe/prometheus.ts'
+import { counter, type Family, gauge, histogram, render } from '../../../base/observe/prometheus.ts'
 import { apis } from '../../../base/wire/generated/apis.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
-import type { GroupLag, GroupLags } from '../../shard/reports/group-lags.ts'
 import type { AllPartitionOffsets, PartitionOffsets, ReplicaLag } from '../../shard/reports/partition-offsets.ts'
 import type { ShardState } from '../../shard/reports/shard-state.ts'
-import { recordsBehind, worstLags } from '../../shard/reports/worst-lags.ts'
 import type { ShardApi } from '../threads/thread-apis.ts'
 import { clientMetrics } from './client-metrics.ts'
+import { lagMetrics } from './lag-metrics.ts'
 import { partitionMetrics } from './partition-metrics.ts'
 import { queueMetrics } from './queue-metrics.ts'
 import type { QuorumMetrics } from './quorum-metrics.ts'
@@ -46,6 +45,7 @@ export interface BrokerMetricsOptions {
   readonly minIsrOf: (topic: string) => number
   /** The limit on the committed offsets whose lag is shown. */
   readonly groupLagsMax: number
+  readonly groupLagSumsMax: number
   /** The limit on the partitions whose offsets are shown. */
   readonly partitionOffsetsMax: number
   /** How long a scrape waits for a shard. */
@@ -199,7 +199,10 @@ export class BrokerMetrics {
       ...((await this.#options.mirrors?.((shard) => states[shard] !== null)) ?? []),
       ...((await this.#options.tier?.(states.filter((each) => each !== null))) ?? []),
       ...this.#partitionOffsets(offsets.filter((each) => each !== null)),
-      ...this.#groups(lags.filter((each) => each !== null)),
+      ...lagMetrics(
+        lags.filter((each) => each !== null),
+        this.#options,
+      ),
       ...clientMetrics(ofClients.filter((each) => each !== null)),
       buildInfo(),
       ...standardProcessMetrics,
@@ -480,53 +483,6 @@ export class BrokerMetrics {
         'Partitions whose offset metrics are omitted, to limit the number of series.',
         [{ value: leftOut }],
       ),
-    ]
-  }
-
-  #groups(results: readonly GroupLags[]): Family[] {
-    const all = results.flatMap(({ lags }) => lags)
-    const shown = worstLags(all, this.#options.groupLagsMax, ({ endOffset }) => endOffset)
-    const leftOut = results.reduce((sum, result) => sum + result.leftOut, all.length - shown.length)
-    const labelled = ({ group, topic, partition }: GroupLag) => ({ group, topic, partition })
-    const known: Sample[] = []
-    const unknown: Sample[] = []
-    for (const lag of shown) {
-      const { endOffset } = lag
-      const cause = typeof endOffset === 'number' ? 'the settled records are not counted' : endOffset.unknown
-      const value = recordsBehind(lag, endOffset)
-      if (value !== null) known.push({ labels: labelled(lag), value })
-      else unknown.push({ labels: { ...labelled(lag), cause }, value: 1 })
-    }
-    const committed = shown.filter(({ settledCount }) => settledCount === undefined)
-    const shared = shown.filter(({ settledCount }) => settledCount !== undefined)
-    const offsetOf = (lag: GroupLag) => ({ labels: labelled(lag), value: lag.committedOffset })
-    return [
-      gauge(
-        'group_lag',
-        'Consumer lag: records between the committed offset of the group and the end of the partition. In a share group: records that are not settled.',
-        known,
-      ),
-      gauge(
-        'group_lag_unknown',
-        '1 in place of the consumer lag while the leader of the partition does not return its end offset. The label cause says why.',
-        unknown,
-      ),
-      gauge(
-        'group_data_loss_seconds',
-        'Time until retention may delete a record that the group has not consumed, at its current pace. It is absent if that never happens, and NaN if it is unknown.',
-        shown.flatMap((lag) =>
-          lag.secondsToLoss === Number.POSITIVE_INFINITY ? [] : { labels: labelled(lag), value: lag.secondsToLoss },
-        ),
-      ),
-      gauge('group_committed_offset', 'Committed offset of the group for the partition.', committed.map(offsetOf)),
-      gauge(
-        'share_start_offset',
-        'First offset of the partition that the share group has not settled.',
-        shared.map(offsetOf),
-      ),
-      gauge('group_lags_left_out', 'Committed offsets whose lag metrics are omitted, to limit the number of series.', [
-        { value: leftOut },
-      ]),
     ]
   }
 }

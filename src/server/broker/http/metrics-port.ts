@@ -126,6 +126,7 @@ function metricsOf(
     },
     mirrors: async (hasResponded) => (mirrors?.isActive ? mirrorMetrics(await mirrors.facts(hasResponded)) : []),
     groupLagsMax: LIMITS.groupLagsMax,
+    groupLagSumsMax: LIMITS.groupLagSumsMax,
     partitionOffsetsMax: LIMITS.partitionOffsetsMax,
     stateTimeoutMs: SHARD_STATE_TIMEOUT_MS,
   })

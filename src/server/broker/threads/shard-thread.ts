@@ -224,7 +224,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
       loseDirectory: () => shard.loseDirectory(),
 
       state: () => loop.state(),
-      groupLags: () => shard.reports.groupLags(LIMITS.groupLagsMax),
+      groupLags: () => shard.reports.groupLags(LIMITS),
       mirrors: () => shard.mirrors.leader?.report() ?? null,
       clientMetrics: () => shard.telemetry.report(),
       partitionOffsets: () => shard.reports.partitionOffsets(LIMITS.partitionOffsetsMax),

@@ -30,7 +30,7 @@ import type { ControlThreadRequests } from '../../net/cold-requests.ts'
 import type { ChargeMirror, ShardMirrorReport } from '../../shard/mirror/mirror-leader.ts'
 import type { AreRegistered } from '../../shard/produce/schema-validation.ts'
 import type { ClosedLogs } from '../../shard/reports/closed-logs.ts'
-import type { GroupLags } from '../../shard/reports/group-lags.ts'
+import type { ScrapedLags } from '../../shard/reports/lag-scrapes.ts'
 import type { LedTraffic } from '../../shard/reports/led-traffic.ts'
 import type { PartitionLoad } from '../../shard/reports/partition-loads.ts'
 import type { AllPartitionOffsets } from '../../shard/reports/partition-offsets.ts'
@@ -94,7 +94,7 @@ export interface ShardApi {
   // Reports.
   /** A result also proves that the thread is not stuck. */
   state(): ShardState
-  groupLags(): Promise<GroupLags>
+  groupLags(): Promise<ScrapedLags>
   clientMetrics(): ClientMetrics
   /** It is null if the shard has never seen a mirror topic. */
   mirrors(): ShardMirrorReport | null

@@ -7,10 +7,10 @@ import type { Caller } from '../../../base/model/caller.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { type TxnOffsetCommitRequest, txnOffsetCommitApi } from '../../../base/wire/generated/28-txn-offset-commit.ts'
 import type {
+  CommittedPosition,
   GroupEffects,
   GroupEvent,
   ReceivedMarker,
-  VisitCommitted,
 } from '../../../groups/coordinator/groups/contract.ts'
 import type { GroupMachine } from '../../../groups/coordinator/groups/group-machine.ts'
 import type { SharePartitionKey } from '../../../groups/coordinator/share/state-apis.ts'
@@ -117,8 +117,8 @@ export class GroupCoordinator extends Coordinator<GroupEvent, GroupEffects> impl
   }
 
   /** Visits nothing during the load. */
-  forEachCommitted(wallMs: number, visit: VisitCommitted): void {
-    if (this.isReady) this.#machine.forEachCommitted(wallMs, visit)
+  committedPositions(wallMs: number): Iterable<CommittedPosition> {
+    return this.isReady ? this.#machine.committedPositions(wallMs) : []
   }
 }
 

@@ -11,7 +11,7 @@ import { LimitedLog } from '../../../base/observe/limited-log.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
 import { type Authorizer, allowAll } from '../../../cluster/security/authorizer.ts'
-import type { GroupMachineOptions, VisitCommitted } from '../../../groups/coordinator/groups/contract.ts'
+import type { CommittedPosition, GroupMachineOptions } from '../../../groups/coordinator/groups/contract.ts'
 import { GroupMachine } from '../../../groups/coordinator/groups/group-machine.ts'
 import { HeartbeatPace } from '../../../groups/coordinator/groups/modern/pace.ts'
 import { CoordinatorMemory } from '../../../groups/coordinator/memory.ts'
@@ -73,8 +73,9 @@ export class GroupCoordinators implements CoordinatorKind {
     return this.#memory.heldBytes
   }
 
-  forEachCommitted(wallMs: number, visit: VisitCommitted): void {
-    for (const coordinator of this.#coordinators) coordinator.forEachCommitted(wallMs, visit)
+  /** The caller may pause. A coordinator that is created meanwhile is left out, or its groups could come twice. */
+  *committedPositions(wallMs: number): Generator<CommittedPosition> {
+    for (const coordinator of [...this.#coordinators]) yield* coordinator.committedPositions(wallMs)
   }
 
   create(route: PartitionRoute, host: CoordinatorHost): GroupCoordinator {

@@ -8,7 +8,7 @@ import { SHARE_STATE_TOPIC } from '../../../base/model/ids.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
 import type { CoordinatorEvent } from '../../../groups/coordinator/contract.ts'
 import { CoordinatorMemory } from '../../../groups/coordinator/memory.ts'
-import type { ShareStateEffects, VisitShareState } from '../../../groups/coordinator/share/contract.ts'
+import type { ShareStateEffects, StartedPartition } from '../../../groups/coordinator/share/contract.ts'
 import { ShareStateMachine } from '../../../groups/coordinator/share/share-state-machine.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
 import type { CallOwner } from '../../api/owner-calls.ts'
@@ -67,8 +67,8 @@ export class ShareCoordinators implements CoordinatorKind {
     return this.#coordinators.size === 0
   }
 
-  forEachStarted(visit: VisitShareState): void {
-    for (const coordinator of this.#coordinators) coordinator.forEachStarted(visit)
+  *startedPartitions(): Generator<StartedPartition> {
+    for (const coordinator of [...this.#coordinators]) yield* coordinator.startedPartitions()
   }
 }
 
@@ -82,8 +82,8 @@ class ShareCoordinator extends Coordinator<CoordinatorEvent, ShareStateEffects> 
     this.#callOwner = callOwner
   }
 
-  forEachStarted(visit: VisitShareState): void {
-    if (this.isReady) this.#machine.forEachStarted(visit)
+  startedPartitions(): Iterable<StartedPartition> {
+    return this.isReady ? this.#machine.startedPartitions() : []
   }
 
   protected override get effects(): ShareStateEffects {

@@ -13,6 +13,9 @@ import type { BrokerRequests } from '../inter-broker/broker-requests.ts'
 /** A scrape waits two seconds for a shard, and must get the other results even if one leader does not respond. */
 export const REPORT_MS_MAX = 1500
 
+/** The shard handles all results of a request in one turn, and so does the leader with the look-ups. */
+const LOOK_UPS_PER_REQUEST_MAX = 256
+
 export interface LeaderOffsetsOptions {
   readonly image: MetadataImage
   readonly brokerRequests: Pick<BrokerRequests, 'send'>
@@ -34,11 +37,18 @@ interface LookUp {
 export class LeaderOffsets {
   readonly #options: LeaderOffsetsOptions
   readonly #deadlineMs: number
+  readonly #silentLeaders: Set<number> | null
   readonly #known = new Map<string, Promise<Found>>()
   /** The look-ups that wait, by leader. A leader has one request in flight. */
   readonly #waiting = new Map<number, LookUp[]>()
 
-  constructor(options: LeaderOffsetsOptions, deadlineMs = options.clock.nowMs() + REPORT_MS_MAX) {
+  /** `silentLeaders` are not asked, and a leader that does not respond is added to them. */
+  constructor(
+    options: LeaderOffsetsOptions,
+    deadlineMs = options.clock.nowMs() + REPORT_MS_MAX,
+    silentLeaders: Set<number> | null = null,
+  ) {
+    this.#silentLeaders = silentLeaders
     this.#options = options
     this.#deadlineMs = deadlineMs
   }
@@ -64,7 +74,8 @@ export class LeaderOffsets {
   async #drain(leader: number): Promise<void> {
     for (let waiting = this.#waiting.get(leader)!; waiting.length > 0; waiting = this.#waiting.get(leader)!) {
       const sent = new Map<string, LookUp>()
-      const isFirst = (each: LookUp) => !sent.has(nameOf(each)) && Boolean(sent.set(nameOf(each), each))
+      const isFirst = (each: LookUp) =>
+        sent.size < LOOK_UPS_PER_REQUEST_MAX && !sent.has(nameOf(each)) && Boolean(sent.set(nameOf(each), each))
       this.#waiting.set(
         leader,
         waiting.filter((each) => !isFirst(each)),
@@ -83,9 +94,12 @@ export class LeaderOffsets {
     }
     const timeoutMs = Math.floor(this.#deadlineMs - clock.nowMs())
     const request = { replicaId: CONSUMER_REPLICA_ID, isolationLevel: 0, topics: [...topics.values()], timeoutMs }
-    const sending = timeoutMs > 0 ? brokerRequests.send(leader, listOffsetsCodec, request, timeoutMs) : null
+    const mayAsk = timeoutMs > 0 && !this.#silentLeaders?.has(leader)
+    const sending = mayAsk ? brokerRequests.send(leader, listOffsetsCodec, request, timeoutMs) : null
     wake()
-    for (const { name: topic, partitions } of (await sending)?.topics ?? []) {
+    const response = await sending
+    if (response === null) this.#silentLeaders?.add(leader)
+    for (const { name: topic, partitions } of response?.topics ?? []) {
       for (const { partitionIndex: partition, errorCode, offset, timestamp } of partitions)
         lookUps
           .get(nameOf({ topic, partition }))

@@ -4,6 +4,7 @@
 // Owner: the shard of the share coordinators.
 import type { Settings } from '../../../base/config/settings.ts'
 import { EARLIEST } from '../../../base/model/offset-marks.ts'
+import type { StartedPartition } from '../../../groups/coordinator/share/contract.ts'
 import type { ShareCoordinators } from '../coordinators/share-coordinators.ts'
 import { LeaderOffsets, type LeaderOffsetsOptions } from '../reports/leader-offsets.ts'
 import type { Notices } from '../share/notices.ts'
@@ -12,7 +13,7 @@ const INTERVAL_MS_MIN = 1000
 
 export interface OvertakenQueuesOptions extends LeaderOffsetsOptions {
   readonly settings: Settings
-  readonly shareCoordinators: Pick<ShareCoordinators, 'forEachStarted' | 'isEmpty'>
+  readonly shareCoordinators: Pick<ShareCoordinators, 'startedPartitions' | 'isEmpty'>
   readonly notices: Notices
 }
 
@@ -35,14 +36,16 @@ export class OvertakenQueues {
     this.#dueMs = nowMs + this.#intervalMs
     const { image, shareCoordinators, notices } = this.#options
     const leaders = new LeaderOffsets(this.#options)
-    shareCoordinators.forEachStarted(async ({ groupId: group, topicId, partition }, _start, _settled, progress) => {
+    const check = async ({ key, progress }: StartedPartition) => {
+      const { groupId: group, topicId, partition } = key
       const topic = image.topics.byId(topicId)?.name
       if (topic === undefined) return
       const found = await leaders.lookUp(topic, partition, EARLIEST)
       const count = 'unknown' in found ? 0 : progress.openCountBefore(found.offset)
       const text = `${count} unsettled records have been deleted since the group's last fetch`
       if (count > 0) notices.raise({ group, topic, partition }, 'overtaken', text, 2 * this.#intervalMs)
-    })
+    }
+    for (const started of shareCoordinators.startedPartitions()) void check(started)
   }
 
   beginClose(): void {
