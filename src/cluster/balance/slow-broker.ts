@@ -1,5 +1,5 @@
 // Decides which broker the controller marks as slow, and when the mark is removed. Pure. The `Planner` holds one
-// instance, and `BalanceDriver` calls it for each heartbeat and before each round, and submits the changes of the mark.
+// instance, and `BalanceDriver` calls it for each heartbeat, and submits the changes of the mark.
 //
 // With acks=all every in-sync replica has to fsync a record, so one broker with a failing disk delays all producers
 // whose partitions it replicates. Kafka's own rule does not help soon: a follower leaves the ISR only after

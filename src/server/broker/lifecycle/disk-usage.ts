@@ -1,4 +1,4 @@
-// Measures the disks of this broker's log directories for a load report, and notices between two reports that one fills.
+// Measures the disks of the log directories for a load report, and notices between two reports that one fills.
 //
 // Owner: the control thread.
 import { diskReserveBytes } from '../../../base/config/limits.ts'

@@ -28,7 +28,7 @@ import type { PeerReach } from './peer-reach.ts'
 
 /** News sends heartbeats more often than their interval, and those take the last report. */
 const INTERVAL_MS_MIN = 1000
-/** A visit of a log takes about a microsecond, so the reports take less than 1 % of a core. */
+/** This keeps the share of the shards' time that the reports take the same, however many logs are open. */
 const INTERVAL_MS_PER_LOG = 0.2
 /** Retention, compaction and the tier change the sizes of logs without any traffic. */
 const IDLE_INTERVAL_MS = 30_000

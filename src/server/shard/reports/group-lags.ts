@@ -23,7 +23,7 @@ import { type EndOffset, recordsBehind, worstLags } from './worst-lags.ts'
 const GROUP_ID_LENGTH_MAX = 255
 /** A report holds at most this multiple of the lags that it shows. */
 const CANDIDATES_FACTOR = 2
-/** A turn of the event loop handles this many offsets, which keeps it to a few milliseconds. */
+/** A turn of the event loop handles this many offsets. It was chosen to stay well below a stall of 20 ms. */
 const PAGE_SIZE = 256
 
 export interface Position extends Reader {
