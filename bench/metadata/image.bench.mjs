@@ -3,7 +3,6 @@
 //   npm run build:ts && node bench/metadata/image.bench.mjs [--small]
 
 import { ANONYMOUS } from '../../dist/base/model/caller.js'
-import { writeMetadataResponse } from '../../dist/base/wire/generated/03-metadata.js'
 import { Writer } from '../../dist/base/wire/writer.js'
 import { MetadataImage } from '../../dist/cluster/metadata/image.js'
 import { allowAll } from '../../dist/cluster/security/authorizer.js'
@@ -67,6 +66,13 @@ for (const topics of [10, PARTITIONS]) {
     clusterId: 'c',
     createTopics: null,
     isShown: () => true,
+    async runSteps(steps) {
+      while (!steps.next().done);
+    },
+    keepBytes(bytes) {
+      const copy = bytes.slice()
+      return (writer) => writer.writeRaw(copy)
+    },
   }
   const request = {
     topics: null,
@@ -74,21 +80,13 @@ for (const topics of [10, PARTITIONS]) {
     includeClusterAuthorizedOperations: false,
     includeTopicAuthorizedOperations: false,
   }
-  await row(
-    `respond to Metadata for all, ${topics} topics, as objects`,
-    () => metadata.handle(request, context),
-    PARTITIONS,
-  )
-  const response = await metadata.handle(request, context)
-  const writer = new Writer(new Uint8Array(4 << 20))
-  await row(
-    `encode that response, ${topics} topics`,
-    () => {
-      writer.rewind()
-      writeMetadataResponse(writer, VERSION, response)
-    },
-    PARTITIONS,
-  )
+  const writer = new Writer(new Uint8Array(1 << 20))
+  const respond = async (asked) => {
+    const response = await metadata.handle(asked, context)
+    writer.rewind()
+    metadata.writeResponse(writer, VERSION, response)
+  }
+  await row(`respond to Metadata for all, ${topics} topics`, () => respond(request), PARTITIONS)
   const names = Array.from({ length: topics }, (_, topic) => `orders-of-customer-${topic}`)
   let next = 0
   await row(`find a topic's routes by name, ${topics} topics`, () => {

@@ -1,7 +1,8 @@
 // Metadata (key 3), versions 0-13: brokers, and topics with their partitions' leaders.
 //
 // Runs on the connection's shard, from its image. Missing topics are created first if both broker and client allow it.
-// The response then includes them, so the client needs no second request.
+// The response then includes them, so the client needs no second request. A long response is encoded in steps,
+// between which the shard serves others: see metadata-body.ts.
 //
 //   v0   empty topics mean all       v1   null means all, empty none       v4  the client may forbid auto-creation
 //   v10  topic ids in the response   v12  topics by id                     v13 error of the whole request
@@ -10,9 +11,11 @@ import { OPERATIONS_OMITTED, Operation, ResourceType } from '../../base/model/ac
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { isInternalTopic } from '../../base/model/internal-topics.ts'
 import { ZERO_UUID } from '../../base/model/uuid.ts'
+import type { Codec } from '../../base/wire/codec.ts'
 import {
   type MetadataRequest,
   type MetadataRequestTopic,
+  type MetadataResponse,
   type MetadataResponseTopic,
   metadataCodec,
 } from '../../base/wire/generated/03-metadata.ts'
@@ -21,7 +24,7 @@ import type { TopicImage } from '../../cluster/metadata/topics.ts'
 import { authorizedOperations, clusterOperations } from './authorized-operations.ts'
 import { controllerForClients } from './controller-for-clients.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
-import { partitionStates } from './partition-states.ts'
+import { MetadataBody, STEP_WORK, TOPIC_WORK, type TopicEntry } from './metadata-body.ts'
 import { hasClusterWide, isTopicAllowed, silently } from './permissions.ts'
 
 /** From this version on, a topic can be requested by id. */
@@ -29,22 +32,39 @@ const TOPIC_ID_VERSION = 12
 /** From this version on, a leader that lacks the client's listener has its own error code. */
 const LISTENER_NOT_FOUND_VERSION = 6
 
-export const metadata = defineShardApi(metadataCodec, async (request, context) => {
+/** The handler leaves `brokers` and `topics` empty, because `body` has them, encoded. */
+interface EncodedResponse extends MetadataResponse {
+  readonly body?: MetadataBody
+}
+
+const codec: Codec<MetadataRequest, EncodedResponse> = {
+  ...metadataCodec,
+  writeResponse(writer, version, response) {
+    if (response.body === undefined) metadataCodec.writeResponse(writer, version, response)
+    else response.body.write(writer, response)
+  },
+}
+
+export const metadata = defineShardApi(codec, async (request, context) => {
   const requested = requestedTopics(request, context.apiVersion)
   const createErrors = requested === null ? noErrors : await createMissing(requested, request, context)
-  const { brokers } = context.image
+
+  const hasName = context.apiVersion >= LISTENER_NOT_FOUND_VERSION
+  const body = new MetadataBody(context, hasName ? ErrorCode.ListenerNotFound : ErrorCode.LeaderNotAvailable)
+  const steps =
+    requested === null
+      ? encodeAll(body, request, context)
+      : body.encode(requested, (topic) => describeTopic(topic, createErrors, request, context))
+  const work = workOf(requested, context)
+  if (work > STEP_WORK) await context.runSteps(steps, work / STEP_WORK)
+  else while (!steps.next().done);
+
   return {
-    brokers: [...brokers.all()].flatMap(({ id, rack }) => {
-      const endPoint = brokers.endPoint(id, context.caller.listenerName)
-      if (endPoint === undefined || !context.isShown(id)) return []
-      return [{ nodeId: id, host: endPoint.host, port: endPoint.port, rack }]
-    }),
+    body,
+    brokers: [],
     clusterId: context.clusterId,
     controllerId: controllerForClients(context),
-    topics:
-      requested === null
-        ? Array.from(describable(context), (topic) => found(topic, request, context))
-        : requested.map((topic) => describeTopic(topic, createErrors, request, context)),
+    topics: [],
     clusterAuthorizedOperations: clusterOperations(request, context),
     errorCode: ErrorCode.None,
   }
@@ -52,11 +72,28 @@ export const metadata = defineShardApi(metadataCodec, async (request, context) =
 
 const noErrors: ReadonlyMap<string, ErrorCode> = new Map()
 
-/** A request for all topics leaves out those that the caller may not describe. */
-function* describable(context: ShardContext): Generator<TopicImage> {
-  for (const topic of context.image.topics.all()) {
-    if (isTopicAllowed(silently(context), Operation.Describe, topic.name)) yield topic
+/** Estimates the size of the response, in partitions. */
+function workOf(requested: readonly MetadataRequestTopic[] | null, { image: { topics } }: ShardContext): number {
+  if (requested === null) return topics.count * TOPIC_WORK + topics.partitionCount
+  let work = 0
+  for (const { name, topicId } of requested) {
+    const topic = topicId === ZERO_UUID ? topics.byName(name ?? '') : topics.byId(topicId)
+    work += TOPIC_WORK + (topic?.partitions.length ?? 0)
   }
+  return work
+}
+
+/**
+ * A request for all topics leaves out those that the caller may not describe. The topics are listed at the first step,
+ * so that one which is deleted and created again meanwhile does not appear twice.
+ */
+function* encodeAll(body: MetadataBody, request: MetadataRequest, context: ShardContext): Generator<void, void> {
+  const { topics } = context.image
+  const rights = silently(context)
+  yield* body.encode([...topics.all()], (topic) => {
+    const isListed = topics.byId(topic.topicId) === topic && isTopicAllowed(rights, Operation.Describe, topic.name)
+    return isListed ? found(topic, request, context) : null
+  })
 }
 
 /** Returns null for all topics. Duplicates are dropped, or a small request could demand a huge response. */
@@ -93,7 +130,7 @@ function describeTopic(
   createErrors: ReadonlyMap<string, ErrorCode>,
   request: MetadataRequest,
   context: ShardContext,
-): MetadataResponseTopic {
+): TopicEntry {
   const { name, topicId } = requested
   const byId = topicId !== ZERO_UUID
   if (context.apiVersion < TOPIC_ID_VERSION && (byId || name === null)) {
@@ -128,15 +165,13 @@ export function withoutPartitions(errorCode: ErrorCode, name: string | null, top
   return { errorCode, name, topicId, isInternal, partitions: [], topicAuthorizedOperations: OPERATIONS_OMITTED }
 }
 
-function found(topic: TopicImage, request: MetadataRequest, context: ShardContext): MetadataResponseTopic {
-  const hasName = context.apiVersion >= LISTENER_NOT_FOUND_VERSION
-  const noListener = hasName ? ErrorCode.ListenerNotFound : ErrorCode.LeaderNotAvailable
+function found(topic: TopicImage, request: MetadataRequest, context: ShardContext): TopicEntry {
   return {
     errorCode: ErrorCode.None,
     name: topic.name,
     topicId: topic.topicId,
     isInternal: isInternalTopic(topic.name),
-    partitions: partitionStates(topic.partitions, context, noListener),
+    image: topic,
     topicAuthorizedOperations: topicOperations(topic.name, request, context),
   }
 }

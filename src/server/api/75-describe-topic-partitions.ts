@@ -15,7 +15,7 @@ import { validateTopicName } from '../../cluster/controller/topic-names.ts'
 import type { TopicImage } from '../../cluster/metadata/topics.ts'
 import { authorizedOperations } from './authorized-operations.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
-import { partitionStates } from './partition-states.ts'
+import { describePartition } from './partition-states.ts'
 import { isTopicAllowed, silently } from './permissions.ts'
 
 /** The default of Kafka's max.request.partition.size.limit. */
@@ -81,14 +81,14 @@ function page(
 
 function describe(topic: TopicImage, first: number, countMax: number, context: ShardContext): DescribedTopic {
   const images = topic.partitions.slice(first, first + countMax)
-  const states = partitionStates(images, context, ErrorCode.ListenerNotFound, first)
   return {
     ...withoutPartitions(topic.name, ErrorCode.None),
     topicId: topic.topicId,
-    partitions: states.map((state, i) => ({
-      ...state,
-      eligibleLeaderReplicas: [...images[i]!.eligibleLeaderReplicas],
-      lastKnownElr: [...images[i]!.lastKnownElr],
+    partitions: images.map((state, i) => ({
+      ...describePartition(state, context),
+      partitionIndex: first + i,
+      eligibleLeaderReplicas: [...state.eligibleLeaderReplicas],
+      lastKnownElr: [...state.lastKnownElr],
     })),
     topicAuthorizedOperations: authorizedOperations(context, ResourceType.Topic, topic.name),
   }

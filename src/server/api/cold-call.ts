@@ -6,6 +6,8 @@ import { Call } from './call.ts'
 export class ColdCall extends Call {
   #write: ((writer: Writer) => void) | null = null
   #isCancelled = false
+  #release: (() => void) | null = null
+  override lendsRecords = false
   /**
    * A handler sets this while it waits for something that may take minutes. It is called when the connection closes,
    * and the handler's result is then dropped. While it is null, the connection waits for the call, which ends soon.
@@ -30,6 +32,12 @@ export class ColdCall extends Call {
     )
   }
 
+  /** The response will refer to bytes in the arena. `release` is called when they have been sent, or never will be. */
+  lendUntilFinished(release: () => void): void {
+    this.lendsRecords = true
+    this.#release = release
+  }
+
   override hurry(): boolean {
     return this.onGone === null
   }
@@ -46,6 +54,8 @@ export class ColdCall extends Call {
   }
 
   override finish(): void {
+    this.#release?.()
+    this.#release = null
     this.clearCall()
   }
 

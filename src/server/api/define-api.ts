@@ -19,6 +19,7 @@ import type { BrokerHeartbeatRequest } from '../../base/wire/generated/63-broker
 import type { LossForecast } from '../../base/wire/generated/69-consumer-group-describe.ts'
 import type { PartitionResult as ShareSummary } from '../../base/wire/generated/87-read-share-group-state-summary.ts'
 import type { Api } from '../../base/wire/generated/apis.ts'
+import type { Writer } from '../../base/wire/writer.ts'
 import type { ApiError, CommandOf, CommandType, ResultOf } from '../../cluster/controller/commands.ts'
 import type { SupportedFeature } from '../../cluster/controller/features.ts'
 import type { ProducerIdPool } from '../../cluster/controller/producer-id-pool.ts'
@@ -59,6 +60,9 @@ export interface RequestContext {
   readonly nodeId: number
 }
 
+/** Appends bytes that were kept for it to a response. */
+export type WriteBytes = (writer: Writer) => void
+
 export interface ShardContext extends RequestContext {
   /** The SASL state of the connection. It is null on a listener without SASL. */
   readonly login: Login | null
@@ -68,6 +72,13 @@ export interface ShardContext extends RequestContext {
   isShown(brokerId: number): boolean
   /** Resolves when new metadata makes `isKnown` true, or after a short timeout. The image may have changed by then. */
   awaitMetadata(isKnown: () => boolean): Promise<void>
+  /**
+   * Runs the steps of a long response, and lets the shard tick between them. `stepCount` is an estimate. Resolves after
+   * the last step, or earlier if the connection has closed.
+   */
+  runSteps(steps: Iterator<void>, stepCount: number): Promise<void>
+  /** Keeps a copy of a step's bytes until the response has been sent. */
+  keepBytes(bytes: Uint8Array): WriteBytes
   /** Writes a transaction marker on the shard that owns the partition. Never rejects. */
   writeMarker(route: PartitionRoute, marker: MarkerRequest): Promise<ErrorCode>
   /** This is a single node, so its metadata is never behind another node's. */

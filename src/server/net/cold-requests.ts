@@ -18,6 +18,7 @@ import type { BareRequest, BareResponse } from '../api/envelope.ts'
 import type { Gate } from '../api/gate.ts'
 import { brokerApis } from '../api/table.ts'
 import type { Shard } from '../shard/shard.ts'
+import { LongResponses } from './long-responses.ts'
 import { type ColdRequest, type ColdRequests, MalformedRequestError, type WriteBody } from './requests.ts'
 
 /**
@@ -40,12 +41,14 @@ export class ShardRequests implements ColdRequests {
   readonly #data: NodeData
   readonly #gate: Gate
   readonly #control: ControlThreadRequests
+  readonly #longResponses: LongResponses
 
   constructor(shard: Shard, data: NodeData, gate: Gate, control: ControlThreadRequests) {
     this.#shard = shard
     this.#data = data
     this.#gate = gate
     this.#control = control
+    this.#longResponses = new LongResponses(shard.core.arena)
   }
 
   handle(request: ColdRequest, reader: Reader): Promise<WriteBody> {
@@ -94,6 +97,8 @@ export class ShardRequests implements ColdRequests {
       callOwner: this.#shard.reading.ownerCalls.call,
       isShown: (brokerId) => this.#shard.shownBrokers.has(brokerId),
       awaitMetadata: (isKnown) => this.#shard.reading.metadataWaits.until(isKnown),
+      runSteps: (steps, stepCount) => this.#longResponses.run(steps, stepCount, connection),
+      keepBytes: (bytes) => this.#longResponses.keep(bytes, call),
       writeMarker: async (route, marker) => (await this.#shard.coordination.markers.write(route, marker)).error,
       createTopics: settings['auto.create.topics.enable'] ? (names) => this.#control.createTopics(names, caller) : null,
       createInternalTopic: async (name) => {

@@ -169,6 +169,21 @@ export class Output extends Writer {
     this.#command(SEND_ASSIGN, connection, offset)
   }
 
+  /** Appends bytes of this shard's arena without copying them. They must be held until the frame's token returns. */
+  lend(offset: number, length: number): void {
+    this.#endPiece()
+    const at = this.#nextRow()
+    const { sends } = this
+    sends[at] = SEND_LEASED
+    sends[at + 1] = this.#connection
+    sends[at + 2] = this.#arenas.indexOf(this.#arena)
+    sends[at + 3] = offset
+    sends[at + 4] = length
+    sends[at + 7] = NO_TOKEN
+    this.#lastSliceRow = at
+    this.#sliceBytes += length
+  }
+
   override noteError(code: number): void {
     this.#errors.add(this.#apiKey, code)
   }

@@ -32,10 +32,15 @@ import { FakeDisk, fakeEnv } from '../../cluster/raft/fake-disk.ts'
 
 export const caller = callerNamed('shop')
 
-export function decode<T>(bytes: Uint8Array, read: (reader: Reader, version: number) => T, version: number): T {
+export function decode<T>(
+  bytes: Uint8Array,
+  read: (reader: Reader, version: number) => T,
+  version: number,
+  budgetBytes = 1_000_000,
+): T {
   const reader = new Reader()
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-  reader.reset(bytes, view, 0, bytes.length, 1_000_000)
+  reader.reset(bytes, view, 0, bytes.length, budgetBytes)
   const value = read(reader, version)
   if (reader.remaining !== 0) throw new Error(`${reader.remaining} bytes are left`)
   return value
@@ -88,6 +93,13 @@ export function shardContext(image: MetadataImage, change: Partial<ShardContext>
     supportedFeatures,
     isShown: (brokerId) => image.brokers.isAlive(brokerId),
     createTopics: null,
+    async runSteps(steps) {
+      while (!steps.next().done);
+    },
+    keepBytes(bytes) {
+      const copy = bytes.slice()
+      return (writer) => writer.writeRaw(copy)
+    },
     ...change,
   }
   return context as ShardContext

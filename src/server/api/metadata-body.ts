@@ -1,0 +1,228 @@
+// Encodes a Metadata response in steps, straight from the image. The generated writer would need an object for each
+// partition, and the whole response at once. A test compares the two in every version.
+//
+// Owner: the connection's shard. The metadata may change between two steps, so the partitions of a response may be of
+// different versions of the image.
+//
+// Invariants: each count equals the number of entries that follow it. Every leader is in the list of brokers. A topic
+// that is deleted while it is being encoded leaves no bytes.
+
+import type { ErrorCode } from '../../base/model/error-codes.ts'
+import {
+  type MetadataResponse,
+  type MetadataResponseBroker,
+  type MetadataResponseTopic,
+  metadataApi,
+} from '../../base/wire/generated/03-metadata.ts'
+import { present, Writer } from '../../base/wire/writer.ts'
+import type { PartitionImage, TopicImage } from '../../cluster/metadata/topics.ts'
+import type { ShardContext, WriteBytes } from './define-api.ts'
+import { type DescribedPartition, describePartition } from './partition-states.ts'
+
+/**
+ * A step encodes this many partitions, which takes a fraction of a millisecond. Smaller steps would gain nothing, and
+ * on a busy shard each of them waits for a tick.
+ */
+export const STEP_WORK = 2000
+/** A topic counts as this many partitions, since it has a name and an id to encode, and rights to check. */
+export const TOPIC_WORK = 4
+
+/** A topic of the response. `image` has its partitions, and is missing if the entry has an error. */
+export interface TopicEntry extends Omit<MetadataResponseTopic, 'partitions'> {
+  readonly image?: TopicImage
+}
+
+/** The fields around the brokers and the topics. */
+type ClusterFields = Omit<MetadataResponse, 'brokers' | 'topics' | 'throttleTimeMs'> & {
+  readonly throttleTimeMs?: number
+}
+
+/** The bytes of a finished step, and the number of times that each error code is in them. */
+interface Part {
+  readonly write: WriteBytes
+  readonly errors: ReadonlyMap<number, number>
+}
+
+/** Steps never overlap, so one writer serves all responses of a thread. Each step begins by emptying it. */
+const scratch = new Writer()
+
+export class MetadataBody {
+  readonly #context: ShardContext
+  readonly #noListener: ErrorCode
+  readonly #parts: Part[] = []
+  /** Every broker that was listed at some step, since that step may have named it as a leader. */
+  readonly #brokers = new Map<number, MetadataResponseBroker>()
+  #brokersVersion = -1
+  #topicCount = 0
+  /** Partitions in the same state mostly share one image object, so a step describes each state once. */
+  readonly #described = new Map<PartitionImage, DescribedPartition>()
+  #errors = new Map<number, number>()
+  #workLeft = STEP_WORK
+
+  /** `noListener` is the error for a leader that lacks the client's listener. */
+  constructor(context: ShardContext, noListener: ErrorCode) {
+    this.#context = context
+    this.#noListener = noListener
+  }
+
+  /**
+   * Encodes an entry for each of `topics`, and yields between two steps. `describe` returns null for a topic that the
+   * response leaves out.
+   */
+  *encode<Topic>(topics: Iterable<Topic>, describe: (topic: Topic) => TopicEntry | null): Generator<void, void> {
+    this.#beginStep()
+    for (const topic of topics) {
+      this.#workLeft -= TOPIC_WORK
+      if (this.#workLeft <= 0) yield* this.#nextStep()
+
+      let entry = describe(topic)
+      while (entry?.image !== undefined && entry.image.partitions.length > this.#workLeft) {
+        const isWritten = yield* this.#writeInSteps(entry, entry.image)
+        entry = isWritten ? null : describe(topic)
+      }
+      if (entry !== null) this.#writeTopic(entry)
+    }
+
+    const bytes = scratch.written().slice()
+    this.#endStep((writer) => writer.writeRaw(bytes))
+  }
+
+  /** Writes the whole response. `encode` must have finished. */
+  write(writer: Writer, fields: ClusterFields): void {
+    const version = this.#context.apiVersion
+    const flexible = version >= metadataApi.flexibleFrom
+    if (version >= 3) writer.writeInt32(fields.throttleTimeMs ?? 0)
+    writer.writeArrayCount(this.#brokers.size, flexible)
+    for (const broker of this.#brokers.values()) writeBroker(writer, version, broker)
+    if (version >= 2) writer.writeNullableString(fields.clusterId, flexible)
+    if (version >= 1) writer.writeInt32(fields.controllerId)
+
+    writer.writeArrayCount(this.#topicCount, flexible)
+    for (const { write, errors } of this.#parts) {
+      write(writer)
+      for (const [code, count] of errors) for (let i = 0; i < count; i++) writer.noteError(code)
+    }
+
+    if (version >= 8 && version <= 10) writer.writeInt32(fields.clusterAuthorizedOperations)
+    if (version >= 13) writer.writeInt16(fields.errorCode)
+    if (flexible) writer.writeUnsignedVarint(0)
+  }
+
+  #writeTopic(entry: TopicEntry): void {
+    const count = entry.image?.partitions.length ?? 0
+    this.#beginTopic(entry, count)
+    if (entry.image !== undefined) this.#writePartitions(entry.image, 0, count)
+    this.#endTopic(entry)
+  }
+
+  /**
+   * Returns false if the topic was deleted meanwhile. It begins with a step of its own, so that dropping its parts
+   * takes nothing else away. Partitions that are added meanwhile are left out.
+   */
+  *#writeInSteps(entry: TopicEntry, topic: TopicImage): Generator<void, boolean> {
+    const count = topic.partitions.length
+    yield* this.#nextStep()
+    const firstPart = this.#parts.length
+    for (let from = 0; this.#context.image.topics.byId(topic.topicId) === topic; from += STEP_WORK) {
+      if (from === 0) this.#beginTopic(entry, count)
+      this.#writePartitions(topic, from, Math.min(count, from + STEP_WORK))
+      if (from + STEP_WORK >= count) {
+        this.#endTopic(entry)
+        return true
+      }
+      yield* this.#nextStep()
+    }
+    this.#parts.length = firstPart
+    return false
+  }
+
+  *#nextStep(): Generator<void, void> {
+    if (scratch.mark > 0) this.#endStep(this.#context.keepBytes(scratch.written()))
+    yield
+    this.#beginStep()
+  }
+
+  #endStep(write: WriteBytes): void {
+    this.#parts.push({ write, errors: this.#errors })
+    this.#errors = new Map()
+  }
+
+  #beginStep(): void {
+    const { image, caller, isShown } = this.#context
+    scratch.rewind()
+    this.#workLeft = STEP_WORK
+    this.#described.clear()
+    if (this.#brokersVersion === image.version) return
+
+    this.#brokersVersion = image.version
+    for (const { id, rack } of image.brokers.all()) {
+      const endPoint = image.brokers.endPoint(id, caller.listenerName)
+      if (endPoint === undefined || !isShown(id)) continue
+      this.#brokers.set(id, { nodeId: id, host: endPoint.host, port: endPoint.port, rack })
+    }
+  }
+
+  #beginTopic({ errorCode, name, topicId, isInternal }: TopicEntry, partitionCount: number): void {
+    const version = this.#context.apiVersion
+    const flexible = version >= metadataApi.flexibleFrom
+    scratch.writeInt16(errorCode)
+    if (errorCode !== 0) this.#countError(errorCode)
+    scratch.writeNullableString(version >= 12 ? name : present(name), flexible)
+    if (version >= 10) scratch.writeUuid(topicId)
+    if (version >= 1) scratch.writeBool(isInternal)
+    scratch.writeArrayCount(partitionCount, flexible)
+  }
+
+  #endTopic({ topicAuthorizedOperations }: TopicEntry): void {
+    const version = this.#context.apiVersion
+    if (version >= 8) scratch.writeInt32(topicAuthorizedOperations)
+    if (version >= metadataApi.flexibleFrom) scratch.writeUnsignedVarint(0)
+    this.#topicCount++
+  }
+
+  #writePartitions(topic: TopicImage, from: number, to: number): void {
+    const context = this.#context
+    for (let index = from; index < to; index++) {
+      const state = topic.partitions[index]!
+      let partition = this.#described.get(state)
+      if (partition === undefined) {
+        partition = describePartition(state, context, this.#noListener)
+        this.#described.set(state, partition)
+      }
+      writePartition(scratch, context.apiVersion, index, partition)
+      if (partition.errorCode !== 0) this.#countError(partition.errorCode)
+    }
+    this.#workLeft -= to - from
+  }
+
+  #countError(code: number): void {
+    this.#errors.set(code, (this.#errors.get(code) ?? 0) + 1)
+  }
+}
+
+function writeBroker(writer: Writer, version: number, { nodeId, host, port, rack }: MetadataResponseBroker): void {
+  const flexible = version >= metadataApi.flexibleFrom
+  writer.writeInt32(nodeId)
+  writer.writeString(host, flexible)
+  writer.writeInt32(port)
+  if (version >= 1) writer.writeNullableString(rack, flexible)
+  if (flexible) writer.writeUnsignedVarint(0)
+}
+
+function writePartition(writer: Writer, version: number, index: number, partition: DescribedPartition): void {
+  const flexible = version >= metadataApi.flexibleFrom
+  const at = writer.reserve(10)
+  writer.view.setInt16(at, partition.errorCode)
+  writer.view.setInt32(at + 2, index)
+  writer.view.setInt32(at + 6, partition.leaderId)
+  if (version >= 7) writer.writeInt32(partition.leaderEpoch)
+  writeIds(writer, partition.replicaNodes, flexible)
+  writeIds(writer, partition.isrNodes, flexible)
+  if (version >= 5) writeIds(writer, partition.offlineReplicas, flexible)
+  if (flexible) writer.writeUnsignedVarint(0)
+}
+
+function writeIds(writer: Writer, ids: readonly number[], flexible: boolean): void {
+  writer.writeArrayCount(ids.length, flexible)
+  writer.writeInt32s(ids)
+}
