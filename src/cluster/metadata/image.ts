@@ -7,6 +7,10 @@
 //
 // Invariants: `offset` never goes back. The records between BeginTransactionRecord and EndTransactionRecord become
 // visible with the latter, all at once, or never. Listeners are notified after the last record of a batch is applied.
+//
+// A shard gets a long batch, or a transaction that has ended, in slices (slices.ts), each of which is a batch to its
+// image. Its partitions then change slice by slice, but a new topic and a new number of partitions are shown only with
+// the last one: see `TopicsImage.partitionCountOf`.
 
 import { assert } from '../../base/lib/assert.ts'
 import { type AboutPartition, alikeRecord } from '../../base/wire/alike-records.ts'
@@ -34,6 +38,8 @@ export interface MetadataBatch {
   readonly bytes?: Uint8Array
   /** More batches follow before the image has everything up to `offset`. */
   readonly isPart?: boolean
+  /** This part was cut from a longer batch, whose remaining slices follow at once. */
+  readonly isSlice?: boolean
 }
 
 /**
@@ -156,7 +162,7 @@ export class MetadataImage {
     this.notices.deliverAll(this.topics.all(), copy.offset)
   }
 
-  apply({ offset, epoch, records, repeats, isPart = false }: MetadataBatch): void {
+  apply({ offset, epoch, records, repeats, isPart = false, isSlice = false }: MetadataBatch): void {
     if (offset <= this.appliedOffset) {
       throw new MetadataError(`metadata up to offset ${offset} comes after ${this.appliedOffset}`)
     }
@@ -166,6 +172,7 @@ export class MetadataImage {
       if (repeats?.has(record)) this.repeat(record as AboutPartition, repeats.get(record)!)
     }
     if (this.security.acls.version !== aclsVersion) this.notices.aclsChanged()
+    if (!isSlice) for (const topic of this.topics.showGrown()) this.notices.topicGrown(topic)
     this.batchCount++
     if (!isPart) {
       this.appliedOffset = offset

@@ -10,6 +10,8 @@ export interface ImageListener {
   topicCreated?(topic: TopicImage): void
   /** The topic is no longer in the image. */
   topicDeleted?(topic: TopicImage): void
+  /** The topic is new, or has more partitions. This is called once, after the last slice of the batch that added them. */
+  topicGrown?(topic: TopicImage): void
   partitionAdded?(topic: TopicImage, partition: number): void
   /** The leader, the ISR, the replicas or the directories have changed. */
   partitionChanged?(topic: TopicImage, partition: number): void
@@ -24,10 +26,19 @@ export interface ImageListener {
 }
 
 type Notice = (listener: ImageListener) => void
+type PartitionListener = (topic: TopicImage, partition: number) => void
+
+/** Notices of one kind about partitions of one topic. A failover has very many, so they share an object. */
+interface PartitionNotices {
+  readonly listeners: readonly PartitionListener[]
+  readonly topic: TopicImage
+  readonly partitions: number[]
+}
 
 const KINDS = [
   'topicCreated',
   'topicDeleted',
+  'topicGrown',
   'partitionAdded',
   'partitionChanged',
   'configsChanged',
@@ -40,7 +51,10 @@ export class Notices {
   private readonly listeners: ImageListener[] = []
   /** The kinds of notice that at least one listener implements. */
   private readonly heard = new Set<(typeof KINDS)[number]>()
-  private pending: Notice[] = []
+  /** These methods are looked up once, because a lookup across a dozen classes costs more than most of them do. */
+  private readonly onAdded: PartitionListener[] = []
+  private readonly onChanged: PartitionListener[] = []
+  private pending: (Notice | PartitionNotices)[] = []
 
   get areHeard(): boolean {
     return this.heard.size > 0
@@ -49,6 +63,8 @@ export class Notices {
   add(listener: ImageListener): void {
     this.listeners.push(listener)
     for (const kind of KINDS) if (listener[kind] !== undefined) this.heard.add(kind)
+    if (listener.partitionAdded !== undefined) this.onAdded.push(listener.partitionAdded.bind(listener))
+    if (listener.partitionChanged !== undefined) this.onChanged.push(listener.partitionChanged.bind(listener))
   }
 
   topicCreated(topic: TopicImage): void {
@@ -59,13 +75,16 @@ export class Notices {
     if (this.heard.has('topicDeleted')) this.pending.push((listener) => listener.topicDeleted?.(topic))
   }
 
+  topicGrown(topic: TopicImage): void {
+    if (this.heard.has('topicGrown')) this.pending.push((listener) => listener.topicGrown?.(topic))
+  }
+
   partitionAdded(topic: TopicImage, partition: number): void {
-    if (this.heard.has('partitionAdded')) this.pending.push((listener) => listener.partitionAdded?.(topic, partition))
+    this.addPartitionNotice(this.onAdded, topic, partition)
   }
 
   partitionChanged(topic: TopicImage, partition: number): void {
-    if (this.heard.has('partitionChanged'))
-      this.pending.push((listener) => listener.partitionChanged?.(topic, partition))
+    this.addPartitionNotice(this.onChanged, topic, partition)
   }
 
   configsChanged(resourceType: number, resourceName: string): void {
@@ -90,9 +109,24 @@ export class Notices {
   deliver(offset: number): void {
     const notices = this.pending
     this.pending = []
-    for (const notice of notices) for (const listener of this.listeners) notice(listener)
+    for (const notice of notices) {
+      if (typeof notice === 'function') for (const listener of this.listeners) notice(listener)
+      else deliverPartitions(notice)
+    }
     for (const listener of this.listeners) listener.batchApplied?.(offset)
   }
+
+  private addPartitionNotice(listeners: readonly PartitionListener[], topic: TopicImage, partition: number): void {
+    if (listeners.length === 0) return
+    const last = this.pending.at(-1)
+    if (typeof last === 'object' && last.topic === topic && last.listeners === listeners)
+      last.partitions.push(partition)
+    else this.pending.push({ listeners, topic, partitions: [partition] })
+  }
+}
+
+function deliverPartitions({ listeners, topic, partitions }: PartitionNotices): void {
+  for (const partition of partitions) for (const listener of listeners) listener(topic, partition)
 }
 
 function deliverTopic(listener: ImageListener, topic: TopicImage): void {

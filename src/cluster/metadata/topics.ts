@@ -2,6 +2,7 @@
 //
 // Invariants: a topic's partitions are numbered 0..n-1 without a hole; a name and an id lead to the same object.
 
+import { isInternalTopic } from '../../base/model/internal-topics.ts'
 import { LEADER_UNCHANGED, RECOVERY_STATE_UNCHANGED } from '../../base/model/protocol-values.ts'
 import type { Uuid } from '../../base/model/uuid.ts'
 import type { AboutPartition } from '../../base/wire/alike-records.ts'
@@ -36,6 +37,7 @@ interface MutableTopicImage extends TopicImage {
 }
 
 const NONE: readonly number[] = Object.freeze([])
+const NEW = -1
 /** This must be a power of two. */
 const STATE_SLOTS = 4096
 /**
@@ -53,6 +55,8 @@ export class TopicsImage {
   private readonly lastChanges = new WeakMap<PartitionImage, [PartitionChangeRecord, PartitionImage]>()
   /** The state that the last change was applied to. */
   private lastChanged: PartitionImage | null = null
+  /** The topics that have grown since `showGrown`, each with its number of partitions before that, or NEW. */
+  private readonly countsBefore = new Map<TopicImage, number>()
   private partitionTotal = 0
 
   get count(): number {
@@ -76,6 +80,35 @@ export class TopicsImage {
     return this.names.values()
   }
 
+  /**
+   * Returns the number of partitions that clients are told. A producer hashes its keys by it, so it never counts a part
+   * of the partitions that one batch adds in several slices.
+   */
+  partitionCountOf(topic: TopicImage): number {
+    const before = this.countsBefore.size === 0 ? undefined : this.countsBefore.get(topic)
+    return before === undefined || isInternalTopic(topic.name) ? topic.partitions.length : Math.max(0, before)
+  }
+
+  /** Says whether clients are told of the topic: it is not deleted, and no slice of its creation is still to come. */
+  isShown(topic: TopicImage): boolean {
+    if (this.ids.get(topic.topicId) !== topic) return false
+    return this.countsBefore.get(topic) !== NEW || isInternalTopic(topic.name)
+  }
+
+  /** Like `byName`, for a response that lists the topic's partitions. */
+  shownByName(name: string): TopicImage | undefined {
+    const topic = this.names.get(name)
+    return topic !== undefined && this.isShown(topic) ? topic : undefined
+  }
+
+  /** Ends a batch. Returns the topics that it has created, or given more partitions. */
+  showGrown(): TopicImage[] {
+    if (this.countsBefore.size === 0) return []
+    const grown = [...this.countsBefore.keys()]
+    this.countsBefore.clear()
+    return grown
+  }
+
   add(record: TopicRecord): TopicImage {
     if (this.names.has(record.name) || this.ids.has(record.topicId)) {
       throw new MetadataError(`topic ${record.name} (${record.topicId}) is created although its name or id is taken`)
@@ -83,6 +116,7 @@ export class TopicsImage {
     const topic: MutableTopicImage = { name: record.name, topicId: record.topicId, partitions: [] }
     this.names.set(topic.name, topic)
     this.ids.set(topic.topicId, topic)
+    this.countsBefore.set(topic, NEW)
     return topic
   }
 
@@ -100,6 +134,7 @@ export class TopicsImage {
     const topic = this.known(topicId)
     this.names.delete(topic.name)
     this.ids.delete(topicId)
+    this.countsBefore.delete(topic)
     this.partitionTotal -= topic.partitions.length
     return topic
   }
@@ -112,7 +147,10 @@ export class TopicsImage {
         `partition ${topic.name}-${record.partitionId} leaves a hole after ${topic.partitions.length} partitions`,
       )
     }
-    if (record.partitionId === topic.partitions.length) this.partitionTotal++
+    if (record.partitionId === topic.partitions.length) {
+      if (!this.countsBefore.has(topic)) this.countsBefore.set(topic, record.partitionId)
+      this.partitionTotal++
+    }
     topic.partitions[record.partitionId] = this.shared(partitionState(record))
     return topic
   }

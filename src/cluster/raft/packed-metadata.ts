@@ -4,7 +4,8 @@ import type { MetadataBatch } from '../metadata/image.ts'
 import { MetadataDecoder, MetadataEncoder } from './store/record-codec.ts'
 
 /** This is plain data, fit for postMessage. */
-export interface PackedMetadata extends Pick<MetadataBatch, 'offset' | 'epoch' | 'isPart'> {
+export interface PackedMetadata extends Pick<MetadataBatch, 'offset' | 'epoch' | 'isPart' | 'isSlice'> {
+  readonly recordCount: number
   /** A batch of the log, whose checksum may be missing; null if there is no record. */
   readonly records: Uint8Array | null
 }
@@ -14,16 +15,17 @@ const encoder = new MetadataEncoder(() => 0)
 const decoder = new MetadataDecoder()
 
 export function packMetadata({ records, bytes, ...batch }: MetadataBatch): PackedMetadata {
-  if (records.length === 0) return { ...batch, records: null }
+  const recordCount = records.length
+  if (recordCount === 0) return { ...batch, recordCount, records: null }
   // A message copies all of a view's buffer, so the bytes get a buffer of their own.
-  if (bytes !== undefined) return { ...batch, records: new Uint8Array(bytes) }
+  if (bytes !== undefined) return { ...batch, recordCount, records: new Uint8Array(bytes) }
   encoder.begin(0, batch.epoch)
   for (const record of records) encoder.add(record, 0)
   // The encoder's buffer is reused, and is larger than the batch.
-  return { ...batch, records: encoder.finish().slice() }
+  return { ...batch, recordCount, records: encoder.finish().slice() }
 }
 
-export function unpackMetadata({ records, ...batch }: PackedMetadata): MetadataBatch {
+export function unpackMetadata({ records, recordCount: _, ...batch }: PackedMetadata): MetadataBatch {
   if (records === null) return { ...batch, records: [] }
   const view = new DataView(records.buffer, records.byteOffset, records.byteLength)
   return { ...batch, records: decoder.decode(records, view, 0).records }

@@ -78,7 +78,7 @@ function workOf(requested: readonly MetadataRequestTopic[] | null, { image: { to
   let work = 0
   for (const { name, topicId } of requested) {
     const topic = topicId === ZERO_UUID ? topics.byName(name ?? '') : topics.byId(topicId)
-    work += TOPIC_WORK + (topic?.partitions.length ?? 0)
+    work += TOPIC_WORK + (topic === undefined ? 0 : topics.partitionCountOf(topic))
   }
   return work
 }
@@ -91,7 +91,7 @@ function* encodeAll(body: MetadataBody, request: MetadataRequest, context: Shard
   const { topics } = context.image
   const rights = silently(context)
   yield* body.encode([...topics.all()], (topic) => {
-    const isListed = topics.byId(topic.topicId) === topic && isTopicAllowed(rights, Operation.Describe, topic.name)
+    const isListed = topics.isShown(topic) && isTopicAllowed(rights, Operation.Describe, topic.name)
     return isListed ? found(topic, request, context) : null
   })
 }
@@ -117,7 +117,7 @@ async function createMissing(
   const missing = new Set<string>()
   const denied = new Map<string, ErrorCode>()
   for (const { name, topicId } of requested) {
-    if (name === null || topicId !== ZERO_UUID || context.image.topics.byName(name) !== undefined) continue
+    if (name === null || topicId !== ZERO_UUID || context.image.topics.shownByName(name) !== undefined) continue
     if (validateTopicName(name) !== null || !isTopicAllowed(context, Operation.Describe, name)) continue
     if (hasClusterWide(context, Operation.Create) || isTopicAllowed(context, Operation.Create, name)) missing.add(name)
     else denied.set(name, ErrorCode.TopicAuthorizationFailed)
@@ -138,7 +138,8 @@ function describeTopic(
   }
   if (byId) {
     const topic = context.image.topics.byId(topicId)
-    if (topic === undefined) return withoutPartitions(ErrorCode.UnknownTopicId, null, topicId)
+    if (topic === undefined || !context.image.topics.isShown(topic))
+      return withoutPartitions(ErrorCode.UnknownTopicId, null, topicId)
     return isTopicAllowed(context, Operation.Describe, topic.name)
       ? found(topic, request, context)
       : withoutPartitions(ErrorCode.TopicAuthorizationFailed, null, topicId)
@@ -148,7 +149,7 @@ function describeTopic(
     // The response must not reveal whether the topic exists.
     return { ...withoutPartitions(ErrorCode.TopicAuthorizationFailed, name, ZERO_UUID), isInternal: false }
   }
-  const topic = context.image.topics.byName(name)
+  const topic = context.image.topics.shownByName(name)
   if (topic !== undefined) return found(topic, request, context)
   const invalid = validateTopicName(name) !== null
   const error = invalid

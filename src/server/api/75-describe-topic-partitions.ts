@@ -32,8 +32,9 @@ export const describeTopicPartitions = defineShardApi(describeTopicPartitionsCod
 
 /** Returns the sorted names from the cursor on. An empty request selects all topics that the caller may describe. */
 function namesFrom({ topics, cursor }: DescribeTopicPartitionsRequest, context: ShardContext): string[] {
+  const all = context.image.topics
   const isForAll = topics.length === 0
-  const requested = (isForAll ? context.image.topics.all() : topics) as Iterable<{ name: string }>
+  const requested = isForAll ? [...all.all()].filter((topic) => all.isShown(topic)) : topics
   const names = new Set<string>()
   for (const { name } of requested) {
     const isAhead = cursor === null || name >= cursor.topicName
@@ -62,7 +63,7 @@ function page(
       topics.push({ ...withoutPartitions(name, ErrorCode.TopicAuthorizationFailed), isInternal: false })
       continue
     }
-    const topic = context.image.topics.byName(name)
+    const topic = context.image.topics.shownByName(name)
     if (topic === undefined) {
       const isInvalid = validateTopicName(name) !== null
       const error = isInvalid ? ErrorCode.InvalidTopicException : ErrorCode.UnknownTopicOrPartition
@@ -73,14 +74,16 @@ function page(
     const described = describe(topic, name === cursor?.topicName ? cursor.partitionIndex : 0, left, context)
     topics.push(described)
     left -= described.partitions.length
-    const next = (described.partitions.at(-1)?.partitionIndex ?? topic.partitions.length) + 1
-    if (next < topic.partitions.length) return { topics, nextCursor: { topicName: name, partitionIndex: next } }
+    const count = context.image.topics.partitionCountOf(topic)
+    const next = (described.partitions.at(-1)?.partitionIndex ?? count) + 1
+    if (next < count) return { topics, nextCursor: { topicName: name, partitionIndex: next } }
   }
   return { topics, nextCursor: null }
 }
 
 function describe(topic: TopicImage, first: number, countMax: number, context: ShardContext): DescribedTopic {
-  const images = topic.partitions.slice(first, first + countMax)
+  const end = Math.min(first + countMax, context.image.topics.partitionCountOf(topic))
+  const images = topic.partitions.slice(first, end)
   return {
     ...withoutPartitions(topic.name, ErrorCode.None),
     topicId: topic.topicId,

@@ -76,7 +76,7 @@ export class MetadataBody {
       if (this.#workLeft <= 0) yield* this.#nextStep()
 
       let entry = describe(topic)
-      while (entry?.image !== undefined && entry.image.partitions.length > this.#workLeft) {
+      while (entry?.image !== undefined && this.#countOf(entry) > this.#workLeft) {
         const isWritten = yield* this.#writeInSteps(entry, entry.image)
         entry = isWritten ? null : describe(topic)
       }
@@ -108,8 +108,12 @@ export class MetadataBody {
     if (flexible) writer.writeUnsignedVarint(0)
   }
 
+  #countOf({ image }: TopicEntry): number {
+    return image === undefined ? 0 : this.#context.image.topics.partitionCountOf(image)
+  }
+
   #writeTopic(entry: TopicEntry): void {
-    const count = entry.image?.partitions.length ?? 0
+    const count = this.#countOf(entry)
     this.#beginTopic(entry, count)
     if (entry.image !== undefined) this.#writePartitions(entry.image, 0, count)
     this.#endTopic(entry)
@@ -120,10 +124,10 @@ export class MetadataBody {
    * takes nothing else away. Partitions that are added meanwhile are left out.
    */
   *#writeInSteps(entry: TopicEntry, topic: TopicImage): Generator<void, boolean> {
-    const count = topic.partitions.length
+    const count = this.#countOf(entry)
     yield* this.#nextStep()
     const firstPart = this.#parts.length
-    for (let from = 0; this.#context.image.topics.byId(topic.topicId) === topic; from += STEP_WORK) {
+    for (let from = 0; this.#context.image.topics.isShown(topic); from += STEP_WORK) {
       if (from === 0) this.#beginTopic(entry, count)
       this.#writePartitions(topic, from, Math.min(count, from + STEP_WORK))
       if (from + STEP_WORK >= count) {

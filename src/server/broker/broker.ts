@@ -517,9 +517,8 @@ class LocalBroker implements EngineBroker {
     if (needsValidation(batch) || batch.records.some(isUnknownConfig)) this.#warnOfStored?.()
     this.#security.certificates.follow(image)
     this.#services.tier?.deletions?.onMetadata(batch.records)
-    this.#shards.applyMetadata(batch)
-    // Earlier batches are in the image that the engine starts with.
-    if (this.#shards.all.length > 0) this.#engine?.onMetadata(batch)
+    // The engine applies the same slices as the shards, because its messages carry the version of its image.
+    for (const slice of this.#shards.applyMetadata(batch)) this.#engine?.onMetadata(slice)
   }
 
   #controlRequests(plane: ControlPlane, directories: DataDirectories): ControlRequests {

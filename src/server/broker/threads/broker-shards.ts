@@ -17,7 +17,8 @@ import { warnOfDamagedFile } from '../../../base/observe/damaged-file.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import { followCleanerSettings } from '../../../cluster/metadata/cleaner-settings.ts'
 import type { ImageCopy, MetadataBatch } from '../../../cluster/metadata/image.ts'
-import { packMetadata } from '../../../cluster/raft/packed-metadata.ts'
+import { ShardFeed } from '../../../cluster/metadata/shard-feed.ts'
+import { type PackedMetadata, packMetadata } from '../../../cluster/raft/packed-metadata.ts'
 import type { IsrChange } from '../../../cluster/replication/isr-tracker.ts'
 import type { ConnectTier } from '../../../services/tier/tier-port.ts'
 import { CleanerPool } from '../../../storage/cleaner/cleaner-pool.ts'
@@ -112,7 +113,9 @@ export class BrokerShards {
    * The metadata that is held back while the shards recover or a partition moves, because the set of logs must not
    * change then.
    */
-  #held: MetadataBatch[] | null = []
+  #held: PackedMetadata[] | null = []
+  /** Null before `start`. */
+  #feed: ShardFeed | null = null
   #balancer: ShardBalancer | null = null
   #beginsTogether = false
   #isClosing = false
@@ -205,18 +208,26 @@ export class BrokerShards {
   #applyHeld(): void {
     const held = this.#held ?? []
     this.#held = null
-    for (const batch of held) this.applyMetadata(batch)
+    for (const slice of held) this.#send(slice)
   }
 
-  /** Passes on a batch that the control thread has already applied. */
-  applyMetadata(batch: MetadataBatch): void {
-    if (this.all.length === 0) {
+  /**
+   * Passes on a batch that the control thread has just applied. Returns the slices that the shards get in its place,
+   * which are none before they start.
+   */
+  applyMetadata(batch: MetadataBatch): readonly MetadataBatch[] {
+    if (this.#feed === null) {
       if (!batch.isPart) this.#options.onApplied(batch.offset)
-    } else if (this.#held !== null) this.#held.push(batch)
-    else {
-      const packed = packMetadata(batch)
-      for (const shard of this.all) shard.notify.applyMetadata(packed)
+      return []
     }
+    const slices = this.#feed.slicesOf(batch)
+    for (const slice of slices) this.#send(packMetadata(slice))
+    return slices
+  }
+
+  #send(slice: PackedMetadata): void {
+    if (this.#held !== null) this.#held.push(slice)
+    else for (const shard of this.all) shard.notify.applyMetadata(slice)
   }
 
   /** Tells the shards of a failed log directory to go on without it. */
@@ -328,7 +339,8 @@ export class BrokerShards {
     const trustedTime = await TrustedTime.open(env.disk, directories.firstPath)
     this.#trustedTime = trustedTime
     const threads = where === 'here' ? [await this.#callingThread()] : this.#workers
-    const image = plane.image.copy()
+    this.#feed = new ShardFeed(plane.image)
+    const image = this.#feed.begin()
     onImage(image)
     const applied = new AppliedMetadata(shared.shards, onApplied)
     /** A response waits until every shard has the metadata that its request has changed. */

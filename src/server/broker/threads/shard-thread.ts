@@ -41,6 +41,7 @@ import { Shard } from '../../shard/shard.ts'
 import { followLogLevel } from '../log-level.ts'
 import { threadSecurity } from '../security/thread-security.ts'
 import { cleanOnOtherThread } from './cleaning-port.ts'
+import { MetadataTurns } from './metadata-turns.ts'
 import type { ControlApi, ShardApi, ShardData } from './thread-apis.ts'
 
 /** How long a clean shutdown waits for transactions to complete. The next start completes the rest. */
@@ -66,6 +67,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
     const { operation, path, code } = error as DiskError
     control.notify.onFatal(error, error instanceof DiskError ? { operation, path, code } : null)
   }
+  const turns = new MetadataTurns()
   // No call arrives before this function has returned.
   const control: ThreadCalls<ControlApi, ShardApi> = new ThreadCalls(port, shardApi(), {
     rejecting: ['listen'],
@@ -210,17 +212,18 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
       listen: (...where) => acceptor.listen(...where),
       accept: (...socket) => loop.connections.accept(...socket),
 
-      applyMetadata(batch) {
-        shard.applyMetadata(unpackMetadata(batch))
-        control.notify.onApplied(shard.image.offset)
-        wake(shardIndex)
-      },
-      onIsrAltered: (responses) => shard.replication?.onIsrAltered(responses),
+      applyMetadata: (slice) =>
+        turns.run(slice.recordCount, () => {
+          shard.applyMetadata(unpackMetadata(slice))
+          if (!slice.isSlice) control.notify.onApplied(shard.image.offset)
+          wake(shardIndex)
+        }),
+      onIsrAltered: (responses) => turns.run(0, () => shard.replication?.onIsrAltered(responses)),
       renewCertificates({ listeners, toBrokers }) {
         if (native.kind !== 'addon') tlsAccepts.configure(listeners)
         if (toBrokers !== null) outboundTls?.renew(toBrokers)
       },
-      useMirrorSources: (sources, changed) => shard.mirrors.useSources(sources, changed),
+      useMirrorSources: (sources, changed) => turns.run(0, () => shard.mirrors.useSources(sources, changed)),
       loseDirectory: () => shard.loseDirectory(),
 
       state: () => loop.state(),
@@ -240,7 +243,8 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
       partitionLoads: () => shard.reports.partitionLoads(LIMITS.partitionsMovedMax),
       shareConnections: (shards) => loop.connections.share(shards),
       mayMovePartitions: (checkpointMsMax) => shard.mayMovePartitions(checkpointMsMax),
-      holdPartition: (topicId, partition) => shard.holdPartition(topicId, partition),
+      // A partition moves between the same two records on every shard.
+      holdPartition: (topicId, partition) => turns.run(0, () => shard.holdPartition(topicId, partition)),
       givePartition: (to) => shard.givePartition(to, control.call.handOver),
       takePartition: (log) => shard.takePartition(log),
       partitionMoved(to) {
@@ -256,7 +260,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
           await env.clock.sleep(SETTLE_POLL_MS)
       },
       async close() {
-        shard.beginClose()
+        await turns.run(0, () => shard.beginClose())
         await loop.whenIdle()
         const logsLeft = await shard.close()
         await background.close()
@@ -265,11 +269,13 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
         return { ends: logsLeft > 0 ? [] : shard.reports.logEnds(), logsLeft }
       },
       end() {
+        turns.close()
         loop.close()
         tier.close()
         port.close()
       },
       abandon() {
+        turns.close()
         isMute = true
         stopAccepting()
         loop.close()

@@ -81,7 +81,8 @@ export interface ShardApi {
   accept(descriptor: number, listener: number, addressSlot: number): void
 
   // Events.
-  applyMetadata(batch: PackedMetadata): void
+  /** Resolves when the slice is applied. The shard ticks between long ones. */
+  applyMetadata(slice: PackedMetadata): Promise<void>
   /** Delivers the controller's responses to `ControlApi.alterIsr`. */
   onIsrAltered(responses: readonly IsrChangeResponse[]): void
   /** The node has new certificates, for the connections that open from now on. */

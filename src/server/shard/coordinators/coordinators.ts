@@ -104,8 +104,11 @@ export class Coordinators implements CoordinatorHost, ImageListener {
     return this.#byHandle.get(handle)?.coordinator
   }
 
+  topicGrown({ topicId }: TopicImage): void {
+    if (this.#isOpen) this.#grownTopicIds.add(topicId)
+  }
+
   partitionAdded(topic: TopicImage, partition: number): void {
-    if (this.#isOpen) this.#grownTopicIds.add(topic.topicId)
     this.partitionChanged(topic, partition)
   }
 

@@ -26,19 +26,20 @@ export class ImageTopics implements GroupTopics {
     this.#authorizer = authorizer.silent ?? authorizer
   }
 
-  readonly idOf = (name: string): Uuid | undefined => this.#image.topics.byName(name)?.topicId
+  readonly idOf = (name: string): Uuid | undefined => this.#image.topics.shownByName(name)?.topicId
 
   nameOf(id: Uuid): string | undefined {
     return this.#image.topics.byId(id)?.name
   }
 
   shapeOf(name: string): TopicShape | undefined {
-    const topic = this.#image.topics.byName(name)
-    return topic && { id: topic.topicId, partitionCount: topic.partitions.length }
+    const topic = this.#image.topics.shownByName(name)
+    return topic && { id: topic.topicId, partitionCount: this.#image.topics.partitionCountOf(topic) }
   }
 
   *names(): Iterable<string> {
-    for (const { name } of this.#image.topics.all()) yield name
+    const { topics } = this.#image
+    for (const topic of topics.all()) if (topics.isShown(topic)) yield topic.name
   }
 
   mayDescribe(caller: Caller, name: string): boolean {
@@ -48,7 +49,7 @@ export class ImageTopics implements GroupTopics {
   hashOf(names: Iterable<string>): string {
     if (this.#version !== this.#image.version) this.#hashes.clear()
     this.#version = this.#image.version
-    const topics = [...names].sort().flatMap((name) => this.#image.topics.byName(name) ?? [])
+    const topics = [...names].sort().flatMap((name) => this.#image.topics.shownByName(name) ?? [])
     for (const topic of topics) if (!this.#hashes.has(topic)) this.#hashes.set(topic, hash(this.#partsOf(topic)))
     return topics.length === 0
       ? EMPTY_HASH

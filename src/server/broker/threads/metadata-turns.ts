@@ -1,0 +1,64 @@
+// Lets a shard tick between the slices of metadata that it gets. Node delivers all waiting messages of a port in one
+// turn of the event loop, so a backlog of slices would block the shard just as one long batch does.
+//
+// Thread: the shard's. Tasks run in the order in which they were added. A call of the control thread that must not
+// overtake the metadata before it is a task too.
+
+import { nextTurn } from '../../../base/lib/timers.ts'
+import { SLICE_RECORDS } from '../../../cluster/metadata/slices.ts'
+
+/** Each batch has a cost of its own, since every part of the shard is told of it. */
+const BATCH_RECORDS_MIN = 10
+
+interface Task {
+  readonly recordCount: number
+  readonly run: () => void
+}
+
+export class MetadataTurns {
+  #waiting: Task[] = []
+  /** The records that were applied since the shard could last tick. */
+  #appliedCount = 0
+  #isClosed = false
+
+  /** Runs `task`, which applies that many records, at once if there is room for them before the next tick, and otherwise later. */
+  run<Result>(recordCount: number, task: () => Result | Promise<Result>): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      const run = () => {
+        try {
+          resolve(task())
+        } catch (error) {
+          // Later records would be applied to an image that lacks earlier ones.
+          this.close()
+          reject(error)
+        }
+      }
+      if (!this.#isClosed) this.#waiting.push({ recordCount: Math.max(recordCount, BATCH_RECORDS_MIN), run })
+      this.#runDue()
+    })
+  }
+
+  /** No further task runs. */
+  close(): void {
+    this.#isClosed = true
+    this.#waiting = []
+  }
+
+  #runDue(): void {
+    for (let task = this.#waiting[0]; task !== undefined; task = this.#waiting[0]) {
+      if (this.#appliedCount === 0) void this.#awaitTick()
+      else if (this.#appliedCount + task.recordCount > SLICE_RECORDS) return
+      this.#waiting.shift()
+      this.#appliedCount += task.recordCount
+      task.run()
+    }
+  }
+
+  /** The first wait may end in the turn that brought a message, before the reactor has been polled again. */
+  async #awaitTick(): Promise<void> {
+    await nextTurn()
+    await nextTurn()
+    this.#appliedCount = 0
+    this.#runDue()
+  }
+}
