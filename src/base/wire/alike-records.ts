@@ -1,4 +1,4 @@
-// Metadata records are alike if they differ only in their partition. They often follow each other, and the decoder then
+// Metadata records are alike if they differ only in their partition. They often come close together, and the decoder then
 // reads only the first. The encoder has that shortcut for change records only. Alike records share their arrays, which
 // nobody modifies.
 import type { PartitionChangeRecord, PartitionRecord } from './generated/metadata-records.ts'

@@ -1,6 +1,13 @@
 // Encodes and decodes the batches of the metadata log. An encoder reuses its buffer.
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
-import { alikeRecord, isAboutPartition, isAlike, PARTITION_ID_AT } from '../../../base/wire/alike-records.ts'
+import {
+  type AboutPartition,
+  alikeRecord,
+  isAboutPartition,
+  isAlike,
+  PARTITION_ID_AT,
+} from '../../../base/wire/alike-records.ts'
+import type { PartitionChangeRecord } from '../../../base/wire/generated/metadata-records.ts'
 import { readLeaderChangeMessage } from '../../../base/wire/generated/raft-records.ts'
 import { type AnyMetadataRecord, readMetadataRecord, writeMetadataRecord } from '../../../base/wire/metadata-record.ts'
 import { Reader } from '../../../base/wire/reader.ts'
@@ -28,12 +35,39 @@ import { readVoters } from './control-batches.ts'
 const DECODE_FACTOR = 64
 const DECODE_BYTES_MIN = 4096
 
+/**
+ * Replicas are placed round-robin, so a topic's records repeat with a period. With three brokers, which have six orders,
+ * it is six at most. With many brokers records hardly repeat, and each is compared with this many in vain.
+ */
+const RECENT_MAX = 6
+
+interface EncodedChange {
+  readonly record: PartitionChangeRecord
+  readonly value: Uint8Array
+}
+
+/** A partition record of the batch that is being decoded, and the place of its bytes. */
+interface DecodedRecord {
+  readonly record: AboutPartition
+  readonly at: number
+  readonly length: number
+}
+
+/** Keeps the items that were added last, in no order. */
+class Recent<Item> {
+  readonly items: Item[] = []
+  private addedCount = 0
+
+  add(item: Item): void {
+    this.items[this.addedCount++ % RECENT_MAX] = item
+  }
+}
+
 export class MetadataEncoder {
   private readonly builder: RecordBatchBuilder
   private readonly writer = new Writer()
-  /** The record that was added last, and its bytes in the writer. */
-  private last: AnyMetadataRecord | null = null
-  private value = this.writer.written()
+  /** The latest change records that differ, each with its bytes, in which only the partition has to be replaced. */
+  private readonly recent = new Recent<EncodedChange>()
 
   constructor(crc32c: Crc32c) {
     this.builder = new RecordBatchBuilder(crc32c)
@@ -48,24 +82,31 @@ export class MetadataEncoder {
   }
 
   add(record: AnyMetadataRecord, timestampMs: number): void {
-    const { writer, last } = this
-    const areChanges = record.type === 'PartitionChangeRecord' && last?.type === record.type
-    if (areChanges && record.topicId === last.topicId && isSameChange(record, last)) {
-      writer.view.setInt32(writer.start + PARTITION_ID_AT, record.partitionId)
-    } else {
-      // The writer has no whole record if this one throws.
-      this.last = null
-      writer.rewind()
-      writeMetadataRecord(writer, record)
-      this.last = record
-      this.value = writer.written()
-    }
-    this.builder.add({ timestampMs, value: this.value })
+    const value = record.type === 'PartitionChangeRecord' ? this.encodeChange(record) : this.encode(record)
+    this.builder.add({ timestampMs, value })
   }
 
   /** The encoder owns the returned bytes, and reuses them at the next `begin`. */
   finish(): Uint8Array {
     return this.builder.finish()
+  }
+
+  private encode(record: AnyMetadataRecord): Uint8Array {
+    this.writer.rewind()
+    writeMetadataRecord(this.writer, record)
+    return this.writer.written()
+  }
+
+  private encodeChange(record: PartitionChangeRecord): Uint8Array {
+    for (const known of this.recent.items) {
+      if (!isSameChange(record, known.record) || record.topicId !== known.record.topicId) continue
+      const { value } = known
+      for (let i = 0; i < 4; i++) value[PARTITION_ID_AT + i] = record.partitionId >> (24 - 8 * i)
+      return value
+    }
+    const value = this.encode(record).slice()
+    this.recent.add({ record, value })
+    return value
   }
 }
 
@@ -87,7 +128,8 @@ export class MetadataDecoder {
     if (batchIsControl(view, at)) this.learn(bytes, view, at)
     else {
       this.cursor.reset(bytes, view, at, at + batchBytes(view, at))
-      for (let isMore = this.cursor.next(); isMore; ) isMore = this.readRun(bytes, view, records, repeats)
+      const recent = new Recent<DecodedRecord>()
+      for (let isMore = this.cursor.next(); isMore; ) isMore = this.readRun(bytes, view, records, repeats, recent)
     }
     const batch = { offset: batchLastOffset(view, at), epoch: batchLeaderEpoch(view, at), records }
     return repeats === null || repeats.size === 0 ? batch : { ...batch, repeats }
@@ -102,10 +144,11 @@ export class MetadataDecoder {
     view: DataView,
     records: AnyMetadataRecord[],
     repeats: Map<AnyMetadataRecord, number> | null,
+    recent: Recent<DecodedRecord>,
   ): boolean {
     const { cursor } = this
     const { valueOffset, valueLength } = cursor
-    const first = readMetadataRecord(this.value(bytes, view))
+    const first = this.readRecord(bytes, view, recent)
     records.push(first)
     if (!isAboutPartition(first)) return cursor.next()
     let count = 0
@@ -118,6 +161,18 @@ export class MetadataDecoder {
     }
     if (count > 0) repeats?.set(first, count)
     return isMore
+  }
+
+  /** Reads the record at the cursor. One that is like a recent record is copied from that, and shares its arrays. */
+  private readRecord(bytes: Uint8Array, view: DataView, recent: Recent<DecodedRecord>): AnyMetadataRecord {
+    const { valueOffset: at, valueLength: length } = this.cursor
+    for (const known of recent.items) {
+      if (known.length !== length || !isAlike(view, at, known.at, length)) continue
+      return alikeRecord(known.record, view.getInt32(at + PARTITION_ID_AT))
+    }
+    const record = readMetadataRecord(this.value(bytes, view))
+    if (isAboutPartition(record)) recent.add({ record, at, length })
+    return record
   }
 
   /** Returns the voter set that this batch names, or null. */
