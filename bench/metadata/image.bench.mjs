@@ -3,6 +3,7 @@
 //   npm run build:ts && node bench/metadata/image.bench.mjs [--small]
 
 import { ANONYMOUS } from '../../dist/base/model/caller.js'
+import { ZERO_UUID } from '../../dist/base/model/uuid.js'
 import { Writer } from '../../dist/base/wire/writer.js'
 import { MetadataImage } from '../../dist/cluster/metadata/image.js'
 import { allowAll } from '../../dist/cluster/security/authorizer.js'
@@ -87,6 +88,9 @@ for (const topics of [10, PARTITIONS]) {
     metadata.writeResponse(writer, VERSION, response)
   }
   await row(`respond to Metadata for all, ${topics} topics`, () => respond(request), PARTITIONS)
+  const few = { ...request, topics: [{ name: 'small', topicId: ZERO_UUID }] }
+  image.apply({ offset: list.length, epoch: 1, records: topicRecords('small', uuid(999), 3) })
+  await row(`respond for a topic of 3 partitions, ${topics} topics`, () => respond(few))
   const names = Array.from({ length: topics }, (_, topic) => `orders-of-customer-${topic}`)
   let next = 0
   await row(`find a topic's routes by name, ${topics} topics`, () => {

@@ -3,6 +3,7 @@ import { LIMITS } from '../../src/base/config/limits.ts'
 import { loadSettings } from '../../src/base/config/settings.ts'
 import { standIn } from '../../src/base/native/stand-in/stand-in.ts'
 import { createLog } from '../../src/base/observe/log.ts'
+import { MetadataImage } from '../../src/cluster/metadata/image.ts'
 import { createShardCore, type ShardCore } from '../../src/server/shard/shard-core.ts'
 import { createSharedMemory } from '../../src/server/shard/shared-memory.ts'
 import { FakeDisk, fakeEnv } from '../cluster/raft/fake-disk.ts'
@@ -26,6 +27,7 @@ const base = createShardCore(
     arenas: [arena],
     wake: notSimulated,
   },
+  new MetadataImage(),
   {
     openLog: notSimulated,
     settingsOf: notSimulated,

@@ -6,7 +6,7 @@ import type { Settings } from '../../base/config/settings.ts'
 import { NO_BROKER } from '../../base/model/ids.ts'
 import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
 import { HIDDEN_BROKER, RESOURCE_BROKER } from './configs.ts'
-import type { MetadataImage } from './image.ts'
+import type { ImageView } from './image.ts'
 import { dynamicSetting, storedTopicDefault } from './topic-defaults.ts'
 
 /** The mode of a cluster whose settings name none. */
@@ -16,7 +16,7 @@ export const SLOW_BROKER = 'millrace.balance.slow'
 
 export type BalanceSettings = Readonly<ReturnType<typeof balanceSettings>>
 
-export function balanceSettings(image: MetadataImage, file: Settings) {
+export function balanceSettings(image: ImageView, file: Settings) {
   const { configs } = image
   return {
     mode:
@@ -34,7 +34,7 @@ export function balanceSettings(image: MetadataImage, file: Settings) {
 
 const NONE: ReadonlyMap<string, string> = new Map()
 
-export function hiddenConfigs({ configs }: MetadataImage): ReadonlyMap<string, string> {
+export function hiddenConfigs({ configs }: ImageView): ReadonlyMap<string, string> {
   return configs.of(RESOURCE_BROKER, HIDDEN_BROKER) ?? NONE
 }
 
@@ -42,13 +42,13 @@ export function hiddenRecord(name: string, value: string | null): MetadataRecord
   return { type: 'ConfigRecord', resourceType: RESOURCE_BROKER, resourceName: HIDDEN_BROKER, name, value }
 }
 
-export function slowBrokerOf(image: MetadataImage): number {
+export function slowBrokerOf(image: ImageView): number {
   const [id = NO_BROKER, epoch = -1] = hiddenConfigs(image).get(SLOW_BROKER)?.split(':').map(Number) ?? []
   return image.brokers.get(id)?.epoch === epoch ? id : NO_BROKER
 }
 
 /** Returns why the broker leads only where no other can; null for an ordinary broker. */
-export function avoidanceOf(image: MetadataImage, id: number): 'drained' | 'leaving' | 'slow' | null {
+export function avoidanceOf(image: ImageView, id: number): 'drained' | 'leaving' | 'slow' | null {
   const state = storedTopicDefault(image.configs, id, BROKER_STATE)
   if (state?.isForThisBroker) return state.value as 'drained' | 'leaving'
   return id !== NO_BROKER && id === slowBrokerOf(image) ? 'slow' : null

@@ -1,7 +1,7 @@
 // The cleaner's settings as they are now: the metadata's, or else those of the broker's file. Pure.
 import type { Settings } from '../../base/config/settings.ts'
 import { type ConfigsImage, RESOURCE_BROKER } from './configs.ts'
-import type { MetadataImage } from './image.ts'
+import type { ImageView } from './image.ts'
 import { dynamicSetting } from './topic-defaults.ts'
 
 /** The memory and the rate are those of all threads together. */
@@ -30,7 +30,7 @@ export function cleanerSettings(configs: Pick<ConfigsImage, 'of'>, file: Setting
 
 /** Calls `apply` now, and after each change of the settings of brokers. */
 export function followCleanerSettings(
-  image: MetadataImage,
+  image: ImageView,
   file: Settings,
   apply: (settings: CleanerSettings) => void,
 ): void {

@@ -1,10 +1,11 @@
 // Turns an image into the records that rebuild it, for a snapshot. Pure.
 import { assert } from '../../base/lib/assert.ts'
 import { ZERO_UUID } from '../../base/model/uuid.ts'
-import type { RegisterBrokerRecord } from '../../base/wire/generated/metadata-records.ts'
+import type { PartitionRecord, RegisterBrokerRecord } from '../../base/wire/generated/metadata-records.ts'
 import type { AnyMetadataRecord } from '../../base/wire/metadata-record.ts'
 import type { BrokerImage } from './brokers.ts'
 import type { MetadataImage } from './image.ts'
+import type { TopicImage } from './topics.ts'
 
 /** The caller must iterate without awaiting, since the generator reads the live image. */
 export function* imageRecords(image: MetadataImage): Generator<AnyMetadataRecord> {
@@ -20,27 +21,30 @@ export function* imageRecords(image: MetadataImage): Generator<AnyMetadataRecord
   }
   for (const topic of image.topics.all()) {
     yield { type: 'TopicRecord', name: topic.name, topicId: topic.topicId }
-    for (const [partitionId, partition] of topic.partitions.entries()) {
-      const { replicas, isr, addingReplicas, removingReplicas, directories, ...rest } = partition
-      yield {
-        type: 'PartitionRecord',
-        partitionId,
-        topicId: topic.topicId,
-        ...rest,
-        replicas: [...replicas],
-        isr: [...isr],
-        addingReplicas: [...addingReplicas],
-        removingReplicas: [...removingReplicas],
-        directories: directories.length > 0 ? [...directories] : replicas.map(() => ZERO_UUID),
-        eligibleLeaderReplicas: rest.eligibleLeaderReplicas.length > 0 ? [...rest.eligibleLeaderReplicas] : null,
-        lastKnownElr: rest.lastKnownElr.length > 0 ? [...rest.lastKnownElr] : null,
-      }
-    }
+    for (const partitionId of topic.partitions.keys()) yield partitionRecordOf(topic, partitionId)
   }
   yield* image.security.records()
   yield* image.kept
   if (image.nextProducerId > 0) {
     yield { type: 'ProducerIdsRecord', brokerId: -1, brokerEpoch: -1, nextProducerId: image.nextProducerId }
+  }
+}
+
+/** Returns the partition's whole state. */
+export function partitionRecordOf(topic: TopicImage, partitionId: number): PartitionRecord {
+  const { replicas, isr, addingReplicas, removingReplicas, directories, ...rest } = topic.partitions[partitionId]!
+  return {
+    type: 'PartitionRecord',
+    partitionId,
+    topicId: topic.topicId,
+    ...rest,
+    replicas: [...replicas],
+    isr: [...isr],
+    addingReplicas: [...addingReplicas],
+    removingReplicas: [...removingReplicas],
+    directories: directories.length > 0 ? [...directories] : replicas.map(() => ZERO_UUID),
+    eligibleLeaderReplicas: rest.eligibleLeaderReplicas.length > 0 ? [...rest.eligibleLeaderReplicas] : null,
+    lastKnownElr: rest.lastKnownElr.length > 0 ? [...rest.lastKnownElr] : null,
   }
 }
 

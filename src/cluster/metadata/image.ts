@@ -18,10 +18,11 @@ import type { RegisterControllerRecord } from '../../base/wire/generated/metadat
 import type { AnyMetadataRecord, KeptRecord } from '../../base/wire/metadata-record.ts'
 import { type BrokerImage, BrokersImage } from './brokers.ts'
 import { ConfigsImage, type ConfiguredResource, HIDDEN_BROKER, RESOURCE_BROKER, RESOURCE_TOPIC } from './configs.ts'
+import { ForeignStates, type ForeignTopics } from './foreign-states.ts'
 import { type ImageListener, Notices } from './listener.ts'
 import { MetadataError } from './metadata-error.ts'
 import { isSecurityRecord, SecurityImage, type SecurityRecord } from './security.ts'
-import { type TopicImage, TopicsImage } from './topics.ts'
+import { type TopicImage, TopicsImage, type TopicsView } from './topics.ts'
 
 /** Committed records as they pass between threads. This is plain data, fit for postMessage. */
 export interface MetadataBatch {
@@ -40,6 +41,8 @@ export interface MetadataBatch {
   readonly isPart?: boolean
   /** This part was cut from a longer batch, whose remaining slices follow at once. */
   readonly isSlice?: boolean
+  /** On a shard: the topics to which this batch adds foreign partitions. */
+  readonly foreign?: ForeignTopics
 }
 
 /**
@@ -59,6 +62,13 @@ export interface ImageCopy {
   readonly security: readonly SecurityRecord[]
   /** The records of an open transaction so far; null outside of one. */
   readonly transaction: readonly AnyMetadataRecord[] | null
+  /** Only the copy for the shards of a cluster has this. It is null if no partition is foreign yet. */
+  readonly foreign?: ForeignTopics | null
+}
+
+/** An image as code that may run on a shard reads it. */
+export interface ImageView extends Omit<MetadataImage, 'topics' | 'copy' | 'begin' | 'apply' | 'replaceKept'> {
+  readonly topics: TopicsView
 }
 
 export class MetadataImage {
@@ -75,6 +85,8 @@ export class MetadataImage {
   private readonly notices = new Notices()
   /** These records are held back until their transaction ends. It is null outside of one. */
   private transaction: AnyMetadataRecord[] | null = null
+  /** Null until a shard's image has foreign partitions. */
+  private foreignStates: ForeignStates | null = null
   private keptRecords: KeptRecord[] = []
   private batchCount = 0
   private appliedOffset = -1
@@ -152,7 +164,9 @@ export class MetadataImage {
     for (const broker of copy.brokers) this.brokers.add(broker)
     for (const [id, controller] of copy.controllers) this.registeredControllers.set(id, controller)
     for (const resource of copy.configs) this.configs.add(resource)
+    this.topics.isFiltered = copy.foreign !== undefined
     for (const each of copy.topics) this.topics.addCopy(each)
+    if (copy.foreign) this.addForeign(copy.foreign)
     for (const record of copy.security) this.security.apply(record)
     this.transaction = copy.transaction === null ? null : [...copy.transaction]
     this.producerIdsFrom = copy.nextProducerId
@@ -162,7 +176,7 @@ export class MetadataImage {
     this.notices.deliverAll(this.topics.all(), copy.offset)
   }
 
-  apply({ offset, epoch, records, repeats, isPart = false, isSlice = false }: MetadataBatch): void {
+  apply({ offset, epoch, records, repeats, foreign, isPart = false, isSlice = false }: MetadataBatch): void {
     if (offset <= this.appliedOffset) {
       throw new MetadataError(`metadata up to offset ${offset} comes after ${this.appliedOffset}`)
     }
@@ -171,6 +185,7 @@ export class MetadataImage {
       this.applyRecord(record)
       if (repeats?.has(record)) this.repeat(record as AboutPartition, repeats.get(record)!)
     }
+    if (foreign !== undefined) this.addForeign(foreign)
     if (this.security.acls.version !== aclsVersion) this.notices.aclsChanged()
     if (!isSlice) for (const topic of this.topics.showGrown()) this.notices.topicGrown(topic)
     this.batchCount++
@@ -179,6 +194,11 @@ export class MetadataImage {
       this.appliedEpoch = epoch
     }
     this.notices.deliver(this.appliedOffset)
+  }
+
+  private addForeign({ memory, topics }: ForeignTopics): void {
+    this.foreignStates ??= new ForeignStates(memory)
+    this.topics.addForeign(topics, this.foreignStates)
   }
 
   /** Applies `record`, which was just applied, to the next `count` partitions too. */
@@ -215,9 +235,9 @@ export class MetadataImage {
         this.notices.topicCreated(this.topics.add(record))
         break
       case 'PartitionRecord': {
-        const before = this.topics.byId(record.topicId)?.partitions.length
+        const before = this.topics.byId(record.topicId)?.partitions.length ?? 0
         const topic = this.topics.putPartition(record)
-        if (record.partitionId === before) this.notices.partitionAdded(topic, record.partitionId)
+        if (record.partitionId >= before) this.notices.partitionAdded(topic, record.partitionId)
         else this.notices.partitionChanged(topic, record.partitionId)
         break
       }

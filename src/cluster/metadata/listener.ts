@@ -3,15 +3,16 @@
 //
 // Invariant: a batch's notices come in the order of its records, after the last record is applied. So a listener that
 // reads the image sees one version: a new topic's configs, for instance, are there already.
-import type { TopicImage } from './topics.ts'
+import { FOREIGN, type TopicImage } from './topics.ts'
 
 /** A listener implements only the methods that it needs. */
 export interface ImageListener {
   topicCreated?(topic: TopicImage): void
   /** The topic is no longer in the image. */
   topicDeleted?(topic: TopicImage): void
-  /** The topic is new, or has more partitions. This is called once, after the last slice of the batch that added them. */
+  /** The topic is new, or has more partitions. This is called after the last slice of the batch that added them. */
   topicGrown?(topic: TopicImage): void
+  /** A shard hears of no foreign partition. When a replica of one arrives, its first notice is `partitionChanged`. */
   partitionAdded?(topic: TopicImage, partition: number): void
   /** The leader, the ISR, the replicas or the directories have changed. */
   partitionChanged?(topic: TopicImage, partition: number): void
@@ -132,5 +133,7 @@ function deliverPartitions({ listeners, topic, partitions }: PartitionNotices): 
 function deliverTopic(listener: ImageListener, topic: TopicImage): void {
   listener.topicCreated?.(topic)
   if (listener.partitionAdded === undefined) return
-  for (let partition = 0; partition < topic.partitions.length; partition++) listener.partitionAdded(topic, partition)
+  for (let partition = 0; partition < topic.partitions.length; partition++) {
+    if (topic.partitions[partition] !== FOREIGN) listener.partitionAdded(topic, partition)
+  }
 }

@@ -6,8 +6,8 @@
 import type { DeletedTopic, MirrorLink, MirrorState, MirrorTopic } from '../../base/model/mirror.ts'
 import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
 import { hiddenConfigs, hiddenRecord } from './balance-state.ts'
-import type { MetadataImage } from './image.ts'
-import type { TopicImage } from './topics.ts'
+import type { ImageView } from './image.ts'
+import type { TopicView } from './topics.ts'
 
 export const LINK_PREFIX = 'millrace.mirror.link.'
 export const TOPIC_PREFIX = 'millrace.mirror.topic.'
@@ -21,24 +21,24 @@ export function isMirrorConfig(name: string): boolean {
 }
 
 /** Promoted topics count too. */
-export function hasMirrorState(image: MetadataImage): boolean {
+export function hasMirrorState(image: ImageView): boolean {
   return [...hiddenConfigs(image).keys()].some(isMirrorConfig)
 }
 
 /** Returns the topic whose state the hidden config is a piece of, if that exists. */
-export function mirroredTopicOf({ topics }: MetadataImage, name: string): TopicImage | undefined {
+export function mirroredTopicOf({ topics }: ImageView, name: string): TopicView | undefined {
   return name.startsWith(TOPIC_PREFIX) ? topics.byId(name.slice(TOPIC_PREFIX.length, name.lastIndexOf('.'))) : undefined
 }
 
-export function linkOf(image: MetadataImage, name: string): MirrorLink | null {
+export function linkOf(image: ImageView, name: string): MirrorLink | null {
   return parsed(image, LINK_PREFIX + name)
 }
 
-export function mirrorStateOf(image: MetadataImage, topic: string): MirrorState | null {
+export function mirrorStateOf(image: ImageView, topic: string): MirrorState | null {
   return parsed(image, TOPIC_PREFIX + image.topics.byName(topic)?.topicId)
 }
 
-export function allMirrors(image: MetadataImage): { links: MirrorLink[]; topics: MirrorTopic[] } {
+export function allMirrors(image: ImageView): { links: MirrorLink[]; topics: MirrorTopic[] } {
   const firsts = [...hiddenConfigs(image).keys()].filter((name) => name.endsWith('.0'))
   return {
     links: firsts
@@ -46,26 +46,26 @@ export function allMirrors(image: MetadataImage): { links: MirrorLink[]; topics:
       .map((name) => parsed(image, name.slice(0, -'.0'.length))!),
     topics: firsts
       .flatMap((name) => mirroredTopicOf(image, name) ?? [])
-      .map(({ name, topicId, partitions }) => ({
-        name,
-        topicId,
-        partitionCount: partitions.length,
-        state: mirrorStateOf(image, name)!,
+      .map((topic) => ({
+        name: topic.name,
+        topicId: topic.topicId,
+        partitionCount: image.topics.partitionCountOf(topic),
+        state: mirrorStateOf(image, topic.name)!,
       })),
   }
 }
 
-export function linkRecords(image: MetadataImage, link: MirrorLink): MetadataRecord[] {
+export function linkRecords(image: ImageView, link: MirrorLink): MetadataRecord[] {
   return recordsOf(image, LINK_PREFIX + link.name, link)
 }
 
 /** Returns the records that remove a link, and the names of its deleted topics. */
-export function linkRemovalRecords(image: MetadataImage, name: string): MetadataRecord[] {
+export function linkRemovalRecords(image: ImageView, name: string): MetadataRecord[] {
   const deleted = deletedTopics(image).filter(({ source }) => source === name)
   return [...recordsOf(image, LINK_PREFIX + name, null), ...deleted.flatMap((topic) => forgettingRecords(image, topic))]
 }
 
-export function deletedTopics(image: MetadataImage): DeletedTopic[] {
+export function deletedTopics(image: ImageView): DeletedTopic[] {
   const keys = [...hiddenConfigs(image).keys()].filter((key) => key.startsWith(DELETED_PREFIX))
   return keys.map((key) => {
     const dotAt = key.indexOf('.', DELETED_PREFIX.length)
@@ -73,7 +73,7 @@ export function deletedTopics(image: MetadataImage): DeletedTopic[] {
   })
 }
 
-export function isDeletedTopic(image: MetadataImage, topic: DeletedTopic): boolean {
+export function isDeletedTopic(image: ImageView, topic: DeletedTopic): boolean {
   return hiddenConfigs(image).has(deletedKey(topic))
 }
 
@@ -81,7 +81,7 @@ export function deletedTopicRecord(topic: DeletedTopic): MetadataRecord {
   return hiddenRecord(deletedKey(topic), 'true')
 }
 
-export function forgettingRecords(image: MetadataImage, topic: DeletedTopic): MetadataRecord[] {
+export function forgettingRecords(image: ImageView, topic: DeletedTopic): MetadataRecord[] {
   return isDeletedTopic(image, topic) ? [hiddenRecord(deletedKey(topic), null)] : []
 }
 
@@ -90,22 +90,22 @@ function deletedKey({ source, name }: DeletedTopic): string {
 }
 
 /** Null removes the state. */
-export function mirrorStateRecords(image: MetadataImage, topicId: string, state: MirrorState | null): MetadataRecord[] {
+export function mirrorStateRecords(image: ImageView, topicId: string, state: MirrorState | null): MetadataRecord[] {
   return recordsOf(image, TOPIC_PREFIX + topicId, state)
 }
 
-function piecesOf(image: MetadataImage, name: string): string[] {
+function piecesOf(image: ImageView, name: string): string[] {
   const configs = hiddenConfigs(image)
   const pieces = [] as string[]
   while (configs.has(`${name}.${pieces.length}`)) pieces.push(configs.get(`${name}.${pieces.length}`)!)
   return pieces
 }
 
-function parsed<Value>(image: MetadataImage, name: string): Value | null {
+function parsed<Value>(image: ImageView, name: string): Value | null {
   return JSON.parse(piecesOf(image, name).join('') || 'null')
 }
 
-function recordsOf(image: MetadataImage, name: string, value: object | null): MetadataRecord[] {
+function recordsOf(image: ImageView, name: string, value: object | null): MetadataRecord[] {
   const pieces = value === null ? [] : JSON.stringify(value).match(PIECE)!
   const length = Math.max(pieces.length, piecesOf(image, name).length)
   return Array.from({ length }, (_, i) => hiddenRecord(`${name}.${i}`, pieces[i] ?? null))

@@ -6,7 +6,7 @@
 import type { Uuid } from '../../base/model/uuid.ts'
 import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
 import { hiddenConfigs, hiddenRecord } from './balance-state.ts'
-import type { MetadataImage } from './image.ts'
+import type { ImageView } from './image.ts'
 import type { PartitionImage } from './topics.ts'
 
 export const MOVE_PREFIX = 'millrace.balance.move.'
@@ -40,7 +40,7 @@ export function noteRecord(topicId: Uuid, partition: number, note: MoveNote): Me
 
 /** Returns null for an operator's reassignment, which has no note, or one with other target replicas. */
 export function moveNoteOf(
-  image: MetadataImage,
+  image: ImageView,
   topicId: Uuid,
   partition: number,
   state: Pick<PartitionImage, 'replicas' | 'removingReplicas'>,

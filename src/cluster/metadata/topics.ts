@@ -1,7 +1,12 @@
 // Holds the topics and partitions of the metadata image, by name and by id. image.ts says who may change it and when.
 //
 // Invariants: a topic's partitions are numbered 0..n-1 without a hole; a name and an id lead to the same object.
+//
+// A shard's image lacks the states of foreign partitions (foreign-filter.ts). So code that may run on a shard sees a
+// `TopicView`, and reads a partition through `partitionOf`.
 
+import { assert } from '../../base/lib/assert.ts'
+import { NO_BROKER } from '../../base/model/ids.ts'
 import { isInternalTopic } from '../../base/model/internal-topics.ts'
 import { LEADER_UNCHANGED, RECOVERY_STATE_UNCHANGED } from '../../base/model/protocol-values.ts'
 import type { Uuid } from '../../base/model/uuid.ts'
@@ -26,17 +31,77 @@ export interface PartitionImage {
   readonly lastKnownElr: readonly number[]
 }
 
-export interface TopicImage {
+export interface TopicView {
   readonly name: string
   readonly topicId: Uuid
+}
+
+export interface TopicImage extends TopicView {
+  /** On a shard, a partition without a route has FOREIGN here. Listeners are told only of the others. */
   readonly partitions: readonly PartitionImage[]
 }
 
 interface MutableTopicImage extends TopicImage {
   readonly partitions: PartitionImage[]
+  /** Where the states of the foreign partitions are; undefined without any, and once the topic is deleted. */
+  foreign: ForeignSlots | undefined
 }
 
-const NONE: readonly number[] = Object.freeze([])
+/** Where a topic's slots are in shared memory (foreign-states.ts). */
+export interface ForeignTopic {
+  readonly topicId: Uuid
+  readonly partitionCount: number
+  readonly slotsAt: number
+}
+
+export interface StateReader {
+  read(slotAt: number): PartitionImage
+}
+
+interface ForeignSlots {
+  readonly states: StateReader
+  readonly at: number
+  readonly count: number
+}
+
+/** The topics as any thread may read them. */
+export interface TopicsView
+  extends Pick<TopicsImage, 'count' | 'partitionCount' | 'partitionCountOf' | 'isShown' | 'internalPartitions'> {
+  byName(name: string): TopicView | undefined
+  shownByName(name: string): TopicView | undefined
+  byId(topicId: Uuid): TopicView | undefined
+  all(): IterableIterator<TopicView>
+}
+
+const NONE: readonly never[] = Object.freeze([])
+
+/** Takes the place of a foreign partition's state. Whoever reads it by mistake finds that this node has no replica. */
+export const FOREIGN: PartitionImage = {
+  leader: NO_BROKER,
+  leaderEpoch: -1,
+  partitionEpoch: -1,
+  leaderRecoveryState: 0,
+  replicas: NONE,
+  isr: NONE,
+  addingReplicas: NONE,
+  removingReplicas: NONE,
+  directories: NONE,
+  eligibleLeaderReplicas: NONE,
+  lastKnownElr: NONE,
+}
+
+/**
+ * Returns the state of any partition of the cluster, or undefined if there is no such partition. `topic` must be an
+ * image's. The state of a foreign partition is a new object each time, and may be newer than the image.
+ */
+export function partitionOf(topic: TopicView | undefined, partition: number): PartitionImage | undefined {
+  if (topic === undefined) return undefined
+  const state = (topic as MutableTopicImage).partitions[partition]
+  if (state !== FOREIGN) return state
+  const { foreign } = topic as MutableTopicImage
+  return foreign !== undefined && partition < foreign.count ? foreign.states.read(foreign.at + partition) : undefined
+}
+
 const NEW = -1
 /** This must be a power of two. */
 const STATE_SLOTS = 4096
@@ -56,8 +121,10 @@ export class TopicsImage {
   /** The state that the last change was applied to. */
   private lastChanged: PartitionImage | null = null
   /** The topics that have grown since `showGrown`, each with its number of partitions before that, or NEW. */
-  private readonly countsBefore = new Map<TopicImage, number>()
+  private readonly countsBefore = new Map<TopicView, number>()
   private partitionTotal = 0
+  /** This is a shard's image, which gets no record of a foreign partition. */
+  isFiltered = false
 
   get count(): number {
     return this.names.size
@@ -84,13 +151,16 @@ export class TopicsImage {
    * Returns the number of partitions that clients are told. A producer hashes its keys by it, so it never counts a part
    * of the partitions that one batch adds in several slices.
    */
-  partitionCountOf(topic: TopicImage): number {
+  partitionCountOf(topic: TopicView | undefined): number {
+    if (topic === undefined) return 0
     const before = this.countsBefore.size === 0 ? undefined : this.countsBefore.get(topic)
-    return before === undefined || isInternalTopic(topic.name) ? topic.partitions.length : Math.max(0, before)
+    return before === undefined || isInternalTopic(topic.name)
+      ? (topic as TopicImage).partitions.length
+      : Math.max(0, before)
   }
 
   /** Says whether clients are told of the topic: it is not deleted, and no slice of its creation is still to come. */
-  isShown(topic: TopicImage): boolean {
+  isShown(topic: TopicView): boolean {
     if (this.ids.get(topic.topicId) !== topic) return false
     return this.countsBefore.get(topic) !== NEW || isInternalTopic(topic.name)
   }
@@ -101,10 +171,16 @@ export class TopicsImage {
     return topic !== undefined && this.isShown(topic) ? topic : undefined
   }
 
+  /** Every thread holds all partitions of an internal topic. There are none before it is created. */
+  internalPartitions(name: string): readonly PartitionImage[] {
+    assert(isInternalTopic(name), 'the partitions of other topics may be foreign')
+    return this.names.get(name)?.partitions ?? NONE
+  }
+
   /** Ends a batch. Returns the topics that it has created, or given more partitions. */
   showGrown(): TopicImage[] {
     if (this.countsBefore.size === 0) return []
-    const grown = [...this.countsBefore.keys()]
+    const grown = [...this.countsBefore.keys()] as TopicImage[]
     this.countsBefore.clear()
     return grown
   }
@@ -113,7 +189,7 @@ export class TopicsImage {
     if (this.names.has(record.name) || this.ids.has(record.topicId)) {
       throw new MetadataError(`topic ${record.name} (${record.topicId}) is created although its name or id is taken`)
     }
-    const topic: MutableTopicImage = { name: record.name, topicId: record.topicId, partitions: [] }
+    const topic: MutableTopicImage = { name: record.name, topicId: record.topicId, partitions: [], foreign: undefined }
     this.names.set(topic.name, topic)
     this.ids.set(topic.topicId, topic)
     this.countsBefore.set(topic, NEW)
@@ -122,7 +198,11 @@ export class TopicsImage {
 
   /** Copies a topic from another image. */
   addCopy({ name, topicId, partitions }: TopicImage): TopicImage {
-    const topic: MutableTopicImage = { name, topicId, partitions: [...partitions] }
+    // FOREIGN has become another object on its way from the control thread. No other state is without replicas.
+    const own = this.isFiltered
+      ? partitions.map((each) => (each.replicas.length === 0 ? FOREIGN : each))
+      : [...partitions]
+    const topic: MutableTopicImage = { name, topicId, partitions: own, foreign: undefined }
     this.names.set(name, topic)
     this.ids.set(topicId, topic)
     this.partitionTotal += partitions.length
@@ -130,8 +210,19 @@ export class TopicsImage {
     return topic
   }
 
+  /** Adds the partitions that these topics lack, as foreign ones. */
+  addForeign(topics: readonly ForeignTopic[], states: StateReader): void {
+    for (const { topicId, partitionCount, slotsAt } of topics) {
+      const topic = this.known(topicId)
+      topic.foreign = { states, at: slotsAt, count: partitionCount }
+      this.grow(topic, partitionCount)
+    }
+  }
+
   remove(topicId: Uuid): TopicImage {
     const topic = this.known(topicId)
+    // The control thread will reuse that memory, whoever still has the topic.
+    topic.foreign = undefined
     this.names.delete(topic.name)
     this.ids.delete(topicId)
     this.countsBefore.delete(topic)
@@ -142,15 +233,12 @@ export class TopicsImage {
   /** Adds a partition, or replaces the whole state of an existing one. */
   putPartition(record: PartitionRecord): TopicImage {
     const topic = this.known(record.topicId)
-    if (!(record.partitionId >= 0 && record.partitionId <= topic.partitions.length)) {
+    if (!(record.partitionId >= 0 && (this.isFiltered || record.partitionId <= topic.partitions.length))) {
       throw new MetadataError(
         `partition ${topic.name}-${record.partitionId} leaves a hole after ${topic.partitions.length} partitions`,
       )
     }
-    if (record.partitionId === topic.partitions.length) {
-      if (!this.countsBefore.has(topic)) this.countsBefore.set(topic, record.partitionId)
-      this.partitionTotal++
-    }
+    this.grow(topic, record.partitionId + 1)
     topic.partitions[record.partitionId] = this.shared(partitionState(record))
     return topic
   }
@@ -162,7 +250,7 @@ export class TopicsImage {
   changePartition(record: PartitionChangeRecord): TopicImage {
     const topic = this.known(record.topicId)
     const partition = topic.partitions[record.partitionId]
-    if (partition === undefined) {
+    if (partition === undefined || partition === FOREIGN) {
       throw new MetadataError(`partition ${topic.name}-${record.partitionId} is changed but does not exist`)
     }
     const last = this.lastChanges.get(partition)
@@ -203,6 +291,14 @@ export class TopicsImage {
         yield [each, number]
       }
     }
+  }
+
+  private grow(topic: MutableTopicImage, count: number): void {
+    const { partitions } = topic
+    if (count <= partitions.length) return
+    if (!this.countsBefore.has(topic)) this.countsBefore.set(topic, partitions.length)
+    this.partitionTotal += count - partitions.length
+    while (partitions.length < count) partitions.push(FOREIGN)
   }
 
   private shared(state: PartitionImage): PartitionImage {

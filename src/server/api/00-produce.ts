@@ -26,7 +26,7 @@ import { BATCH_HEADER_BYTES, batchIsTransactional } from '../../base/wire/record
 import { ROWS_KEPT_MAX } from '../../base/wire/rows.ts'
 import type { Writer } from '../../base/wire/writer.ts'
 import type { BrokersImage } from '../../cluster/metadata/brokers.ts'
-import type { PartitionImage } from '../../cluster/metadata/topics.ts'
+import { type PartitionImage, partitionOf } from '../../cluster/metadata/topics.ts'
 import type { Quotas } from '../../cluster/quota/quotas.ts'
 import type { Authorizer } from '../../cluster/security/authorizer.ts'
 import type { PartitionRoute, Routes, TopicRoute } from '../../storage/shard-storage/routes.ts'
@@ -209,7 +209,7 @@ export class ProduceCall extends Call {
     if (topic === undefined) {
       return this.apiVersion >= TOPIC_IDS_FROM ? ErrorCode.UnknownTopicId : ErrorCode.UnknownTopicOrPartition
     }
-    const image = topic.image.partitions[partition]
+    const image = partitionOf(topic.image, partition)
     if (image === undefined) return ErrorCode.UnknownTopicOrPartition
     if (topic.isInternal) return ErrorCode.InvalidTopicException
     if (!context.isCandidate(image)) return ErrorCode.NotLeaderOrFollower
@@ -236,7 +236,7 @@ export class ProduceCall extends Call {
 
   #setCurrentLeader(rowIndex: number): void {
     const { route, data } = this.#requestedAt(rowIndex)
-    const partition = route?.image.partitions[data.index]
+    const partition = partitionOf(route?.image, data.index)
     if (partition === undefined) return
     const { nodeEndpoints } = this.#response
     setCurrentLeader(

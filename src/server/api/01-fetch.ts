@@ -15,6 +15,7 @@
 //
 //   v7   sessions (KIP-227)            v9   leader epoch check    v10  zstd
 //   v11  follower fetching (KIP-392)    v12  flexible, diverging epoch   v13  topic ids   v16  leader endpoint
+
 import { LIMITS } from '../../base/config/limits.ts'
 import type { Timed } from '../../base/lib/deadlines.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../../base/model/acl.ts'
@@ -24,6 +25,7 @@ import { FETCH_TOPIC_IDS_FROM, NO_SESSION, OPENING_EPOCH, READ_COMMITTED } from 
 import { QuotaKey } from '../../base/model/quota.ts'
 import { FetchRequest, FetchResponse, fetchApi, writeFetchResponse } from '../../base/wire/generated/01-fetch.ts'
 import type { Writer } from '../../base/wire/writer.ts'
+import { partitionOf } from '../../cluster/metadata/topics.ts'
 import type { Quotas } from '../../cluster/quota/quotas.ts'
 import type { Authorizer } from '../../cluster/security/authorizer.ts'
 import { type FetchIsolation, HIGH_WATERMARK, LOG_END, TXN_COMMITTED } from '../../storage/log/read/commit-limit.ts'
@@ -317,7 +319,7 @@ export class FetchCall extends Call implements Timed, PartOwner {
     if (part.foundName === '') return ErrorCode.UnknownTopicOrPartition
     // If the topic id is gone, the name is looked up: the topic may have been recreated.
     const topic = requested ?? routes.topicByName(part.foundName)
-    const image = topic?.image.partitions[part.partition]
+    const image = partitionOf(topic?.image, part.partition)
     if (topic === undefined || image === undefined) return ErrorCode.UnknownTopicOrPartition
     // A recreated topic restarts its leader epochs, so the id is compared first. A broker without a replica names the
     // leader instead.

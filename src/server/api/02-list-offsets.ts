@@ -103,7 +103,8 @@ async function listOffset(
   const error = await validate(topic, requested, context)
   const isServedByFollower = error === ErrorCode.NotLeaderOrFollower && isServedByFollowers(timestamp, isolation)
   if (error !== ErrorCode.None && !isServedByFollower) return { ...none, errorCode: error }
-  const route = context.routes.topicByName(topic)!.partitions[partitionIndex]!
+  const route = context.routes.topicByName(topic)!.partitions[partitionIndex]
+  if (route === undefined) return { ...none, errorCode: ErrorCode.NotLeaderOrFollower }
   const { timeoutMs } = request
   const result = await context.callOwner(route, 'offsetFor', { timestamp, currentLeaderEpoch, isolation, timeoutMs })
   const isNewError = result.error === ErrorCode.OffsetNotAvailable && context.apiVersion < NOT_AVAILABLE_FROM

@@ -20,7 +20,7 @@ import {
   metadataCodec,
 } from '../../base/wire/generated/03-metadata.ts'
 import { validateTopicName } from '../../cluster/controller/topic-names.ts'
-import type { TopicImage } from '../../cluster/metadata/topics.ts'
+import type { TopicView } from '../../cluster/metadata/topics.ts'
 import { authorizedOperations, clusterOperations } from './authorized-operations.ts'
 import { controllerForClients } from './controller-for-clients.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
@@ -78,7 +78,7 @@ function workOf(requested: readonly MetadataRequestTopic[] | null, { image: { to
   let work = 0
   for (const { name, topicId } of requested) {
     const topic = topicId === ZERO_UUID ? topics.byName(name ?? '') : topics.byId(topicId)
-    work += TOPIC_WORK + (topic === undefined ? 0 : topics.partitionCountOf(topic))
+    work += TOPIC_WORK + topics.partitionCountOf(topic)
   }
   return work
 }
@@ -166,7 +166,7 @@ export function withoutPartitions(errorCode: ErrorCode, name: string | null, top
   return { errorCode, name, topicId, isInternal, partitions: [], topicAuthorizedOperations: OPERATIONS_OMITTED }
 }
 
-function found(topic: TopicImage, request: MetadataRequest, context: ShardContext): TopicEntry {
+function found(topic: TopicView, request: MetadataRequest, context: ShardContext): TopicEntry {
   return {
     errorCode: ErrorCode.None,
     name: topic.name,

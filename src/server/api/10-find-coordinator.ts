@@ -76,7 +76,7 @@ function coordinatorOf(keyType: number, key: string, context: ShardContext): Coo
   if (error !== null) return noCoordinator(key, error.code, error.message)
   const topic = topics.get(keyType)
   if (topic === undefined) return noCoordinator(key, ErrorCode.InvalidRequest)
-  const partitions = image.topics.byName(topic)?.partitions ?? []
+  const partitions = image.topics.internalPartitions(topic)
   const leader = partitions.length === 0 ? NO_BROKER : partitions[coordinatorPartition(key, partitions.length)]!.leader
   const endPoint = image.brokers.isAlive(leader) ? image.brokers.endPoint(leader, caller.listenerName) : undefined
   if (endPoint === undefined) return noCoordinator(key, ErrorCode.CoordinatorNotAvailable)

@@ -15,6 +15,7 @@ import {
   type AddPartitionsToTxnTransaction,
   addPartitionsToTxnCodec,
 } from '../../base/wire/generated/24-add-partitions-to-txn.ts'
+import { partitionOf } from '../../cluster/metadata/topics.ts'
 import { callForEach } from '../../groups/coordinator/coordinator-calls.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
 import { isClusterAllowed, isTopicAllowed, isTransactionalIdAllowed } from './permissions.ts'
@@ -73,7 +74,7 @@ function validate(topics: Topics, context: ShardContext): AddPartitionsToTxnTopi
   const errorOf = (topic: string, partition: number): ErrorCode => {
     const isAllowed = !isForClient || (!isInternalTopic(topic) && isTopicAllowed(context, Operation.Write, topic))
     if (!isAllowed) return ErrorCode.TopicAuthorizationFailed
-    const isKnown = context.image.topics.byName(topic)?.partitions[partition] !== undefined
+    const isKnown = partitionOf(context.image.topics.byName(topic), partition) !== undefined
     return isKnown ? ErrorCode.None : ErrorCode.UnknownTopicOrPartition
   }
   const isRejected = ({ name, partitions }: Topics[number]) =>

@@ -10,6 +10,7 @@ import {
 } from '../../base/wire/generated/61-describe-producers.ts'
 import type { ApiError } from '../../cluster/controller/commands.ts'
 import { validateTopicName } from '../../cluster/controller/topic-names.ts'
+import { partitionOf } from '../../cluster/metadata/topics.ts'
 import { type ControlContext, defineControlApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
 import { isTopicAllowed, topicDenied } from './permissions.ts'
@@ -49,7 +50,7 @@ function validate(name: string, partition: number, context: ControlContext): Api
   const invalid = validateTopicName(name)
   if (invalid !== null) return { code: ErrorCode.InvalidTopicException, message: invalid }
   if (!isTopicAllowed(context, Operation.Read, name)) return topicDenied
-  if (context.image.topics.byName(name)?.partitions[partition] !== undefined) return null
+  if (partitionOf(context.image.topics.byName(name), partition) !== undefined) return null
   const message = 'This server does not host this topic-partition.'
   return { code: ErrorCode.UnknownTopicOrPartition, message }
 }

@@ -12,7 +12,7 @@ import {
   describeTopicPartitionsCodec,
 } from '../../base/wire/generated/75-describe-topic-partitions.ts'
 import { validateTopicName } from '../../cluster/controller/topic-names.ts'
-import type { TopicImage } from '../../cluster/metadata/topics.ts'
+import { partitionOf, type TopicView } from '../../cluster/metadata/topics.ts'
 import { authorizedOperations } from './authorized-operations.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
 import { describePartition } from './partition-states.ts'
@@ -81,9 +81,9 @@ function page(
   return { topics, nextCursor: null }
 }
 
-function describe(topic: TopicImage, first: number, countMax: number, context: ShardContext): DescribedTopic {
+function describe(topic: TopicView, first: number, countMax: number, context: ShardContext): DescribedTopic {
   const end = Math.min(first + countMax, context.image.topics.partitionCountOf(topic))
-  const images = topic.partitions.slice(first, end)
+  const images = Array.from({ length: Math.max(0, end - first) }, (_, i) => partitionOf(topic, first + i)!)
   return {
     ...withoutPartitions(topic.name, ErrorCode.None),
     topicId: topic.topicId,

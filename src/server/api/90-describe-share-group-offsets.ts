@@ -15,6 +15,7 @@ import {
   type DescribeShareGroupOffsetsResponseTopic as ResponseTopic,
 } from '../../base/wire/generated/90-describe-share-group-offsets.ts'
 import { SHARE_FEATURE } from '../../cluster/controller/features.ts'
+import { partitionOf } from '../../cluster/metadata/topics.ts'
 import { callForEach } from '../../groups/coordinator/coordinator-calls.ts'
 import { withoutOffset } from '../../groups/coordinator/groups/share/descriptions.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
@@ -59,7 +60,7 @@ async function initialized(group: RequestGroup, context: ShardContext): Promise<
 async function fillOffsets(groupId: string, topics: readonly ResponseTopic[], context: ShardContext): Promise<void> {
   const existing = topics.flatMap(({ topicName, topicId, partitions }) =>
     partitions
-      .filter(({ partitionIndex }) => context.image.topics.byId(topicId)?.partitions[partitionIndex] !== undefined)
+      .filter(({ partitionIndex }) => partitionOf(context.image.topics.byId(topicId), partitionIndex) !== undefined)
       .map((result) => ({ topic: topicName, topicId, partition: result.partitionIndex, result })),
   )
   const summaries = await callForEach(existing, ({ topicId, partition }) =>

@@ -23,7 +23,7 @@ import type { Writer } from '../../base/wire/writer.ts'
 import type { ApiError, CommandOf, CommandType, ResultOf } from '../../cluster/controller/commands.ts'
 import type { SupportedFeature } from '../../cluster/controller/features.ts'
 import type { ProducerIdPool } from '../../cluster/controller/producer-id-pool.ts'
-import type { MetadataImage } from '../../cluster/metadata/image.ts'
+import type { ImageView, MetadataImage } from '../../cluster/metadata/image.ts'
 import type { Quotas } from '../../cluster/quota/quotas.ts'
 import type { QuorumDescription } from '../../cluster/raft/machine/quorum-description.ts'
 import type { ChangeVotersRequest, QuorumRequest, QuorumResponse } from '../../cluster/raft/machine/quorum-messages.ts'
@@ -56,7 +56,7 @@ export interface RequestContext {
   readonly caller: Caller
   readonly authorizer: Authorizer
   /** This thread's metadata image. */
-  readonly image: MetadataImage
+  readonly image: ImageView
   readonly nodeId: number
 }
 
@@ -122,6 +122,7 @@ export interface MarkerRequest {
 }
 
 export interface ControlContext extends RequestContext {
+  readonly image: MetadataImage
   readonly clusterId: string
   submit<Type extends CommandType>(type: Type, command: CommandOf<Type>): Promise<ResultOf<Type>>
   newUuid(): Uuid

@@ -3,6 +3,7 @@
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { FetchableTopicResponse, FetchResponse } from '../../base/wire/generated/01-fetch.ts'
 import type { BrokersImage } from '../../cluster/metadata/brokers.ts'
+import { partitionOf } from '../../cluster/metadata/topics.ts'
 import { TXN_COMMITTED } from '../../storage/log/read/commit-limit.ts'
 import type { Routes } from '../../storage/shard-storage/routes.ts'
 import { setCurrentLeader } from './current-leader.ts'
@@ -80,7 +81,7 @@ function addCurrentLeader(
   { nodeEndpoints }: FetchResponse,
   { routes, brokers }: ResponseContext,
 ): void {
-  const image = routes.topicById(topicId)?.image.partitions[partition]
+  const image = partitionOf(routes.topicById(topicId)?.image, partition)
   const row = partitions.at(partitions.count - 1)
   if (image !== undefined) setCurrentLeader(row, nodeEndpoints, image, brokers, call.caller!.listenerName)
 }

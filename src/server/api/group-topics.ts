@@ -4,6 +4,7 @@
 import { Operation } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { Uuid } from '../../base/model/uuid.ts'
+import { partitionOf } from '../../cluster/metadata/topics.ts'
 import type { RequestContext } from './define-api.ts'
 import { isTopicAllowed } from './permissions.ts'
 
@@ -28,7 +29,7 @@ export function validatePartitions(
     }
     const unknown = isUnknownId ? ErrorCode.UnknownTopicId : ErrorCode.UnknownTopicOrPartition
     return partitions.map(({ partitionIndex }) =>
-      topic?.partitions[partitionIndex] === undefined ? unknown : ErrorCode.None,
+      partitionOf(topic, partitionIndex) === undefined ? unknown : ErrorCode.None,
     )
   })
 }

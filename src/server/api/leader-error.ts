@@ -2,7 +2,7 @@
 // another leader epoch. The partition makes the final check: see `cluster/replication/partition.ts:checkLeaderEpoch`.
 
 import { ErrorCode } from '../../base/model/error-codes.ts'
-import type { PartitionImage } from '../../cluster/metadata/topics.ts'
+import { type PartitionImage, partitionOf } from '../../cluster/metadata/topics.ts'
 import type { ShardContext } from './define-api.ts'
 
 /**
@@ -15,7 +15,7 @@ export function leaderError(
   { image, nodeId }: ShardContext,
   currentLeaderEpoch = -1,
 ): ErrorCode {
-  const found = image.topics.byName(topic)?.partitions[partition]
+  const found = partitionOf(image.topics.byName(topic), partition)
   return found === undefined ? ErrorCode.UnknownTopicOrPartition : leaderEpochError(found, nodeId, currentLeaderEpoch)
 }
 

@@ -15,7 +15,7 @@ import {
   metadataApi,
 } from '../../base/wire/generated/03-metadata.ts'
 import { present, Writer } from '../../base/wire/writer.ts'
-import type { PartitionImage, TopicImage } from '../../cluster/metadata/topics.ts'
+import { type PartitionImage, partitionOf, type TopicView } from '../../cluster/metadata/topics.ts'
 import type { ShardContext, WriteBytes } from './define-api.ts'
 import { type DescribedPartition, describePartition } from './partition-states.ts'
 
@@ -29,7 +29,7 @@ export const TOPIC_WORK = 4
 
 /** A topic of the response. `image` has its partitions, and is missing if the entry has an error. */
 export interface TopicEntry extends Omit<MetadataResponseTopic, 'partitions'> {
-  readonly image?: TopicImage
+  readonly image?: TopicView
 }
 
 /** The fields around the brokers and the topics. */
@@ -109,7 +109,7 @@ export class MetadataBody {
   }
 
   #countOf({ image }: TopicEntry): number {
-    return image === undefined ? 0 : this.#context.image.topics.partitionCountOf(image)
+    return this.#context.image.topics.partitionCountOf(image)
   }
 
   #writeTopic(entry: TopicEntry): void {
@@ -123,7 +123,7 @@ export class MetadataBody {
    * Returns false if the topic was deleted meanwhile. It begins with a step of its own, so that dropping its parts
    * takes nothing else away. Partitions that are added meanwhile are left out.
    */
-  *#writeInSteps(entry: TopicEntry, topic: TopicImage): Generator<void, boolean> {
+  *#writeInSteps(entry: TopicEntry, topic: TopicView): Generator<void, boolean> {
     const count = this.#countOf(entry)
     yield* this.#nextStep()
     const firstPart = this.#parts.length
@@ -184,10 +184,10 @@ export class MetadataBody {
     this.#topicCount++
   }
 
-  #writePartitions(topic: TopicImage, from: number, to: number): void {
+  #writePartitions(topic: TopicView, from: number, to: number): void {
     const context = this.#context
     for (let index = from; index < to; index++) {
-      const state = topic.partitions[index]!
+      const state = partitionOf(topic, index)!
       let partition = this.#described.get(state)
       if (partition === undefined) {
         partition = describePartition(state, context, this.#noListener)

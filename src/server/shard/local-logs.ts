@@ -6,6 +6,7 @@
 
 import { Lazy } from '../../base/lib/lazy.ts'
 import type { LossAcceptance, LossRefusal } from '../../base/model/damage.ts'
+import { partitionOf } from '../../cluster/metadata/topics.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import type { Segment } from '../../storage/log/segment/segment.ts'
 import type { RollSource } from '../../storage/log/segment/segment-list.ts'
@@ -160,7 +161,7 @@ export class LocalLogs {
       truncateFully: (log, offset) => truncations.truncateFully(log, offset),
     })
     const areAllInSync = ({ identity }: PartitionLog) => {
-      const partition = image.topics.byId(identity.topicId)?.partitions[identity.partition]
+      const partition = partitionOf(image.topics.byId(identity.topicId), identity.partition)
       return partition === undefined || partition.isr.length === partition.replicas.length
     }
     const { storage, manager, starts } = this

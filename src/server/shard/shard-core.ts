@@ -11,7 +11,7 @@ import { Counters, TotalCounters } from '../../base/observe/counters.ts'
 import { Histograms, TickClock } from '../../base/observe/histograms.ts'
 import { SleepFlags } from '../../base/ring/sleep.ts'
 import { nameTable, uuidTable } from '../../base/wire/intern.ts'
-import { MetadataImage } from '../../cluster/metadata/image.ts'
+import type { ImageView } from '../../cluster/metadata/image.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import { type PartitionRoute, Routes } from '../../storage/shard-storage/routes.ts'
 import { ShardChannels, type ShardChannelsOptions } from './cross-shard/shard-channels.ts'
@@ -33,10 +33,13 @@ export interface CoreHooks extends Pick<ShardChannelsOptions, 'onMessage'>, Pick
   onFailure: (error: Error) => void
 }
 
-export function createShardCore(options: CoreOptions, { openLog, onMessage, local, ...hooks }: CoreHooks) {
+export function createShardCore(
+  options: CoreOptions,
+  image: ImageView,
+  { openLog, onMessage, local, ...hooks }: CoreHooks,
+) {
   const { shardIndex, nodeId, shared, settings, native, log, links, arena, arenas, hasFollowers = false } = options
   const { clock, random } = options.env
-  const image = new MetadataImage()
   const routes = new Routes(shared.shards, openLog, options.directories?.ids, nodeId, settings.cluster === null)
   if (options.beginsTogether) routes.beginTogether(LIMITS.partitionsMovedMax)
   const holds = new DescriptorHolds(shared.descriptorHolds)

@@ -4,6 +4,7 @@
 
 import { Lazy } from '../../base/lib/lazy.ts'
 import { randomUuid } from '../../base/model/uuid.ts'
+import { MetadataImage } from '../../cluster/metadata/image.ts'
 import { ClientTelemetry } from '../../services/telemetry/client-telemetry.ts'
 import { BatchScan } from '../../storage/shard-storage/batch-scan.ts'
 import { assembleCoordination, type Coordination } from './coordination.ts'
@@ -24,7 +25,8 @@ import { ShownBrokers } from './shown-brokers.ts'
 export abstract class ShardParts {
   readonly options: ShardOptions
   readonly core: ShardCore
-  readonly image: ShardCore['image']
+  /** The parts read it as an `ImageView`, which has no array of partitions that could be taken for complete. */
+  readonly image = new MetadataImage()
   readonly routes: ShardCore['routes']
   readonly counters: ShardCore['counters']
   readonly logs: LocalLogs
@@ -52,7 +54,6 @@ export abstract class ShardParts {
     this.logs = this.#createLogs()
     const { core, logs } = this
     const { image, clock, random, settings } = core
-    this.image = image
     this.routes = core.routes
     this.counters = core.counters
     this.moving = new MovingPartition(() => clock.nowMs(), core.wakeAgain)
@@ -136,7 +137,7 @@ export abstract class ShardParts {
   }
 
   #createCore(): ShardCore {
-    return createShardCore(this.options, {
+    return createShardCore(this.options, this.image, {
       openLog: (route) => this.logs.manager.openNew(route),
       settingsOf: (topic) => this.logs.manager.configOf(topic),
       onFailure: (error) => this.logs.storage.onFailure(error),

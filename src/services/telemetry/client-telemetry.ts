@@ -21,7 +21,7 @@ import type { Unthrottled } from '../../base/wire/codec.ts'
 import type { GetTelemetrySubscriptionsResponse } from '../../base/wire/generated/71-get-telemetry-subscriptions.ts'
 import type { PushTelemetryRequest } from '../../base/wire/generated/72-push-telemetry.ts'
 import { RESOURCE_CLIENT_METRICS } from '../../cluster/metadata/configs.ts'
-import type { MetadataImage } from '../../cluster/metadata/image.ts'
+import type { ImageView } from '../../cluster/metadata/image.ts'
 import { CorruptMetricsError, type Point, pointsIn } from './otlp.ts'
 
 /** A client takes the first that it has. */
@@ -59,7 +59,7 @@ interface Instance {
 }
 
 export interface ClientTelemetryOptions {
-  readonly image: MetadataImage
+  readonly image: ImageView
   readonly nowMs: () => number
   readonly newId: () => Uuid
   /** `telemetry.max.bytes`, which also bounds the decompressed metrics. */

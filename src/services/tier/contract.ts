@@ -14,7 +14,8 @@ import { inheritedConfigs } from '../../base/config/tier/inherited-configs.ts'
 import { defaultFolder } from '../../base/config/tier/topic-tiering.ts'
 import type { BrokerSettingLookup } from '../../base/config/topic-configs.ts'
 import type { NodeRoute } from '../../client/routing/node-link.ts'
-import type { MetadataImage } from '../../cluster/metadata/image.ts'
+import type { ImageView } from '../../cluster/metadata/image.ts'
+import { partitionOf } from '../../cluster/metadata/topics.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import type { SnapshotProducer } from '../../storage/log/producers/producer-state.ts'
 import type { TimedOffset } from '../../storage/log/read/record-search.ts'
@@ -193,18 +194,19 @@ export function placeOf(log: PartitionLog): Place {
  * settings, and without it the description has no inherited configs.
  */
 export function describeTopic(
-  { topics, configs }: MetadataImage,
+  { topics, configs }: ImageView,
   topicId: string,
   serverProperty?: BrokerSettingLookup,
 ): TopicDescription {
-  const { name, partitions } = topics.byId(topicId)!
+  const topic = topics.byId(topicId)!
+  const { name } = topic
   // During a reassignment a partition has both its old and its new replicas, so those being added are not counted.
-  const { replicas = [], addingReplicas = [] } = partitions[0] ?? {}
+  const { replicas = [], addingReplicas = [] } = partitionOf(topic, 0) ?? {}
   const topicConfigs = configs.ofTopic(name)
 
   const description = {
     name,
-    partitions: partitions.length,
+    partitions: topics.partitionCountOf(topic),
     replicationFactor: replicas.length - addingReplicas.length,
     configs: Object.fromEntries(topicConfigs ?? []),
   }

@@ -14,11 +14,11 @@ import { isReadOnly } from '../../base/model/mirror.ts'
 import type { Uuid } from '../../base/model/uuid.ts'
 import type { InternTable } from '../../base/wire/intern.ts'
 import { RESOURCE_BROKER, RESOURCE_TOPIC } from '../../cluster/metadata/configs.ts'
-import type { MetadataImage } from '../../cluster/metadata/image.ts'
+import type { ImageView } from '../../cluster/metadata/image.ts'
 import type { ImageListener } from '../../cluster/metadata/listener.ts'
 import { mirroredTopicOf, mirrorStateOf } from '../../cluster/metadata/mirrors.ts'
 import { serverPropertyOf } from '../../cluster/metadata/topic-defaults.ts'
-import type { TopicImage } from '../../cluster/metadata/topics.ts'
+import { partitionOf, type TopicImage } from '../../cluster/metadata/topics.ts'
 import { emptyLogAt } from '../log/empty-log.ts'
 import type { LogIdentity } from '../log/identity.ts'
 import type { LogSummary } from '../log/log-summary.ts'
@@ -34,7 +34,7 @@ import type { OffsetChange } from './disk/offset-checkpoint.ts'
 import { maySleep, type SleepingLogs } from './recovery/sleeping-logs.ts'
 import { LogRemovals } from './removal/log-removals.ts'
 import { ReplicaRoles, type ReplicaRolesOptions } from './replica-roles.ts'
-import type { PartitionRoute } from './routes.ts'
+import { type PartitionRoute, routesOf } from './routes.ts'
 import type { UnknownPartition } from './unknown-partition.ts'
 import type { DirectWrites } from './write/direct-writes.ts'
 import type { Drainer } from './write/drainer.ts'
@@ -45,7 +45,7 @@ const NO_RETENTION = { retentionMs: Number.POSITIVE_INFINITY, retentionBytes: Nu
 export interface LogManagerOptions extends ReplicaRolesOptions {
   shardIndex: number
   disk: Disk
-  image: MetadataImage
+  image: ImageView
   names: InternTable
   topicIds: InternTable
   settings: Settings
@@ -198,7 +198,7 @@ export class LogManager implements ImageListener {
     this.#wake(this.#options.sleeping.routes())
   }
 
-  #wake(routes: Iterable<PartitionRoute> = []): void {
+  #wake(routes: Iterable<PartitionRoute>): void {
     for (const route of routes) if (this.#options.sleeping.has(route)) this.#openWithoutFiles(route)
   }
 
@@ -225,7 +225,8 @@ export class LogManager implements ImageListener {
   partitionChanged(topic: TopicImage, partition: number): void {
     const { routes, nodeId } = this.#options
     const image = topic.partitions[partition]!
-    const wasElsewhere = routes.topicById(topic.topicId)?.partitions[partition]?.placement === 'elsewhere'
+    const wasElsewhere =
+      (routes.topicById(topic.topicId)?.partitions[partition]?.placement ?? 'elsewhere') === 'elsewhere'
     const route = routes.changePartition(topic, partition)
     // A new partition, for which this node has now chosen a directory, may be led here at once.
     if (wasElsewhere && this.#isLocal(route) && image.leader !== nodeId) this.#removals.prepare(this.identityOf(route))
@@ -246,7 +247,7 @@ export class LogManager implements ImageListener {
 
   topicDeleted(topic: TopicImage): void {
     const { routes, names, topicIds } = this.#options
-    this.#wake(routes.topicById(topic.topicId)?.partitions)
+    this.#wake(routesOf(routes.topicById(topic.topicId)))
     names.remove(topic.name)
     topicIds.remove(topic.topicId)
     this.#configs.delete(topic.name)
@@ -403,10 +404,10 @@ export class LogManager implements ImageListener {
   /** Applies the topic's current settings to its logs. */
   #configure(name: string): void {
     const topic = this.#options.routes.topicByName(name)
-    this.#wake(topic?.partitions)
+    this.#wake(routesOf(topic))
     this.#configs.delete(name)
     const config = this.configOf(name)
-    for (const { log, partition } of topic?.partitions ?? []) {
+    for (const { log, partition } of routesOf(topic)) {
       if (log === null) continue
       // The log's checkpoint row says how it is recovered.
       if (log.config.durable !== config.durable) log.beforeRowChange()
@@ -456,6 +457,8 @@ export class LogManager implements ImageListener {
   }
 
   #noteUnknown(topicId: Uuid, partition: number): void {
+    // A foreign partition has no route, but the metadata has it.
+    if (partitionOf(this.#options.image.topics.byId(topicId), partition) !== undefined) return
     const partitions = this.#unknown.get(topicId)
     if (partitions === undefined) this.#unknown.set(topicId, new Set([partition]))
     else partitions.add(partition)

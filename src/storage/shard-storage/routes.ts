@@ -1,5 +1,6 @@
 // Maps each partition to its shard and its log. All shards have the same table, because they build it from the same
-// metadata in the same order. So one number, the handle, names a partition in messages between shards.
+// metadata in the same order. So one number, the handle, names a partition in messages between shards. A foreign
+// partition has no route: see cluster/metadata/foreign-filter.ts.
 //
 // Owner: the shard. Only the owning shard's route has the log.
 
@@ -38,12 +39,14 @@ export interface PartitionRoute {
 }
 
 export interface TopicRoute {
+  /** `image.partitions` has the state of each partition with a route. `partitionOf` reads that of any partition. */
   readonly image: TopicImage
   /** The topic id as the journal writes it. */
   readonly idWords: Int32Array
   /** Spreads topics and their partitions over the shards. */
   readonly ordinal: number
-  readonly partitions: PartitionRoute[]
+  /** A foreign partition leaves a hole, so the length is the number of partitions only in an internal topic. */
+  readonly partitions: (PartitionRoute | undefined)[]
   /** Clients may read an internal topic, but not write to it. */
   readonly isInternal: boolean
 }
@@ -158,7 +161,7 @@ export class Routes {
       log: null,
     }
     this.#place(route, image)
-    topic.partitions.push(route)
+    topic.partitions[partition] = route
     this.#byHandle.push(route)
     return route
   }
@@ -168,8 +171,11 @@ export class Routes {
    * deleted.
    */
   changePartition(image: TopicImage, partition: number): PartitionRoute | undefined {
-    const route = this.#byId.get(image.topicId)?.partitions[partition]
-    if (route !== undefined) this.#place(route, image)
+    const topic = this.#byId.get(image.topicId)
+    if (topic === undefined) return undefined
+    const route = topic.partitions[partition]
+    if (route === undefined) return this.addPartition(image, partition)
+    this.#place(route, image)
     return route
   }
 
@@ -179,8 +185,9 @@ export class Routes {
     if (topic === undefined) return []
     this.#byId.delete(image.topicId)
     if (this.#byName.get(image.name) === topic) this.#byName.delete(image.name)
-    for (const route of topic.partitions) this.#byHandle[route.handle] = undefined
-    return topic.partitions
+    const routes = routesOf(topic)
+    for (const route of routes) this.#byHandle[route.handle] = undefined
+    return routes
   }
 
   /** Assigns the partition to another shard. Every shard does this between the same two metadata records. */
@@ -247,6 +254,11 @@ export class Routes {
     const count = shardsOfDirectory(directory, this.#shards, directories)
     return directory + directories * (Math.floor(spread / directories) % count)
   }
+}
+
+/** Returns the routes that the topic has. */
+export function routesOf(topic: TopicRoute | undefined): PartitionRoute[] {
+  return topic?.partitions.filter((route) => route !== undefined) ?? []
 }
 
 function homeOf({ topic, partition }: PartitionRoute): string {

@@ -10,7 +10,7 @@ import type { Native } from '../../base/native/contract.ts'
 import type { Counters } from '../../base/observe/counters.ts'
 import type { Log } from '../../base/observe/log.ts'
 import { cleanerSettings, followCleanerSettings } from '../../cluster/metadata/cleaner-settings.ts'
-import type { MetadataImage } from '../../cluster/metadata/image.ts'
+import type { ImageView } from '../../cluster/metadata/image.ts'
 import type { CoordinatorCalls } from '../../groups/coordinator/coordinator-calls.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import type { OffsetChange } from '../shard-storage/disk/offset-checkpoint.ts'
@@ -48,7 +48,7 @@ export interface UpkeepSetup {
 
 export interface UpkeepOptions {
   shard: UpkeepSetup & { readonly directory: string }
-  image: MetadataImage
+  image: ImageView
   disk: Disk
   holds: DescriptorHolds
   storage: Storage
@@ -74,7 +74,7 @@ export interface UpkeepOptions {
 
 export class Upkeep {
   readonly #clock: Clock
-  readonly #image: MetadataImage
+  readonly #image: ImageView
   readonly #settings: Settings
   readonly #guard: WallClockGuard
   readonly #retentionHolds: RetentionHolds

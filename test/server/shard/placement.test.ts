@@ -23,7 +23,7 @@ test('a partition costs nothing while it is elsewhere, and its leftovers are rem
     for (const shard of node.shards) shard.applyMetadata({ offset: offset + 1, epoch: 1, records: [record] })
     offset++
   }
-  const logs = () => node.shards.flatMap(({ routes }) => routes.topicByName('t')!.partitions.map(({ log }) => log))
+  const logs = () => node.shards.flatMap(({ routes }) => routes.topicByName('t')!.partitions.map((route) => route!.log))
   const append = () => node.settle(node.append(0, 't', 0, BATCH))
   expect([(await append()).error, logs()]).toEqual([ErrorCode.NotLeaderOrFollower, [null, null]])
 

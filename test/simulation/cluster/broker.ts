@@ -9,6 +9,7 @@ import { createLog } from '../../../src/base/observe/log.ts'
 import type { CommandOf, CommandType, Registration, ResultOf } from '../../../src/cluster/controller/commands.ts'
 import { registeredFeatures } from '../../../src/cluster/controller/features.ts'
 import type { MetadataBatch, MetadataImage } from '../../../src/cluster/metadata/image.ts'
+import { ShardFeed } from '../../../src/cluster/metadata/shard-feed.ts'
 import type { QuorumDriver } from '../../../src/cluster/raft/quorum-driver.ts'
 import type { IsrChange } from '../../../src/cluster/replication/isr-tracker.ts'
 import type { ControlPlane } from '../../../src/server/broker/control/control-plane.ts'
@@ -182,6 +183,8 @@ class BrokerProcess {
   #activeId = NO_BROKER
   /** The metadata that the control thread has applied, and the shards have not. */
   #arrived: MetadataBatch[] = []
+  /** Null before the shards start. */
+  #feed: ShardFeed | null = null
   /** Resolves when the move of a partition to another shard is over. Null while none moves. */
   #moving: Promise<void> | null = null
   #hasEnded = false
@@ -344,7 +347,7 @@ class BrokerProcess {
         if (this.#hasEnded) return
         controllers.onCommitted(id, batch, image)
         this.#keeper?.onMetadata(image, batch.records)
-        this.#arrived.push(batch)
+        this.#arrived.push(...(this.#feed?.slicesOf(batch) ?? [batch]))
       },
       onLeader: ({ leaderId, epoch }) => {
         this.#activeId = leaderId
@@ -369,13 +372,14 @@ class BrokerProcess {
     )
     // The shards start from the current image, which includes the batches that have arrived.
     this.#arrived = []
+    this.#feed = new ShardFeed(image, id)
     const { journalBytes, settings, shardCount } = world.setup
     const node = new SmallNode(
       disk,
       shardCount,
       this.#run,
       journalBytes,
-      image.copy(),
+      this.#feed.begin(),
       starts,
       settings,
       ARENA_BYTES,
@@ -423,7 +427,9 @@ class BrokerProcess {
     if (isRecovering || this.#moving !== null || this.#world.random() % 4 === 0) return
     for (const batch of this.#arrived.splice(0)) {
       for (const shard of this.node?.shards ?? []) shard.applyMetadata(batch)
-      if (!batch.isPart) this.#step({ type: 'applied', offset: batch.offset })
+      if (batch.isPart) continue
+      this.#feed?.onApplied(batch.offset)
+      this.#step({ type: 'applied', offset: batch.offset })
     }
   }
 

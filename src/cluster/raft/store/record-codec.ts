@@ -36,8 +36,8 @@ const DECODE_FACTOR = 64
 const DECODE_BYTES_MIN = 4096
 
 /**
- * Replicas are placed round-robin, so a topic's records repeat with a period. With three brokers, which have six orders,
- * it is six at most. With many brokers records hardly repeat, and each is compared with this many in vain.
+ * Replicas are placed round-robin, so a topic's records repeat with a period. Three brokers have six orders, so it is
+ * six at most there. With many brokers records hardly repeat, and each is compared with this many in vain.
  */
 const RECENT_MAX = 6
 

@@ -15,7 +15,8 @@ import type {
 } from '../../../base/wire/generated/79-share-acknowledge.ts'
 import { listOf } from '../../../base/wire/rows.ts'
 import { SHARE_FEATURE } from '../../../cluster/controller/features.ts'
-import type { MetadataImage } from '../../../cluster/metadata/image.ts'
+import type { ImageView } from '../../../cluster/metadata/image.ts'
+import { partitionOf } from '../../../cluster/metadata/topics.ts'
 import type { AcknowledgementBatch } from '../../../groups/share/contract.ts'
 import type { PartitionRoute, Routes } from '../../../storage/shard-storage/routes.ts'
 import { Call } from '../call.ts'
@@ -36,7 +37,7 @@ import type { SessionConnection, ShareSessions } from './sessions.ts'
 
 export interface ShareContext {
   readonly nodeId: number
-  readonly image: MetadataImage
+  readonly image: ImageView
   readonly routes: Routes
   readonly sessions: ShareSessions
   readonly shards: ShareShards
@@ -137,7 +138,7 @@ export abstract class ShareCall extends Call {
     const topic = routes.topicById(topicId)
     if (topic === undefined) return ErrorCode.UnknownTopicId
     if (!isTopicAllowed(this.rights, operation, topic.image.name)) return ErrorCode.TopicAuthorizationFailed
-    const image = topic.image.partitions[partition]
+    const image = partitionOf(topic.image, partition)
     if (image === undefined) return ErrorCode.UnknownTopicOrPartition
     return leaderEpochError(image, nodeId, -1) || topic.partitions[partition]!
   }
@@ -187,7 +188,7 @@ export abstract class ShareCall extends Call {
     if (error === ErrorCode.None && acknowledgeError === ErrorCode.None) return
     const isStale = error === ErrorCode.NotLeaderOrFollower || acknowledgeError === ErrorCode.NotLeaderOrFollower
     const { routes, image } = this.context
-    const found = isStale ? routes.topicById(topicId)?.image.partitions[partition] : undefined
+    const found = isStale ? partitionOf(routes.topicById(topicId)?.image, partition) : undefined
     if (found === undefined || found.leader < 0) Object.assign(data.currentLeader, { leaderId: -1, leaderEpoch: -1 })
     else setCurrentLeader(data, nodes, found, image.brokers, this.caller!.listenerName)
   }

@@ -339,10 +339,15 @@ export class BrokerShards {
     const trustedTime = await TrustedTime.open(env.disk, directories.firstPath)
     this.#trustedTime = trustedTime
     const threads = where === 'here' ? [await this.#callingThread()] : this.#workers
-    this.#feed = new ShardFeed(plane.image)
-    const image = this.#feed.begin()
+    // The engine has a route for every partition, and its handles must be those of the shards.
+    const feed = new ShardFeed(plane.image, settings.cluster === null || this.#options.hasEngine ? null : nodeId)
+    this.#feed = feed
+    const image = feed.begin()
     onImage(image)
-    const applied = new AppliedMetadata(shared.shards, onApplied)
+    const applied = new AppliedMetadata(shared.shards, (offset) => {
+      feed.onApplied(offset)
+      onApplied(offset)
+    })
     /** A response waits until every shard has the metadata that its request has changed. */
     const whenApplied = async <Response>(handled: Promise<Response>) => {
       const response = await handled

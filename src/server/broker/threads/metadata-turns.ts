@@ -21,7 +21,7 @@ export class MetadataTurns {
   #appliedCount = 0
   #isClosed = false
 
-  /** Runs `task`, which applies that many records, at once if there is room for them before the next tick, and otherwise later. */
+  /** Runs `task`, which applies that many records. It waits for a tick if too many were applied since the last. */
   run<Result>(recordCount: number, task: () => Result | Promise<Result>): Promise<Result> {
     return new Promise((resolve, reject) => {
       const run = () => {

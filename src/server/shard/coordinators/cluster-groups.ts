@@ -6,13 +6,13 @@ import { coordinatorPartition } from '../../../base/model/coordinator-partition.
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { OFFSETS_TOPIC } from '../../../base/model/ids.ts'
 import type { Codec } from '../../../base/wire/codec.ts'
-import type { MetadataImage } from '../../../cluster/metadata/image.ts'
+import type { ImageView } from '../../../cluster/metadata/image.ts'
 import type { CoordinatorCalls, CoordinatorResult } from '../../../groups/coordinator/coordinator-calls.ts'
 import { type Brokers, inVersion } from '../inter-broker/broker-requests.ts'
 
 export interface ClusterGroupsOptions {
   nodeId: number
-  image: MetadataImage
+  image: ImageView
   apiVersion: number
   brokerRequests: Brokers
 }
@@ -31,7 +31,7 @@ export class ClusterGroups implements Pick<CoordinatorCalls, 'send'> {
     request: Request,
   ): Promise<CoordinatorResult<Response>> {
     const { nodeId, image, apiVersion, brokerRequests } = this.#options
-    const partitions = image.topics.byName(OFFSETS_TOPIC)?.partitions ?? []
+    const partitions = image.topics.internalPartitions(OFFSETS_TOPIC)
     const leader = partitions[coordinatorPartition(groupId, partitions.length)]?.leader ?? nodeId
     const response = await brokerRequests.send(leader, inVersion(codec, apiVersion), request)
     if (response === null) return { response: null, error: ErrorCode.CoordinatorNotAvailable }

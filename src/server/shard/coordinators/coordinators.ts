@@ -15,7 +15,7 @@ import type { TopicImage } from '../../../cluster/metadata/topics.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import { LogRecords } from '../../../storage/log/read/log-records.ts'
 import type { BatchScan } from '../../../storage/shard-storage/batch-scan.ts'
-import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
+import { type PartitionRoute, routesOf } from '../../../storage/shard-storage/routes.ts'
 import type { ShardCore } from '../shard-core.ts'
 import type { AnyCoordinator, CoordinatorHost } from './coordinator.ts'
 
@@ -87,7 +87,7 @@ export class Coordinators implements CoordinatorHost, ImageListener {
   open(): void {
     this.#isOpen = true
     for (const kind of this.#options.kinds) {
-      for (const route of this.#options.routes.topicByName(kind.topic)?.partitions ?? []) {
+      for (const route of routesOf(this.#options.routes.topicByName(kind.topic))) {
         this.#coordinateIfLed(kind, route)
       }
     }

@@ -9,7 +9,7 @@ import type { RebalanceCause } from '../../../base/model/rebalance-causes.ts'
 import { COUNTER, type Counters } from '../../../base/observe/counters.ts'
 import { LimitedLog } from '../../../base/observe/limited-log.ts'
 import type { Log } from '../../../base/observe/log.ts'
-import type { MetadataImage } from '../../../cluster/metadata/image.ts'
+import type { ImageView } from '../../../cluster/metadata/image.ts'
 import { type Authorizer, allowAll } from '../../../cluster/security/authorizer.ts'
 import type { CommittedPosition, GroupMachineOptions } from '../../../groups/coordinator/groups/contract.ts'
 import { GroupMachine } from '../../../groups/coordinator/groups/group-machine.ts'
@@ -28,7 +28,7 @@ import { HistoryTopic, type HistoryTopicOptions } from './history-topic.ts'
 const MEMBER_PREFIX_MAX = 1024
 
 export interface GroupCoordinatorsOptions extends HistoryTopicOptions, GroupServices {
-  image: MetadataImage
+  image: ImageView
   settings: Settings
   /** Decides which topics a regular expression may match. If omitted, all. */
   authorizer?: Authorizer | undefined

@@ -5,7 +5,7 @@ import { type OffsetReset, offsetResetOf } from '../../../base/config/groups/off
 import type { Settings } from '../../../base/config/settings.ts'
 import { SHARE_ARCHIVING_VERSION, SHARE_FEATURE } from '../../../cluster/controller/features.ts'
 import { RESOURCE_GROUP, type ResourceConfigs } from '../../../cluster/metadata/configs.ts'
-import type { MetadataImage } from '../../../cluster/metadata/image.ts'
+import type { ImageView } from '../../../cluster/metadata/image.ts'
 import { ASSIGNORS } from '../../../groups/coordinator/groups/consumer/assignors.ts'
 import type { GroupSettings } from '../../../groups/coordinator/groups/contract.ts'
 import type { ShareSettings } from '../../../groups/share/contract.ts'
@@ -13,7 +13,7 @@ import type { ShareSettings } from '../../../groups/share/contract.ts'
 /** Kafka also takes the class names of its own assignors. */
 const BUILT_IN_CLASS = /^org\.apache\.kafka\.coordinator\.group\.assignor\.(\w+)Assignor$/
 
-export function groupSettings(settings: Settings, image: MetadataImage): GroupSettings {
+export function groupSettings(settings: Settings, image: ImageView): GroupSettings {
   const policy = settings['group.consumer.migration.policy'].toUpperCase()
   const named = settings['group.consumer.assignors'].map(
     (name) => BUILT_IN_CLASS.exec(name)?.[1]?.toLowerCase() ?? name,
@@ -70,7 +70,7 @@ export interface ShareGroupConfigs extends ShareSettings {
 }
 
 /** Returns a function that is cheap enough to call for each request. */
-export function shareSettingsOf(settings: Settings, image: MetadataImage): (groupId: string) => ShareGroupConfigs {
+export function shareSettingsOf(settings: Settings, image: ImageView): (groupId: string) => ShareGroupConfigs {
   return perGroup(settings, image, (configOf) => {
     const topic = configOf('errors.deadletterqueue.topic.name')
     const copiesRecords = configOf('errors.deadletterqueue.copy.record.enable')
@@ -95,7 +95,7 @@ export function shareSettingsOf(settings: Settings, image: MetadataImage): (grou
 }
 
 /** Most groups have no configs, and share one result. The results of the others last until the metadata changes. */
-function perGroup<Result>(settings: Settings, image: MetadataImage, resultOf: (configOf: GroupConfigOf) => Result) {
+function perGroup<Result>(settings: Settings, image: ImageView, resultOf: (configOf: GroupConfigOf) => Result) {
   const withConfigs = (stored?: ResourceConfigs) =>
     resultOf(groupConfigsOf(stored, (setting) => `${settings[setting as keyof Settings]}`))
   const defaults = withConfigs()

@@ -7,21 +7,21 @@ import { requireLibrary } from '../../../base/lib/libraries.ts'
 import { Operation, ResourceType } from '../../../base/model/acl.ts'
 import type { Caller } from '../../../base/model/caller.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
-import type { MetadataImage } from '../../../cluster/metadata/image.ts'
-import type { TopicImage } from '../../../cluster/metadata/topics.ts'
+import type { ImageView } from '../../../cluster/metadata/image.ts'
+import { partitionOf, type TopicView } from '../../../cluster/metadata/topics.ts'
 import type { Authorizer } from '../../../cluster/security/authorizer.ts'
 import { EMPTY_HASH, type GroupTopics, type TopicShape } from '../../../groups/coordinator/groups/contract.ts'
 
 let library: typeof import('@node-rs/xxhash') | undefined
 
 export class ImageTopics implements GroupTopics {
-  readonly #image: MetadataImage
+  readonly #image: ImageView
   readonly #authorizer: Authorizer
   /** The hashes of topics, for one version of the image. */
-  readonly #hashes = new Map<TopicImage, Buffer>()
+  readonly #hashes = new Map<TopicView, Buffer>()
   #version = -1
 
-  constructor(image: MetadataImage, authorizer: Authorizer) {
+  constructor(image: ImageView, authorizer: Authorizer) {
     this.#image = image
     this.#authorizer = authorizer.silent ?? authorizer
   }
@@ -59,7 +59,12 @@ export class ImageTopics implements GroupTopics {
   }
 
   /** Numbers are little-endian, the halves of the id too. A string is its UTF-16 units, and then its length. */
-  #partsOf({ topicId, name, partitions }: TopicImage): Buffer[] {
+  #partsOf(topic: TopicView): Buffer[] {
+    const { topicId, name } = topic
+    const partitions = Array.from(
+      { length: this.#image.topics.partitionCountOf(topic) },
+      (_, i) => partitionOf(topic, i)!,
+    )
     const text = (value: string) => [Buffer.from(value, 'utf16le'), int(value.length)]
     const ofPartitions = partitions.flatMap(({ replicas }, index) => {
       const racks = replicas.flatMap((id) => this.#image.brokers.get(id)?.rack ?? []).sort()

@@ -8,12 +8,14 @@ import type { LimitedLog } from '../../../base/observe/limited-log.ts'
 import type { Rebalance } from '../../../base/wire/generated/69-consumer-group-describe.ts'
 import { encodeText } from '../../../base/wire/text.ts'
 import { partitionOfKey } from '../../../client/partitioner.ts'
+import type { ImageView } from '../../../cluster/metadata/image.ts'
 import type { Routes } from '../../../storage/shard-storage/routes.ts'
 import type { InternalProducer } from '../produce/internal-producer.ts'
 
 const IN_FLIGHT_MAX = 1000
 
 export interface HistoryTopicOptions {
+  image: ImageView
   routes: Routes
   producer: Pick<InternalProducer, 'produce'>
   clock: { wallMs(): number }
@@ -39,15 +41,16 @@ export class HistoryTopic {
   }
 
   async #produce(group: string, rebalance: Rebalance): Promise<string | null> {
-    const { routes, producer, clock } = this.#options
+    const { image, routes, producer, clock } = this.#options
     const topic = routes.topicByName(this.#topic)
-    if (topic === undefined || topic.partitions.length === 0) return 'the topic does not exist'
+    const count = image.topics.partitionCountOf(topic?.image)
+    if (topic === undefined || count === 0) return 'the topic does not exist'
     if (topic.isInternal) return 'it is an internal topic'
     if (this.#inFlight >= IN_FLIGHT_MAX) return 'too many appends are in flight'
     const key = encodeText(group)
     const record = { timestampMs: clock.wallMs(), key, value: encodeText(JSON.stringify({ group, ...rebalance })) }
     this.#inFlight++
-    const error = await producer.produce(topic.partitions[partitionOfKey(key, topic.partitions.length)]!, [record])
+    const error = await producer.produce(topic, partitionOfKey(key, count), [record])
     this.#inFlight--
     return error === ErrorCode.None ? null : errorName(error)
   }

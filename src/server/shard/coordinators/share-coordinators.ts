@@ -5,7 +5,7 @@
 
 import type { Settings } from '../../../base/config/settings.ts'
 import { SHARE_STATE_TOPIC } from '../../../base/model/ids.ts'
-import type { MetadataImage } from '../../../cluster/metadata/image.ts'
+import type { ImageView } from '../../../cluster/metadata/image.ts'
 import type { CoordinatorEvent } from '../../../groups/coordinator/contract.ts'
 import { CoordinatorMemory } from '../../../groups/coordinator/memory.ts'
 import type { ShareStateEffects, StartedPartition } from '../../../groups/coordinator/share/contract.ts'
@@ -16,7 +16,7 @@ import { Coordinator, type CoordinatorHost } from './coordinator.ts'
 import type { CoordinatorKind } from './coordinators.ts'
 
 export interface ShareCoordinatorsOptions {
-  image: MetadataImage
+  image: ImageView
   settings: Settings
   callOwner: CallOwner
   onShareCoordinator: () => void
@@ -50,7 +50,7 @@ export class ShareCoordinators implements CoordinatorKind {
         },
       },
       memory: this.#memory.part(),
-      partitionCountOf: (topicId) => image.topics.byId(topicId)?.partitions.length ?? 0,
+      partitionCountOf: (topicId) => image.topics.partitionCountOf(image.topics.byId(topicId)),
       logEndOffset: () => route.log?.endOffset ?? 0,
     })
     const coordinator = new ShareCoordinator(route, host, machine, callOwner)

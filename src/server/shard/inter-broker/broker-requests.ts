@@ -6,7 +6,7 @@
 import type { Clock } from '../../../base/lib/env.ts'
 import type { Codec } from '../../../base/wire/codec.ts'
 import { Reader } from '../../../base/wire/reader.ts'
-import type { MetadataImage } from '../../../cluster/metadata/image.ts'
+import type { ImageView } from '../../../cluster/metadata/image.ts'
 import type { ApiVersionRange, BrokerLink, BrokerLinks, LinkUser } from './broker-links.ts'
 import type { LocalBroker } from './local-broker.ts'
 
@@ -33,7 +33,7 @@ export type BrokersPart = Brokers & Pick<BrokerRequests, 'run' | 'nextDeadlineMs
 
 export interface BrokerRequestsOptions {
   nodeId: number
-  image: MetadataImage
+  image: ImageView
   /** `inter.broker.listener.name` */
   listenerName: string
   local: () => Pick<LocalBroker, 'handle'>

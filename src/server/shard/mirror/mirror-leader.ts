@@ -14,6 +14,7 @@ import { firstLineOf } from '../../../services/mirror/error-line.ts'
 import { sourceNamed } from '../../../services/mirror/source.ts'
 import { SourceFetcher } from '../../../services/mirror/source-fetcher.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
+import { routesOf } from '../../../storage/shard-storage/routes.ts'
 import type { LocalLogs } from '../local-logs.ts'
 import { FollowerChanges } from '../replica/follower-changes.ts'
 import type { ShardCore } from '../shard-core.ts'
@@ -112,7 +113,7 @@ export class MirrorLeader {
     const topics = this.#mirrors.topics.filter(({ state }) => isReadOnly(state))
     // A successor waits until the last change of its log is done.
     for (const [log, each] of this.#led) if (!each.isCurrent && each.work === null) this.#led.delete(log)
-    for (const route of topics.flatMap(({ topicId }) => routes.topicById(topicId)?.partitions ?? [])) {
+    for (const route of topics.flatMap(({ topicId }) => routesOf(routes.topicById(topicId)))) {
       const isLed =
         route.shard === shardIndex &&
         route.placement === 'here' &&

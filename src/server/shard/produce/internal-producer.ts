@@ -15,7 +15,8 @@ import {
 } from '../../../base/wire/generated/00-produce.ts'
 import type { RecordBatchBuilder, RecordToAppend } from '../../../base/wire/record-batch-builder.ts'
 import { produceRequest } from '../../../client/record-requests.ts'
-import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
+import { partitionOf } from '../../../cluster/metadata/topics.ts'
+import type { PartitionRoute, TopicRoute } from '../../../storage/shard-storage/routes.ts'
 import { errorOnWire } from '../../api/record-errors.ts'
 import type { Brokers, RequestCodec } from '../inter-broker/broker-requests.ts'
 import type { Produces } from './produces.ts'
@@ -56,14 +57,14 @@ export class InternalProducer {
   /**
    * Resolves to the partition's error, and never rejects. After a timeout the records may be in the log all the same.
    */
-  async produce(route: PartitionRoute, records: readonly RecordToAppend[]): Promise<number> {
+  async produce(topic: TopicRoute, partition: number, records: readonly RecordToAppend[]): Promise<number> {
     const { builder, brokerRequests } = this.#options
-    const { name, partitions } = route.topic.image
-    const { leader } = partitions[route.partition]!
+    const leader = partitionOf(topic.image, partition)?.leader
+    if (leader === undefined) return ErrorCode.UnknownTopicOrPartition
     builder.begin()
     for (const record of records) builder.add(record)
-    if (brokerRequests.isLocal(leader)) return this.#append(route, builder.finish())
-    const request = produceRequest(name, [[route.partition, builder.finish().slice()]])
+    if (brokerRequests.isLocal(leader)) return this.#append(topic.partitions[partition]!, builder.finish())
+    const request = produceRequest(topic.image.name, [[partition, builder.finish().slice()]])
     request.timeoutMs = TIMEOUT_MS
     return (await brokerRequests.send(leader, codec, request)) ?? ErrorCode.LeaderNotAvailable
   }

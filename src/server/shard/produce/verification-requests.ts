@@ -11,7 +11,7 @@ import {
   type AddPartitionsToTxnTransaction,
   addPartitionsToTxnCodec,
 } from '../../../base/wire/generated/24-add-partitions-to-txn.ts'
-import type { MetadataImage } from '../../../cluster/metadata/image.ts'
+import type { ImageView } from '../../../cluster/metadata/image.ts'
 import { type Brokers, inVersion } from '../inter-broker/broker-requests.ts'
 
 /** Brokers use version 5, whose errors are those for clients of transaction version 2. */
@@ -29,7 +29,7 @@ export interface PartitionVerification {
 }
 
 export interface VerificationRequestsOptions {
-  readonly image: MetadataImage
+  readonly image: ImageView
   readonly brokerRequests: Brokers
 }
 
@@ -73,7 +73,7 @@ export class VerificationRequests {
 
   #flush(): void {
     const { image, brokerRequests } = this.#options
-    const partitions = image.topics.byName(TRANSACTIONS_TOPIC)?.partitions ?? []
+    const partitions = image.topics.internalPartitions(TRANSACTIONS_TOPIC)
     /** A request names each transactional id once, because the response identifies results by the id alone. */
     const requests: { leader: number; byId: Map<string, Gathered> }[] = []
     for (const gathered of this.#gathered.values()) {

@@ -6,13 +6,14 @@
 import { Deadlines, type Timed } from '../../../base/lib/deadlines.ts'
 import type { Clock } from '../../../base/lib/env.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
-import type { MetadataImage } from '../../../cluster/metadata/image.ts'
+import type { ImageView } from '../../../cluster/metadata/image.ts'
+import { partitionOf } from '../../../cluster/metadata/topics.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { DeletionResult } from '../../api/owner-calls.ts'
 
 export interface LowWatermarkWaitsOptions {
   clock: Clock
-  image: MetadataImage
+  image: ImageView
   nodeId: number
   /** Schedules a tick. */
   wake: () => void
@@ -84,7 +85,7 @@ export class LowWatermarkWaits {
 
   #othersAlive({ identity }: PartitionLog): readonly number[] {
     const { image, nodeId } = this.#options
-    const replicas = image.topics.byId(identity.topicId)?.partitions[identity.partition]?.replicas
+    const replicas = partitionOf(image.topics.byId(identity.topicId), identity.partition)?.replicas
     if (replicas === undefined) return []
     return replicas.filter((id) => id !== nodeId && image.brokers.isAlive(id))
   }

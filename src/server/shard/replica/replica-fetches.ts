@@ -4,7 +4,7 @@
 // Owner: the shard of the partition, whose metadata decides.
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
-import type { MetadataImage } from '../../../cluster/metadata/image.ts'
+import type { ImageView } from '../../../cluster/metadata/image.ts'
 import type { PartitionImage } from '../../../cluster/metadata/topics.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { PartitionFetch } from '../cross-shard/partition-fetch.ts'
@@ -29,7 +29,7 @@ export function validateReplica(partition: PartitionImage, fetch: PartitionFetch
 }
 
 /** Whether the metadata has a later incarnation of the follower's broker than the one that has sent the fetch. */
-export function isFromEarlierBroker({ brokers }: MetadataImage, { replicaId, replicaEpoch }: PartitionFetch): boolean {
+export function isFromEarlierBroker({ brokers }: ImageView, { replicaId, replicaEpoch }: PartitionFetch): boolean {
   return replicaEpoch >= 0 && brokers.isAlive(replicaId) && brokers.get(replicaId)!.epoch > replicaEpoch
 }
 
@@ -38,7 +38,7 @@ export function isFromEarlierBroker({ brokers }: MetadataImage, { replicaId, rep
  * the fetch waited. Rejects a fetch with a stale broker epoch (KIP-903).
  */
 export function countReplica(
-  image: MetadataImage,
+  image: ImageView,
   replication: FetchListeners | null,
   log: PartitionLog,
   fetch: PartitionFetch,

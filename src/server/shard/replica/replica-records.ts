@@ -11,7 +11,8 @@ import { FetchResponse, fetchApi, readFetchResponse, writeFetchRequest } from '.
 import { listOffsetsCodec } from '../../../base/wire/generated/02-list-offsets.ts'
 import type { Reader } from '../../../base/wire/reader.ts'
 import { fetchRequest } from '../../../client/record-requests.ts'
-import type { MetadataImage } from '../../../cluster/metadata/image.ts'
+import type { ImageView } from '../../../cluster/metadata/image.ts'
+import { partitionOf } from '../../../cluster/metadata/topics.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { Peer, PeerRequests, Reach } from '../../../storage/upkeep/repair/repair-sources.ts'
 import { type Brokers, inVersion } from '../inter-broker/broker-requests.ts'
@@ -23,19 +24,19 @@ const BYTES_MAX = 1 << 20
 
 export class ReplicaRecords implements PeerRequests {
   readonly #nodeId: number
-  readonly #image: MetadataImage
+  readonly #image: ImageView
   readonly #others: Brokers
   /** The logs whose last read an ACL has denied. */
   readonly #denied = new WeakSet<PartitionLog>()
 
-  constructor(nodeId: number, image: MetadataImage, others: Brokers) {
+  constructor(nodeId: number, image: ImageView, others: Brokers) {
     this.#nodeId = nodeId
     this.#image = image
     this.#others = others
   }
 
   peersOf({ identity }: PartitionLog): Peer[] {
-    const partition = this.#image.topics.byId(identity.topicId)?.partitions[identity.partition]
+    const partition = partitionOf(this.#image.topics.byId(identity.topicId), identity.partition)
     if (partition === undefined) return []
     const eligible = [...partition.isr, ...partition.eligibleLeaderReplicas]
     const rankOf = ({ isLeader, isInSync }: Peer) => Number(isLeader) + Number(isInSync)
@@ -52,7 +53,7 @@ export class ReplicaRecords implements PeerRequests {
   }
 
   absentOf({ identity }: PartitionLog): number[] {
-    const replicas = this.#image.topics.byId(identity.topicId)?.partitions[identity.partition]?.replicas ?? []
+    const replicas = partitionOf(this.#image.topics.byId(identity.topicId), identity.partition)?.replicas ?? []
     return replicas.filter((brokerId) => brokerId !== this.#nodeId && !this.#image.brokers.isAlive(brokerId))
   }
 

@@ -3,10 +3,12 @@
 //
 // Owner: the shard. A replica in the ISR is never throttled, because producers wait for it. The rate is the broker's,
 // so all shards share one count.
+
 import { FOLLOWER_RATE, LEADER_RATE } from '../../../base/config/replication-rates.ts'
 import { COUNTER } from '../../../base/observe/counters.ts'
 import { RESOURCE_BROKER, RESOURCE_TOPIC } from '../../../cluster/metadata/configs.ts'
 import type { ImageListener } from '../../../cluster/metadata/listener.ts'
+import { partitionOf } from '../../../cluster/metadata/topics.ts'
 import { RateLimit } from '../../../cluster/replication/rate-limit.ts'
 import type { LogIdentity } from '../../../storage/log/identity.ts'
 import type { ShardCore } from '../shard-core.ts'
@@ -102,7 +104,7 @@ export class ReplicationThrottles implements ImageListener {
     const value = image.configs.ofTopic(topic)?.get(side.replicasName)
     if (value === undefined || value === '') return false
     if (value !== '*' && !this.#replicasIn(value).has(`${partition}:${nodeId}`)) return false
-    return image.topics.byName(topic)?.partitions[partition]?.isr.includes(replicaId) === false
+    return partitionOf(image.topics.byName(topic), partition)?.isr.includes(replicaId) === false
   }
 
   #replicasIn(value: string): ReadonlySet<string> {

@@ -138,8 +138,8 @@ class Positions {
     while (taken.length < wantedCount) {
       const { done, value: position } = this.#remaining.next()
       if (done) break
-      const partitionCount = this.#options.image.topics.byName(position.topic)?.partitions.length ?? 0
-      if (position.partition >= partitionCount) continue
+      const { topics } = this.#options.image
+      if (position.partition >= topics.partitionCountOf(topics.byName(position.topic))) continue
 
       this.count++
       if (position.group.length <= GROUP_ID_LENGTH_MAX) taken.push(position)

@@ -7,7 +7,8 @@ import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
 import { NO_EPOCH } from '../../../base/model/ids.ts'
 import { CONSUMER_REPLICA_ID } from '../../../base/model/protocol-values.ts'
 import { type ListOffsetsTopic, listOffsetsCodec } from '../../../base/wire/generated/02-list-offsets.ts'
-import type { MetadataImage } from '../../../cluster/metadata/image.ts'
+import type { ImageView } from '../../../cluster/metadata/image.ts'
+import { partitionOf } from '../../../cluster/metadata/topics.ts'
 import type { BrokerRequests } from '../inter-broker/broker-requests.ts'
 
 /** A scrape waits two seconds for a shard, and must get the other results even if one leader does not respond. */
@@ -17,7 +18,7 @@ export const REPORT_MS_MAX = 1500
 const LOOK_UPS_PER_REQUEST_MAX = 256
 
 export interface LeaderOffsetsOptions {
-  readonly image: MetadataImage
+  readonly image: ImageView
   readonly brokerRequests: Pick<BrokerRequests, 'send'>
   readonly clock: { nowMs(): number }
   /** Schedules a tick, which sends the requests. */
@@ -61,7 +62,7 @@ export class LeaderOffsets {
   }
 
   #add(lookUp: LookUp): void {
-    const leader = this.#options.image.topics.byName(lookUp.topic)?.partitions[lookUp.partition]?.leader ?? -1
+    const leader = partitionOf(this.#options.image.topics.byName(lookUp.topic), lookUp.partition)?.leader ?? -1
     const waiting = this.#waiting.get(leader)
     if (waiting !== undefined) waiting.push(lookUp)
     else {

@@ -1,8 +1,10 @@
 // Reports the sizes of the partitions that a shard leads, their traffic since the last report, and how far its new
 // replicas have been copied. Owner: the shard.
+
 import { nextTurn } from '../../../base/lib/timers.ts'
 import type { ReportedCopy } from '../../../base/wire/generated/63-broker-heartbeat.ts'
-import type { MetadataImage } from '../../../cluster/metadata/image.ts'
+import type { ImageView } from '../../../cluster/metadata/image.ts'
+import { partitionOf } from '../../../cluster/metadata/topics.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import { bytesFrom, evictableBytesOf } from '../tier/plans.ts'
 
@@ -31,11 +33,7 @@ export class LedTraffic {
   logCount = 0
 }
 
-export async function ledTraffic(
-  logs: Iterable<PartitionLog>,
-  image: MetadataImage,
-  nodeId: number,
-): Promise<LedTraffic> {
+export async function ledTraffic(logs: Iterable<PartitionLog>, image: ImageView, nodeId: number): Promise<LedTraffic> {
   const traffic = new LedTraffic()
   for (const log of logs) {
     const { inBytes, outBytes, isClosed } = log
@@ -48,7 +46,7 @@ export async function ledTraffic(
 
     if (log.partition.isLeader && sizeBytes + outBytes > 0)
       traffic.listed.push({ topicId, partition, sizeBytes, evictableBytes, inBytes, outBytes })
-    if (image.topics.byId(topicId)?.partitions[partition]?.addingReplicas.includes(nodeId))
+    if (partitionOf(image.topics.byId(topicId), partition)?.addingReplicas.includes(nodeId))
       traffic.copies.push({ topicId, partition, copiedBytes: sizeBytes - evictableBytes })
 
     if (++traffic.logCount % LOGS_PER_TURN > 0) continue

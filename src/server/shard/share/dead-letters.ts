@@ -12,7 +12,7 @@ import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
 import { LimitedLog } from '../../../base/observe/limited-log.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import { RESOURCE_GROUP } from '../../../cluster/metadata/configs.ts'
-import type { MetadataImage } from '../../../cluster/metadata/image.ts'
+import type { ImageView } from '../../../cluster/metadata/image.ts'
 import { dynamicSetting } from '../../../cluster/metadata/topic-defaults.ts'
 import { type Authorizer, allowAll } from '../../../cluster/security/authorizer.ts'
 import type { DeadLetter, OffsetRange } from '../../../groups/share/contract.ts'
@@ -50,7 +50,10 @@ export interface DeadLettersOptions {
     [AUTO_CREATE]: boolean
     'millrace.log.client.lines.max': number
   }>
-  image: { readonly configs: Pick<MetadataImage['configs'], 'of' | 'ofTopic'> }
+  image: {
+    readonly configs: Pick<ImageView['configs'], 'of' | 'ofTopic'>
+    readonly topics: Pick<ImageView['topics'], 'partitionCountOf'>
+  }
   authorizer: Authorizer | undefined
   routes: Pick<Routes, 'topicByName'>
   settingsOf: (topic: string) => Pick<TopicSettings, 'maxMessageBytes'>
@@ -114,9 +117,10 @@ export class DeadLetters {
     if (!takesDeadLetters(image.configs.ofTopic(topic))) return `the topic does not have ${DEAD_LETTERS_ENABLE}=true`
     const rules = { copiesRecords, bytesMax: settingsOf(topic).maxMessageBytes, timestampMs: clock.wallMs() }
     const { records, oversizedOffset } = await deadLetterBatch(source, queue, rules)
-    const partitions = routes.topicByName(topic)?.partitions ?? []
-    if (partitions.length === 0) return 'the topic does not exist'
-    const error = await producer.produce(partitions[source.partition % partitions.length]!, records)
+    const route = routes.topicByName(topic)
+    const count = image.topics.partitionCountOf(route?.image)
+    if (route === undefined || count === 0) return 'the topic does not exist'
+    const error = await producer.produce(route, source.partition % count, records)
     if (error !== ErrorCode.None) return errorName(error)
     if (oversizedOffset !== null) {
       const message = `the dead letter of offset ${oversizedOffset} has no copy of its record, which exceeds the max.message.bytes of its topic`

@@ -10,7 +10,8 @@ import type { Clock } from '../../../base/lib/env.ts'
 import { coordinatorPartition } from '../../../base/model/coordinator-partition.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { NO_BROKER, SHARE_STATE_TOPIC } from '../../../base/model/ids.ts'
-import type { MetadataImage } from '../../../cluster/metadata/image.ts'
+import type { ImageView } from '../../../cluster/metadata/image.ts'
+import { partitionOf } from '../../../cluster/metadata/topics.ts'
 import type { CoordinatorCalls } from '../../../groups/coordinator/coordinator-calls.ts'
 import {
   coordinatorKey,
@@ -42,7 +43,7 @@ const RETRIED: ReadonlySet<number> = new Set([
 ])
 
 export interface ShareStatesOptions {
-  image: MetadataImage
+  image: ImageView
   clock: Pick<Clock, 'nowMs' | 'sleep'>
   brokerRequests: Brokers
   /** Returns the calls to this broker's coordinators of an internal topic. */
@@ -126,7 +127,8 @@ export class ShareStates {
     const id = coordinatorKey(groupId, topicId, partition)
     const endMs = clock.nowMs() + retriesMsMax
     for (let backoffMs = BACKOFF_MS_MIN; ; backoffMs = nextBackoffMs(backoffMs, BACKOFF_MS_MAX)) {
-      const partitions = image.topics.byName(SHARE_STATE_TOPIC)?.partitions ?? (await this.#create())
+      const existing = image.topics.internalPartitions(SHARE_STATE_TOPIC)
+      const partitions = existing.length > 0 ? existing : await this.#create()
       const leader = partitions[coordinatorPartition(id, partitions.length)]?.leader ?? NO_BROKER
       let result: Result | undefined
       if (brokerRequests.isLocal(leader)) {
@@ -145,7 +147,7 @@ export class ShareStates {
   /** A coordinator does not know a new topic until its metadata has caught up. */
   #isRetried(errorCode: number, { topicId, partition }: SharePartitionKey): boolean {
     if (errorCode !== ErrorCode.UnknownTopicOrPartition) return RETRIED.has(errorCode)
-    return this.#options.image.topics.byId(topicId)?.partitions[partition] !== undefined
+    return partitionOf(this.#options.image.topics.byId(topicId), partition) !== undefined
   }
 
   /** Resolves to the topic's partitions, which are none if it could not be created. */
@@ -155,6 +157,6 @@ export class ShareStates {
       this.#creation = null
     })
     await this.#creation
-    return image.topics.byName(SHARE_STATE_TOPIC)?.partitions ?? []
+    return image.topics.internalPartitions(SHARE_STATE_TOPIC)
   }
 }

@@ -5,7 +5,7 @@
 import { Pieces } from '../../../base/memory/pieces.ts'
 import { releaseSlices } from '../../../base/memory/slices.ts'
 import { LimitedLog } from '../../../base/observe/limited-log.ts'
-import type { MetadataImage } from '../../../cluster/metadata/image.ts'
+import type { ImageView } from '../../../cluster/metadata/image.ts'
 import type { Routes } from '../../../storage/shard-storage/routes.ts'
 import type { AcquiredPart, ShareShard } from '../../api/share/contract.ts'
 import { ShareSessions } from '../../api/share/sessions.ts'
@@ -30,7 +30,7 @@ export interface SharesOptions
 
 export class Shares implements ShareContext {
   readonly nodeId: number
-  readonly image: MetadataImage
+  readonly image: ImageView
   readonly routes: Routes
   readonly fetchBytesMax: number
   readonly sessions: ShareSessions

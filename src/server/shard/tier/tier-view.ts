@@ -11,7 +11,7 @@
 // Invariant: `log.tier.endOffset` never passes the offset at which the leader epochs of log and tier begin to differ.
 // Eviction stops at that offset, so it never removes records of which the tier has only another version.
 
-import type { MetadataImage } from '../../../cluster/metadata/image.ts'
+import type { ImageView } from '../../../cluster/metadata/image.ts'
 import { describeTopic, type Place, placeOf } from '../../../services/tier/contract.ts'
 import {
   confirmedEnd,
@@ -27,7 +27,7 @@ import { type ComparisonOptions, compareBatchAt } from './comparison.ts'
 import type { ReplicaGuard } from './guard.ts'
 
 export interface TierViewOptions extends ComparisonOptions {
-  image: MetadataImage
+  image: ImageView
   manager: LogManager
   /**
    * The names of the runs that are marked as damaged in the store, of all partitions. tiering.ts replaces the set from

@@ -11,7 +11,8 @@
 import { isReadOnly } from '../../../base/model/mirror.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import type { TransactionState } from '../../../base/wire/generated/65-describe-transactions.ts'
-import type { MetadataImage } from '../../../cluster/metadata/image.ts'
+import type { ImageView } from '../../../cluster/metadata/image.ts'
+import { partitionOf } from '../../../cluster/metadata/topics.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { TransactionOwners } from './transaction-owners.ts'
 
@@ -27,7 +28,7 @@ const LOOKUP_PARTITIONS_MAX = 1000
 
 export interface HangingTransactionsOptions {
   readonly nodeId: number
-  readonly image: MetadataImage
+  readonly image: ImageView
   readonly logs: () => Iterable<PartitionLog>
   readonly owners: Pick<TransactionOwners, 'of'>
   readonly log: Log
@@ -121,7 +122,7 @@ export class HangingTransactions {
     if (oldest === undefined || isReadOnly(log.config.mirror)) return null
     const { nodeId, image } = this.#options
     const { topicId, partition } = log.identity
-    if (image.topics.byId(topicId)?.partitions[partition]?.leader !== nodeId) return null
+    if (partitionOf(image.topics.byId(topicId), partition)?.leader !== nodeId) return null
     const { producerId, epoch: producerEpoch, firstOffset: startOffset } = oldest
     return {
       log,

@@ -13,7 +13,8 @@ import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { NO_BROKER } from '../../../base/model/ids.ts'
 import { writeTxnMarkersCodec } from '../../../base/wire/generated/27-write-txn-markers.ts'
 import { describeProducersCodec } from '../../../base/wire/generated/61-describe-producers.ts'
-import type { MetadataImage } from '../../../cluster/metadata/image.ts'
+import type { ImageView } from '../../../cluster/metadata/image.ts'
+import { partitionOf } from '../../../cluster/metadata/topics.ts'
 import type { Marker } from '../../../groups/coordinator/contract.ts'
 import type { TopicPartition } from '../../../groups/coordinator/transactions/contract.ts'
 import type { Brokers } from '../inter-broker/broker-requests.ts'
@@ -40,7 +41,7 @@ const FENCED_BACKOFF_MS = 5000
 const needless: ReadonlySet<ErrorCode> = new Set([ErrorCode.UnsupportedVersion, ErrorCode.UnsupportedForMessageFormat])
 
 export interface MarkerSenderOptions {
-  image: MetadataImage
+  image: ImageView
   /** These connections are not shared with urgent requests, which would have to wait behind fsyncs and replication. */
   brokerRequests: Brokers
   /** Schedules a tick. */
@@ -143,7 +144,7 @@ export class MarkerSender {
 
   /** Returns undefined for a partition that no longer exists. */
   #leaderIdOf({ topic, partition }: TopicPartition): number | undefined {
-    return this.#options.image.topics.byName(topic)?.partitions[partition]?.leader
+    return partitionOf(this.#options.image.topics.byName(topic), partition)?.leader
   }
 
   #leaderOf(id: number): Leader {

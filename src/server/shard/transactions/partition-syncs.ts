@@ -11,7 +11,8 @@ import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { NO_EPOCH } from '../../../base/model/ids.ts'
 import { lossAgeOfTimestamp, lossOfTimestamp, REPLICA_SYNCED, SYNCED } from '../../../base/model/offset-marks.ts'
 import { listOffsetsCodec } from '../../../base/wire/generated/02-list-offsets.ts'
-import type { MetadataImage } from '../../../cluster/metadata/image.ts'
+import type { ImageView } from '../../../cluster/metadata/image.ts'
+import { partitionOf } from '../../../cluster/metadata/topics.ts'
 import type { TopicPartition } from '../../../groups/coordinator/transactions/contract.ts'
 import { type Brokers, inVersion } from '../inter-broker/broker-requests.ts'
 
@@ -21,7 +22,7 @@ const codec = inVersion(listOffsetsCodec, 6)
 
 export interface PartitionSyncsOptions {
   nodeId: number
-  image: MetadataImage
+  image: ImageView
   clock: Clock
   /** Returns whether the topic's records are fsynced before they are acknowledged. */
   isDurable: (topic: string) => boolean
@@ -77,13 +78,13 @@ export class PartitionSyncs {
 
   #isOnlyHere({ topic, partition }: TopicPartition): boolean {
     const { image, nodeId } = this.#options
-    const found = image.topics.byName(topic)?.partitions[partition]
+    const found = partitionOf(image.topics.byName(topic), partition)
     return found?.leader === nodeId && found.replicas.length === 1
   }
 
   /** A deleted partition has no replicas. A partition without a leader has one that never responds. */
   #replicasOf(at: TopicPartition): Replica[] {
-    const found = this.#options.image.topics.byName(at.topic)?.partitions[at.partition]
+    const found = partitionOf(this.#options.image.topics.byName(at.topic), at.partition)
     if (found === undefined) return []
     const { leader, isr } = found
     return Array.from(new Set([leader, ...isr]), (broker) => ({ ...at, broker, leads: broker === leader }))

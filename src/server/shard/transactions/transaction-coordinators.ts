@@ -8,7 +8,7 @@ import { errorName } from '../../../base/model/error-codes.ts'
 import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../../base/model/ids.ts'
 import { isRetiredProducerId } from '../../../base/model/producer-ids.ts'
 import type { Log } from '../../../base/observe/log.ts'
-import type { MetadataImage } from '../../../cluster/metadata/image.ts'
+import type { ImageView } from '../../../cluster/metadata/image.ts'
 import { CoordinatorMemory } from '../../../groups/coordinator/memory.ts'
 import type { RejectedMarker } from '../../../groups/coordinator/transactions/contract.ts'
 import { TransactionMachine } from '../../../groups/coordinator/transactions/transaction-machine.ts'
@@ -18,7 +18,7 @@ import type { CoordinatorKind } from '../coordinators/coordinators.ts'
 import { TransactionCoordinator, type TransactionServices } from './transaction-coordinator.ts'
 
 export interface TransactionCoordinatorsOptions {
-  image: MetadataImage
+  image: ImageView
   settings: Settings
   services: TransactionServices
   /** Returns the wall-clock time, following a jump of the clock only as far as it is trusted. */
@@ -67,7 +67,7 @@ export class TransactionCoordinators implements CoordinatorKind {
     const { image, settings, services, trustedMs } = this.#options
     const coordinatorEpoch = route.topic.image.partitions[route.partition]!.leaderEpoch
     const offsetsPartitions = () =>
-      image.topics.byName(OFFSETS_TOPIC)?.partitions.length ?? settings['offsets.topic.num.partitions']
+      image.topics.internalPartitions(OFFSETS_TOPIC).length || settings['offsets.topic.num.partitions']
     const machine = new TransactionMachine({
       settings: {
         timeoutMsMax: settings['transaction.max.timeout.ms'],

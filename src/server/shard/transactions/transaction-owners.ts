@@ -11,12 +11,12 @@ import {
   type TransactionState,
 } from '../../../base/wire/generated/65-describe-transactions.ts'
 import { listTransactionsCodec } from '../../../base/wire/generated/66-list-transactions.ts'
-import type { MetadataImage } from '../../../cluster/metadata/image.ts'
+import type { ImageView } from '../../../cluster/metadata/image.ts'
 import type { Brokers } from '../inter-broker/broker-requests.ts'
 
 export interface TransactionOwnersOptions {
   readonly nodeId: number
-  readonly image: MetadataImage
+  readonly image: ImageView
   readonly brokerRequests: Brokers
 }
 
@@ -33,7 +33,7 @@ export class TransactionOwners {
    */
   async of(producerIds: readonly number[]): Promise<readonly TransactionState[] | null> {
     const { nodeId, image } = this.#options
-    const coordinators = image.topics.byName(TRANSACTIONS_TOPIC)?.partitions ?? []
+    const coordinators = image.topics.internalPartitions(TRANSACTIONS_TOPIC)
     if (coordinators.some(({ leader }) => !image.brokers.isAlive(leader))) return null
     const alive = Array.from(image.brokers.all(), ({ id }) => id).filter((id) => image.brokers.isAlive(id))
     const found = await Promise.all(Array.from(new Set([nodeId, ...alive]), (id) => this.#lookUp(id, producerIds)))

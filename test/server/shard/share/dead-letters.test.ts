@@ -58,10 +58,10 @@ function setUp(changes: object = {}) {
       'node.id': 1,
     },
     routes: {
-      topicByName: () =>
-        state.exists ? ({ partitions: [{ partition: 0 }, { partition: 1 }] } as TopicRoute) : undefined,
+      topicByName: () => (state.exists ? ({} as TopicRoute) : undefined),
     },
     image: {
+      topics: { partitionCountOf: () => 2 },
       configs: {
         of: () => undefined,
         ofTopic: () => new Map([['errors.deadletterqueue.group.enable', `${state.takesDeadLetters}`]]),
@@ -70,7 +70,7 @@ function setUp(changes: object = {}) {
     authorizer: undefined,
     settingsOf: () => state,
     producer: {
-      async produce({ partition }, records) {
+      async produce(_topic, partition, records) {
         if (state.error === ErrorCode.None) seen.batches.push(records)
         seen.partitions.push(partition)
         return state.error
