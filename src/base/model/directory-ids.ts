@@ -34,5 +34,7 @@ export function isMarkedDamaged(directory: Uuid | undefined): boolean {
 
 /** Returns the index of the directory that the metadata's id stands for, marked or not; -1 if there is none. */
 export function indexOfDirectory(directories: readonly Uuid[], id: Uuid): number {
-  return isMarkedDamaged(id) ? directories.findIndex((each) => damagedIdOf(each) === id) : directories.indexOf(id)
+  // Each thread asks this for every partition of a failover, and nearly always about an id without the mark.
+  const index = directories.indexOf(id)
+  return index >= 0 || !isMarkedDamaged(id) ? index : directories.findIndex((each) => damagedIdOf(each) === id)
 }

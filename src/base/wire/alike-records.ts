@@ -1,6 +1,5 @@
-// Metadata records are alike if they differ only in their partition. They often come close together, and the decoder
-// then reads only the first. The encoder has that shortcut for change records only. Alike records share their arrays,
-// which nobody modifies.
+// Metadata records are alike if they differ only in their partition. They often come close together, and then only the
+// first is encoded or decoded in full. Alike records share their arrays, which nobody modifies.
 import type { PartitionChangeRecord, PartitionRecord } from './generated/metadata-records.ts'
 import type { AnyMetadataRecord } from './metadata-record.ts'
 

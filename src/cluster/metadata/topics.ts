@@ -374,7 +374,10 @@ function hashOf({ leader, leaderEpoch, partitionEpoch, replicas, isr, directorie
   return hash ^ (hash >>> 13)
 }
 
-export function isSamePartition(one: PartitionImage, other: PartitionImage): boolean {
+export function isSamePartition(
+  one: PartitionImage | PartitionRecord,
+  other: PartitionImage | PartitionRecord,
+): boolean {
   if (one === other) return true
   return (
     one.leader === other.leader &&

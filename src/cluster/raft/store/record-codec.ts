@@ -7,7 +7,6 @@ import {
   isAlike,
   PARTITION_ID_AT,
 } from '../../../base/wire/alike-records.ts'
-import type { PartitionChangeRecord } from '../../../base/wire/generated/metadata-records.ts'
 import { readLeaderChangeMessage } from '../../../base/wire/generated/raft-records.ts'
 import { type AnyMetadataRecord, readMetadataRecord, writeMetadataRecord } from '../../../base/wire/metadata-record.ts'
 import { Reader } from '../../../base/wire/reader.ts'
@@ -23,7 +22,7 @@ import { RecordBatchBuilder } from '../../../base/wire/record-batch-builder.ts'
 import { RecordCursor } from '../../../base/wire/record-cursor.ts'
 import { Writer } from '../../../base/wire/writer.ts'
 import type { MetadataBatch } from '../../metadata/image.ts'
-import { isSameChange } from '../../metadata/topics.ts'
+import { isSameChange, isSamePartition } from '../../metadata/topics.ts'
 import type { VoterSet } from '../machine/log-outline.ts'
 import type { Voter } from '../machine/replicas.ts'
 import { readVoters } from './control-batches.ts'
@@ -41,8 +40,9 @@ const DECODE_BYTES_MIN = 4096
  */
 const RECENT_MAX = 6
 
-interface EncodedChange {
-  readonly record: PartitionChangeRecord
+interface EncodedRecord {
+  readonly record: AboutPartition
+  readonly writer: Writer
   readonly value: Uint8Array
 }
 
@@ -58,16 +58,20 @@ class Recent<Item> {
   readonly items: Item[] = []
   private addedCount = 0
 
-  add(item: Item): void {
-    this.items[this.addedCount++ % RECENT_MAX] = item
+  /** Returns the item that makes room, if one has to. */
+  add(item: Item): Item | undefined {
+    const index = this.addedCount++ % RECENT_MAX
+    const oldest = this.items[index]
+    this.items[index] = item
+    return oldest
   }
 }
 
 export class MetadataEncoder {
   private readonly builder: RecordBatchBuilder
-  private readonly writer = new Writer()
-  /** The latest change records that differ, each with its bytes, in which only the partition has to be replaced. */
-  private readonly recent = new Recent<EncodedChange>()
+  private writer = new Writer()
+  /** The latest partition records that differ. In their bytes only the partition has to be replaced. */
+  private readonly recent = new Recent<EncodedRecord>()
 
   constructor(crc32c: Crc32c) {
     this.builder = new RecordBatchBuilder(crc32c)
@@ -82,7 +86,7 @@ export class MetadataEncoder {
   }
 
   add(record: AnyMetadataRecord, timestampMs: number): void {
-    const value = record.type === 'PartitionChangeRecord' ? this.encodeChange(record) : this.encode(record)
+    const value = isAboutPartition(record) ? this.encodePartition(record) : this.encode(record)
     this.builder.add({ timestampMs, value })
   }
 
@@ -91,23 +95,32 @@ export class MetadataEncoder {
     return this.builder.finish()
   }
 
+  private encodePartition(record: AboutPartition): Uint8Array {
+    const { recent } = this
+    for (const known of recent.items) {
+      if (!saysTheSame(record, known.record)) continue
+      known.writer.view.setInt32(known.writer.start + PARTITION_ID_AT, record.partitionId)
+      return known.value
+    }
+
+    // The writer of the record that is forgotten becomes the spare one, so no record allocates a buffer.
+    const { writer } = this
+    const value = this.encode(record)
+    this.writer = recent.add({ record, writer, value })?.writer ?? new Writer()
+    return value
+  }
+
   private encode(record: AnyMetadataRecord): Uint8Array {
     this.writer.rewind()
     writeMetadataRecord(this.writer, record)
     return this.writer.written()
   }
+}
 
-  private encodeChange(record: PartitionChangeRecord): Uint8Array {
-    for (const known of this.recent.items) {
-      if (!isSameChange(record, known.record) || record.topicId !== known.record.topicId) continue
-      const { value } = known
-      for (let i = 0; i < 4; i++) value[PARTITION_ID_AT + i] = record.partitionId >> (24 - 8 * i)
-      return value
-    }
-    const value = this.encode(record).slice()
-    this.recent.add({ record, value })
-    return value
-  }
+function saysTheSame(one: AboutPartition, other: AboutPartition): boolean {
+  if (one.topicId !== other.topicId) return false
+  if (one.type === 'PartitionRecord') return other.type === one.type && isSamePartition(one, other)
+  return other.type === one.type && isSameChange(one, other)
 }
 
 export class MetadataDecoder {
