@@ -57,7 +57,7 @@ test('a node without a replica tells a foreign partition from a missing one', as
     at(1, async (client) => [
       (await produce(client, 'far', partition, batchOf(['a']))).errorCode,
       (await fetch(client, 'far', partition, 0, { currentLeaderEpoch: 0 })).errorCode,
-      (await offsetAt(client, 'far', partition, LOG_END_TIMESTAMP)).errorCode,
+      (await offsetAt(client, 'far', partition, LOG_END_TIMESTAMP, { replicaId: 2 })).errorCode,
     ])
   expect(await errors(0)).toEqual(Array(3).fill(ErrorCode.NotLeaderOrFollower))
   expect(await errors(1)).toEqual(Array(3).fill(ErrorCode.UnknownTopicOrPartition))

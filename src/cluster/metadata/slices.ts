@@ -16,9 +16,9 @@ import type { TopicsImage } from './topics.ts'
 
 /**
  * A shard applies this many records between two ticks. Its listeners take some microseconds for each partition, so that
- * is a few milliseconds.
+ * is a few milliseconds. With fewer, the controller's usual batches would have to be cut and encoded again.
  */
-export const SLICE_RECORDS = 500
+export const SLICE_RECORDS = 1000
 
 /** Holds back the records of a metadata transaction, so that the shards get only what has become visible. */
 export class OpenTransaction {

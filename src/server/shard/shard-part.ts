@@ -56,8 +56,8 @@ export class PartList {
     return this.#resumable.some(hasMore)
   }
 
-  onMetadataApplied(): void {
-    for (const part of this.#parts) part.onMetadataApplied?.()
+  onMetadataApplied(except: ShardPart | null = null): void {
+    for (const part of this.#parts) if (part !== except) part.onMetadataApplied?.()
   }
 
   beginClose(): void {

@@ -12,9 +12,13 @@ import { relieve } from './cross-shard/messages/relieve.ts'
 import { ShardParts } from './shard-parts.ts'
 
 export class Shard extends ShardParts {
-  applyMetadata(batch: MetadataBatch): void {
+  /**
+   * With `hasMore`, further metadata is waiting to be applied. The fetches that wait for metadata then wait on, because
+   * each would read all its partitions again after every slice of a failover.
+   */
+  applyMetadata(batch: MetadataBatch, hasMore = false): void {
     this.image.apply(batch)
-    this.parts.onMetadataApplied()
+    this.parts.onMetadataApplied(hasMore ? this.reading.fetches : null)
   }
 
   /** Opens this shard's logs and recovers them up to the last durable record. The metadata must be applied first. */

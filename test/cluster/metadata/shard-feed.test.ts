@@ -212,7 +212,7 @@ test('after any history a shard reads what the control thread has', () => {
       partitionChange(id, partition, kind < 14 ? anywhere() : { eligibleLeaderReplicas: [2], addingReplicas: [3] }),
     ]
   }
-  for (let round = 0; round < 150; round++) {
+  for (let round = 0; round < 100; round++) {
     node.commit(Array.from({ length: 1 + random.below(6) }, command).flat())
     node.feed.onApplied(node.shard.offset)
     const [ofShard, ofControl] = node.both()

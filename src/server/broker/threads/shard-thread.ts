@@ -55,7 +55,9 @@ const NO_SLOT = -1
  * Starts the shard that `data` describes on the calling thread. It runs until the control thread calls `end` or
  * `abandon` on `port`. `ownsThread` is true if nothing else runs on this thread.
  */
-export function runShard(data: ShardData, port: MessagePort, ownsThread = false, faults?: RequestFaults): void {
+export function runShard(given: ShardData, port: MessagePort, ownsThread = false, faults?: RequestFaults): void {
+  // No closure below refers to the copy of the image, so its memory is free once the shard has begun.
+  const { image, ...data } = given
   const { shardIndex, settings, shared } = data
   const native = loadNative()
   const env = envOf(data, native)
@@ -68,6 +70,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
     control.notify.onFatal(error, error instanceof DiskError ? { operation, path, code } : null)
   }
   const turns = new MetadataTurns()
+  let slicesWaiting = 0
   // No call arrives before this function has returned.
   const control: ThreadCalls<ControlApi, ShardApi> = new ThreadCalls(port, shardApi(), {
     rejecting: ['listen'],
@@ -199,8 +202,8 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
     tlsAccepts.close()
   }
 
-  shard.image.begin(data.image)
-  control.notify.onApplied(data.image.offset)
+  shard.image.begin(image)
+  control.notify.onApplied(image.offset)
   followLogLevel(log, shard.image, settings)
 
   function shardApi(): ShardApi {
@@ -212,12 +215,14 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
       listen: (...where) => acceptor.listen(...where),
       accept: (...socket) => loop.connections.accept(...socket),
 
-      applyMetadata: (slice) =>
-        turns.run(slice.recordCount, () => {
-          shard.applyMetadata(unpackMetadata(slice))
+      applyMetadata(slice) {
+        slicesWaiting++
+        return turns.run(slice.recordCount, () => {
+          shard.applyMetadata(unpackMetadata(slice), --slicesWaiting > 0)
           if (!slice.isSlice) control.notify.onApplied(shard.image.offset)
           wake(shardIndex)
-        }),
+        })
+      },
       onIsrAltered: (responses) => turns.run(0, () => shard.replication?.onIsrAltered(responses)),
       renewCertificates({ listeners, toBrokers }) {
         if (native.kind !== 'addon') tlsAccepts.configure(listeners)
@@ -289,7 +294,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
   }
 }
 
-function envOf({ shared, settings, shardIndex, directory }: ShardData, native: Native): Env {
+function envOf({ shared, settings, shardIndex, directory }: Omit<ShardData, 'image'>, native: Native): Env {
   const env = realEnvInTurns(new DirectoryTurns(shared.directoryTurns, settings['log.dirs'], shardIndex, realClock))
   if (native.kind !== 'addon') return env
   const filesMax = shared.segmentFilesMax / LIMITS.removedFilesShare
