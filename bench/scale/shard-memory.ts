@@ -35,7 +35,7 @@ const { values: given } = parseArgs({
   },
 })
 const localCount = given.small ? 300 : 30_000
-const foreignCountMax = given.small ? 10_000 : 1_000_000
+const foreignCounts = given.small ? [2000] : [0, 1_000_000]
 const topicPartitions = Number(given['topic-partitions'])
 
 const builtPath = (path: string) => join(resolve(given.release), 'dist', `${path}.js`)
@@ -53,7 +53,7 @@ setFlagsFromString('--expose-gc')
 say('# The memory of a shard\n')
 say(`${localCount} local partitions, and ${topicPartitions} partitions in each topic.\n`)
 say(tableHead('foreign partitions', 'the shard gets them', 'heap of the shard, MB', 'shared by the node, MB'))
-for (const foreignCount of [0, foreignCountMax]) {
+for (const foreignCount of foreignCounts) {
   for (const isAtStart of [true, false]) {
     const megabytes = (await measure(foreignCount, isAtStart)).map((bytes) => (bytes / 1e6).toFixed(1))
     say(tableRow(foreignCount, isAtStart ? 'at its start' : 'while it runs', ...megabytes))

@@ -2,12 +2,13 @@
 import { describe, expect, test } from 'vitest'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { ZERO_UUID } from '../../../src/base/model/uuid.ts'
+import { Writer } from '../../../src/base/wire/writer.ts'
 import type { ApiError } from '../../../src/cluster/controller/commands.ts'
 import type { Authorizer } from '../../../src/cluster/security/authorizer.ts'
 import type { ColdApi } from '../../../src/server/api/define-api.ts'
 import { brokerApis, controllerApis } from '../../../src/server/api/table.ts'
 import { brokerRecord, partitionRecord, topicRecord, uuid } from '../../cluster/metadata/records.ts'
-import { caller, controlContext, imageOf, serve, shardContext } from './harness.ts'
+import { caller, controlContext, decode, imageOf, serve, shardContext } from './harness.ts'
 import { Strict } from './strict-authorizer.ts'
 
 const {
@@ -51,7 +52,12 @@ async function handle(key: number, request: object, authorizer: Authorizer, coor
           apiVersion: api.maxVersion,
           caller: { ...caller, principal: 'User:alice' },
         })
-  return serve(api, request, context)
+  const response = await serve(api, request, context)
+  if (api.name !== 'Metadata') return response
+  // That handler returns its topics encoded.
+  const writer = new Writer()
+  api.writeResponse(writer, api.maxVersion, response)
+  return decode(writer.written(), api.readResponse, api.maxVersion)
 }
 
 const partitions = [{ partitionIndex: 0 }]
