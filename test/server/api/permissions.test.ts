@@ -53,8 +53,11 @@ async function handle(key: number, request: object, authorizer: Authorizer, coor
           caller: { ...caller, principal: 'User:alice' },
         })
   const response = await serve(api, request, context)
-  if (api.name !== 'Metadata') return response
-  // That handler returns its topics encoded.
+  return api.name === 'Metadata' ? decoded(api, response) : response
+}
+
+/** The handler of Metadata returns its topics encoded. */
+function decoded(api: ColdApi, response: object) {
   const writer = new Writer()
   api.writeResponse(writer, api.maxVersion, response)
   return decode(writer.written(), api.readResponse, api.maxVersion)
@@ -392,7 +395,7 @@ describe('topics', () => {
     const authorizer = new Strict('Describe Topic a', 'Describe Topic b', 'Create Topic b')
     const api = brokerApis.cold.get(3)! as Extract<ColdApi, { runsOn: 'shard' }>
     const context = shardContext(image, { authorizer, createTopics, apiVersion: 13 })
-    const { topics } = await api.handle(request, context)
+    const { topics } = decoded(api, await api.handle(request, context))
     expect(made).toEqual(['b'])
     expect(topics.map(({ errorCode }: { errorCode: number }) => errorCode)).toEqual([
       TOPIC,
