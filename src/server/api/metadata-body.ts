@@ -40,11 +40,11 @@ type ClusterFields = Omit<MetadataResponse, 'brokers' | 'topics' | 'throttleTime
 /** The bytes of a finished step, and the number of times that each error code is in them. */
 interface Part {
   readonly write: WriteBytes
-  readonly errors: ReadonlyMap<number, number>
+  readonly errors: ReadonlyMap<number, number> | null
 }
 
-/** Steps never overlap, so one writer serves all responses of a thread. Each step begins by emptying it. */
-const scratch = new Writer()
+/** The writer of the last response. A new one would take longer to allocate than a short response takes to encode. */
+let spareWriter: Writer | null = null
 
 export class MetadataBody {
   readonly #context: ShardContext
@@ -56,13 +56,16 @@ export class MetadataBody {
   #topicCount = 0
   /** Partitions in the same state mostly share one image object, so a step describes each state once. */
   readonly #described = new Map<PartitionImage, DescribedPartition>()
-  #errors = new Map<number, number>()
+  /** The bytes of the current step, and its errors, which are null if it has none. */
+  readonly #step = spareWriter ?? new Writer()
+  #errors: Map<number, number> | null = null
   #workLeft = STEP_WORK
 
   /** `noListener` is the error for a leader that lacks the client's listener. */
   constructor(context: ShardContext, noListener: ErrorCode) {
     this.#context = context
     this.#noListener = noListener
+    spareWriter = null
   }
 
   /**
@@ -82,12 +85,9 @@ export class MetadataBody {
       }
       if (entry !== null) this.#writeTopic(entry)
     }
-
-    const bytes = scratch.written().slice()
-    this.#endStep((writer) => writer.writeRaw(bytes))
   }
 
-  /** Writes the whole response. `encode` must have finished. */
+  /** Writes the whole response, once. `encode` must have finished. */
   write(writer: Writer, fields: ClusterFields): void {
     const version = this.#context.apiVersion
     const flexible = version >= metadataApi.flexibleFrom
@@ -100,8 +100,11 @@ export class MetadataBody {
     writer.writeArrayCount(this.#topicCount, flexible)
     for (const { write, errors } of this.#parts) {
       write(writer)
-      for (const [code, count] of errors) for (let i = 0; i < count; i++) writer.noteError(code)
+      noteErrors(writer, errors)
     }
+    writer.writeRaw(this.#step.written())
+    noteErrors(writer, this.#errors)
+    spareWriter = this.#step
 
     if (version >= 8 && version <= 10) writer.writeInt32(fields.clusterAuthorizedOperations)
     if (version >= 13) writer.writeInt16(fields.errorCode)
@@ -141,21 +144,19 @@ export class MetadataBody {
   }
 
   *#nextStep(): Generator<void, void> {
-    if (scratch.mark > 0) this.#endStep(this.#context.keepBytes(scratch.written()))
+    if (this.#step.mark > 0) {
+      this.#parts.push({ write: this.#context.keepBytes(this.#step.written()), errors: this.#errors })
+      this.#errors = null
+    }
     yield
     this.#beginStep()
   }
 
-  #endStep(write: WriteBytes): void {
-    this.#parts.push({ write, errors: this.#errors })
-    this.#errors = new Map()
-  }
-
   #beginStep(): void {
     const { image, caller, isShown } = this.#context
-    scratch.rewind()
+    this.#step.rewind()
     this.#workLeft = STEP_WORK
-    this.#described.clear()
+    if (this.#described.size > 0) this.#described.clear()
     if (this.#brokersVersion === image.version) return
 
     this.#brokersVersion = image.version
@@ -169,18 +170,18 @@ export class MetadataBody {
   #beginTopic({ errorCode, name, topicId, isInternal }: TopicEntry, partitionCount: number): void {
     const version = this.#context.apiVersion
     const flexible = version >= metadataApi.flexibleFrom
-    scratch.writeInt16(errorCode)
+    this.#step.writeInt16(errorCode)
     if (errorCode !== 0) this.#countError(errorCode)
-    scratch.writeNullableString(version >= 12 ? name : present(name), flexible)
-    if (version >= 10) scratch.writeUuid(topicId)
-    if (version >= 1) scratch.writeBool(isInternal)
-    scratch.writeArrayCount(partitionCount, flexible)
+    this.#step.writeNullableString(version >= 12 ? name : present(name), flexible)
+    if (version >= 10) this.#step.writeUuid(topicId)
+    if (version >= 1) this.#step.writeBool(isInternal)
+    this.#step.writeArrayCount(partitionCount, flexible)
   }
 
   #endTopic({ topicAuthorizedOperations }: TopicEntry): void {
     const version = this.#context.apiVersion
-    if (version >= 8) scratch.writeInt32(topicAuthorizedOperations)
-    if (version >= metadataApi.flexibleFrom) scratch.writeUnsignedVarint(0)
+    if (version >= 8) this.#step.writeInt32(topicAuthorizedOperations)
+    if (version >= metadataApi.flexibleFrom) this.#step.writeUnsignedVarint(0)
     this.#topicCount++
   }
 
@@ -193,15 +194,21 @@ export class MetadataBody {
         partition = describePartition(state, context, this.#noListener)
         this.#described.set(state, partition)
       }
-      writePartition(scratch, context.apiVersion, index, partition)
+      writePartition(this.#step, context.apiVersion, index, partition)
       if (partition.errorCode !== 0) this.#countError(partition.errorCode)
     }
     this.#workLeft -= to - from
   }
 
   #countError(code: number): void {
+    this.#errors ??= new Map()
     this.#errors.set(code, (this.#errors.get(code) ?? 0) + 1)
   }
+}
+
+function noteErrors(writer: Writer, errors: Part['errors']): void {
+  if (errors === null) return
+  for (const [code, count] of errors) for (let i = 0; i < count; i++) writer.noteError(code)
 }
 
 function writeBroker(writer: Writer, version: number, { nodeId, host, port, rack }: MetadataResponseBroker): void {
