@@ -43,6 +43,8 @@ export interface MetadataBatch {
   readonly isSlice?: boolean
   /** On a shard: the topics to which this batch adds foreign partitions. */
   readonly foreign?: ForeignTopics
+  /** On a shard: the brokers that receive a copy from now on, if this batch has changed a reassignment. */
+  readonly copyTargets?: readonly number[]
 }
 
 /**
@@ -64,6 +66,8 @@ export interface ImageCopy {
   readonly transaction: readonly AnyMetadataRecord[] | null
   /** Only the copy for the shards of a cluster has this. It is null if no partition is foreign yet. */
   readonly foreign?: ForeignTopics | null
+  /** Only the copy for the shards has this. */
+  readonly copyTargets?: readonly number[]
 }
 
 /** An image as code that may run on a shard reads it. */
@@ -87,6 +91,7 @@ export class MetadataImage {
   private transaction: AnyMetadataRecord[] | null = null
   /** Null until a shard's image has foreign partitions. */
   private foreignStates: ForeignStates | null = null
+  private copyTargets: readonly number[] = []
   private keptRecords: KeptRecord[] = []
   private batchCount = 0
   private appliedOffset = -1
@@ -130,6 +135,11 @@ export class MetadataImage {
     this.keptRecords = [...records]
   }
 
+  /** Whether the broker is an adding replica of any partition of the cluster. Only a shard's image knows that. */
+  receivesCopy(brokerId: number): boolean {
+    return this.copyTargets.includes(brokerId)
+  }
+
   get inTransaction(): boolean {
     return this.transaction !== null
   }
@@ -167,6 +177,7 @@ export class MetadataImage {
     this.topics.isFiltered = copy.foreign !== undefined
     for (const each of copy.topics) this.topics.addCopy(each)
     if (copy.foreign) this.addForeign(copy.foreign)
+    this.copyTargets = copy.copyTargets ?? []
     for (const record of copy.security) this.security.apply(record)
     this.transaction = copy.transaction === null ? null : [...copy.transaction]
     this.producerIdsFrom = copy.nextProducerId
@@ -176,7 +187,8 @@ export class MetadataImage {
     this.notices.deliverAll(this.topics.all(), copy.offset)
   }
 
-  apply({ offset, epoch, records, repeats, foreign, isPart = false, isSlice = false }: MetadataBatch): void {
+  apply(batch: MetadataBatch): void {
+    const { offset, epoch, records, repeats, foreign, copyTargets, isPart = false, isSlice = false } = batch
     if (offset <= this.appliedOffset) {
       throw new MetadataError(`metadata up to offset ${offset} comes after ${this.appliedOffset}`)
     }
@@ -186,6 +198,7 @@ export class MetadataImage {
       if (repeats?.has(record)) this.repeat(record as AboutPartition, repeats.get(record)!)
     }
     if (foreign !== undefined) this.addForeign(foreign)
+    if (copyTargets !== undefined) this.copyTargets = copyTargets
     if (this.security.acls.version !== aclsVersion) this.notices.aclsChanged()
     if (!isSlice) for (const topic of this.topics.showGrown()) this.notices.topicGrown(topic)
     this.batchCount++

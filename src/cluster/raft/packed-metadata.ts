@@ -4,7 +4,7 @@ import type { MetadataBatch } from '../metadata/image.ts'
 import { MetadataDecoder, MetadataEncoder } from './store/record-codec.ts'
 
 /** This is plain data, fit for postMessage. */
-export interface PackedMetadata extends Pick<MetadataBatch, 'offset' | 'epoch' | 'isPart' | 'isSlice' | 'foreign'> {
+export interface PackedMetadata extends Omit<MetadataBatch, 'records' | 'repeats' | 'bytes'> {
   readonly recordCount: number
   /** A batch of the log, whose checksum may be missing; null if there is no record. */
   readonly records: Uint8Array | null

@@ -72,7 +72,7 @@ export interface FetchContext extends PartsContext, ResponseContext {
    * returns.
    */
   read(part: FetchPart, bytesMax: number): void
-  /** Calls `call.onGrown()` when there is newer metadata, until `unawaitMetadata`. */
+  /** Calls `call.wake()` when there is newer metadata, until `unawaitMetadata`. */
   awaitMetadata(call: FetchCall): void
   unawaitMetadata(call: FetchCall): void
   /** Schedules `call.resume()` for later in this tick. */
@@ -222,8 +222,13 @@ export class FetchCall extends Call implements Timed, PartOwner {
     return this.#state === 'waiting'
   }
 
-  /** A watched partition has grown. */
+  /** A watched partition has grown. A call that awaits metadata could not respond, so it does not read again. */
   onGrown(): void {
+    if (!this.#isAhead) this.wake()
+  }
+
+  /** Ends a wait. The partitions are read again later in this tick. */
+  wake(): void {
     if (this.#state !== 'waiting') return
     this.#stopWaiting()
     this.#context.resumeLater(this)
@@ -240,7 +245,7 @@ export class FetchCall extends Call implements Timed, PartOwner {
 
   onDeadline(): void {
     this.#isLastRead = true
-    this.onGrown()
+    this.wake()
   }
 
   override onRequestBehind(): void {

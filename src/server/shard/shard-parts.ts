@@ -87,8 +87,7 @@ export abstract class ShardParts {
     this.#listParts()
     // The log manager listens before the coordinators and the replica fetchers, because they need the partition's log.
     if (replication !== null)
-      for (const each of [replication.throttles, replication.copies, replication.copyTargets, replication.slowReplicas])
-        image.listen(each)
+      for (const each of [replication.throttles, replication.copies, replication.slowReplicas]) image.listen(each)
     for (const each of [logs.manager, coordination.coordinators, reading.fetches, this.shownBrokers, this.mirrors])
       image.listen(each)
     if (replication !== null) for (const each of [replication.fences, replication.emptyPartitions]) image.listen(each)

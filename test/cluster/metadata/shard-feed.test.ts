@@ -222,3 +222,18 @@ test('after any history a shard reads what the control thread has', () => {
     expect(ofShard.every(isSame)).toBe(true)
   }
 })
+
+test('a shard knows which brokers receive a copy, of foreign partitions too', () => {
+  const node = new Node(topicRecord('a', 1), partitionRecord(1, 0, { ...on(2, 3), addingReplicas: [3] }))
+  const targets = () => [2, 3, 4].filter((id) => node.shard.receivesCopy(id))
+  expect([node.held(), targets()]).toEqual([[], [3]])
+
+  node.commit([partitionRecord(1, 1, on(2)), partitionChange(1, 1, { replicas: [2, 4], addingReplicas: [4] })])
+  expect(targets()).toEqual([3, 4])
+  node.commit([partitionChange(1, 1, { isr: [2] })])
+  expect(targets()).toEqual([3, 4])
+  node.commit([partitionChange(1, 0, { addingReplicas: [] })])
+  expect(targets()).toEqual([4])
+  node.commit([{ type: 'RemoveTopicRecord', topicId: uuid(1) }])
+  expect(targets()).toEqual([])
+})

@@ -98,7 +98,7 @@ class World implements FetchContext {
 
   apply(record: MetadataRecord): void {
     this.#image.apply({ offset: this.#image.offset + 1, epoch: 1, records: [record] })
-    for (const call of this.awaitingMetadata) call.onGrown()
+    for (const call of this.awaitingMetadata) call.wake()
     this.settle()
   }
 

@@ -28,7 +28,10 @@ function stage(committed: readonly Committed[], ends: readonly (number | null)[]
   const orders = { partitions: ends.map((_, partition) => ({ leader: leaders[partition] ?? SELF })) }
   const options: GroupLagsOptions = {
     image: {
-      topics: { byName: (name: string) => (name === 'orders' ? orders : undefined) },
+      topics: {
+        byName: (name: string) => (name === 'orders' ? orders : undefined),
+        partitionCountOf: (topic?: typeof orders) => topic?.partitions.length ?? 0,
+      },
       brokers: { isAlive: (id: number) => id > 0 && id !== FENCED },
     } as unknown as MetadataImage,
     coordinators: {

@@ -207,7 +207,7 @@ export class Fetches implements FetchContext, ImageListener {
   }
 
   onMetadataApplied(): void {
-    for (const call of this.#awaitingMetadata) call.onGrown()
+    for (const call of this.#awaitingMetadata) call.wake()
   }
 
   /** Whether a partition, a timeout or a cancellation has queued a fetch since the last `run`. */

@@ -3,7 +3,6 @@ import type { IsrChangeResponse } from '../../../cluster/replication/isr-tracker
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { ShardCore } from '../shard-core.ts'
 import type { ShardOptions } from '../shard-options.ts'
-import { CopyTargets } from './copy-targets.ts'
 import { CopyThrottle } from './copy-throttle.ts'
 import { DamageFences } from './damage-fences.ts'
 import { EmptyPartitions } from './empty-partitions.ts'
@@ -33,7 +32,6 @@ export function assembleReplication(
   const { links, settings } = core
   const throttles = new ReplicationThrottles(core)
   const copies = new CopyThrottle(core, throttles)
-  const copyTargets = new CopyTargets()
   const peerRequests = core.newBrokerRequests(PROBE_LIMITS)
   const peers = new PeerProbes(peerRequests, core.clock)
   const isrChanges = new IsrChanges({ ...core, lagMsMax: settings['replica.lag.time.max.ms'], alterIsr })
@@ -52,10 +50,9 @@ export function assembleReplication(
     emptyPartitions,
     throttles,
     copies,
-    copyTargets,
     peerRequests,
     peers,
-    slowReplicas: new SlowReplicas({ ...core, peers, copyTargets, throttles, onSlowBroker }),
+    slowReplicas: new SlowReplicas({ ...core, peers, throttles, onSlowBroker }),
     fences: new DamageFences({ ...core, markDamaged }),
     lowWatermarkWaits: new LowWatermarkWaits({ ...core, wake: core.wakeAgain }),
     /** Null without connections to other brokers. */

@@ -9,7 +9,6 @@ import type { ReplicaEnd } from '../../../cluster/replication/high-watermark.ts'
 import { LagSampler, type Probe, SCORE_MIN } from '../../../cluster/replication/lag-sampler.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { ShardCore } from '../shard-core.ts'
-import type { CopyTargets } from './copy-targets.ts'
 import type { PeerProbes } from './peer-probes.ts'
 import type { ReplicationThrottles } from './replication-throttles.ts'
 
@@ -20,7 +19,6 @@ const STALL_SHARE = 0.25
 
 export interface SlowReplicasOptions extends Pick<ShardCore, 'nodeId' | 'image' | 'settings' | 'nowMs'> {
   readonly peers: PeerProbes
-  readonly copyTargets: CopyTargets
   readonly throttles: ReplicationThrottles
   onSlowBroker(brokerId: number): void
 }
@@ -36,13 +34,13 @@ export class SlowReplicas implements ImageListener {
   #idleRounds = 0
 
   constructor(options: SlowReplicasOptions) {
-    const { peers, copyTargets, settings } = options
+    const { peers, image, settings } = options
     this.#options = options
     this.#sampler = new LagSampler(
       {
         roundTripMs: (id) => peers.roundTripMs(id),
         measure: (id, isLate) => peers.measure(id, isLate),
-        receivesCopy: (id) => copyTargets.has(id),
+        receivesCopy: (id) => image.receivesCopy(id),
       },
       settings['millrace.balance.slow.ms'],
     )

@@ -78,12 +78,15 @@ export class TierView {
     const { image, manager } = this.#options
     const { topicId } = this.place
     const { partition, logStartOffset } = this.#log
+    const topic = describeTopic(image, topicId, manager.server)
+    // The image counts new partitions only after their last slice. A later round then corrects the manifest.
+    const partitions = Math.max(topic.partitions, this.place.partition + 1)
     return {
       ...this.localRange(),
       topicId,
       leaderEpoch: partition.leaderEpoch,
       startOffset: logStartOffset,
-      topic: describeTopic(image, topicId, manager.server),
+      topic: { ...topic, partitions },
     }
   }
 
