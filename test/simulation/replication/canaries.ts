@@ -107,12 +107,23 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a new log does not wait for a replica that was proposed while the partition had none': {
     breaks: LACKS_COMMITTED,
-    climate: { ...ONE_NEEDED, silentMs: 3000, calmMsMax: 500, metadataMsMax: 300, disturbances: ['restart', 'kill'] },
+    seed: 16,
+    // Each partition has one first record, which must come while a proposal is in flight.
+    climate: {
+      ...ONE_NEEDED,
+      brokerCount: 2,
+      topics: [{ ...TOPIC, partitionCount: 8, replicationFactor: 2, inSyncMin: 1 }],
+      silentMs: 2000,
+      produceMsMax: 1000,
+      calmMsMax: 1000,
+      metadataMsMax: 300,
+      disturbances: ['kill'],
+    },
     install: () => replaceMethod(IsrChanges.prototype, 'resumeProposal', () => () => undefined),
   },
   'a follower without a log is not woken by the first record': {
-    breaks: /partitions are healthy|replicas are equal in the end/,
-    climate: { ...THREE, silentMs: 500, loss: 0, disturbances: [] },
+    breaks: /an undisturbed cluster keeps its ISRs/,
+    climate: { ...THREE, silentMs: 500, loss: 0, lateness: 0, fragility: 0, disturbances: [] },
     install: () => replaceMethod(EmptyPartitions.prototype, 'onLed', () => () => undefined),
   },
   'a leaving replica stops counting before the controller has confirmed the shrink': {

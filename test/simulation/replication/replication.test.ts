@@ -25,6 +25,11 @@ test.each([
   await new World(seed).run()
 })
 
+test.runIf(isFullTier)('without faults no replica leaves its ISR, before or after the first record', async () => {
+  const undisturbed = { disturbances: [], loss: 0, lateness: 0, fragility: 0, silentMs: 2500 }
+  for (let seed = 1; seed <= 30; seed++) expect((await new World(seed, undisturbed).run()).isrChanges).toBe(0)
+})
+
 test.runIf(isFullTier)('the same seed gives the same history', async () => {
   for (const seed of [3, 17]) expect(await new World(seed).run()).toEqual(await new World(seed).run())
 })

@@ -144,6 +144,8 @@ export class World implements Surroundings, ClientsHost, ControllersHost {
     await this.#rest()
     for (const partition of truth.partitions) truth.checkAtRest(partition)
     this.#checkHistory()
+    const isUndisturbed = climate.disturbances.length + climate.loss + climate.lateness + climate.fragility === 0
+    this.check(!isUndisturbed || truth.isrChanges === 0, () => 'an undisturbed cluster keeps its ISRs')
     outcome.elections = truth.elections
     outcome.isrChanges = truth.isrChanges
     outcome.losses = truth.losses
