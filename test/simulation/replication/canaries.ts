@@ -101,7 +101,7 @@ const unchanged = (_controller: Controller, command: never) => command
 export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   'the high watermark passes replicas that were proposed for the ISR': {
     breaks: LACKS_COMMITTED,
-    seed: 52,
+    seed: 62,
     climate: ONE_NEEDED,
     install: () => replaceMethod(IsrTracker.prototype, 'joining', () => () => []),
   },
@@ -154,7 +154,7 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a leader does not compare epochs before it gives records': {
     breaks: DIVERGES,
-    seed: 7,
+    seed: 18,
     install: () => replaceMethod(LeaderEpochs.prototype, 'divergence', () => () => null),
   },
   'a follower fetches the next records before its fsync': {
@@ -192,19 +192,19 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a replica joins the ISR before it has reached the current epoch (KAFKA-7128)': {
     breaks: LACKS_COMMITTED,
-    seed: 189,
+    seed: 516,
     climate: { ...FRAGILE, brokerCount: 4, topics: [{ ...TOPIC, replicationFactor: 4, inSyncMin: 1 }] },
     install: () => replaceMethod(LeaderEpochs.prototype, 'latestStartOffset', () => () => 0),
   },
   'a new leader does not note where its epoch begins (KAFKA-7415)': {
     breaks: DIVERGES,
-    seed: 502,
+    seed: 1103,
     climate: FRAGILE,
     install: () => replaceMethod(PartitionLog.prototype, 'beginEpoch', () => () => false),
   },
   'a follower takes the high watermark before it has truncated its log (KAFKA-14704)': {
     breaks: DIVERGES,
-    seed: 7,
+    seed: 9,
     install: () => {
       const told = new Map<string, number>()
       return all(
@@ -233,6 +233,7 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a broker that is fenced, or stops, joins the ISR (KAFKA-13916)': {
     breaks: /joins the ISR, and does not serve/,
+    seed: 2,
     climate: { ...ONE_NEEDED, metadataMsMax: 300 },
     install: () =>
       all(
@@ -252,6 +253,7 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'records are committed while the ISR is too small (KAFKA-15583)': {
     breaks: /is eligible and lacks/,
+    seed: 2,
     climate: ELIGIBLE,
     install: () =>
       replaceMethod(
@@ -265,7 +267,7 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'the high watermark stands still when the ISR shrinks (KAFKA-13091)': {
     breaks: /the high watermark .* could have moved before/,
-    seed: 8,
+    seed: 15,
     install: () =>
       replaceMethod(
         HighWatermarkTracker.prototype,
@@ -287,7 +289,7 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a leader counts the offset of a follower whose log has diverged (KAFKA-13141)': {
     breaks: LACKS_COMMITTED,
-    seed: 17,
+    seed: 23,
     climate: RESTLESS,
     install: () =>
       replaceMethod(
@@ -304,7 +306,7 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a broker that comes back goes on leading in its old epoch (KAFKA-18106)': {
     breaks: LACKS_COMMITTED,
-    seed: 155,
+    seed: 57,
     install: () =>
       replaceCommand('register-broker', unchanged, () =>
         replaceMethod(TopicsImage.prototype, 'all', () => () => [].values()),
@@ -312,7 +314,7 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'an unclean shutdown is taken for a clean one': {
     breaks: /is eligible and lacks/,
-    seed: 20,
+    seed: 46,
     climate: { ...ELIGIBLE, topics: [{ ...TOPIC, isDurable: false }] },
     install: () =>
       replaceCommand('register-broker', ({ image }, command: { readonly brokerId: number }) => {
@@ -321,7 +323,7 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'producers are not told that another broker leads': {
     breaks: /was acknowledged, and is lost/,
-    seed: 18,
+    seed: 48,
     climate: RESTLESS,
     // Two guards tell them, and either is enough.
     install: () =>
@@ -334,7 +336,7 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a truncation leaves the producer state as it was (KAFKA-12153)': {
     breaks: /was acknowledged, and is lost/,
-    seed: 285,
+    seed: 110,
     climate: RESTLESS,
     install: () =>
       replaceMethod(
@@ -348,7 +350,7 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'recovery takes everything that is on the disk for committed': {
     breaks: /follows, and knows of \d+ before a leader does/,
-    seed: 2,
+    seed: 3,
     install: () =>
       replaceMethod(
         LogManager.prototype,
@@ -361,7 +363,7 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a follower does not learn of producers': {
     breaks: /is there twice/,
-    seed: 14,
+    seed: 93,
     climate: RESTLESS,
     install: () =>
       replaceMethod(
@@ -375,7 +377,7 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a partition that is led here for a moment is removed from its fetch session for ever': {
     breaks: /partitions are healthy.* has the replicas .*, and in sync/,
-    seed: 56,
+    seed: 63,
     // The others keep the session open.
     climate: { ...RESTLESS, topics: [{ ...TOPIC, partitionCount: 3 }], disturbances: ['pause', 'elect-preferred'] },
     install: () => {
