@@ -1,38 +1,26 @@
 // The tables of docs/performance.md and of the README, from the results of `npm run bench:manual`.
+import {
+  BOTH_CACHE,
+  BOTH_FSYNC,
+  CITED_RESULTS,
+  CONSUMERS,
+  CPU_PER_GB,
+  DEFAULTS,
+  DEVICE_WRITES,
+  ENGINE,
+  IDLE,
+  KILL,
+  NODE_CLIENTS,
+  REPLICATED,
+  SHARDS,
+  THROUGHPUT,
+} from './cited-results.ts'
 import { type Row, table } from './markdown.ts'
-import { commonFact, ResultPage } from './result-page.ts'
+import { commonFact, type ResultPage } from './result-page.ts'
+import { largeClusterTable, largeHostTable } from './sizing.ts'
 
 /** This pairs the manual's title of a measure, or of a load, with the one in a result. */
 type Titles = Readonly<Record<string, string>>
-
-const DEFAULTS = new ResultPage('row-23-everyday-kafka-default')
-const BOTH_FSYNC = new ResultPage('row-23-everyday-kafka-fsync')
-const BOTH_CACHE = new ResultPage('row-23-everyday-kafka-cache')
-const REPLICATED = new ResultPage('row-24-everyday-replicated-kafka-default')
-const IDLE = new ResultPage('row-17-idle-kafka-default')
-const NODE_CLIENTS = new ResultPage('node-clients')
-const ENGINE = new ResultPage('embedded')
-const SHARDS = new ResultPage('shards')
-const CONSUMERS = new ResultPage('row-06-consume-kafka-default')
-const KILL = new ResultPage('row-13-kill-kafka-default')
-
-/** Only these pages of bench/results are committed. */
-export const CITED_RESULTS = [
-  DEFAULTS,
-  BOTH_FSYNC,
-  BOTH_CACHE,
-  REPLICATED,
-  IDLE,
-  NODE_CLIENTS,
-  ENGINE,
-  SHARDS,
-  CONSUMERS,
-  KILL,
-]
-
-const THROUGHPUT = 'throughput, MB/s'
-const CPU_PER_GB = 'CPU with write-back, s/GB'
-const DEVICE_WRITES = 'device writes, B per B'
 
 const BYTE_MEASURES: Titles = {
   'MB/s': THROUGHPUT,
@@ -77,11 +65,6 @@ const LOADS = {
   },
 }
 
-/** The calculation for a large host assumes these: four NVMe drives of 2 GB/s each, and a network of 25 Gbit/s. */
-const HOST_CORES = 32
-const HOST_DRIVES_GB_PER_SECOND = 8
-const HOST_NETWORK_GB_PER_SECOND = 25 / 8
-
 export function performanceTables(): Record<string, string> {
   return {
     machine: machineTable(),
@@ -97,7 +80,8 @@ export function performanceTables(): Record<string, string> {
     'node clients': nodeClientsTable(),
     engine: engineTable(),
     shards: shardsTable(),
-    'large host': largeHostTable(),
+    'large host': largeHostTable({ java: LOADS.java.title, wide: LOADS.wide.title }),
+    'large cluster': largeClusterTable(),
   }
 }
 
@@ -191,24 +175,6 @@ function shardsTable(): string {
   const brokers: Titles = { '1 shard': '1', '8 shards': '8', '8 shards, forced to spread': '8 forced' }
   const columns: Titles = { 'MB/s': 'MB/s', 'CPU-s/GB': 'CPU, s/GB', 'Memory, MB': 'resident, MB' }
   return excerpt(SHARDS, "Java's defaults", brokers, columns)
-}
-
-function largeHostTable(): string {
-  const variants = ['java', 'wide'] as const
-  const rateText = (gbPerSecond: number) => `${gbPerSecond.toFixed(1)} GB/s`
-  const costOf = (variant: string, measure: string) => Number(DEFAULTS.section(variant).median(measure, 'millrace'))
-  const cpuLimits = variants.map((variant) => rateText(HOST_CORES / costOf(variant, CPU_PER_GB)))
-  // On such fast drives both loads go through the journal, as only `wide` does on every disk.
-  const driveLimit = rateText(HOST_DRIVES_GB_PER_SECOND / costOf('wide', DEVICE_WRITES))
-
-  return table(
-    ['Limit', ...variants.map((variant) => LOADS[variant].title)],
-    [
-      [`${HOST_CORES} cores`, ...cpuLimits],
-      [`Drives that write ${HOST_DRIVES_GB_PER_SECOND} GB/s`, ...variants.map(() => driveLimit)],
-      ['A network of 25 Gbit/s', ...variants.map(() => rateText(HOST_NETWORK_GB_PER_SECOND))],
-    ],
-  )
 }
 
 /** Returns some rows and columns of a page's table, under the manual's titles. */

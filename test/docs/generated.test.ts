@@ -1,8 +1,8 @@
 // The generated tables of the manual are current and complete.
 import { execFileSync } from 'node:child_process'
 import { afterAll, expect, test } from 'vitest'
+import { CITED_RESULTS } from '../../scripts/pages/cited-results.ts'
 import { ENTRIES } from '../../scripts/pages/exports.ts'
-import { CITED_RESULTS } from '../../scripts/pages/performance.ts'
 import { commonFact, ResultPage } from '../../scripts/pages/result-page.ts'
 import { GENERATED, regenerate } from '../../scripts/pages/write.ts'
 import { DEFINITIONS } from '../../src/base/config/definitions.ts'

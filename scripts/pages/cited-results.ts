@@ -1,0 +1,32 @@
+// The pages of bench/results that the manual cites.
+import { ResultPage } from './result-page.ts'
+
+export const DEFAULTS = new ResultPage('row-23-everyday-kafka-default')
+export const BOTH_FSYNC = new ResultPage('row-23-everyday-kafka-fsync')
+export const BOTH_CACHE = new ResultPage('row-23-everyday-kafka-cache')
+export const REPLICATED = new ResultPage('row-24-everyday-replicated-kafka-default')
+export const IDLE = new ResultPage('row-17-idle-kafka-default')
+export const NODE_CLIENTS = new ResultPage('node-clients')
+export const ENGINE = new ResultPage('embedded')
+export const SHARDS = new ResultPage('shards')
+export const CONSUMERS = new ResultPage('row-06-consume-kafka-default')
+export const KILL = new ResultPage('row-13-kill-kafka-default')
+
+/** Only these pages of bench/results are committed. */
+export const CITED_RESULTS = [
+  DEFAULTS,
+  BOTH_FSYNC,
+  BOTH_CACHE,
+  REPLICATED,
+  IDLE,
+  NODE_CLIENTS,
+  ENGINE,
+  SHARDS,
+  CONSUMERS,
+  KILL,
+]
+
+/** These are the titles of measures in the results. */
+export const THROUGHPUT = 'throughput, MB/s'
+export const CPU_PER_GB = 'CPU with write-back, s/GB'
+export const DEVICE_WRITES = 'device writes, B per B'
