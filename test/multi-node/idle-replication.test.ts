@@ -20,6 +20,8 @@ beforeAll(async () => {
     'millrace.shards.gather.ms': -1,
     'replica.fetch.wait.max.ms': 1,
     'replica.socket.timeout.ms': 75_000,
+    'replica.lag.time.max.ms': 120_000,
+    'broker.session.timeout.ms': 120_000,
     'max.incremental.fetch.session.cache.slots': SESSION_SLOTS,
   })
   await createTopics(cluster.anyClient, [
@@ -81,6 +83,23 @@ test('a new topic is replicated over links that are silent, also under the name 
   }
 })
 
+test('a follower that freezes while its partition is empty is found slow by the first record', async () => {
+  const frozen = (await cluster.activeController()) === 3 ? 2 : 3
+  await cluster.create('unwritten', [1, 2, 3])
+  await untilIsrsHave('unwritten', 3)
+  await untilSilent()
+
+  await cluster.processOf(frozen).suspend()
+  try {
+    await produceRecords(cluster.clients.get(1)!, 'unwritten', 0, [{ value: 'first' }])
+    const isr = async () => (await partitionsOf(cluster.clients.get(1)!, 'unwritten'))[0]!.isrNodes
+    await expect.poll(isr).not.toContain(frozen)
+  } finally {
+    cluster.processOf(frozen).signal('SIGCONT')
+  }
+  for (const topic of ['unwritten', 'first']) await untilIsrsHave(topic, 3)
+})
+
 test('consumers on any shard get all slots for sessions, and a follower gets a session beyond them', async () => {
   const consumer = await Client.connect(cluster.portOf(1))
   const follower = await Client.connect(cluster.portOf(1))
@@ -103,6 +122,8 @@ test('consumers on any shard get all slots for sessions, and a follower gets a s
 test('more empty partitions than one fetch lists fail over, regain their ISRs, and keep their first records', async () => {
   const count = 2 * LIMITS.replicaFetchPartitionsMax + 100
   const written = [0, 1, count - 2, count - 1]
+  const leaderOf = async (partition: number) =>
+    cluster.clients.get((await partitionsOf(cluster.anyClient, 'wide'))[partition]!.leaderId)!
   await createTopics(cluster.anyClient, [{ name: 'wide', assignments: new Array(count).fill([3, 1, 2]) }])
   await cluster.kill(3)
   await untilIsrsHave('wide', 2)
@@ -111,11 +132,11 @@ test('more empty partitions than one fetch lists fail over, regain their ISRs, a
   await untilSilent()
 
   for (const partition of written) {
-    await produceRecords(cluster.clients.get(1)!, 'wide', partition, [{ value: `in ${partition}` }])
+    await produceRecords(await leaderOf(partition), 'wide', partition, [{ value: `in ${partition}` }])
   }
   await cluster.kill(1)
   await untilIsrsHave('wide', 2)
   for (const partition of written) {
-    await expect.poll(() => valuesIn(cluster.clients.get(3)!, 'wide', partition)).toEqual([`in ${partition}`])
+    await expect.poll(async () => valuesIn(await leaderOf(partition), 'wide', partition)).toEqual([`in ${partition}`])
   }
 })

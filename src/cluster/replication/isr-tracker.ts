@@ -210,6 +210,15 @@ export class IsrTracker {
     return !this.#others.inSync.includes(replica)
   }
 
+  /**
+   * Records that the replica has a fetch waiting at offset 0, which may have come before this log was opened. If the
+   * replica then does not respond to the first record, it is known to lack that record, and can be found slow.
+   */
+  waitsAtStart(replica: number): void {
+    const follower = this.#find(replica)
+    if (follower !== undefined && follower.end < 0 && this.#others.inSync.includes(replica)) follower.end = 0
+  }
+
   /** Whether a later incarnation of the replica's broker has fetched already, so that this fetch is a delayed one. */
   isStaleBrokerEpoch(replica: number, brokerEpoch: number): boolean {
     return brokerEpoch >= 0 && (this.#find(replica)?.brokerEpoch ?? -1) > brokerEpoch

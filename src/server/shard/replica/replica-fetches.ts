@@ -44,7 +44,10 @@ export function countReplica(
   fetch: PartitionFetch,
 ): ErrorCode {
   const { replicaId, replicaEpoch, replicaLogStartOffset, fetchOffset, isFirstRead } = fetch
-  if (!isFirstRead) return ErrorCode.None
+  if (!isFirstRead) {
+    if (fetchOffset === 0) log.partition.isr?.waitsAtStart(replicaId)
+    return ErrorCode.None
+  }
   if (isFromEarlierBroker(image, fetch) || log.partition.isr?.isStaleBrokerEpoch(replicaId, replicaEpoch))
     return ErrorCode.NotLeaderOrFollower
   log.partition.onReplicaFetched(replicaId, fetchOffset)
