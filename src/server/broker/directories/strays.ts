@@ -28,7 +28,7 @@ const NAMED_MAX = 20
 const ADVICE =
   'the metadata does not have these partitions, and records no deletion of them: is the metadata log an older copy? They are ' +
   'kept until the time in `until`. To restore them, stop the broker and put the newer copy of __cluster_metadata-0 in place; or move ' +
-  'them elsewhere to keep them longer'
+  'them elsewhere to keep them longer. If their replicas were moved to other brokers while this one was down, nothing is to be done'
 
 export interface StraysOptions {
   readonly env: Env
