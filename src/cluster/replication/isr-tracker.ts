@@ -214,9 +214,11 @@ export class IsrTracker {
    * Records that the replica has a fetch waiting at offset 0, which may have come before this log was opened. If the
    * replica then does not respond to the first record, it is known to lack that record, and can be found slow.
    */
-  waitsAtStart(replica: number): void {
+  waitsAtStart(replica: number, nowMs: number): void {
     const follower = this.#find(replica)
-    if (follower !== undefined && follower.end < 0 && this.#others.inSync.includes(replica)) follower.end = 0
+    if (follower === undefined || follower.end >= 0 || !this.#others.inSync.includes(replica)) return
+    follower.end = 0
+    follower.caughtUpMs = nowMs
   }
 
   /** Whether a later incarnation of the replica's broker has fetched already, so that this fetch is a delayed one. */

@@ -92,6 +92,13 @@ test('a group that lags in every partition hides no other group', async () => {
   ])
 })
 
+test('a group that lags in more partitions than are shown keeps one unknown lag', async () => {
+  const ends = [null, null, ...Array.from({ length: 100 }, (_, i) => 1000 + i)]
+  const committed = ends.map((_, partition): Committed => ['a', 'orders', partition, 0])
+  const found = await stage(committed, ends).lags(3)
+  expect(found.lags.map(shown)).toEqual(['a 101: 0 of 1099', 'a 0: 0 of NOT_LEADER_OR_FOLLOWER', 'a 100: 0 of 1098'])
+})
+
 test('an id that is too long for a label is left out', async () => {
   const { lags } = stage(
     [

@@ -45,7 +45,8 @@ export function countReplica(
 ): ErrorCode {
   const { replicaId, replicaEpoch, replicaLogStartOffset, fetchOffset, isFirstRead } = fetch
   if (!isFirstRead) {
-    if (fetchOffset === 0) log.partition.isr?.waitsAtStart(replicaId)
+    if (fetchOffset === 0 && replication !== null)
+      log.partition.isr?.waitsAtStart(replicaId, replication.isrChanges.nowMs)
     return ErrorCode.None
   }
   if (isFromEarlierBroker(image, fetch) || log.partition.isr?.isStaleBrokerEpoch(replicaId, replicaEpoch))

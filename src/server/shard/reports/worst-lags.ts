@@ -1,9 +1,12 @@
 // Chooses the lags that the metrics show when there are too many. Pure.
 //
 // Every group's largest lag comes first, then every group's second largest, and so on. So a wide group cannot hide
-// another from its alerts. An unknown lag counts as the smallest, and offsets without lag fill what is left.
+// another from its alerts. One unknown lag of each group comes right after the largest, because it has an alert too.
+// Further unknown lags count as the smallest, and offsets without lag fill what is left.
 
+/** An unknown lag is sorted as if it had this many records. */
 const UNKNOWN = 0.5
+const FIRST_UNKNOWN_RANK = 0.5
 
 export type EndOffset = number | { readonly unknown: string }
 
@@ -32,10 +35,16 @@ export function worstLags<Each extends Progress>(
   if (all.length <= countMax) return all
   const ranked = all.map((each) => ({ each, records: recordsBehind(each, endOf(each)) ?? UNKNOWN, rank: all.length }))
   const counts = new Map<string, number>()
+  const groupsWithUnknown = new Set<string>()
   for (const lag of ranked.sort((a, b) => b.records - a.records)) {
     if (lag.records === 0) break
-    lag.rank = counts.get(lag.each.group) ?? 0
-    counts.set(lag.each.group, lag.rank + 1)
+    const { group } = lag.each
+    lag.rank = counts.get(group) ?? 0
+    counts.set(group, lag.rank + 1)
+    if (lag.records !== UNKNOWN || groupsWithUnknown.has(group)) continue
+
+    groupsWithUnknown.add(group)
+    lag.rank = Math.min(lag.rank, FIRST_UNKNOWN_RANK)
   }
   return ranked
     .sort((a, b) => a.rank - b.rank)
