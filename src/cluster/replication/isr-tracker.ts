@@ -211,10 +211,10 @@ export class IsrTracker {
   }
 
   /**
-   * Records that the replica has a fetch waiting at offset 0, which may have come before this log was opened. If the
-   * replica then does not respond to the first record, it is known to lack that record, and can be found slow.
+   * Records that the replica has fetched at offset 0 before this log was opened. If it then does not fetch the first
+   * record, it is known to lack that record, and can be found slow.
    */
-  waitsAtStart(replica: number, nowMs: number): void {
+  fetchedBeforeOpening(replica: number, nowMs: number): void {
     const follower = this.#find(replica)
     if (follower === undefined || follower.end >= 0 || !this.#others.inSync.includes(replica)) return
     follower.end = 0

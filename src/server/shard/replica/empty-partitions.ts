@@ -9,7 +9,7 @@
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { PartitionMap } from '../../../base/model/partition-map.ts'
 import type { ImageListener } from '../../../cluster/metadata/listener.ts'
-import type { PartitionImage, TopicImage } from '../../../cluster/metadata/topics.ts'
+import { isSameList, type PartitionImage, type TopicImage } from '../../../cluster/metadata/topics.ts'
 import { type IsrChangeResponse, IsrTracker, verdictOf } from '../../../cluster/replication/isr-tracker.ts'
 import { fencingErrorOf } from '../../../cluster/replication/partition.ts'
 import { GrowthWatchers } from '../../../storage/log/growth-watchers.ts'
@@ -24,6 +24,8 @@ import type { IsrChanges } from './isr-changes.ts'
 import { isFromEarlierBroker, validateReplica } from './replica-fetches.ts'
 
 const NO_EPOCHS = { latestStartOffset: 0 }
+/** A small integer has this many bits. Further replicas count as not having fetched. */
+const BITS_MAX = 30
 
 export interface EmptyPartitionsOptions
   extends Pick<ShardCore, 'nodeId' | 'image' | 'routes' | 'settingsOf' | 'wake'>,
@@ -36,6 +38,8 @@ interface LedPartition {
   readonly followers: GrowthWatchers
   /** The metadata as of the partition's last change. */
   state: PartitionImage
+  /** It has a bit for each of `state.replicas` that has fetched. A set would double the memory of a partition. */
+  fetchedBits: number
   /** There is a tracker only from a proposal until the metadata shows its outcome, or it is rejected. */
   proposal: IsrTracker | null
 }
@@ -59,6 +63,7 @@ export class EmptyPartitions implements ImageListener {
     if (result.error !== ErrorCode.None) return true
 
     const led = this.#find(route) ?? this.#add(route)
+    led.fetchedBits |= bitOf(led.state, replicaId)
     const isInSync = led.state.isr.includes(replicaId)
     if (!isInSync && fetch.isFirstRead) led.proposal ??= this.#propose(route, fetch)
     result.highWatermark = 0
@@ -82,7 +87,10 @@ export class EmptyPartitions implements ImageListener {
     const led = this.#led.take(log.identity.topicId, log.identity.partition)
     if (led === undefined) return
 
-    const { proposal, state, followers } = led
+    const { proposal, state, followers, fetchedBits } = led
+    for (const id of state.replicas) {
+      if ((fetchedBits & bitOf(state, id)) !== 0) log.partition.isr?.fetchedBeforeOpening(id, isrChanges.nowMs)
+    }
     if (proposal !== null && log.partition.isr?.isSettledAt(state.partitionEpoch))
       isrChanges.resumeProposal(log, proposal)
     // The new log must hear from each follower, even if it gets no record. It may have been opened outside of a tick.
@@ -112,6 +120,7 @@ export class EmptyPartitions implements ImageListener {
     if (state.leader === nodeId) isrChanges.countChange(led.state.isr, state.isr, state.replicas)
     else this.#led.take(topicId, partition)
     if (state.partitionEpoch !== led.state.partitionEpoch) led.proposal = null
+    if (!isSameList(state.replicas, led.state.replicas)) led.fetchedBits = 0
     led.state = state
     led.followers.wake()
   }
@@ -125,7 +134,7 @@ export class EmptyPartitions implements ImageListener {
   }
 
   #add(route: PartitionRoute): LedPartition {
-    const led = { followers: new GrowthWatchers(), state: stateOf(route), proposal: null }
+    const led = { followers: new GrowthWatchers(), state: stateOf(route), fetchedBits: 0, proposal: null }
     this.#led.set(route.topic.image.topicId, route.partition, led)
     return led
   }
@@ -161,6 +170,11 @@ export class EmptyPartitions implements ImageListener {
   #changeCountOf({ state }: LedPartition): number {
     return changeCountWithoutLog(state.partitionEpoch + this.#rejectionCount)
   }
+}
+
+function bitOf({ replicas }: PartitionImage, replicaId: number): number {
+  const index = replicas.indexOf(replicaId)
+  return index < BITS_MAX ? 1 << index : 0
 }
 
 function stateOf({ topic, partition }: PartitionRoute): PartitionImage {

@@ -44,11 +44,7 @@ export function countReplica(
   fetch: PartitionFetch,
 ): ErrorCode {
   const { replicaId, replicaEpoch, replicaLogStartOffset, fetchOffset, isFirstRead } = fetch
-  if (!isFirstRead) {
-    if (fetchOffset === 0 && replication !== null)
-      log.partition.isr?.waitsAtStart(replicaId, replication.isrChanges.nowMs)
-    return ErrorCode.None
-  }
+  if (!isFirstRead) return ErrorCode.None
   if (isFromEarlierBroker(image, fetch) || log.partition.isr?.isStaleBrokerEpoch(replicaId, replicaEpoch))
     return ErrorCode.NotLeaderOrFollower
   log.partition.onReplicaFetched(replicaId, fetchOffset)
