@@ -26,7 +26,14 @@ export class Metadata {
     const { features } = this
     const byName = (name: string) => this.#topics.get(name)
     const byId = (id: string) => [...this.#topics.values()].find(({ topicId }) => topicId === id)
-    this.image = { features, topics: { byName, byId }, brokers: { isAlive } } as unknown as MetadataImage
+    const topics = {
+      byName,
+      byId,
+      shownByName: byName,
+      partitionCountOf: (topic?: KnownTopic) => topic?.partitions.length ?? 0,
+      internalPartitions: (name: string) => byName(name)?.partitions ?? [],
+    }
+    this.image = { features, topics, brokers: { isAlive } } as unknown as MetadataImage
   }
 
   topic(name: string): TopicImage {
