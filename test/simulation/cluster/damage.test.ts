@@ -9,6 +9,7 @@ import { isFullTier } from '../../kit/tier.ts'
 import type { Canary } from '../canary.ts'
 import { testCanaries } from '../histories.ts'
 import { replaceMethod } from '../replace-method.ts'
+import { type DamageClimate, JOURNAL } from './damage.ts'
 import { DamagedWorld } from './world.ts'
 
 const SEEDS = 12
@@ -16,9 +17,13 @@ const CANARY_SEEDS = 100
 const LOSES =
   /was acknowledged, and is lost|was acknowledged, and the last is|read beyond the end|is committed at broker|committed \d+, and gets/
 
-const CANARIES: Readonly<Record<string, Canary>> = {
+/** A replica that has lost journal writes then has the best chance to be elected. */
+const RETURNS_FIRST: DamageClimate = { returnsFirst: true, files: JOURNAL }
+
+const CANARIES: Readonly<Record<string, Canary<DamageClimate>>> = {
   'a damaged replica is not marked': {
-    seed: 474,
+    seed: 52,
+    climate: RETURNS_FIRST,
     breaks: LOSES,
     install: () => {
       const undos = [
@@ -29,16 +34,18 @@ const CANARIES: Readonly<Record<string, Canary>> = {
     },
   },
   'lost journal writes concern no partition': {
-    seed: 74,
+    seed: 18,
+    climate: RETURNS_FIRST,
     breaks: LOSES,
     install: () => replaceMethod(LostWrites.prototype, 'exposureOf', () => () => 'none'),
   },
   'a corrupt segment is taken for intact': {
     breaks: /bad CRC|no whole batch|differ at/,
+    seed: 6,
     install: () => replaceMethod(Inspector.prototype, 'inspect', () => async () => true),
   },
   'the metadata log is not mended from its copy': {
-    seed: 62,
+    seed: 69,
     breaks: /is corrupt at position|is not JSON/,
     install: () => replaceMethod(MetadataCopies.prototype, 'mend', () => async () => undefined),
   },
@@ -50,4 +57,4 @@ test.runIf(isFullTier)(`damage to one broker costs nothing: ${SEEDS} seeds`, asy
   expect(marks).toBeGreaterThan(0)
 })
 
-testCanaries(CANARIES, CANARY_SEEDS, (seed) => new DamagedWorld(seed).run())
+testCanaries(CANARIES, CANARY_SEEDS, (seed, climate) => new DamagedWorld(seed, climate).run())

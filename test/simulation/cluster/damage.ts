@@ -8,19 +8,29 @@ import type { World } from './world.ts'
 
 const SECTOR_BYTES = 512
 const SEGMENT = /^data\/(?!__cluster_metadata).+\/\d{20}\.log$/
-const JOURNAL = /\.journal-\d+$/
+export const JOURNAL = /\.journal-\d+$/
 const METADATA = /\/__cluster_metadata-0\//
 const ANY = /./
 const PAUSE_MS_MAX = 700
+const DOWN_MS_MAX = 600
+
+export interface DamageClimate {
+  /** Each damage follows a kill of all brokers, and the damaged one returns first. */
+  readonly returnsFirst: boolean
+  /** Only these files are damaged. */
+  readonly files: RegExp
+}
 
 export class Damages {
   readonly victim: SimulatedBroker
   readonly #world: World
+  readonly #climate: Partial<DamageClimate>
   /** A file with a copy was damaged in this run or before it, and only a whole start mends that. */
   #mendedByRun = 0
   #isAccepting = false
 
-  constructor(world: World) {
+  constructor(world: World, climate: Partial<DamageClimate>) {
+    this.#climate = climate
     this.#world = world
     this.victim = world.oneOf(world.brokers)
   }
@@ -31,7 +41,7 @@ export class Damages {
       // Retention takes the file's time for a segment that has no intact record.
       this.victim.disk.modifiedMs = world.wallMs
       if (world.isHealed) return
-      if (world.chance() < 0.4) this.#harm(this.victim.disk, SEGMENT)
+      if (world.chance() < 0.4 && !this.#climate.returnsFirst) this.#harm(this.victim.disk, SEGMENT)
       else if (this.victim.serves && this.victim.run >= this.#mendedByRun) this.#harmWhileDown()
       world.agenda.after(world.chance() * PAUSE_MS_MAX, strike)
     }
@@ -68,14 +78,16 @@ export class Damages {
   /** Sometimes the other brokers are killed too, so that the damaged one may be the first to return. */
   #harmWhileDown(): void {
     const world = this.#world
-    const killed = world.chance() < 0.3 ? world.brokers : [this.victim]
+    const { returnsFirst, files } = this.#climate
+    const killed = world.chance() < 0.3 || returnsFirst ? world.brokers : [this.victim]
     const isSealed = this.victim.node!.shards.every(({ logs }) => logs.storage.isSealed)
     for (const broker of killed) {
       broker.end('kill')
-      world.agenda.after(world.chance() * 600, () => broker.start())
+      const share = returnsFirst ? Number(broker !== this.victim) : world.chance()
+      world.agenda.after(share * DOWN_MS_MAX, () => broker.start())
     }
     this.#mendedByRun = this.victim.run + 1
-    this.#harm(this.victim.disk, world.oneOf([JOURNAL, JOURNAL, SEGMENT, METADATA, ANY]), isSealed)
+    this.#harm(this.victim.disk, files ?? world.oneOf([JOURNAL, JOURNAL, SEGMENT, METADATA, ANY]), isSealed)
   }
 
   #harm(disk: FakeDisk, kind: RegExp, isSealed = false): void {

@@ -18,7 +18,7 @@ import { checkLogs } from './check.ts'
 import { Committer, Consumer, Producer } from './clients.ts'
 import { BROKERS } from './control-thread.ts'
 import { Controllers } from './controllers.ts'
-import { Damages } from './damage.ts'
+import { type DamageClimate, Damages } from './damage.ts'
 import { Faults, SYNC_MS_MAX } from './faults.ts'
 import { Network } from './network.ts'
 import { KIND_NAMES, SimulatedTopic } from './topics.ts'
@@ -142,8 +142,9 @@ export class World {
   /** The last observed state of each log, by broker, run and partition. */
   readonly #seen = new Map<string, SeenLog>()
 
-  /** With `hasDamage`, one broker's disk damages its files, and every committed record has two replicas. */
-  constructor(seed: number, hasDamage = false) {
+  /** With `damage`, one broker's disk damages its files, and every committed record has two replicas. */
+  constructor(seed: number, damage: Partial<DamageClimate> | null = null) {
+    const hasDamage = damage !== null
     this.#seed = seed
     this.random = seededRandom(seed)
     for (let i = 0; i < 4; i++) this.random()
@@ -192,7 +193,7 @@ export class World {
           () => this.#faults.exceedsDurability,
         ),
     )
-    this.damages = hasDamage ? new Damages(this) : null
+    this.damages = hasDamage ? new Damages(this, damage) : null
   }
 
   /**
@@ -505,7 +506,7 @@ export class World {
 }
 
 export class DamagedWorld extends World {
-  constructor(seed: number) {
-    super(seed, true)
+  constructor(seed: number, climate: Partial<DamageClimate> = {}) {
+    super(seed, climate)
   }
 }
