@@ -29,7 +29,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'acknowledged records are not fsynced': {
     breaks: /is found damaged|was acknowledged, and is lost/,
-    seed: 9,
+    seed: 10,
     install: () => {
       // The first fsync of a file goes through. Otherwise recovery would refuse the journal for its length alone.
       const synced = new WeakSet<FakeFile>()
@@ -46,7 +46,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'truncated records come back after a crash': {
     breaks: /is found damaged/,
-    seed: 88,
+    seed: 136,
     install: () =>
       replaceMethod(
         JournalEntryWriter.prototype,
@@ -61,6 +61,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'after a start the end of the log counts as committed': {
     breaks: /is committed at broker \d+, and broker \d+ ends at/,
+    seed: 2,
     install: () =>
       replaceMethod(
         HighWatermarkTracker.prototype,
