@@ -38,7 +38,7 @@ interface LedPartition {
   readonly followers: GrowthWatchers
   /** The metadata as of the partition's last change. */
   state: PartitionImage
-  /** It has a bit for each of `state.replicas` that has fetched. A set would double the memory of a partition. */
+  /** It has a bit for each of `state.replicas` that has fetched. Unlike a set, it needs no allocation. */
   fetchedBits: number
   /** There is a tracker only from a proposal until the metadata shows its outcome, or it is rejected. */
   proposal: IsrTracker | null
