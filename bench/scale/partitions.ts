@@ -28,9 +28,8 @@ const ALL_TOPICS = {
   includeClusterAuthorizedOperations: false,
   includeTopicAuthorizedOperations: false,
 }
-/** The nodes are at rest when they use less than this in all. The probe takes about a quarter of a core. */
+/** The nodes are at rest when they use at most this much more, in all, than they did without partitions. */
 const RESTING_CORES = 0.15
-const RESTING_CORES_WITH_PROBE = 0.5
 
 const { values: given } = parseArgs({
   options: {
@@ -69,10 +68,11 @@ async function measureCosts(build: string): Promise<Figures> {
   const largestMb = () => Math.max(...cluster.running.map((id) => residentMb([cluster.pidOf(id)])))
 
   figures.set('memory without partitions, MB', largestMb())
+  const restingCores = (await measureCores(cluster)) + RESTING_CORES
   for (const [step, work] of await stepsOf(cluster)) {
     const cpuBefore = new Map(cluster.running.map((id) => [id, cpuSeconds([cluster.pidOf(id)])]))
     await work()
-    await untilAtRest(cluster, RESTING_CORES)
+    await untilAtRest(cluster, restingCores)
     let usedSeconds = 0
     for (const id of cluster.running) usedSeconds += cpuSeconds([cluster.pidOf(id)]) - (cpuBefore.get(id) ?? 0)
     figures.set(`${step}, CPU-s`, usedSeconds)
@@ -96,6 +96,7 @@ async function measureStalls(build: string): Promise<Figures> {
     return Math.max(...nodes.flatMap(([_control, ...ofShards]) => ofShards.map(({ stallMs }) => stallMs)))
   }
 
+  const restingCores = (await measureCores(cluster)) + RESTING_CORES
   await takeStallMs()
   // A node that starts serves nobody until it is ready, so its stalls until then have a row of their own.
   const onStarted = async (id: number) => {
@@ -107,7 +108,7 @@ async function measureStalls(build: string): Promise<Figures> {
   }
   for (const [step, work] of await stepsOf(cluster, onStarted)) {
     await work()
-    await untilAtRest(cluster, RESTING_CORES_WITH_PROBE)
+    await untilAtRest(cluster, restingCores)
     figures.set(`${step}, longest stall of a shard, ms`, await takeStallMs())
   }
   await cluster.close()
@@ -143,12 +144,13 @@ async function stepsOf(cluster: MeasuredCluster, onStarted = async (_id: number)
   ])
 }
 
-async function untilAtRest(cluster: MeasuredCluster, coresMax: number): Promise<void> {
+async function measureCores(cluster: MeasuredCluster): Promise<number> {
   const pids = cluster.running.map(cluster.pidOf)
-  const isAtRest = async () => {
-    const before = cpuSeconds(pids)
-    await sleep(restMs)
-    return cpuSeconds(pids) - before <= (coresMax * restMs) / 1000
-  }
-  await until(isAtRest, TIMEOUT_MS)
+  const before = cpuSeconds(pids)
+  await sleep(restMs)
+  return (cpuSeconds(pids) - before) / (restMs / 1000)
+}
+
+async function untilAtRest(cluster: MeasuredCluster, coresMax: number): Promise<void> {
+  await until(async () => (await measureCores(cluster)) <= coresMax, TIMEOUT_MS, 'the nodes are at rest')
 }
