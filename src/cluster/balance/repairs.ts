@@ -88,9 +88,12 @@ export function* rebuildLost(plan: Plan, durations: Durations): Steps {
     return lacksReplica ? EMPTY_ISR_WEIGHT / (state.isr.length + 1) : 0
   })
 
+  // A broker that is down has the same wait for all its replicas, so only the first of them has to announce it.
+  const notYetLost = new Set<Broker>()
+
   yield* plan.forEachPartition((partition) => {
     for (const broker of partition.replicas) {
-      if (neverLost.has(broker)) continue
+      if (neverLost.has(broker) || notYetLost.has(broker)) continue
       // The duration is observed for a moving partition too, so that it keeps running.
       const offlineMs = observeOfflineMs(plan, durations, partition, broker)
       if (offlineMs < 0 || partition.isMoving) continue
@@ -100,6 +103,7 @@ export function* rebuildLost(plan: Plan, durations: Durations): Steps {
         plan.planAgainIn(settings.lostMs - offlineMs)
         const remainingSeconds = Math.ceil((settings.lostMs - offlineMs) / 1000)
         plan.notices.add(`${subject} is offline, and counts as lost in ${remainingSeconds} s`)
+        if (!broker.isServing) notYetLost.add(broker)
       } else if (partition.isExcluded) {
         plan.addObstacle(`${subject} is lost, but ${BALANCE_EXCLUDE} is set`, partition)
       } else {
