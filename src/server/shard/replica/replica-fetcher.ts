@@ -1,5 +1,5 @@
-// Fetches this shard's partitions from one leader, with one request in flight at a time, and appends the batches
-// unchanged.
+// Fetches this shard's partitions from one leader, with one request in flight at a time. `PartitionResponses` applies
+// what the leader returns for each of them.
 //
 // Owner: the shard. A response, an fsync and the next fetch follow each other. The next fetch acknowledges the last
 // response, so it waits until those records are as durable as their topics promise.
@@ -7,22 +7,15 @@
 // An idle link is silent: a leader with nothing to tell holds the fetch until shortly before it would time out. If the
 // follower has something to say meanwhile, such as a new partition, it interrupts that wait. Apache Kafka and earlier
 // releases ignore both, and respond after replica.fetch.wait.max.ms.
-//
-// While the disk is full, records are dropped, and each partition is fetched once a backoff. The responses still tell
-// what the leader has deleted, which frees room here.
-//
-// Invariant: a response is applied to a partition only if it was requested in the partition's current leader epoch.
 import { LIMITS } from '../../../base/config/limits.ts'
 import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
 import { FetchSessionEpoch } from '../../../base/model/fetch-session-epoch.ts'
 import { EARLIEST, LATEST } from '../../../base/model/offset-marks.ts'
 import { FETCH_TOPIC_IDS_FROM, NO_SESSION } from '../../../base/model/protocol-values.ts'
-import type { Log } from '../../../base/observe/log.ts'
 import {
   FetchRequest,
   FetchResponse,
   fetchApi,
-  type PartitionData,
   readFetchResponse,
   writeFetchRequest,
 } from '../../../base/wire/generated/01-fetch.ts'
@@ -34,14 +27,10 @@ import {
 } from '../../../base/wire/generated/02-list-offsets.ts'
 import type { Reader } from '../../../base/wire/reader.ts'
 import type { Writer } from '../../../base/wire/writer.ts'
-import { isStaleMetadataError, outOfRangeAction, truncationOffsetFor } from '../../../cluster/replication/follower.ts'
 import type { BrokerLink, BrokerLinks, LinkUser } from '../inter-broker/broker-links.ts'
-import type { CopyThrottle } from './copy-throttle.ts'
 import { FetchedPartitions } from './fetched-partitions.ts'
 import type { FollowedPartition } from './followed-partition.ts'
-import type { FollowerAppends } from './follower-appends.ts'
-import type { FollowerChanges } from './follower-changes.ts'
-import type { ReplicationThrottles } from './replication-throttles.ts'
+import { PartitionResponses, type PartitionResponsesOptions } from './partition-responses.ts'
 
 /** From this version on, a response has the diverging epoch (KIP-595). */
 const FETCH_VERSION_MIN = 12
@@ -51,8 +40,6 @@ const LIST_VERSION_MIN = 4
 const NO_ROOM_MS = 5
 /** A fetch whose wait ends within this time is not worth the request that would interrupt it. */
 const INTERRUPTED_WAIT_MS_MIN = 5
-/** An error from stale metadata is logged after this many consecutive retries. */
-const FAILURES_BEFORE_WARNING = 10
 
 export interface FetchSettings {
   /** The longest wait of a fetch at the leader, and the longest while none of its partitions has anything to tell. */
@@ -64,9 +51,7 @@ export interface FetchSettings {
   readonly backoffMsMax: number
 }
 
-export interface ReplicaFetcherOptions {
-  readonly nodeId: number
-  readonly leaderId: number
+export interface ReplicaFetcherOptions extends PartitionResponsesOptions {
   readonly settings: FetchSettings
   readonly links: BrokerLinks
   readonly reader: Reader
@@ -75,19 +60,6 @@ export interface ReplicaFetcherOptions {
   /** Looks up a followed partition, whichever broker leads it now. */
   readonly find: (topicId: string, partition: number) => FollowedPartition | undefined
   readonly topicIdOf: (name: string) => string | undefined
-  /** Whether the disk has room for the partition's records. */
-  readonly hasRoom: (partition: FollowedPartition) => boolean
-  /** Opens the log of a partition that is followed without one. */
-  readonly openLog: (partition: FollowedPartition) => void
-  readonly followerAppends: Pick<FollowerAppends, 'append'>
-  readonly changes: FollowerChanges
-  readonly throttles: ReplicationThrottles
-  readonly copies: CopyThrottle
-  readonly log: Log
-  /** The time of this tick. */
-  readonly nowMs: () => number
-  /** Schedules a tick. */
-  readonly wake: () => void
 }
 
 type RequestKind = 'none' | 'records' | 'ends' | 'starts'
@@ -96,6 +68,7 @@ export class ReplicaFetcher implements LinkUser {
   readonly reader: Reader
   readonly #options: ReplicaFetcherOptions
   readonly #partitions: FetchedPartitions
+  readonly #responses: PartitionResponses
   readonly #session = new FetchSessionEpoch()
   /** The leader has answered the last full fetch without a session, as Apache Kafka does when its cache is full. */
   #isSessionRefused = false
@@ -139,6 +112,7 @@ export class ReplicaFetcher implements LinkUser {
       nowMs,
       wake,
     })
+    this.#responses = new PartitionResponses(options, this.#partitions, (partition) => this.#outOfRange.push(partition))
   }
 
   get isEmpty(): boolean {
@@ -311,201 +285,9 @@ export class ReplicaFetcher implements LinkUser {
       for (let j = 0; j < partitions.count; j++) {
         const data = partitions.at(j)
         const partition = this.#options.find(id, data.partitionIndex)
-        if (partition === undefined || !this.#isCurrent(partition)) continue
-        if (partition.openLog === null) this.#onEmptyPartitionData(partition, data, block)
-        else this.#onPartitionData(partition, data, block)
+        if (partition !== undefined) this.#responses.apply(partition, data, block)
       }
     }
-  }
-
-  /** Whether the partition was requested from this leader, in its current epoch and at its current log end. */
-  #isCurrent(partition: FollowedPartition): boolean {
-    const { leaderId, isSuspended, isUnavailable, requestedEpoch, requestedOffset } = partition
-    const isSame = requestedEpoch === partition.leaderEpoch && requestedOffset === partition.endOffset
-    return leaderId === this.#options.leaderId && isSame && !isSuspended && !isUnavailable
-  }
-
-  /** Handles a response for a partition without a log. Only one that shows records at the leader opens the log. */
-  #onEmptyPartitionData(partition: FollowedPartition, data: PartitionData, block: number): void {
-    if (!showsRecords(data)) {
-      if (data.errorCode !== ErrorCode.None) this.#onError(partition, data.errorCode)
-      else if (partition.isRequestedWithoutRoom) this.#partitions.backOff(partition, ErrorCode.KafkaStorageError)
-      return
-    }
-
-    this.#options.openLog(partition)
-    if (this.#isCurrent(partition)) this.#onPartitionData(partition, data, block)
-  }
-
-  #onPartitionData(partition: FollowedPartition, data: PartitionData, block: number): void {
-    const { log, requestedOffset } = partition
-    const { errorCode, divergingEpoch, recordsOffset, recordsLength, highWatermark, logStartOffset } = data
-    if (errorCode !== ErrorCode.None) {
-      if (errorCode === ErrorCode.OffsetMovedToTieredStorage && this.#options.hasRoom(partition))
-        this.#copyHistory(partition)
-      else this.#onError(partition, errorCode)
-      return
-    }
-    if (divergingEpoch.epoch >= 0) {
-      this.#truncate(partition, truncationOffsetFor(log.leaderEpochs, log.endOffset, divergingEpoch))
-      return
-    }
-    this.#options.throttles.onReceived(log.identity, recordsLength)
-    const hasRoom = !partition.isRequestedWithoutRoom && this.#options.hasRoom(partition)
-    const isBehind = hasRoom && highWatermark > requestedOffset
-    if (isBehind && log.tier !== null && partition.takeTierCheck(this.#nowMs())) {
-      this.#skipTieredRecords(partition, highWatermark)
-      return
-    }
-    const error =
-      recordsLength > 0 && hasRoom
-        ? this.#options.followerAppends.append(log, recordsOffset, recordsLength, block, partition.confirmedGap)
-        : (ErrorCode.None as ErrorCode)
-    this.#options.copies.onFetched(partition, recordsLength, highWatermark)
-    if (highWatermark > requestedOffset) log.markLate()
-    log.partition.onLeaderHighWatermark(highWatermark)
-    partition.leaderStartOffset = Math.max(
-      partition.leaderStartOffset,
-      Math.min(logStartOffset, highWatermark, log.endOffset),
-    )
-    this.#advanceStart(partition)
-    if (log.endOffset > requestedOffset) {
-      if (!log.config.durable && this.#needsSync(partition, data)) this.#sync(partition)
-      this.#partitions.onAppended(partition)
-    }
-    if (!hasRoom) this.#partitions.backOff(partition, ErrorCode.KafkaStorageError)
-    else if (error !== ErrorCode.None) this.#onRejected(partition, error, data, block)
-    else if (recordsLength > 0 && log.endOffset === requestedOffset)
-      this.#onBadBatch(partition, ErrorCode.CorruptMessage)
-  }
-
-  /**
-   * Lets a follower that is behind begin at the tier's end. A replica in the ISR is never behind the high watermark, so
-   * no producer waits for this.
-   *
-   * The records that have just arrived are dropped, because the leader may have read them from the tier. A follower
-   * that had copied an incomplete run from there would be taken for one that still has the run's lost records.
-   */
-  #skipTieredRecords(partition: FollowedPartition, highWatermark: number): void {
-    this.#partitions.suspendDuring(partition, this.#options.changes.catchUp(partition.log, highWatermark))
-  }
-
-  /**
-   * Committed transactions survive a power cut in every topic. A coordinator has the ISR fsync before it commits, and
-   * forgets the transaction once its markers are acknowledged. So a follower fsyncs markers, and all that it copies
-   * while it is outside the ISR.
-   *
-   * A replica that a reassignment adds fsyncs its copy too, because it takes the place of one that has long had those
-   * records on disk.
-   */
-  #needsSync({ route, log }: FollowedPartition, { recordsOffset, recordsLength }: PartitionData): boolean {
-    const { nodeId, changes } = this.#options
-    const { isr, addingReplicas } = route.topic.image.partitions[route.partition]!
-    if (log.transactions === null) return addingReplicas.includes(nodeId) && !isr.includes(nodeId)
-    return !isr.includes(nodeId) || changes.hasMarker(recordsOffset, recordsLength)
-  }
-
-  #sync(partition: FollowedPartition): void {
-    const { changes, wake } = this.#options
-    const { log } = partition
-    partition.isSyncing = true
-    changes.sync(log).then(() => {
-      partition.isSyncing = false
-      wake()
-    })
-  }
-
-  // --- errors -------------------------------------------------------------------------------------------------------
-
-  #onError(partition: FollowedPartition, error: number): void {
-    if (error === ErrorCode.OffsetOutOfRange) {
-      this.#partitions.suspend(partition)
-      this.#outOfRange.push(partition)
-      return
-    }
-    if (partition.failures === (isStaleMetadataError(error) ? FAILURES_BEFORE_WARNING : 0)) {
-      const fields = { ...nameOf(partition), leader: this.#options.leaderId, error: errorName(error) }
-      this.#options.log.warn(fields, 'fetching a partition from its leader failed: retrying')
-    }
-    this.#partitions.backOff(partition, error)
-  }
-
-  async #copyHistory(partition: FollowedPartition): Promise<void> {
-    const { changes, throttles, wake } = this.#options
-    this.#partitions.suspend(partition)
-    const bytes = await changes.copyAsConsumer(partition)
-    if (partition.isGone) return
-    throttles.onReceived(partition.log.identity, bytes)
-    this.#partitions.resume(partition)
-    if (bytes > 0) this.#partitions.onAppended(partition)
-    else this.#onError(partition, ErrorCode.OffsetMovedToTieredStorage)
-    wake()
-  }
-
-  /** Handles batches that the log has rejected. */
-  #onRejected(partition: FollowedPartition, error: ErrorCode, data: PartitionData, block: number): void {
-    const { recordsOffset, recordsLength, highWatermark } = data
-    const { changes } = this.#options
-    if (error === ErrorCode.NotLeaderOrFollower) this.#onError(partition, error)
-    else if (error === ErrorCode.OffsetNotAvailable) {
-      // After other batches, the next response begins with this one, and may prove its gap.
-      if (partition.log.endOffset === partition.requestedOffset) void this.#confirmGap(partition)
-    } else if (error !== ErrorCode.OffsetOutOfRange) this.#onBadBatch(partition, error)
-    else if (changes.startsWithinBatch(partition.log, recordsOffset)) {
-      this.#partitions.suspendDuring(
-        partition,
-        changes.truncateFullyAndAppend(partition.log, recordsOffset, recordsLength, block, highWatermark),
-      )
-    } else this.#onBadBatch(partition, ErrorCode.CorruptMessage)
-  }
-
-  /** The leader sends its files unread, so it does not know of their damage. */
-  #onBadBatch(partition: FollowedPartition, error: ErrorCode): void {
-    void this.#options.changes.questionLeader(partition)
-    this.#onError(partition, error)
-  }
-
-  async #confirmGap(partition: FollowedPartition): Promise<void> {
-    const { changes, wake } = this.#options
-    const { endOffset } = partition.log
-    this.#partitions.suspend(partition)
-    const isIntact = await changes.questionLeader(partition)
-    if (partition.isGone) return
-    this.#partitions.resume(partition)
-    if (isIntact) partition.confirmedGap = endOffset
-    else this.#onError(partition, ErrorCode.CorruptMessage)
-    wake()
-  }
-
-  #truncate(partition: FollowedPartition, offset: number): void {
-    const { log } = partition
-    if (offset >= log.endOffset) {
-      // The response is invalid, and would repeat at once without a backoff.
-      this.#onError(partition, ErrorCode.UnknownServerError)
-      return
-    }
-    // A mirror that is copied anew starts earlier than before.
-    partition.leaderStartOffset = Math.min(partition.leaderStartOffset, offset)
-    const { endOffset, highWatermark } = log
-    const fields = { ...nameOf(partition), leader: this.#options.leaderId, offset, endOffset, highWatermark }
-    if (offset >= highWatermark) this.#options.log.info(fields, 'truncating records that the leader does not have')
-    else this.#options.log.warn(fields, 'truncating committed records that the leader does not have')
-    this.#partitions.suspendDuring(partition, this.#options.changes.truncate(log, offset))
-  }
-
-  /** Advances the log start offset to the leader's. */
-  #advanceStart(partition: FollowedPartition): void {
-    const { log, leaderStartOffset } = partition
-    if (partition.isStartMoving || leaderStartOffset <= log.logStartOffset) return
-    partition.isStartMoving = true
-    this.#options.changes.advanceStart(log, leaderStartOffset).then(() => {
-      partition.isStartMoving = false
-      if (partition.isGone) return
-      // A DeleteRecords request may wait at the leader for the new offset.
-      this.#partitions.markDirty(partition)
-      if (partition.leaderStartOffset > leaderStartOffset) this.#advanceStart(partition)
-      this.#options.wake()
-    })
   }
 
   // --- where the leader's logs begin and end ------------------------------------------------------------------------
@@ -544,34 +326,8 @@ export class ReplicaFetcher implements LinkUser {
     const ends = this.#leaderEndOffsets
     this.#outOfRange = []
     this.#leaderEndOffsets = []
-    for (const [i, partition] of outOfRange.entries()) this.#handleOutOfRange(partition, offsets[i]!, ends[i]!)
-  }
-
-  /** `startOffset` and `endOffset` are the range of the leader's log; below zero if the leader returned an error. */
-  #handleOutOfRange(partition: FollowedPartition, startOffset: number, endOffset: number): void {
-    if (partition.isGone) return
-    const { log, requestedEpoch } = partition
-    this.#partitions.resume(partition)
-    if (requestedEpoch !== log.partition.leaderEpoch || log.isClosed || log.isTruncating) return
-    const isKnown = startOffset >= 0 && endOffset >= startOffset
-    const action = isKnown ? outOfRangeAction(log.endOffset, { startOffset, endOffset }) : null
-    if (action === null) {
-      // The log end may be within the leader's range by now.
-      this.#partitions.backOff(partition, ErrorCode.UnknownLeaderEpoch)
-      return
-    }
-    if (action.kind === 'truncate') {
-      this.#truncate(partition, action.offset)
-      return
-    }
-    const fields = {
-      ...nameOf(partition),
-      leader: this.#options.leaderId,
-      offset: action.offset,
-      endOffset: log.endOffset,
-    }
-    this.#options.log.info(fields, 'the leader has deleted records that are missing here: truncating the log fully')
-    this.#partitions.suspendDuring(partition, this.#options.changes.truncateFully(log, action.offset))
+    for (const [i, partition] of outOfRange.entries())
+      this.#responses.applyLeaderRange(partition, offsets[i]!, ends[i]!)
   }
 
   /** Backs off after an error that affects all partitions of this leader. */
@@ -580,16 +336,6 @@ export class ReplicaFetcher implements LinkUser {
     this.#hasWarned = true
     this.#resumeAtMs = this.#nowMs() + this.#options.settings.backoffMsMax
   }
-}
-
-/** Whether the leader has or had any record in the partition. */
-function showsRecords({ errorCode, recordsLength, highWatermark, logStartOffset }: PartitionData): boolean {
-  if (errorCode === ErrorCode.None) return recordsLength > 0 || highWatermark > 0 || logStartOffset > 0
-  return errorCode === ErrorCode.OffsetOutOfRange || errorCode === ErrorCode.OffsetMovedToTieredStorage
-}
-
-function nameOf({ route }: FollowedPartition): { topic: string; partition: number } {
-  return { topic: route.topic.image.name, partition: route.partition }
 }
 
 function listOffsetsTopicOf({ route, log }: FollowedPartition, timestamp: number): ListOffsetsTopic {

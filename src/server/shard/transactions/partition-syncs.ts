@@ -4,7 +4,7 @@
 // Owner: the shard of the coordinators. Every replica in the ISR gets the request, because any of them may lead after a
 // power cut. The request is ListOffsets with a special timestamp of millrace's. Apache Kafka's brokers reject it and
 // fsync on their own schedule, so their replicas count as fsynced. A replica that joins the ISR later fsyncs by itself:
-// see `ReplicaFetcher`.
+// see `PartitionResponses`.
 
 import type { Clock } from '../../../base/lib/env.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
