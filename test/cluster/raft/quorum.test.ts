@@ -256,6 +256,52 @@ test("voters start elections one after the other when the leader's process is go
   ])
 })
 
+test.each([
+  { who: 'a voter', self: voters[0]!, timesMs: [0, 20, 40, 60, 80, 100, 120] },
+  { who: 'an observer', self: { id: 9, directoryId: uuid(9) }, timesMs: [0, 20, 60, 140, 300, 460, 620] },
+])('$who that finds no leader asks each voter at $timesMs ms', ({ self, timesMs }) => {
+  const log = new LogOutline(voters, EMPTY)
+  const options = { self, endpoints: [], log, persisted: null, bootstrap: [], times: TIMES }
+  const machine = new QuorumMachine({ ...options, chance: () => 0.5 })
+  const effects: QuorumEffect[] = []
+  const askedAtMs: number[] = []
+
+  machine.start(0, effects)
+  for (let nowMs = 0; askedAtMs.length < timesMs.length; nowMs += 10) {
+    machine.step({ type: 'time' }, nowMs, effects)
+    for (let effect = effects.shift(); effect !== undefined; effect = effects.shift()) {
+      if (effect.type !== 'send') continue
+      if (effect.to.id === 2) askedAtMs.push(nowMs)
+      machine.step({ type: 'response', from: effect.to.id, ticket: effect.ticket, response: null }, nowMs, effects)
+    }
+  }
+
+  expect(askedAtMs).toEqual(timesMs)
+})
+
+test('an observer does not wait for its frozen leader while the voters elect another', () => {
+  const log = new LogOutline(voters, EMPTY)
+  const options = { self: { id: 9, directoryId: uuid(9) }, endpoints: [], log, persisted: null, bootstrap: [] }
+  const machine = new QuorumMachine({ ...options, times: TIMES, chance: () => 0.5 })
+  const effects: QuorumEffect[] = []
+  // The observer gives node 1 up after 2.1 s, when the other voters still name it.
+  const ELECTED_AT_MS = 2200
+
+  machine.start(0, effects)
+  let nowMs = 0
+  for (; machine.leaderId !== 2; nowMs += 10) {
+    machine.step({ type: 'time' }, nowMs, effects)
+    const known = nowMs < ELECTED_AT_MS ? { epoch: 1, leaderId: 1 } : { epoch: 2, leaderId: 2 }
+    const response = { type: 'fetch', error: ErrorCode.NotLeaderOrFollower, leaderEndpoints: [], ...known }
+    for (const effect of effects.splice(0)) {
+      if (effect.type !== 'send' || effect.to.id === 1) continue
+      machine.step({ type: 'response', from: effect.to.id, ticket: effect.ticket, response }, nowMs, effects)
+    }
+  }
+
+  expect(nowMs - ELECTED_AT_MS).toBeLessThanOrEqual(200)
+})
+
 test('where the settings name the voters, the leader is reached there, by whatever name it knows itself', () => {
   const { machine, start } = node(3)
   start()

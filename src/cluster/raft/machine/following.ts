@@ -28,7 +28,7 @@ export class Following {
     this.#votesFromOffset = node.options.rejoinsAtRestart ? node.log.votersOffset : -1
   }
 
-  begin(): Follower {
+  begin(hadGivenUp: boolean): Follower {
     this.#node.requests.forget()
     const deadlineMs = this.#node.silenceDeadlineMs()
     const known = {
@@ -39,10 +39,16 @@ export class Following {
       updateAtMs: 0,
       isIntroduced: false,
     }
-    return { type: 'follower', deadlineMs, ...known }
+    return { type: 'follower', deadlineMs, hadGivenUp, ...known }
   }
 
   run(role: Follower): void {
+    this.#askLeader(role)
+    // A new leader announces itself only to the voters. An observer that waited for a frozen one would learn it late.
+    if (role.hadGivenUp && !role.hasFetched && !this.#node.isVoter) this.fetchFromAny()
+  }
+
+  #askLeader(role: Follower): void {
     const node = this.#node
     const { snapshot } = role
     if (this.#isLoadingSnapshot || node.isWriting) return
@@ -67,13 +73,21 @@ export class Following {
     node.send(leader, { type: 'fetch-snapshot', epoch, replica, id, position, bytesMax: SNAPSHOT_PIECE_BYTES_MAX })
   }
 
-  /** Sends a fetch to any node, since every response names the leader. */
+  /**
+   * Sends a fetch to any node, since every response names the leader. An observer asks all at once, because a frozen
+   * one would hold it up until its request times out.
+   */
   fetchFromAny(): void {
     const node = this.#node
     if (this.#isLoadingSnapshot || node.isWriting) return
     const { requests, nowMs, options, otherVoters } = node
     const destinations = [...otherVoters, ...options.bootstrap]
     const free = destinations.filter(({ id }) => requests.isFree(id, nowMs))
+    if (!node.isVoter) {
+      for (const destination of free) node.send(destination, this.#request())
+      return
+    }
+
     const isFetching = destinations.some(({ id }) => !requests.isFree(id, nowMs) && !requests.isBackingOff(id, nowMs))
     if (free.length > 0 && !isFetching) node.send(free[Math.floor(options.chance() * free.length)]!, this.#request())
   }

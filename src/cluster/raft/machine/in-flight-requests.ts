@@ -1,5 +1,14 @@
 // Allows one request in flight to each node, with a timeout, and a backoff after a failure. Pure.
 
+import { backoffMsAfter } from '../../../base/lib/backoff.ts'
+
+/**
+ * An observer's backoff doubles up to this multiple of the first. While there is no leader, every broker of the cluster
+ * asks the few voters for one, which must have time for their election. The limit was chosen, not measured: by default
+ * an observer still learns of the new leader within 160 ms.
+ */
+const OBSERVER_BACKOFF_FACTOR_MAX = 8
+
 export interface RequestTimes {
   readonly requestTimeoutMs: number
   readonly retryMs: number
@@ -10,15 +19,19 @@ interface Row {
   ticket: number
   sentAtMs: number
   retryAtMs: number
+  /** The number of requests that have failed since the last success. */
+  failures: number
 }
 
 export class InFlightRequests {
   readonly #times: RequestTimes
+  readonly #isVoter: () => boolean
   readonly #rows = new Map<number, Row>()
   #lastTicket = 0
 
-  constructor(times: RequestTimes) {
+  constructor(times: RequestTimes, isVoter: () => boolean) {
     this.#times = times
+    this.#isVoter = isVoter
   }
 
   /** Says whether a request may be sent to the node now. */
@@ -37,7 +50,7 @@ export class InFlightRequests {
   /** Returns the ticket that comes back with the response. */
   begin(id: number, nowMs: number): number {
     const ticket = ++this.#lastTicket
-    this.#rows.set(id, { ticket, sentAtMs: nowMs, retryAtMs: 0 })
+    this.#rows.set(id, { ticket, sentAtMs: nowMs, retryAtMs: 0, failures: this.#rows.get(id)?.failures ?? 0 })
     return ticket
   }
 
@@ -45,8 +58,10 @@ export class InFlightRequests {
   end(id: number, ticket: number, hasSucceeded: boolean, nowMs: number): boolean {
     const row = this.#rows.get(id)
     if (row === undefined || row.ticket !== ticket) return false
-    if (hasSucceeded) row.ticket = 0
-    else this.#fail(row, nowMs)
+    if (hasSucceeded) {
+      row.ticket = 0
+      row.failures = 0
+    } else this.#fail(row, nowMs)
     return true
   }
 
@@ -79,7 +94,9 @@ export class InFlightRequests {
   }
 
   #fail(row: Row, nowMs: number): void {
+    const { retryMs } = this.#times
+    const backoffMsMax = this.#isVoter() ? retryMs : OBSERVER_BACKOFF_FACTOR_MAX * retryMs
     row.ticket = 0
-    row.retryAtMs = nowMs + this.#times.retryMs
+    row.retryAtMs = nowMs + backoffMsAfter(row.failures++, retryMs, backoffMsMax)
   }
 }

@@ -220,7 +220,7 @@ export class QuorumMachine {
     const { leaderId, leaderEndpoints } = this.#node
     if (type === 'candidate') this.#role = this.#elections.prospect()
     else if (leaderId === NO_BROKER || leaderEndpoints.length === 0) this.#role = this.#unattached()
-    else this.#role = this.#following.begin()
+    else this.#role = this.#following.begin(true)
   }
 
   #unattached(): Role {
@@ -258,11 +258,12 @@ export class QuorumMachine {
 
   #follow(epoch: number, leaderId: number, endpoints: readonly Endpoint[]): void {
     const node = this.#node
+    const hadGivenUp = epoch === this.epoch && leaderId === this.leaderId
     this.#leave()
     if (epoch > this.epoch) node.enterEpoch(epoch)
     node.persist({ ...node.election, leaderId })
     node.leaderEndpoints = endpoints
-    this.#role = this.#following.begin()
+    this.#role = this.#following.begin(hadGivenUp)
     node.announce()
   }
 

@@ -71,7 +71,7 @@ export class QuorumNode {
     this.options = options
     this.self = options.self
     this.log = log
-    this.requests = new InFlightRequests(options.times)
+    this.requests = new InFlightRequests(options.times, () => this.isVoter)
     this.syncedEnd = log.endOffset
     this.committedTo = log.snapshot?.endOffset ?? 0
     // A lost quorum-state must not let an epoch repeat, so the log's last epoch counts too.

@@ -23,6 +23,8 @@ export interface Follower {
   deadlineMs: number
   /** The leader has responded to a fetch. So it is alive, and this follower rejects pre-votes. */
   hasFetched: boolean
+  /** This node had given the same leader up, and follows it again on the word of another. */
+  readonly hadGivenUp: boolean
   /** At its last fetch this node had everything that it knew to be committed. */
   hasAll: boolean
   /** The leader's snapshot that is being fetched. */
