@@ -66,6 +66,8 @@ interface Suspect {
   /** It has caught up with a sample since it began to stand out, so it is not frozen. */
   isAdvancing: boolean
   wasReported: boolean
+  /** The controller has fenced or marked it meanwhile. */
+  hasFailed: boolean
 }
 
 interface Verdicts {
@@ -101,6 +103,14 @@ export class LagSampler {
   onStalled(stalledMs: number, nowMs: number): void {
     for (const sample of this.#samples) sample.beganMs += stalledMs
     this.#rememberNoise(NO_BROKER, Math.min(SCORE_MIN, stalledMs / this.roundMs), nowMs)
+  }
+
+  /**
+   * A broker that has died, or that another leader has found slow, says nothing about how busy the machines are. As
+   * noise, its score would delay the next finding.
+   */
+  noteFailures(hasFailed: (brokerId: number) => boolean): void {
+    for (const [id, suspect] of this.#suspects) suspect.hasFailed ||= hasFailed(id)
   }
 
   onQuarter(nowMs: number): void {
@@ -167,7 +177,7 @@ export class LagSampler {
 
   /** Raises the broker's score, and returns whether it is slow. */
   #accuse(id: number, nowMs: number): boolean {
-    const suspect = this.#suspects.get(id) ?? { score: 0, peak: 0, isAdvancing: false, wasReported: false }
+    const suspect = this.#suspects.get(id) ?? newSuspect()
     this.#suspects.set(id, suspect)
 
     const required = suspect.wasReported ? SCORE_MIN : this.#requiredScore(id, nowMs)
@@ -195,9 +205,9 @@ export class LagSampler {
     if (suspect.score <= 0) this.#acquit(id, suspect, nowMs)
   }
 
-  #acquit(id: number, { peak, wasReported }: Suspect, nowMs: number): void {
+  #acquit(id: number, { peak, wasReported, hasFailed }: Suspect, nowMs: number): void {
     this.#suspects.delete(id)
-    if (!wasReported) this.#rememberNoise(id, peak, nowMs)
+    if (!wasReported && !hasFailed) this.#rememberNoise(id, peak, nowMs)
   }
 
   #rememberNoise(id: number, peak: number, nowMs: number): void {
@@ -205,4 +215,8 @@ export class LagSampler {
     if (known === undefined || peak >= known.peak || nowMs - known.atMs >= NOISE_MS)
       this.#noise.set(id, { peak, atMs: nowMs })
   }
+}
+
+function newSuspect(): Suspect {
+  return { score: 0, peak: 0, isAdvancing: false, wasReported: false, hasFailed: false }
 }

@@ -9,10 +9,12 @@ interface Surroundings {
   /** By broker, counted from 1. */
   readonly roundTrips?: readonly (number | null)[]
   readonly copyTarget?: number
+  readonly isFenced?: (id: number, nowMs: number) => boolean
 }
 
 /** A log grows by an offset a millisecond, and brokers 1, 2 … lag by `lagsAt`. Returns who is found first, and when. */
-function sample(lagsAt: (nowMs: number) => number[], { roundTrips = [], copyTarget }: Surroundings = {}): string {
+function sample(lagsAt: (nowMs: number) => number[], surroundings: Surroundings = {}): string {
+  const { roundTrips = [], copyTarget, isFenced = () => false } = surroundings
   const peers = {
     roundTripMs: (id: number) => (id > roundTrips.length ? 0 : roundTrips[id - 1]!),
     measure: () => undefined,
@@ -26,6 +28,7 @@ function sample(lagsAt: (nowMs: number) => number[], { roundTrips = [], copyTarg
     nowMs += 25
     sampler.onQuarter(nowMs)
     nowMs += 75
+    sampler.noteFailures((id) => isFenced(id, nowMs))
     const id = sampler.end(nowMs)
     if (id >= 0) return `${id} at ${nowMs}`
   }
@@ -65,6 +68,12 @@ test.each<[string, (nowMs: number) => number[], string, Surroundings?]>([
     'a frozen follower where another broker has stalled for 0.5 s',
     (nowMs) => [1, stall(nowMs, 1000, 1550), stall(nowMs, 5000, 60_000)],
     '3 at 9000',
+  ],
+  [
+    'a frozen follower where another broker has died, and was fenced after 0.5 s',
+    (nowMs) => [1, stall(nowMs, 1000, 1550), stall(nowMs, 5000, 60_000)],
+    '3 at 6000',
+    { isFenced: (id, nowMs) => id === 2 && nowMs === 1500 },
   ],
 ])('%s', (_, lagsAt, found, surroundings = {}) => expect(sample(lagsAt, surroundings)).toBe(found))
 

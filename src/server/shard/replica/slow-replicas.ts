@@ -52,6 +52,7 @@ export class SlowReplicas implements ImageListener {
     this.#isOff = mode === 'off'
     this.#sampler.roundMs = slowMs
     this.#markedId = slowBrokerOf(image)
+    this.#sampler.noteFailures((id) => id === this.#markedId || !image.brokers.isAlive(id))
   }
 
   /** A follower is being sent records of the log. */
