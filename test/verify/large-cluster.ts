@@ -1,7 +1,10 @@
 // Does a large cluster lose nothing when nodes fail, and do its producers wait no longer than those of a small one? It
-// has 24 brokers with default settings, of which three are controllers. Idempotent producers with acks=all write ten
-// records a second to each of 24 partitions, and 1,000 other partitions stay idle. Three nodes of the last release
-// have the same load and the same faults first, and give the waits to compare with.
+// has 24 brokers with default settings, of which three are controllers. Idempotent producers with acks=all write to
+// 24 partitions, and 1,000 other partitions stay idle. Three nodes of the last release have the same load and the same
+// faults first, and give the waits to compare with.
+//
+// All brokers share one machine, and a load that fills its cores would measure the machine. So a partition gets a
+// record every five seconds, and only three partitions of the next victim get ten a second.
 //
 //   npm run verify -- large-cluster [--brokers 24] [--seed N] [--small] [--keep]     needs a clone with its history
 //
@@ -14,8 +17,10 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { produceRecords } from '../../src/client/records.ts'
 import { createTopics } from '../kit/admin.ts'
+import type { Cluster } from '../kit/cluster.ts'
 import { seededFractions } from '../kit/random.ts'
-import { World } from './failover/world.ts'
+import type { Producer } from './failover/producer.ts'
+import { RECOVERY_MS_MAX, World } from './failover/world.ts'
 import { leadersBy, untilInSync, waitFor } from './lib/cluster-admin.ts'
 import { installRelease, RELEASES } from './lib/releases.ts'
 import { type Report, verify } from './lib/verify.ts'
@@ -30,6 +35,13 @@ const LONG_FREEZE_MS = 15_000
 /** The high watermark of a partition may wait for a lost follower, so its wait can begin after the fault. */
 const SETTLE_MS = 500
 const IDLE = 'idle'
+const INTERVAL_MS = 5000
+const VICTIM_INTERVAL_MS = 100
+const QUIET_MS = 10_000
+/** All brokers react to an election at once. On hosts of their own they would take no CPU from the voters. */
+const LOW_PRIORITY = ['nice', '-n', '10']
+/** A frozen broker is marked as slow, and then stays out of the ISRs for this long after it has resumed. */
+const SLOW_MARK_MS = 10_000
 
 type LongestWaits = Map<string, number>
 
@@ -63,21 +75,24 @@ await verify('large-cluster', options, async ({ small, seed, ...flags }, report)
     )
     const { cluster } = world
     const longest: LongestWaits = new Map()
+    let busy: Producer[] = []
     const suffer = async (fault: string, id: number, action: () => Promise<void>) => {
-      await sleep(random() * HEARTBEAT_MS)
+      busy = await focusLoad(world, id)
+      await sleep(SETTLE_MS + random() * HEARTBEAT_MS)
       world.beginGap()
       await action()
-      await world.recover()
+      await world.recover(busy)
       await untilInSync(cluster, id, [IDLE])
       await world.electPreferredLeaders()
       await sleep(SETTLE_MS)
-      await world.untilAcknowledged()
-      longest.set(fault, Math.max(longest.get(fault) ?? 0, world.longestGapMs))
+      await world.untilAcknowledged(busy)
+      const waitsMs = world.producers.map(({ gapMs, intervalMs }) => gapMs - intervalMs)
+      longest.set(fault, Math.max(longest.get(fault) ?? 0, ...waitsMs))
     }
     const bounce = async (id: number, bringDown: () => Promise<void>) => {
       await bringDown()
       await sleep(SETTLE_MS)
-      await world.untilAcknowledged(world.producers, id)
+      await world.untilAcknowledged(busy, id)
       await cluster.start(id)
     }
 
@@ -98,7 +113,7 @@ await verify('large-cluster', options, async ({ small, seed, ...flags }, report)
     }
 
     for (const [fault, ms] of longest) report.say(`${fault}: the longest wait is ${ms.toFixed(0)} ms`)
-    await world.end()
+    await world.end(SLOW_MARK_MS + RECOVERY_MS_MAX)
     await writeToIdlePartitions(world)
     await cluster.close()
     return longest
@@ -111,12 +126,31 @@ await verify('large-cluster', options, async ({ small, seed, ...flags }, report)
       ...build,
       ids: Array.from({ length: nodeCount }, (_, index) => index + 1),
       rolesOf: (id: number) => (id <= CONTROLLERS ? 'broker,controller' : 'broker'),
-      launch: () => ({ ...build, shards: null }),
+      launch: (id: number) => ({ ...build, shards: null, tracer: id <= CONTROLLERS ? [] : LOW_PRIORITY }),
     }
-    const world = await World.begin(own, random, { cluster, partitions: brokers, intervalMs: 100 })
+    return World.begin(own, random, { cluster, partitions: brokers, intervalMs: INTERVAL_MS, prepare: createIdle })
+  }
+
+  /** Leaders remember the stalls that they see under load, so the load begins when the machine is quiet again. */
+  async function createIdle(cluster: Cluster): Promise<void> {
     const idle = { name: IDLE, partitions: small ? 20 : 1000, replicationFactor: 3 }
-    await world.cluster.withClient(1, (client) => createTopics(client, [idle]))
-    return world
+    await cluster.withClient(1, (client) => createTopics(client, [idle]))
+    await untilInSync(cluster, 1, [IDLE])
+    await sleep(small ? 0 : QUIET_MS)
+  }
+
+  /** Resolves to the producers that are busy now: of one partition that the node leads, and of two that it follows. */
+  async function focusLoad(world: World, id: number): Promise<Producer[]> {
+    const partitions = (await world.partitions()).filter(({ replicaNodes }) => replicaNodes.includes(id))
+    const led = partitions.filter(({ leaderId }) => leaderId === id).slice(0, 1)
+    const followed = partitions.filter(({ leaderId }) => leaderId !== id).slice(0, 2)
+    const names = [...led, ...followed].map(({ name }) => name)
+
+    for (const producer of world.producers) {
+      const intervalMs = names.includes(producer.name) ? VICTIM_INTERVAL_MS : INTERVAL_MS
+      if (producer.intervalMs !== intervalMs) producer.setInterval(intervalMs)
+    }
+    return world.producers.filter(({ name }) => names.includes(name))
   }
 
   async function victim(world: World, isController: boolean): Promise<number> {

@@ -86,6 +86,14 @@ export class Producer {
     return isDone
   }
 
+  /** Changes `intervalMs`, and sends the next batch at once. A pause so far does not count as a gap. */
+  setInterval(intervalMs: number): void {
+    this.intervalMs = intervalMs
+    this.#nextAtMs = 0
+    if (this.#pending.length === 0) this.#acknowledgedAtMs = performance.now()
+    this.#wake()
+  }
+
   /** Resets `gapMs` and `trace`. */
   beginGap(): void {
     this.#gap = { startedMs: performance.now(), longestMs: 0, events: [] }

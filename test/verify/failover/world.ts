@@ -21,7 +21,7 @@ const PARTITIONS = 6
 const READERS = 2
 const REQUEST_TIMEOUT_MS = 2000
 const TIMEOUT_MS = 60_000
-const RECOVERY_MS_MAX = 10_000
+export const RECOVERY_MS_MAX = 10_000
 
 interface Topic {
   readonly name: string
@@ -44,6 +44,8 @@ export interface WorldOptions {
   readonly keyBytes?: number
   /** Admin clients create, alter and delete other topics meanwhile. */
   readonly hasAdmins?: boolean
+  /** This runs when the topics are in sync, before the clients begin. */
+  readonly prepare?: (cluster: Cluster) => Promise<void>
 }
 
 export class World {
@@ -73,6 +75,7 @@ export class World {
     const created = topics.map((topic) => ({ ...topic, partitions, replicationFactor: NODES }))
     await cluster.withClient(1, (client) => createTopics(client, created))
     await world.untilInSync()
+    await options.prepare?.(cluster)
     for (const { name: topic, isLossy = false, history } of world.#topics) {
       for (let partition = 0; partition < partitions; partition++) {
         const load = { inFlightMax: partition % 2 === 0 ? 5 : 1, intervalMs, keyBytes, isLossy }
@@ -147,11 +150,11 @@ export class World {
   }
 
   /** Waits for the ISRs and the producers after the end of a fault. `end` checks how long the ISRs took. */
-  async recover(): Promise<void> {
+  async recover(producers = this.producers): Promise<void> {
     const startedMs = performance.now()
     await this.untilInSync()
     this.#recoveriesMs.push(performance.now() - startedMs)
-    await this.untilAcknowledged()
+    await this.untilAcknowledged(producers)
   }
 
   /** Resolves when each producer has a new acknowledgement from another broker than `except`. */
@@ -169,11 +172,11 @@ export class World {
   }
 
   /** Stops the load, and compares what the clients were told with what the cluster has. */
-  async end(): Promise<void> {
+  async end(recoveryMsMax = RECOVERY_MS_MAX): Promise<void> {
     const { check, say } = this.#report
     if (this.#recoveriesMs.length > 0) {
       const ms = Math.max(...this.#recoveriesMs)
-      check(ms <= RECOVERY_MS_MAX, `every ISR is full ${ms.toFixed(0)} ms after a fault (limit ${RECOVERY_MS_MAX} ms)`)
+      check(ms <= recoveryMsMax, `every ISR is full ${ms.toFixed(0)} ms after a fault (limit ${recoveryMsMax} ms)`)
     }
     if (this.#ledger !== null) await this.#checkTopics(this.#ledger)
     const stopped = await Promise.all(this.producers.map((producer) => producer.stop(TIMEOUT_MS)))
