@@ -13,6 +13,7 @@
 //            (or, once each, for longer than their session)
 //   restart  a rolling restart of all nodes
 import { mkdirSync } from 'node:fs'
+import { constants, setPriority } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { produceRecords } from '../../src/client/records.ts'
@@ -38,8 +39,8 @@ const IDLE = 'idle'
 const INTERVAL_MS = 5000
 const VICTIM_INTERVAL_MS = 100
 const QUIET_MS = 10_000
-/** All brokers react to an election at once. On hosts of their own they would take no CPU from the voters. */
-const LOW_PRIORITY = ['nice', '-n', '10']
+/** The first records are the most expensive, so the brokers get them one after the other. */
+const STAGGER_MS = 400
 /** A frozen broker is marked as slow, and then stays out of the ISRs for this long after it has resumed. */
 const SLOW_MARK_MS = 10_000
 
@@ -77,6 +78,7 @@ await verify('large-cluster', options, async ({ small, seed, ...flags }, report)
     const longest: LongestWaits = new Map()
     let busy: Producer[] = []
     const suffer = async (fault: string, id: number, action: () => Promise<void>) => {
+      preferVoters(cluster)
       busy = await focusLoad(world, id)
       await sleep(SETTLE_MS + random() * HEARTBEAT_MS)
       world.beginGap()
@@ -87,6 +89,7 @@ await verify('large-cluster', options, async ({ small, seed, ...flags }, report)
       await sleep(SETTLE_MS)
       await world.untilAcknowledged(busy)
       const waitsMs = world.producers.map(({ gapMs, intervalMs }) => gapMs - intervalMs)
+      report.say(`${fault}, node ${id}: ${Math.max(...waitsMs).toFixed(0)} ms`)
       longest.set(fault, Math.max(longest.get(fault) ?? 0, ...waitsMs))
     }
     const bounce = async (id: number, bringDown: () => Promise<void>) => {
@@ -126,9 +129,10 @@ await verify('large-cluster', options, async ({ small, seed, ...flags }, report)
       ...build,
       ids: Array.from({ length: nodeCount }, (_, index) => index + 1),
       rolesOf: (id: number) => (id <= CONTROLLERS ? 'broker,controller' : 'broker'),
-      launch: (id: number) => ({ ...build, shards: null, tracer: id <= CONTROLLERS ? [] : LOW_PRIORITY }),
+      launch: () => ({ ...build, shards: null }),
     }
-    return World.begin(own, random, { cluster, partitions: brokers, intervalMs: INTERVAL_MS, prepare: createIdle })
+    const load = { partitions: brokers, intervalMs: INTERVAL_MS, staggerMs: STAGGER_MS }
+    return World.begin(own, random, { cluster, ...load, prepare: createIdle })
   }
 
   /** Leaders remember the stalls that they see under load, so the load begins when the machine is quiet again. */
@@ -137,6 +141,16 @@ await verify('large-cluster', options, async ({ small, seed, ...flags }, report)
     await cluster.withClient(1, (client) => createTopics(client, [idle]))
     await untilInSync(cluster, 1, [IDLE])
     await sleep(small ? 0 : QUIET_MS)
+  }
+
+  /**
+   * The control threads of all brokers react to an election at once. On hosts of their own they would take no CPU from
+   * the voters. On Linux, the priority of a process is that of its main thread alone.
+   */
+  function preferVoters(cluster: Cluster): void {
+    for (const id of cluster.running) {
+      if (id > CONTROLLERS) setPriority(cluster.processOf(id).pid, constants.priority.PRIORITY_BELOW_NORMAL)
+    }
   }
 
   /** Resolves to the producers that are busy now: of one partition that the node leads, and of two that it follows. */

@@ -40,6 +40,8 @@ export interface WorldOptions {
   readonly partitions?: number
   /** The least time between two batches of a producer. */
   readonly intervalMs?: number
+  /** The time between the starts of two producers. */
+  readonly staggerMs?: number
   /** Large keys fill segments. */
   readonly keyBytes?: number
   /** Admin clients create, alter and delete other topics meanwhile. */
@@ -84,7 +86,10 @@ export class World {
           world.#stopReaders.push(startReader(cluster, { topic, partition, random }, history))
       }
     }
-    for (const producer of world.producers) producer.run()
+    for (const producer of world.producers) {
+      producer.run()
+      if (options.staggerMs !== undefined) await sleep(options.staggerMs)
+    }
     await world.untilAcknowledged()
     if (options.hasAdmins) world.#ledger = new TopicLedger(cluster, random)
     return world
