@@ -11,9 +11,14 @@ export const ENGINE = new ResultPage('embedded')
 export const SHARDS = new ResultPage('shards')
 export const CONSUMERS = new ResultPage('row-06-consume-kafka-default')
 export const KILL = new ResultPage('row-13-kill-kafka-default')
+export const IDLE_CLUSTERS = new ResultPage('scale-idle')
+export const MANY_PARTITIONS = new ResultPage('scale-partitions')
 
-/** Only these pages of bench/results are committed. */
-export const CITED_RESULTS = [
+/** These pages compare with no peer, and name their own build. */
+export const SCALE_RESULTS = [IDLE_CLUSTERS, MANY_PARTITIONS]
+
+/** These pages must be of one build, because the manual puts their figures side by side. */
+export const COMPARED_RESULTS = [
   DEFAULTS,
   BOTH_FSYNC,
   BOTH_CACHE,
@@ -25,6 +30,9 @@ export const CITED_RESULTS = [
   CONSUMERS,
   KILL,
 ]
+
+/** Only these pages of bench/results are committed. */
+export const CITED_RESULTS = [...COMPARED_RESULTS, ...SCALE_RESULTS]
 
 /** These are the titles of measures in the results. */
 export const THROUGHPUT = 'throughput, MB/s'

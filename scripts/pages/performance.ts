@@ -2,16 +2,19 @@
 import {
   BOTH_CACHE,
   BOTH_FSYNC,
-  CITED_RESULTS,
+  COMPARED_RESULTS,
   CONSUMERS,
   CPU_PER_GB,
   DEFAULTS,
   DEVICE_WRITES,
   ENGINE,
   IDLE,
+  IDLE_CLUSTERS,
   KILL,
+  MANY_PARTITIONS,
   NODE_CLIENTS,
   REPLICATED,
+  SCALE_RESULTS,
   SHARDS,
   THROUGHPUT,
 } from './cited-results.ts'
@@ -81,6 +84,9 @@ export function performanceTables(): Record<string, string> {
     engine: engineTable(),
     shards: shardsTable(),
     'large host': largeHostTable({ java: LOADS.java.title, wide: LOADS.wide.title }),
+    'scale build': table(['Build', 'Machine'], [[buildOf(SCALE_RESULTS), commonFact(SCALE_RESULTS, 'cpu')]]),
+    'idle clusters': idleClustersTable(),
+    'many partitions': manyPartitionsTable(),
     'large cluster': largeClusterTable(),
   }
 }
@@ -100,13 +106,16 @@ export function readmeTables(): Record<string, string> {
 }
 
 function machineTable(): string {
-  const factOf = (key: string) => commonFact(CITED_RESULTS, key)
-  const commit = factOf('commit')
-  if (!/^[\da-f]+$/.test(commit)) throw new Error(`the results are of ${commit}: commit, and measure again`)
-
+  const factOf = (key: string) => commonFact(COMPARED_RESULTS, key)
   const kafka = /Apache Kafka [\d.]+/.exec(DEFAULTS.fact('Apache Kafka'))![0]
   const machine = `${factOf('cpu')}, ${factOf('memoryGb')} GB of memory, ${factOf('kernel')}`
-  return table(['Build', 'Peer', 'Machine'], [[`\`${commit}\` on Node ${factOf('node')}`, kafka, machine]])
+  return table(['Build', 'Peer', 'Machine'], [[buildOf(COMPARED_RESULTS), kafka, machine]])
+}
+
+function buildOf(pages: readonly ResultPage[]): string {
+  const commit = commonFact(pages, 'commit')
+  if (!/^[\da-f]+$/.test(commit)) throw new Error(`the results are of ${commit}: commit, and measure again`)
+  return `\`${commit}\` on Node ${commonFact(pages, 'node')}`
 }
 
 function comparison(page: ResultPage, variants: readonly (keyof typeof LOADS)[]): string {
@@ -175,6 +184,36 @@ function shardsTable(): string {
   const brokers: Titles = { '1 shard': '1', '8 shards': '8', '8 shards, forced to spread': '8 forced' }
   const columns: Titles = { 'MB/s': 'MB/s', 'CPU-s/GB': 'CPU, s/GB', 'Memory, MB': 'resident, MB' }
   return excerpt(SHARDS, "Java's defaults", brokers, columns)
+}
+
+function idleClustersTable(): string {
+  const clusters: Titles = Object.fromEntries([4, 12, 24].map((n) => [`${n} brokers`, `millrace, ${n} brokers`]))
+  const columns: Titles = {
+    'CPU, cores': 'CPU, cores',
+    'The median broker, % of a core': 'the median broker, % of a core',
+    'The active controller, % of a core': 'the busiest, % of a core',
+    'Fetches/s': 'fetches/s',
+    'Memory of a broker, MB': 'a broker, MB',
+  }
+  return excerpt(IDLE_CLUSTERS, 'Cluster', clusters, columns)
+}
+
+function manyPartitionsTable(): string {
+  const steps: Titles = {
+    'Creating the topics': 'creation',
+    'Metadata for all topics': 'Metadata for all topics',
+    'A failover': 'failover',
+    'The return of that node': 'return of the node',
+  }
+  const figureOf = (measure: string) => MANY_PARTITIONS.median(measure, 'millrace')
+  const rows = Object.entries(steps).map(([shown, step]) => [
+    shown,
+    figureOf(`${step}, CPU-s`),
+    figureOf(`${step}, longest stall of a shard, ms`),
+    step === 'creation' || step === 'return of the node' ? figureOf(`memory after the ${step}, MB`) : '',
+  ])
+  const header = ['Step', 'CPU-s of all nodes', 'Longest stall of a shard, ms of CPU', 'Largest node afterwards, MB']
+  return tableWithLink(MANY_PARTITIONS, header, rows)
 }
 
 /** Returns some rows and columns of a page's table, under the manual's titles. */
