@@ -272,7 +272,11 @@ test.each([
     for (let effect = effects.shift(); effect !== undefined; effect = effects.shift()) {
       if (effect.type !== 'send') continue
       if (effect.to.id === 2) askedAtMs.push(nowMs)
-      machine.step({ type: 'response', from: effect.to.id, ticket: effect.ticket, response: null }, nowMs, effects)
+      machine.step(
+        { type: 'response', from: effect.to.id, ticket: effect.ticket, response: null, isDead: false },
+        nowMs,
+        effects,
+      )
     }
   }
 
@@ -292,10 +296,16 @@ test('an observer does not wait for its frozen leader while the voters elect ano
   for (; machine.leaderId !== 2; nowMs += 10) {
     machine.step({ type: 'time' }, nowMs, effects)
     const known = nowMs < ELECTED_AT_MS ? { epoch: 1, leaderId: 1 } : { epoch: 2, leaderId: 2 }
-    const response = { type: 'fetch', error: ErrorCode.NotLeaderOrFollower, leaderEndpoints: [], ...known }
+    const base = { error: ErrorCode.NotLeaderOrFollower, leaderEndpoints: [], ...known }
+    const nothing = { highWatermark: -1, diverging: null, snapshot: null, batches: [], recordsFrom: -1 }
+    const response = { type: 'fetch', ...base, ...nothing } as const
     for (const effect of effects.splice(0)) {
       if (effect.type !== 'send' || effect.to.id === 1) continue
-      machine.step({ type: 'response', from: effect.to.id, ticket: effect.ticket, response }, nowMs, effects)
+      machine.step(
+        { type: 'response', from: effect.to.id, ticket: effect.ticket, response, isDead: false },
+        nowMs,
+        effects,
+      )
     }
   }
 

@@ -107,7 +107,7 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'the leader counts records that its own disk may lose (KAFKA-10533)': {
     breaks: /a majority has what is committed/,
-    seed: 6,
+    seed: 9,
     install: () =>
       replaceMethod(
         Term.prototype,
@@ -236,7 +236,7 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a replaced disk votes for the old one (KAFKA-17426)': {
     breaks: /a majority has what is committed/,
-    seed: 10,
+    seed: 40,
     climate: { voterCount: 3, disturbances: ['replace-disk', 'replace-disk', 'power-cut', 'divide'] },
     install: () => {
       const nameless = new WeakMap<readonly Voter[], readonly Voter[]>()
@@ -273,7 +273,7 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a cut leaves the voters of the records that went': {
     breaks: /nobody is electable without the record/,
-    seed: 44,
+    seed: 97,
     climate: CHANGING,
     install: () =>
       replaceMethod(
@@ -289,7 +289,7 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'voters change while the last change is not committed': {
     breaks: /nobody is electable without the record/,
-    seed: 16,
+    seed: 48,
     climate: CHANGING,
     install: () => replaceMethod(LogOutline.prototype, 'votersOffset', () => () => -1),
   },
