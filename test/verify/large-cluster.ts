@@ -38,6 +38,7 @@ const SETTLE_MS = 500
 const IDLE = 'idle'
 const INTERVAL_MS = 5000
 const VICTIM_INTERVAL_MS = 100
+/** The brokers get this long to finish their start before the load begins. It was chosen, not measured. */
 const QUIET_MS = 10_000
 /** The first records are the most expensive, so the brokers get them one after the other. */
 const STAGGER_MS = 400
