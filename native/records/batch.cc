@@ -75,7 +75,8 @@ static int32_t validate_records(const uint8_t* batch, size_t length, int32_t lim
                             .last_offset_delta = row[BATCH_LAST_OFFSET_DELTA],
                             .base_timestamp = int64(batch + AT_BASE_TIMESTAMP),
                             .has_gaps = is_trusted,
-                            .bytes_max = decompression.bytes_max};
+                            .bytes_max = decompression.bytes_max,
+                            .key_hash = static_cast<KeyHash>((limits & KEY_HASH_MASK) >> KEY_HASH_SHIFT)};
     const RecordsVerdict verdict = walk_records(batch + HEADER_BYTES, length - HEADER_BYTES, unpacker, rules, seen);
     if (verdict == RecordsVerdict::INVALID) return RUN_INVALID_RECORD;
     if (verdict == RecordsVerdict::TOO_LONG && decompression.rejects_longer) return RUN_TOO_LONG;
@@ -86,12 +87,17 @@ static int32_t validate_records(const uint8_t* batch, size_t length, int32_t lim
   if ((flags & BATCH_IS_UNCHECKED) != 0) {
     seen = {};
     use_header_timestamps(batch, seen);
+  } else {
+    flags |= limits & KEY_HASH_MASK;
   }
   const int64_t declared = int64(batch + AT_MAX_TIMESTAMP);
   const bool is_header_right = is_trusted || seen.timestamp_max == std::clamp(declared, -TIME_MAX, TIME_MAX);
   if (!is_header_right) flags |= BATCH_HAS_LATER_RECORD;
   if (seen.has_null_key) flags |= BATCH_HAS_NULL_KEY;
+  if (seen.keys.has_key) flags |= BATCH_HAS_HASHED_KEY;
   row[BATCH_FLAGS] = flags;
+  row[BATCH_KEY_FIRST] = static_cast<int32_t>(seen.keys.first);
+  row[BATCH_KEY_STRIDE] = static_cast<int32_t>(seen.keys.stride);
   row[BATCH_DECOMPRESSED_RECORD_MAX] = codec == 0 ? 0 : seen.length_max;
   put64(row, BATCH_MAX_TIMESTAMP, is_header_right ? declared : seen.timestamp_max);
   put64(row, BATCH_MIN_TIMESTAMP, seen.timestamp_min);
@@ -229,6 +235,8 @@ void register_batch(Napi::Env env, Napi::Object exports) {
     {"RUN_BATCHES_MAX_MASK", RUN_BATCHES_MAX_MASK},
     {"RUN_FROM_LOG", RUN_FROM_LOG},
     {"RUN_DECOMPRESS", RUN_DECOMPRESS},
+    {"KEY_HASH_SHIFT", KEY_HASH_SHIFT},
+    {"KEY_HASH_MASK", KEY_HASH_MASK},
     {"RUN_RESULT_WORDS", RUN_RESULT_WORDS},
     {"RUN_OK", RUN_OK},
     {"RUN_CORRUPT", RUN_CORRUPT},
@@ -254,9 +262,12 @@ void register_batch(Napi::Env env, Napi::Object exports) {
     {"BATCH_BASE_OFFSET", BATCH_BASE_OFFSET},
     {"BATCH_MIN_TIMESTAMP", BATCH_MIN_TIMESTAMP},
     {"BATCH_DECOMPRESSED_RECORD_MAX", BATCH_DECOMPRESSED_RECORD_MAX},
+    {"BATCH_KEY_FIRST", BATCH_KEY_FIRST},
+    {"BATCH_KEY_STRIDE", BATCH_KEY_STRIDE},
     {"BATCH_HAS_NULL_KEY", BATCH_HAS_NULL_KEY},
     {"BATCH_HAS_LATER_RECORD", BATCH_HAS_LATER_RECORD},
     {"BATCH_IS_UNCHECKED", BATCH_IS_UNCHECKED},
+    {"BATCH_HAS_HASHED_KEY", BATCH_HAS_HASHED_KEY},
   });
 }
 

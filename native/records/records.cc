@@ -1,6 +1,7 @@
 #include "records/records.h"
 
 #include <algorithm>
+#include <vector>
 
 namespace millrace {
 
@@ -75,6 +76,30 @@ class Cursor {
     } else if (length < least) {
       failed = true;
     }
+    return length;
+  }
+
+  /** Like `skip_field` for a key, which it adds to `keys` unless it is null. */
+  int32_t hash_key(KeyHash hash, KeySpread& keys) {
+    const int32_t length = varint();
+    if (length < -1) failed = true;
+    if (length < 0 || failed) return length;
+    const size_t count = static_cast<size_t>(length);
+    if (count <= left()) {
+      keys.add(hash, at, count);
+      at += count;
+      return length;
+    }
+
+    // The key spans pieces. The copy grows with the bytes that are really there, whatever the length claims.
+    std::vector<uint8_t> key;
+    while (key.size() < count && has_more()) {
+      const size_t taken = std::min(count - key.size(), left());
+      key.insert(key.end(), at, at + taken);
+      at += taken;
+    }
+    if (key.size() < count) failed = true;
+    else keys.add(hash, key.data(), count);
     return length;
   }
 
@@ -215,11 +240,13 @@ static int32_t accept_plain_records(Cursor& cursor, uint32_t delta, int32_t coun
 // Whether the records fill the body exactly, with offset deltas 0, 1, 2 … or, with gaps allowed, ascending ones up to
 // the batch's last.
 static bool are_valid(Cursor& cursor, const RecordRules& rules, SeenRecords& seen, Deltas& times) {
+  const bool hashes_keys = rules.key_hash != KeyHash::NONE;
   int64_t delta_min = 0;
   for (int32_t index = 0; index < rules.count; index++) {
     const int64_t deltas_left = rules.last_offset_delta - delta_min + 1;
     const int32_t count_max = static_cast<int32_t>(std::min<int64_t>(rules.count - index, deltas_left));
-    const int32_t plain = accept_plain_records(cursor, static_cast<uint32_t>(delta_min), count_max, seen, times);
+    // The fast path skips the keys, so that the topics which need no hashes do not pay for a test in its loop.
+    const int32_t plain = hashes_keys ? 0 : accept_plain_records(cursor, static_cast<uint32_t>(delta_min), count_max, seen, times);
     index += plain;
     delta_min += plain;
     if (index == rules.count) break;
@@ -231,7 +258,7 @@ static bool are_valid(Cursor& cursor, const RecordRules& rules, SeenRecords& see
     const int64_t timestamp_delta = cursor.varlong();
     const int32_t delta = cursor.varint();
     if (delta < delta_min || delta > rules.last_offset_delta || (delta > delta_min && !rules.has_gaps)) return false;
-    seen.has_null_key |= cursor.skip_field(-1) < 0;
+    seen.has_null_key |= (hashes_keys ? cursor.hash_key(rules.key_hash, seen.keys) : cursor.skip_field(-1)) < 0;
     cursor.skip_field(-1);
     skip_headers(cursor);
     if (cursor.failed || cursor.position() != end) return false;

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <limits>
 
+#include "records/key_hashes.h"
 #include "records/unpacker.h"
 
 namespace millrace {
@@ -22,6 +23,8 @@ struct RecordRules {
   bool has_gaps;
   /** The limit for decompressed bytes. More is RecordsVerdict::TOO_LONG. */
   size_t bytes_max;
+  /** Unless this is NONE, the keys are hashed. */
+  KeyHash key_hash;
 };
 
 struct SeenRecords {
@@ -31,6 +34,7 @@ struct SeenRecords {
   // NO_TIMESTAMP if no record has one. Both are clamped to ±TIME_MAX.
   int64_t timestamp_max = NO_TIMESTAMP;
   int64_t timestamp_min = NO_TIMESTAMP;
+  KeySpread keys;
 };
 
 enum class RecordsVerdict { VALID, INVALID, TOO_LONG };

@@ -14,7 +14,7 @@ import { STATE, shardWith, stage, stagedMirror } from '../../test/server/broker/
 import { code, sections } from './markdown.ts'
 
 const SECTIONS: readonly (readonly [title: string, names: RegExp])[] = [
-  ['Requests and traffic', /^millrace_(request|connections|received|sent|sendfile|appended|fetch|cold)/],
+  ['Requests and traffic', /^millrace_(request|connections|received|sent|sendfile|appended|misplaced|fetch|cold)/],
   ['Partitions and replication', /^millrace_(topics|partition|moving|under|offline|replica|isr|throttled)/],
   ['Consumer groups and transactions', /^millrace_(group|open_transaction|transaction)/],
   ['Share groups', /^millrace_share_/],

@@ -1,6 +1,7 @@
 import { ErrorCode } from '../base/model/error-codes.ts'
 import { CONSUMER_REPLICA_ID } from '../base/model/protocol-values.ts'
 import { ZERO_UUID } from '../base/model/uuid.ts'
+import type { ListOffsetsPartition } from '../base/wire/generated/02-list-offsets.ts'
 import { listOffsets, offsetCommit, offsetFetch } from './apis.ts'
 import { type Client, throwIfError } from './client.ts'
 import { byTopic, type TopicPartition, topicRows } from './partitions.ts'
@@ -10,11 +11,16 @@ const TIMEOUT_MS = 30_000
 /** `timestamp` is a time, or a special value such as LATEST. */
 export async function offsetsAt(
   broker: Client,
-  wanted: readonly (TopicPartition & { readonly currentLeaderEpoch?: number })[],
+  wanted: readonly (TopicPartition &
+    Partial<Pick<ListOffsetsPartition, 'currentLeaderEpoch' | 'fromOffset' | 'toOffset'>>)[],
   timestamp: number,
   { replicaId = CONSUMER_REPLICA_ID, isolationLevel = 0, timeoutMs = TIMEOUT_MS } = {},
 ) {
-  const topics = topicRows(wanted, ({ currentLeaderEpoch = -1 }) => ({ currentLeaderEpoch, timestamp }))
+  const topics = topicRows(wanted, ({ currentLeaderEpoch = -1, fromOffset = 0, toOffset }) => ({
+    currentLeaderEpoch,
+    timestamp,
+    ...(toOffset !== undefined && { fromOffset, toOffset }),
+  }))
   const response = await broker.request(listOffsets, { replicaId, isolationLevel, topics, timeoutMs })
   return response.topics.flatMap(({ name: topic, partitions }) =>
     partitions.map(({ partitionIndex: partition, errorCode, offset, timestamp }) => {

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { murmur2, partitionOfKey } from '../../src/client/partitioner.ts'
+import { murmur2 } from '../../src/base/model/key-hashes.ts'
+import { partitionOfKey } from '../../src/client/partitioner.ts'
 
 test("keys are hashed as by Kafka's Java clients", () => {
   const known = {

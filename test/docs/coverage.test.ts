@@ -12,6 +12,7 @@ import { GENERATION } from '../../src/cluster/controller/features.ts'
 import { DEFAULT_MODE, SLOW_BROKER } from '../../src/cluster/metadata/balance-state.ts'
 import { GROUP_COPY_PREFIX, TOPIC_COPY_PREFIX } from '../../src/cluster/metadata/config-copies.ts'
 import { decoyKeyRecord } from '../../src/cluster/metadata/decoy-key.ts'
+import { ADDED_PREFIX, GROWTH_PREFIX } from '../../src/cluster/metadata/growths.ts'
 import { LEASE_PREFIX } from '../../src/cluster/metadata/leader-leases.ts'
 import { DELETED_PREFIX, LINK_PREFIX, TOPIC_PREFIX } from '../../src/cluster/metadata/mirrors.ts'
 import { MOVE_PREFIX } from '../../src/cluster/metadata/move-notes.ts'
@@ -76,7 +77,7 @@ test('npm scripts, settings and metrics in the prose exist', () => {
         !topicConfigs.has(setting) &&
         ![TOPIC_COPY_PREFIX, GROUP_COPY_PREFIX].includes(setting) &&
         !isSetterConfig(setting) &&
-        ![LINK_PREFIX, TOPIC_PREFIX, DELETED_PREFIX].includes(setting) &&
+        ![LINK_PREFIX, TOPIC_PREFIX, DELETED_PREFIX, GROWTH_PREFIX, ADDED_PREFIX].includes(setting) &&
         ![decoyKeyRecord('').name, BROKER_STATE, DEFAULT_MODE, SLOW_BROKER].includes(setting) &&
         ![MOVE_PREFIX, LEASE_PREFIX, REMOVED_PREFIX, GENERATION.name].includes(setting) &&
         !stateFiles.some((text) => text.includes(`'${setting}'`))

@@ -163,6 +163,12 @@ test.concurrent('a group has a forecast, a history and configs, and a topic has 
   await (await session('docs/groups.md')).play()
 })
 
+test.concurrent('a topic grows, and a group waits for its parents', async () => {
+  const { type, play } = await session('docs/growth.md')
+  await type('millrace start -o group.initial.rebalance.delay.ms=0')
+  await play()
+})
+
 test.runIf(hasTools).concurrent('a scrape has the lag of a group', async () => {
   await (await session('docs/metrics.md')).play()
 })

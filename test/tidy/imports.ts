@@ -40,6 +40,7 @@ const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
     'transactions',
     'reports',
     'share',
+    'growth',
     'mirror',
   ],
   broker: ['directories', 'security', 'control', 'threads', 'lifecycle', 'tier', 'mirror', 'http'],

@@ -40,6 +40,10 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
     'millrace topic create orders --replication-factor 3 --config retention.ms=86400000',
   ],
   'topic alter': ['millrace topic alter orders --partitions 6'],
+  'topic grow': [
+    'millrace topic grow orders --times 3 --dry-run',
+    'millrace topic grow orders --times 2 --hash murmur2',
+  ],
   'topic delete-records': [
     'millrace topic delete-records orders --all',
     'millrace topic delete-records orders:0,1 --before 4711',

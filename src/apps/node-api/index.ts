@@ -1,4 +1,10 @@
 // The exports of `millrace/client`.
+
+export type { RefusedProducer } from '../../base/model/growth.ts'
+export type { KeyHash } from '../../base/model/key-hashes.ts'
+export type { GrowthDescription, GrowthStepDescription } from '../../client/admin/growth/describe.ts'
+export type { GrowthOptions, GrowthPlan, UnheldReader } from '../../client/admin/growth/plan.ts'
+export type { ParentWait } from '../../client/admin/growth/waits.ts'
 export * as apis from '../../client/apis.ts'
 export { Client, type ClientOptions, RefusedError } from '../../client/client.ts'
 export { type Address, AuthenticationError, ConnectionError } from '../../client/connection.ts'

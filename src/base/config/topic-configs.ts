@@ -3,6 +3,8 @@
 // validates by it, DescribeConfigs reports it, and a partition's log reads it through `topicSettings`.
 
 import { codecNamed } from '../model/codec.ts'
+import type { Growth } from '../model/growth.ts'
+import { NO_HASH_ID } from '../model/key-hashes.ts'
 import type { MirrorState } from '../model/mirror.ts'
 import { BALANCE_EXCLUDE } from './balance-definitions.ts'
 import {
@@ -239,6 +241,14 @@ const definitions: readonly TopicConfig[] = [
     null,
   )('Whether the balancer leaves the replicas of this topic where they are, even on a lost broker.'),
   define(
+    'millrace.growth.strays',
+    'STRING',
+    'refuse',
+    oneOf('refuse', 'accept'),
+  )(
+    'Whether a topic that has grown with `millrace topic grow` refuses a record whose key belongs in another partition, or accepts it out of order.',
+  ),
+  define(
     'millrace.records.check',
     'STRING',
     'full',
@@ -459,6 +469,8 @@ export interface HoldLimits {
 
 /** The parsed configs that a partition's log needs. Times and sizes beyond 2^53 mean "never", and become Infinity. */
 export interface TopicSettings {
+  /** A grown topic takes a record whose key belongs in another partition. */
+  readonly acceptsStrays: boolean
   /** Compressed batches are decompressed and validated when they are appended. */
   readonly checksRecords: boolean
   readonly cleanupPolicy: { readonly compact: boolean; readonly delete: boolean }
@@ -473,7 +485,11 @@ export interface TopicSettings {
   readonly flushMessages: number
   /** Such a topic is also fsynced at most this long after a write. */
   readonly flushMs: number
+  /** It is no config: `LogManager` adds it. It is null for a topic that has not grown with its keys in order. */
+  readonly growth: Growth | null
   readonly indexIntervalBytes: number
+  /** `LogManager` sets the hash by which the keys of a grown topic are checked. */
+  readonly keyHashId: number
   readonly maxCompactionLagMs: number
   readonly maxDecompressedMessageBytes: number
   readonly maxMessageBytes: number
@@ -517,6 +533,7 @@ export function topicSettings(
   const schemaParts = RECORD_PARTS.filter((part) => text(`confluent.${part}.schema.validation`) === 'true')
   const hasLevel = topicConfigs.has(`compression.${compressionType}.level`)
   return {
+    acceptsStrays: text('millrace.growth.strays') === 'accept',
     // Compaction needs a key in every record, so a compacted topic is always validated in full.
     checksRecords:
       compact || text('millrace.records.check') !== 'header' || number(DECOMPRESSED_LIMIT) < NO_DECOMPRESSED_LIMIT,
@@ -527,7 +544,9 @@ export function topicSettings(
     durable: text('millrace.durability') !== 'os',
     flushMessages: number('flush.messages'),
     flushMs: number('flush.ms'),
+    growth: null,
     indexIntervalBytes: number('index.interval.bytes'),
+    keyHashId: NO_HASH_ID,
     maxCompactionLagMs: number('max.compaction.lag.ms'),
     maxDecompressedMessageBytes: number(DECOMPRESSED_LIMIT),
     maxMessageBytes: number('max.message.bytes'),

@@ -23,6 +23,13 @@ export const LOG_END_TIMESTAMP = -1002
 export const LOG_BYTES = -1005
 /** This replaces the echo of `arrivedWithin` if the leader knows only the last part of that time. */
 export const ARRIVED_PARTLY = -1006
+/**
+ * Asks for the first offset from `fromOffset` on that has a committed record, or may get one. The response is
+ * `toOffset` if there is none before that.
+ */
+export const NEXT_RECORD = -1007
+/** Asks where `reader` has begun to read `withinMs`. The response's offset is a `Beginning` of growth.ts. */
+export const BEGINNING = -1008
 const ARRIVED = -1_000_000
 const ARRIVED_MINUTES_MAX = 1_000_000
 

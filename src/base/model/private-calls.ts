@@ -1,10 +1,15 @@
 // Defines the calls that millrace's tools make to one broker, beyond Kafka's protocol. Each travels as JSON in one
 // tagged field of a DescribeProducers request without topics, to which any other broker responds with no result.
 import type { DamageReport, LossAcceptance, LossRefusal } from './damage.ts'
+import type { RefusedProducer, TopicGrowth, TopicUser } from './growth.ts'
 
 export interface PrivateCalls {
   describeDamage: { argument: { readonly isComplete: boolean }; result: DamageReport }
   acceptLosses: { argument: { readonly losses: readonly LossAcceptance[] }; result: readonly LossRefusal[] }
+  /** Without names it describes all grown topics. Those that the caller may not describe are left out. */
+  describeGrowths: { argument: { readonly topics: readonly string[] }; result: readonly TopicGrowth[] }
+  describeRefusedProducers: { argument: { readonly topic: string }; result: readonly RefusedProducer[] }
+  describeTopicUsers: { argument: { readonly topic: string }; result: readonly TopicUser[] }
 }
 
 export type PrivateMethod = keyof PrivateCalls

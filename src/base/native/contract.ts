@@ -290,6 +290,12 @@ export const RUN_FROM_LOG = 1 << 16
 /** Flag of a run: compressed batches are decompressed, within the validator's limit, and their records validated. */
 export const RUN_DECOMPRESS = 1 << 17
 /**
+ * These two bits are the id of a hash of base/model/key-hashes.ts. In the flags of a run they ask for its keys to be
+ * hashed. In BATCH_FLAGS they say that this was done.
+ */
+export const KEY_HASH_SHIFT = 18
+export const KEY_HASH_MASK = 3 << KEY_HASH_SHIFT
+/**
  * Words of one row of `runResults`: status, number of valid batches, the first one's row in `batches`, and where
  * validation stopped. That is the arena offset of the invalid or first omitted batch, or the run's end if it is OK.
  */
@@ -320,7 +326,7 @@ export const RUN_TABLE_FULL = 6
 export const RUN_TOO_LONG = 7
 
 /** Words of one row of `batches`. */
-export const BATCH_WORDS = 19
+export const BATCH_WORDS = 21
 export const BATCH_OFFSET = 0 // the arena offset of the batch's first byte
 export const BATCH_LENGTH = 1 // including the 12 bytes that its length field does not count
 export const BATCH_RECORD_COUNT = 2
@@ -342,6 +348,9 @@ export const BATCH_BASE_OFFSET = 14 // 64-bit, low word first, as it came
 export const BATCH_MIN_TIMESTAMP = 16
 /** The bytes of the longest record after its length field, or 0 unless the batch was decompressed. */
 export const BATCH_DECOMPRESSED_RECORD_MAX = 18
+/** Both are unsigned, and are those of a `KeySpread`. They are 0 without BATCH_HAS_HASHED_KEY. */
+export const BATCH_KEY_FIRST = 19
+export const BATCH_KEY_STRIDE = 20
 
 /** Bit of BATCH_FLAGS: a record has a null key. */
 export const BATCH_HAS_NULL_KEY = 1
@@ -355,6 +364,9 @@ export const BATCH_HAS_LATER_RECORD = 2
  * come from the header, taking the base timestamp for the first record's.
  */
 export const BATCH_IS_UNCHECKED = 4
+/** Bit of BATCH_FLAGS: the keys were hashed, and at least one of them decides its record's partition. */
+export const BATCH_HAS_HASHED_KEY = 8
+
 /**
  * Validates runs of record batches (format v2) in place, record by record. With RUN_DECOMPRESS it decompresses
  * compressed ones, up to `decompressedBytesMax` of records. Words that hold an offset or a length are unsigned
@@ -397,7 +409,7 @@ export interface DecompressorTables {
  * Errors:   `submit` throws RangeError for a batch outside of its arena. At most DECOMPRESSOR_SLOTS may be in flight.
  */
 export interface BatchDecompressor {
-  submit(arena: number, offset: number, length: number): void
+  submit(arena: number, offset: number, length: number, hashId: number): void
   /** Waits for the batch in progress, and drops the others. Safe to call twice. */
   close(): void
 }

@@ -22,6 +22,7 @@ export const COUNTER_NAMES = [
   'appendedBatches',
   'appendedRecords',
   'appendedBytes',
+  'misplacedBatches',
   'fetchedMemoryBytes',
   'fetchedFileBytes',
   /** The traffic of throttled replicas. */

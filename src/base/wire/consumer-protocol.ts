@@ -13,6 +13,7 @@ import { Reader } from './reader.ts'
 import { Writer } from './writer.ts'
 
 const VERSION_MAX = 3
+const VERSION_BYTES = 2
 /** The decoded names and numbers may take this many bytes of memory for each encoded byte. */
 const DECODED_FACTOR = 32
 /** A group with more topics has unknown subscriptions, so none of its offsets expires while it has members. */
@@ -46,6 +47,29 @@ export function assignmentBytes(assignedPartitions: NamedPartitions[], subscript
   const writer = new Writer()
   writer.writeInt16(version)
   writeConsumerProtocolAssignment(writer, version, { assignedPartitions, userData: null })
+  return writer.written().slice()
+}
+
+/** Returns an assignment without some of its partitions. Its version and whatever follows the partitions are kept. */
+export function withoutPartitions(
+  assignment: Uint8Array,
+  isLeftOut: (topic: string, partition: number) => boolean,
+): Uint8Array {
+  const read = readVersioned(assignment, (reader, version) => ({
+    version,
+    ...readConsumerProtocolAssignment(reader, version),
+    rest: assignment.subarray(reader.position),
+  }))
+  if (!read?.assignedPartitions.some(({ topic, partitions }) => partitions.some((each) => isLeftOut(topic, each))))
+    return assignment
+
+  const assignedPartitions = read.assignedPartitions
+    .map(({ topic, partitions }) => ({ topic, partitions: partitions.filter((each) => !isLeftOut(topic, each)) }))
+    .filter(({ partitions }) => partitions.length > 0)
+  const writer = new Writer()
+  writer.writeRaw(assignment.subarray(0, VERSION_BYTES))
+  writeConsumerProtocolAssignment(writer, read.version, { assignedPartitions, userData: read.userData })
+  writer.writeRaw(read.rest)
   return writer.written().slice()
 }
 

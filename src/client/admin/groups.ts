@@ -27,6 +27,8 @@ import { inOrder, nameOf, type TopicPartition } from '../partitions.ts'
 import { type Cluster, causeOf, type FoundOffset } from './cluster.ts'
 import { configsOf } from './configs.ts'
 import { throwIfGroupError } from './errors.ts'
+import { groupWaitsOf, type Place } from './growth/group-waits.ts'
+import type { ParentWait } from './growth/waits.ts'
 import {
   type ShareOffset,
   type ShareRecordCounts,
@@ -78,6 +80,8 @@ export interface GroupDescription {
   readonly offsets: readonly GroupOffset[]
   /** The partitions whose end offset is unknown. */
   readonly unknown: readonly FoundOffset[]
+  /** The partitions of grown topics that the group does not get yet. It is absent if there are none. */
+  readonly waits?: readonly ParentWait[]
 }
 
 /**
@@ -130,6 +134,7 @@ export async function describeGroup(cluster: Cluster, groupId: string): Promise<
     protocolType,
     protocol,
     members,
+    ...(await waitsField(cluster, group, committed)),
     unknown: ends.filter(({ errorCode }) => errorCode !== ErrorCode.None),
     offsets: ends.map((end) => {
       const { topic, partition, offset } = end
@@ -156,10 +161,8 @@ export async function describeGroup(cluster: Cluster, groupId: string): Promise<
 }
 
 /** A partition has any number of members, so its row names none. */
-async function describeShareGroup(
-  cluster: Cluster,
-  { errorCode: _, ...group }: DescribedMembers,
-): Promise<GroupDescription> {
+async function describeShareGroup(cluster: Cluster, described: DescribedMembers): Promise<GroupDescription> {
+  const { errorCode: _, ...group } = described
   const starts = await cluster.callGroupCoordinator(group.group, (broker) => shareOffsetsOf(broker, group.group))
   starts.sort(inOrder)
   const [found, counts, logStarts, held, forecasts] = await Promise.all([
@@ -190,9 +193,15 @@ async function describeShareGroup(
   }
   return {
     ...group,
+    ...(await waitsField(cluster, described, starts)),
     unknown: ends.filter(({ errorCode }) => errorCode !== ErrorCode.None),
     offsets: starts.map(offsetOf),
   }
+}
+
+async function waitsField(cluster: Cluster, group: DescribedMembers, places: readonly Place[]) {
+  const waits = await groupWaitsOf(cluster, group, places)
+  return waits.length === 0 ? {} : { waits }
 }
 
 function forecastOf(lag: number | null, seconds = Number.NaN): Pick<GroupOffset, 'secondsToDataLoss'> {

@@ -86,6 +86,20 @@ export class Brokers {
     return this.#connections.call(this.client.address, send, this.timeoutMs, 'forwarded')
   }
 
+  /** Tries the bootstrap broker and then the others, until one responds. So the request must be safe to repeat. */
+  async callAny<Response>(send: (broker: Client) => Promise<Response>): Promise<Response> {
+    let failure: unknown
+    for (const address of [this.client.address, ...this.addresses.values()]) {
+      try {
+        return await this.#connections.call(address, send, this.timeoutMs, 'any')
+      } catch (error) {
+        if (!(error instanceof ConnectionError)) throw error
+        failure ??= error
+      }
+    }
+    throw failure
+  }
+
   /**
    * Calls every broker, without waiting for one that hangs. Resolves to why some did not respond or returned an error,
    * by node id.
@@ -256,7 +270,7 @@ async function itself(client: Client): Promise<Client> {
   return client
 }
 
-function failureOf(nodeId: number, error: unknown): string {
+export function failureOf(nodeId: number, error: unknown): string {
   return `broker ${nodeId} ${error instanceof RefusedError ? 'returned an error' : 'does not respond'}: ${unknownOf(error).unknown}`
 }
 

@@ -42,6 +42,9 @@ export class Router {
   urgentCount = 0
   /** The topics that this client has created, and that the brokers have not shown it yet. */
   readonly createdTopics = new Set<string>()
+  /** These are called when a connection of `atAny` has ended. A broker closes it when a topic grows. */
+  readonly onHangUp = new Set<() => void>()
+  readonly #watched = new WeakSet<Client>()
   #laneCount = 0
   readonly #bootstrap: readonly Address[]
   readonly #connections: Connections
@@ -135,7 +138,17 @@ export class Router {
   atAny<Response>(turn: number, send: (broker: Client, address: Address) => Promise<Response>): Promise<Response> {
     const all = this.knownAddresses()
     const first = turn % all.length
-    return this.atFirst([...all.slice(first), ...all.slice(0, first)], 'any', send, (error) => !isTransient(error))
+    const watching = (broker: Client, address: Address) => send(this.#watch(broker), address)
+    return this.atFirst([...all.slice(first), ...all.slice(0, first)], 'any', watching, (error) => !isTransient(error))
+  }
+
+  #watch(broker: Client): Client {
+    if (!this.#watched.has(broker))
+      void broker.ended.then(() => {
+        for (const listener of this.onHangUp) listener()
+      })
+    this.#watched.add(broker)
+    return broker
   }
 
   /**

@@ -116,7 +116,7 @@ export class TopicLeaders {
     this.router.drop(`leader ${leaderId} ${this.topic}`, 'it is no longer the leader')
   }
 
-  refreshSoon(): void {
+  readonly refreshSoon = (): void => {
     this.#alarm.ring()
   }
 
@@ -129,6 +129,7 @@ export class TopicLeaders {
   readonly close = (): void => {
     this.#isClosed = true
     this.router.closed.removeEventListener('abort', this.close)
+    this.router.onHangUp.delete(this.refreshSoon)
     this.#alarm.ring()
   }
 
@@ -136,6 +137,7 @@ export class TopicLeaders {
     const { notify, closed, isService } = this.router
     const failures = new Failures(this.topic, notify, this.#isProducer ? Number.POSITIVE_INFINITY : RETRY_TIMEOUT_MS)
     closed.addEventListener('abort', this.close)
+    this.router.onHangUp.add(this.refreshSoon)
     while (!closed.aborted && !this.#isClosed) {
       await this.#alarm.wait(isService ? SERVICE_REFRESH_MS : REFRESH_MS)
       if (this.#isClosed) return

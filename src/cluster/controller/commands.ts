@@ -1,7 +1,10 @@
 // Defines the controller's commands and their results. Plain data.
 
 import type { Acl, AclFilter } from '../../base/model/acl.ts'
+import type { ControllerCalls } from '../../base/model/controller-calls.ts'
 import type { ErrorCode } from '../../base/model/error-codes.ts'
+import type { CutReport, Growth } from '../../base/model/growth.ts'
+import type { KeyHash } from '../../base/model/key-hashes.ts'
 import type { MirrorChanges, TopicChange } from '../../base/model/mirror.ts'
 import type { QuotaEntity } from '../../base/model/quota.ts'
 import type { Uuid } from '../../base/model/uuid.ts'
@@ -99,6 +102,12 @@ export interface MorePartitions {
   readonly assignments: readonly (readonly number[])[] | null
 }
 
+export type GrowthChange =
+  | { readonly type: 'hash'; readonly hash: KeyHash }
+  | { readonly type: 'release' | 'hold'; readonly group: string }
+  | { readonly type: 'forget' }
+  | { readonly type: 'restore'; readonly growth: Growth }
+
 /** `append` and `subtract` work on the items of a list. `delete` ignores `value`. */
 export interface ConfigChange {
   readonly name: string
@@ -190,9 +199,23 @@ export interface Commands {
   }
   'delete-topics': { command: { readonly topics: readonly TopicReference[] }; result: readonly DeletedTopic[] }
   'create-partitions': {
-    command: { readonly topics: readonly MorePartitions[]; readonly validateOnly: boolean }
+    command: {
+      readonly topics: readonly MorePartitions[]
+      readonly validateOnly: boolean
+      /** With this time the additions are recorded, so that groups begin the new partitions at their first records. */
+      readonly wallMs?: number
+    }
     result: readonly { readonly name: string; readonly error: ApiError | null }[]
   }
+  'grow-topic': {
+    command: ControllerCalls['growTopic'] & { readonly wallMs: number }
+    result: { readonly error: ApiError | null }
+  }
+  'alter-growth': {
+    command: { readonly topic: string; readonly change: GrowthChange }
+    result: { readonly error: ApiError | null }
+  }
+  'report-cuts': { command: { readonly reports: readonly CutReport[] }; result: { readonly error: ApiError | null } }
   'alter-topic-configs': {
     command: {
       readonly topics: readonly ConfigChanges[]
@@ -270,7 +293,7 @@ export interface Commands {
   }
   'alter-mirrors': {
     command: Omit<MirrorChanges, 'topics'> & {
-      readonly topics: readonly (TopicChange & { readonly newId: Uuid })[]
+      readonly topics: readonly (TopicChange & { readonly newId: Uuid; readonly wallMs?: number })[]
     }
     result: readonly { readonly name: string; readonly error: ApiError | null }[]
   }

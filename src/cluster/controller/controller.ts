@@ -27,6 +27,9 @@ import { deleteTopics } from './delete-topics.ts'
 import { assignDirectories } from './directory-assignments.ts'
 import { balanceLeaders, electLeaders, electUncleanLeaders, isFull } from './elections.ts'
 import { updateFeatures } from './feature-updates.ts'
+import { alterGrowth } from './growth/alter-growth.ts'
+import { reportCuts } from './growth/cuts.ts'
+import { growTopic } from './growth/grow-topic.ts'
 import { brokerDied, fence, heartbeat } from './heartbeats.ts'
 import { asWhole } from './log-batches.ts'
 import { changeLogDirs, renewLeaderships, unfenceBroker } from './lone-broker.ts'
@@ -70,6 +73,9 @@ const handlers: {
   'create-topics': createTopics,
   'delete-topics': deleteTopics,
   'create-partitions': createPartitions,
+  'grow-topic': growTopic,
+  'alter-growth': alterGrowth,
+  'report-cuts': reportCuts,
   'alter-topic-configs': alterTopicConfigs,
   'alter-broker-configs': alterBrokerConfigs,
   'alter-group-configs': alterGroupConfigs,

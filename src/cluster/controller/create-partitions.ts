@@ -4,6 +4,7 @@ import { ErrorCode } from '../../base/model/error-codes.ts'
 import { isInternalTopic } from '../../base/model/internal-topics.ts'
 import { isReadOnly, readOnlyMessage } from '../../base/model/mirror.ts'
 import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
+import { additionRecord } from '../metadata/growths.ts'
 import { mirrorStateOf } from '../metadata/mirrors.ts'
 import type { TopicImage } from '../metadata/topics.ts'
 import {
@@ -15,11 +16,12 @@ import {
 } from './assignment.ts'
 import type { ApiError, CommandOf, MorePartitions, ResultOf } from './commands.ts'
 import { DirectoryChoice } from './directory-choice.ts'
+import { validatePlainAddition } from './growth/obstacles.ts'
 import type { ControllerState, Outcome } from './state.ts'
 
 export function createPartitions(
   state: ControllerState,
-  { topics, validateOnly }: CommandOf<'create-partitions'>,
+  { topics, validateOnly, wallMs }: CommandOf<'create-partitions'>,
 ): Outcome<ResultOf<'create-partitions'>> {
   const byName = new Map<string, MorePartitions | 'repeated'>()
   for (const topic of topics) byName.set(topic.name, byName.has(topic.name) ? 'repeated' : topic)
@@ -36,13 +38,18 @@ export function createPartitions(
           : (validateWritable(state, name) ?? grow(state, topic, countBefore, records, directories))
       result.push({ name, error })
       countBefore += records.length
-      if (!validateOnly) yield records
+      if (validateOnly || error !== null) continue
+      const { topicId, partitions } = state.image.topics.byName(name)!
+      const addition = { from: partitions.length, to: partitions.length + records.length }
+      yield wallMs === undefined
+        ? records
+        : [additionRecord(state.image, topicId, { ...addition, atMs: wallMs }), ...records]
     }
   }
   return { records: changes(), result }
 }
 
-/** A mirror topic grows with its source. */
+/** Returns the records of the new partitions for a mirror topic, or for a growth that keeps keys in order. */
 export function addedPartitions(state: ControllerState, name: string, count: number): MetadataRecord[] | ApiError {
   const records: MetadataRecord[] = []
   return grow(state, { name, count, assignments: null }, 0, records, new DirectoryChoice(state)) ?? records
@@ -50,7 +57,8 @@ export function addedPartitions(state: ControllerState, name: string, count: num
 
 function validateWritable({ image }: ControllerState, name: string): ApiError | null {
   const mirror = mirrorStateOf(image, name)
-  return isReadOnly(mirror) ? { code: ErrorCode.PolicyViolation, message: readOnlyMessage(name, mirror) } : null
+  if (isReadOnly(mirror)) return { code: ErrorCode.PolicyViolation, message: readOnlyMessage(name, mirror) }
+  return validatePlainAddition(image, name)
 }
 
 const repeated: ApiError = { code: ErrorCode.InvalidRequest, message: 'Duplicate topic name.' }

@@ -2,6 +2,7 @@
 
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
+import { growthDeletionRecords } from '../metadata/growths.ts'
 import type { TopicImage } from '../metadata/topics.ts'
 import type { ApiError, CommandOf, DeletedTopic, ResultOf, TopicReference } from './commands.ts'
 import { mirrorDeletionRecords } from './mirrors.ts'
@@ -33,6 +34,7 @@ export function deleteTopics(
       return { name, topicId, error: invalid('The provided topic name maps to an ID that was already supplied.') }
     }
     records.push({ type: 'RemoveTopicRecord', topicId }, ...mirrorDeletionRecords(state.image, topic))
+    for (const record of growthDeletionRecords(state.image, topicId)) records.push(record)
     return { name, topicId, error: null }
   })
   return { records, result }

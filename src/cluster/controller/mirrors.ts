@@ -36,9 +36,11 @@ import type { ApiError, CommandOf, ResultOf } from './commands.ts'
 import { configRecords } from './configs/config-changes.ts'
 import { addedPartitions } from './create-partitions.ts'
 import { createTopics } from './create-topics.ts'
+import { mirroredGrowthRecords } from './growth/mirrored-growth.ts'
 import { noChange } from './partition-change.ts'
 import { type ControllerState, type Outcome, PAUSE, type Parts } from './state.ts'
 
+type Change = CommandOf<'alter-mirrors'>['topics'][number]
 type Decided = readonly AnyMetadataRecord[] | ApiError
 
 const STALE: ApiError = { code: ErrorCode.InvalidUpdateVersion, message: 'The mirror has changed meanwhile.' }
@@ -92,17 +94,19 @@ function alterLink({ image }: ControllerState, link: MirrorLink): Decided {
   return link.version === (linkOf(image, link.name)?.version ?? 0) + 1 ? linkRecords(image, link) : STALE
 }
 
-function create(state: ControllerState, change: TopicChange & { readonly newId: string }): Decided {
+function create(state: ControllerState, change: Change): Decided {
   const link = linkOf(state.image, change.state.source)
   if (!link?.isFollowing || isInternalTopic(change.name)) return STALE
   if (isDeletedTopic(state.image, { source: link.name, name: change.name })) return STALE
   const topic = { ...change, topicId: change.newId, replicationFactor: link.replicationFactor, assignments: [] }
+  const growth = mirroredGrowthRecords(state.image, topic, null)
+  if ('code' in growth) return growth
   const { records, result } = createTopics(state, { topics: [topic], validateOnly: false })
   const created = (records as Parts).next().value
-  return result[0]!.error ?? [...created, ...mirrorStateRecords(state.image, topic.topicId, change.state)]
+  return result[0]!.error ?? [...growth, ...created, ...mirrorStateRecords(state.image, topic.topicId, change.state)]
 }
 
-function alterTopic(state: ControllerState, change: TopicChange): Decided {
+function alterTopic(state: ControllerState, change: Change): Decided {
   const { image } = state
   const { name, topicId, leaderEpochs, partitionCount } = change
   const topic = image.topics.byName(name)
@@ -120,11 +124,14 @@ function alterTopic(state: ControllerState, change: TopicChange): Decided {
   if (message !== null) return { code: ErrorCode.InvalidConfig, message }
   const added = partitionCount === topic.partitions.length ? [] : addedPartitions(state, name, partitionCount)
   if ('code' in added) return added
+  const growth = mirroredGrowthRecords(image, change, topic.partitions.length)
+  if ('code' in growth) return growth
   return [
     ...mirrorStateRecords(image, topicId, withAddedPartitions(before, change, topic.partitions.length)),
     ...forgettingRecords(image, deleted),
     ...configRecords(RESOURCE_TOPIC, name, new Map(), configs),
     ...(needsEpoch(before.phase, change.state.phase) ? newEpochs(topic) : []),
+    ...growth,
     ...added,
   ]
 }

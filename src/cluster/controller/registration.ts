@@ -15,6 +15,7 @@ import { forgetState, restoreState } from './balance/removed-brokers.ts'
 import type { ApiError, CommandOf, Registration, ResultOf } from './commands.ts'
 import { isElrEnabled } from './eligible-replicas.ts'
 import { UNREGISTER_CONTROLLER_VERSION, VERSION_FEATURE } from './features.ts'
+import { validateUnawareBroker } from './growth/obstacles.ts'
 import { registerLoneBroker } from './lone-broker.ts'
 import { updatePartitions } from './partition-updates.ts'
 import type { ClusterSettings, ControllerState, Outcome } from './state.ts'
@@ -123,7 +124,11 @@ function validateRegistration(
     const message = 'The cluster has mirror topics, and the broker does not know that they are read-only.'
     return { code: ErrorCode.UnsupportedVersion, message }
   }
-  return validateDirectories(state, registration) ?? validateFeatures(state, registration)
+  return (
+    validateUnawareBroker(state.image, registration.features) ??
+    validateDirectories(state, registration) ??
+    validateFeatures(state, registration)
+  )
 }
 
 function validateDirectories({ image }: ControllerState, { brokerId, logDirs }: Registration): ApiError | null {

@@ -16,7 +16,12 @@ export interface ReplicaEnd {
   readonly end: number
 }
 
-type OtherReplica = { -readonly [Key in keyof ReplicaEnd]: ReplicaEnd[Key] }
+interface OtherReplica {
+  readonly id: number
+  end: number
+  /** Until its first fetch, a replica's log may end with records of an earlier leader that this one lacks. */
+  hasFetched: boolean
+}
 
 const NOBODY: readonly OtherReplica[] = []
 
@@ -49,6 +54,11 @@ export class HighWatermarkTracker {
     return this.#inSync.length > 0
   }
 
+  /** Whether every other replica that counts has fetched in this leadership. */
+  get haveAllFetched(): boolean {
+    return this.#inSync.every(({ hasFetched }) => hasFetched)
+  }
+
   /** Whether every other replica that counts has the records before `offset`, however small the ISR is. */
   isReplicatedTo(offset: number): boolean {
     return lowestEnd(this.#joining, lowestEnd(this.#inSync, offset)) >= offset
@@ -77,13 +87,14 @@ export class HighWatermarkTracker {
     const replica = this.#find(id)
     if (replica === undefined) return false
     replica.end = end
+    replica.hasFetched = true
     return this.#advance()
   }
 
   /** Sets the replicas that are about to join the ISR. They count from now on, each with its log end offset. */
   joining(replicas: readonly ReplicaEnd[]): boolean {
     if (replicas.length + this.#joining.length === 0) return false
-    this.#joining = replicas.map(({ id, end }) => ({ id, end }))
+    this.#joining = replicas.map(({ id, end }) => ({ id, end, hasFetched: true }))
     return this.#advance()
   }
 
@@ -91,7 +102,7 @@ export class HighWatermarkTracker {
   isrCommitted(others: readonly number[], inSyncMin: number): boolean {
     // A replica that is in sync has all committed records, or it could not have joined.
     const end = Math.max(this.highWatermark, this.#committedBefore)
-    this.#inSync = others.length === 0 ? NOBODY : others.map((id) => this.#find(id) ?? { id, end })
+    this.#inSync = others.length === 0 ? NOBODY : others.map((id) => this.#find(id) ?? { id, end, hasFetched: false })
     this.#joining = NOBODY
     return this.requireInSync(inSyncMin)
   }

@@ -11,7 +11,9 @@
 import type { TopicSettings } from '../../base/config/topic-configs.ts'
 import { List } from '../../base/lib/list.ts'
 import { Operation, ResourceType } from '../../base/model/acl.ts'
+import type { Caller } from '../../base/model/caller.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { topicBitOf, UNACKNOWLEDGED_BIT } from '../../base/model/growth.ts'
 import { readOnlyMessage } from '../../base/model/mirror.ts'
 import { QuotaKey } from '../../base/model/quota.ts'
 import {
@@ -34,11 +36,20 @@ import { Call } from './call.ts'
 import type { CallPool } from './call-pool.ts'
 import { setCurrentLeader } from './current-leader.ts'
 import type { Gate } from './gate.ts'
-import { addRecordErrors, errorOnWire, isRecordError } from './record-errors.ts'
+import {
+  addRecordErrors,
+  errorOnWire,
+  GROWTH_ERRORS,
+  isRecordError,
+  MISPLACED_KEYS,
+  OLD_PARTITION_COUNT,
+} from './record-errors.ts'
 
 const TOPIC_IDS_FROM = 13
 const RECORD_ERRORS_FROM = 8
 const CURRENT_LEADER_FROM = 10
+/** This is the last version that kafkajs has: see server/shard/growth/whole-nudges.ts. */
+export const WHOLE_NUDGES_VERSION_MAX = 7
 /**
  * The limit for one response. A record takes 7 bytes of a request, and its error would take about 70 bytes of the
  * response.
@@ -54,6 +65,10 @@ export interface ProduceContext {
   readonly arena: { readonly bytes: Uint8Array; readonly view: DataView }
   /** Looks up a topic's configs. It is too slow to call for every batch. */
   settingsOf(topic: string): TopicSettings
+  /** Returns true if a request with the topic is to be refused, a promise that its response must wait for, or false. */
+  nudgeWhole(topicId: string, connectionId: number): boolean | Promise<void>
+  /** A grown topic has refused the caller's batch for good. */
+  onMisplaced(topic: string, partition: number, caller: Caller): void
   /**
    * Appends the records at `[offset, offset + length)` of this shard's arena to the partition, on whichever shard owns
    * it. Then calls `call.onAppended(rowIndex, …)` once, possibly before this returns.
@@ -79,6 +94,8 @@ export class ProduceCall extends Call {
   #context!: ProduceContext
   #pending = 0
   #recordErrors = 0
+  /** A topic of the request has grown, and the client is to refresh its metadata before it sends any of this. */
+  #isNudged = false
   /** The arena block that holds the frame, and so the records. */
   block = 0
   /** The arena offset of the request body, which begins with the transactional id. */
@@ -103,10 +120,15 @@ export class ProduceCall extends Call {
     return this.request.transactionalId
   }
 
+  get connectionId(): number {
+    return this.owner!.id
+  }
+
   start(context: ProduceContext): void {
     const { request } = this
     this.#context = context
     this.isSilent = request.acks === 0
+    if (this.isSilent) this.owner!.topicBits |= UNACKNOWLEDGED_BIT
     this.#response.reset()
     this.#rows.clear()
     this.#recordErrors = 0
@@ -114,6 +136,7 @@ export class ProduceCall extends Call {
     this.#pending = 1
     if (this.#quotas.isActive) this.#quotas.charge(this.caller!, QuotaKey.Produce, this.frameBytes)
     const isIdAllowed = this.#isTransactionalIdAllowed()
+    this.#isNudged = this.apiVersion <= WHOLE_NUDGES_VERSION_MAX && !this.isSilent && this.#nudgeWhole(context)
     for (let i = 0; i < request.topicData.count; i++) this.#startTopic(context, request.topicData.at(i), isIdAllowed)
     this.#onPartitionDone()
   }
@@ -123,6 +146,7 @@ export class ProduceCall extends Call {
     row.errorCode = errorOnWire(error)
     if (isRecordError(error) && this.apiVersion >= RECORD_ERRORS_FROM)
       this.#addRecordErrors(rowIndex, error, appendTimeMs)
+    if (error < ErrorCode.UnknownServerError && GROWTH_ERRORS.has(error)) this.#explainGrowth(rowIndex, error)
     if (error === ErrorCode.PolicyViolation) this.#nameMirror(rowIndex)
     if (error === ErrorCode.NotLeaderOrFollower && this.apiVersion >= CURRENT_LEADER_FROM)
       this.#setCurrentLeader(rowIndex)
@@ -147,6 +171,7 @@ export class ProduceCall extends Call {
   #startTopic(context: ProduceContext, data: TopicProduceData, isIdAllowed: boolean): void {
     const byId = this.apiVersion >= TOPIC_IDS_FROM
     const topic = byId ? context.routes.topicById(data.topicId) : context.routes.topicByName(data.name)
+    if (topic !== undefined) this.owner!.topicBits |= topicBitOf(topic.image.topicId)
     const row = this.#response.responses.add()
     row.name = data.name
     row.topicId = data.topicId
@@ -214,7 +239,7 @@ export class ProduceCall extends Call {
     if (topic.isInternal) return ErrorCode.InvalidTopicException
     if (!context.isCandidate(image)) return ErrorCode.NotLeaderOrFollower
     if (recordsLength <= 0) return ErrorCode.InvalidRecord
-    return ErrorCode.None
+    return this.#isNudged ? OLD_PARTITION_COUNT : ErrorCode.None
   }
 
   #addRecordErrors(rowIndex: number, error: number, validatedAtMs: number): void {
@@ -226,6 +251,39 @@ export class ProduceCall extends Call {
     const row = this.#rows.at(rowIndex)
     addRecordErrors(row, error, batch, { settings, validatedAtMs }, countMax)
     this.#recordErrors += row.recordErrors.count
+  }
+
+  #nudgeWhole(context: ProduceContext): boolean {
+    const { topicData } = this.request
+    let isNudged = false
+    for (let i = 0; i < topicData.count; i++) {
+      const topic = context.routes.topicByName(topicData.at(i).name)
+      const verdict = topic !== undefined && context.nudgeWhole(topic.image.topicId, this.connectionId)
+      if (typeof verdict === 'boolean') isNudged ||= verdict
+      else this.#respondAfter(verdict)
+    }
+    return isNudged
+  }
+
+  #respondAfter(wait: Promise<void>): void {
+    this.#pending++
+    void wait.then(() => this.#onPartitionDone())
+  }
+
+  /**
+   * After any other retriable error, franz-go waits up to five seconds for new metadata. So a client that knows
+   * KIP-951 is told that the leader is still the same, which makes it retry after its usual backoff.
+   */
+  #explainGrowth(rowIndex: number, error: number): void {
+    const row = this.#rows.at(rowIndex)
+    row.errorMessage = GROWTH_ERRORS.get(error)!.message
+    if (error === MISPLACED_KEYS) {
+      const { name, route, data } = this.#requestedAt(rowIndex)
+      this.#context.onMisplaced(route?.image.name ?? name, data.index, this.caller!)
+    } else if (this.apiVersion >= CURRENT_LEADER_FROM) {
+      row.errorCode = ErrorCode.NotLeaderOrFollower
+      this.#setCurrentLeader(rowIndex)
+    }
   }
 
   #nameMirror(rowIndex: number): void {

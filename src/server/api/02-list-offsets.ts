@@ -7,8 +7,10 @@
 
 import { Operation } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { readerOf } from '../../base/model/growth.ts'
 import {
   arrivalMinutesOf,
+  BEGINNING,
   DURABLE,
   EARLIEST,
   EARLIEST_LOCAL,
@@ -18,6 +20,7 @@ import {
   LOG_BYTES,
   LOG_END_TIMESTAMP,
   MAX_TIMESTAMP,
+  NEXT_RECORD,
   offsetToVerifyOf,
   REPLICA_SYNCED,
   SYNCED,
@@ -30,6 +33,7 @@ import {
   type ListOffsetsTopic,
   listOffsetsCodec,
 } from '../../base/wire/generated/02-list-offsets.ts'
+import { growthOf } from '../../cluster/metadata/growths.ts'
 import {
   type FetchIsolation,
   HIGH_WATERMARK,
@@ -37,6 +41,7 @@ import {
   LOG_END,
   TXN_COMMITTED,
 } from '../../storage/log/read/commit-limit.ts'
+import type { PartitionRoute } from '../../storage/shard-storage/routes.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
 import { validateLeader } from './leader-error.ts'
 import { isTopicAllowed } from './permissions.ts'
@@ -57,6 +62,8 @@ const SPECIAL_TIMESTAMPS_FROM = new Map([
   [LOG_BYTES, 1],
   [SYNCED, 1],
   [REPLICA_SYNCED, 1],
+  [NEXT_RECORD, 6],
+  [BEGINNING, 6],
 ])
 
 export const listOffsets = defineShardApi(listOffsetsCodec, async (request, context) => {
@@ -83,10 +90,8 @@ function byPartition(topics: readonly ListOffsetsTopic[]): Map<string, Map<numbe
   for (const { name, partitions } of topics) {
     const known = byTopic.get(name) ?? new Map<number, Requested>()
     byTopic.set(name, known)
-    for (const { partitionIndex, timestamp, currentLeaderEpoch } of partitions) {
-      const isDuplicate = known.has(partitionIndex)
-      known.set(partitionIndex, { partitionIndex, timestamp, currentLeaderEpoch, isDuplicate })
-    }
+    for (const each of partitions)
+      known.set(each.partitionIndex, { ...each, isDuplicate: known.has(each.partitionIndex) })
   }
   return byTopic
 }
@@ -105,6 +110,16 @@ async function listOffset(
   if (error !== ErrorCode.None && !isServedByFollower) return { ...none, errorCode: error }
   const route = context.routes.topicByName(topic)!.partitions[partitionIndex]
   if (route === undefined) return { ...none, errorCode: ErrorCode.NotLeaderOrFollower }
+  const growth = growthOf(context.image, route.topic.image.topicId)
+  if (timestamp === NEXT_RECORD || timestamp === BEGINNING) {
+    if (growth === null) return { ...none, errorCode: ErrorCode.InvalidRequest }
+    const { error: errorCode, offset } = await askParent(route, requested, context)
+    return { ...none, errorCode, timestamp, offset }
+  }
+  if (growth !== null && partitionIndex < growth.steps[0]!.from && isolation !== LOG_END) {
+    await context.callOwner(route, 'notePosition', { reader: readerOf(context.caller), timestamp })
+  }
+
   const { timeoutMs } = request
   const result = await context.callOwner(route, 'offsetFor', { timestamp, currentLeaderEpoch, isolation, timeoutMs })
   const isNewError = result.error === ErrorCode.OffsetNotAvailable && context.apiVersion < NOT_AVAILABLE_FROM
@@ -115,6 +130,14 @@ async function listOffset(
     offset: result.offset,
     leaderEpoch: result.leaderEpoch,
   }
+}
+
+/** Serves the questions that coordinators and tools have about the parent of a grown topic. */
+function askParent(route: PartitionRoute, requested: Requested, { callOwner }: ShardContext) {
+  const { timestamp, currentLeaderEpoch, fromOffset = 0, toOffset = 0, reader = 0, withinMs = 0 } = requested
+  return timestamp === NEXT_RECORD
+    ? callOwner(route, 'nextRecord', { fromOffset, toOffset })
+    : callOwner(route, 'beginningOf', { reader, withinMs, currentLeaderEpoch })
 }
 
 async function validate(topic: string, requested: Requested, context: ShardContext): Promise<ErrorCode> {

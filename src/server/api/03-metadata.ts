@@ -9,6 +9,7 @@
 
 import { OPERATIONS_OMITTED, Operation, ResourceType } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { topicBitOf } from '../../base/model/growth.ts'
 import { isInternalTopic } from '../../base/model/internal-topics.ts'
 import { ZERO_UUID } from '../../base/model/uuid.ts'
 import type { Codec } from '../../base/wire/codec.ts'
@@ -167,6 +168,7 @@ export function withoutPartitions(errorCode: ErrorCode, name: string | null, top
 }
 
 function found(topic: TopicView, request: MetadataRequest, context: ShardContext): TopicEntry {
+  context.onTopicsShown(topicBitOf(topic.topicId))
   return {
     errorCode: ErrorCode.None,
     name: topic.name,

@@ -4,6 +4,7 @@
 import { Operation } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { heartbeatCodec } from '../../base/wire/generated/12-heartbeat.ts'
+import { HANG_UP } from '../../groups/coordinator/groups/contract.ts'
 import { defineShardApi } from './define-api.ts'
 import { callGroupCoordinator } from './group-calls.ts'
 
@@ -15,6 +16,7 @@ export const heartbeat = defineShardApi(heartbeatCodec, async (request, context)
     request.groupId,
     request,
   )
+  if (response?.errorCode === HANG_UP) context.hangUp()
   if (response !== null) return response
   // No session expires while the coordinator is loading, so as in Kafka the member gets no error.
   const isLoading = error === ErrorCode.CoordinatorLoadInProgress

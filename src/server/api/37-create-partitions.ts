@@ -23,7 +23,7 @@ export const createPartitions = defineControlApi(createPartitionsCodec, async (r
           validateOnly,
           strictFrom: STRICT_QUOTA_VERSION,
           partitionsOf: ({ name, count }) => count - (context.image.topics.byName(name)?.partitions.length ?? count),
-          submit: (topics) => context.submit('create-partitions', { topics, validateOnly }),
+          submit: (topics) => context.submit('create-partitions', { topics, validateOnly, wallMs: context.wallMs() }),
         })
       : topics.map(({ name }) => ({ name, error: noTimeLeft }))
   const results = [...created, ...denied.map(({ name }) => ({ name, error: topicDenied }))]

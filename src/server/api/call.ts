@@ -11,6 +11,10 @@ const SEVERAL_SHARDS = -2
 
 /** The connection, as a call uses it. */
 export interface CallOwner {
+  /** This is unique among the node's open connections, except after very many others. */
+  readonly id: number
+  /** See `topicBitOf` in base/model/growth.ts. */
+  topicBits: number
   /** This shard holds state that the next requests need, so the connection must not move to another shard. */
   pin(): void
   /**

@@ -14,11 +14,13 @@ import { incrementalAlterConfigsCodec } from '../../base/wire/generated/44-incre
 import { alterClientQuotasCodec } from '../../base/wire/generated/49-alter-client-quotas.ts'
 import { alterUserScramCredentialsCodec } from '../../base/wire/generated/51-alter-user-scram-credentials.ts'
 
-type Summary = (request: never, response: never) => readonly string[]
+import { summarizeControllerCall } from './controller-calls.ts'
+
+type Summary = (request: never, response: never) => readonly string[] | null
 
 function summary<Request, Response>(
   { key }: Codec<Request, Response>,
-  of: (request: Request, response: Response) => readonly string[],
+  of: (request: Request, response: Response) => readonly string[] | null,
 ): [number, Summary] {
   return [key, of]
 }
@@ -36,9 +38,10 @@ const SUMMARIES: ReadonlyMap<number, Summary> = new Map([
   summary(deleteTopicsCodec, (_, { responses }) => responses.map(({ name, topicId }) => name ?? topicId)),
   summary(createPartitionsCodec, ({ topics }) => topics.map(({ name, count }) => `${name}: ${count} partitions`)),
   summary(alterConfigsCodec, configs),
-  summary(incrementalAlterConfigsCodec, (request, { responses }) =>
-    request.mirrorChanges ? responses.map(({ resourceName }) => `${resourceName}: mirror`) : configs(request),
-  ),
+  summary(incrementalAlterConfigsCodec, (request, { responses }) => {
+    if (request.call) return summarizeControllerCall(request.call)
+    return request.mirrorChanges ? responses.map(({ resourceName }) => `${resourceName}: mirror`) : configs(request)
+  }),
   summary(createAclsCodec, ({ creations }) =>
     creations.map((acl) => formatAcl({ ...acl, patternType: acl.resourcePatternType })),
   ),

@@ -9,6 +9,7 @@ import type { Operation } from '../../base/model/acl.ts'
 import type { Caller } from '../../base/model/caller.ts'
 import type { DamageReport, LossAcceptance, LossRefusal } from '../../base/model/damage.ts'
 import type { ErrorCode } from '../../base/model/error-codes.ts'
+import type { RefusedProducer, TopicUser } from '../../base/model/growth.ts'
 import type { MirrorQuery } from '../../base/model/mirror.ts'
 import type { Uuid } from '../../base/model/uuid.ts'
 import type { NodeLoad } from '../../base/observe/load.ts'
@@ -68,6 +69,10 @@ export interface ShardContext extends RequestContext {
   readonly login: Login | null
   readonly routes: Routes
   readonly callOwner: CallOwner
+  /** The client is told the partitions of the topics with these bits: see `topicBitOf`. */
+  onTopicsShown(topicBits: number): void
+  /** Closes the connection in place of the response. */
+  hangUp(): void
   /** Whether Metadata responses list the broker. */
   isShown(brokerId: number): boolean
   /** Resolves when new metadata makes `isKnown` true, or after a short timeout. The image may have changed by then. */
@@ -147,6 +152,9 @@ export interface ControlContext extends RequestContext {
   nameVoters(isTrial: boolean): Promise<ApiError | null>
   /** Resolves to the producers of each partition, in order. A partition that this node does not host has none. */
   activeProducers(partitions: readonly PartitionName[]): Promise<readonly (readonly ActiveProducer[])[]>
+  /** Resolves to the clients that use the topic on this broker in the next second. */
+  topicUsers(topic: string): Promise<TopicUser[]>
+  refusedProducers(): Promise<RefusedProducer[]>
   damage(isComplete?: boolean): Promise<DamageReport>
   /** Resolves to one result for each acceptance, in order. */
   acceptLosses(acceptances: readonly LossAcceptance[]): Promise<LossRefusal[]>

@@ -92,6 +92,10 @@ export class FetchSession {
     for (const ofTopic of this.#byTopic.values()) yield* ofTopic.values()
   }
 
+  hasTopic(topic: string, topicId: string): boolean {
+    return this.#byTopic.has(this.byId ? topicId : topic)
+  }
+
   /** Either the topic id or the name is set, and the other is empty. */
   find(topic: string, topicId: string, partition: number): SessionPartition | undefined {
     return this.#byTopic.get(this.byId ? topicId : topic)?.get(partition)

@@ -52,6 +52,10 @@ export class FetchSessions {
     return this.#get(id)?.count ?? 0
   }
 
+  hasTopic(id: number, topic: string, topicId: string): boolean {
+    return this.#get(id)?.hasTopic(topic, topicId) === true
+  }
+
   /** Also marks the session as used. */
   find(id: number, principal: string, nowMs: number): FetchSession | undefined {
     const session = this.#get(id)

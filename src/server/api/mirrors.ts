@@ -14,6 +14,7 @@ import {
 } from '../../base/model/mirror.ts'
 import type { ApiError } from '../../cluster/controller/commands.ts'
 import { RESOURCE_TOPIC } from '../../cluster/metadata/configs.ts'
+import { GROWTH_EXAMPLE } from './controller-calls.ts'
 import type { ControlContext } from './define-api.ts'
 import { errorFields } from './errors.ts'
 import { isLike, parsedJson } from './json-shapes.ts'
@@ -34,12 +35,20 @@ const CHANGES: MirrorChanges = {
   removedLinks: [{ name: '', version: 0 }],
   forgottenTopics: [{ source: '', name: '' }],
   topics: [
-    { name: '', topicId: '', partitionCount: 0, state: STATE, configs: [{ name: '', value: '' }], leaderEpochs: [0] },
+    {
+      name: '',
+      topicId: '',
+      partitionCount: 0,
+      state: STATE,
+      configs: [{ name: '', value: '' }],
+      leaderEpochs: [0],
+      growth: GROWTH_EXAMPLE,
+    },
   ],
 }
 
 /** These members of the examples may be missing. */
-const OPTIONAL_MEMBERS = ['ignoresSchemas', 'removedLinks', 'forgottenTopics']
+const OPTIONAL_MEMBERS = ['ignoresSchemas', 'removedLinks', 'forgottenTopics', 'growth']
 
 /** The result is JSON, with either `result` or `error`. */
 export async function serveMirrorQuery(bytes: Uint8Array, context: ControlContext): Promise<Uint8Array> {
@@ -70,7 +79,7 @@ export async function serveMirrorChanges(bytes: Uint8Array, validateOnly: boolea
     return [row('mirrors', { code: ErrorCode.InvalidRequest, message: 'The changes are malformed.' })]
   // This comes first, so that no broker learns of a mirror before it has learnt to give up its old block of ids.
   await context.submit('ensure-site-range', { seed: context.newUuid() })
-  const topics = changes!.topics.map((each) => ({ ...each, newId: context.newUuid() }))
+  const topics = changes!.topics.map((each) => ({ ...each, newId: context.newUuid(), wallMs: context.wallMs() }))
   return (await context.submit('alter-mirrors', { ...changes!, topics })).map(({ name, error }) => row(name, error))
 }
 

@@ -27,6 +27,21 @@ interface OwnerMethods {
     argument: { offset: number; timeoutMs: number }
     result: { error: ErrorCode; logStartOffset: number }
   }
+  /** The next three serve the parents of grown topics. See NEXT_RECORD in base/model/offset-marks.ts. */
+  nextRecord: {
+    argument: { fromOffset: number; toOffset: number }
+    result: { error: ErrorCode; offset: number }
+  }
+  /** A reader looks up an offset. */
+  notePosition: {
+    argument: { reader: number; timestamp: number }
+    result: { error: ErrorCode }
+  }
+  /** See BEGINNING. */
+  beginningOf: {
+    argument: { reader: number; withinMs: number; currentLeaderEpoch: number }
+    result: { error: ErrorCode; offset: number }
+  }
 }
 
 export type OwnerMethod = keyof OwnerMethods

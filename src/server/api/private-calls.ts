@@ -3,12 +3,13 @@ import { Operation } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { ArgumentOf, CallOutcome, PrivateMethod, ResultOfCall } from '../../base/model/private-calls.ts'
 import type { ControlContext } from './define-api.ts'
+import { describeGrowths } from './growths.ts'
 import { isLike, parsedJson } from './json-shapes.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
 
 interface Handler<Method extends PrivateMethod> {
-  /** The caller needs this right on the cluster. */
-  readonly needs: Operation
+  /** The caller needs this right on the cluster. With null, `serve` leaves out what the caller may not see. */
+  readonly needs: Operation | null
   /** An argument must have these members, with these types. */
   readonly example: ArgumentOf<Method>
   /** Rejects with the reason if the call is refused. */
@@ -26,6 +27,21 @@ const HANDLERS: { readonly [Method in PrivateMethod]: Handler<Method> } = {
     example: { losses: [{ topic: '', partition: 0, missingCount: 0 }] },
     serve: ({ losses }, context) => context.acceptLosses(losses),
   },
+  describeGrowths: {
+    needs: null,
+    example: { topics: [''] },
+    serve: async ({ topics }, context) => describeGrowths(topics, context),
+  },
+  describeRefusedProducers: {
+    needs: Operation.Describe,
+    example: { topic: '' },
+    serve: async ({ topic }, context) => (await context.refusedProducers()).filter((each) => each.topic === topic),
+  },
+  describeTopicUsers: {
+    needs: Operation.Describe,
+    example: { topic: '' },
+    serve: ({ topic }, context) => context.topicUsers(topic),
+  },
 }
 
 /** The call is `{ method, argument }`, and the response a `CallOutcome`. */
@@ -41,7 +57,7 @@ async function outcomeOf<Method extends PrivateMethod>(
   context: ControlContext,
 ): Promise<CallOutcome<Method>> {
   const handler: Handler<Method> = HANDLERS[method]
-  if (!isClusterAllowed(context, handler.needs)) return { error: clusterDenied }
+  if (handler.needs !== null && !isClusterAllowed(context, handler.needs)) return { error: clusterDenied }
   if (!isLike(argument, handler.example)) return refusal(`the argument of ${method} is malformed`)
   try {
     return { result: await handler.serve(argument, context) }

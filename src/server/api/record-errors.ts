@@ -24,6 +24,28 @@ export const RECORDS_WITH_INVALID_TIMESTAMP = -101
 export const RECORDS_WITH_UNKNOWN_SCHEMA = -102
 export const NO_SCHEMA_REGISTRY = -103
 
+/** A grown topic refuses whole batches with the next three codes, so their records are not held. */
+export const STILL_GROWING = -110
+export const OLD_PARTITION_COUNT = -111
+export const MISPLACED_KEYS = -112
+
+/** Clients ask for metadata after NOT_LEADER_OR_FOLLOWER, and retry after NOT_ENOUGH_REPLICAS without that. */
+export const GROWTH_ERRORS: ReadonlyMap<number, { readonly code: ErrorCode; readonly message: string }> = new Map([
+  [
+    STILL_GROWING,
+    { code: ErrorCode.NotEnoughReplicas, message: 'The topic is growing, and the partition takes the batch soon.' },
+  ],
+  [OLD_PARTITION_COUNT, { code: ErrorCode.NotLeaderOrFollower, message: 'The topic has more partitions now.' }],
+  [
+    MISPLACED_KEYS,
+    {
+      code: ErrorCode.InvalidRecord,
+      message:
+        'The topic has grown, and a key of the batch belongs in another partition. The producer has used an old number of partitions, or another partitioner.',
+    },
+  ],
+])
+
 const MESSAGES: Readonly<Record<number, string>> = {
   [RECORDS_WITHOUT_KEY]: 'The topic is compacted, and records of the batch have no key.',
   [RECORDS_WITH_INVALID_TIMESTAMP]: 'The batch has records with an invalid timestamp.',
@@ -41,7 +63,8 @@ export function isRecordError(error: number): boolean {
 
 /** Maps an internal code to the one that the client gets. */
 export function errorOnWire(error: number): number {
-  if (!isRecordError(error)) return error
+  if (error >= ErrorCode.UnknownServerError) return error
+  if (!isRecordError(error)) return GROWTH_ERRORS.get(error)?.code ?? error
   return error === RECORDS_WITH_INVALID_TIMESTAMP ? ErrorCode.InvalidTimestamp : ErrorCode.InvalidRecord
 }
 

@@ -95,6 +95,8 @@ export class ShardRequests implements ColdRequests {
       supportedFeatures,
       routes: this.#shard.routes,
       callOwner: this.#shard.reading.ownerCalls.call,
+      onTopicsShown: (topicBits) => (connection.topicBits |= topicBits),
+      hangUp: () => (call.mustClose = true),
       isShown: (brokerId) => this.#shard.shownBrokers.has(brokerId),
       awaitMetadata: (isKnown) => this.#shard.reading.metadataWaits.until(isKnown),
       runSteps: (steps, stepCount) => this.#longResponses.run(steps, stepCount, connection),

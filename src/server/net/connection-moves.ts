@@ -49,6 +49,7 @@ export class ConnectionMoves {
     message.listener = connection.listener
     message.addressSlot = connection.addressSlot
     message.isKnown = true
+    message.topicBits = connection.topicBits
     return connection.home.wanted
   }
 }

@@ -21,6 +21,8 @@ export interface ConnectionLoop {
 
 export class Connection implements CallOwner, Timed {
   readonly number: number
+  readonly id: number
+  topicBits = 0
   readonly listener: number
   readonly listenerName: string
   /** The slot that counts its end (address-counts.ts); negative if there is none. */
@@ -74,6 +76,7 @@ export class Connection implements CallOwner, Timed {
   constructor(
     loop: ConnectionLoop,
     number: number,
+    id: number,
     listener: number,
     listenerName: string,
     addressSlot: number,
@@ -81,6 +84,7 @@ export class Connection implements CallOwner, Timed {
   ) {
     this.#loop = loop
     this.number = number
+    this.id = id
     this.listener = listener
     this.listenerName = listenerName
     this.addressSlot = addressSlot
@@ -130,6 +134,11 @@ export class Connection implements CallOwner, Timed {
   /** The remote address and port, for log lines. */
   get peer(): string {
     return this.#loop.peerOf(this)
+  }
+
+  /** Yields the calls that have no response yet. */
+  *calls(): Generator<Call> {
+    for (let call = this.#first; call !== null; call = call.next) yield call
   }
 
   /** A call of that cost is no longer in flight. */

@@ -15,6 +15,9 @@ import { ConnectionHome } from './connection-home.ts'
 import type { Output } from './output.ts'
 
 const NAME_LENGTH_MAX = 256
+/** The low bits of a connection's id are its shard's index, and the whole id is a small integer to V8. */
+const SHARD_BITS = 10
+const ID_MASK = 2 ** 30 - 1
 
 export interface ConnectionsOptions {
   shardIndex: number
@@ -38,6 +41,7 @@ export interface ConnectionsOptions {
 export class Connections {
   readonly #options: ConnectionsOptions
   readonly #byNumber: (Connection | undefined)[] = []
+  #acceptedCount = 0
 
   constructor(options: ConnectionsOptions) {
     this.#options = options
@@ -50,7 +54,7 @@ export class Connections {
   /**
    * Takes over an accepted socket. `isKnown` means that it moves here from another shard, which has served it before.
    */
-  accept(descriptor: number, listener: number, addressSlot: number, isKnown = false): void {
+  accept(descriptor: number, listener: number, addressSlot: number, isKnown = false, topicBits = 0): void {
     const { shardIndex, loop, listenerNames, native, sessions, reactor, counters, log, mayMove } = this.#options
     const listenerName = listenerNames[listener]!
     const hasTls = sessions?.hasTls(listenerName) === true
@@ -63,12 +67,14 @@ export class Connections {
       const note = hasTls || (isKnown && isSecured) ? native.takeNote(descriptor) : '{}'
       const number = reactor.add(descriptor, (isKnown ? ADD_TRUSTED : 0) | (hasTls ? ADD_TLS : 0))
       const home = new ConnectionHome(shardIndex, isKnown || !mayMove)
-      const connection = new Connection(loop, number, listener, listenerName, addressSlot, home)
+      const id = ((++this.#acceptedCount << SHARD_BITS) | shardIndex) & ID_MASK
+      const connection = new Connection(loop, number, id, listener, listenerName, addressSlot, home)
       if (isSecured) connection.session = sessions.open(listenerName, connection.address, JSON.parse(note))
       if (listenerName === ENGINE_LISTENER.name) connection.session.principal = ENGINE_PRINCIPAL
       this.#byNumber[number] = connection
       connection.countedFromMs = this.#options.clock.nowMs()
       connection.isTrusted = isKnown
+      connection.topicBits = topicBits
       connection.isIntroduced = isKnown
       counters.add(COUNTER.openConnections, 1)
     } catch (error) {
@@ -187,8 +193,12 @@ export class Connections {
     return { connections, requestsInFlight }
   }
 
+  open(): Connection[] {
+    return this.#byNumber.flatMap((each) => (each === undefined || each.isClosed ? [] : each))
+  }
+
   list(): ConnectionList {
-    const open = this.#byNumber.flatMap((each) => (each === undefined || each.isClosed ? [] : each))
+    const open = this.open()
     const nowMs = this.#options.clock.nowMs()
     const connections = busiestOf(open).map((each) => {
       const { peer, listenerName: listener, session, requests, receivedBytes, sentBytes } = each

@@ -116,6 +116,8 @@ export class Requests {
   #budgetBytes = 0
   /** The caller whose quotas apply to the request that has just begun; null if none do. */
   charged: Caller | null = null
+  /** These see each Produce and Fetch before it starts. */
+  readonly watchers = new Set<(connection: Connection, call: Call) => void>()
 
   constructor({ shard, cold, gate, log, faults }: RequestsOptions) {
     this.#faults = faults
@@ -224,6 +226,7 @@ export class Requests {
     }
     this.#charge(call)
     connection.add(call)
+    if (this.watchers.size > 0) this.#show(connection, call)
     this.charged = caller
     call.start(this.#shard.produces)
   }
@@ -244,8 +247,13 @@ export class Requests {
     }
     this.#charge(call, call.partBytes(this.#shard.reading.fetches))
     connection.add(call)
+    if (this.watchers.size > 0) this.#show(connection, call)
     const isExempt = call.start(this.#shard.reading.fetches)
     if (!isExempt) this.charged = caller
+  }
+
+  #show(connection: Connection, call: Call): void {
+    for (const watcher of this.watchers) watcher(connection, call)
   }
 
   /** A call that rejects has found a broken invariant, which ends the shard like any unhandled rejection. */

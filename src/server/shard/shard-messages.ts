@@ -94,8 +94,8 @@ export class ShardMessages {
     }
   }
 
-  #accept({ descriptor, listener, addressSlot, isKnown }: AcceptedConnection): void {
-    this.#onAccepted(descriptor, listener, addressSlot, isKnown)
+  #accept({ descriptor, listener, addressSlot, isKnown, topicBits }: AcceptedConnection): void {
+    this.#onAccepted(descriptor, listener, addressSlot, isKnown, topicBits)
   }
 
   onMetadataApplied(): void {

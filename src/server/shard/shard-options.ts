@@ -2,6 +2,7 @@
 
 import type { Arena, ArenaView } from '../../base/memory/arena.ts'
 import type { DamageMark } from '../../base/model/damage.ts'
+import type { CutReport } from '../../base/model/growth.ts'
 import type { Native } from '../../base/native/contract.ts'
 import type { IsrChange } from '../../cluster/replication/isr-tracker.ts'
 import type { Authorizer } from '../../cluster/security/authorizer.ts'
@@ -100,5 +101,17 @@ export interface ShardOptions extends CoreOptions, Omit<UpkeepSetup, 'native'> {
    * Receives a connection that the control thread has accepted for this shard or, if `isKnown`, that another shard
    * passes on.
    */
-  onAccepted: (descriptor: number, listener: number, addressSlot: number, isKnown: boolean) => void
+  onAccepted: (descriptor: number, listener: number, addressSlot: number, isKnown: boolean, topicBits: number) => void
+  /** Begins to hang up on the clients that know the topic with this bit. If omitted, no connection is closed. */
+  hangUpsOf?: (topicBit: number) => HangUps
+  /** Has the controller store the next states of parents, in one attempt. Never rejects. If omitted, no growth ends. */
+  reportCuts?: (reports: readonly CutReport[]) => Promise<void>
+}
+
+export interface HangUps {
+  /**
+   * With `mayClose`, closes the connections that were idle since the last sweep, and with `isImpatient` also those that
+   * are busy with other topics. Returns how many are left.
+   */
+  sweep(mayClose: boolean, isImpatient: boolean): number
 }

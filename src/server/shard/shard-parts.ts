@@ -9,6 +9,8 @@ import { ClientTelemetry } from '../../services/telemetry/client-telemetry.ts'
 import { BatchScan } from '../../storage/shard-storage/batch-scan.ts'
 import { assembleCoordination, type Coordination } from './coordination.ts'
 import { assembleReading, type Reading } from './fetch/reading.ts'
+import { GrownTopics } from './growth/grown-topics.ts'
+import { GrowthListener } from './growth/growth-listener.ts'
 import { LocalLogs } from './local-logs.ts'
 import { ShardMirrors } from './mirror/shard-mirrors.ts'
 import { MovingPartition } from './moving-partition.ts'
@@ -36,10 +38,12 @@ export abstract class ShardParts {
   readonly reading: Reading
   readonly coordination: Coordination
   readonly shareGroups: Lazy<ShareGroups>
+  readonly grownTopics: Lazy<GrownTopics>
   readonly shownBrokers: ShownBrokers
   readonly mirrors: ShardMirrors
   readonly reports: ShardReports
   readonly telemetry: ClientTelemetry
+  protected readonly growthListener: GrowthListener
   protected readonly moving: MovingPartition
   protected readonly parts = new PartList()
   /**
@@ -61,13 +65,21 @@ export abstract class ShardParts {
     this.replication = core.hasFollowers
       ? assembleReplication(core, logs.followed, options.alterIsr, options.onSlowBroker, options.markDamaged)
       : null
-    this.reading = assembleReading(core, logs, this.replication, options)
+    this.reading = assembleReading(core, logs, this.replication, options, () => this.grownTopics.get().parents)
     this.coordination = this.#createCoordination()
     const { replication, reading, coordination } = this
     this.shareGroups = new Lazy(
-      () => assembleShareGroups(core, logs, reading, coordination, options),
+      () =>
+        assembleShareGroups(core, logs, reading, coordination, options, (lookUp) =>
+          this.grownTopics.get().lookUpOffset(lookUp),
+        ),
       () => this.#listParts(),
     )
+    this.grownTopics = new Lazy(
+      () => new GrownTopics(core, logs, reading, options),
+      () => this.#listParts(),
+    )
+    this.growthListener = new GrowthListener(image, this.grownTopics.get)
     this.mirrors = new ShardMirrors(core, logs, options.chargeMirror)
     this.shownBrokers = new ShownBrokers(image.brokers, clock, settings['broker.session.timeout.ms'])
     this.reports = new ShardReports({
@@ -90,6 +102,7 @@ export abstract class ShardParts {
       for (const each of [replication.throttles, replication.copies, replication.slowReplicas]) image.listen(each)
     for (const each of [logs.manager, coordination.coordinators, reading.fetches, this.shownBrokers, this.mirrors])
       image.listen(each)
+    image.listen(this.growthListener)
     if (replication !== null) for (const each of [replication.fences, replication.emptyPartitions]) image.listen(each)
     if (replication?.followers) image.listen(replication.followers)
   }
@@ -119,6 +132,8 @@ export abstract class ShardParts {
       coordination.transactions,
       core.brokerRequests,
       shareGroups?.toCoordinators,
+      this.grownTopics.built,
+      this.grownTopics.built?.toLeaders,
       replication?.lowWatermarkWaits,
       reading.fetches,
       replication?.isrChanges,
@@ -185,6 +200,9 @@ export abstract class ShardParts {
       verificationRequests: {
         addPartition: (request) => this.coordination.transactions.verificationRequests.addPartition(request),
       },
+      growthGate: () => this.grownTopics.get().gate,
+      nudgeWhole: (topicId, connectionId) => this.grownTopics.built?.wholeNudges.judge(topicId, connectionId) ?? false,
+      onMisplaced: (...refusal) => this.grownTopics.get().refusedProducers.add(...refusal),
       relieve: () => this.relieveMemory(),
     })
   }
@@ -202,6 +220,7 @@ export abstract class ShardParts {
       trustedMs: () => upkeep.trustedMs(),
       authorizer: this.options.authorizer,
       takeProducerId: () => this.takeProducerId(),
+      lookUpOffset: (lookUp) => this.grownTopics.get().lookUpOffset(lookUp),
       shareStates: () => this.shareGroups.get().shareStates,
       // `OvertakenQueues` watches a coordinator's share partitions even if no member fetches.
       onShareCoordinator: () => this.shareGroups.get(),

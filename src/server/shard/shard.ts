@@ -57,6 +57,7 @@ export class Shard extends ShardParts {
       this.replication?.followers?.open(this.logs.manager.localRoutes())
       this.replication?.fences.open(this.logs.manager.localRoutes())
       this.mirrors.open()
+      this.growthListener.open()
     })
   }
 
@@ -80,6 +81,7 @@ export class Shard extends ShardParts {
   async holdPartition(topicId: Uuid, partition: number): Promise<boolean> {
     const route = this.routes.topicById(topicId)?.partitions[partition]
     if (route === undefined || this.shareGroups.built?.shares.partitions.isInUse(route)) return false
+    if (this.grownTopics.built?.isSettling(route)) return false
     const isHeld = this.moving.hold(route)
     this.replication?.followers?.onMoving(route)
     return isHeld
@@ -92,8 +94,10 @@ export class Shard extends ShardParts {
   }
 
   /** Step 3, on the new owner, while `givePartition` waits. */
-  takePartition(log: MovedLog): Promise<void> {
-    return this.logs.moves.take(this.moving.route!, log)
+  async takePartition(log: MovedLog): Promise<void> {
+    const route = this.moving.route!
+    await this.logs.moves.take(route, log)
+    if (route.log?.config.growth) this.grownTopics.get().onArrived(route.log)
   }
 
   /** Step 4, on every shard: `shard` owns the partition from now on. */

@@ -6,6 +6,7 @@
 // file. Later releases read those documents, so the names of the properties here are a stored format.
 
 import type { Acl } from '../../base/model/acl.ts'
+import type { Growth } from '../../base/model/growth.ts'
 import type { QuotaEntity } from '../../base/model/quota.ts'
 import type { TopicPartition } from '../../client/partitions.ts'
 import type { StoredRecord } from '../registry/state/records.ts'
@@ -20,6 +21,11 @@ export type Configs = Readonly<Record<string, string>>
 /** A range includes its start offset, and excludes its end offset. */
 export type TieredRange = readonly [start: number, end: number]
 
+export interface SavedGrowth extends Growth {
+  /** These groups do not wait for the cuts. */
+  readonly releasedGroups: readonly string[]
+}
+
 export interface SavedTopic {
   readonly name: string
   readonly topicId: string
@@ -28,6 +34,8 @@ export interface SavedTopic {
   readonly replicationFactor: number
   /** These configs are set on the topic itself. Those that come from the brokers are in `ClusterState.inherited`. */
   readonly configs: Configs
+  /** Only a topic that has grown with its keys in order has this. */
+  readonly growth?: SavedGrowth
   /** Only a tiered topic has this. It lets a repair tell which records the store has lost. */
   readonly tier?: {
     /** The topic's objects are in this folder of the store. */

@@ -1,6 +1,6 @@
 // The step of a mirror's pass that creates a mirror topic for each new topic of the source, and that keeps the
-// partition counts and configs of the existing ones up to date. config-plan.ts decides which configs are set. A mirror
-// topic is never deleted here, even if the source has deleted its topic.
+// partitions, growths and configs of the existing ones up to date. config-plan.ts decides which configs are
+// set. A mirror topic is never deleted here, even if the source has deleted its topic.
 //
 // A mirror topic is created with its state and its configs in one change at the controller, instead of by CreateTopics.
 // So it is read-only from its first moment.
@@ -14,6 +14,7 @@ import { partitionsOf } from '../../client/routing/metadata.ts'
 import { someOf } from '../backup/report.ts'
 import { changedConfigs, initialConfigs, validatesSchemas } from './config-plan.ts'
 import { describeTopicConfigs } from './describe-configs.ts'
+import { extentsOf } from './growths.ts'
 import { namesOf } from './local.ts'
 import type { PassContext } from './pass-context.ts'
 import { newState } from './phases.ts'
@@ -89,14 +90,14 @@ export async function createMirrors(
   const configsByTopic = await describeTopicConfigs((send) => source.callAnyBroker(send), acceptedNames, remarks)
 
   const changes: TopicChange[] = []
-  for (const [name, sourceConfigs] of configsByTopic) {
-    const { topicId: sourceTopicId, partitions } = metadata.topics.get(name)!
+  for (const [name, extent] of await extentsOf(context, [...configsByTopic.keys()])) {
+    const sourceTopicId = metadata.topics.get(name)!.topicId
     changes.push({
       name,
       topicId: NEW_TOPIC_ID,
-      partitionCount: partitions.length,
+      ...extent,
       state: newState(link, name, sourceTopicId),
-      configs: initialConfigs(sourceConfigs),
+      configs: initialConfigs(configsByTopic.get(name)!),
       leaderEpochs: [],
     })
   }
@@ -108,10 +109,11 @@ export async function createMirrors(
  * to the names of those that validate schemas in the source, which ./schemas.ts needs for its checks.
  */
 export async function updateMirrors(context: PassContext, topics: readonly ViewedTopic[]): Promise<string[]> {
-  const { source, metadata, local, remarks } = context
+  const { source, local, remarks } = context
   const topicNames = namesOf(topics)
   const sourceConfigsByTopic = await describeTopicConfigs((send) => source.callAnyBroker(send), topicNames, remarks)
   const localConfigsByTopic = await describeTopicConfigs((send) => send(local.client), topicNames, remarks)
+  const extents = await extentsOf(context, topicNames)
 
   const changes: TopicChange[] = []
   for (const topic of topics) {
@@ -120,11 +122,13 @@ export async function updateMirrors(context: PassContext, topics: readonly Viewe
     const isDescribed = sourceConfigs !== undefined && localConfigs !== undefined
     const configs = isDescribed ? changedConfigs(topic.name, sourceConfigs, localConfigs, remarks) : []
 
-    const sourcePartitionCount = metadata.topics.get(topic.name)!.partitions.length
-    const partitionCount = Math.max(topic.partitionCount, sourcePartitionCount)
+    // A broker of the source that shows fewer partitions is behind.
+    const inSource = extents.get(topic.name)
+    const { partitionCount } = topic
+    const extent = inSource !== undefined && inSource.partitionCount >= partitionCount ? inSource : { partitionCount }
 
-    const hasChanged = configs.length > 0 || partitionCount > topic.partitionCount
-    if (hasChanged) changes.push(changeOf(topic, {}, { configs, partitionCount }))
+    const hasChanged = configs.length > 0 || extent.partitionCount > partitionCount || 'growth' in extent
+    if (hasChanged) changes.push(changeOf(topic, {}, { configs, ...extent }))
   }
   if (!context.isValidateOnly) await submitChanges(context, changes)
 

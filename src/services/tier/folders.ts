@@ -43,6 +43,8 @@ export interface Folder extends Pick<Manifest, 'owner' | 'topic' | 'deletedAtMs'
   readonly damages: readonly string[]
   /** The offsets that each partition had in the tier when the owner's cluster last saved its state. */
   readonly ranges: NonNullable<SavedTopic['tier']>['ranges']
+  /** The topic as the owner's cluster has last saved it. It may have got partitions since. */
+  readonly saved: Pick<SavedTopic, 'partitions' | 'growth'> | null
 }
 
 /** A tiered topic in a cluster's saved state, with the configs that it inherited from that cluster's brokers. */
@@ -107,6 +109,7 @@ export class Folders {
       damages,
       owner: manifestOwner ?? saved?.topicId ?? originalTopicId!,
       ranges: saved?.tier?.ranges ?? [],
+      saved: saved ?? null,
       topic: widestDescription(descriptions, partitions),
       deletedAtMs: deletedManifest?.deletedAtMs ?? null,
     }
@@ -249,7 +252,7 @@ function partitionsOf(topic: TopicDescription): Iterable<number> {
 }
 
 function descriptionOf(saved: SavedTieredTopic): TopicDescription {
-  const { topicId: _topicId, tier: _tier, ...description } = saved
+  const { topicId: _topicId, tier: _tier, growth: _growth, ...description } = saved
   return description
 }
 

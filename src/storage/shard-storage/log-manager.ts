@@ -9,11 +9,14 @@ import type { Settings } from '../../base/config/settings.ts'
 import { type BrokerSettingLookup, type TopicSettings, topicSettings } from '../../base/config/topic-configs.ts'
 import type { Disk } from '../../base/lib/env.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { type Growth, isUnfinished } from '../../base/model/growth.ts'
 import { isInternalTopic } from '../../base/model/internal-topics.ts'
+import { hashIdOf } from '../../base/model/key-hashes.ts'
 import { isReadOnly } from '../../base/model/mirror.ts'
 import type { Uuid } from '../../base/model/uuid.ts'
 import type { InternTable } from '../../base/wire/intern.ts'
 import { RESOURCE_BROKER, RESOURCE_TOPIC } from '../../cluster/metadata/configs.ts'
+import { grownTopicIdOf, growthOf } from '../../cluster/metadata/growths.ts'
 import type { ImageView } from '../../cluster/metadata/image.ts'
 import type { ImageListener } from '../../cluster/metadata/listener.ts'
 import { mirroredTopicOf, mirrorStateOf } from '../../cluster/metadata/mirrors.ts'
@@ -258,8 +261,13 @@ export class LogManager implements ImageListener {
   }
 
   hiddenConfigChanged(name: string): void {
-    const topic = mirroredTopicOf(this.#options.image, name)
-    if (topic !== undefined) this.#configure(topic.name)
+    const { image } = this.#options
+    const mirrored = mirroredTopicOf(image, name)
+    if (mirrored !== undefined) this.#configure(mirrored.name)
+    // One batch may have the cuts of thousands of parents, and the first notice applies them all.
+    const grown = image.topics.byId(grownTopicIdOf(name) ?? '')
+    if (grown !== undefined && this.configOf(grown.name).growth !== growthOf(image, grown.topicId))
+      this.#configure(grown.name)
   }
 
   configsChanged(resourceType: number, resourceName: string): void {
@@ -376,6 +384,8 @@ export class LogManager implements ImageListener {
       }
       const mirror = mirrorStateOf(this.#options.image, topic)
       if (mirror !== null) config = { ...config, mirror, ...(isReadOnly(mirror) && NO_RETENTION) }
+      const growth = growthOf(this.#options.image, this.#options.image.topics.byName(topic)?.topicId)
+      if (growth !== null) config = withGrowth(config, growth)
       if (this.#options.routes.topicByName(topic) !== undefined) this.#configs.set(topic, config)
     }
     return config
@@ -478,4 +488,10 @@ export class LogManager implements ImageListener {
     if (isHeld) this.#held.add(log)
     else this.#held.delete(log)
   }
+}
+
+/** Only decompressed keys can be hashed. A topic that accepts strays needs that only to flush them. */
+function withGrowth(config: TopicSettings, growth: Growth): TopicSettings {
+  if (config.acceptsStrays && !isUnfinished(growth)) return { ...config, growth }
+  return { ...config, growth, checksRecords: true, keyHashId: hashIdOf(growth.hash) }
 }

@@ -69,6 +69,7 @@ describe.each(Object.entries(implementations))('batch validator, %s', (_name, Im
       ...[idempotentBatch.readInt32BE(17), 0, 0, 0, 0], // CRC, leader epoch, flags, base offset
       ...[idempotentBatch.readInt32BE(31), idempotentBatch.readInt32BE(27)], // min timestamp
       0, // longest decompressed record
+      ...[0, 0], // the keys' hashes, which were not asked for
     ])
     expect(statusOf(plainBatch)).toBe(RUN_OK)
   })

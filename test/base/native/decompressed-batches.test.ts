@@ -183,7 +183,7 @@ test("the decompressor's thread, which reuses its unpackers, judges each batch a
   const decompressor = new addon.BatchDecompressor(batches.map(arenaOf), tables, doorbell, 64 * MEGABYTE)
   closeSync(doorbell)
   onTestFinished(() => decompressor.close())
-  for (const [arena, { length }] of batches.entries()) decompressor.submit(arena, 0, length)
+  for (const [arena, { length }] of batches.entries()) decompressor.submit(arena, 0, length, 0)
   await until(() => Atomics.load(progress, contract.DECOMPRESSOR_DONE) === batches.length)
   const statuses = batches.map((_, slot) => results[slot * RUN_RESULT_WORDS])
   expect(statuses).toEqual(batches.map((batch) => validate(batch).status))

@@ -86,6 +86,7 @@ export class TwoShards {
           verifyJwt: unused,
           onSlowBroker: () => undefined,
           markDamaged: () => undefined,
+          reportCuts: async () => undefined,
           chargeMirror: async () => 0,
           handleRequest: unused,
           createTopics: unused,

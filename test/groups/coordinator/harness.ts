@@ -4,6 +4,7 @@ import { type GroupMetadataValue, readGroupMetadataValue } from '../../../src/ba
 import type { CoordinatorRecord, Marker, TransactionProducer } from '../../../src/groups/coordinator/contract.ts'
 import type { GroupEffects, GroupSettings } from '../../../src/groups/coordinator/groups/contract.ts'
 import { GroupMachine } from '../../../src/groups/coordinator/groups/group-machine.ts'
+import type { GroupGrowths, OffsetLookUp } from '../../../src/groups/coordinator/groups/growth/contract.ts'
 import { CoordinatorMemory } from '../../../src/groups/coordinator/memory.ts'
 import type { SharePartitionKey } from '../../../src/groups/coordinator/share/state-apis.ts'
 import { callerNamed } from '../../base/model/callers.ts'
@@ -72,8 +73,11 @@ export class Bench {
   holds = false
   /** The calls to share coordinators that wait for `completeShareCalls`. */
   readonly shareCalls: ShareCall[] = []
+  /** The look-ups of offsets that wait for `completeLookUps`. */
+  readonly lookUps: (OffsetLookUp & { readonly ticket: number })[] = []
   readonly #settings: GroupSettings
   readonly #groupBytesMax: number
+  readonly #growths: GroupGrowths | undefined
   #machine!: GroupMachine
   #held: { ticket: number; records: readonly LoggedRecord[] }[] = []
   #tokens = 0
@@ -81,7 +85,8 @@ export class Bench {
   memory!: CoordinatorMemory
   readonly #responses = new Map<number, Response>()
 
-  constructor(settings: Partial<GroupSettings> = {}, groupBytesMax = Number.POSITIVE_INFINITY) {
+  constructor(settings: Partial<GroupSettings> = {}, groupBytesMax = Number.POSITIVE_INFINITY, growths?: GroupGrowths) {
+    this.#growths = growths
     this.#groupBytesMax = groupBytesMax
     this.#settings = { ...SETTINGS, ...settings }
     this.restart()
@@ -92,10 +97,12 @@ export class Bench {
     const newMemberId = (prefix: string): string => `${prefix}-${++this.#members}`
     this.#held = []
     this.shareCalls.length = 0
+    this.lookUps.length = 0
     this.memory = new CoordinatorMemory(this.#groupBytesMax)
     this.#machine = new GroupMachine({
       settings: this.#settings,
       ...surroundings(this.topicIds, this.partitionCounts),
+      ...(this.#growths && { growths: this.#growths }),
       memory: this.memory.part(),
       newMemberId,
       trustedMs: () => this.#wallMs - this.jumpMs,
@@ -138,6 +145,15 @@ export class Bench {
 
   topicsDeleted(...topicIds: string[]): void {
     this.#step({ type: 'metadata', grownTopicIds: [], deletedTopicIds: topicIds })
+  }
+
+  topicsGrown(...topicIds: string[]): void {
+    this.#step({ type: 'metadata', grownTopicIds: topicIds, deletedTopicIds: [] })
+  }
+
+  completeLookUps(offsetOf: (lookUp: OffsetLookUp) => number): void {
+    for (const each of this.lookUps.splice(0))
+      this.#step({ type: 'offset', ticket: each.ticket, offset: offsetOf(each) })
   }
 
   /** Completes the calls that wait now, and returns them. */
@@ -320,6 +336,9 @@ export class Bench {
     },
     initializeShareState: (ticket, key, stateEpoch, startOffset) => {
       this.shareCalls.push({ ticket, ...key, stateEpoch, startOffset })
+    },
+    lookUpOffset: (ticket, lookUp) => {
+      this.lookUps.push({ ticket, ...lookUp })
     },
     deleteShareState: (ticket, key) => {
       this.shareCalls.push({ ticket, ...key })

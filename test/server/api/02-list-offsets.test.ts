@@ -9,9 +9,10 @@ import { client, imageOf, shardContext, versionsOf } from './harness.ts'
 
 const send = client(listOffsets)
 const image = imageOf(topicRecord('a', 1), partitionRecord(1, 0), partitionRecord(1, 1))
+const route = { topic: { image: image.topics.byName('a') } }
 /** Each partition returns the requested timestamp as its offset. */
 const context = shardContext(image, {
-  routes: { topicByName: () => ({ partitions: [{}, {}] }) } as never,
+  routes: { topicByName: () => ({ partitions: [route, route] }) } as never,
   callOwner: (async (_route: unknown, _method: string, { timestamp: offset }: { timestamp: number }) => ({
     error: 0,
     offset,

@@ -321,6 +321,8 @@ function begin(world: World, wanted: Request) {
   }
   let response: Response | null = null
   call.owner = {
+    id: 1,
+    topicBits: 0,
     pin: () => {},
     ownSession: () => {},
     onReady() {

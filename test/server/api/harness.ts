@@ -91,6 +91,8 @@ export function shardContext(image: MetadataImage, change: Partial<ShardContext>
     clusterId: 'the-cluster',
     advertisedApis: [],
     supportedFeatures,
+    onTopicsShown: () => undefined,
+    hangUp: () => undefined,
     isShown: (brokerId) => image.brokers.isAlive(brokerId),
     createTopics: null,
     async runSteps(steps) {
@@ -190,6 +192,8 @@ export async function controlContext(
     nameVoters: async () => null,
     activeProducers: async (partitions) => partitions.map(() => []),
     damage: async () => NO_DAMAGE,
+    topicUsers: async () => [],
+    refusedProducers: async () => [],
     acceptLosses: async () => [],
     describeLogDirs: async () => [],
     load: () => null,

@@ -77,6 +77,12 @@ class World implements ProduceContext {
     }
   }
 
+  onMisplaced(): void {}
+
+  nudgeWhole(): boolean {
+    return false
+  }
+
   settingsOf(): TopicSettings {
     return topicSettings(this.configs, () => undefined)
   }
@@ -101,7 +107,13 @@ class World implements ProduceContext {
     const call = this.pool.take()
     call.apiVersion = version
     call.caller = { principal: ANONYMOUS, clientId: '', clientHost: '', listenerName: 'PLAINTEXT' }
-    call.owner = { pin: () => {}, ownSession: () => {}, onReady: (ready) => this.ready.push(ready) }
+    call.owner = {
+      id: 1,
+      topicBits: 0,
+      pin: () => {},
+      ownSession: () => {},
+      onReady: (ready) => this.ready.push(ready),
+    }
     fill(call.request, partitions, acks, bytes)
     call.start(this)
     return call

@@ -26,7 +26,7 @@ function send(requestApiKey: number, requestApiVersion: number): [boolean, ColdR
     log: { write: () => {} },
   } as unknown as RequestsOptions)
   const loop = { requestBytes: 0, nowMicros: () => 0, peerOf: () => '[::1]:40312' } as unknown as ConnectionLoop
-  const connection = new Connection(loop, 0, 0, 'INSIDE', -1, new ConnectionHome(0, true))
+  const connection = new Connection(loop, 0, 1, 0, 'INSIDE', -1, new ConnectionHome(0, true))
   return [requests.begin(connection, 0, bytes.length, true), cold]
 }
 

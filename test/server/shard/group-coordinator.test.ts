@@ -54,6 +54,7 @@ function world(blocks = 8) {
   const coordinator = new GroupCoordinator({} as PartitionRoute, host, machine as unknown as GroupMachine, {
     verifyTransaction: async () => ({ verification: null, error: ErrorCode.None }),
     shareStates: {} as never,
+    lookUpOffset: async () => -1,
   })
   const request = (name: string) =>
     coordinator.request(

@@ -342,7 +342,7 @@ export class Shard {
       isInFlight = false
       respond(this.#encoded(ready))
     }
-    call.owner = { pin: () => undefined, ownSession: () => undefined, onReady }
+    call.owner = { id: 1, topicBits: 0, pin: () => undefined, ownSession: () => undefined, onReady }
     call.start(this.#fetches)
 
     const interrupt = () => isInFlight && call.onRequestBehind()

@@ -214,6 +214,7 @@ export class Node {
       logs: () => [],
       trustedMs: () => clock.wallMs(),
       shareStates: notSimulated,
+      lookUpOffset: notSimulated,
       onShareCoordinator: notSimulated,
     })
     this.coordinators = coordinators

@@ -2,6 +2,7 @@
 import type { Cluster } from '../../../client/admin/cluster.ts'
 import { dataLossLines } from '../../../client/admin/data-loss.ts'
 import { describeGroup, type GroupDescription } from '../../../client/admin/groups.ts'
+import { waitInWords } from '../../../client/admin/growth/waits.ts'
 import { connectionFailuresOf, UNKNOWN, unknownLines } from '../../../client/admin/unknown-offsets.ts'
 import { forEachNamed, type Result } from '../remote.ts'
 import { NONE, shownText, table } from '../table.ts'
@@ -13,10 +14,9 @@ export async function describeGroupsOf(
 ): Promise<Result> {
   const { results, errors } = await forEachNamed(groups, (group) => describeGroup(cluster, group))
   const unknown = results.flatMap((result) => result.unknown)
+  const notes = [...results.flatMap(({ waits = [] }) => waits.map(waitInWords)), ...dataLossLines(results)]
   const tables = [
-    ...(offsets
-      ? [[offsetsTables(results), ...unknownLines(unknown), ...dataLossLines(results).map(shownText)].join('\n')]
-      : []),
+    ...(offsets ? [[offsetsTables(results), ...unknownLines(unknown), ...notes.map(shownText)].join('\n')] : []),
     ...(members ? [membersTable(results)] : []),
   ]
   return {

@@ -3,7 +3,7 @@
 // 1. Have the controller validate the topic, without creating it.
 // 2. Survey the folder, which compares its manifests with its objects (survey.ts).
 // 3. Repair the folder. With `--as`, copy it instead, and leave the original as it is.
-// 4. Create the topic, with a config that names the folder.
+// 4. Create the topic, with a config that names the folder. A topic that has grown gets its cuts back.
 // 5. Hand the folder over: write the new topic's id into each manifest as its owner. Only the owner's replicas may use
 //    a folder, so this admits the new leaders and fences the old ones.
 // 6. Wait until the leaders serve the restored offsets.
@@ -23,9 +23,10 @@ import { topicsOf } from '../../../client/admin/topics.ts'
 import { throwIfError } from '../../../client/client.ts'
 import { nameOf } from '../../../client/partitions.ts'
 import { readBrokerSettings } from '../../../services/backup/configs.ts'
+import { restoreGrowth } from '../../../services/backup/growths.ts'
 import type { Report } from '../../../services/backup/report.ts'
 import { type RestoreContext, retryUntilReady } from '../../../services/backup/session.ts'
-import type { Configs } from '../../../services/backup/state.ts'
+import type { Configs, SavedGrowth } from '../../../services/backup/state.ts'
 import { createSavedTopic, partitionsOf } from '../../../services/backup/topics.ts'
 import type { Folder } from '../../../services/tier/folders.ts'
 import { REMOVED_EPOCH } from '../../../services/tier/partition/removal.ts'
@@ -90,6 +91,7 @@ export async function restoreFolder(
   requireLossAccepted(original, surveys, opened)
 
   let folder: Folder = { ...original, topic, manifests: manifestsAfterRepair(original, surveys) }
+  const growth = growthToRestore(folder, report)
   if (!context.isDryRun) {
     if (isCopy) {
       // The copy counts as deleted until it is handed over, so that `restore --all` skips an unfinished one.
@@ -101,6 +103,7 @@ export async function restoreFolder(
     }
 
     const { topicId, firstEpoch } = await createOrFindTopic(folder, oldDefaults, context)
+    if (growth !== undefined) await restoreGrowth(topic.name, growth, context)
     await folders.handOver(folder, topicId, firstEpoch)
     await retryUntilReady(() => requireServed(folder, context))
   }
@@ -109,6 +112,15 @@ export async function restoreFolder(
   const cleanup = previewCleanup(folder, effectiveConfigsOf(folder, oldDefaults, settingsOfEachBroker))
   reportRestoredTopic(folder, summary, oldDefaults, cleanup, report)
   return { ...summary, findings: findingsOf(surveys), cleanup }
+}
+
+/** Only the saved state has a topic's growth. */
+function growthToRestore({ topic, saved }: Folder, report: Report): SavedGrowth | undefined {
+  if (saved === null || saved.partitions === topic.partitions) return saved?.growth
+  report.warnings.push(
+    `${topic.name} has got partitions since the state was saved, so groups may read the records of a key out of order`,
+  )
+  return undefined
 }
 
 /** Returns the manifests as the repair will leave them, so that a dry run reports the same as the real run. */

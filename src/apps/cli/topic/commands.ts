@@ -28,6 +28,7 @@ import type { Terminal } from '../terminal.ts'
 import { acceptLossesOf } from './accept-loss.ts'
 import { deleteRecordsOf, expectedDeletion } from './delete-records.ts'
 import { describeTopics } from './describe.ts'
+import { addGrowCommand } from './grow.ts'
 import { showHotSpots } from './hot.ts'
 
 const IF_EXISTS = ['--if-exists', 'skip a topic that does not exist'] as const
@@ -78,7 +79,7 @@ export function addTopicCommands(parent: Command, terminal: Terminal): void {
     .action((name: string, options: CreateOptions) =>
       runRemote(options, terminal, (client) => create(client, name, options)),
     )
-  changing(topic.command('alter').description('Add partitions to a topic.'))
+  changing(topic.command('alter').description('Add partitions to a topic, without keeping its keys in order.'))
     .argument('<topic>')
     .requiredOption('-p, --partitions <count>', 'the new total number of partitions', parseCount)
     .option(...IF_EXISTS)
@@ -92,6 +93,7 @@ export function addTopicCommands(parent: Command, terminal: Terminal): void {
         )
       }),
     )
+  addGrowCommand(topic, terminal)
   const deleting = topic.command('delete-records').description('Permanently delete the oldest records of partitions.')
   changing(deleting)
     .argument('<topic[:partition,...]>', 'a topic, or some of its partitions', parseTopicChoice)

@@ -4,26 +4,29 @@ import { DURABLE, LATEST, LOG_END_TIMESTAMP } from '../../../base/model/offset-m
 import type { MetadataResponsePartition, MetadataResponseTopic } from '../../../base/wire/generated/03-metadata.ts'
 import { type Cluster, causeOf, type FoundOffset } from '../../../client/admin/cluster.ts'
 import { errorLines } from '../../../client/admin/errors.ts'
+import { describeGrowths, growthInWords } from '../../../client/admin/growth/describe.ts'
 import { topicsOf } from '../../../client/admin/topics.ts'
 import { connectionFailuresOf, UNKNOWN, unknownLines } from '../../../client/admin/unknown-offsets.ts'
 import type { Client } from '../../../client/client.ts'
 import { nameOf } from '../../../client/partitions.ts'
 import { VIEW_TIMEOUT_MS } from '../../../client/routing/connections.ts'
 import { type Result, usingCluster } from '../remote.ts'
-import { table } from '../table.ts'
+import { shownText, table } from '../table.ts'
 
 export async function describeTopics(client: Client, names: readonly string[]): Promise<Result> {
   const topics = await topicsOf(client, names.length === 0 ? null : names)
   const known = topics.filter(({ errorCode }) => errorCode === 0)
-  const { offsetsOf, lagsOf, ends } = await usingCluster(client, VIEW_TIMEOUT_MS, (cluster) =>
-    offsetsIn(cluster, known),
+  const [{ offsetsOf, lagsOf, ends }, growths] = await usingCluster(client, VIEW_TIMEOUT_MS, (cluster) =>
+    Promise.all([offsetsIn(cluster, known), describeGrowths(cluster, client, names.length === 0 ? null : names)]),
   )
+  const growthOf = (topic: string | null) => growths.find((each) => each.topic === topic)
   const hasFollowers = known.some(({ partitions }) => partitions.some(({ replicaNodes }) => replicaNodes.length > 1))
   return {
     json: known.map(({ name, topicId, isInternal, partitions }) => ({
       topic: name,
       topicId,
       isInternal,
+      ...(growthOf(name) && { growth: growthOf(name) }),
       partitions: partitions.map((partition) => ({
         partition: partition.partitionIndex,
         leader: partition.leaderId,
@@ -71,6 +74,7 @@ export async function describeTopics(client: Client, names: readonly string[]): 
         ),
       ),
       ...unknownLines(ends),
+      ...growths.flatMap(growthInWords).map(shownText),
     ].join('\n'),
     errors: [
       ...topics.flatMap(({ name, errorCode }) => errorLines(name ?? '', errorCode, null)),

@@ -2,12 +2,17 @@
 
 import { checkChoice, checkOptions, checkWholeNumber } from '../../../base/config/options.ts'
 import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
+import { KEY_HASHES } from '../../../base/model/key-hashes.ts'
 import { EARLIEST, LATEST } from '../../../base/model/offset-marks.ts'
 import { Cluster, chosenPartitions, type FoundOffset } from '../../../client/admin/cluster.ts'
 import { configsOf, deleteConfigs, setConfigs } from '../../../client/admin/configs.ts'
 import { type Outcome, throwIfGroupError } from '../../../client/admin/errors.ts'
 import { deleteOffsets, type NewOffset, resetOffsets } from '../../../client/admin/group-offsets.ts'
 import { describeGroup, listAllGroups } from '../../../client/admin/groups.ts'
+import { describeGrowths, type GrowthDescription } from '../../../client/admin/growth/describe.ts'
+import { growTopic } from '../../../client/admin/growth/grow.ts'
+import { type GrowthPlan, planGrowth } from '../../../client/admin/growth/plan.ts'
+import { callController } from '../../../client/admin/growth/state.ts'
 import { addPartitions, createTopic, deleteTopicsNamed, topicsOf } from '../../../client/admin/topics.ts'
 import { deleteGroups } from '../../../client/apis.ts'
 import { type Client, type ClientOptions, RefusedError, throwIfError } from '../../../client/client.ts'
@@ -25,6 +30,7 @@ import type {
   GroupDescription,
   GroupListing,
   GroupOffset,
+  GrowInOrderOptions,
   MovedOffset,
   NewTopicOptions,
   PartitionDescription,
@@ -108,7 +114,52 @@ export class Admin {
     })
   }
 
-  /** Adds partitions until the topic has `count`. Keys then go to other partitions than before. */
+  /**
+   * Multiplies the topic's partitions, and keeps each key's records in order for groups. It resolves once the new
+   * partitions take records, and rejects with the reason if the order cannot be kept.
+   */
+  async growTopicInOrder(topic: string, options: GrowInOrderOptions): Promise<GrowthPlan> {
+    checkName('growTopicInOrder', topic)
+    checkOptions('growTopicInOrder', options, {
+      times: ['number'],
+      hash: ['string'],
+      force: ['boolean'],
+      dryRun: ['boolean'],
+    })
+    checkWholeNumber('times', options.times, 2, 100_000)
+    if (options.hash !== undefined) checkChoice('hash', options.hash, KEY_HASHES)
+    const plan = await this.#retry(async (cluster, broker) => {
+      await partitionsOf(broker, topic)
+      return planGrowth(cluster, broker, topic, options)
+    })
+    if (options.dryRun) return plan
+
+    await this.#once((cluster) => growTopic(cluster, plan))
+    await this.#onPartitionsChanged(topic)
+    return plan
+  }
+
+  /** Resolves to the cuts of a topic that has grown in order, and to the groups that wait. It is null for any other. */
+  async describeGrowth(topic: string): Promise<GrowthDescription | null> {
+    checkName('describeGrowth', topic)
+    return this.#retry(async (cluster, broker) => {
+      await partitionsOf(broker, topic)
+      return (await describeGrowths(cluster, broker, [topic]))[0] ?? null
+    })
+  }
+
+  /** Gives a group all partitions of a grown topic now, out of order. With `isReleased` false it waits again. */
+  async releaseGroup(topic: string, group: string, isReleased = true): Promise<void> {
+    checkName('releaseGroup', topic)
+    if (typeof group !== 'string' || typeof isReleased !== 'boolean')
+      throw new TypeError('releaseGroup takes a topic, a group, and perhaps a boolean')
+    await this.#retry(async (_, broker) => {
+      await partitionsOf(broker, topic)
+      await callController(broker, 'releaseGroup', { topic, group, isReleased })
+    })
+  }
+
+  /** Adds partitions until the topic has `count`. Keys then go to other partitions, and may be read out of order. */
   async growTopic(topic: string, count: number): Promise<void> {
     checkName('growTopic', topic)
     checkWholeNumber('count', count, 1, 100_000)
@@ -186,9 +237,10 @@ export class Admin {
   /** Resolves to a group's members, offsets and lag. */
   async describeGroup(group: string): Promise<GroupDescription> {
     checkName('describeGroup', group)
-    const { state, members, offsets } = await this.#retry((cluster) => describeGroup(cluster, group))
+    const { state, members, offsets, waits } = await this.#retry((cluster) => describeGroup(cluster, group))
     return {
       state,
+      ...(waits && { waits }),
       members: members.map(({ memberId, instanceId, clientId, host, assignment }) => {
         const partitions = (assignment ?? []).flatMap(({ topic, partitions }) =>
           partitions.map((partition) => ({ topic, partition })),

@@ -1,4 +1,6 @@
 // The arguments and results of `Admin`.
+import type { GrowthOptions } from '../../../client/admin/growth/plan.ts'
+import type { ParentWait } from '../../../client/admin/growth/waits.ts'
 import type { PartitionName } from '../reports.ts'
 
 /** The options of `createTopic`. The defaults are the brokers'. */
@@ -9,6 +11,12 @@ export interface NewTopicOptions {
   readonly replicas?: number
   /** Its configs, by Kafka's names. */
   readonly config?: Readonly<Record<string, string | number | boolean>>
+}
+
+/** The options of `growTopicInOrder`. */
+export interface GrowInOrderOptions extends GrowthOptions {
+  /** Only checks the growth, and says what it would do. */
+  readonly dryRun?: boolean
 }
 
 /** One partition of a topic, with its brokers. */
@@ -84,6 +92,8 @@ export interface GroupDescription {
   readonly members: readonly MemberDescription[]
   /** Its place in each partition that it reads or has read. */
   readonly offsets: readonly GroupOffset[]
+  /** The partitions of grown topics that it does not get yet. It is absent if there are none. */
+  readonly waits?: readonly ParentWait[]
 }
 
 /** A topic, or some of its partitions. */

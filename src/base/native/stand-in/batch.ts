@@ -1,6 +1,7 @@
 // Validates record batches step by step as native/records/batch.cc does, with the same statuses and rows. But it never
 // decompresses a batch, whatever the run's flags say.
 import { fromWords, highWord, lowWord } from '../../lib/int64.ts'
+import { hashIdOf, hashOfKey, KEY_HASHES, type KeyHash, KeySpread } from '../../model/key-hashes.ts'
 import {
   type ArenaBytes,
   BATCH_ATTRIBUTES,
@@ -9,9 +10,12 @@ import {
   BATCH_CRC,
   BATCH_DECOMPRESSED_RECORD_MAX,
   BATCH_FLAGS,
+  BATCH_HAS_HASHED_KEY,
   BATCH_HAS_LATER_RECORD,
   BATCH_HAS_NULL_KEY,
   BATCH_IS_UNCHECKED,
+  BATCH_KEY_FIRST,
+  BATCH_KEY_STRIDE,
   BATCH_LAST_OFFSET_DELTA,
   BATCH_LEADER_EPOCH,
   BATCH_LENGTH,
@@ -23,6 +27,8 @@ import {
   BATCH_RECORD_COUNT,
   BATCH_WORDS,
   type BatchValidator,
+  KEY_HASH_MASK,
+  KEY_HASH_SHIFT,
   RUN_BAD_CRC,
   RUN_BAD_MAGIC,
   RUN_BATCHES_MAX_MASK,
@@ -128,6 +134,9 @@ class ArenaView {
   readonly #view: DataView
   readonly #body: Cursor
   readonly #record: Cursor
+  readonly #keys = new KeySpread()
+  /** The hash that the current run asks for. */
+  keyHash: KeyHash | null = null
   #nullKey = false
   /** The range of the records' timestamp deltas, without records that have no timestamp (`#noTimeDelta`). */
   #timestampDeltaMin = 0
@@ -169,6 +178,7 @@ class ArenaView {
 
     const base = clampedTime(view, batch + atBaseTimestamp)
     this.#nullKey = false
+    this.#keys.clear()
     this.#timestampDeltaMin = Number.POSITIVE_INFINITY
     this.#timestampDeltaMax = Number.NEGATIVE_INFINITY
     this.#noTimeDelta = noTimestamp - base
@@ -201,7 +211,11 @@ class ArenaView {
     batches[row + BATCH_FLAGS] =
       (this.#nullKey ? BATCH_HAS_NULL_KEY : 0) |
       (isHeaderRight ? 0 : BATCH_HAS_LATER_RECORD) |
-      (isUncompressed ? 0 : BATCH_IS_UNCHECKED)
+      (isUncompressed ? 0 : BATCH_IS_UNCHECKED) |
+      (isUncompressed && this.keyHash !== null ? hashIdOf(this.keyHash) << KEY_HASH_SHIFT : 0) |
+      (this.#keys.hasKey ? BATCH_HAS_HASHED_KEY : 0)
+    batches[row + BATCH_KEY_FIRST] = this.#keys.first
+    batches[row + BATCH_KEY_STRIDE] = this.#keys.stride
     this.#copy64(batch, batches, row + BATCH_BASE_OFFSET)
     return RUN_OK
   }
@@ -222,7 +236,10 @@ class ArenaView {
       const timestampDelta = clamped(record.varlong())
       const delta = record.varint()
       if (delta < deltaMin || delta > deltaMax || (delta > deltaMin && !gaps)) return false
-      if (record.skipField(-1) < 0) this.#nullKey = true
+      const keyLength = record.skipField(-1)
+      if (keyLength < 0) this.#nullKey = true
+      else if (this.keyHash !== null && !record.failed)
+        this.#keys.add(hashOfKey(this.keyHash, this.bytes, record.at - keyLength, keyLength))
       record.skipField(-1)
       skipHeaders(record)
       if (record.failed || record.at !== record.end) return false
@@ -285,6 +302,7 @@ export class StandInBatchValidator implements BatchValidator {
       if (arena === undefined || to > arena.bytes.length) throw new RangeError('validate: a run outside of its arena')
       const trusted = (runs[run + 3]! & RUN_FROM_LOG) !== 0
       const batchesMax = runs[run + 3]! & RUN_BATCHES_MAX_MASK
+      arena.keyHash = KEY_HASHES[((runs[run + 3]! & KEY_HASH_MASK) >> KEY_HASH_SHIFT) - 1] ?? null
 
       let status = from === to && !trusted ? RUN_INVALID_RECORD : RUN_OK
       let count = 0

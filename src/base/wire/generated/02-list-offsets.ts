@@ -64,7 +64,7 @@ function readListOffsetsTopic(reader: Reader, version: number): ListOffsetsTopic
     partitions: [],
   }
   into.name = reader.readInternedString(flexible)
-  into.partitions = readItems(reader, version, reader.readArrayCount(flexible, 12, 80), readListOffsetsPartition)
+  into.partitions = readItems(reader, version, reader.readArrayCount(flexible, 12, 160), readListOffsetsPartition)
   if (flexible) reader.skipTaggedFields()
   return into
 }
@@ -81,6 +81,10 @@ export interface ListOffsetsPartition {
   partitionIndex: number
   currentLeaderEpoch: number
   timestamp: number
+  fromOffset?: number
+  toOffset?: number
+  reader?: number
+  withinMs?: number
 }
 
 function readListOffsetsPartition(reader: Reader, version: number): ListOffsetsPartition {
@@ -95,7 +99,25 @@ function readListOffsetsPartition(reader: Reader, version: number): ListOffsetsP
   if (version >= 4) into.currentLeaderEpoch = reader.readInt32()
   const at = reader.take(8)
   into.timestamp = getInt64(view, at)
-  if (flexible) reader.skipTaggedFields()
+  if (flexible) {
+    for (let tags = reader.readTagCount(); tags > 0; tags--) {
+      const tag = reader.readUnsignedVarint()
+      const tagEnd = reader.readTagEnd()
+      if (tag === 10000) {
+        const at = reader.take(8)
+        into.fromOffset = getInt64(view, at)
+      } else if (tag === 10001) {
+        const at = reader.take(8)
+        into.toOffset = getInt64(view, at)
+      } else if (tag === 10002) {
+        into.reader = reader.readInt32()
+      } else if (tag === 10003) {
+        const at = reader.take(8)
+        into.withinMs = getInt64(view, at)
+      } else reader.position = tagEnd
+      reader.endTag(tagEnd)
+    }
+  }
   return into
 }
 
@@ -105,7 +127,38 @@ function writeListOffsetsPartition(writer: Writer, version: number, value: ListO
   if (version >= 4) writer.writeInt32(value.currentLeaderEpoch)
   const at = writer.reserve(8)
   setInt64(writer.view, at, value.timestamp)
-  if (flexible) writer.writeUnsignedVarint(0)
+  if (flexible) {
+    const tagsMark = writer.beginTags()
+    let tags = 0
+    if (value.fromOffset !== undefined) {
+      const mark = writer.beginTag(10000)
+      const at = writer.reserve(8)
+      setInt64(writer.view, at, value.fromOffset)
+      writer.endTag(mark)
+      tags++
+    }
+    if (value.toOffset !== undefined) {
+      const mark = writer.beginTag(10001)
+      const at = writer.reserve(8)
+      setInt64(writer.view, at, value.toOffset)
+      writer.endTag(mark)
+      tags++
+    }
+    if (value.reader !== undefined) {
+      const mark = writer.beginTag(10002)
+      writer.writeInt32(value.reader)
+      writer.endTag(mark)
+      tags++
+    }
+    if (value.withinMs !== undefined) {
+      const mark = writer.beginTag(10003)
+      const at = writer.reserve(8)
+      setInt64(writer.view, at, value.withinMs)
+      writer.endTag(mark)
+      tags++
+    }
+    writer.endTags(tagsMark, tags)
+  }
 }
 
 export interface ListOffsetsResponse {

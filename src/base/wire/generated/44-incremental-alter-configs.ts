@@ -19,6 +19,7 @@ export interface IncrementalAlterConfigsRequest {
   resources: IncrementalAlterConfigsResource[]
   validateOnly: boolean
   mirrorChanges?: Uint8Array
+  call?: Uint8Array
 }
 
 export function readIncrementalAlterConfigsRequest(reader: Reader, version: number): IncrementalAlterConfigsRequest {
@@ -40,6 +41,8 @@ export function readIncrementalAlterConfigsRequest(reader: Reader, version: numb
       const tagEnd = reader.readTagEnd()
       if (tag === 10000) {
         into.mirrorChanges = reader.readBytes(true)
+      } else if (tag === 10001) {
+        into.call = reader.readBytes(true)
       } else reader.position = tagEnd
       reader.endTag(tagEnd)
     }
@@ -62,6 +65,12 @@ export function writeIncrementalAlterConfigsRequest(
     if (value.mirrorChanges !== undefined) {
       const mark = writer.beginTag(10000)
       writer.writeBytes(value.mirrorChanges, true)
+      writer.endTag(mark)
+      tags++
+    }
+    if (value.call !== undefined) {
+      const mark = writer.beginTag(10001)
+      writer.writeBytes(value.call, true)
       writer.endTag(mark)
       tags++
     }
@@ -133,6 +142,7 @@ function writeIncrementallyAlterableConfig(writer: Writer, version: number, valu
 export interface IncrementalAlterConfigsResponse {
   throttleTimeMs: number
   responses: IncrementalAlterConfigsResourceResponse[]
+  callResult?: Uint8Array
 }
 
 export function readIncrementalAlterConfigsResponse(reader: Reader, version: number): IncrementalAlterConfigsResponse {
@@ -148,7 +158,16 @@ export function readIncrementalAlterConfigsResponse(reader: Reader, version: num
     reader.readArrayCount(flexible, 6, 72),
     readIncrementalAlterConfigsResourceResponse,
   )
-  if (flexible) reader.skipTaggedFields()
+  if (flexible) {
+    for (let tags = reader.readTagCount(); tags > 0; tags--) {
+      const tag = reader.readUnsignedVarint()
+      const tagEnd = reader.readTagEnd()
+      if (tag === 10000) {
+        into.callResult = reader.readBytes(true)
+      } else reader.position = tagEnd
+      reader.endTag(tagEnd)
+    }
+  }
   return into
 }
 
@@ -161,7 +180,17 @@ export function writeIncrementalAlterConfigsResponse(
   writer.writeInt32(value.throttleTimeMs ?? 0)
   writer.writeArrayCount(value.responses.length, flexible)
   for (const item of value.responses) writeIncrementalAlterConfigsResourceResponse(writer, version, item)
-  if (flexible) writer.writeUnsignedVarint(0)
+  if (flexible) {
+    const tagsMark = writer.beginTags()
+    let tags = 0
+    if (value.callResult !== undefined) {
+      const mark = writer.beginTag(10000)
+      writer.writeBytes(value.callResult, true)
+      writer.endTag(mark)
+      tags++
+    }
+    writer.endTags(tagsMark, tags)
+  }
 }
 
 export interface IncrementalAlterConfigsResourceResponse {

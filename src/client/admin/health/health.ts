@@ -9,6 +9,7 @@ import { describeBrokers, unknownOf } from '../../routing/brokers.ts'
 import type { Cluster } from '../cluster.ts'
 import { surveyBrokers } from './brokers.ts'
 import { surveyControllers } from './controllers.ts'
+import { growthAdvice } from './growths.ts'
 import { judge } from './judgement.ts'
 import { surveyMirrors } from './mirrors.ts'
 import { surveyPartitions } from './partition-reasons.ts'
@@ -39,7 +40,10 @@ export async function statusOf(
   const hasAcls = brokers.some(({ facts }) => 'hasAuthorizer' in facts && facts.hasAuthorizer)
   const hiddenTopics = hasAcls ? await countHiddenTopics(client, topics) : 0
   const mirrors = await surveyMirrors(cluster, brokers).catch(unknownOf)
-  return judge({
+  const growths = await growthAdvice(client, cluster).catch((error) => [
+    `grown topics are unknown: ${unknownOf(error).unknown}`,
+  ])
+  const status = judge({
     clusterId: described.clusterId,
     controllers,
     brokers,
@@ -49,4 +53,5 @@ export async function statusOf(
     transactions,
     mirrors,
   })
+  return { ...status, advice: [...status.advice, ...growths] }
 }

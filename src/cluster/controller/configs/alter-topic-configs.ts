@@ -10,6 +10,7 @@ import { RESOURCE_TOPIC, type ResourceConfigs } from '../../metadata/configs.ts'
 import { mirrorStateOf } from '../../metadata/mirrors.ts'
 import type { ApiError, CommandOf, ConfigChanges, ResultOf } from '../commands.ts'
 import { clearedBy } from '../eligible-replicas.ts'
+import { validateGrownConfigs } from '../growth/obstacles.ts'
 import type { ControllerState, Outcome } from '../state.ts'
 import { validateTopicName } from '../topic-names.ts'
 import { applyChange, configRecords } from './config-changes.ts'
@@ -43,6 +44,7 @@ function alter(
     validateName(name) ??
     validateConfigs(before, after) ??
     validateInternalTopic(name, after) ??
+    validateGrownConfigs(state.image, name, after) ??
     validateExistence(state, name)
   if (error !== null) return error
   const changed = [...configRecords(RESOURCE_TOPIC, name, before, after)]

@@ -4,6 +4,7 @@ import type { Uuid } from '../../../base/model/uuid.ts'
 import type { Rebalance } from '../../../base/wire/generated/69-consumer-group-describe.ts'
 import type { CoordinatorEffects, CoordinatorEvent, Marker, SharePartitionKey, Token } from '../contract.ts'
 import type { CoordinatorMemory } from '../memory.ts'
+import type { GroupGrowths, OffsetLookUp } from './growth/contract.ts'
 
 /** A request names one group, except for ListGroups, which covers all groups of the machine. */
 export type GroupEvent =
@@ -11,6 +12,11 @@ export type GroupEvent =
   | MarkerEvent
   /** A share coordinator has responded, or could not be reached in time. These results come in any order. */
   | { readonly type: 'share-state'; readonly ticket: number; readonly error: number }
+  /** A leader has responded to `lookUpOffset`. The offset is negative if it could not tell. */
+  | { readonly type: 'offset'; readonly ticket: number; readonly offset: number }
+
+/** A Heartbeat gets this in place of an error if its connection is to be closed. It never reaches the wire. */
+export const HANG_UP = -100
 
 /** A transaction ends in the machine's partition. The response is the error of the marker's append. */
 export interface MarkerEvent {
@@ -31,6 +37,8 @@ export interface GroupEffects extends CoordinatorEffects {
   initializeShareState(ticket: number, key: SharePartitionKey, stateEpoch: number, startOffset: number): void
   /** `share-state` follows. */
   deleteShareState(ticket: number, key: SharePartitionKey): void
+  /** `offset` follows. */
+  lookUpOffset(ticket: number, lookUp: OffsetLookUp): void
 }
 
 /** The hash of no topics. A hash is 16 hexadecimal digits. */
@@ -113,6 +121,8 @@ export interface ConsumerGroupSettings extends ModernGroupSettings {
 export interface GroupMachineOptions {
   readonly settings: GroupSettings
   readonly topics: GroupTopics
+  /** If omitted, no topic has had partitions added. */
+  readonly growths?: GroupGrowths
   /** The shard's machines share it: see modern/pace.ts. */
   readonly pace: { quickMs(usualMs: number, nowMs: number): number }
   readonly memory: CoordinatorMemory

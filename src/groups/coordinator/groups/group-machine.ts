@@ -6,6 +6,7 @@
 //   share/: heartbeats.ts → state-changes.ts                       a share group, and the state of its partitions
 //                                                                  (KIP-932)
 //   offset-commits.ts, offset-fetches.ts, removals.ts              committed offsets and their removal
+//   growth/                                                        added partitions, and the order of their keys
 //   transactional-commits.ts                                       offsets that wait for a transaction's marker
 //
 // Invariants: a response that promises durability is sent only once the log holds the change. After a restart the state
@@ -46,6 +47,7 @@ import { Descriptions } from './descriptions.ts'
 import { readGroupRecord } from './group-records.ts'
 import { GroupWrites } from './group-writes.ts'
 import { Groups } from './groups.ts'
+import { GroupGrowth } from './growth/group-growth.ts'
 import { Historian } from './history.ts'
 import { Loading, type Memberships } from './loading.ts'
 import { ModernGroup } from './modern/group.ts'
@@ -70,6 +72,7 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
   readonly #removals: Removals
   readonly #fetches: OffsetFetches
   readonly #transactionalCommits: TransactionalCommits
+  readonly #growth: GroupGrowth
   readonly #handlers = new Handlers()
 
   constructor(options: GroupMachineOptions) {
@@ -80,7 +83,16 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
     const historian = new Historian(turn, options)
     const rebalances = new Rebalances(turn, groups, writes, historian, options)
     const conversions = new Conversions(groups, rebalances, options)
-    const membership = new Membership(turn, writes, conversions, historian, options)
+    const commits = new OffsetCommits(turn, groups, rebalances, options)
+    const growth = new GroupGrowth({
+      turn,
+      groups,
+      commits,
+      options,
+      rebalance: (group, cause) =>
+        group instanceof ConsumerGroup ? membership.reassign(group, cause) : rebalances.prepare(group, cause),
+    })
+    const membership: Membership = new Membership(turn, writes, conversions, historian, growth.assignments, options)
     const regexes = new Regexes(turn, groups, membership, options)
     const parts = { turn, groups, writes, membership, conversions, regexes, options }
     const consumerHeartbeats = new ConsumerHeartbeats(parts)
@@ -90,11 +102,10 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
     const shareMembership = new ShareMembership(turn, writes, historian, options)
     const share = new ShareGroups({ turn, groups, writes, membership: shareMembership, options }, this.#handlers)
     const joins = new Joins(turn, groups, rebalances, options)
-    const syncs = new Syncs(turn, groups, rebalances)
-    const heartbeats = new Heartbeats(turn, groups, rebalances)
-    const commits = new OffsetCommits(turn, groups, rebalances, options)
+    const syncs = new Syncs(turn, groups, rebalances, growth.assignments)
+    const heartbeats = new Heartbeats(turn, groups, rebalances, growth.assignments)
     const transactionalCommits = new TransactionalCommits(turn, groups, commits, memory)
-    const fetches = new OffsetFetches(turn, groups, topics)
+    const fetches = new OffsetFetches(turn, groups, topics, growth.starts)
     const removals = new Removals(turn, groups, rebalances, commits, writes, share, options)
     const descriptions = new Descriptions(turn, groups, fetches, options)
     this.#options = options
@@ -105,6 +116,7 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
     this.#loading = new Loading(groups, rebalances)
     this.#removals = removals
     this.#fetches = fetches
+    this.#growth = growth
     this.#transactionalCommits = transactionalCommits
     const onJoin = this.#byKind(joins.onRequest.bind(joins), classicMembers.onJoin.bind(classicMembers))
     this.#handlers
@@ -152,6 +164,9 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
       case 'share-state':
         this.#turn.onResult(event.ticket, event.error)
         return
+      case 'offset':
+        this.#turn.onResult(event.ticket, event.offset)
+        return
       case 'time':
         this.#turn.fireDue()
         return
@@ -194,6 +209,7 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
     if (!areCommitted) this.#writes.awaitLoaded()
     this.#loading.finish(this.#memberships, this.#writes, this.#options)
     this.#removals.start()
+    this.#growth.onLoaded()
   }
 
   close(): void {
@@ -221,5 +237,6 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
     for (const group of groups)
       if (group instanceof ShareGroup) this.#memberships.share.onTopicsChanged(group, (id) => deleted.has(id))
     this.#removals.onMetadata(event)
+    this.#growth.onMetadata(event)
   }
 }

@@ -15,6 +15,7 @@ import type { Turn } from '../turn.ts'
 import type { CommittedPosition, GroupTopics } from './contract.ts'
 import type { Group } from './group.ts'
 import type { Groups } from './groups.ts'
+import type { StartOffsets } from './growth/start-offsets.ts'
 import type { CommittedOffset } from './offsets.ts'
 
 const GROUPS_FROM = 8
@@ -36,8 +37,10 @@ export class OffsetFetches {
   readonly #turn: Turn
   readonly #groups: Groups
   readonly #topics: GroupTopics
+  readonly #starts: StartOffsets
 
-  constructor(turn: Turn, groups: Groups, topics: GroupTopics) {
+  constructor(turn: Turn, groups: Groups, topics: GroupTopics, starts: StartOffsets) {
+    this.#starts = starts
     this.#turn = turn
     this.#groups = groups
     this.#topics = topics
@@ -104,7 +107,7 @@ export class OffsetFetches {
       const currentId = byId ? topicId : this.#topics.idOf(name)
       const partitions = partitionIndexes.map((index) => {
         if (isStable && known !== undefined && group?.offsets.isPending(known, index)) return unstable(index)
-        const value = known === undefined ? null : (group?.offsets.durable(known, index) ?? null)
+        const value = known === undefined || group === undefined ? null : this.#starts.offsetOf(group, known, index)
         return partitionResult(index, value && belongs(value, currentId) ? value : null, errorCode)
       })
       return { name, topicId: topicId ?? ZERO_UUID, partitions }

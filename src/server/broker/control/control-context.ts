@@ -26,7 +26,8 @@ import type { NodeSecurity } from '../security/node-security.ts'
 import type { ControlPlane } from './control-plane.ts'
 
 /** The queries that admin requests send to the shards. */
-interface ShardQueries extends Pick<ControlContext, 'activeProducers' | 'damage' | 'acceptLosses'> {
+interface ShardQueries
+  extends Pick<ControlContext, 'activeProducers' | 'damage' | 'acceptLosses' | 'topicUsers' | 'refusedProducers'> {
   readonly fullShards: Iterable<number>
   connections(): Promise<ConnectionList[]>
   logSizes(): Promise<Parameters<DataDirectories['describe']>[1][]>
@@ -80,6 +81,8 @@ export function controlContext(options: ControlContextOptions): SharedContext {
     nameVoters: async (isTrial) => errorIn(await plane.quorum.nameVoters(isTrial)),
     activeProducers: async (partitions: readonly PartitionName[]) =>
       shards === null ? partitions.map(() => []) : shards.activeProducers(partitions),
+    topicUsers: async (topic) => (await shards?.topicUsers(topic)) ?? [],
+    refusedProducers: async () => (await shards?.refusedProducers()) ?? [],
     damage: async (isComplete) => (await shards?.damage(isComplete)) ?? NO_DAMAGE,
     acceptLosses: (acceptances) =>
       shards?.acceptLosses(acceptances) ?? Promise.reject(new Error('this node is not a broker')),

@@ -8,6 +8,7 @@ import { LIMITS } from '../../../base/config/limits.ts'
 import type { Clock } from '../../../base/lib/env.ts'
 import type { Caller } from '../../../base/model/caller.ts'
 import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
+import type { CutReport } from '../../../base/model/growth.ts'
 import { isInternalTopic } from '../../../base/model/internal-topics.ts'
 import { COUNTER, type Counters } from '../../../base/observe/counters.ts'
 import type { ErrorCounts } from '../../../base/observe/error-counts.ts'
@@ -103,6 +104,16 @@ export class ControlRequests {
     if (forwarding !== null) return forwarding.createOwnTopic(name, configs)
     const internalTopics = new Map([[name, { partitionCount: -1, replicationFactor: -1, configs }]])
     return (await autoCreateTopics({ ...shared, internalTopics }, [name])).get(name) ?? ErrorCode.None
+  }
+
+  /** Makes one attempt, because a shard repeats its reports until the metadata shows them. Never rejects. */
+  async reportCuts(reports: readonly CutReport[]): Promise<void> {
+    const { shared, forwarding, log } = this.#options
+    try {
+      await (forwarding === null ? shared.submit('report-cuts', { reports }) : forwarding.reportCuts(reports))
+    } catch (error) {
+      log.write('warn', () => ({ err: error }), 'the controller has not learnt how far a topic has grown')
+    }
   }
 
   async #bodyOf(apis: ApiTable, request: BareRequest): Promise<Uint8Array> {

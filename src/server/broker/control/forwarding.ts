@@ -6,7 +6,9 @@
 import type { Settings } from '../../../base/config/settings.ts'
 import type { Clock } from '../../../base/lib/env.ts'
 import type { Caller } from '../../../base/model/caller.ts'
+import { controllerCall } from '../../../base/model/controller-calls.ts'
 import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
+import type { CutReport } from '../../../base/model/growth.ts'
 import { METADATA_PARTITION, METADATA_TOPIC } from '../../../base/model/ids.ts'
 import { isInternalTopic } from '../../../base/model/internal-topics.ts'
 import { requestBody, responseOf } from '../../../base/wire/bodies.ts'
@@ -16,6 +18,7 @@ import {
   createTopicsApi,
   createTopicsCodec,
 } from '../../../base/wire/generated/19-create-topics.ts'
+import { incrementalAlterConfigsApi } from '../../../base/wire/generated/44-incremental-alter-configs.ts'
 import { allocateProducerIdsApi } from '../../../base/wire/generated/67-allocate-producer-ids.ts'
 import type { Reader } from '../../../base/wire/reader.ts'
 import { describeQuorum } from '../../../client/apis.ts'
@@ -34,6 +37,15 @@ const createTopicsAtController = {
     const { topics } = createTopicsApi.read(reader, version)
     return { topics, errorCode: topics[0]?.errorCode ?? ErrorCode.None }
   },
+}
+
+/** The caller repeats a call until the metadata shows it, so the channel need not see its error. */
+const callAtController = {
+  ...incrementalAlterConfigsApi,
+  read: (reader: Reader, version: number) => ({
+    ...incrementalAlterConfigsApi.read(reader, version),
+    errorCode: ErrorCode.None,
+  }),
 }
 
 export interface ForwardingOptions {
@@ -106,6 +118,11 @@ export class Forwarding {
       if (error instanceof NoControllerError) return ErrorCode.NotController
       throw error
     }
+  }
+
+  /** Rejects if no controller responds. The metadata shows whether it has taken the reports. */
+  async reportCuts(reports: readonly CutReport[]): Promise<void> {
+    await this.#options.channel.request(callAtController, controllerCall('reportCuts', { reports }))
   }
 
   async #forwardCreation(request: CreateTopicsRequest, caller: Caller): Promise<CreateTopicsResponse> {

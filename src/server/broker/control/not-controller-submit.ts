@@ -19,6 +19,7 @@ const NODE_COMMANDS: ReadonlySet<CommandType> = new Set<CommandType>([
   'alter-partition',
   'allocate-producer-ids',
   'assign-directories',
+  'report-cuts',
 ])
 
 export function notControllerSubmit(submit: Submit): Submit {

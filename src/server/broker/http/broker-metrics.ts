@@ -77,6 +77,11 @@ const COUNTED: readonly (readonly [CounterName, name: string, help: string])[] =
   ['appendedBatches', 'appended_batches_total', 'Record batches appended to partition logs.'],
   ['appendedRecords', 'appended_records_total', 'Records appended to partition logs.'],
   ['appendedBytes', 'appended_bytes_total', 'Bytes of record batches appended to partition logs.'],
+  [
+    'misplacedBatches',
+    'misplaced_batches_total',
+    'Record batches that a grown topic refused, because their keys belong in other partitions.',
+  ],
   ['fetchedMemoryBytes', 'fetched_memory_bytes_total', 'Bytes of record batches fetched from memory.'],
   ['fetchedFileBytes', 'fetched_file_bytes_total', 'Bytes of record batches fetched from segment files.'],
   [

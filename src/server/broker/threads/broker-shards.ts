@@ -13,6 +13,7 @@ import {
   type LossAcceptance,
   type LossRefusal,
 } from '../../../base/model/damage.ts'
+import type { RefusedProducer, TopicUser } from '../../../base/model/growth.ts'
 import { warnOfDamagedFile } from '../../../base/observe/damaged-file.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import { followCleanerSettings } from '../../../cluster/metadata/cleaner-settings.ts'
@@ -260,6 +261,14 @@ export class BrokerShards {
   }
 
   /** Resolves to one list for each of `partitions`. */
+  async topicUsers(topic: string): Promise<TopicUser[]> {
+    return (await Promise.all(this.all.map((shard) => shard.call.topicUsers(topic)))).flat()
+  }
+
+  async refusedProducers(): Promise<RefusedProducer[]> {
+    return (await Promise.all(this.all.map((shard) => shard.call.refusedProducers()))).flat()
+  }
+
   async activeProducers(partitions: readonly PartitionName[]): Promise<ActiveProducer[][]> {
     const found = await Promise.all(this.all.map((shard) => shard.call.activeProducers(partitions)))
     return partitions.map((_, i) => found.flatMap((ofShard) => ofShard[i]!))
@@ -362,6 +371,7 @@ export class BrokerShards {
         handleRequest: (request) => whenApplied(requests.serve(brokerApis, request)),
         createTopics: (names, caller) => whenApplied(requests.createTopics(names, caller)),
         takeProducerId: () => requests.takeProducerId(),
+        reportCuts: (reports) => requests.reportCuts(reports),
         createDeadLetterTopic: (name) => whenApplied(requests.createDeadLetterTopic(name)),
         areRegistered: run.areRegistered,
         connectTier: run.connectTier,

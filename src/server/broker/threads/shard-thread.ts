@@ -30,9 +30,11 @@ import { AddressEnds } from '../../net/address-counts.ts'
 import { ShardRequests } from '../../net/cold-requests.ts'
 import { connectionLimits } from '../../net/connection-limits.ts'
 import { FrameLoop } from '../../net/frame-loop.ts'
+import { hangUpsOf } from '../../net/hang-ups.ts'
 import { OutboundTls } from '../../net/outbound-tls.ts'
 import { type RequestFaults, Requests } from '../../net/requests.ts'
 import { TlsAccepts } from '../../net/tls-accepts.ts'
+import { topicUsersOf } from '../../net/topic-users.ts'
 import { BackgroundPool } from '../../shard/background-pool.ts'
 import { INTERNAL_CALLER } from '../../shard/inter-broker/local-broker.ts'
 import { activeProducers } from '../../shard/reports/active-producers.ts'
@@ -174,6 +176,8 @@ export function runShard(given: ShardData, port: MessagePort, ownsThread = false
     onSlowBroker: control.notify.onSlowBroker,
     alterIsr: control.notify.alterIsr,
     markDamaged: control.notify.markDamaged,
+    reportCuts: control.call.reportCuts,
+    hangUpsOf: (topicBit) => hangUpsOf(loop.connections, topicBit),
     arenas,
     doorbell: loop.doorbell,
     log,
@@ -184,7 +188,8 @@ export function runShard(given: ShardData, port: MessagePort, ownsThread = false
     onAccepted: (...accepted) => loop.connections.accept(...accepted),
   })
   const cold = new ShardRequests(shard, data, gate, control.call)
-  loop.attach(shard, new Requests({ shard, cold, gate, faults, log: clientLog }))
+  const requests = new Requests({ shard, cold, gate, faults, log: clientLog })
+  loop.attach(shard, requests)
   // Only with the stand-in does a shard accept connections itself.
   const accept = (descriptor: number, { listener }: { listener: number }) => {
     loop.connections.accept(descriptor, listener, NO_SLOT)
@@ -244,6 +249,12 @@ export function runShard(given: ShardData, port: MessagePort, ownsThread = false
       damage: (isComplete) => shard.reports.damage(isComplete),
       acceptLosses: (acceptances) => shard.logs.acceptLosses(acceptances),
       activeProducers: (partitions) => activeProducers(shard.routes, partitions),
+      async topicUsers(name) {
+        const topic = shard.image.topics.byName(name)
+        const { sessions } = shard.reading.fetches
+        return topic ? topicUsersOf(topic, { clock: env.clock, connections: loop.connections, requests, sessions }) : []
+      },
+      refusedProducers: () => shard.grownTopics.built?.refusedProducers.recent() ?? [],
 
       partitionLoads: () => shard.reports.partitionLoads(LIMITS.partitionsMovedMax),
       shareConnections: (shards) => loop.connections.share(shards),

@@ -10,6 +10,7 @@ import type { MirrorSource } from '../../../base/config/mirror-sources.ts'
 import type { Settings } from '../../../base/config/settings.ts'
 import type { DiskError } from '../../../base/lib/env.ts'
 import type { DamageMark, DamageReport, LossAcceptance, LossRefusal } from '../../../base/model/damage.ts'
+import type { CutReport, RefusedProducer, TopicUser } from '../../../base/model/growth.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { JwtVerdict } from '../../../base/sasl/server/exchange.ts'
 import type { ImageCopy } from '../../../cluster/metadata/image.ts'
@@ -114,6 +115,9 @@ export interface ShardApi {
   acceptLosses(acceptances: readonly LossAcceptance[]): Promise<(LossRefusal | undefined)[]>
   /** For DescribeProducers: one list for each partition, empty if another shard owns it. */
   activeProducers(partitions: readonly PartitionName[]): readonly (readonly ActiveProducer[])[]
+  /** Resolves to the clients of this shard that use the topic in the next second. */
+  topicUsers(topic: string): Promise<TopicUser[]>
+  refusedProducers(): RefusedProducer[]
 
   // Balancing the load between shards: see shard-balancer.ts and partition-mover.ts.
   partitionLoads(): Promise<readonly PartitionLoad[]>
@@ -163,6 +167,8 @@ export interface ControlApi extends ControlThreadRequests {
   alterIsr(changes: readonly IsrChange[]): void
   /** See `Membership`. */
   markDamaged(marks: readonly DamageMark[]): void
+  /** Resolves after one attempt to have the controller store the next states of parents. */
+  reportCuts(reports: readonly CutReport[]): Promise<void>
 
   /** The shard has applied the metadata up to and including `offset`. */
   onApplied(offset: number): void

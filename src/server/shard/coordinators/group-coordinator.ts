@@ -13,6 +13,7 @@ import type {
   ReceivedMarker,
 } from '../../../groups/coordinator/groups/contract.ts'
 import type { GroupMachine } from '../../../groups/coordinator/groups/group-machine.ts'
+import type { OffsetLookUp } from '../../../groups/coordinator/groups/growth/contract.ts'
 import type { SharePartitionKey } from '../../../groups/coordinator/share/state-apis.ts'
 import { markerBatch } from '../../../storage/log/producers/transaction-marker.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
@@ -30,6 +31,8 @@ const ABORTABLE_FROM = 4
 
 export interface GroupServices {
   readonly verifyTransaction: Produces['verifyTransaction']
+  /** Resolves to a negative offset if the leader does not tell. Never rejects. */
+  readonly lookUpOffset: (lookUp: OffsetLookUp) => Promise<number>
   readonly shareStates: () => {
     initialize(
       key: SharePartitionKey,
@@ -106,6 +109,10 @@ export class GroupCoordinator extends Coordinator<GroupEvent, GroupEffects> impl
 
   deleteShareState(ticket: number, key: SharePartitionKey): void {
     this.#report(ticket, this.#services.shareStates().delete(key))
+  }
+
+  lookUpOffset(ticket: number, lookUp: OffsetLookUp): void {
+    void this.#services.lookUpOffset(lookUp).then((offset) => this.step({ type: 'offset', ticket, offset }))
   }
 
   #report(ticket: number, result: Promise<{ readonly errorCode: number }>): void {

@@ -20,6 +20,7 @@ import { shortened } from '../../api/errors.ts'
 import type { CoordinatorHost } from './coordinator.ts'
 import type { CoordinatorKind } from './coordinators.ts'
 import { GroupCoordinator, type GroupServices } from './group-coordinator.ts'
+import { groupGrowths } from './group-growths.ts'
 import { groupSettings } from './group-settings.ts'
 import { ImageTopics } from './group-topics.ts'
 import { HistoryTopic, type HistoryTopicOptions } from './history-topic.ts'
@@ -50,7 +51,7 @@ export class GroupCoordinators implements CoordinatorKind {
   readonly #log: LimitedLog
   readonly #history: HistoryTopic | null
   readonly #memory: CoordinatorMemory
-  readonly #shared: Pick<GroupMachineOptions, 'settings' | 'topics' | 'pace'>
+  readonly #shared: Pick<GroupMachineOptions, 'settings' | 'topics' | 'growths' | 'pace'>
   readonly #coordinators = new Set<GroupCoordinator>()
 
   constructor(options: GroupCoordinatorsOptions) {
@@ -58,6 +59,7 @@ export class GroupCoordinators implements CoordinatorKind {
     this.#shared = {
       settings: groupSettings(settings, image),
       topics: new ImageTopics(image, authorizer),
+      growths: groupGrowths(image, settings),
       pace: new HeartbeatPace(),
     }
     this.#options = options

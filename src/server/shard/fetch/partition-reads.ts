@@ -33,6 +33,8 @@ import type { ShardTier } from '../tier/shard-tier.ts'
 
 export interface PartitionReadsOptions
   extends Pick<ShardCore, 'image' | 'routes' | 'tables' | 'counters' | 'onReadFailure'> {
+  /** A consumer has fetched the first record of a topic that has grown. */
+  onReadFromStart?: (log: PartitionLog) => void
   replication: Replication | null
   reader: Pick<LogReader, 'isInMemory' | 'readMemory' | 'readFile' | 'readOpenFile'>
   tier: () => ShardTier
@@ -75,6 +77,8 @@ export class PartitionReads {
     }
     // A consumer that waits at the log end counts too, because it will want the next records.
     if (fetch.replicaId < 0) log.writes.onRead()
+    if (log.config.growth !== null && fetch.replicaId < 0 && fetchOffset <= log.logStartOffset)
+      this.#options.onReadFromStart?.(log)
     result.mayIdle = !result.hasUncommitted && hasAll(log, fetch)
     if (fetchOffset >= limitOf(log, isolation) || bytesMax === OFFSETS_ONLY) return true
     result.isThrottled =

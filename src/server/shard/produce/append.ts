@@ -54,6 +54,8 @@ export class Append implements AwaitsOffset {
   receivedBlock = -1
   receivedArena = 0
   acks = 0
+  /** It is 0 for a batch that no client has sent. */
+  connectionId = 0
   /** Unless this is -1, the batch is appended only at this offset. */
   expectedOffset = -1
   /** The log has ended elsewhere: at `baseOffset`. */

@@ -16,9 +16,12 @@ import {
   BATCH_CRC,
   BATCH_DECOMPRESSED_RECORD_MAX,
   BATCH_FLAGS,
+  BATCH_HAS_HASHED_KEY,
   BATCH_HAS_LATER_RECORD,
   BATCH_HAS_NULL_KEY,
   BATCH_IS_UNCHECKED,
+  BATCH_KEY_FIRST,
+  BATCH_KEY_STRIDE,
   BATCH_LENGTH,
   BATCH_MAX_TIMESTAMP,
   BATCH_MIN_TIMESTAMP,
@@ -28,6 +31,7 @@ import {
   BATCH_RECORD_COUNT,
   BATCH_WORDS,
   type BatchValidator,
+  KEY_HASH_SHIFT,
   RUN_BAD_CRC,
   RUN_BAD_MAGIC,
   RUN_CORRUPT,
@@ -80,6 +84,14 @@ const RUN_ERRORS: Record<number, number> = {
   [RUN_TOO_LONG]: ErrorCode.MessageTooLarge,
 }
 
+/** The checks of a topic that has grown. Each gets the batch's row, and returns the error or None. */
+export interface GrowthGate {
+  /** This comes before anything is remembered of the batch, and again whenever it returns from another thread. */
+  admit(append: Append, producerId: number, rows: Int32Array, at: number): number
+  /** This comes last, so that the retry of a batch that the log has is still acknowledged. */
+  checkKeys(append: Append, producerId: number, rows: Int32Array, at: number): number
+}
+
 export interface AppendsOptions extends Pick<ShardCore, 'native' | 'arenas' | 'counters' | 'tick' | 'lease' | 'image'> {
   commits: Commits
   drainer: Drainer
@@ -88,6 +100,7 @@ export interface AppendsOptions extends Pick<ShardCore, 'native' | 'arenas' | 'c
   decompressions: Decompressions
   recompressions: Recompressions
   verifications: TransactionVerifications
+  growthGate: () => GrowthGate
   /** Sends the result of another shard's append. */
   respondToShard: (append: Append, error: number) => void
 }
@@ -159,8 +172,7 @@ export class Appends {
       this.#runs[run] = append.arena
       this.#runs[run + 1] = append.offset
       this.#runs[run + 2] = append.length
-      if (append.isInternal) this.#runs[run + 3] = 1 | RUN_FROM_LOG
-      else this.#runs[run + 3] = append.log!.config.checksRecords && !append.isRecompressed ? 1 | RUN_DECOMPRESS : 1
+      this.#runs[run + 3] = 1 | runFlagsOf(append)
     }
     this.#validator.validate(this.#runs, count, this.#results, this.#rows)
     for (let i = 0; i < count; i++) {
@@ -241,6 +253,12 @@ export class Appends {
     const producerId = fromWords(rows[at + BATCH_PRODUCER_ID]!, rows[at + BATCH_PRODUCER_ID + 1]!)
     const producerEpoch = rows[at + BATCH_PRODUCER_EPOCH]!
     const baseSequence = rows[at + BATCH_BASE_SEQUENCE]!
+    const gate =
+      log.config.growth === null || append.isInternal || append.acks === 0 ? null : this.#options.growthGate()
+    if (gate !== null) {
+      const error = gate.admit(append, producerId, rows, at)
+      if (error !== ErrorCode.None) return error
+    }
     if (isTransactional) {
       const admission = verifications.admit(append, producerId, producerEpoch, baseSequence)
       if (admission !== ErrorCode.None) return admission === VERIFYING ? ErrorCode.None : admission
@@ -269,6 +287,10 @@ export class Appends {
       if (error !== ErrorCode.None) return error
     }
     if (verdict !== SEQUENCE_OK) return verdict
+    if (gate !== null) {
+      const error = gate.checkKeys(append, producerId, rows, at)
+      if (error !== ErrorCode.None) return error
+    }
     if (append.expectedOffset !== -1 && append.expectedOffset !== log.endOffset) return this.#completeConflict(append)
     const { logAppendTime } = log.config
     const batch = this.#options.batches.take()
@@ -339,7 +361,7 @@ export class Appends {
 
   /** Replaces the header's claims about the records with what a background thread has found in them. */
   #applySummary(append: Append, decompressed: DecompressedBatch, rows: Int32Array, at: number): void {
-    const { timestampMin, timestampMax, hasNullKey } = decompressed
+    const { timestampMin, timestampMax, hasNullKey, keys } = decompressed
     const declared = batchMaxTimestamp(this.#options.arenas[append.arena]!.view, append.offset)
     rows[at + BATCH_MAX_TIMESTAMP] = lowWord(timestampMax)
     rows[at + BATCH_MAX_TIMESTAMP + 1] = highWord(timestampMax)
@@ -347,6 +369,10 @@ export class Appends {
     rows[at + BATCH_MIN_TIMESTAMP + 1] = highWord(timestampMin)
     rows[at + BATCH_FLAGS] =
       (hasNullKey ? BATCH_HAS_NULL_KEY : 0) | (timestampMax === declared ? 0 : BATCH_HAS_LATER_RECORD)
+    if (keys === undefined) return
+    rows[at + BATCH_FLAGS]! |= (keys.hashId << KEY_HASH_SHIFT) | (keys.hasKey ? BATCH_HAS_HASHED_KEY : 0)
+    rows[at + BATCH_KEY_FIRST] = keys.first
+    rows[at + BATCH_KEY_STRIDE] = keys.stride
   }
 
   #validateRecords({ config }: PartitionLog, rows: Int32Array, at: number): number {
@@ -433,4 +459,10 @@ export class Appends {
     const earliest = fromWords(rows[at + BATCH_MIN_TIMESTAMP]!, rows[at + BATCH_MIN_TIMESTAMP + 1]!)
     return earliest === NO_TIMESTAMP || this.wallMs - earliest <= config.messageTimestampBeforeMaxMs
   }
+}
+
+function runFlagsOf({ isInternal, isRecompressed, log }: Append): number {
+  if (isInternal) return RUN_FROM_LOG
+  const { checksRecords, keyHashId } = log!.config
+  return (checksRecords && !isRecompressed ? RUN_DECOMPRESS : 0) | (keyHashId << KEY_HASH_SHIFT)
 }

@@ -98,7 +98,7 @@ export class Decompressions {
 
   #submit(append: Append): void {
     this.#inFlight.push(append)
-    this.#decompressor!.submit(append.arena, append.offset, append.length)
+    this.#decompressor!.submit(append.arena, append.offset, append.length, append.log!.config.keyHashId)
   }
 
   #createDecompressor(): BatchDecompressor | null {

@@ -80,7 +80,14 @@ export class InternalProducer {
         resolve(errorOnWire(error))
       }
       const request = { acks: -1, timeoutMs: TIMEOUT_MS, apiVersion: BY_NAME_VERSION, transactionalId: null }
-      produces.append({ ...request, block, bodyOffset: 0, onAppended }, 0, route, offset, batch.length, -1)
+      produces.append(
+        { ...request, block, bodyOffset: 0, connectionId: 0, onAppended },
+        0,
+        route,
+        offset,
+        batch.length,
+        -1,
+      )
       wake()
     })
   }

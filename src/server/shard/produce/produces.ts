@@ -26,7 +26,7 @@ import type { MovingPartition } from '../moving-partition.ts'
 import type { ShardCore } from '../shard-core.ts'
 import type { Acknowledgements } from './acknowledgements.ts'
 import type { Append, AppendCaller, InternalTransaction } from './append.ts'
-import { Appends } from './appends.ts'
+import { Appends, type GrowthGate } from './appends.ts'
 import { Decompressions } from './decompressions.ts'
 import { ElectionWaits } from './election-waits.ts'
 import { Recompressions } from './recompressions.ts'
@@ -36,7 +36,7 @@ import type { VerificationRequests } from './verification-requests.ts'
 
 /** A batch comes from a Produce request, or from the broker's own producer. */
 type Producing = AppendCaller &
-  Pick<ProduceCall, 'block' | 'acks' | 'timeoutMs' | 'apiVersion' | 'transactionalId' | 'bodyOffset'>
+  Pick<ProduceCall, 'block' | 'acks' | 'timeoutMs' | 'apiVersion' | 'transactionalId' | 'bodyOffset' | 'connectionId'>
 
 export interface ProducesOptions extends ShardCore {
   directory: ShardDirectory
@@ -46,6 +46,10 @@ export interface ProducesOptions extends ShardCore {
   moving: Pick<MovingPartition, 'keep'>
   verificationRequests: Pick<VerificationRequests, 'addPartition'>
   areRegistered: AreRegistered | undefined
+  /** These two are called only for topics that have grown. */
+  growthGate: () => GrowthGate
+  onMisplaced: ProduceContext['onMisplaced']
+  nudgeWhole: ProduceContext['nudgeWhole']
   /** Frees memory when the arena is short of it. */
   relieve: () => void
 }
@@ -55,6 +59,8 @@ export class Produces implements ProduceContext {
   readonly brokers: BrokersImage
   readonly arena: Arena
   readonly settingsOf: (topic: string) => TopicSettings
+  readonly onMisplaced: ProduceContext['onMisplaced']
+  readonly nudgeWhole: ProduceContext['nudgeWhole']
   readonly #options: ProducesOptions
   readonly #appends: Appends
   readonly #decompressions: Decompressions
@@ -75,6 +81,8 @@ export class Produces implements ProduceContext {
     this.brokers = options.brokers
     this.arena = options.arena
     this.settingsOf = options.settingsOf
+    this.onMisplaced = options.onMisplaced
+    this.nudgeWhole = options.nudgeWhole
     const { shardIndex, native, arena, arenas, storage, background, doorbell, counters, tick, relieve, log, wake } =
       options
     this.#decompressions = new Decompressions({
@@ -113,6 +121,7 @@ export class Produces implements ProduceContext {
       tick,
       lease: options.lease,
       image: options.image,
+      growthGate: options.growthGate,
       decompressions: this.#decompressions,
       recompressions: this.#recompressions,
       verifications: this.#verifications,
@@ -206,6 +215,7 @@ export class Produces implements ProduceContext {
     append.offset = offset
     append.length = length
     append.acks = call.acks
+    append.connectionId = call.connectionId
     append.timeoutMs = call.timeoutMs
     append.apiVersion = call.apiVersion
     append.transactionalId = call.transactionalId
@@ -280,6 +290,7 @@ export class Produces implements ProduceContext {
     append.offset = request.offset
     append.length = request.length
     append.acks = request.acks
+    append.connectionId = request.connectionId
     append.expectedOffset = request.expectedOffset
     append.timeoutMs = request.timeoutMs
     append.apiVersion = request.apiVersion
@@ -343,6 +354,7 @@ export class Produces implements ProduceContext {
     request.offset = offset
     request.length = length
     request.acks = call.acks
+    request.connectionId = call.connectionId
     request.expectedOffset = expectedOffset
     request.timeoutMs = call.timeoutMs
     request.apiVersion = call.apiVersion

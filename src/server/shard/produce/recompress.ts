@@ -8,6 +8,7 @@ import { compressedBatch, decompressedBatch } from '../../../base/compression/re
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
 import { Codec } from '../../../base/model/codec.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { hashIdOf, hashOfKey, type KeyHash, KeySpread } from '../../../base/model/key-hashes.ts'
 import { DecodeError } from '../../../base/wire/errors.ts'
 import { batchBaseTimestamp, batchCompression, NO_TIMESTAMP } from '../../../base/wire/record-batch.ts'
 import { RecordCursor } from '../../../base/wire/record-cursor.ts'
@@ -24,6 +25,8 @@ export interface RecompressionRules {
   readonly checksRecords: boolean
   /** The parts of a record whose schema ids are wanted. */
   readonly schemaParts?: readonly RecordPart[]
+  /** The keys of a grown topic are hashed. */
+  readonly keyHash?: KeyHash
   /** The limit on the uncompressed records of one batch. */
   readonly decompressedBytesMax: number
   /** The limit on one record of a batch that came compressed. */
@@ -44,6 +47,7 @@ interface RecordsSummary {
   /** The extremes of the timestamps other than NO_TIMESTAMP. Both are NO_TIMESTAMP if there are none. */
   readonly timestampMax: number
   readonly timestampMin: number
+  readonly keys?: Pick<KeySpread, 'hasKey' | 'first' | 'stride'> & { readonly hashId: number }
 }
 
 export interface DecompressedBatch extends RecordsSummary {
@@ -76,7 +80,11 @@ export function recompress(batch: Uint8Array, rules: RecompressionRules, crc32c:
     return ErrorCode.None
   try {
     const decompressed = producerCodec === Codec.None ? batch : decompressedBatch(batch, rules.decompressedBytesMax)
-    const summary = readRecords(decompressed, producerCodec === Codec.None ? undefined : rules.recordBytesMax)
+    const summary = readRecords(
+      decompressed,
+      rules.keyHash,
+      producerCodec === Codec.None ? undefined : rules.recordBytesMax,
+    )
     if (summary === null) return ErrorCode.InvalidRecord
     return {
       ...summary,
@@ -94,10 +102,15 @@ export function recompress(batch: Uint8Array, rules: RecompressionRules, crc32c:
  * Returns null if a record is too long, or if the offset deltas are not 0, 1, 2 and so on. Throws a DecodeError if the
  * records are corrupt or their count is wrong.
  */
-function readRecords(batch: Uint8Array, recordBytesMax = batch.length): RecordsSummary | null {
+function readRecords(
+  batch: Uint8Array,
+  keyHash: KeyHash | undefined,
+  recordBytesMax = batch.length,
+): RecordsSummary | null {
   const view = new DataView(batch.buffer, batch.byteOffset, batch.length)
   const baseTimestamp = batchBaseTimestamp(view, 0)
   const cursor = new RecordCursor()
+  const keys = new KeySpread()
   let hasNullKey = false
   let timestampMax = NO_TIMESTAMP
   let timestampMin = Number.POSITIVE_INFINITY
@@ -106,10 +119,11 @@ function readRecords(batch: Uint8Array, recordBytesMax = batch.length): RecordsS
     const timestamp = baseTimestamp + cursor.timestampDelta
     if (cursor.offsetDelta !== i || cursor.bodyLength > recordBytesMax) return null
     if (cursor.keyLength < 0) hasNullKey = true
+    if (keyHash !== undefined) keys.add(hashOfKey(keyHash, batch, cursor.keyOffset, cursor.keyLength))
     if (timestamp === NO_TIMESTAMP) continue
     timestampMax = timestampMin === Number.POSITIVE_INFINITY ? timestamp : Math.max(timestampMax, timestamp)
     timestampMin = Math.min(timestampMin, timestamp)
   }
   if (timestampMin === Number.POSITIVE_INFINITY) timestampMin = NO_TIMESTAMP
-  return { hasNullKey, timestampMax, timestampMin }
+  return { hasNullKey, timestampMax, timestampMin, ...(keyHash && { keys: { ...keys, hashId: hashIdOf(keyHash) } }) }
 }

@@ -188,7 +188,7 @@ export class Recompressions {
 }
 
 function rulesOf({ config }: PartitionLog): RecompressionRules {
-  const { codec, compressionLevel, checksRecords, maxMessageBytes, schemaParts } = config
+  const { codec, compressionLevel, checksRecords, maxMessageBytes, schemaParts, growth } = config
   // A batch that is kept uncompressed must not be longer than the topic allows.
   const decompressedBytesMax = Math.min(
     LIMITS.decompressedBatchBytesMax,
@@ -201,5 +201,6 @@ function rulesOf({ config }: PartitionLog): RecompressionRules {
     decompressedBytesMax,
     recordBytesMax: config.maxDecompressedMessageBytes,
     ...(schemaParts && { schemaParts }),
+    ...(growth && { keyHash: growth.hash }),
   }
 }

@@ -6,7 +6,11 @@
 import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
 import { NO_EPOCH } from '../../../base/model/ids.ts'
 import { CONSUMER_REPLICA_ID } from '../../../base/model/protocol-values.ts'
-import { type ListOffsetsTopic, listOffsetsCodec } from '../../../base/wire/generated/02-list-offsets.ts'
+import {
+  type ListOffsetsPartition,
+  type ListOffsetsTopic,
+  listOffsetsCodec,
+} from '../../../base/wire/generated/02-list-offsets.ts'
 import type { ImageView } from '../../../cluster/metadata/image.ts'
 import { partitionOf } from '../../../cluster/metadata/topics.ts'
 import type { BrokerRequests } from '../inter-broker/broker-requests.ts'
@@ -32,6 +36,7 @@ interface LookUp {
   readonly topic: string
   readonly partition: number
   readonly timestamp: number
+  readonly details: Partial<ListOffsetsPartition> | undefined
   resolve(found: Found): void
 }
 
@@ -54,10 +59,10 @@ export class LeaderOffsets {
     this.#deadlineMs = deadlineMs
   }
 
-  lookUp(topic: string, partition: number, timestamp: number): Promise<Found> {
-    const key = `${topic} ${partition} ${timestamp}`
+  lookUp(topic: string, partition: number, timestamp: number, details?: LookUp['details']): Promise<Found> {
+    const key = `${topic} ${partition} ${timestamp}${details === undefined ? '' : JSON.stringify(details)}`
     if (!this.#known.has(key))
-      this.#known.set(key, new Promise((resolve) => this.#add({ topic, partition, timestamp, resolve })))
+      this.#known.set(key, new Promise((resolve) => this.#add({ topic, partition, timestamp, details, resolve })))
     return this.#known.get(key)!
   }
 
@@ -89,9 +94,9 @@ export class LeaderOffsets {
   async #send(leader: number, lookUps: ReadonlyMap<string, LookUp>): Promise<void> {
     const { image, brokerRequests, clock, wake } = this.#options
     const topics = new Map<string, ListOffsetsTopic>()
-    for (const { topic: name, partition: partitionIndex, timestamp } of lookUps.values()) {
+    for (const { topic: name, partition: partitionIndex, timestamp, details } of lookUps.values()) {
       if (!topics.has(name)) topics.set(name, { name, partitions: [] })
-      topics.get(name)!.partitions.push({ partitionIndex, currentLeaderEpoch: NO_EPOCH, timestamp })
+      topics.get(name)!.partitions.push({ partitionIndex, currentLeaderEpoch: NO_EPOCH, timestamp, ...details })
     }
     const timeoutMs = Math.floor(this.#deadlineMs - clock.nowMs())
     const request = { replicaId: CONSUMER_REPLICA_ID, isolationLevel: 0, topics: [...topics.values()], timeoutMs }

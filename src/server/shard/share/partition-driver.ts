@@ -24,6 +24,7 @@ import type { Acquirer, AcquireSource } from './acquire.ts'
 import { BatchCursor, type BatchCursorOptions } from './batch-cursor.ts'
 import type { DeadLetterSource, DeadLetters } from './dead-letters.ts'
 import type { Failures } from './failures.ts'
+import { ParentHold, type ParentHoldOptions } from './parent-hold.ts'
 import type { PartitionReports } from './partition-reports.ts'
 import { StateStore, type StateStoreOptions } from './stored-state.ts'
 
@@ -47,7 +48,8 @@ export interface Waiting {
   attempt(): void
 }
 
-export interface DriverOptions extends BatchCursorOptions, StateStoreOptions {
+export interface DriverOptions extends BatchCursorOptions, StateStoreOptions, ParentHoldOptions {
+  shareStates: StateStoreOptions['shareStates'] & ParentHoldOptions['shareStates']
   clock: Clock
   counters: Counters
   acquirer: Acquirer
@@ -105,6 +107,8 @@ export class PartitionDriver extends GrowthWatcher implements Timed, AcquireSour
   #pausedUntilMs = 0
   #openCount = 0
   #letterSource: DeadLetterSource | null = null
+  /** It is null until the machine's records need it: the group has order by key, and the topic has grown. */
+  #parentHold: ParentHold | null = null
 
   constructor(
     groupId: string,
@@ -150,7 +154,7 @@ export class PartitionDriver extends GrowthWatcher implements Timed, AcquireSour
 
   /** `begin` must have been called. */
   get hasRecords(): boolean {
-    if (this.#machine === null || this.error !== ErrorCode.None || this.isBusy) return false
+    if (this.#machine === null || this.error !== ErrorCode.None || this.isBusy || this.#isHeld) return false
     const { nextOffset } = this.#machine
     return nextOffset >= 0 && nextOffset < this.limit
   }
@@ -158,6 +162,10 @@ export class PartitionDriver extends GrowthWatcher implements Timed, AcquireSour
   get counts(): { inFlightCount: number; waitingCount: number } {
     const machine = this.#machine
     return { inFlightCount: machine?.acquiredCount ?? 0, waitingCount: machine?.waitingCount ?? -1 }
+  }
+
+  get #isHeld(): boolean {
+    return this.settings.isOrderedByKey && this.#parentHold !== null && this.#parentHold.awaited !== null
   }
 
   get #proposedStartInLog(): number {
@@ -194,6 +202,7 @@ export class PartitionDriver extends GrowthWatcher implements Timed, AcquireSour
     machine.begin(this.#nowMs, clock.wallMs(), settings)
     counters.add(COUNTER.shareLockTimeouts, acquiredCount - machine.acquiredCount)
     machine.onLogStart(this.#log.logStartOffset)
+    if (this.#log.config.growth !== null || this.#parentHold !== null) this.#checkParents()
     return true
   }
 
@@ -288,7 +297,7 @@ export class PartitionDriver extends GrowthWatcher implements Timed, AcquireSour
     const dueMs = isPaused ? this.#pausedUntilMs : this.#nowMs + (hasWaiting ? TRUSTED_MS : UNUSED_MS)
     const addedCount = (machine?.openCount ?? 0) - this.#openCount
     this.#openCount += addedCount
-    this.deadlineMs = Math.min(dueMs, machine?.deadlineMs ?? dueMs)
+    this.deadlineMs = Math.min(dueMs, machine?.deadlineMs ?? dueMs, this.#isHeld ? this.#parentHold!.dueMs : dueMs)
     this.#owner.onStepped(this, addedCount)
   }
 
@@ -302,10 +311,17 @@ export class PartitionDriver extends GrowthWatcher implements Timed, AcquireSour
     for (const wait of this.waits) wait.attempt()
   }
 
+  #checkParents(): void {
+    if (!this.settings.isOrderedByKey || this.#parentHold?.awaited === null) return
+    this.#parentHold ??= new ParentHold(this.groupId, this.route, this.#options, () => this.#owner.mark(this))
+    this.#parentHold.check(this.#nowMs)
+  }
+
   /** The locks are lost. An acknowledgement that is being written gets the error, and may be stored all the same. */
   #unload(error: number): void {
     this.#machine = null
     this.#letterSource = null
+    this.#parentHold = null
     this.#reports.onUnloaded()
     for (const resolve of this.#acknowledging) resolve(error)
     this.#acknowledging.clear()

@@ -6,6 +6,7 @@ import type { ShardCore } from '../shard-core.ts'
 import type { ShardOptions } from '../shard-options.ts'
 import { DeadLetters } from './dead-letters.ts'
 import { OvertakenQueues } from './overtaken-queues.ts'
+import type { ParentHoldOptions } from './parent-hold.ts'
 import { ShareStates } from './share-state.ts'
 import { Shares } from './shares.ts'
 
@@ -20,6 +21,7 @@ export function assembleShareGroups(
   { aborted, reads, ownerCalls }: Reading,
   { requests, producer, shareCoordinators }: Coordination,
   { authorizer, createDeadLetterTopic, createInternalTopic = async () => undefined }: ShardOptions,
+  lookUpOffset: ParentHoldOptions['lookUpOffset'],
 ) {
   const toCoordinators = core.newBrokerRequests({ idleMsMax: IDLE_MS_MAX })
   const shareStates = new ShareStates({
@@ -34,6 +36,7 @@ export function assembleShareGroups(
     indexes,
     aborted,
     shareStates,
+    lookUpOffset,
     tier: tier.get,
     callOwner: ownerCalls.call,
     errorOf: (failure, log, offset) => reads.errorOf(failure, log, offset),

@@ -10,7 +10,9 @@ import type {
 } from '../../../../base/wire/generated/13-leave-group.ts'
 import type { RequestEvent } from '../../contract.ts'
 import type { Turn } from '../../turn.ts'
+import { HANG_UP } from '../contract.ts'
 import type { Groups } from '../groups.ts'
+import type { HeldAssignments } from '../growth/held-assignments.ts'
 import type { Cause } from '../history.ts'
 import type { ClassicGroup } from './group.ts'
 import { causeBy, type Rebalances } from './rebalance.ts'
@@ -25,8 +27,10 @@ export class Heartbeats {
   readonly #turn: Turn
   readonly #groups: Groups
   readonly #rebalances: Rebalances
+  readonly #held: HeldAssignments
 
-  constructor(turn: Turn, groups: Groups, rebalances: Rebalances) {
+  constructor(turn: Turn, groups: Groups, rebalances: Rebalances, held: HeldAssignments) {
+    this.#held = held
     this.#turn = turn
     this.#groups = groups
     this.#rebalances = rebalances
@@ -36,7 +40,7 @@ export class Heartbeats {
     this.#turn.respond(event.token, { errorCode: this.#heartbeat(event.request) })
   }
 
-  #heartbeat({ groupId, memberId, groupInstanceId, generationId }: HeartbeatRequest): ErrorCode {
+  #heartbeat({ groupId, memberId, groupInstanceId, generationId }: HeartbeatRequest): number {
     if (groupId === '') return ErrorCode.InvalidGroupId
     const group = this.#groups.findClassic(groupId)
     if (!group) return ErrorCode.UnknownMemberId
@@ -45,6 +49,7 @@ export class Heartbeats {
     if (error !== ErrorCode.None) return error
     if (generationId !== group.generationOf(memberId)) return ErrorCode.IllegalGeneration
     this.#rebalances.renewSession(group.members.get(memberId)!)
+    if (this.#held.takeRefresh(group, memberId)) return HANG_UP
     return group.state === 'PreparingRebalance' ? ErrorCode.RebalanceInProgress : ErrorCode.None
   }
 

@@ -6,6 +6,7 @@ import { appendError } from '../../append-error.ts'
 import type { RequestEvent } from '../../contract.ts'
 import type { Turn } from '../../turn.ts'
 import type { Groups } from '../groups.ts'
+import type { HeldAssignments } from '../growth/held-assignments.ts'
 import type { ClassicGroup } from './group.ts'
 import { type GroupMember, NO_ASSIGNMENT } from './member.ts'
 import type { Rebalances } from './rebalance.ts'
@@ -16,8 +17,10 @@ export class Syncs {
   readonly #turn: Turn
   readonly #groups: Groups
   readonly #rebalances: Rebalances
+  readonly #held: HeldAssignments
 
-  constructor(turn: Turn, groups: Groups, rebalances: Rebalances) {
+  constructor(turn: Turn, groups: Groups, rebalances: Rebalances, held: HeldAssignments) {
+    this.#held = held
     this.#turn = turn
     this.#groups = groups
     this.#rebalances = rebalances
@@ -39,18 +42,20 @@ export class Syncs {
     if (group.pendingSyncs.size === 0) this.#turn.cancel(group.timers.sync)
     member.sync = { token: event.token, apiVersion: event.apiVersion }
     if (group.state === 'Stable') this.#rebalances.respondToSync(group, member, ErrorCode.None)
-    else if (group.leaderId === member.id && group.storingGeneration !== group.generation) this.#store(group, request)
+    else if (group.leaderId === member.id && group.storingGeneration !== group.generation) {
+      const given = new Map(request.assignments.map(({ memberId, assignment }) => [memberId, assignment]))
+      group.storingGeneration = group.generation
+      this.#held.restrictAssignments(group, given, (assigned) => this.#store(group, assigned))
+    }
   }
 
-  #store(group: ClassicGroup, request: SyncGroupRequest): void {
+  #store(group: ClassicGroup, assigned: ReadonlyMap<string, Uint8Array>): void {
     const { generation } = group
-    const assigned = new Map(request.assignments.map(({ memberId, assignment }) => [memberId, assignment]))
     const assignmentOf = ({ id }: GroupMember): Uint8Array => assigned.get(id) ?? NO_ASSIGNMENT
     if (!hasRoomFor(group, assignmentOf)) {
       this.#fail(group, ErrorCode.CoordinatorNotAvailable, 'there is no memory for its assignment')
       return
     }
-    group.storingGeneration = generation
     this.#rebalances.store(group, assignmentOf, (error) => {
       if (group.storingGeneration === generation) group.storingGeneration = -1
       if (group.state !== 'CompletingRebalance' || group.generation !== generation) return

@@ -2,6 +2,7 @@
 import type { Uuid } from '../../../../base/model/uuid.ts'
 import type { Change } from '../change.ts'
 import type { GroupMachineOptions, TopicShape } from '../contract.ts'
+import type { HeldAssignments } from '../growth/held-assignments.ts'
 import { ModernEdit } from '../modern/edit.ts'
 import { isReconciled } from '../modern/member.ts'
 import type { Partitions } from '../modern/partitions.ts'
@@ -13,9 +14,11 @@ import * as records from './records.ts'
 
 export class Edit extends ModernEdit<ConsumerGroup> {
   readonly #defaultAssignor: string
+  readonly #held: HeldAssignments
 
-  constructor(group: ConsumerGroup, { topics, settings }: GroupMachineOptions, change: Change) {
+  constructor(group: ConsumerGroup, { topics, settings }: GroupMachineOptions, change: Change, held: HeldAssignments) {
     super(group, records, topics, change)
+    this.#held = held
     this.#defaultAssignor = settings.consumerGroup(group.id).assignors[0]!
   }
 
@@ -56,9 +59,10 @@ export class Edit extends ModernEdit<ConsumerGroup> {
   protected targetsOf(members: readonly Member[]): readonly Partitions[] {
     const topicsOf = this.#sharedTopics()
     const assignor = ASSIGNORS.get(this.group.preferredAssignor ?? '') ?? ASSIGNORS.get(this.#defaultAssignor)!
-    return assignor(
+    const targets = assignor(
       members.map((member) => ({ ...member, instanceId: member.subscription.instanceId, topics: topicsOf(member) })),
     )
+    return this.#held.restrictTargets(this.group, targets)
   }
 
   /** Returns a function that gives equal subscriptions the same array, and a topic the same object. */

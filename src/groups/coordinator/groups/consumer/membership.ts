@@ -5,7 +5,8 @@ import type { Turn } from '../../turn.ts'
 import { Change } from '../change.ts'
 import type { ConsumerGroupSettings, GroupMachineOptions } from '../contract.ts'
 import type { GroupWrites } from '../group-writes.ts'
-import { type Historian, rebalanceMember } from '../history.ts'
+import type { HeldAssignments } from '../growth/held-assignments.ts'
+import { type Cause, type Historian, rebalanceMember } from '../history.ts'
 import { ModernMembership } from '../modern/membership.ts'
 import type { Conversions } from './conversions.ts'
 import { Edit } from './edit.ts'
@@ -14,20 +15,32 @@ import { isClassic, type Member, type Subscription } from './member.ts'
 
 export class Membership extends ModernMembership<ConsumerGroup, Edit> {
   readonly #conversions: Conversions
+  readonly #held: HeldAssignments
 
   constructor(
     turn: Turn,
     writes: GroupWrites,
     conversions: Conversions,
     historian: Historian,
+    held: HeldAssignments,
     options: GroupMachineOptions,
   ) {
     super(turn, writes, historian, options)
     this.#conversions = conversions
+    this.#held = held
   }
 
   edit(group: ConsumerGroup, change = new Change()): Edit {
-    return new Edit(group, this.options, change)
+    return new Edit(group, this.options, change, this.#held)
+  }
+
+  /** Raises the group's epoch, so that the next heartbeat computes the targets again. The caller retries a failure. */
+  reassign(group: ConsumerGroup, cause: Cause): void {
+    const edit = this.edit(group)
+    const { heldBytes } = group.home.memory
+    edit.causes.push(cause)
+    edit.advanceEpoch()
+    this.commit(edit, heldBytes)
   }
 
   /**

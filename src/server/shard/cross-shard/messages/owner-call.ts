@@ -23,6 +23,15 @@ const SHAPES: { [Method in OwnerMethod]: [OwnerArgument<Method>, OwnerResult<Met
     { offset: 0, timeoutMs: 0 },
     { error: 0, logStartOffset: 0 },
   ],
+  nextRecord: [
+    { fromOffset: 0, toOffset: 0 },
+    { error: 0, offset: 0 },
+  ],
+  notePosition: [{ reader: 0, timestamp: 0 }, { error: 0 }],
+  beginningOf: [
+    { reader: 0, withinMs: 0, currentLeaderEpoch: 0 },
+    { error: 0, offset: 0 },
+  ],
 }
 const METHODS = Object.keys(SHAPES) as OwnerMethod[]
 

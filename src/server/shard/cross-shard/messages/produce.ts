@@ -19,6 +19,7 @@ export class ProduceMessage implements Request {
   /** The offset of the request's transactional id in the same block, in its wire encoding, or -1 if there is none. */
   transactionalIdOffset = -1
   expectedOffset = -1
+  connectionId = 0
 
   write(words: Int32Array, at: number): void {
     words[at] = PRODUCE
@@ -35,6 +36,7 @@ export class ProduceMessage implements Request {
     words[at + 11] = this.transactionalIdOffset
     words[at + 12] = lowWord(this.expectedOffset)
     words[at + 13] = highWord(this.expectedOffset)
+    words[at + 14] = this.connectionId
   }
 
   read(words: Int32Array, at: number): this {
@@ -50,6 +52,7 @@ export class ProduceMessage implements Request {
     this.timeoutMs = words[at + 10]!
     this.transactionalIdOffset = words[at + 11]!
     this.expectedOffset = fromWords(words[at + 12]!, words[at + 13]!)
+    this.connectionId = words[at + 14]!
     return this
   }
 }

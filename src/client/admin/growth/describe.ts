@@ -1,0 +1,123 @@
+// Describes grown topics for the command, the console and the Node API: their cuts, who waits, and who is refused.
+import { groupBy } from '../../../base/lib/group-by.ts'
+import { hasCuts, isUnfinished, lastStepOf, type RefusedProducer } from '../../../base/model/growth.ts'
+import type { KeyHash } from '../../../base/model/key-hashes.ts'
+import type { Client } from '../../client.ts'
+import type { Cluster } from '../cluster.ts'
+import { callBroker } from '../private-calls.ts'
+import { positionsOf } from './group-waits.ts'
+import { groupsReading, isHeld, reads } from './readers.ts'
+import { type GrownTopic, grownTopicsAt } from './state.ts'
+import { type ParentWait, waitInWords, waitsOf } from './waits.ts'
+
+/** One growth of a topic. The partition `c` from `from` on has taken its keys from the parent `c % from`. */
+export interface GrowthStepDescription {
+  /** The number of partitions before the growth. */
+  readonly from: number
+  /** The number after it. */
+  readonly to: number
+  /**
+   * For each parent, the offset before which it may have records of the keys that have moved. It is null until the
+   * parent is cut, and 0 once those records are deleted.
+   */
+  readonly cuts: readonly (number | null)[]
+}
+
+/** A topic that has grown with its keys in order. */
+export interface GrowthDescription {
+  /** The topic's name. */
+  readonly topic: string
+  /** The hash by which keys must be placed. */
+  readonly hash: KeyHash
+  /** Its growths, the oldest first. */
+  readonly steps: readonly GrowthStepDescription[]
+  /** Whether all new partitions take records. */
+  readonly isFinished: boolean
+  /** What the groups wait for. A group without members is listed with what it would wait for. */
+  readonly waits: readonly ParentWait[]
+  /** The groups that an operator has released from waiting. */
+  readonly releasedGroups: readonly string[]
+  /** The clients whose records were refused in the last hour, because their keys belong in other partitions. */
+  readonly refusedProducers: readonly Omit<RefusedProducer, 'topic'>[]
+  /** Each line names something that could not be found out. */
+  readonly problems: readonly string[]
+}
+
+/** Resolves to those of the topics that have grown, or to all for null. `states` limits the groups to look at. */
+export async function describeGrowths(
+  cluster: Cluster,
+  client: Client,
+  topics: readonly string[] | null,
+  states: string[] = [],
+): Promise<GrowthDescription[]> {
+  const grown = await grownTopicsAt(client, topics)
+  const holding = grown.filter(({ growth }) => hasCuts(growth)).map(({ topic }) => topic)
+  const { groups, errors } =
+    holding.length > 0 ? await groupsReading(cluster, holding, states) : { groups: [], errors: [] }
+
+  const descriptions: GrowthDescription[] = []
+  for (const each of grown) {
+    const { topic, growth, released } = each
+    const waits: ParentWait[] = []
+    for (const { description, places } of groups.filter((group) => isHeld(group) && reads(group, topic)))
+      waits.push(...(await waitsOf(cluster, each, positionsOf(description, places, topic))))
+    const refused = await refusedProducersOf(cluster, each)
+    descriptions.push({
+      topic,
+      hash: growth.hash,
+      steps: growth.steps.map(({ from, to, cuts }) => ({ from, to, cuts: cuts.map((cut) => (cut < 0 ? null : cut)) })),
+      isFinished: !isUnfinished(growth),
+      waits,
+      releasedGroups: released.filter(({ upTo }) => upTo === lastStepOf(growth).to).map(({ group }) => group),
+      refusedProducers: refused.producers,
+      problems: [...(holding.includes(topic) ? errors : []), ...refused.problems],
+    })
+  }
+  return descriptions
+}
+
+/** Returns the lines that follow the partitions of a grown topic. */
+export function growthInWords(description: GrowthDescription): string[] {
+  const { topic, hash, steps, waits, releasedGroups, problems } = description
+  const counts = [steps[0]!.from, ...steps.map(({ to }) => to)].join(' to ')
+  return [
+    `${topic} has grown from ${counts} partitions, and keeps the order of keys that ${hash} places`,
+    ...closedInWords(description),
+    ...waits.map(waitInWords),
+    ...releasedGroups.map((group) => `group ${group} is released, and does not wait for the order`),
+    ...refusalsInWords(description),
+    ...problems,
+  ]
+}
+
+export function closedInWords({ topic, steps }: GrowthDescription): string[] {
+  const uncut = steps.at(-1)!.cuts.flatMap((cut, parent) => (cut === null ? parent : []))
+  return uncut.length === 0 ? [] : [`the children of ${topic}:${uncut.join(',')} take no records until those are cut`]
+}
+
+export function refusalsInWords({ topic, refusedProducers }: GrowthDescription): string[] {
+  return refusedProducers.map(
+    ({ clientId, clientHost, principal, batchCount, lastMs }) =>
+      `${topic} has refused ${batchCount} ${batchCount === 1 ? 'batch' : 'batches'} of the client ${clientId} at ${clientHost.slice(1)} (${principal}), ` +
+      `last at ${new Date(lastMs).toISOString()}: their keys belong in other partitions`,
+  )
+}
+
+/** Each shard of each broker counts by itself. */
+async function refusedProducersOf(cluster: Cluster, { topic }: GrownTopic) {
+  const all: RefusedProducer[] = []
+  const failures = await cluster.eachBroker(async (broker) => {
+    all.push(...((await callBroker(broker, 'describeRefusedProducers', { topic })) ?? []))
+  })
+  const byClient = groupBy(all, ({ clientId, clientHost, principal }) =>
+    JSON.stringify([clientId, clientHost, principal]),
+  )
+  return {
+    producers: Array.from(byClient.values(), (ofClient) => {
+      const { topic: _, ...first } = ofClient[0]!
+      const batchCount = ofClient.reduce((sum, each) => sum + each.batchCount, 0)
+      return { ...first, batchCount, lastMs: Math.max(...ofClient.map(({ lastMs }) => lastMs)) }
+    }),
+    problems: Array.from(failures.values(), (failure) => `refused producers may be missing: ${failure}`),
+  }
+}

@@ -1,0 +1,35 @@
+// Starts a growth, and waits until its new partitions take records. The brokers finish it without the caller.
+import { realClock } from '../../../base/lib/real-env.ts'
+import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { RefusedError } from '../../client.ts'
+import { ConnectionError } from '../../connection.ts'
+import type { Cluster } from '../cluster.ts'
+import type { GrowthPlan } from './plan.ts'
+import { callController, grownTopicsAt } from './state.ts'
+
+const POLL_MS = 100
+/** A growth takes a second or two, and a failover some more. Beyond this a parent lacks its leader or its replicas. */
+const FINISH_MS_MAX = 60_000
+
+/** Rejects with a `RefusedError`, whose message says whether the growth has begun. */
+export async function growTopic(cluster: Cluster, { topic, from, to, hash }: GrowthPlan): Promise<void> {
+  // The controller takes a repeated call for the same growth, so another broker may be tried.
+  await cluster.callAny((broker) => callController(broker, 'growTopic', { topic, from, to, hash, validateOnly: false }))
+
+  const deadlineMs = realClock.nowMs() + FINISH_MS_MAX
+  for (let reason = 'no broker shows it yet'; ; await realClock.sleep(POLL_MS)) {
+    try {
+      const [grown] = await cluster.callAny((broker) => grownTopicsAt(broker, [topic]))
+      const cuts = grown?.growth.steps.find((step) => step.from === from)?.cuts
+      const uncut = cuts?.flatMap((cut, parent) => (cut < 0 ? parent : []))
+      if (uncut?.length === 0) return
+      if (uncut !== undefined) reason = `${topic}:${uncut.join(',')} must have a leader and enough replicas in sync`
+    } catch (error) {
+      if (!(error instanceof ConnectionError)) throw error
+      reason = error.message
+    }
+    if (realClock.nowMs() < deadlineMs) continue
+    const message = `the growth has begun and goes on by itself, but some new partitions are still closed: ${reason}`
+    throw new RefusedError(ErrorCode.RequestTimedOut, message)
+  }
+}

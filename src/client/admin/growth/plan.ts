@@ -1,0 +1,172 @@
+// Checks whether a topic can grow with its keys in order, and says who will get that order. It changes nothing.
+import { ErrorCode } from '../../../base/model/error-codes.ts'
+import type { TopicUser } from '../../../base/model/growth.ts'
+import type { KeyHash } from '../../../base/model/key-hashes.ts'
+import { type Client, RefusedError, throwIfError } from '../../client.ts'
+import type { Cluster } from '../cluster.ts'
+import { configsOf } from '../configs.ts'
+import { topicsOf } from '../topics.ts'
+import { chooseHash, sampleKeys } from './key-sample.ts'
+import { groupsReading, isHeld, type ReadingGroup, usersOf } from './readers.ts'
+import { callController, grownTopicsAt } from './state.ts'
+
+/** The options of a growth. */
+export interface GrowthOptions {
+  /** The number of partitions is multiplied by this. */
+  readonly times: number
+  /** The producers' hash. It is needed only where the topic's last records do not show it. */
+  readonly hash?: KeyHash | undefined
+  /** With `hash`, the topic grows although sampled keys do not fit, or Kafka Streams may read it. */
+  readonly force?: boolean | undefined
+}
+
+/** A reader that may get a key's records out of order. */
+export interface UnheldReader {
+  /** A group's id, or a client's id and host. */
+  readonly reader: string
+  /** Why the brokers cannot make it wait. */
+  readonly reason: string
+}
+
+/** What a growth does, or has done. */
+export interface GrowthPlan {
+  /** The topic's name. */
+  readonly topic: string
+  /** The number of partitions before the growth. */
+  readonly from: number
+  /** The number after it. */
+  readonly to: number
+  /** The hash by which the producers place keys. */
+  readonly hash: KeyHash
+  /** The number of keys that were checked against it. */
+  readonly sampledKeys: number
+  /** The clients that were writing to the topic during the check. */
+  readonly producers: readonly string[]
+  /** The groups that get each key's records in order. */
+  readonly heldGroups: readonly string[]
+  /** The readers that do not. */
+  readonly unheldReaders: readonly UnheldReader[]
+  /** What else the operator should know. */
+  readonly warnings: readonly string[]
+}
+
+const REASONS = {
+  share: 'it is a share group without order by key',
+  assigning: 'it commits offsets without members, and is held only if its consumers subscribe',
+  streams: 'Kafka Streams assigns its own tasks',
+  none: 'it fetches without a group, or assigns its own partitions',
+}
+
+/** Rejects with a `RefusedError` that says why, if the order cannot be kept. */
+export async function planGrowth(
+  cluster: Cluster,
+  client: Client,
+  topic: string,
+  { times, hash: given, force = false }: GrowthOptions,
+): Promise<GrowthPlan> {
+  const all = await topicsOf(client, null)
+  const { errorCode, partitions } = (await topicsOf(client, [topic]))[0]!
+  throwIfError(errorCode, errorCode === ErrorCode.UnknownTopicOrPartition ? 'there is no such topic' : null)
+  const from = partitions.length
+  const to = from * times
+  const growth = (await grownTopicsAt(client, [topic]))[0]?.growth ?? null
+  const named = given ?? growth?.hash
+  if (force && named === undefined) throw refusal('a growth can be forced only with a named hash')
+
+  // These two refuse whatever the keys are, so they come before the slower checks.
+  await callController(client, 'growTopic', { topic, from, to, hash: named ?? 'murmur2', validateOnly: true })
+  await refuseCompacted(client, topic)
+
+  const sample = await sampleKeys(cluster, topic, growth)
+  const chosen = chooseHash(sample, from, named)
+  const { groups, errors } = await groupsReading(cluster, [topic])
+  const topicNames = all.map(({ name }) => name ?? '')
+  const streams = groups.filter((group) => isStreamsApplication(group, topicNames))
+  const problems = [
+    ...('problem' in chosen ? [chosen.problem] : []),
+    ...streams.map(
+      ({ description }) => `Kafka Streams reads it as ${description.group}, and its state would not follow the keys`,
+    ),
+    ...errors,
+  ]
+  if (problems.length > 0 && !force) throw refusal(problems.join('; '))
+
+  const { users, errors: unseen } = await usersOf(cluster, topic)
+  const held = groups.filter((group) => isHeld(group) && !streams.includes(group))
+  const peers = new Set(
+    all.flatMap((each) => (each.partitions.length === from && each.name !== topic ? each.name! : [])),
+  )
+  return {
+    topic,
+    from,
+    to,
+    hash: 'hash' in chosen ? chosen.hash : named!,
+    sampledKeys: sample.keyCount,
+    producers: users.filter(({ isProducer }) => isProducer).map(clientInWords),
+    heldGroups: held.map(({ description }) => description.group),
+    unheldReaders: unheldReadersOf(groups, held, streams, users),
+    warnings: [...problems, ...unseen, ...held.flatMap((group) => warningsOf(group, topic, peers))],
+  }
+}
+
+function refusal(message: string): RefusedError {
+  return new RefusedError(ErrorCode.PolicyViolation, message)
+}
+
+/** The controller sees only the topic's own configs, and a broker's default may compact it too. */
+async function refuseCompacted(client: Client, topic: string): Promise<void> {
+  const { errorCode, errorMessage, configs } = (await configsOf(client, [{ topic }], ['cleanup.policy']))[0]!
+  throwIfError(errorCode, errorMessage)
+  if (configs.some(({ value }) => value?.includes('compact'))) throw refusal("it is compacted by its broker's default")
+}
+
+/** An application that is stopped shows no protocol, but its internal topics give it away. */
+function isStreamsApplication({ kind, description: { group } }: ReadingGroup, topics: readonly string[]): boolean {
+  return (
+    kind === 'streams' || topics.some((name) => name.startsWith(`${group}-`) && /-(changelog|repartition)$/.test(name))
+  )
+}
+
+function unheldReadersOf(
+  groups: readonly ReadingGroup[],
+  held: readonly ReadingGroup[],
+  streams: readonly ReadingGroup[],
+  users: readonly TopicUser[],
+): UnheldReader[] {
+  const members = groups.flatMap(({ description }) => description.members)
+  const isMember = (user: TopicUser) =>
+    members.some(({ clientId, host }) => clientId.startsWith(user.clientId) && host === user.clientHost)
+  const reasonOf = (group: ReadingGroup) =>
+    REASONS[streams.includes(group) ? 'streams' : group.kind === 'share' ? 'share' : 'assigning']
+  return [
+    ...groups
+      .filter((group) => !held.includes(group))
+      .map((group) => ({ reader: `group ${group.description.group}`, reason: reasonOf(group) })),
+    ...users
+      .filter((user) => !user.isProducer && !isMember(user))
+      .map((user) => ({ reader: `client ${clientInWords(user)}`, reason: REASONS.none })),
+  ]
+}
+
+/** `peers` are the other topics with as many partitions. */
+function warningsOf(
+  { kind, description: { group }, places }: ReadingGroup,
+  topic: string,
+  peers: Set<string>,
+): string[] {
+  if (kind !== 'consumer') return []
+  const joined = [...new Set(places.map((place) => place.topic))].filter((name) => peers.has(name))
+  const hasCommitted = places.some((place) => place.topic === topic)
+  return [
+    ...(hasCommitted
+      ? []
+      : [`group ${group} has committed nothing in ${topic}, and gets no new partition until it does`]),
+    ...(joined.length === 0
+      ? []
+      : [`group ${group} also reads ${joined.join(', ')}: topics that it joins by partition must grow alike`]),
+  ]
+}
+
+function clientInWords({ clientId, clientHost, software }: TopicUser): string {
+  return `${clientId || '(no id)'} at ${clientHost.slice(1)}${software === '' ? '' : ` (${software})`}`
+}

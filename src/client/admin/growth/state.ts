@@ -1,0 +1,37 @@
+// Reads and changes the stored state of grown topics. server/shard/growth/README.md explains the terms.
+import {
+  type ControllerCalls,
+  type ControllerMethod,
+  type ControllerOutcome,
+  controllerCall,
+} from '../../../base/model/controller-calls.ts'
+import { ErrorCode } from '../../../base/model/error-codes.ts'
+import type { TopicGrowth } from '../../../base/model/growth.ts'
+import { incrementalAlterConfigs } from '../../apis.ts'
+import { type Client, RefusedError } from '../../client.ts'
+import { callBroker } from '../private-calls.ts'
+
+/** A topic that has grown with its keys in order. */
+export type GrownTopic = TopicGrowth & { readonly growth: NonNullable<TopicGrowth['growth']> }
+
+/** Resolves to those of the topics that have grown, or to all such topics for null. Apache Kafka has none. */
+export async function grownTopicsAt(broker: Client, topics: readonly string[] | null): Promise<GrownTopic[]> {
+  if (topics?.length === 0) return []
+  const described = await callBroker(broker, 'describeGrowths', { topics: topics ?? [] })
+  return described?.filter((each): each is GrownTopic => each.growth !== null) ?? []
+}
+
+/** Rejects with a `RefusedError` unless the controller has carried the call out. */
+export async function callController<Method extends ControllerMethod>(
+  broker: Client,
+  method: Method,
+  argument: ControllerCalls[Method],
+): Promise<void> {
+  const { callResult } = await broker.request(incrementalAlterConfigs, controllerCall(method, argument))
+  const { result, error }: ControllerOutcome = callResult ? JSON.parse(Buffer.from(callResult).toString()) : {}
+  if (error !== undefined) throw new RefusedError(error.code, error.message)
+  if (result === undefined) {
+    const message = 'the active controller is of Apache Kafka, or of a release of millrace before 0.4.0'
+    throw new RefusedError(ErrorCode.UnsupportedVersion, message)
+  }
+}

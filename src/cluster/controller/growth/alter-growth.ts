@@ -1,0 +1,63 @@
+// Decides what an operator may change in a topic that has grown, and takes over the state of a restored one. Pure.
+
+import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { type Growth, isWellFormed, lastStepOf } from '../../../base/model/growth.ts'
+import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
+import { forgettingRecords, growthOf, growthRecords, releasedGroups, releaseRecord } from '../../metadata/growths.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
+import type { TopicImage } from '../../metadata/topics.ts'
+import type { ApiError, CommandOf, GrowthChange, ResultOf } from '../commands.ts'
+import type { ControllerState, Outcome } from '../state.ts'
+import { obstacleInNodes, refused, unknownTopic } from './obstacles.ts'
+
+/** These keep the metadata of one topic below a megabyte or two. */
+const RELEASED_GROUPS_MAX = 1000
+const GROUP_ID_CHARACTERS_MAX = 1000
+
+export function alterGrowth(
+  { image }: ControllerState,
+  { topic: name, change }: CommandOf<'alter-growth'>,
+): Outcome<ResultOf<'alter-growth'>> {
+  const topic = image.topics.byName(name)
+  const decided = topic === undefined ? unknownTopic(name) : decide(image, topic, change)
+  return 'code' in decided ? { records: [], result: { error: decided } } : { records: decided, result: { error: null } }
+}
+
+function decide(image: MetadataImage, topic: TopicImage, change: GrowthChange): MetadataRecord[] | ApiError {
+  const { name, topicId } = topic
+  if (change.type === 'restore') return restore(image, topic, change.growth)
+  const growth = growthOf(image, topicId)
+  if (growth === null) return { code: ErrorCode.InvalidRequest, message: `The topic ${name} has no growth.` }
+
+  switch (change.type) {
+    case 'hash':
+      return growthRecords(image, topicId, { ...growth, hash: change.hash })
+    case 'forget':
+      return forgettingRecords(image, topicId, growth.hash)
+    case 'hold':
+      return validateGroup(change.group) ?? [releaseRecord(topicId, change.group, 0)]
+    case 'release': {
+      const others = releasedGroups(image, topicId).filter(({ group }) => group !== change.group)
+      if (others.length >= RELEASED_GROUPS_MAX) return refused(`${others.length} groups are released already.`)
+      return validateGroup(change.group) ?? [releaseRecord(topicId, change.group, lastStepOf(growth).to)]
+    }
+  }
+}
+
+function validateGroup(group: string): ApiError | null {
+  if (group.length > 0 && group.length <= GROUP_ID_CHARACTERS_MAX) return null
+  return {
+    code: ErrorCode.InvalidGroupId,
+    message: `The group id must have 1 to ${GROUP_ID_CHARACTERS_MAX} characters.`,
+  }
+}
+
+/** A topic that has the state already keeps its own, which may be further along. */
+function restore(image: MetadataImage, topic: TopicImage, growth: Growth): MetadataRecord[] | ApiError {
+  const { name, topicId, partitions } = topic
+  if (!isWellFormed(growth, partitions.length)) {
+    return { code: ErrorCode.InvalidRequest, message: `The growth does not fit the partitions of ${name}.` }
+  }
+  if (growthOf(image, topicId) !== null) return []
+  return obstacleInNodes(image) ?? growthRecords(image, topicId, growth)
+}

@@ -1,0 +1,36 @@
+// Stores the states that the leaders of parents report: FLUSHING, then SEALED, then the cut, and at last SPENT. Pure.
+//
+// Invariant: a parent is sealed in the metadata before its cut is taken. So whichever broker leads it later has stopped
+// taking strays before it leads.
+
+import { type CutReport, FLUSHING, SEALED, SPENT } from '../../../base/model/growth.ts'
+import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
+import { cutRecord, growthOf } from '../../metadata/growths.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
+import type { CommandOf, ResultOf } from '../commands.ts'
+import { noChange } from '../partition-change.ts'
+import type { ControllerState, Outcome } from '../state.ts'
+
+/** A report that is out of date is dropped. Its leader repeats a report until the metadata shows it. */
+export function reportCuts(
+  { image }: ControllerState,
+  { reports }: CommandOf<'report-cuts'>,
+): Outcome<ResultOf<'report-cuts'>> {
+  return { records: reports.flatMap((report) => recordsOf(image, report)), result: { error: null } }
+}
+
+function recordsOf(image: MetadataImage, { topicId, from, parent, leaderEpoch, cut }: CutReport): MetadataRecord[] {
+  const stored = growthOf(image, topicId)?.steps.find((step) => step.from === from)?.cuts[parent]
+  const partition = image.topics.byId(topicId)?.partitions[parent]
+  if (stored === undefined || partition?.leaderEpoch !== leaderEpoch || !isNext(stored, cut)) return []
+
+  const record = cutRecord(topicId, from, parent, cut)
+  // A new leader epoch makes the parent's consumers refresh their metadata, so the leaders of classic groups learn of
+  // the children. franz-go would otherwise take five minutes.
+  return stored === SEALED ? [record, { ...noChange(topicId, parent), leader: partition.leader }] : [record]
+}
+
+function isNext(stored: number, cut: number): boolean {
+  if (stored === FLUSHING) return cut === SEALED
+  return stored === SEALED ? cut >= 0 : stored !== SPENT && cut === SPENT
+}

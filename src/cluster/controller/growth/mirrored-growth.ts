@@ -1,0 +1,30 @@
+// Decides what becomes of a mirror topic's growth when its source's partitions or cuts change. Pure.
+
+import { isWellFormed } from '../../../base/model/growth.ts'
+import type { TopicChange } from '../../../base/model/mirror.ts'
+import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
+import { additionRecord, forgettingRecords, growthOf, growthRecords } from '../../metadata/growths.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
+import type { ApiError } from '../commands.ts'
+import { obstacleInNodes, refused } from './obstacles.ts'
+
+/** `oldCount` is null for a new topic. The records belong before those of the added partitions. */
+export function mirroredGrowthRecords(
+  image: MetadataImage,
+  { topicId, partitionCount, growth, wallMs = 0 }: TopicChange & { readonly wallMs?: number },
+  oldCount: number | null,
+): MetadataRecord[] | ApiError {
+  const before = growthOf(image, topicId)
+  const isExtended = oldCount !== null && partitionCount > oldCount
+  if (growth === undefined) {
+    return before !== null && isExtended ? refused('The topic has grown, and gets partitions only with a growth.') : []
+  }
+  if (growth.steps.length === 0) return before === null ? [] : forgettingRecords(image, topicId, before.hash)
+  if (!isWellFormed(growth, partitionCount)) return refused("The source's growth does not fit its partitions.")
+
+  const obstacle = obstacleInNodes(image)
+  if (obstacle !== null) return refused(`The topic has grown in the source. ${obstacle.message}`)
+  const records = growthRecords(image, topicId, growth)
+  if (isExtended) records.push(additionRecord(image, topicId, { from: oldCount, to: partitionCount, atMs: wallMs }))
+  return records
+}

@@ -1,0 +1,28 @@
+// What the group machine needs to know of topics that have grown. server/shard/growth/README.md explains the terms.
+import type { Addition, Growth } from '../../../../base/model/growth.ts'
+import type { ListOffsetsPartition } from '../../../../base/wire/generated/02-list-offsets.ts'
+
+/** Looks up the growths in this thread's metadata image. Topics are given by name. */
+export interface GroupGrowths {
+  /** A broker whose metadata is older than this has been fenced. */
+  readonly metadataLagMsMax: number
+  /** Returns the topics that have had partitions added, with or without order. */
+  extendedTopics(): readonly string[]
+  /** This is also true if the growth was forgotten. */
+  hasGrown(topic: string): boolean
+  growthOf(topic: string): Growth | null
+  /** Returns the number of partitions that the topic had when an operator released the group, or 0. */
+  releasedUpTo(topic: string, groupId: string): number
+  additionsOf(topic: string): readonly Addition[]
+  leaderEpochOf(topic: string, partition: number): number
+}
+
+/** A ListOffsets for one partition, at its leader. */
+export interface OffsetLookUp extends Partial<Omit<ListOffsetsPartition, 'partitionIndex'>> {
+  readonly topic: string
+  readonly partition: number
+  readonly timestamp: number
+}
+
+/** `onFound` is called once and later, with a negative offset if the leader did not tell. */
+export type LookUpOffset = (lookUp: OffsetLookUp, onFound: (offset: number) => void) => void

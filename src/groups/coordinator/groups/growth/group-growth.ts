@@ -1,0 +1,59 @@
+// Assembles the parts of a group machine that deal with topics that have more partitions than before. Pure.
+import type { MetadataEvent } from '../../contract.ts'
+import type { Turn } from '../../turn.ts'
+import type { GroupEffects, GroupMachineOptions } from '../contract.ts'
+import type { Groups } from '../groups.ts'
+import type { OffsetCommits } from '../offset-commits.ts'
+import { AddedPartitions } from './added-partitions.ts'
+import type { GroupGrowths, LookUpOffset } from './contract.ts'
+import { HeldAssignments, type HeldAssignmentsParts } from './held-assignments.ts'
+import { Holds } from './holds.ts'
+import { StartOffsets } from './start-offsets.ts'
+
+const NO_GROWTHS: GroupGrowths = {
+  metadataLagMsMax: 0,
+  extendedTopics: () => [],
+  hasGrown: () => false,
+  growthOf: () => null,
+  releasedUpTo: () => 0,
+  additionsOf: () => [],
+  leaderEpochOf: () => -1,
+}
+
+export interface GroupGrowthParts extends Pick<HeldAssignmentsParts, 'rebalance'> {
+  readonly turn: Turn<GroupEffects>
+  readonly groups: Groups
+  readonly commits: OffsetCommits
+  readonly options: GroupMachineOptions
+}
+
+export class GroupGrowth {
+  readonly starts: StartOffsets
+  readonly assignments: HeldAssignments
+  readonly #options: GroupMachineOptions
+  readonly #growths: GroupGrowths
+  readonly #holds: Holds
+  readonly #added: AddedPartitions
+
+  constructor({ turn, groups, commits, options, rebalance }: GroupGrowthParts) {
+    const { topics, growths = NO_GROWTHS } = options
+    const lookUp: LookUpOffset = (query, onFound) => turn.effects.lookUpOffset(turn.expectResult(onFound), query)
+    this.#options = options
+    this.#growths = growths
+    this.starts = new StartOffsets(turn, groups, commits, options)
+    this.#holds = new Holds({ turn, growths, starts: this.starts, lookUp })
+    this.#added = new AddedPartitions(turn, groups, topics, growths, this.starts)
+    this.assignments = new HeldAssignments({ turn, groups, topics, growths, holds: this.#holds, rebalance })
+  }
+
+  onLoaded(): void {
+    this.#added.onLoaded()
+    this.assignments.watchReaders(this.#growths.extendedTopics())
+  }
+
+  onMetadata({ grownTopicIds, deletedTopicIds }: MetadataEvent): void {
+    for (const topicId of deletedTopicIds) this.#holds.onTopicDeleted(topicId)
+    this.#added.onMetadata(grownTopicIds, deletedTopicIds)
+    this.assignments.watchReaders(grownTopicIds.flatMap((topicId) => this.#options.topics.nameOf(topicId) ?? []))
+  }
+}

@@ -1,0 +1,127 @@
+// Finds where a group begins the children of a topic that it first reads after the growth. Pure.
+//
+// Such a group has no offsets, and its members apply `auto.offset.reset` to a child only when they get it. That is
+// right for `earliest` and for a time. But `latest` would skip what the child has got while it was held.
+//
+// No request tells the coordinator that setting. The parent's leader knows, however, which offsets the member has asked
+// for. If it has begun at the end, the children begin where they ended when the group began. If it has begun at a time,
+// the members decide. In any other case the children begin at their first records, so that doubt never skips a record.
+
+import { Beginning, readerOf } from '../../../../base/model/growth.ts'
+import { BEGINNING, EARLIEST, LATEST } from '../../../../base/model/offset-marks.ts'
+import type { Uuid } from '../../../../base/model/uuid.ts'
+import type { Turn } from '../../turn.ts'
+import type { Group } from '../group.ts'
+import type { GroupGrowths, LookUpOffset } from './contract.ts'
+import { ownersOf } from './owners.ts'
+import type { StartOffsets } from './start-offsets.ts'
+
+/** The question takes time to reach the leader, and the member's request may be the first thing after the start. */
+const TRAVEL_MS = 1000
+/** A member that has committed nothing has found its position by then. */
+const POSITIONED_MS = 10_000
+
+export interface LateStartParts {
+  readonly turn: Turn
+  readonly growths: GroupGrowths
+  readonly starts: StartOffsets
+  readonly lookUp: LookUpOffset
+}
+
+/** The descendants of one of the topic's original partitions. */
+interface Family {
+  /** The original partition's. Another leader would not know what the member has asked for. */
+  readonly leaderEpoch: number
+  /** The end offset of each child that was held. It is undefined unless its leader has told. */
+  readonly endOffsets: Map<number, number | undefined>
+  state: 'held' | 'asking' | 'decided'
+}
+
+export class LateStart {
+  readonly #parts: LateStartParts
+  readonly #topic: string
+  readonly #topicId: Uuid
+  readonly #originalCount: number
+  readonly #sinceMs: number
+  readonly #families = new Map<number, Family>()
+
+  constructor(parts: LateStartParts, topic: string, topicId: Uuid, originalCount: number) {
+    this.#parts = parts
+    this.#topic = topic
+    this.#topicId = topicId
+    this.#originalCount = originalCount
+    this.#sinceMs = parts.turn.nowMs
+  }
+
+  onHeld(child: number): void {
+    const { growths, lookUp } = this.#parts
+    const root = child % this.#originalCount
+    if (!this.#families.has(root)) {
+      const leaderEpoch = growths.leaderEpochOf(this.#topic, root)
+      this.#families.set(root, { leaderEpoch, endOffsets: new Map(), state: 'held' })
+    }
+    const { endOffsets, state } = this.#families.get(root)!
+    if (state !== 'held' || endOffsets.has(child)) return
+
+    endOffsets.set(child, undefined)
+    lookUp({ topic: this.#topic, partition: child, timestamp: LATEST }, (offset) => {
+      if (offset >= 0) endOffsets.set(child, offset)
+    })
+  }
+
+  /** The child waits for no parent any more. Returns whether it must still wait for its start. */
+  isUndecided(group: Group, child: number): boolean {
+    const root = child % this.#originalCount
+    const family = this.#families.get(root)
+    if (family === undefined || !family.endOffsets.has(child)) return false
+    if (family.state === 'held') this.#ask(group, root, family)
+    return family.state !== 'decided'
+  }
+
+  #ask(group: Group, root: number, family: Family): void {
+    const { turn, lookUp } = this.#parts
+    const topic = this.#topic
+    const owner = ownersOf(group, topic, this.#topicId).get(root)
+    const hasCommitted = group.offsets.durable(topic, root) !== null
+    const ageMs = Math.ceil(turn.nowMs - this.#sinceMs)
+    if ((owner === undefined || !hasCommitted) && ageMs < POSITIONED_MS) return
+    if (owner === undefined) {
+      this.#decide(group, root, family, Beginning.Unknown)
+      return
+    }
+
+    family.state = 'asking'
+    const question = { currentLeaderEpoch: family.leaderEpoch, reader: readerOf(owner), withinMs: ageMs + TRAVEL_MS }
+    lookUp({ topic, partition: root, timestamp: BEGINNING, ...question }, (found) => {
+      const isProvenByCommit = found === Beginning.AtEndOrNotYet && hasCommitted
+      this.#decide(group, root, family, isProvenByCommit ? Beginning.AtEnd : found)
+    })
+  }
+
+  #decide(group: Group, root: number, family: Family, beginning: number): void {
+    const { turn, starts, lookUp } = this.#parts
+    const { endOffsets } = family
+    const topic = this.#topic
+    family.state = beginning === Beginning.AtTime ? 'decided' : 'asking'
+    if (family.state === 'decided') return
+
+    const offsets = new Map(beginning === Beginning.AtEnd ? endOffsets : [])
+    const to = [...endOffsets.keys()].reduce((most, child) => Math.max(most, child + 1), 0)
+    const offsetOf = (child: number) => offsets.get(child)
+    const set = () => {
+      family.state = 'decided'
+      starts.set(group, { topic, topicId: this.#topicId, from: root, to, commitTimestampMs: turn.wallMs, offsetOf })
+    }
+
+    // Offset 0 may be deleted, and a member with `latest` would then go to the end.
+    const unplaced = [...endOffsets.keys()].filter((child) => offsetOf(child) === undefined)
+    if (unplaced.length === 0) set()
+    let pendingCount = unplaced.length
+    for (const partition of unplaced) {
+      lookUp({ topic, partition, timestamp: EARLIEST }, (offset) => {
+        offsets.set(partition, Math.max(0, offset))
+        if (--pendingCount === 0) set()
+      })
+    }
+  }
+}

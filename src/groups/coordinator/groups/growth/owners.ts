@@ -1,0 +1,35 @@
+// Reads who is to have the partitions of a topic, in a classic group or a consumer group. Pure.
+import type { Uuid } from '../../../../base/model/uuid.ts'
+import { readAssignment } from '../../../../base/wire/consumer-protocol.ts'
+import { ClassicGroup } from '../classic/group.ts'
+import { ConsumerGroup } from '../consumer/group.ts'
+import type { Group } from '../group.ts'
+
+export interface Owner {
+  readonly clientId: string
+  readonly clientHost: string
+}
+
+/** Kafka Streams assigns tasks in bytes of its own, and fails if their partitions are missing. */
+const STREAMS_PROTOCOL = 'stream'
+
+/** Returns whether the coordinator can keep partitions from the group's members. */
+export function canBeHeld(group: Group | undefined): group is ClassicGroup | ConsumerGroup {
+  if (group instanceof ClassicGroup) return group.usesConsumerProtocol && group.protocolName !== STREAMS_PROTOCOL
+  return group instanceof ConsumerGroup
+}
+
+export function ownersOf(group: Group, topic: string, topicId: Uuid): Map<number, Owner> {
+  const owners = new Map<number, Owner>()
+  if (group instanceof ConsumerGroup) {
+    for (const { target, subscription } of group.members.values())
+      for (const partition of target.get(topicId)?.keys() ?? []) owners.set(partition, subscription)
+  } else if (group instanceof ClassicGroup) {
+    for (const member of group.members.values()) {
+      const assigned = readAssignment(member.assignment)?.assignedPartitions ?? []
+      for (const each of assigned)
+        if (each.topic === topic) for (const partition of each.partitions) owners.set(partition, member)
+    }
+  }
+  return owners
+}

@@ -1,0 +1,96 @@
+// Commits the offsets at which a group is to begin partitions that it has no offsets in. Pure.
+//
+// Invariants: a start never replaces an offset. OffsetFetch returns a start from the moment at which it is set, also
+// while the log does not take it, because a member that got no offset would begin at the end.
+
+import { ErrorCode } from '../../../../base/model/error-codes.ts'
+import type { Uuid } from '../../../../base/model/uuid.ts'
+import { CHARACTER_BYTES_MAX, TOMBSTONE_BYTES } from '../../record-bytes.ts'
+import { Timer, type Turn } from '../../turn.ts'
+import type { GroupMachineOptions } from '../contract.ts'
+import type { Group, GroupHome } from '../group.ts'
+import type { Groups } from '../groups.ts'
+import type { OffsetCommits } from '../offset-commits.ts'
+import type { CommittedOffset, OffsetWrite } from '../offsets.ts'
+
+const RETRY_MS = 1000
+/** This bounds the value of a start in the log: its numbers, the topic's id and an empty text. */
+const VALUE_BYTES_MAX = 64
+
+/** The starts of the partitions from `from` up to before `to`. */
+export interface Starts {
+  readonly topic: string
+  readonly topicId: Uuid
+  readonly from: number
+  readonly to: number
+  /** The offsets count as committed at this time, which decides when they expire. */
+  readonly commitTimestampMs: number
+  /** Returns undefined for a partition that gets no start. */
+  offsetOf(partition: number): number | undefined
+}
+
+export class StartOffsets {
+  readonly #turn: Turn
+  readonly #groups: Groups
+  readonly #commits: OffsetCommits
+  readonly #options: GroupMachineOptions
+  /** The starts that are not durable yet. */
+  readonly #owed = new WeakMap<GroupHome, Set<Starts>>()
+
+  constructor(turn: Turn, groups: Groups, commits: OffsetCommits, options: GroupMachineOptions) {
+    this.#turn = turn
+    this.#groups = groups
+    this.#commits = commits
+    this.#options = options
+  }
+
+  set({ home }: Group, starts: Starts): void {
+    this.#owed.set(home, (this.#owed.get(home) ?? new Set<Starts>()).add(starts))
+    this.#write(home, starts, starts.from)
+  }
+
+  /** Returns the group's durable offset, or else the start that it is about to get. */
+  offsetOf({ home, offsets }: Group, topic: string, partition: number): CommittedOffset | null {
+    const durable = offsets.durable(topic, partition)
+    if (durable !== null) return durable
+    for (const starts of this.#owed.get(home) ?? []) {
+      const value = starts.topic === topic ? startOf(starts, partition) : null
+      if (value !== null) return value
+    }
+    return null
+  }
+
+  /** Writes one batch of starts, from the partition `next` on, and then goes on with the rest. */
+  #write(home: GroupHome, starts: Starts, next: number): void {
+    const { topics, settings } = this.#options
+    const { topic, topicId, to } = starts
+    const group = this.#groups.find(home.id)
+    if (next >= to || group?.home !== home || group.state === 'Dead' || topics.idOf(topic) !== topicId) {
+      this.#owed.get(home)!.delete(starts)
+      return
+    }
+
+    const recordBytes = TOMBSTONE_BYTES + VALUE_BYTES_MAX + CHARACTER_BYTES_MAX * (home.id.length + topic.length)
+    const countMax = Math.max(1, Math.floor(settings.batchBytesMax / recordBytes))
+    const writes: OffsetWrite[] = []
+    let end = next
+    for (; end < to && writes.length < countMax; end++) {
+      const value = startOf(starts, end)
+      if (value !== null && !group.offsets.has(topic, end)) writes.push({ topic, partition: end, value })
+    }
+
+    const retry = () => this.#turn.schedule(new Timer(() => this.#write(home, starts, next)), RETRY_MS)
+    const proceed = () => this.#write(home, starts, end)
+    const bytes = writes.reduce((sum, write) => sum + group.offsets.growthOf(write), 0)
+    if (writes.length === 0) proceed()
+    else if (!group.memory.hasRoomToGrow(bytes)) retry()
+    else this.#commits.write(group, writes, (error) => (error === ErrorCode.None ? proceed() : retry()))
+  }
+}
+
+function startOf(starts: Starts, partition: number): CommittedOffset | null {
+  const { from, to, topicId, commitTimestampMs } = starts
+  const offset = partition >= from && partition < to ? starts.offsetOf(partition) : undefined
+  if (offset === undefined) return null
+  return { offset, leaderEpoch: -1, metadata: '', commitTimestampMs, expireTimestampMs: -1, topicId }
+}

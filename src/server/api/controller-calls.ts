@@ -1,0 +1,111 @@
+// Serves the calls of base/model/controller-calls.ts. Runs on the control thread of the active controller.
+import { Operation } from '../../base/model/acl.ts'
+import type { ControllerCalls, ControllerMethod, ControllerOutcome } from '../../base/model/controller-calls.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
+import type { Growth } from '../../base/model/growth.ts'
+import { KEY_HASHES } from '../../base/model/key-hashes.ts'
+import type { ApiError, GrowthChange } from '../../cluster/controller/commands.ts'
+import type { ControlContext } from './define-api.ts'
+import { isLike, parsedJson } from './json-shapes.ts'
+import { withinMutationQuota } from './mutation-quota.ts'
+import {
+  clusterDenied,
+  groupDenied,
+  isClusterAllowed,
+  isGroupAllowed,
+  isTopicAllowed,
+  topicDenied,
+} from './permissions.ts'
+
+interface Handler<Argument> {
+  /** An argument must have these members, with these types. */
+  readonly example: Argument
+  /** Checks the caller's rights, and resolves to the error or to null. */
+  serve(argument: Argument, context: ControlContext): Promise<ApiError | null>
+}
+
+export const GROWTH_EXAMPLE: Growth = { hash: 'murmur2', steps: [{ from: 0, to: 0, cuts: [0] }] }
+
+const MALFORMED: ApiError = { code: ErrorCode.InvalidRequest, message: 'The call is malformed.' }
+
+const HANDLERS: { readonly [Method in ControllerMethod]: Handler<ControllerCalls[Method]> } = {
+  growTopic: {
+    example: { topic: '', from: 0, to: 0, hash: 'murmur2', validateOnly: false },
+    serve: growTopic,
+  },
+  setKeyHash: {
+    example: { topic: '', hash: 'murmur2' },
+    serve: async ({ topic, hash }, context) =>
+      KEY_HASHES.includes(hash) ? alterGrowth(topic, { type: 'hash', hash }, context) : MALFORMED,
+  },
+  releaseGroup: {
+    example: { topic: '', group: '', isReleased: false },
+    serve: async ({ topic, group, isReleased }, context) =>
+      isGroupAllowed(context, Operation.Describe, group)
+        ? alterGrowth(topic, { type: isReleased ? 'release' : 'hold', group }, context)
+        : groupDenied,
+  },
+  forgetGrowth: {
+    example: { topic: '' },
+    serve: ({ topic }, context) => alterGrowth(topic, { type: 'forget' }, context),
+  },
+  restoreGrowth: {
+    example: { topic: '', growth: GROWTH_EXAMPLE },
+    serve: ({ topic, growth }, context) => alterGrowth(topic, { type: 'restore', growth }, context),
+  },
+  reportCuts: {
+    example: { reports: [{ topicId: '', from: 0, parent: 0, leaderEpoch: 0, cut: 0 }] },
+    serve: async ({ reports }, context) =>
+      isClusterAllowed(context, Operation.ClusterAction)
+        ? (await context.submit('report-cuts', { reports })).error
+        : clusterDenied,
+  },
+}
+
+/** The call is `{ method, argument }`, and the response a `ControllerOutcome`. */
+export async function serveControllerCall(bytes: Uint8Array, context: ControlContext): Promise<Uint8Array> {
+  const { method, argument } = (parsedJson(bytes) ?? {}) as { method?: unknown; argument?: unknown }
+  const isKnown = typeof method === 'string' && Object.hasOwn(HANDLERS, method)
+  return Buffer.from(JSON.stringify(isKnown ? await outcomeOf(method as ControllerMethod, argument, context) : {}))
+}
+
+/** Returns the audit log's items for a call. What brokers report changes nothing that a user has asked for. */
+export function summarizeControllerCall(bytes: Uint8Array): string[] | null {
+  const call = parsedJson(bytes) as { method?: unknown; argument?: { validateOnly?: unknown } } | null | undefined
+  if (call?.method === 'reportCuts' || call?.argument?.validateOnly === true) return null
+  return [JSON.stringify(call ?? null)]
+}
+
+async function outcomeOf<Method extends ControllerMethod>(
+  method: Method,
+  argument: unknown,
+  context: ControlContext,
+): Promise<ControllerOutcome> {
+  const handler: Handler<ControllerCalls[Method]> = HANDLERS[method]
+  const error = isLike(argument, handler.example) ? await handler.serve(argument, context) : MALFORMED
+  return error === null ? { result: true } : { error }
+}
+
+/** A growth needs the same right as CreatePartitions, and counts against the same quota. */
+async function growTopic(argument: ControllerCalls['growTopic'], context: ControlContext): Promise<ApiError | null> {
+  const { topic: name, from, to, hash, validateOnly } = argument
+  if (!isTopicAllowed(context, Operation.Alter, name)) return topicDenied
+  if (!KEY_HASHES.includes(hash)) return MALFORMED
+
+  const [result] = await withinMutationQuota(context, {
+    topics: [{ name }],
+    validateOnly,
+    strictFrom: 0,
+    partitionsOf: () => to - from,
+    submit: async (admitted) =>
+      admitted.length === 0
+        ? []
+        : [{ name, ...(await context.submit('grow-topic', { ...argument, wallMs: context.wallMs() })) }],
+  })
+  return result!.error
+}
+
+async function alterGrowth(topic: string, change: GrowthChange, context: ControlContext): Promise<ApiError | null> {
+  if (!isTopicAllowed(context, Operation.Alter, topic)) return topicDenied
+  return (await context.submit('alter-growth', { topic, change })).error
+}

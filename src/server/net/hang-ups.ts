@@ -1,0 +1,35 @@
+// Closes the connections of the clients that may know a topic's old number of partitions. Java's and librdkafka's
+// clients refresh their metadata when a connection ends, so an idle producer is up to date before its next record.
+//
+// Owner: the shard's loop. A connection is closed once at most, and only while it has nothing in flight.
+
+import { UNACKNOWLEDGED_BIT } from '../../base/model/growth.ts'
+import type { HangUps } from '../shard/shard-options.ts'
+import type { Connection } from './connection.ts'
+import type { Connections } from './connections.ts'
+
+export function hangUpsOf(connections: Connections, topicBit: number): HangUps {
+  /** Each connection that is left, with its number of requests at the last sweep. */
+  const left = new Map<Connection, number>()
+  for (const connection of connections.open()) {
+    if ((connection.topicBits & topicBit) === 0) continue
+    left.set(connection, connection.requests)
+    // The bit is set again if the client goes on writing to the topic. A stray then tells it of the growth.
+    connection.topicBits &= ~topicBit
+  }
+
+  return {
+    sweep(mayClose, isImpatient) {
+      for (const [connection, requests] of left) {
+        const isIdle = connection.requests === requests
+        // A request may cross the hang-up. Its client sends it again, unless it has acks=0.
+        const isBusyElsewhere = (connection.topicBits & (topicBit | UNACKNOWLEDGED_BIT)) === 0
+        if (mayClose && connection.isQuiet && (isIdle || (isImpatient && isBusyElsewhere)))
+          connections.close(connection)
+        if (connection.isClosed || connection.isClosing) left.delete(connection)
+        else left.set(connection, connection.requests)
+      }
+      return left.size
+    },
+  }
+}

@@ -1,0 +1,184 @@
+// Drives a shard's part in the topics that have grown: the hang-ups, the cuts of its parents, and what coordinators ask
+// about them.
+//
+// Owner: the shard. It is built with the first such topic. Once a growth is finished, it wakes the shard only to find
+// the cuts that retention has passed.
+
+import { RACK_AWARE_SELECTOR } from '../../../base/config/replica-selector.ts'
+import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { type Growth, hasCuts, isUnfinished, lastStepOf, topicBitOf } from '../../../base/model/growth.ts'
+import type { Uuid } from '../../../base/model/uuid.ts'
+import { LimitedLog } from '../../../base/observe/limited-log.ts'
+import { additionsOf, growthOf } from '../../../cluster/metadata/growths.ts'
+import type { OffsetLookUp } from '../../../groups/coordinator/groups/growth/contract.ts'
+import type { PartitionLog } from '../../../storage/log/partition-log.ts'
+import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
+import type { Parents, Reading } from '../fetch/reading.ts'
+import type { BrokersPart } from '../inter-broker/broker-requests.ts'
+import type { LocalLogs } from '../local-logs.ts'
+import { LeaderOffsets } from '../reports/leader-offsets.ts'
+import type { ShardCore } from '../shard-core.ts'
+import type { HangUps, ShardOptions } from '../shard-options.ts'
+import type { ShardPart } from '../shard-part.ts'
+import { FileRuns } from '../share/file-runs.ts'
+import { Cuts } from './cuts.ts'
+import { KeyGate } from './key-gate.ts'
+import { nextRecordIn } from './next-record.ts'
+import { ANNOUNCED_MS } from './parent-flush.ts'
+import { PositionNotes } from './position-notes.ts'
+import { RefusedProducers } from './refused-producers.ts'
+import { WholeNudges } from './whole-nudges.ts'
+
+/** This is also the time for which a connection must have been silent to count as idle. */
+const STEP_MS = 50
+/** A cut that stays a little longer than its records only costs a new group one look-up. */
+const SPENT_CHECK_MS = 30_000
+/** A send of kafkajs that crosses a hang-up must fail at every leader, so all have begun their whole nudges by then. */
+const HANG_UPS_FROM_MS = 2 * ANNOUNCED_MS
+/** A connection that is busy with other topics is closed between two requests from this time on. */
+const IMPATIENT_MS = 600
+/** A flush has ended by then, so a hang-up would come too late. */
+const HANG_UPS_MS = 10_000
+/** A partition stays on its shard this long after a growth, because the batches that it has refused may return. */
+const SETTLING_MS = 30_000
+/** Coordinators ask about once a second while a group is held. */
+const LINK_IDLE_MS = 10_000
+
+/** What this shard knows of a topic's last growth. */
+interface Announcement {
+  readonly to: number
+  readonly atMs: number
+  /** It is null once they are over. */
+  hangUps: HangUps | null
+  /** The last time at which the growth was seen unfinished. */
+  unfinishedMs: number
+}
+
+export class GrownTopics implements ShardPart {
+  readonly gate: KeyGate
+  readonly wholeNudges: WholeNudges
+  readonly refusedProducers: RefusedProducers
+  readonly toLeaders: BrokersPart
+  readonly #core: ShardCore
+  readonly #hangUpsOf: ShardOptions['hangUpsOf']
+  readonly #cuts: Cuts
+  readonly #search: Parameters<typeof nextRecordIn>[2]
+  readonly #announcements = new Map<Uuid, Announcement>()
+  readonly #notes = new WeakMap<PartitionLog, PositionNotes>()
+  /** The look-ups of the current turn share their requests. */
+  #lookUps: LeaderOffsets | null = null
+  #dueMs = Number.POSITIVE_INFINITY
+
+  constructor(core: ShardCore, logs: LocalLogs, { aborted, reads }: Reading, options: ShardOptions) {
+    const { clock, counters, settings, log, arenas } = core
+    const { reportCuts = async () => undefined } = options
+    const { files, indexes } = logs.storage
+    const clientLog = new LimitedLog(log, settings['millrace.log.client.lines.max'], () => clock.nowMs())
+    this.#core = core
+    this.#hangUpsOf = options.hangUpsOf
+    this.wholeNudges = new WholeNudges(clock)
+    this.gate = new KeyGate(core.nowMs, this.wholeNudges)
+    this.refusedProducers = new RefusedProducers(clock, counters, clientLog)
+    this.toLeaders = core.newBrokerRequests({ idleMsMax: LINK_IDLE_MS })
+    this.#cuts = new Cuts({ ...core, gate: this.gate, reportCuts })
+    this.#search = {
+      arenas,
+      aborted,
+      runs: new FileRuns({ ...core, files, indexes, tier: logs.tier.get }),
+      errorOf: (failure, failed, offset) => reads.errorOf(failure, failed, offset),
+      yieldTurn: () => clock.sleep(0),
+    }
+  }
+
+  /** `isNews` is false for the topics that the shard has started with. */
+  onChanged(topicId: Uuid, isNews: boolean): void {
+    const { image, clock } = this.#core
+    const growth = growthOf(image, topicId)
+    if (growth === null) {
+      this.#announcements.delete(topicId)
+      this.wholeNudges.end(topicId)
+    } else if (this.#announcements.get(topicId)?.to !== lastStepOf(growth).to) {
+      const atMs = isNews ? clock.nowMs() : Number.NEGATIVE_INFINITY
+      const hangUps = isNews ? (this.#hangUpsOf?.(topicBitOf(topicId)) ?? null) : null
+      this.#announcements.set(topicId, { to: lastStepOf(growth).to, atMs, hangUps, unfinishedMs: atMs })
+      const addition = additionsOf(image, topicId).at(-1)
+      if (addition !== undefined) this.wholeNudges.begin(topicId, addition.atMs, isNews)
+    }
+    this.#dueMs = 0
+  }
+
+  nextDeadlineMs(): number {
+    return this.#dueMs
+  }
+
+  run(nowMs: number): void {
+    if (nowMs < this.#dueMs) return
+    this.#dueMs = Number.POSITIVE_INFINITY
+    for (const [topicId, announcement] of this.#announcements) {
+      const growth = growthOf(this.#core.image, topicId)
+      if (growth !== null) this.#dueMs = Math.min(this.#dueMs, nowMs + this.#step(topicId, growth, announcement, nowMs))
+    }
+    this.#cuts.send()
+  }
+
+  beginClose(): void {
+    this.#announcements.clear()
+  }
+
+  /** Returns whether the partition must stay on its shard for now. */
+  isSettling({ topic }: PartitionRoute): boolean {
+    const unfinishedMs = this.#announcements.get(topic.image.topicId)?.unfinishedMs ?? Number.NEGATIVE_INFINITY
+    return this.#core.clock.nowMs() < unfinishedMs + SETTLING_MS
+  }
+
+  /** The log has come from another shard, which has kept the notes. */
+  onArrived(log: PartitionLog): void {
+    this.#notesOf(log).beginAnew(this.#core.clock.nowMs())
+  }
+
+  /** Resolves to -1 if the leader does not tell. Never rejects. */
+  async lookUpOffset({ topic, partition, timestamp, ...details }: OffsetLookUp): Promise<number> {
+    if (this.#lookUps === null) {
+      this.#lookUps = new LeaderOffsets({ ...this.#core, brokerRequests: this.toLeaders, wake: this.#core.wakeAgain })
+      queueMicrotask(() => (this.#lookUps = null))
+    }
+    const found = await this.#lookUps.lookUp(topic, partition, timestamp, details)
+    return 'unknown' in found ? -1 : found.offset
+  }
+
+  readonly parents: Parents = {
+    onReadFromStart: (log) => {
+      this.#notesOf(log).readFromStartMs = this.#core.nowMs()
+    },
+    nextRecord: async (log, range) =>
+      log === null ? { error: ErrorCode.NotLeaderOrFollower, offset: -1 } : nextRecordIn(log, range, this.#search),
+    notePosition: async (log, { reader, timestamp }) => {
+      if (log !== null) this.#notesOf(log).note(reader, timestamp, this.#core.clock.nowMs())
+      return { error: ErrorCode.None }
+    },
+    beginningOf: async (log, { reader, withinMs, currentLeaderEpoch }) => {
+      const error = log?.partition.checkLeaderEpoch(currentLeaderEpoch) ?? ErrorCode.NotLeaderOrFollower
+      if (error !== ErrorCode.None) return { error, offset: -1 }
+      const { clock, settings } = this.#core
+      const seesAllFetches = settings['replica.selector.class'] !== RACK_AWARE_SELECTOR
+      return { error, offset: this.#notesOf(log!).beginningOf(reader, clock.nowMs() - withinMs, seesAllFetches) }
+    },
+  }
+
+  /** Returns the time until the topic's next step. */
+  #step(topicId: Uuid, growth: Growth, announcement: Announcement, nowMs: number): number {
+    const ageMs = nowMs - announcement.atMs
+    if (announcement.hangUps?.sweep(ageMs >= HANG_UPS_FROM_MS, ageMs >= IMPATIENT_MS) === 0 || ageMs >= HANG_UPS_MS)
+      announcement.hangUps = null
+    this.#cuts.visit(topicId, growth, announcement.atMs, nowMs)
+
+    if (isUnfinished(growth)) announcement.unfinishedMs = nowMs
+    if (isUnfinished(growth) || announcement.hangUps !== null) return STEP_MS
+    return hasCuts(growth) ? SPENT_CHECK_MS : Number.POSITIVE_INFINITY
+  }
+
+  #notesOf(log: PartitionLog): PositionNotes {
+    if (!this.#notes.has(log)) this.#notes.set(log, new PositionNotes())
+    return this.#notes.get(log)!
+  }
+}

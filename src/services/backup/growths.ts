@@ -1,0 +1,37 @@
+// Saves and restores the growths of topics, so that the groups of a restored topic wait for the same cuts.
+// server/shard/growth/README.md explains the terms.
+
+import { lastStepOf, SPENT } from '../../base/model/growth.ts'
+import { callController, grownTopicsAt } from '../../client/admin/growth/state.ts'
+import type { Client } from '../../client/client.ts'
+import { type RestoreContext, retryUntilReady } from './session.ts'
+import type { SavedGrowth, SavedTopic } from './state.ts'
+
+/** Rejects if a topic has grown since it was described, because its saved growth would not fit its partitions. */
+export async function withGrowths(client: Client, topics: readonly SavedTopic[]): Promise<SavedTopic[]> {
+  const grown = new Map((await grownTopicsAt(client, null)).map((each) => [each.topicId, each]))
+  return topics.map((topic) => {
+    const { growth, released } = grown.get(topic.topicId) ?? {}
+    if (growth === undefined || released === undefined) return topic
+    if (lastStepOf(growth).to !== topic.partitions) throw new Error(`the topic ${topic.name} has grown meanwhile`)
+    const releasedGroups = released.filter(({ upTo }) => upTo === topic.partitions).map(({ group }) => group)
+    return { ...topic, growth: { ...growth, releasedGroups } }
+  })
+}
+
+export async function restoreGrowth(topic: string, saved: SavedGrowth, context: RestoreContext): Promise<void> {
+  if (context.isDryRun) return
+  const { hash, steps, releasedGroups } = saved
+  const { client } = context
+  try {
+    await retryUntilReady(() => callController(client, 'restoreGrowth', { topic, growth: { hash, steps } }))
+    for (const group of releasedGroups) await callController(client, 'releaseGroup', { topic, group, isReleased: true })
+  } catch (error) {
+    throw new Error(`${topic} has grown, and its keys cannot be kept in order: ${(error as Error).message}`)
+  }
+}
+
+/** A topic that comes back without records has nothing to wait for, but still refuses misplaced keys. */
+export function withoutCuts(growth: SavedGrowth): SavedGrowth {
+  return { ...growth, steps: growth.steps.map((step) => ({ ...step, cuts: step.cuts.map(() => SPENT) })) }
+}
