@@ -6,6 +6,7 @@ import type { Outcome } from '../../client/admin/errors.ts'
 import { resetOffsets } from '../../client/admin/group-offsets.ts'
 import { createTopic, deleteTopicsNamed } from '../../client/admin/topics.ts'
 import type { Link } from './broker-link.ts'
+import { grow, releaseGroup } from './growth.ts'
 import { BadRequest, type Body } from './query.ts'
 import { retryJob } from './queues/dead-jobs.ts'
 import { produce, replay } from './records/writes.ts'
@@ -26,6 +27,9 @@ export const CHANGES: Readonly<Record<string, Change>> = {
       ...(replicationFactor !== null && { replicationFactor }),
     })
   },
+  'grow-topic': grow,
+  'release-group': releaseGroup(true),
+  'hold-group': releaseGroup(false),
   'delete-topic': ({ client }, body) => deleteTopicsNamed(client, [body.text('topic')]),
   'alter-config': ({ client }, body) => {
     const topic = body.text('topic')

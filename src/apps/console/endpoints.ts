@@ -8,6 +8,7 @@ import type { ConsoleNode } from '../../server/broker/http/console-node.ts'
 import type { Link } from './broker-link.ts'
 import { brokerConfigsOf, brokerOf } from './brokers.ts'
 import { groupOf, groupsOf } from './groups.ts'
+import { growthOf } from './growth.ts'
 import { clusterLoadOf, loadOf } from './load.ts'
 import type { Query } from './query.ts'
 import { jobsOf } from './queues/jobs.ts'
@@ -46,6 +47,7 @@ export const ENDPOINTS: Readonly<Record<string, Endpoint>> = {
   topics: (link, query, { topics }) => topics.page(link, query),
   partitions: partitionsOf,
   configs: topicConfigsOf,
+  growth: growthOf,
   hot: ({ cluster }, query): Promise<HotSpots> => hotSpotsOf(cluster, query.required('topic'), HOT_MINUTES, Date.now()),
   messages: messagesOf,
   message: messageOf,

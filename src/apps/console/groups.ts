@@ -13,6 +13,7 @@ import { fetchOffsets } from '../../client/offset-requests.ts'
 import { nameOf, type TopicPartition } from '../../client/partitions.ts'
 import { unknownOf } from '../../client/routing/brokers.ts'
 import type { Link } from './broker-link.ts'
+import { WAITS_MAX } from './growth.ts'
 import { pageOf } from './listing.ts'
 import type { Query } from './query.ts'
 import type { GroupResponse, GroupRow, Page } from './responses.ts'
@@ -170,7 +171,7 @@ async function committedAt(
 
 export async function groupOf({ cluster }: Link, query: Query): Promise<GroupResponse> {
   const described = await describeGroup(cluster, query.required('group'))
-  const { group, state, protocol, members, offsets, unknown, isShareGroup = false } = described
+  const { group, state, protocol, members, offsets, unknown, isShareGroup = false, waits = [] } = described
   const atMs = performance.now()
   const history = await historyOf(cluster, group).catch((error) => {
     if (error instanceof RefusedError) return null
@@ -216,5 +217,6 @@ export async function groupOf({ cluster }: Link, query: Query): Promise<GroupRes
       )
       .slice(0, OFFSETS_MAX),
     offsetCount: offsets.length,
+    ...(waits.length > 0 && { waits: waits.slice(0, WAITS_MAX) }),
   }
 }

@@ -112,6 +112,39 @@ export interface TopicResponse {
   readonly problems: readonly string[]
 }
 
+/** A group does not get `partitions` until it has read `parent` up to the cut. */
+export interface WaitRow {
+  readonly group: string
+  readonly topic: string
+  readonly partitions: readonly number[]
+  readonly parent: number
+  readonly offset: number | null
+  readonly cut: number | null
+  readonly behind: number | null
+}
+
+export interface GrowthResponse {
+  /** It is null for a topic that has not grown with its keys in order. */
+  readonly hash: string | null
+  /** The numbers of partitions that the topic has had. */
+  readonly counts: readonly number[]
+  readonly waits: readonly WaitRow[]
+  readonly releasedGroups: readonly string[]
+  readonly problems: readonly string[]
+}
+
+export interface GrowthPlanResponse {
+  readonly topic: string
+  readonly from: number
+  readonly to: number
+  readonly hash: string
+  readonly sampledKeys: number
+  readonly producers: readonly string[]
+  readonly heldGroups: readonly string[]
+  readonly unheldReaders: readonly { readonly reader: string; readonly reason: string }[]
+  readonly warnings: readonly string[]
+}
+
 export interface ResetResponse {
   readonly partitions: readonly {
     readonly partition: number
@@ -221,6 +254,8 @@ export interface GroupResponse {
     readonly records?: Readonly<Record<'inFlight' | 'waiting' | 'redeliveries' | 'deadLetters', number | null>>
   }[]
   readonly offsetCount: number
+  /** It is absent unless the group waits for a parent of a grown topic. */
+  readonly waits?: readonly WaitRow[]
 }
 
 export interface SubjectRow {

@@ -4,6 +4,7 @@ import { get, isDenied } from './api.ts'
 import { resetOffsets } from './changes.ts'
 import { button, element, fill, linkTo, problemList } from './dom.ts'
 import { count, NONE, plural, rounded, UNKNOWN } from './format.ts'
+import { waitTable } from './growth.ts'
 import { Plot } from './plot.ts'
 import { Samples } from './samples.ts'
 import { type Column, table } from './table.ts'
@@ -59,6 +60,8 @@ export function showGroup(context: ViewContext): void {
       element('p', { class: 'quiet' }, parts.join(' · ')),
       group.isShareGroup ? element('p', {}, element('a', { href: linkTo('jobs', { name }) }, 'Show its jobs')) : null,
       problemList([...group.problems, ...group.dataLoss]),
+      group.waits === undefined ? null : element('h2', {}, 'Waits for parents'),
+      group.waits === undefined ? null : waitTable(group.waits, 'topic', access.mayChange ? () => pollNow() : null),
     )
     const { timesMs } = samples
     lag.draw({

@@ -1,4 +1,4 @@
-// The view of one topic: its messages, partitions, groups, hot keys and configs.
+// The view of one topic: its messages, partitions, groups, hot keys, growth and configs.
 import type { ConfigRow, HotSpots, Page, PartitionRow, TopicResponse } from '../responses.ts'
 import { get } from './api.ts'
 import { alterConfig, deleteTopic } from './changes.ts'
@@ -6,6 +6,7 @@ import { showConfigs } from './configs.ts'
 import { button, element, fill, linkTo, problemList, tabs } from './dom.ts'
 import { bytes, count, plural, UNKNOWN } from './format.ts'
 import { showTopicGroups } from './groups.ts'
+import { showGrowth } from './growth.ts'
 import { showMessages } from './records/messages.ts'
 import { pager, table } from './table.ts'
 import type { ViewContext } from './view.ts'
@@ -16,6 +17,7 @@ const TABS = {
   partitions: 'Partitions',
   groups: 'Groups',
   hot: 'Hot keys',
+  growth: 'Growth',
   configs: 'Configs',
 } as const
 
@@ -38,6 +40,7 @@ export function showTopic(context: ViewContext): void {
   if (chosen === 'partitions') showPartitions(context, section, name)
   else if (chosen === 'hot') showHotSpots(context, section, name)
   else if (chosen === 'configs') showTopicConfigs(context, section, name)
+  else if (chosen === 'growth') showGrowth(context, section, name, () => showSummary(context, summary, name))
   else if (chosen === 'groups') showTopicGroups(context, section, name)
   else showMessages(context, section, name)
 }
