@@ -21,6 +21,7 @@ export interface ClusterOptions extends FormatOptions {
   /** The node's `process.roles`. The default is both. */
   readonly rolesOf?: (id: number) => string
   readonly isKafka?: (id: number) => boolean
+  readonly rackOf?: (id: number) => string
   /** The default is 127.0.0.1. */
   readonly hostOf?: (id: number) => string
   /** Further options for a millrace node. It is called at each start. */
@@ -109,6 +110,7 @@ export class Cluster {
       'advertised.listeners': listeners(advertised(id)),
       'controller.listener.names': 'CONTROLLER',
       'controller.quorum.voters': this.voters.map((voter) => `${voter}@${advertised(voter)}`).join(),
+      ...(this.#options.rackOf && { 'broker.rack': this.#options.rackOf(id) }),
       ...this.#options.settings,
     }
   }

@@ -23,6 +23,7 @@ const TIMED = [
   'failover',
   'hostile',
   'install',
+  'key-order',
   'large-cluster',
   'partitions',
   'quotas',

@@ -1,0 +1,183 @@
+// Does a topic grow from 2 to 6 and then to 12 partitions with each key's records in order, for unchanged clients? Two
+// producers take turns on the same keys, and groups of both protocols lag. Three nodes have a rack each.
+//
+//   npm run verify -- key-order [--small] [--client NAME,…] [--part NAME,…] [--keep]     needs a JDK, Go and Python
+//
+//   calm          The clients' defaults without faults: no send fails, or waits longer than 3 s.
+//   transactions  The same with transactions, of which every fifth is aborted.
+//   kills-N       Idempotent producers. The three parts together kill a leader, a coordinator and the controller at
+//                 each step, and while the groups are held. The third has transactions.
+//   plain         CreatePartitions: a group with `latest` skips nothing. It shows that the judge sees disorder.
+import { setTimeout as sleep } from 'node:timers/promises'
+import { createTopics, withClient } from '../kit/admin.ts'
+import { millraceCommand } from '../kit/broker-process.ts'
+import { startCluster } from '../kit/cluster.ts'
+import { run } from '../kit/run.ts'
+import { retry, until } from '../kit/until.ts'
+import { Faults, ROLES, type Role, STEPS, type Step } from './key-order/faults.ts'
+import { type ClientProgram, PROGRAMS } from './key-order/programs.ts'
+import { NAP_MS, type Reader, Workload } from './key-order/workload.ts'
+import { listed, runParts } from './lib/parts.ts'
+import { type Report, verify } from './lib/verify.ts'
+
+const TOPIC = 'orders'
+const SEND_MS_MAX = 3000
+/** A member that was killed keeps its partitions for the 45 s of its session. */
+const CATCH_UP_MS = 60_000
+/** With these a lagging member falls six seconds behind, which outlasts the growth and a failover. */
+const NAP_COUNT = 40
+
+interface Scenario {
+  readonly guarantee: 'default' | 'idempotent' | 'transactional'
+  /** The growths take the steps in turn, and each step has another role in each of the three parts. */
+  readonly killTurn?: number
+  readonly isPlain?: boolean
+}
+
+const SCENARIOS: Readonly<Record<string, Scenario>> = {
+  calm: { guarantee: 'default' },
+  transactions: { guarantee: 'transactional' },
+  'kills-1': { guarantee: 'idempotent', killTurn: 0 },
+  'kills-2': { guarantee: 'idempotent', killTurn: 1 },
+  'kills-3': { guarantee: 'transactional', killTurn: 2 },
+  plain: { guarantee: 'idempotent', isPlain: true },
+}
+
+await verify('key-order', { client: { type: 'string' }, part: { type: 'string' } }, async (flags, report) => {
+  const clients = flags.client?.split(',') ?? (flags.small ? ['java'] : Object.keys(PROGRAMS))
+  const names = flags.part?.split(',') ?? (flags.small ? ['kills-1'] : Object.keys(SCENARIOS))
+  const parts: Record<string, (report: Report) => Promise<void>> = {}
+  for (const [index, client] of clients.entries()) {
+    const program = await PROGRAMS[client]!()
+    for (const name of names) parts[`${client}-${name}`] = (ofPart) => play(program, SCENARIOS[name]!, index, ofPart)
+  }
+  await runParts(parts, undefined, report)
+})
+
+/** `shift` gives each client other pairs of a role and a step. */
+async function play(program: ClientProgram, scenario: Scenario, shift: number, report: Report): Promise<void> {
+  const { guarantee, killTurn, isPlain = false } = scenario
+  const cluster = await startCluster(report.directory, {
+    settings: { 'millrace.shards': 2, 'min.insync.replicas': 2 },
+    rackOf: (id) => `rack-${id}`,
+  })
+  const bootstrap = cluster.ids.map(cluster.addressOf).join()
+  const workload = new Workload(program, bootstrap, TOPIC)
+  const command = (line: string) => run(millraceCommand([...line.split(' '), '--bootstrap', bootstrap]))
+  try {
+    await withClient({ port: cluster.portOf(1) }, (client) =>
+      createTopics(client, [{ name: TOPIC, partitions: 2, replicationFactor: 3 }]),
+    )
+    await workload.startProducers(guarantee)
+    const readers = program.protocols.map((protocol) =>
+      workload.read(`lagging-${protocol}`, protocol, 'latest', { memberCount: 2, napMs: NAP_MS }),
+    )
+    await untilCommitted(readers, command)
+    for (const reader of readers) reader.from = workload.acknowledged.length
+    workload.longestMs = 0
+
+    const faults = new Faults(cluster, TOPIC, readers[0]!.group)
+    for (const [turn, [from, times]] of (
+      [
+        [2, 3],
+        [6, 2],
+      ] as const
+    ).entries()) {
+      workload.sendNaps(NAP_COUNT)
+      const line = isPlain
+        ? `topic alter ${TOPIC} --partitions ${from * times}`
+        : `topic grow ${TOPIC} --times ${times}`
+      const kill = killTurn === undefined ? null : killOf(killTurn, turn, shift)
+      const killing = kill && faults.killAt(await faults.holderOf(kill.role), from, kill.step)
+      const [{ code, stdout, stderr }] = await Promise.all([command(line), killing])
+      const when = kill === null ? '' : `, with the ${kill.role} killed when it is ${kill.step}`
+      report.check(code === 0, `${stdout.split('\n')[0]}${when}${code === 0 ? '' : stderr}`)
+      if (kill !== null) await faults.kill(await faults.holderOf(kill.heldRole))
+      await sleep(1000)
+      report.say(`so far the longest send has waited ${Math.round(workload.longestMs)} ms`)
+    }
+    const { longestMs } = workload
+
+    if (!isPlain) readers.push(...(await laterReaders(workload, program, command)))
+    await sleep(3000)
+    await workload.pause()
+    await judge(workload, readers, program.isIdempotent || guarantee !== 'default', isPlain, report)
+    const failed = `${workload.failures.length} of ${workload.failures.length + workload.acknowledged.length} sends failed`
+    const wait = `the longest waited ${Math.round(longestMs)} ms${listed(workload.failures)}`
+    if (killTurn === undefined)
+      report.check(workload.failures.length === 0 && longestMs <= SEND_MS_MAX, `${failed}, and ${wait}`)
+    else report.say(`${failed}, and ${wait}`)
+    report.check(workload.deaths.length === 0, `no client has exited${listed(workload.deaths)}`)
+  } finally {
+    workload.close()
+    await cluster.close()
+  }
+}
+
+function killOf(killTurn: number, growthTurn: number, shift: number): { role: Role; step: Step; heldRole: Role } {
+  const steps = Object.keys(STEPS) as Step[]
+  return {
+    role: ROLES[killTurn]!,
+    step: steps[(killTurn + growthTurn + shift) % steps.length]!,
+    heldRole: ROLES[(killTurn + growthTurn) % ROLES.length]!,
+  }
+}
+
+type Command = (line: string) => ReturnType<typeof run>
+
+async function untilCommitted(readers: readonly Reader[], command: Command): Promise<void> {
+  await until(() => readers.every(({ order }) => order.count > 0), 60_000, 'the first records of each group')
+  await retry(async () => {
+    await sleep(500)
+    const { stdout } = await command(`group describe ${readers.map(({ group }) => group).join(' ')} --json`)
+    const groups: { offsets: { currentOffset: number | null }[] }[] = JSON.parse(stdout)
+    const isReady = groups.every(
+      ({ offsets }) => offsets.filter(({ currentOffset }) => currentOffset !== null).length === 2,
+    )
+    if (!isReady) throw new Error(`the groups have not committed in both partitions: ${stdout}`)
+  }, 60_000)
+}
+
+/** One group begins at the first records, one is reset to them, and one begins at the end. */
+async function laterReaders(workload: Workload, { protocols }: ClientProgram, command: Command): Promise<Reader[]> {
+  const { code, stderr } = await command(`group reset-offsets reset --topic ${TOPIC} --to-earliest`)
+  if (code !== 0) throw new Error(stderr)
+  const readers = [
+    workload.read('afterwards', protocols[0]!, 'earliest'),
+    workload.read('reset', protocols.at(-1)!, 'latest'),
+  ]
+  // A leader cannot tell two clients with one id and host apart, and in doubt a child is read from its first record.
+  await until(() => readers.every(({ order }) => order.count > 0), 60_000, 'the first records of the later groups')
+  await sleep(1000)
+  const fromEnd = workload.read('from-end', protocols[0]!, 'latest')
+  await until(() => fromEnd.order.count > 0, 60_000, 'the first record of the group that begins at the end')
+  // The member has found its place in one partition, and may still be asking for the other.
+  await sleep(500)
+  fromEnd.from = workload.acknowledged.length
+  return [...readers, fromEnd]
+}
+
+async function judge(
+  workload: Workload,
+  readers: readonly Reader[],
+  isIdempotent: boolean,
+  isPlain: boolean,
+  report: Report,
+) {
+  const missingOf = ({ order, from }: Reader) => order.missing(workload.acknowledged.slice(from))
+  await until(() => readers.every((reader) => missingOf(reader).length === 0), CATCH_UP_MS).catch(() => undefined)
+  for (const reader of readers) {
+    const { disordered, doubled, count } = reader.order
+    const missing = missingOf(reader)
+    const counts = `${count} records: ${disordered.length} out of order, ${missing.length} missing, ${doubled.length} doubled`
+    // Without idempotence a client may reorder and repeat its own retries, as at any election.
+    const ofBroker = disordered.filter((line) => isIdempotent || line.startsWith('shared'))
+    const problems = [...(isPlain ? [] : ofBroker), ...missing, ...(isIdempotent ? doubled : [])]
+    report.check(problems.length === 0, `${reader.group} has read ${counts}${listed(problems)}`)
+  }
+  const fromEnd = readers.find(({ group }) => group === 'from-end')
+  if (fromEnd !== undefined) {
+    const old = workload.acknowledged.slice(0, Math.floor(fromEnd.from / 2))
+    report.check(fromEnd.order.missing(old).length === old.length, 'from-end has read no old record')
+  }
+}
