@@ -14,12 +14,13 @@
 //   npm run sim -- --nodes --seeds 1000            whole nodes: with their disks, and with what they send encoded
 //   npm run sim -- --cluster --seeds 1000          whole brokers: partitions that are replicated, and clients
 //   npm run sim -- --damage --seeds 1000           the same, and one broker's disk damages its files
+//   npm run sim -- --growth --seeds 1000           the same, and a topic grows while groups read it
 //
 // After Ctrl-C it reports how far it came. Exits with 1 if it found a violation.
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
 import { World as WorldOfBalance } from './balance/world.ts'
-import { DamagedWorld, World as WorldOfBrokers } from './cluster/world.ts'
+import { DamagedWorld, GrowingWorld, World as WorldOfBrokers } from './cluster/world.ts'
 import { playOnEveryCore, serveSeeds } from './every-core.ts'
 import { World as WorldOfMirrors } from './mirror/world.ts'
 import { World } from './quorum/world.ts'
@@ -45,6 +46,7 @@ const { values } = parseArgs({
     seeds: { type: 'string' },
     nodes: { type: 'boolean', default: false },
     damage: { type: 'boolean', default: false },
+    growth: { type: 'boolean', default: false },
     cluster: { type: 'boolean', default: false },
     replication: { type: 'boolean', default: false },
     transactions: { type: 'boolean', default: false },
@@ -57,7 +59,8 @@ const { values } = parseArgs({
 const Coordinated = values.share ? WorldOfShares : values.transactions ? WorldOfTransactions : null
 const Modelled = values.mirror ? WorldOfMirrors : values.balance ? WorldOfBalance : World
 const Quick = Coordinated ?? (values.replication ? WorldOfReplicas : Modelled)
-const Played = values.damage ? DamagedWorld : values.cluster ? WorldOfBrokers : values.nodes ? WorldOfNodes : Quick
+const Brokers = values.damage ? DamagedWorld : values.growth ? GrowingWorld : values.cluster ? WorldOfBrokers : null
+const Played = Brokers ?? (values.nodes ? WorldOfNodes : Quick)
 const seedsAtOnce = Played === Quick ? SEEDS_AT_ONCE : 1
 const firstSeed = Number(values.seed ?? 1)
 

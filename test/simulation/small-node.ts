@@ -7,6 +7,7 @@ import { loadSettings, type Settings } from '../../src/base/config/settings.ts'
 import type { Clock } from '../../src/base/lib/env.ts'
 import { Arena, ArenaView } from '../../src/base/memory/arena.ts'
 import type { DamageMark } from '../../src/base/model/damage.ts'
+import type { CutReport } from '../../src/base/model/growth.ts'
 import type { Native } from '../../src/base/native/contract.ts'
 import { standIn } from '../../src/base/native/stand-in/stand-in.ts'
 import { COUNTER, Counters } from '../../src/base/observe/counters.ts'
@@ -25,6 +26,7 @@ import { movePartition } from '../../src/server/broker/threads/partition-mover.t
 import { ShardRequests } from '../../src/server/net/cold-requests.ts'
 import { connectionLimits } from '../../src/server/net/connection-limits.ts'
 import { FrameLoop } from '../../src/server/net/frame-loop.ts'
+import { hangUpsOf } from '../../src/server/net/hang-ups.ts'
 import { Requests } from '../../src/server/net/requests.ts'
 import type { Background } from '../../src/server/shard/background.ts'
 import { recompressAll } from '../../src/server/shard/produce/recompress.ts'
@@ -71,6 +73,7 @@ export interface Place {
   connect(address: string, port: number, end: End): Wire
   alterIsr(changes: readonly IsrChange[], shard: Shard): void
   markDamaged(marks: readonly DamageMark[]): void
+  reportCuts(reports: readonly CutReport[]): Promise<void>
 }
 
 const LISTENER = 'PLAINTEXT'
@@ -185,8 +188,8 @@ export class SmallNode {
         shardIndex,
         nodeId: place?.nodeId ?? 1,
         hasFollowers: this.hasFollowers,
-        ...(loop !== null && { links: loop.links }),
-        ...(place !== null && { directories: directoriesOf(place, shared.shards) }),
+        ...(loop !== null && { links: loop.links, hangUpsOf: (topicBit) => hangUpsOf(loop.connections, topicBit) }),
+        ...(place !== null && { directories: directoriesOf(place, shared.shards), reportCuts: place.reportCuts }),
         alterIsr: (changes) => {
           if (place === null) this.isrChanges.push(...changes)
           else place.alterIsr(changes, shard)

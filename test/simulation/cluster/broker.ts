@@ -7,7 +7,7 @@ import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { NO_BROKER } from '../../../src/base/model/ids.ts'
 import { createLog } from '../../../src/base/observe/log.ts'
 import type { CommandOf, CommandType, Registration, ResultOf } from '../../../src/cluster/controller/commands.ts'
-import { registeredFeatures } from '../../../src/cluster/controller/features.ts'
+import { GENERATION, registeredFeatures } from '../../../src/cluster/controller/features.ts'
 import type { MetadataBatch, MetadataImage } from '../../../src/cluster/metadata/image.ts'
 import { ShardFeed } from '../../../src/cluster/metadata/shard-feed.ts'
 import type { QuorumDriver } from '../../../src/cluster/raft/quorum-driver.ts'
@@ -298,11 +298,13 @@ class BrokerProcess {
       brokerId: id,
       incarnationId: this.#incarnationId,
       endPoints: [{ name: 'PLAINTEXT', host: addressOf(id), port: 9092, securityProtocol: 0 }],
-      features: registeredFeatures.map(({ name, minVersion, maxVersion }) => ({
-        name,
-        minSupportedVersion: minVersion,
-        maxSupportedVersion: maxVersion,
-      })),
+      features: [...registeredFeatures, ...(this.#world.growth === null ? [] : [GENERATION])].map(
+        ({ name, minVersion, maxVersion }) => ({
+          name,
+          minSupportedVersion: minVersion,
+          maxSupportedVersion: maxVersion,
+        }),
+      ),
       rack: null,
       logDirs: [directoryIdOf(id)],
     }
@@ -390,6 +392,7 @@ class BrokerProcess {
         connect: (address, _port, end) => world.network.connect(id, Number(address.split('.')[3]), end),
         alterIsr: (changes, shard) => this.#alterIsr(changes, shard),
         markDamaged: (marks) => this.#marks!.submit(marks),
+        reportCuts: async (reports) => void (await this.#request('report-cuts', { reports })),
       },
     )
     node.msPerTick = world.stepMs

@@ -55,11 +55,14 @@ export class Caller {
   readonly #world: World
   readonly #place: number
   readonly #connections = new Map<number, ClientConnection>()
+  readonly #onLost: () => void
   #correlationId = 0
 
-  constructor(world: World, place: number) {
+  /** `onLost` is called whenever a connection ends. */
+  constructor(world: World, place: number, onLost: () => void = () => undefined) {
     this.#world = world
     this.#place = place
+    this.#onLost = onLost
   }
 
   /** Resolves to null if there was no response. */
@@ -96,7 +99,10 @@ export class Caller {
   #connectionTo(broker: number): ClientConnection {
     const known = this.#connections.get(broker)
     if (known !== undefined) return known
-    const connection = new ClientConnection(() => this.#connections.delete(broker))
+    const connection = new ClientConnection(() => {
+      this.#connections.delete(broker)
+      this.#onLost()
+    })
     this.#connections.set(broker, connection)
     connection.wire = this.#world.network.connect(this.#place, broker, connection)
     return connection

@@ -20,12 +20,15 @@ import { BROKERS } from './control-thread.ts'
 import { Controllers } from './controllers.ts'
 import { type DamageClimate, Damages } from './damage.ts'
 import { Faults, SYNC_MS_MAX } from './faults.ts'
+import { GROUP_SETTINGS, type GrowthOutcome, GrowthPlay } from './growth/play.ts'
 import { Network } from './network.ts'
 import { KIND_NAMES, SimulatedTopic } from './topics.ts'
 
 const FIRST_CLIENT = 200
 const START_MS = 10_000
 const HEALING_MS = 20_000
+/** Each of two growths may wait ten seconds for a producer that ignores it, and then the groups catch up. */
+const GROWING_MS = 45_000
 /** After the faults have ended, every partition has a leader within this time. */
 const LED_MS = 8000
 /** One history in this many has disks that are slow to open files. */
@@ -39,7 +42,7 @@ export class Violation extends Error {
   override name = 'Violation'
 }
 
-export interface Outcome {
+export interface Outcome extends Partial<GrowthOutcome> {
   powerCuts: number
   /** Power cuts of all brokers at once. */
   blackouts: number
@@ -108,6 +111,7 @@ export class World {
   readonly stepMs: number
   readonly inSyncMin: number
   readonly damages: Damages | null
+  readonly growth: GrowthPlay | null
   /** Says what was damaged, for debugging a seed. */
   readonly harms: string[] = []
   isHealed = false
@@ -142,13 +146,16 @@ export class World {
   /** The last observed state of each log, by broker, run and partition. */
   readonly #seen = new Map<string, SeenLog>()
 
-  /** With `damage`, one broker's disk damages its files, and every committed record has two replicas. */
-  constructor(seed: number, damage: Partial<DamageClimate> | null = null) {
+  /**
+   * With `damage`, one broker's disk damages its files, and every committed record has two replicas. With `grows`, the
+   * cluster has one topic, which grows, and the clients of growth/play.ts.
+   */
+  constructor(seed: number, damage: Partial<DamageClimate> | null = null, grows = false) {
     const hasDamage = damage !== null
     this.#seed = seed
     this.random = seededRandom(seed)
     for (let i = 0; i < 4; i++) this.random()
-    this.stepMs = this.oneOf([4, 8])
+    this.stepMs = this.oneOf(grows ? [8, 16] : [4, 8])
     const valueBytesMax = this.oneOf([50, 400, 2500])
     this.setup = {
       isElrEnabled: this.chance() < 0.7 || hasDamage,
@@ -169,9 +176,10 @@ export class World {
         'log.initial.task.delay.ms=50',
         'log.cleaner.backoff.ms=100',
         ...(hasDamage ? [`millrace.scrub.interval.ms=${SCRUB_MS}`] : []),
+        ...(grows ? GROUP_SETTINGS : []),
       ],
-      chaosMs: this.oneOf([1500, 3000]),
-      calmMs: this.oneOf([300, 1000]),
+      chaosMs: this.oneOf(grows ? [3000, 6000] : [1500, 3000]),
+      calmMs: this.oneOf(grows ? [1000, 2500] : [300, 1000]),
     }
     this.network = new Network(this.agenda, () => this.chance(), this.oneOf([1, 5, 30]))
     this.inSyncMin = this.oneOf(hasDamage ? [2] : [1, 2, 2])
@@ -181,19 +189,20 @@ export class World {
       'segment.bytes': `${(2 * valueBytesMax + 500) * this.oneOf([3, 10])}`,
       'index.interval.bytes': this.oneOf(['0', '4096']),
     }
-    const kinds = [KIND_NAMES[seed % KIND_NAMES.length]!, this.oneOf(KIND_NAMES)]
+    const kinds = grows ? (['durable'] as const) : [KIND_NAMES[seed % KIND_NAMES.length]!, this.oneOf(KIND_NAMES)]
     this.topics = kinds.map(
       (kind, i) =>
         new SimulatedTopic(
           i + 1,
           kind,
-          this.oneOf([1, 2, 3]),
+          this.oneOf(grows ? [1, 2] : [1, 2, 3]),
           this.oneOf(hasDamage ? [3] : [2, 3, 3]),
           configs,
           () => this.#faults.exceedsDurability,
         ),
     )
     this.damages = hasDamage ? new Damages(this, damage) : null
+    this.growth = grows ? new GrowthPlay(this, this.topics[0]!) : null
   }
 
   /**
@@ -268,6 +277,7 @@ export class World {
       this.#heal()
       await this.#settle()
       await checkLogs(this)
+      this.growth?.check()
       this.#sum()
       if (this.#violation !== null) throw this.#violation
     } catch (error) {
@@ -337,11 +347,12 @@ export class World {
     while (this.agenda.nowMs < untilMs) await this.#step()
   }
 
-  async #until(description: string, ms: number, condition: () => boolean | undefined): Promise<void> {
+  async #until(description: string | (() => string), ms: number, condition: () => boolean | undefined): Promise<void> {
     const deadlineMs = this.agenda.nowMs + ms
     while (condition() !== true) {
       if (this.agenda.nowMs >= deadlineMs) {
-        this.fail(new Error(`not in ${ms} ms: ${description}. ${this.#state()}`))
+        const awaited = typeof description === 'string' ? description : description()
+        this.fail(new Error(`not in ${ms} ms: ${awaited}. ${this.#state()}`))
         throw this.#violation
       }
       await this.#step()
@@ -380,6 +391,13 @@ export class World {
   }
 
   #begin(): void {
+    if (this.growth === null) this.#startClients()
+    else this.growth.begin()
+    this.#faults.begin()
+    this.damages?.begin()
+  }
+
+  #startClients(): void {
     let place = FIRST_CLIENT
     for (const topic of this.topics) {
       for (let partition = 0; partition < topic.partitionCount; partition++) {
@@ -390,8 +408,6 @@ export class World {
     }
     this.committers.push(new Committer(this, place++))
     for (const each of [...this.producers, ...this.consumers, ...this.committers]) each.run()
-    this.#faults.begin()
-    this.damages?.begin()
   }
 
   #heal(): void {
@@ -412,6 +428,13 @@ export class World {
       await this.#until('the damaged replicas are repaired', HEALING_MS, () => damages.tendVictim())
     }
     await this.#until('every partition has a leader', LED_MS, () => partitions().every(({ leader }) => leader > 0))
+    const { growth } = this
+    if (growth !== null)
+      await this.#until(
+        () => growth.awaited!,
+        GROWING_MS,
+        () => growth.awaited === null,
+      )
     await this.#until('all replicas are in sync', HEALING_MS, () => {
       return partitions().every(({ leader, isr, replicas, addingReplicas, removingReplicas }) => {
         const isReassigning = addingReplicas.length + removingReplicas.length > 0
@@ -453,6 +476,7 @@ export class World {
     outcome.acknowledged = this.history.acknowledgedCount
     outcome.elections = controllers.elections
     outcome.simulatedMs = this.agenda.nowMs
+    Object.assign(outcome, this.growth?.outcome)
     for (const record of controllers.batches.flatMap(({ records }) => records)) {
       if (record.type !== 'PartitionChangeRecord') continue
       if (record.leader >= 0) outcome.leaders++
@@ -502,6 +526,12 @@ export class World {
       return `${id} ${process === null ? 'is down' : process.isUnfenced ? 'serves' : process.isOpen ? 'is open' : 'starts'}`
     })
     return `\n${[...brokers, ...partitions, ...this.harms].join('\n')}`
+  }
+}
+
+export class GrowingWorld extends World {
+  constructor(seed: number) {
+    super(seed, null, true)
   }
 }
 

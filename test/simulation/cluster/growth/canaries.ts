@@ -1,0 +1,26 @@
+// Deliberate bugs in the growth of a topic.
+
+import { ErrorCode } from '../../../../src/base/model/error-codes.ts'
+import { AddedPartitions } from '../../../../src/groups/coordinator/groups/growth/added-partitions.ts'
+import { Holds } from '../../../../src/groups/coordinator/groups/growth/holds.ts'
+import { KeyGate } from '../../../../src/server/shard/growth/key-gate.ts'
+import type { Canary } from '../../canary.ts'
+import { replaceMethod } from '../../replace-method.ts'
+
+export const CANARIES: Readonly<Record<string, Canary>> = {
+  'a parent takes strays after its cut': {
+    breaks: /beyond the cut|reads out of order/,
+    seed: 2,
+    install: () => replaceMethod(KeyGate.prototype, 'checkKeys', () => () => ErrorCode.None),
+  },
+  'a group gets a child before it has read the parent': {
+    breaks: /reads out of order/,
+    seed: 1,
+    install: () => replaceMethod(Holds.prototype, 'heldIn', () => () => new Set<number>()),
+  },
+  'a group gets no offset in an added partition': {
+    breaks: /would skip its records/,
+    seed: 1,
+    install: () => replaceMethod(AddedPartitions.prototype, 'onMetadata', () => () => undefined),
+  },
+}
