@@ -1,7 +1,7 @@
 // Saves and restores the growths of topics, so that the groups of a restored topic wait for the same cuts.
 // server/shard/growth/README.md explains the terms.
 
-import { lastStepOf, SPENT } from '../../base/model/growth.ts'
+import { FLUSHING, isWellFormed, lastStepOf, SPENT } from '../../base/model/growth.ts'
 import { callController, grownTopicsAt } from '../../client/admin/growth/state.ts'
 import type { Client } from '../../client/client.ts'
 import { type RestoreContext, retryUntilReady } from './session.ts'
@@ -19,9 +19,29 @@ export async function withGrowths(client: Client, topics: readonly SavedTopic[])
   })
 }
 
+/**
+ * Returns the growth of a topic with that many partitions, from descriptions that were written at different times. The
+ * last of them decides the hash. One that has the partitions without a growth was written after `--forget`.
+ */
+export function agreedGrowth(
+  descriptions: readonly Pick<SavedTopic, 'partitions' | 'growth'>[],
+  partitionCount: number,
+): SavedGrowth | null {
+  const current = descriptions.filter(({ partitions }) => partitions === partitionCount)
+  const growths = current.flatMap(({ growth }) => growth ?? [])
+  if (growths.length === 0 || growths.length < current.length) return null
+
+  const fitting = growths.filter((growth) => isWellFormed(growth, partitionCount))
+  const last = fitting.at(-1) ?? growths.at(-1)!
+  const cutOf = (index: number, parent: number) =>
+    fitting.reduce((most, { steps }) => Math.max(most, steps[index]?.cuts[parent] ?? most), FLUSHING)
+  const steps = last.steps.map((step, index) => ({ ...step, cuts: step.cuts.map((_, parent) => cutOf(index, parent)) }))
+  return { ...last, steps }
+}
+
 export async function restoreGrowth(topic: string, saved: SavedGrowth, context: RestoreContext): Promise<void> {
   if (context.isDryRun) return
-  const { hash, steps, releasedGroups } = saved
+  const { hash, steps, releasedGroups = [] } = saved
   const { client } = context
   try {
     await retryUntilReady(() => callController(client, 'restoreGrowth', { topic, growth: { hash, steps } }))

@@ -22,8 +22,8 @@ export type Configs = Readonly<Record<string, string>>
 export type TieredRange = readonly [start: number, end: number]
 
 export interface SavedGrowth extends Growth {
-  /** These groups do not wait for the cuts. */
-  readonly releasedGroups: readonly string[]
+  /** These groups do not wait for the cuts. The manifests of the tier do not have them. */
+  readonly releasedGroups?: readonly string[]
 }
 
 export interface SavedTopic {

@@ -14,6 +14,7 @@ import { inheritedConfigs } from '../../base/config/tier/inherited-configs.ts'
 import { defaultFolder } from '../../base/config/tier/topic-tiering.ts'
 import type { BrokerSettingLookup } from '../../base/config/topic-configs.ts'
 import type { NodeRoute } from '../../client/routing/node-link.ts'
+import { growthOf } from '../../cluster/metadata/growths.ts'
 import type { ImageView } from '../../cluster/metadata/image.ts'
 import { partitionOf } from '../../cluster/metadata/topics.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
@@ -194,21 +195,24 @@ export function placeOf(log: PartitionLog): Place {
  * settings, and without it the description has no inherited configs.
  */
 export function describeTopic(
-  { topics, configs }: ImageView,
+  image: ImageView,
   topicId: string,
   serverProperty?: BrokerSettingLookup,
 ): TopicDescription {
+  const { topics, configs } = image
   const topic = topics.byId(topicId)!
   const { name } = topic
   // During a reassignment a partition has both its old and its new replicas, so those being added are not counted.
   const { replicas = [], addingReplicas = [] } = partitionOf(topic, 0) ?? {}
   const topicConfigs = configs.ofTopic(name)
+  const growth = growthOf(image, topicId)
 
   const description = {
     name,
     partitions: topics.partitionCountOf(topic),
     replicationFactor: replicas.length - addingReplicas.length,
     configs: Object.fromEntries(topicConfigs ?? []),
+    ...(growth !== null && { growth }),
   }
   if (!serverProperty) return description
   return { ...description, inherited: inheritedConfigs(topicConfigs, serverProperty) }

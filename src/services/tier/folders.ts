@@ -13,6 +13,7 @@ import type { Crc32c } from '../../base/lib/crc32c.ts'
 import type { Random } from '../../base/lib/env.ts'
 import { forEachLimited } from '../../base/lib/limited.ts'
 import { randomUuid } from '../../base/model/uuid.ts'
+import { agreedGrowth } from '../backup/growths.ts'
 import type { ClusterState, SavedTopic } from '../backup/state.ts'
 import { Damaged, damageOf } from './format/documents.ts'
 import { emptyManifest, type Manifest, type TopicDescription } from './format/manifest.ts'
@@ -43,8 +44,6 @@ export interface Folder extends Pick<Manifest, 'owner' | 'topic' | 'deletedAtMs'
   readonly damages: readonly string[]
   /** The offsets that each partition had in the tier when the owner's cluster last saved its state. */
   readonly ranges: NonNullable<SavedTopic['tier']>['ranges']
-  /** The topic as the owner's cluster has last saved it. It may have got partitions since. */
-  readonly saved: Pick<SavedTopic, 'partitions' | 'growth'> | null
 }
 
 /** A tiered topic in a cluster's saved state, with the configs that it inherited from that cluster's brokers. */
@@ -109,7 +108,6 @@ export class Folders {
       damages,
       owner: manifestOwner ?? saved?.topicId ?? originalTopicId!,
       ranges: saved?.tier?.ranges ?? [],
-      saved: saved ?? null,
       topic: widestDescription(descriptions, partitions),
       deletedAtMs: deletedManifest?.deletedAtMs ?? null,
     }
@@ -252,7 +250,7 @@ function partitionsOf(topic: TopicDescription): Iterable<number> {
 }
 
 function descriptionOf(saved: SavedTieredTopic): TopicDescription {
-  const { topicId: _topicId, tier: _tier, growth: _growth, ...description } = saved
+  const { topicId: _topicId, tier: _tier, ...description } = saved
   return description
 }
 
@@ -270,5 +268,7 @@ function widestDescription(
 ): TopicDescription {
   const widest = descriptions.reduce((best, candidate) => (candidate.partitions > best.partitions ? candidate : best))
   const partitions = storedPartitions.reduce((count, partition) => Math.max(count, partition + 1), widest.partitions)
-  return { ...widest, partitions }
+  const { growth: _, ...description } = widest
+  const growth = agreedGrowth(descriptions, partitions)
+  return { ...description, partitions, ...(growth !== null && { growth }) }
 }

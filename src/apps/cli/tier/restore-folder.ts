@@ -26,7 +26,7 @@ import { readBrokerSettings } from '../../../services/backup/configs.ts'
 import { restoreGrowth } from '../../../services/backup/growths.ts'
 import type { Report } from '../../../services/backup/report.ts'
 import { type RestoreContext, retryUntilReady } from '../../../services/backup/session.ts'
-import type { Configs, SavedGrowth } from '../../../services/backup/state.ts'
+import type { Configs } from '../../../services/backup/state.ts'
 import { createSavedTopic, partitionsOf } from '../../../services/backup/topics.ts'
 import type { Folder } from '../../../services/tier/folders.ts'
 import { REMOVED_EPOCH } from '../../../services/tier/partition/removal.ts'
@@ -91,7 +91,6 @@ export async function restoreFolder(
   requireLossAccepted(original, surveys, opened)
 
   let folder: Folder = { ...original, topic, manifests: manifestsAfterRepair(original, surveys) }
-  const growth = growthToRestore(folder, report)
   if (!context.isDryRun) {
     if (isCopy) {
       // The copy counts as deleted until it is handed over, so that `restore --all` skips an unfinished one.
@@ -103,7 +102,7 @@ export async function restoreFolder(
     }
 
     const { topicId, firstEpoch } = await createOrFindTopic(folder, oldDefaults, context)
-    if (growth !== undefined) await restoreGrowth(topic.name, growth, context)
+    if (topic.growth !== undefined) await restoreGrowth(topic.name, topic.growth, context)
     await folders.handOver(folder, topicId, firstEpoch)
     await retryUntilReady(() => requireServed(folder, context))
   }
@@ -112,15 +111,6 @@ export async function restoreFolder(
   const cleanup = previewCleanup(folder, effectiveConfigsOf(folder, oldDefaults, settingsOfEachBroker))
   reportRestoredTopic(folder, summary, oldDefaults, cleanup, report)
   return { ...summary, findings: findingsOf(surveys), cleanup }
-}
-
-/** Only the saved state has a topic's growth. */
-function growthToRestore({ topic, saved }: Folder, report: Report): SavedGrowth | undefined {
-  if (saved === null || saved.partitions === topic.partitions) return saved?.growth
-  report.warnings.push(
-    `${topic.name} has got partitions since the state was saved, so groups may read the records of a key out of order`,
-  )
-  return undefined
 }
 
 /** Returns the manifests as the repair will leave them, so that a dry run reports the same as the real run. */

@@ -10,6 +10,7 @@
 // first run may begin before `startOffset`, because the log start offset can lie in the middle of a run.
 
 import { assert } from '../../../base/lib/assert.ts'
+import type { Growth } from '../../../base/model/growth.ts'
 import {
   batchAttributes,
   batchBaseOffset,
@@ -53,6 +54,8 @@ export interface TopicDescription {
    * restore into a cluster with a shorter default retention would delete history. Earlier releases did not store them.
    */
   readonly inherited?: Readonly<Record<string, string>>
+  /** Only a topic that has grown with its keys in order has this. */
+  readonly growth?: Growth
 }
 
 export interface Manifest {
