@@ -44,7 +44,7 @@ export const CHANGES: Readonly<Record<string, Change>> = {
   'reset-offsets': async ({ client, cluster }, body) => {
     const partition = body.count('partition')
     const choice = { topic: body.text('topic'), partitions: partition === null ? null : [partition] }
-    const isDryRun = body.textOrNull('dryRun') === 'yes'
+    const isDryRun = body.isSet('dryRun')
     const group = body.text('group')
     const to = newOffset(body)
     await describeTopic(client, choice.topic)

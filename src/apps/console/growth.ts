@@ -36,13 +36,15 @@ export async function grow({ client, cluster }: Link, body: Body): Promise<Outco
   const times = body.count('times') ?? 0
   const hashName = body.textOrNull('hash')
   const hash = KEY_HASHES.find((name) => name === hashName)
-  const isDryRun = body.textOrNull('dryRun') === 'yes'
+  const isDryRun = body.isSet('dryRun')
+  const from = body.count('from')
+  if (from === null && !isDryRun) throw new BadRequest('from is missing')
   if (times < 2) throw new BadRequest('times must be at least 2')
   if (hashName !== null && hash === undefined) throw new BadRequest(`hash is not one of ${KEY_HASHES.join(', ')}`)
 
   const plan = await planGrowth(cluster, client, topic, { times, hash })
   if (isDryRun) return { value: plan, errors: [] }
-  if (body.count('from') !== plan.from) throw new BadRequest(`${topic} has ${plan.from} partitions by now`)
+  if (from !== plan.from) throw new BadRequest(`${topic} has ${plan.from} partitions by now`)
   await growTopic(cluster, plan)
   return { value: plan, errors: [] }
 }

@@ -93,6 +93,13 @@ export class Body {
     return value
   }
 
+  /** The field is `yes` or `no`, which is the default. */
+  isSet(name: string): boolean {
+    const text = this.textOrNull(name) ?? 'no'
+    if (text !== 'yes' && text !== 'no') throw new BadRequest(`${name} is not one of no, yes`)
+    return text === 'yes'
+  }
+
   /** Returns null if the field is absent or null. */
   count(name: string): number | null {
     const value = this.#values[name] ?? null

@@ -2,6 +2,7 @@
 
 import { Codec } from '../../../base/model/codec.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { type Placement, placementOf } from '../../../client/admin/growth/placement.ts'
 import { throwIfError } from '../../../client/client.ts'
 import { type FetchedBatches, readBatches } from '../../../client/fetched-batches.ts'
 import { fetchRequest } from '../../../client/record-requests.ts'
@@ -17,6 +18,7 @@ export class RedriveTopic {
   readonly leaders: TopicLeaders
   readonly #failing = new AbortController()
   #sender: RecordSender | null = null
+  #placement: Placement | null = null
   #last: (FetchedBatches & { readonly partition: number; readonly offset: number }) | null = null
 
   constructor(leaders: TopicLeaders) {
@@ -56,7 +58,8 @@ export class RedriveTopic {
   /** The record gets the present time, or retention might delete it at once. */
   async add(partition: number, { key, value, headers }: FetchedRecord): Promise<void> {
     this.#sender ??= await RecordSender.start(this.leaders, this.#failing, Codec.None)
-    this.#sender.add({ key, value, headers, partition })
+    this.#placement ??= await this.leaders.router.atAny(0, (broker) => placementOf(broker, this.leaders.topic))
+    this.#sender.add({ key, value, headers, partition: this.#placement(key, partition) })
     await this.#sender.room()
   }
 

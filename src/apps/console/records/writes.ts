@@ -2,6 +2,7 @@
 // came.
 import { randomInt } from 'node:crypto'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { placementOf } from '../../../client/admin/growth/placement.ts'
 import { Client, hasCode, isRequestFailure, RefusedError } from '../../../client/client.ts'
 import type { EngineError } from '../../../client/log/errors.ts'
 import type { RecordInput } from '../../../client/log/records.ts'
@@ -24,7 +25,7 @@ const MEMORY_BYTES = 384 << 20
 
 export async function produce(link: Link, body: Body): Promise<{ value: Written; errors: [] }> {
   const text = body.textOrNull('value')
-  const isTombstone = isSet(body, 'tombstone')
+  const isTombstone = body.isSet('tombstone')
   if (isTombstone && text !== null) throw new BadRequest('a tombstone has no value')
   if (!isTombstone && text === null) throw new BadRequest('value is missing; for none, set tombstone to yes')
   const headers = body.list('headers').map((header) => ({ key: header.text('key'), value: bytesOf(header, 'value') }))
@@ -32,7 +33,8 @@ export async function produce(link: Link, body: Body): Promise<{ value: Written;
   const key = await encoded(link, leaders.topic, 'key', body.textOrNull('key'))
   const value = await encoded(link, leaders.topic, 'value', text, body.textOrNull('message') ?? undefined)
   const count = leaders.partitions.length
-  const partition = body.count('partition') ?? (key === null ? randomInt(count) : partitionOfKey(key, count))
+  const place = await placementOf(link.client, leaders.topic)
+  const partition = body.count('partition') ?? place(key, key === null ? randomInt(count) : partitionOfKey(key, count))
   const target = leaders.require(partition)
   return { value: await withLog(link, (log) => write(log, target, { key, value, headers }, '')), errors: [] }
 }
@@ -41,14 +43,15 @@ export async function produce(link: Link, body: Body): Promise<{ value: Written;
 export async function replay(link: Link, body: Body): Promise<{ value: Replayed; errors: [] }> {
   const topic = body.text('topic')
   const { records, rest } = await readChosen({ ...link, registry: undefined }, topic, body.text('records'))
-  if (!isSet(body, 'uncommitted')) requireCommitted(records)
+  if (!body.isSet('uncommitted')) requireCommitted(records)
   const odd = records.find(({ headers }) => headers.some(({ keyBytes }) => keyBytes !== undefined))
   if (odd !== undefined) throw new BadRequest(`offset ${odd.offset} has a header whose name is not UTF-8`)
   const leaders = await Leaders.of(link, body.textOrNull('to') ?? topic)
   if (leaders.topic !== topic) await requireSchemaIds(link, leaders.topic, records)
   const count = leaders.partitions.length
+  const place = await placementOf(link.client, leaders.topic)
   const partitionOf = ({ key, partition }: StoredRecord) =>
-    key === null || leaders.topic === topic ? partition % count : partitionOfKey(key, count)
+    place(key, key === null || leaders.topic === topic ? partition % count : partitionOfKey(key, count))
   const targets = records.map((record) => leaders.require(body.count('partition') ?? partitionOf(record)))
   const written: Written[] = []
   await withLog(link, async (log) => {
@@ -60,8 +63,14 @@ export async function replay(link: Link, body: Body): Promise<{ value: Replayed;
   return { value: { written, rest }, errors: [] }
 }
 
-/** The copy gets the present time. */
-export function writeOne(link: Link, target: TopicPartition, { key, value, headers }: StoredRecord): Promise<Written> {
+/** The copy gets the present time. It goes to the partition of its key if the topic has grown since. */
+export async function writeOne(
+  link: Link,
+  origin: TopicPartition,
+  { key, value, headers }: StoredRecord,
+): Promise<Written> {
+  const place = await placementOf(link.client, origin.topic)
+  const target = { topic: origin.topic, partition: place(key, origin.partition) }
   return withLog(link, (log) => write(log, target, { key, value, headers }, ''))
 }
 
@@ -102,10 +111,4 @@ async function write(
 function bytesOf(body: Body, name: string): Buffer | null {
   const text = body.textOrNull(name)
   return text === null ? null : Buffer.from(text)
-}
-
-function isSet(body: Body, name: string): boolean {
-  const text = body.textOrNull(name) ?? 'no'
-  if (text !== 'yes' && text !== 'no') throw new BadRequest(`${name} is not one of no, yes`)
-  return text === 'yes'
 }
