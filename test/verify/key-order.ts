@@ -7,7 +7,7 @@
 //   transactions  The same with transactions, of which every fifth is aborted.
 //   kills-N       Idempotent producers. The three parts together kill a leader, a coordinator and the controller at
 //                 each step, and while the groups are held. The third has transactions.
-//   plain         CreatePartitions: a group with `latest` skips nothing. It shows that the judge sees disorder.
+//   released      The lagging groups are released. They skip nothing, and the judge must see disorder.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createTopics, withClient } from '../kit/admin.ts'
 import { millraceCommand } from '../kit/broker-process.ts'
@@ -31,7 +31,7 @@ interface Scenario {
   readonly guarantee: 'default' | 'idempotent' | 'transactional'
   /** The growths take the steps in turn, and each step has another role in each of the three parts. */
   readonly killTurn?: number
-  readonly isPlain?: boolean
+  readonly isReleased?: boolean
 }
 
 const SCENARIOS: Readonly<Record<string, Scenario>> = {
@@ -40,7 +40,7 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
   'kills-1': { guarantee: 'idempotent', killTurn: 0 },
   'kills-2': { guarantee: 'idempotent', killTurn: 1 },
   'kills-3': { guarantee: 'transactional', killTurn: 2 },
-  plain: { guarantee: 'idempotent', isPlain: true },
+  released: { guarantee: 'idempotent', isReleased: true },
 }
 
 await verify('key-order', { client: { type: 'string' }, part: { type: 'string' } }, async (flags, report) => {
@@ -56,7 +56,7 @@ await verify('key-order', { client: { type: 'string' }, part: { type: 'string' }
 
 /** `shift` gives each client other pairs of a role and a step. */
 async function play(program: ClientProgram, scenario: Scenario, shift: number, report: Report): Promise<void> {
-  const { guarantee, killTurn, isPlain = false } = scenario
+  const { guarantee, killTurn, isReleased = false } = scenario
   const cluster = await startCluster(report.directory, {
     settings: { 'millrace.shards': 2, 'min.insync.replicas': 2 },
     rackOf: (id) => `rack-${id}`,
@@ -84,24 +84,21 @@ async function play(program: ClientProgram, scenario: Scenario, shift: number, r
       ] as const
     ).entries()) {
       workload.sendNaps(NAP_COUNT)
-      const line = isPlain
-        ? `topic alter ${TOPIC} --partitions ${from * times}`
-        : `topic grow ${TOPIC} --times ${times}`
       const kill = killTurn === undefined ? null : killOf(killTurn, turn, shift)
       const killing = kill && faults.killAt(await faults.holderOf(kill.role), from, kill.step)
-      const [{ code, stdout, stderr }] = await Promise.all([command(line), killing])
+      const [{ code, stdout, stderr }] = await Promise.all([command(`topic grow ${TOPIC} --times ${times}`), killing])
       const when = kill === null ? '' : `, with the ${kill.role} killed when it is ${kill.step}`
       report.check(code === 0, `${stdout.split('\n')[0]}${when}${code === 0 ? '' : stderr}`)
       if (kill !== null) await faults.kill(await faults.holderOf(kill.heldRole))
+      if (isReleased) await Promise.all(readers.map(({ group }) => command(`topic grow ${TOPIC} --release ${group}`)))
       await sleep(1000)
-      report.say(`so far the longest send has waited ${Math.round(workload.longestMs)} ms`)
     }
     const { longestMs } = workload
 
-    if (!isPlain) readers.push(...(await laterReaders(workload, program, command)))
+    if (!isReleased) readers.push(...(await laterReaders(workload, program, command)))
     await sleep(3000)
     await workload.pause()
-    await judge(workload, readers, program.isIdempotent || guarantee !== 'default', isPlain, report)
+    await judge(workload, readers, program.isIdempotent || guarantee !== 'default', isReleased, report)
     const failed = `${workload.failures.length} of ${workload.failures.length + workload.acknowledged.length} sends failed`
     const wait = `the longest waited ${Math.round(longestMs)} ms${listed(workload.failures)}`
     if (killTurn === undefined)
@@ -161,7 +158,7 @@ async function judge(
   workload: Workload,
   readers: readonly Reader[],
   isIdempotent: boolean,
-  isPlain: boolean,
+  isReleased: boolean,
   report: Report,
 ) {
   const missingOf = ({ order, from }: Reader) => order.missing(workload.acknowledged.slice(from))
@@ -172,9 +169,14 @@ async function judge(
     const counts = `${count} records: ${disordered.length} out of order, ${missing.length} missing, ${doubled.length} doubled`
     // Without idempotence a client may reorder and repeat its own retries, as at any election.
     const ofBroker = disordered.filter((line) => isIdempotent || line.startsWith('shared'))
-    const problems = [...(isPlain ? [] : ofBroker), ...missing, ...(isIdempotent ? doubled : [])]
+    const problems = [...(isReleased ? [] : ofBroker), ...missing, ...(isIdempotent ? doubled : [])]
     report.check(problems.length === 0, `${reader.group} has read ${counts}${listed(problems)}`)
   }
+  if (isReleased)
+    report.check(
+      readers.some(({ order }) => order.disordered.length > 0),
+      'a released group reads out of order',
+    )
   const fromEnd = readers.find(({ group }) => group === 'from-end')
   if (fromEnd !== undefined) {
     const old = workload.acknowledged.slice(0, Math.floor(fromEnd.from / 2))

@@ -10,6 +10,7 @@ export interface ControllerCalls {
     readonly from: number
     readonly to: number
     readonly hash: KeyHash
+    readonly awaitsReconnects: boolean
     readonly validateOnly: boolean
   }
   setKeyHash: { readonly topic: string; readonly hash: KeyHash }

@@ -71,6 +71,8 @@ export interface Addition {
   readonly to: number
   /** The wall-clock time of the controller. */
   readonly atMs: number
+  /** The parents wait for clients that are slow to come back after a hang-up. */
+  readonly awaitsReconnects?: true
 }
 
 /** A client whose records a broker has refused, because their keys belong in other partitions. */
@@ -96,6 +98,8 @@ export interface TopicUser {
   /** The name and version of the client's library, or empty. */
   readonly software: string
   readonly isProducer: boolean
+  /** It is silent, and has probably written to the topic before. Only its software is known. */
+  readonly isIdle?: true
 }
 
 export function lastStepOf({ steps }: Growth): GrowthStep {
@@ -159,10 +163,14 @@ export function readerOf({ clientId, clientHost }: Pick<TopicUser, 'clientId' | 
   return hash
 }
 
-/** With one more bit, the bits of a connection are still a small integer to V8. */
-const TOPIC_BIT_COUNT = 29
-/** This bit says that the connection has carried a record with acks=0. */
-export const UNACKNOWLEDGED_BIT = 1 << TOPIC_BIT_COUNT
+/** With the three bits that follow, the bits of a connection are still a small integer to V8. */
+const TOPIC_BIT_COUNT = 27
+/** The connection has carried a Produce. */
+export const PRODUCER_BIT = 1 << TOPIC_BIT_COUNT
+/** It has carried a Produce with acks=0. */
+export const UNACKNOWLEDGED_BIT = PRODUCER_BIT << 1
+/** It has carried a Fetch. */
+export const CONSUMER_BIT = PRODUCER_BIT << 2
 
 /**
  * A connection has one bit for each topic that it has written to or asked about, so that a growth finds the clients

@@ -29,6 +29,11 @@ export function metadataOf(broker: Pick<Client, 'request'>, names: Iterable<stri
   return broker.request(metadata, metadataRequest(names, mayCreate))
 }
 
+/** The broker closes the connection when the topic grows, so the caller must be one that reconnects. */
+export function watchedMetadataOf(broker: Client, topic: string, mayCreate: boolean) {
+  return broker.request(metadata, { ...metadataRequest([topic], mayCreate), wantsHangUp: true })
+}
+
 /** Returns the advertised addresses of the unfenced brokers, by node id. */
 export function addressesIn({ brokers }: MetadataResponse): Map<number, Address> {
   return new Map(brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }]))

@@ -4,7 +4,7 @@ import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { MetadataResponse } from '../../base/wire/generated/03-metadata.ts'
 import { type Client, hasCode, RefusedError, throwIfError } from '../client.ts'
 import { UnreadableError } from '../unreadable.ts'
-import { type Leadership, metadataOf, NO_LEADER } from './metadata.ts'
+import { type Leadership, NO_LEADER, watchedMetadataOf } from './metadata.ts'
 import { BACKOFF_MS, Failures, isTransient, pause, RETRY_TIMEOUT_MS } from './retries.ts'
 import type { Router } from './router.ts'
 
@@ -162,7 +162,7 @@ export class TopicLeaders {
     this.#isWanted = false
     const { response, address } = await this.router
       .atAny(this.#turn++, async (broker, address) => {
-        const response = await metadataOf(broker, [this.topic], mayCreate)
+        const response = await watchedMetadataOf(broker, this.topic, mayCreate)
         this.#check(response)
         return { response, address }
       })

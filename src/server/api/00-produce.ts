@@ -13,7 +13,7 @@ import { List } from '../../base/lib/list.ts'
 import { Operation, ResourceType } from '../../base/model/acl.ts'
 import type { Caller } from '../../base/model/caller.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
-import { topicBitOf, UNACKNOWLEDGED_BIT } from '../../base/model/growth.ts'
+import { PRODUCER_BIT, topicBitOf, UNACKNOWLEDGED_BIT } from '../../base/model/growth.ts'
 import { readOnlyMessage } from '../../base/model/mirror.ts'
 import { QuotaKey } from '../../base/model/quota.ts'
 import {
@@ -128,7 +128,7 @@ export class ProduceCall extends Call {
     const { request } = this
     this.#context = context
     this.isSilent = request.acks === 0
-    if (this.isSilent) this.owner!.topicBits |= UNACKNOWLEDGED_BIT
+    this.owner!.topicBits |= this.isSilent ? PRODUCER_BIT | UNACKNOWLEDGED_BIT : PRODUCER_BIT
     this.#response.reset()
     this.#rows.clear()
     this.#recordErrors = 0

@@ -168,7 +168,7 @@ export function withoutPartitions(errorCode: ErrorCode, name: string | null, top
 }
 
 function found(topic: TopicView, request: MetadataRequest, context: ShardContext): TopicEntry {
-  context.onTopicsShown(topicBitOf(topic.topicId))
+  context.onTopicsShown(topicBitOf(topic.topicId), request.wantsHangUp === true)
   return {
     errorCode: ErrorCode.None,
     name: topic.name,

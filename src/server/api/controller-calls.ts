@@ -30,7 +30,7 @@ const MALFORMED: ApiError = { code: ErrorCode.InvalidRequest, message: 'The call
 
 const HANDLERS: { readonly [Method in ControllerMethod]: Handler<ControllerCalls[Method]> } = {
   growTopic: {
-    example: { topic: '', from: 0, to: 0, hash: 'murmur2', validateOnly: false },
+    example: { topic: '', from: 0, to: 0, hash: 'murmur2', awaitsReconnects: false, validateOnly: false },
     serve: growTopic,
   },
   setKeyHash: {

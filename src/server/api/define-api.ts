@@ -70,7 +70,7 @@ export interface ShardContext extends RequestContext {
   readonly routes: Routes
   readonly callOwner: CallOwner
   /** The client is told the partitions of the topics with these bits: see `topicBitOf`. */
-  onTopicsShown(topicBits: number): void
+  onTopicsShown(topicBits: number, wantsHangUp: boolean): void
   /** Closes the connection in place of the response. */
   hangUp(): void
   /** Whether Metadata responses list the broker. */

@@ -7,6 +7,7 @@ import type { Settings } from '../../base/config/settings.ts'
 import type { Caller } from '../../base/model/caller.ts'
 import type { ErrorCode } from '../../base/model/error-codes.ts'
 import { OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC } from '../../base/model/ids.ts'
+import { SOFTWARE } from '../../base/model/protocol-values.ts'
 import { requestBody, responseOf } from '../../base/wire/bodies.ts'
 import { apiVersionsApi } from '../../base/wire/generated/18-api-versions.ts'
 import type { Reader } from '../../base/wire/reader.ts'
@@ -35,6 +36,8 @@ interface NodeData {
   readonly clusterId: string
   readonly nodeId: number
 }
+
+const OWN_SOFTWARE = `${SOFTWARE.clientSoftwareName} `
 
 export class ShardRequests implements ColdRequests {
   readonly #shard: Shard
@@ -95,7 +98,10 @@ export class ShardRequests implements ColdRequests {
       supportedFeatures,
       routes: this.#shard.routes,
       callOwner: this.#shard.reading.ownerCalls.call,
-      onTopicsShown: (topicBits) => (connection.topicBits |= topicBits),
+      onTopicsShown: (topicBits, wantsHangUp) => {
+        // The commands of millrace do not reconnect, so its client is hung up on only where it asks for that.
+        if (wantsHangUp || !connection.clientSoftware.startsWith(OWN_SOFTWARE)) connection.topicBits |= topicBits
+      },
       hangUp: () => (call.mustClose = true),
       isShown: (brokerId) => this.#shard.shownBrokers.has(brokerId),
       awaitMetadata: (isKnown) => this.#shard.reading.metadataWaits.until(isKnown),

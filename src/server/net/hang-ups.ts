@@ -3,7 +3,7 @@
 //
 // Owner: the shard's loop. A connection is closed once at most, and only while it has nothing in flight.
 
-import { UNACKNOWLEDGED_BIT } from '../../base/model/growth.ts'
+import { CONSUMER_BIT, PRODUCER_BIT, UNACKNOWLEDGED_BIT } from '../../base/model/growth.ts'
 import type { HangUps } from '../shard/shard-options.ts'
 import type { Connection } from './connection.ts'
 import type { Connections } from './connections.ts'
@@ -12,20 +12,21 @@ export function hangUpsOf(connections: Connections, topicBit: number): HangUps {
   /** Each connection that is left, with its number of requests at the last sweep. */
   const left = new Map<Connection, number>()
   for (const connection of connections.open()) {
-    if ((connection.topicBits & topicBit) === 0) continue
+    // Some consumers exit when their last connection ends. They learn of a growth from the leader epoch of a cut.
+    const onlyFetches = (connection.topicBits & (CONSUMER_BIT | PRODUCER_BIT)) === CONSUMER_BIT
+    if ((connection.topicBits & topicBit) === 0 || onlyFetches) continue
     left.set(connection, connection.requests)
     // The bit is set again if the client goes on writing to the topic. A stray then tells it of the growth.
     connection.topicBits &= ~topicBit
   }
 
   return {
-    sweep(mayClose, isImpatient) {
+    sweep(mayClose) {
       for (const [connection, requests] of left) {
         const isIdle = connection.requests === requests
         // A request may cross the hang-up. Its client sends it again, unless it has acks=0.
         const isBusyElsewhere = (connection.topicBits & (topicBit | UNACKNOWLEDGED_BIT)) === 0
-        if (mayClose && connection.isQuiet && (isIdle || (isImpatient && isBusyElsewhere)))
-          connections.close(connection)
+        if (mayClose && connection.isQuiet && (isIdle || isBusyElsewhere)) connections.close(connection)
         if (connection.isClosed || connection.isClosing) left.delete(connection)
         else left.set(connection, connection.requests)
       }

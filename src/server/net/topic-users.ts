@@ -3,7 +3,7 @@
 // Owner: the shard's loop. Nothing is recorded unless somebody watches.
 
 import type { Clock } from '../../base/lib/env.ts'
-import type { TopicUser } from '../../base/model/growth.ts'
+import { PRODUCER_BIT, type TopicUser, topicBitOf } from '../../base/model/growth.ts'
 import type { Uuid } from '../../base/model/uuid.ts'
 import type { TopicView } from '../../cluster/metadata/topics.ts'
 import { ProduceCall } from '../api/00-produce.ts'
@@ -42,6 +42,13 @@ export async function topicUsersOf(topic: TopicView, options: TopicUsersOptions)
   requests.watchers.add(watcher)
   await clock.sleep(WATCH_MS)
   requests.watchers.delete(watcher)
+
+  const producerBits = PRODUCER_BIT | topicBitOf(topic.topicId)
+  for (const { topicBits, clientSoftware } of connections.open()) {
+    if ((topicBits & producerBits) !== producerBits || users.size >= USERS_MAX) continue
+    const software = clientSoftware.slice(0, NAME_CHARACTERS_MAX)
+    users.set(software, { clientId: '', clientHost: '', software, isProducer: true, isIdle: true })
+  }
   return [...users.values()]
 }
 

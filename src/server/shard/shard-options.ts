@@ -110,8 +110,8 @@ export interface ShardOptions extends CoreOptions, Omit<UpkeepSetup, 'native'> {
 
 export interface HangUps {
   /**
-   * With `mayClose`, closes the connections that were idle since the last sweep, and with `isImpatient` also those that
-   * are busy with other topics. Returns how many are left.
+   * With `mayClose`, closes the connections that were idle since the last sweep, and those that are busy only with
+   * other topics. Returns how many are left.
    */
-  sweep(mayClose: boolean, isImpatient: boolean): number
+  sweep(mayClose: boolean): number
 }

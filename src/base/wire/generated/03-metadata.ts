@@ -4,6 +4,8 @@
 // Topics: in v0 empty means all; from v1 on null means all and empty means none.
 // v4 auto-creation by choice   v7 leader epoch   v8-10 authorized operations   v9 flexible   v10 topic ids
 // v12 name may be null
+//
+// The tag 10000 is millrace's own. With it, millrace's client asks to be hung up on when one of the topics grows.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { codecOf, type Unthrottled } from '../codec.ts'
@@ -21,6 +23,7 @@ export interface MetadataRequest {
   allowAutoTopicCreation: boolean
   includeClusterAuthorizedOperations: boolean
   includeTopicAuthorizedOperations: boolean
+  wantsHangUp?: boolean
 }
 
 export function readMetadataRequest(reader: Reader, version: number): MetadataRequest {
@@ -39,7 +42,16 @@ export function readMetadataRequest(reader: Reader, version: number): MetadataRe
   if (version >= 4) into.allowAutoTopicCreation = reader.readBool()
   if (version >= 8 && version <= 10) into.includeClusterAuthorizedOperations = reader.readBool()
   if (version >= 8) into.includeTopicAuthorizedOperations = reader.readBool()
-  if (flexible) reader.skipTaggedFields()
+  if (flexible) {
+    for (let tags = reader.readTagCount(); tags > 0; tags--) {
+      const tag = reader.readUnsignedVarint()
+      const tagEnd = reader.readTagEnd()
+      if (tag === 10000) {
+        into.wantsHangUp = reader.readBool()
+      } else reader.position = tagEnd
+      reader.endTag(tagEnd)
+    }
+  }
   return into
 }
 
@@ -53,7 +65,17 @@ export function writeMetadataRequest(writer: Writer, version: number, value: Met
   if (version >= 4) writer.writeBool(value.allowAutoTopicCreation)
   if (version >= 8 && version <= 10) writer.writeBool(value.includeClusterAuthorizedOperations)
   if (version >= 8) writer.writeBool(value.includeTopicAuthorizedOperations)
-  if (flexible) writer.writeUnsignedVarint(0)
+  if (flexible) {
+    const tagsMark = writer.beginTags()
+    let tags = 0
+    if (value.wantsHangUp !== undefined) {
+      const mark = writer.beginTag(10000)
+      writer.writeBool(value.wantsHangUp)
+      writer.endTag(mark)
+      tags++
+    }
+    writer.endTags(tagsMark, tags)
+  }
 }
 
 export interface MetadataRequestTopic {

@@ -59,7 +59,9 @@ export async function describeGrowths(
   for (const each of grown) {
     const { topic, growth, released } = each
     const waits: ParentWait[] = []
-    for (const { description, places } of groups.filter((group) => isHeld(group) && reads(group, topic)))
+    for (const { description, places } of groups.filter(
+      (group) => (isHeld(group) || group.kind === 'assigning') && reads(group, topic),
+    ))
       waits.push(...(await waitsOf(cluster, each, positionsOf(description, places, topic))))
     const refused = await refusedProducersOf(cluster, each)
     descriptions.push({

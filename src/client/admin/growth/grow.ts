@@ -12,9 +12,11 @@ const POLL_MS = 100
 const FINISH_MS_MAX = 60_000
 
 /** Rejects with a `RefusedError`, whose message says whether the growth has begun. */
-export async function growTopic(cluster: Cluster, { topic, from, to, hash }: GrowthPlan): Promise<void> {
+export async function growTopic(cluster: Cluster, plan: GrowthPlan): Promise<void> {
+  const { topic, from, to, hash, awaitsReconnects } = plan
+  const call = { topic, from, to, hash, awaitsReconnects, validateOnly: false }
   // The controller takes a repeated call for the same growth, so another broker may be tried.
-  await cluster.callAny((broker) => callController(broker, 'growTopic', { topic, from, to, hash, validateOnly: false }))
+  await cluster.callAny((broker) => callController(broker, 'growTopic', call))
 
   const deadlineMs = realClock.nowMs() + FINISH_MS_MAX
   for (let reason = 'no broker shows it yet'; ; await realClock.sleep(POLL_MS)) {

@@ -2,7 +2,7 @@
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { TopicUser } from '../../../base/model/growth.ts'
 import type { KeyHash } from '../../../base/model/key-hashes.ts'
-import { type Client, RefusedError, throwIfError } from '../../client.ts'
+import { type Client, hasCode, RefusedError, throwIfError } from '../../client.ts'
 import type { Cluster } from '../cluster.ts'
 import { configsOf } from '../configs.ts'
 import { topicsOf } from '../topics.ts'
@@ -42,6 +42,8 @@ export interface GrowthPlan {
   readonly sampledKeys: number
   /** The clients that were writing to the topic during the check. */
   readonly producers: readonly string[]
+  /** Some producers use librdkafka, which is slow to reconnect, so the new partitions open a second later. */
+  readonly awaitsReconnects: boolean
   /** The groups that get each key's records in order. */
   readonly heldGroups: readonly string[]
   /** The readers that do not. */
@@ -50,15 +52,36 @@ export interface GrowthPlan {
   readonly warnings: readonly string[]
 }
 
+/** A mirror of millrace copies the cuts, so its groups are held too. */
+const MIRROR_CLIENT_PREFIX = 'millrace-mirror-'
+
+/** The clients that are built on librdkafka have one of these in the name or the version of their software. */
+const LIBRDKAFKA = /rdkafka|confluent-kafka/
+
+const SARAMA_WARNING =
+  'Sarama gives a record up after 0.3 s by default: raise Producer.Retry.Max and Backoff to cover five seconds'
+
 const REASONS = {
   share: 'it is a share group without order by key',
-  assigning: 'it commits offsets without members, and is held only if its consumers subscribe',
+  assigning: 'it has had no member here, and gets the order only if its consumers subscribe',
   streams: 'Kafka Streams assigns its own tasks',
   none: 'it fetches without a group, or assigns its own partitions',
 }
 
 /** Rejects with a `RefusedError` that says why, if the order cannot be kept. */
-export async function planGrowth(
+export function planGrowth(
+  cluster: Cluster,
+  client: Client,
+  topic: string,
+  options: GrowthOptions,
+): Promise<GrowthPlan> {
+  return checkedPlan(cluster, client, topic, options).catch((error) => {
+    if (!hasCode(error, ErrorCode.TopicAuthorizationFailed)) throw error
+    throw new RefusedError(ErrorCode.TopicAuthorizationFailed, 'a growth needs Alter, Read and DescribeConfigs on it')
+  })
+}
+
+async function checkedPlan(
   cluster: Cluster,
   client: Client,
   topic: string,
@@ -74,12 +97,19 @@ export async function planGrowth(
   if (force && named === undefined) throw refusal('a growth can be forced only with a named hash')
 
   // These two refuse whatever the keys are, so they come before the slower checks.
-  await callController(client, 'growTopic', { topic, from, to, hash: named ?? 'murmur2', validateOnly: true })
+  await callController(client, 'growTopic', {
+    topic,
+    from,
+    to,
+    hash: named ?? 'murmur2',
+    awaitsReconnects: false,
+    validateOnly: true,
+  })
   await refuseCompacted(client, topic)
 
   const sample = await sampleKeys(cluster, topic, growth)
   const chosen = chooseHash(sample, from, named)
-  const { groups, errors } = await groupsReading(cluster, [topic])
+  const { groups, errors, deniedGroups } = await groupsReading(cluster, [topic])
   const topicNames = all.map(({ name }) => name ?? '')
   const streams = groups.filter((group) => isStreamsApplication(group, topicNames))
   const problems = [
@@ -96,16 +126,23 @@ export async function planGrowth(
   const peers = new Set(
     all.flatMap((each) => (each.partitions.length === from && each.name !== topic ? each.name! : [])),
   )
+  const hash = 'hash' in chosen ? chosen.hash : named!
+  const producers = users.filter(({ isProducer }) => isProducer)
+  const warnings = [...problems, ...unseen]
+  if (deniedGroups.length > 0)
+    warnings.push(`this user may not describe ${deniedGroups.length} of the groups, so they were not checked`)
+  if (hash === 'fnv1a' || producers.some(({ software }) => /sarama/i.test(software))) warnings.push(SARAMA_WARNING)
   return {
     topic,
     from,
     to,
-    hash: 'hash' in chosen ? chosen.hash : named!,
+    hash,
     sampledKeys: sample.keyCount,
-    producers: users.filter(({ isProducer }) => isProducer).map(clientInWords),
+    producers: producers.filter(({ isIdle }) => !isIdle).map(clientInWords),
+    awaitsReconnects: hash === 'crc32' || producers.some(({ software }) => LIBRDKAFKA.test(software)),
     heldGroups: held.map(({ description }) => description.group),
     unheldReaders: unheldReadersOf(groups, held, streams, users),
-    warnings: [...problems, ...unseen, ...held.flatMap((group) => warningsOf(group, topic, peers))],
+    warnings: [...warnings, ...held.flatMap((group) => warningsOf(group, topic, peers))],
   }
 }
 
@@ -143,7 +180,7 @@ function unheldReadersOf(
       .filter((group) => !held.includes(group))
       .map((group) => ({ reader: `group ${group.description.group}`, reason: reasonOf(group) })),
     ...users
-      .filter((user) => !user.isProducer && !isMember(user))
+      .filter((user) => !user.isProducer && !isMember(user) && !user.clientId.startsWith(MIRROR_CLIENT_PREFIX))
       .map((user) => ({ reader: `client ${clientInWords(user)}`, reason: REASONS.none })),
   ]
 }

@@ -37,21 +37,30 @@ export function reads({ description, places }: Omit<ReadingGroup, 'kind'>, topic
   return [...places, ...assigned].some((each) => each.topic === topic)
 }
 
-/** Resolves to the groups that read any of the topics, in order, and a line for each reason why some may be missing. */
+/**
+ * Resolves to the groups that read any of the topics, in order, and a line for each reason why some may be missing.
+ * The `deniedGroups` may read them too, but this user may not describe them.
+ */
 export async function groupsReading(cluster: Cluster, topics: readonly string[], states: string[] = []) {
   const { listed, errors } = await listAllGroups(cluster, states)
   const groups: ReadingGroup[] = []
+  const deniedGroups: string[] = []
   for (const [coordinator, ofCoordinator] of groupBy(listed, (each) => each.coordinator)) {
     try {
       for (const chunk of chunksOf(ofCoordinator, GROUPS_PER_REQUEST)) {
         const groupIds = chunk.map(({ groupId }) => groupId)
-        groups.push(...(await cluster.call(coordinator, (broker) => groupsAt(broker, groupIds, topics))))
+        await cluster.call(coordinator, async (broker) => {
+          const described = await describeAt(broker, groupIds)
+          const withError = (code: number) => described.filter(({ errorCode }) => errorCode === code)
+          groups.push(...(await readersAmong(broker, withError(ErrorCode.None), topics)))
+          deniedGroups.push(...withError(ErrorCode.GroupAuthorizationFailed).map(({ group }) => group))
+        })
       }
     } catch (error) {
       errors.push(`groups may be missing: ${failureOf(coordinator, error)}`)
     }
   }
-  return { groups: groups.sort((a, b) => (a.description.group < b.description.group ? -1 : 1)), errors }
+  return { groups: groups.sort((a, b) => (a.description.group < b.description.group ? -1 : 1)), errors, deniedGroups }
 }
 
 /** Resolves to the clients that use the topic in the next second, and a line for each broker that does not tell. */
@@ -65,8 +74,11 @@ export async function usersOf(cluster: Cluster, topic: string): Promise<{ users:
   return { users: sorted, errors: Array.from(failures.values(), (failure) => `clients may be missing: ${failure}`) }
 }
 
-async function groupsAt(coordinator: Client, groupIds: string[], topics: readonly string[]): Promise<ReadingGroup[]> {
-  const described = (await describeAt(coordinator, groupIds)).filter(({ errorCode }) => errorCode === ErrorCode.None)
+async function readersAmong(
+  coordinator: Client,
+  described: readonly DescribedMembers[],
+  topics: readonly string[],
+): Promise<ReadingGroup[]> {
   const idsOf = (isShare: boolean) =>
     described.flatMap(({ group, isShareGroup = false }) => (isShareGroup === isShare ? group : []))
   const offsets = [

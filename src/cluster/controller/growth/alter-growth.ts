@@ -2,9 +2,11 @@
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { type Growth, isWellFormed, lastStepOf } from '../../../base/model/growth.ts'
+import { isReadOnly } from '../../../base/model/mirror.ts'
 import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
 import { forgettingRecords, growthOf, growthRecords, releasedGroups, releaseRecord } from '../../metadata/growths.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
+import { mirrorStateOf } from '../../metadata/mirrors.ts'
 import type { TopicImage } from '../../metadata/topics.ts'
 import type { ApiError, CommandOf, GrowthChange, ResultOf } from '../commands.ts'
 import type { ControllerState, Outcome } from '../state.ts'
@@ -28,6 +30,9 @@ function decide(image: MetadataImage, topic: TopicImage, change: GrowthChange): 
   if (change.type === 'restore') return restore(image, topic, change.growth)
   const growth = growthOf(image, topicId)
   if (growth === null) return { code: ErrorCode.InvalidRequest, message: `The topic ${name} has no growth.` }
+  const mirror = mirrorStateOf(image, name)
+  const followsSource = isReadOnly(mirror) && (change.type === 'hash' || change.type === 'forget')
+  if (followsSource) return refused(`The topic ${name} is a mirror, and its growth follows the source.`)
 
   switch (change.type) {
     case 'hash':

@@ -18,7 +18,7 @@ type Command = CommandOf<'grow-topic'>
 /** A command that is repeated after a lost response succeeds again, and changes nothing. */
 export function growTopic(state: ControllerState, command: Command): Outcome<ResultOf<'grow-topic'>> {
   const { image } = state
-  const { topic: name, from, to, hash, wallMs, validateOnly } = command
+  const { topic: name, from, to, hash, wallMs, awaitsReconnects, validateOnly } = command
   const topic = image.topics.byName(name)
   if (topic === undefined) return { records: [], result: { error: unknownTopic(name) } }
   const before = growthOf(image, topic.topicId)
@@ -33,7 +33,7 @@ export function growTopic(state: ControllerState, command: Command): Outcome<Res
   const steps = [...(before?.steps ?? []), { from, to, cuts: new Array<number>(from).fill(FLUSHING) }]
   const records = [
     ...growthRecords(image, topic.topicId, { hash, steps }),
-    additionRecord(image, topic.topicId, { from, to, atMs: wallMs }),
+    additionRecord(image, topic.topicId, { from, to, atMs: wallMs, ...(awaitsReconnects && { awaitsReconnects }) }),
     ...added,
   ]
   return { records: validateOnly ? [] : records, result: { error: null } }

@@ -9,7 +9,7 @@ import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
 import type { ShardCore } from '../shard-core.ts'
 import type { KeyGate } from './key-gate.ts'
-import { ANNOUNCED_MS, ParentFlush } from './parent-flush.ts'
+import { ANNOUNCED_MS, HANG_UPS_FROM_MS, ParentFlush } from './parent-flush.ts'
 import type { Senders } from './senders.ts'
 
 /** A healthy controller has committed a report long before. */
@@ -18,6 +18,12 @@ const REPEAT_MS = 250
 export interface CutsOptions extends Pick<ShardCore, 'shardIndex' | 'routes'> {
   readonly gate: KeyGate
   readonly reportCuts: (reports: readonly CutReport[]) => Promise<void>
+}
+
+export interface Announced {
+  /** When this shard learnt of the topic's last growth, or -Infinity if it started with it. */
+  readonly atMs: number
+  readonly awaitsReconnects: boolean
 }
 
 /** What a leader knows of one parent in one step. */
@@ -41,15 +47,14 @@ export class Cuts {
     this.#options = options
   }
 
-  /** `announcedMs` is when this shard learnt of the topic's last growth, or -Infinity if it started with it. */
-  visit(topicId: Uuid, { steps }: Growth, announcedMs: number, nowMs: number): void {
+  visit(topicId: Uuid, { steps }: Growth, announced: Announced, nowMs: number): void {
     const routes = this.#options.routes.topicById(topicId)?.partitions ?? []
     for (const { from, cuts } of steps) {
       for (const [parent, stored] of cuts.entries()) {
         const log = stored === SPENT ? null : this.#ledLogOf(routes[parent])
         if (log === null) continue
         const { leaderEpoch } = log.partition
-        const cut = stored < 0 ? this.#advance(log, from, stored, announcedMs, nowMs) : spentOrNull(log, stored)
+        const cut = stored < 0 ? this.#advance(log, from, stored, announced, nowMs) : spentOrNull(log, stored)
         if (cut !== null) this.#reports.push({ topicId, from, parent, leaderEpoch, cut })
       }
     }
@@ -64,9 +69,11 @@ export class Cuts {
   }
 
   /** Returns the state to report now, or null. */
-  #advance(log: PartitionLog, from: number, stored: number, announcedMs: number, nowMs: number): number | null {
-    const watch = this.#watchOf(log, from, announcedMs, nowMs)
-    watch.senders.mayNudgeEarly = nowMs >= announcedMs + ANNOUNCED_MS
+  #advance(log: PartitionLog, from: number, stored: number, announced: Announced, nowMs: number): number | null {
+    const watch = this.#watchOf(log, from, announced, nowMs)
+    // A nudged producer waits for the children, so it is not nudged before the time that the hang-ups take has begun.
+    watch.senders.mayNudgeEarly =
+      nowMs >= announced.atMs + (announced.awaitsReconnects ? HANG_UPS_FROM_MS : ANNOUNCED_MS)
     const cut = stored === FLUSHING ? sealOrNull(log, watch, nowMs) : cutOrNull(log, watch)
     const isRecent = watch.reported?.cut === cut && nowMs < watch.reported.atMs + REPEAT_MS
     if (cut === null || isRecent || this.#isReporting) return null
@@ -74,12 +81,12 @@ export class Cuts {
     return cut
   }
 
-  #watchOf(log: PartitionLog, from: number, announcedMs: number, nowMs: number): Watch {
+  #watchOf(log: PartitionLog, from: number, announced: Announced, nowMs: number): Watch {
     const { leaderEpoch } = log.partition
     const known = this.#watches.get(log)
     if (known?.from === from && known.leaderEpoch === leaderEpoch) return known
 
-    const flush = new ParentFlush(nowMs, nowMs > announcedMs + ANNOUNCED_MS)
+    const flush = new ParentFlush(nowMs, { ...announced, isSuccessor: nowMs > announced.atMs + ANNOUNCED_MS })
     const senders = this.#options.gate.renewSenders(log)
     const watch = { from, leaderEpoch, flush, senders, sealedEnd: -1, reported: null }
     this.#watches.set(log, watch)

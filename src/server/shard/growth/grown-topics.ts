@@ -21,10 +21,10 @@ import type { ShardCore } from '../shard-core.ts'
 import type { HangUps, ShardOptions } from '../shard-options.ts'
 import type { ShardPart } from '../shard-part.ts'
 import { FileRuns } from '../share/file-runs.ts'
-import { Cuts } from './cuts.ts'
+import { type Announced, Cuts } from './cuts.ts'
 import { KeyGate } from './key-gate.ts'
 import { nextRecordIn } from './next-record.ts'
-import { ANNOUNCED_MS } from './parent-flush.ts'
+import { HANG_UPS_FROM_MS } from './parent-flush.ts'
 import { PositionNotes } from './position-notes.ts'
 import { RefusedProducers } from './refused-producers.ts'
 import { WholeNudges } from './whole-nudges.ts'
@@ -33,10 +33,6 @@ import { WholeNudges } from './whole-nudges.ts'
 const STEP_MS = 50
 /** A cut that stays a little longer than its records only costs a new group one look-up. */
 const SPENT_CHECK_MS = 30_000
-/** A send of kafkajs that crosses a hang-up must fail at every leader, so all have begun their whole nudges by then. */
-const HANG_UPS_FROM_MS = 2 * ANNOUNCED_MS
-/** A connection that is busy with other topics is closed between two requests from this time on. */
-const IMPATIENT_MS = 600
 /** A flush has ended by then, so a hang-up would come too late. */
 const HANG_UPS_MS = 10_000
 /** A partition stays on its shard this long after a growth, because the batches that it has refused may return. */
@@ -45,9 +41,8 @@ const SETTLING_MS = 30_000
 const LINK_IDLE_MS = 10_000
 
 /** What this shard knows of a topic's last growth. */
-interface Announcement {
+interface Announcement extends Announced {
   readonly to: number
-  readonly atMs: number
   /** It is null once they are over. */
   hangUps: HangUps | null
   /** The last time at which the growth was seen unfinished. */
@@ -100,8 +95,15 @@ export class GrownTopics implements ShardPart {
     } else if (this.#announcements.get(topicId)?.to !== lastStepOf(growth).to) {
       const atMs = isNews ? clock.nowMs() : Number.NEGATIVE_INFINITY
       const hangUps = isNews ? (this.#hangUpsOf?.(topicBitOf(topicId)) ?? null) : null
-      this.#announcements.set(topicId, { to: lastStepOf(growth).to, atMs, hangUps, unfinishedMs: atMs })
       const addition = additionsOf(image, topicId).at(-1)
+      const awaitsReconnects = addition?.awaitsReconnects === true
+      this.#announcements.set(topicId, {
+        to: lastStepOf(growth).to,
+        atMs,
+        awaitsReconnects,
+        hangUps,
+        unfinishedMs: atMs,
+      })
       if (addition !== undefined) this.wholeNudges.begin(topicId, addition.atMs, isNews)
     }
     this.#dueMs = 0
@@ -168,9 +170,9 @@ export class GrownTopics implements ShardPart {
   /** Returns the time until the topic's next step. */
   #step(topicId: Uuid, growth: Growth, announcement: Announcement, nowMs: number): number {
     const ageMs = nowMs - announcement.atMs
-    if (announcement.hangUps?.sweep(ageMs >= HANG_UPS_FROM_MS, ageMs >= IMPATIENT_MS) === 0 || ageMs >= HANG_UPS_MS)
+    if (announcement.hangUps?.sweep(ageMs >= HANG_UPS_FROM_MS) === 0 || ageMs >= HANG_UPS_MS)
       announcement.hangUps = null
-    this.#cuts.visit(topicId, growth, announcement.atMs, nowMs)
+    this.#cuts.visit(topicId, growth, announcement, nowMs)
 
     if (isUnfinished(growth)) announcement.unfinishedMs = nowMs
     if (isUnfinished(growth) || announcement.hangUps !== null) return STEP_MS

@@ -4,6 +4,15 @@
 
 /** Every healthy broker shows the new number of partitions by then. */
 export const ANNOUNCED_MS = 200
+/** A send of kafkajs that crosses a hang-up must fail at every leader, so all have begun their whole nudges by then. */
+export const HANG_UPS_FROM_MS = 2 * ANNOUNCED_MS
+/**
+ * When librdkafka has lost its last connection, it takes two ticks of its one-second timer to get metadata. Meanwhile
+ * it places records by the old number of partitions, and sends nothing.
+ */
+const RECONNECTED_MS = HANG_UPS_FROM_MS + 2150
+/** All other producers have been nudged long before those clients are back, and those send their backlog at once. */
+const QUIET_AFTER_RECONNECTS_MS = 400
 /** A producer that was nudged retries within this time, with the default backoffs of Java and librdkafka. */
 const QUIET_MS = 1000
 /** After an election, a producer may wait this long for its backoff and for the name of the new leader. */
@@ -21,16 +30,24 @@ export interface FlushProgress {
   readonly awaitsRetry: boolean
 }
 
+export interface FlushStart {
+  /** The leadership has begun after the growth. */
+  readonly isSuccessor: boolean
+  readonly awaitsReconnects: boolean
+}
+
 export class ParentFlush {
+  readonly #quietMs: number
   #quietFromMs: number
   #deadlineMs: number
   #checkedMs: number
   /** The high watermark has to reach this offset, which the log had at that time. */
   #goal = { offset: 0, sinceMs: 0 }
 
-  /** `isSuccessor` says that the leadership has begun after the growth. */
-  constructor(nowMs: number, isSuccessor: boolean) {
-    this.#quietFromMs = nowMs + (isSuccessor ? ELECTED_MS : ANNOUNCED_MS)
+  constructor(nowMs: number, { isSuccessor, awaitsReconnects }: FlushStart) {
+    const waitMs = awaitsReconnects ? RECONNECTED_MS - QUIET_AFTER_RECONNECTS_MS : ANNOUNCED_MS
+    this.#quietMs = awaitsReconnects && !isSuccessor ? QUIET_AFTER_RECONNECTS_MS : QUIET_MS
+    this.#quietFromMs = nowMs + (isSuccessor ? Math.max(waitMs, ELECTED_MS) : waitMs)
     this.#deadlineMs = nowMs + FLUSH_MS_MAX
     this.#checkedMs = nowMs
   }
@@ -42,11 +59,11 @@ export class ParentFlush {
     this.#checkedMs = nowMs
     if (highWatermark >= this.#goal.offset) this.#goal = { offset: endOffset, sinceMs: nowMs }
     if (!hasEnoughInSync || passedMs >= STALLED_MS || nowMs >= this.#goal.sinceMs + STALLED_MS) {
-      this.#quietFromMs = Math.max(this.#quietFromMs, nowMs)
+      this.#quietFromMs = Math.max(this.#quietFromMs, nowMs + QUIET_MS - this.#quietMs)
       this.#deadlineMs += passedMs
     }
 
-    const isQuiet = !awaitsRetry && nowMs >= Math.max(this.#quietFromMs, lastStrayMs) + QUIET_MS
+    const isQuiet = !awaitsRetry && nowMs >= Math.max(this.#quietFromMs, lastStrayMs) + this.#quietMs
     return isQuiet || nowMs >= this.#deadlineMs
   }
 }

@@ -152,7 +152,14 @@ export class GrowthPlay {
 
   async #grow(from: number, to: number): Promise<void> {
     const { world, topic } = this
-    const command = { topic: topic.name, from, to, hash: this.#hash, validateOnly: false }
+    const command = {
+      topic: topic.name,
+      from,
+      to,
+      hash: this.#hash,
+      awaitsReconnects: this.#hash === 'crc32',
+      validateOnly: false,
+    }
     while ((await world.controllers.submit('grow-topic', { ...command, wallMs: world.wallMs }))?.error !== null)
       await world.sleep(100)
     if (!world.isHealed) this.outcome.growthsUnderFaults++

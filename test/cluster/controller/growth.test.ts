@@ -1,0 +1,152 @@
+// What the controller decides about a topic that grows with its keys in order.
+import { expect, test } from 'vitest'
+import { FLUSHING, SEALED, SPENT } from '../../../src/base/model/growth.ts'
+import { GENERATION, registeredFeatures } from '../../../src/cluster/controller/features.ts'
+import { hiddenConfigs } from '../../../src/cluster/metadata/balance-state.ts'
+import { growthOf, releasedUpTo } from '../../../src/cluster/metadata/growths.ts'
+import { configRecord, uuid } from '../metadata/records.ts'
+import { ClusterPlay } from './cluster-play.ts'
+
+const TOPIC_ID = uuid(1)
+const rangesOf = (features: typeof registeredFeatures) =>
+  features.map(({ name, minVersion, maxVersion }) => ({
+    name,
+    minSupportedVersion: minVersion,
+    maxSupportedVersion: maxVersion,
+  }))
+const CURRENT = { features: rangesOf([...registeredFeatures, GENERATION]) }
+const EARLIER = { features: rangesOf(registeredFeatures) }
+
+class GrowthPlay extends ClusterPlay {
+  constructor() {
+    super()
+    for (const id of [1, 2, 3]) {
+      this.register(id, CURRENT)
+      this.beat(id)
+    }
+    this.topic(1, [1, 2, 3])
+  }
+
+  get cuts(): readonly (readonly number[])[] | undefined {
+    return growthOf(this.committed, TOPIC_ID)?.steps.map(({ cuts }) => cuts)
+  }
+
+  get partitionCount(): number {
+    return this.committed.topics.byId(TOPIC_ID)!.partitions.length
+  }
+
+  /** Returns the message of a refusal, or null. */
+  grow(from: number, to: number, more = {}): string | null {
+    const command = {
+      topic: 't1',
+      from,
+      to,
+      hash: 'murmur2',
+      wallMs: 5,
+      awaitsReconnects: false,
+      validateOnly: false,
+      ...more,
+    } as const
+    return this.do('grow-topic', command).result.error?.message ?? null
+  }
+
+  report(cut: number, leaderEpoch = this.partition().leaderEpoch): void {
+    this.do('report-cuts', { reports: [{ topicId: TOPIC_ID, from: 1, parent: 0, leaderEpoch, cut }] })
+  }
+
+  growToCut(cut: number): this {
+    this.grow(1, 3)
+    this.report(SEALED)
+    this.report(cut)
+    return this
+  }
+}
+
+test('a parent is sealed, cut and spent in that order, by its current leader, across failovers', () => {
+  const play = new GrowthPlay()
+  expect(play.grow(1, 3, { validateOnly: true })).toBeNull()
+  expect([play.partitionCount, play.cuts]).toEqual([1, undefined])
+  expect(play.grow(1, 3)).toBeNull()
+  expect([play.partitionCount, play.cuts]).toEqual([3, [[FLUSHING]]])
+
+  play.report(40)
+  expect(play.cuts).toEqual([[FLUSHING]])
+  play.report(SEALED)
+  play.failOver()
+  play.beat(1, { wantFence: true })
+  play.report(40, 0)
+  expect(play.cuts).toEqual([[SEALED]])
+
+  play.report(50)
+  expect([play.cuts, play.partition().leaderEpoch]).toEqual([[[50]], 2])
+  play.report(60)
+  play.report(SEALED)
+  expect(play.cuts).toEqual([[50]])
+  play.report(SPENT)
+  expect(play.cuts).toEqual([[SPENT]])
+})
+
+test('a repeated command changes nothing, and the next growth waits for the cuts', () => {
+  const play = new GrowthPlay()
+  play.grow(1, 3)
+  expect([play.grow(1, 3), play.partitionCount]).toEqual([null, 3])
+  expect(play.grow(3, 6)).toMatch(/is not finished/)
+  play.report(SEALED)
+  play.report(7)
+  expect(play.grow(3, 6, { hash: 'crc32' })).toMatch(/placed by murmur2/)
+  expect(play.grow(3, 7)).toMatch(/multiplied/)
+  expect(play.grow(2, 4)).toMatch(/has 3 partitions by now/)
+  expect([play.grow(3, 6), play.cuts]).toEqual([null, [[7], [FLUSHING, FLUSHING, FLUSHING]]])
+})
+
+test('a growth is refused where the order could not be kept', () => {
+  const withEarlier = new GrowthPlay()
+  withEarlier.register(4, EARLIER)
+  expect(withEarlier.grow(1, 2)).toMatch(/Broker 4 runs a release of millrace before/)
+
+  const withKafka = new GrowthPlay()
+  withKafka.register(4)
+  expect(withKafka.grow(1, 2)).toMatch(/Broker 4 runs Apache Kafka/)
+
+  const offline = new GrowthPlay()
+  for (const id of [1, 2, 3]) offline.beat(id, { wantFence: true })
+  expect(offline.grow(1, 2)).toMatch(/t1-0 has no leader/)
+
+  const compacted = new GrowthPlay()
+  compacted.commit([configRecord('t1', 'cleanup.policy', 'compact,delete')])
+  compacted.failOver()
+  expect(compacted.grow(1, 2)).toMatch(/compacted/)
+})
+
+test('a broker that keeps no order cannot join until the cuts are spent', () => {
+  const play = new GrowthPlay().growToCut(7)
+  expect(play.register(4, EARLIER).error?.message).toMatch(/would not keep the keys of t1 in order/)
+  play.report(SPENT)
+  expect(play.register(4, EARLIER).error).toBeNull()
+})
+
+test('a release lasts until it is taken back, and a deletion leaves nothing of a growth', () => {
+  const play = new GrowthPlay().growToCut(7)
+  const alter = (type: 'release' | 'hold') => play.do('alter-growth', { topic: 't1', change: { type, group: 'g' } })
+  alter('release')
+  expect(releasedUpTo(play.committed, TOPIC_ID, 'g')).toBe(3)
+  alter('hold')
+  expect(releasedUpTo(play.committed, TOPIC_ID, 'g')).toBe(0)
+
+  alter('release')
+  play.do('delete-topics', { topics: [{ name: 't1', topicId: null }] })
+  expect([...hiddenConfigs(play.committed).keys()].filter((name) => name.includes(TOPIC_ID))).toEqual([])
+})
+
+test('a restored growth must fit the partitions', () => {
+  const play = new GrowthPlay().growToCut(7)
+  play.do('alter-growth', { topic: 't1', change: { type: 'forget' } })
+  expect(play.cuts).toBeUndefined()
+
+  const restore = (to: number, cuts: number[]) => {
+    const growth = { hash: 'crc32', steps: [{ from: 1, to, cuts }] } as const
+    return play.do('alter-growth', { topic: 't1', change: { type: 'restore', growth } }).result.error?.message
+  }
+  for (const message of [restore(2, [5]), restore(3, []), restore(3, [-9])]) expect(message).toMatch(/does not fit/)
+  expect([restore(3, [5]), play.cuts]).toEqual([undefined, [[5]]])
+})

@@ -1,0 +1,200 @@
+// A coordinator holds the children of a grown topic, and gives groups their first offsets in added partitions.
+import { expect, test } from 'vitest'
+import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import { type Addition, Beginning, FLUSHING, type GrowthStep } from '../../../src/base/model/growth.ts'
+import { BEGINNING, EARLIEST, LATEST } from '../../../src/base/model/offset-marks.ts'
+import { assignmentBytes, readAssignment } from '../../../src/base/wire/consumer-protocol.ts'
+import type { OffsetLookUp } from '../../../src/groups/coordinator/groups/growth/contract.ts'
+import { Bench, ORDERS, SETTINGS, subscription } from './harness.ts'
+
+const METADATA_LAG_MS = 2000
+const REVIEW_MS = 250
+const REBALANCE_INTERVAL_MS = 3000
+
+/** One classic member reads `orders`, which begins with one partition. */
+class Play {
+  steps: GrowthStep[] = []
+  releasedUpTo = 0
+  readonly #additions: Addition[] = []
+  readonly bench = new Bench({ offsetsRetentionMs: 1e9 }, undefined, {
+    metadataLagMsMax: METADATA_LAG_MS,
+    extendedTopics: () => (this.#additions.length > 0 ? ['orders'] : []),
+    hasGrown: () => this.steps.length > 0,
+    growthOf: () => (this.steps.length > 0 ? { hash: 'murmur2', steps: this.steps } : null),
+    releasedUpTo: () => this.releasedUpTo,
+    additionsOf: () => this.#additions,
+    leaderEpochOf: () => 0,
+  })
+  #memberId = ''
+  #generation = 0
+
+  constructor() {
+    this.bench.partitionCounts.set('orders', 1)
+  }
+
+  get #count(): number {
+    return this.bench.partitionCounts.get('orders')!
+  }
+
+  /** Without cuts the partitions are added without order. */
+  add(to: number, cuts?: number[], isAnnounced = true): void {
+    if (cuts !== undefined) this.steps.push({ from: this.#count, to, cuts })
+    this.#additions.push({ from: this.#count, to, atMs: 1_000_000 + this.bench.nowMs })
+    this.bench.partitionCounts.set('orders', to)
+    if (isAnnounced) this.bench.topicsGrown(ORDERS)
+  }
+
+  /** Joins, and assigns itself that many partitions. Returns the token of the SyncGroup. */
+  rejoin(count = this.#count): number {
+    const { bench } = this
+    const isFirst = this.#memberId === ''
+    const { id, token } = isFirst
+      ? bench.joinDynamic()
+      : { id: this.#memberId, token: bench.join({ member: this.#memberId }) }
+    if (isFirst) bench.pass(SETTINGS.groupInitialRebalanceDelayMs)
+    this.#memberId = id
+    this.#generation = bench.response(token).generationId
+    const partitions = Array.from({ length: count }, (_, i) => i)
+    return bench.sync(id, this.#generation, {
+      [id]: assignmentBytes([{ topic: 'orders', partitions }], subscription()),
+    })
+  }
+
+  partitionsIn(token: number): number[] {
+    return readAssignment(this.bench.response(token).assignment)!.assignedPartitions.flatMap((each) => each.partitions)
+  }
+
+  commit(offsets: Record<number, number>): void {
+    const member = { memberId: this.#memberId, generationIdOrMemberEpoch: this.#generation }
+    expect(this.bench.commitErrors(this.bench.commit(offsets, member))).toEqual(Object.keys(offsets).map(() => 0))
+  }
+
+  /**
+   * Lets the time between two rebalances pass, while leaders respond. Returns the member's new partitions, or null if
+   * it need not rejoin. By default a parent has a record at every offset.
+   */
+  next(offsetOf = (lookUp: OffsetLookUp) => lookUp.fromOffset ?? 0): number[] | null {
+    for (let ms = 0; ms <= REBALANCE_INTERVAL_MS; ms += REVIEW_MS) {
+      this.bench.pass(REVIEW_MS)
+      this.bench.completeLookUps(offsetOf)
+    }
+    const error = this.bench.heartbeat(this.#memberId, this.#generation)
+    return error === ErrorCode.RebalanceInProgress ? this.partitionsIn(this.rejoin()) : null
+  }
+}
+
+function heldAt(cut: number): Play {
+  const play = new Play()
+  play.rejoin()
+  play.commit({ 0: 10 })
+  play.add(2, [cut])
+  expect(play.partitionsIn(play.rejoin())).toEqual([0])
+  return play
+}
+
+test('a child comes with the commit that reaches the cut, also under a new coordinator', () => {
+  const play = heldAt(FLUSHING)
+  play.commit({ 0: 30 })
+  expect(play.next()).toBeNull()
+  play.steps = [{ from: 1, to: 2, cuts: [50] }]
+  play.commit({ 0: 49 })
+  play.bench.restart()
+  expect(play.next()).toBeNull()
+  play.commit({ 0: 50 })
+  expect(play.next()).toEqual([0, 1])
+  expect(play.next()).toBeNull()
+})
+
+test('a commit need not pass the markers and aborted records before the cut', () => {
+  const play = heldAt(50)
+  const lastRecordAt = (offset: number) => (lookUp: OffsetLookUp) => (lookUp.fromOffset! <= offset ? offset : 50)
+  expect(play.next(lastRecordAt(40))).toBeNull()
+  play.commit({ 0: 41 })
+  expect(play.next(() => -1)).toBeNull()
+  expect(play.next(lastRecordAt(40))).toEqual([0, 1])
+})
+
+test('an offset of an open transaction frees nothing, and its commit does', () => {
+  const play = heldAt(50)
+  play.bench.commitPending({ 0: 50 })
+  expect(play.next()).toBeNull()
+  play.bench.end(1, true)
+  expect(play.next()).toEqual([0, 1])
+})
+
+test('a grandchild waits for both cuts', () => {
+  const play = heldAt(50)
+  play.add(4, [80, 5])
+  play.commit({ 0: 50 })
+  expect(play.next()).toEqual([0, 1])
+  play.commit({ 1: 5 })
+  expect(play.next()).toEqual([0, 1, 3])
+  play.commit({ 0: 80 })
+  expect(play.next()).toEqual([0, 1, 2, 3])
+})
+
+test('a release gives out the children of the growths before it, and no later ones', () => {
+  const play = heldAt(50)
+  play.releasedUpTo = 2
+  expect(play.next()).toEqual([0, 1])
+  play.add(4, [80, 5])
+  expect(play.partitionsIn(play.rejoin())).toEqual([0, 1])
+})
+
+test('a leader that knows more partitions than the coordinator waits for its metadata', () => {
+  const play = new Play()
+  play.rejoin()
+  const token = play.rejoin(2)
+  play.bench.pass(METADATA_LAG_MS / 2)
+  expect(play.bench.response(token)).toBeUndefined()
+  play.add(2, [50])
+  play.bench.pass(REVIEW_MS)
+  expect(play.partitionsIn(token)).toEqual([0])
+})
+
+test('a group that reads a topic begins each added partition at 0, and no other group does', () => {
+  const play = new Play()
+  const { bench } = play
+  bench.commit({ 0: 10 })
+  bench.topicIds.set('other', 'otherAAAAAAAAAAAAAAAAA')
+  bench.commit({ 0: 10 }, { groupId: 'elsewhere' }, 9, { name: 'other' })
+  bench.holds = true
+  play.add(3)
+  // The offsets count before they are durable, or a member would begin at the end meanwhile.
+  expect([0, 1, 2].map((partition) => bench.committed(partition))).toEqual([10, 0, 0])
+  expect(bench.committed(1, 'elsewhere')).toBe(-1)
+
+  bench.holds = false
+  bench.settle()
+  bench.commit({ 1: 4 })
+  bench.restart()
+  expect([1, 2].map((partition) => bench.committed(partition))).toEqual([4, 0])
+})
+
+test('a coordinator that has missed an addition makes up for it when it loads', () => {
+  const play = new Play()
+  play.bench.commit({ 0: 10 })
+  play.add(2, undefined, false)
+  play.bench.restart()
+  expect(play.bench.committed(1)).toBe(0)
+})
+
+test.each([
+  ['at the end', Beginning.AtEnd, 20],
+  ['somewhere unknown', Beginning.Unknown, 3],
+  ['at a time', Beginning.AtTime, -1],
+])('a later group that has begun the parent %s skips nothing in the child', (_, beginning, start) => {
+  const play = new Play()
+  play.add(2, [50])
+  expect(play.partitionsIn(play.rejoin())).toEqual([0])
+
+  // The child has the offsets 3 to 20 when the group begins, and more by the time of its first commit.
+  let childEnd = 20
+  const offsetOf = ({ timestamp, fromOffset }: OffsetLookUp) =>
+    ({ [LATEST]: childEnd, [EARLIEST]: 3, [BEGINNING]: beginning })[timestamp] ?? fromOffset!
+  expect(play.next(offsetOf)).toBeNull()
+  childEnd = 99
+  play.commit({ 0: 70 })
+  expect(play.next(offsetOf)).toEqual([0, 1])
+  expect(play.bench.committed(1)).toBe(start)
+})

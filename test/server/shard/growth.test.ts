@@ -1,0 +1,59 @@
+// The timing of a parent's flush, and the nudges for clients with an old version of Produce.
+import { expect, test } from 'vitest'
+import {
+  ANNOUNCED_MS,
+  type FlushProgress,
+  HANG_UPS_FROM_MS,
+  ParentFlush,
+} from '../../../src/server/shard/growth/parent-flush.ts'
+import { PAUSE_MS } from '../../../src/server/shard/growth/senders.ts'
+import { WholeNudges } from '../../../src/server/shard/growth/whole-nudges.ts'
+
+const STEP_MS = 50
+const CALM = { endOffset: 9, highWatermark: 9, hasEnoughInSync: true, lastStrayMs: -1e9, awaitsRetry: false }
+
+function endOf(progressAt: (nowMs: number) => Partial<FlushProgress>, start = {}): number {
+  const flush = new ParentFlush(0, { isSuccessor: false, awaitsReconnects: false, ...start })
+  let nowMs = 0
+  while (!flush.isOver({ ...CALM, ...progressAt(nowMs) }, nowMs)) nowMs += STEP_MS
+  return nowMs
+}
+
+test('a flush ends a second after the last stray, and after ten seconds whatever producers do', () => {
+  expect(endOf(() => ({}))).toBe(ANNOUNCED_MS + 1000)
+  expect(endOf((nowMs) => ({ lastStrayMs: Math.min(nowMs, 3000) }))).toBe(4000)
+  expect(endOf((nowMs) => ({ awaitsRetry: nowMs < 2000 }))).toBe(2000)
+  expect(endOf((nowMs) => ({ lastStrayMs: nowMs }))).toBe(10_000)
+})
+
+test('a flush outlasts the two seconds in which librdkafka reconnects after a hang-up', () => {
+  const start = { awaitsReconnects: true }
+  expect(endOf(() => ({}), start)).toBeGreaterThan(HANG_UPS_FROM_MS + 2000)
+  expect(endOf((nowMs) => ({ lastStrayMs: nowMs < 2400 ? 0 : 2400 }), start)).toBe(2800)
+})
+
+test('the time in which producers cannot write to the parent does not count', () => {
+  expect(endOf(() => ({}), { isSuccessor: true })).toBe(3000)
+  expect(endOf((nowMs) => ({ hasEnoughInSync: nowMs > 60_000 }))).toBe(61_000)
+  expect(endOf((nowMs) => ({ highWatermark: nowMs > 60_000 ? 9 : 5 }))).toBe(61_000)
+})
+
+test('every connection is refused for one pause, from the same moment on all brokers', () => {
+  let nowMs = 0
+  const clock = { nowMs: () => nowMs, wallMs: () => 5000 + nowMs, sleep: async () => undefined }
+  const prompt = new WholeNudges(clock)
+  const delayed = new WholeNudges(clock)
+  const verdicts = (connectionId: number) => [prompt, delayed].map((each) => each.judge('id', connectionId))
+  prompt.begin('id', 5000, true)
+  nowMs = 60
+  delayed.begin('id', 5000, true)
+  expect(verdicts(1)).toEqual([false, false])
+
+  nowMs = ANNOUNCED_MS - 1
+  expect(verdicts(1)).toEqual([expect.any(Promise), expect.any(Promise)])
+  nowMs = ANNOUNCED_MS
+  expect(verdicts(1)).toEqual([true, true])
+  nowMs += PAUSE_MS
+  expect([...verdicts(1), ...verdicts(2)]).toEqual([false, false, true, true])
+  expect(prompt.judge('another topic', 3)).toBe(false)
+})
