@@ -200,7 +200,7 @@ test.each(ERRORS)('%s from the coordinator is mapped for each version of Produce
   expect(node.logOf('t', 0).endOffset).toBe(0)
 })
 
-test('while the previous transaction is ending, verification is retried with a backoff and fails after 100 ms', async () => {
+test('while the previous transaction is ending, verification is retried with a backoff and fails after a second', async () => {
   const times: number[] = []
   let failuresLeft = Number.POSITIVE_INFINITY
   for (const { coordination } of node.shards) {
@@ -214,8 +214,9 @@ test('while the previous transaction is ending, verification is retried with a b
   const backoffs = times.slice(1).map((time, i) => time - times[i]!)
   for (const [i, backoffMs] of [2, 4, 8, 16, 20, 20].entries()) expect(backoffs[i]).toBeGreaterThanOrEqual(backoffMs)
   expect(backoffs[0]).toBeLessThan(10)
-  expect(backoffs.length).toBeLessThanOrEqual(8)
-  expect(node.clock.nowMs() - since).toBeLessThan(150)
+  expect(backoffs.length).toBeLessThanOrEqual(53)
+  expect(node.clock.nowMs() - since).toBeGreaterThanOrEqual(1000)
+  expect(node.clock.nowMs() - since).toBeLessThan(1050)
   // Older producers back off by themselves.
   const count = times.length
   expect(await errorOf(send({ version: VERIFIES }))).toBe(ErrorCode.NotEnoughReplicas)

@@ -28,7 +28,8 @@ const ABORTABLE_FROM = 11
  */
 const BACKOFF_MS_MIN = 2
 const BACKOFF_MS_MAX = 20
-const RETRIES_MS_MAX = 100
+/** Kafka gives up after a tenth of this, but its markers wait for no fsync. franz-go pauses five seconds after that. */
+const RETRIES_MS_MAX = 1000
 
 export interface TransactionVerificationsOptions {
   arenas: readonly ArenaView[]
