@@ -44,11 +44,14 @@ test('a mirror gets the growths from before and after its start, and holds group
   expect(ordersIn(await west.ok('consume orders --group billing --count 60'))).toEqual(['0,1,2'])
 })
 
-test('a restored topic has its cuts and releases, and an imported one refuses misplaced keys', async () => {
+test('a restored topic has its cuts and releases, and so has one that is exported and imported', async () => {
   const quick = { 'millrace.tier.roll.ms': 1000, 'group.initial.rebalance.delay.ms': 0 }
   const old = await start(quick, null)
-  const fill = (from: number) =>
-    millrace('produce orders --key-separator :', `127.0.0.1:${old.broker.port}`, { input: [numbered(from, from + 1)] })
+  async function fill(from: number): Promise<void> {
+    const session = { input: [numbered(from, from + 1)] }
+    for (const topic of ['orders', 'plain'])
+      await millrace(`produce ${topic} --key-separator :`, `127.0.0.1:${old.broker.port}`, session)
+  }
   await old.command('topic create orders --partitions 2 --config remote.storage.enable=true')
   await old.command('topic create plain --partitions 1')
   await fill(0)
@@ -59,6 +62,7 @@ test('a restored topic has its cuts and releases, and an imported one refuses mi
   await until(async () => (await old.command('status')).includes(', 0 not yet'))
   const file = join(scratch(), 'state.json')
   await old.command(`state export ${file}`)
+  const exported = (await old.command('consume plain --until-end --json')).replace('exit 0\n', '')
   const linesOf = async (node: typeof old) => (await node.command('topic describe orders')).split('\n').slice(6)
   const before = await linesOf(old)
   await old.untilSaved()
@@ -81,7 +85,12 @@ test('a restored topic has its cuts and releases, and an imported one refuses mi
   expect(await linesOf(restored)).toEqual(before.slice(0, -1))
 
   const imported = await start(quick, null)
+  await imported.command(`state import ${file} --skip offsets`)
+  const copy = { input: [`${exported}\n`] }
+  expect(await millrace('produce plain --json', `127.0.0.1:${imported.broker.port}`, copy)).toContain('exit 0')
   await imported.command(`state import ${file}`)
+  const [, ...copied] = (await imported.command('consume plain --group later --until-end')).split('\n')
+  expect(ordersIn(copied)).toEqual(['0,1'])
   const misplaced = { input: [numbered(0, 1)] }
   const output = await millrace(
     'produce plain --partition 0 --key-separator :',

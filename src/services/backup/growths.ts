@@ -51,7 +51,22 @@ export async function restoreGrowth(topic: string, saved: SavedGrowth, context: 
   }
 }
 
+/**
+ * Gives the topics that are not tiered their growths. That belongs to the offsets, which are restored last where an
+ * operator copies the records: before, the topic must take each record in its old partition.
+ */
+export async function restoreUntieredGrowths(
+  topics: readonly SavedTopic[],
+  emptyNames: ReadonlySet<string>,
+  context: RestoreContext,
+): Promise<void> {
+  for (const { name, growth, tier } of topics) {
+    if (growth === undefined || tier !== undefined) continue
+    await restoreGrowth(name, emptyNames.has(name) ? withoutCuts(growth) : growth, context)
+  }
+}
+
 /** A topic that comes back without records has nothing to wait for, but still refuses misplaced keys. */
-export function withoutCuts(growth: SavedGrowth): SavedGrowth {
+function withoutCuts(growth: SavedGrowth): SavedGrowth {
   return { ...growth, steps: growth.steps.map((step) => ({ ...step, cuts: step.cuts.map(() => SPENT) })) }
 }

@@ -17,6 +17,7 @@ import { nameOf } from '../../client/partitions.ts'
 import { RESOURCE_BROKER } from '../../cluster/metadata/configs.ts'
 import { TOPIC as SCHEMAS_TOPIC } from '../registry/schemas-topic.ts'
 import { restoreAcls } from './acls.ts'
+import { restoreUntieredGrowths } from './growths.ts'
 import { restoreGroups } from './offsets.ts'
 import { restoreQuotas } from './quotas.ts'
 import { type Report, someOf } from './report.ts'
@@ -83,7 +84,10 @@ export async function restoreState(
     const otherResources = state.resources.filter(({ resourceType }) => resourceType !== RESOURCE_BROKER)
     return restoreResources(otherResources, isClusterEmpty, context)
   })
-  await restorePart('offsets', () => {
+  await restorePart('offsets', async () => {
+    const whole = state.topics.filter(({ name, partitions }) => availableTopics.get(name) === partitions)
+    const emptyNames = new Set(whole.flatMap(({ name }) => (existingTopics.has(name) ? [] : name)))
+    await restoreUntieredGrowths(whole, emptyNames, context)
     const groups = restorableGroups(state.groups, availableTopics, context.report)
     return restoreGroups(groups, context)
   })

@@ -17,7 +17,7 @@ import { throwIfError } from '../../client/client.ts'
 import type { TopicPartition } from '../../client/partitions.ts'
 import { RESOURCE_TOPIC } from '../../cluster/metadata/configs.ts'
 import { describeResources, listResources, ownConfigs, readBrokerSettings } from './configs.ts'
-import { restoreGrowth, withGrowths, withoutCuts } from './growths.ts'
+import { withGrowths } from './growths.ts'
 import { someOf } from './report.ts'
 import type { ClusterSession, RestoreContext } from './session.ts'
 import type { ClusterState, Configs, SavedTopic, TieredRange } from './state.ts'
@@ -125,7 +125,6 @@ export async function restoreEmptyTopics(
     const oldDefaults = pinnedConfigs(topic.configs, inherited, brokerSettings)
     try {
       await createIfMissing(topic, oldDefaults, context)
-      if (topic.growth !== undefined) await restoreGrowth(topic.name, withoutCuts(topic.growth), context)
       created.push(topic)
     } catch (error) {
       report.errors.push((error as Error).message)
