@@ -24,7 +24,7 @@ import { ConnectionError } from '../connection.ts'
 import { stableOffsetsOf } from '../offset-requests.ts'
 import { nameOf } from '../partitions.ts'
 import { CoordinatorConnection } from '../routing/coordinator-connection.ts'
-import { BACKOFF_MS, Failures, ignoreTransient, pause } from '../routing/retries.ts'
+import { BACKOFF_MS, Failures, ignoreTransient, isTransient, pause } from '../routing/retries.ts'
 import { recreatedError, type Topics } from '../routing/topic-leaders.ts'
 import type { AssignedPartition } from './assigned-partition.ts'
 import { AssignmentEvents, type AssignmentListener } from './assignment-events.ts'
@@ -69,6 +69,8 @@ export interface GroupReadingOptions<Decoded extends DecodedRecord> {
   readonly load?: OffsetLoader<Decoded> | undefined
   /** It hears of revoked partitions after their last commit, and of assigned ones before their first handler. */
   readonly onChange?: AssignmentListener
+  /** It is asked at the end of a reading with `untilEnd`, after a commit. With true the member waits for partitions. */
+  readonly expectsMore?: () => Promise<boolean>
 }
 
 interface PartitionCommit<Decoded extends DecodedRecord> extends OffsetToCommit {
@@ -130,7 +132,7 @@ export class GroupReading<Decoded extends DecodedRecord> {
 
       // A reading without partitions counts as done, which means nothing while the member waits for an assignment.
       const hasReachedEnd = this.member.assignment !== null && reading.isDone
-      if (hasReachedEnd && !reading.stopped.aborted) reading.stop()
+      if (hasReachedEnd && !reading.stopped.aborted && !(await this.#expectsMore())) reading.stop()
       if (!reading.isOver) await reading.alarm.wait(this.#msUntilNextStep())
     }
 
@@ -138,6 +140,16 @@ export class GroupReading<Decoded extends DecodedRecord> {
     this.coordinator.abandon()
     this.#events.announce([])
     reading.end()
+  }
+
+  /** After a transient error the next step asks again. */
+  async #expectsMore(): Promise<boolean> {
+    try {
+      return !(await this.#commit()) || ((await this.#options.expectsMore?.()) ?? false)
+    } catch (error) {
+      if (!isTransient(error)) this.#reading.fail(error)
+      return true
+    }
   }
 
   /**

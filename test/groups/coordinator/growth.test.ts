@@ -60,6 +60,10 @@ class Play {
     })
   }
 
+  leave(): void {
+    this.bench.leave([this.#memberId])
+  }
+
   partitionsIn(token: number): number[] {
     return readAssignment(this.bench.response(token).assignment)!.assignedPartitions.flatMap((each) => each.partitions)
   }
@@ -176,6 +180,27 @@ test('a coordinator that has missed an addition makes up for it when it loads', 
   play.bench.commit({ 0: 10 })
   play.add(2, undefined, false)
   play.bench.restart()
+  expect(play.bench.committed(1)).toBe(0)
+})
+
+test('a later group that begins at the end gets the children although it commits nothing', () => {
+  const play = new Play()
+  play.add(2, [50])
+  play.rejoin()
+  const offsetOf = ({ timestamp, partition }: OffsetLookUp) =>
+    ({ [LATEST]: partition === 0 ? 70 : 20, [BEGINNING]: Beginning.AtEnd })[timestamp] ?? 0
+  expect([1, 2, 3, 4].map(() => play.next(offsetOf)).at(-1)).toEqual([0, 1])
+  expect(play.bench.committed(1)).toBe(20)
+})
+
+test.each(['leaves', 'loses its coordinator'])('a later group that %s while it is held skips nothing', (event) => {
+  const play = new Play()
+  play.add(2, [50])
+  play.rejoin()
+  play.commit({ 0: 20 })
+  if (event === 'leaves') play.leave()
+  else play.bench.restart()
+  play.next(({ timestamp, fromOffset }) => (timestamp === LATEST ? 9 : (fromOffset ?? 0)))
   expect(play.bench.committed(1)).toBe(0)
 })
 

@@ -9,6 +9,7 @@ import { BACKOFF_MS, onAbort } from '../../../client/routing/retries.ts'
 import { type TopicLeaders, topicsByName } from '../../../client/routing/topic-leaders.ts'
 import { ShareReading, type ShareTaker } from '../../../client/share/share-reading.ts'
 import type { Acquired } from '../../../client/share/share-session.ts'
+import { expectsChildren } from './held-partitions.ts'
 import type { RecordOutput } from './record-output.ts'
 
 const FETCHED_BYTES_MAX = 32 << 20
@@ -62,13 +63,20 @@ export async function printAlone(
 
 /** The classic protocol tells a member when its assignment is complete, which `--until-end` needs. */
 export function printInGroup({ topics }: Printing, reading: Reading<FetchedRecord>, groupId: string): Promise<void> {
+  const { router } = reading.options
   const group = new GroupReading(reading, {
     groupId,
     topics: topicsByName(topics),
     protocol: 'classic',
     rebalanceTimeoutMs: REBALANCE_MS,
+    expectsMore: () =>
+      expectsChildren(
+        router,
+        groupId,
+        topics.map(({ topic }) => topic),
+      ),
   })
-  return group.run(reading.options.router.closed)
+  return group.run(router.closed)
 }
 
 /** A record gets its acknowledgement only after it is written. Any other is released. */

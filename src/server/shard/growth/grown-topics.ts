@@ -7,6 +7,7 @@
 import { RACK_AWARE_SELECTOR } from '../../../base/config/replica-selector.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { type Growth, hasCuts, isUnfinished, lastStepOf, topicBitOf } from '../../../base/model/growth.ts'
+import { READ_COMMITTED } from '../../../base/model/protocol-values.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import { LimitedLog } from '../../../base/observe/limited-log.ts'
 import { additionsOf, growthOf } from '../../../cluster/metadata/growths.ts'
@@ -141,7 +142,9 @@ export class GrownTopics implements ShardPart {
   /** Resolves to -1 if the leader does not tell. Never rejects. */
   async lookUpOffset({ topic, partition, timestamp, ...details }: OffsetLookUp): Promise<number> {
     if (this.#lookUps === null) {
-      this.#lookUps = new LeaderOffsets({ ...this.#core, brokerRequests: this.toLeaders, wake: this.#core.wakeAgain })
+      // A group that begins at the end must not skip the records of a transaction that is open then.
+      const options = { brokerRequests: this.toLeaders, wake: this.#core.wakeAgain, isolationLevel: READ_COMMITTED }
+      this.#lookUps = new LeaderOffsets({ ...this.#core, ...options })
       queueMicrotask(() => (this.#lookUps = null))
     }
     const found = await this.#lookUps.lookUp(topic, partition, timestamp, details)

@@ -27,6 +27,8 @@ export interface LeaderOffsetsOptions {
   readonly clock: { nowMs(): number }
   /** Schedules a tick, which sends the requests. */
   readonly wake: () => void
+  /** With 1, the latest offset is the last stable one. The default is 0. */
+  readonly isolationLevel?: number
 }
 
 /** The result of a look-up, or the reason why it is unknown. */
@@ -92,14 +94,14 @@ export class LeaderOffsets {
   }
 
   async #send(leader: number, lookUps: ReadonlyMap<string, LookUp>): Promise<void> {
-    const { image, brokerRequests, clock, wake } = this.#options
+    const { image, brokerRequests, clock, wake, isolationLevel = 0 } = this.#options
     const topics = new Map<string, ListOffsetsTopic>()
     for (const { topic: name, partition: partitionIndex, timestamp, details } of lookUps.values()) {
       if (!topics.has(name)) topics.set(name, { name, partitions: [] })
       topics.get(name)!.partitions.push({ partitionIndex, currentLeaderEpoch: NO_EPOCH, timestamp, ...details })
     }
     const timeoutMs = Math.floor(this.#deadlineMs - clock.nowMs())
-    const request = { replicaId: CONSUMER_REPLICA_ID, isolationLevel: 0, topics: [...topics.values()], timeoutMs }
+    const request = { replicaId: CONSUMER_REPLICA_ID, isolationLevel, topics: [...topics.values()], timeoutMs }
     const mayAsk = timeoutMs > 0 && !this.#silentLeaders?.has(leader)
     const sending = mayAsk ? brokerRequests.send(leader, listOffsetsCodec, request, timeoutMs) : null
     wake()

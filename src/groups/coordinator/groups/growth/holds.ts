@@ -41,26 +41,26 @@ export class Holds {
       // Every cut is looked at, so that the leaders are asked side by side.
       const waits = cutsBefore(growth, child).map(isPassed).includes(false)
       if (waits && positionIn(child) < 0) {
-        lateStart ??= this.#beginIfLate(group, topic, topicId, growth)
-        lateStart?.onHeld(child)
+        lateStart ??= this.#beginLate(group, topic, topicId, growth)
+        lateStart.onHeld(child)
       }
-      if (waits || lateStart?.isUndecided(group, child)) held.add(child)
+      if (lateStart?.isUndecided(group, child) || waits) held.add(child)
     }
     return held
   }
 
   /** The group waits for nothing, or has no members. */
-  onIdle({ home }: Group): void {
-    this.#lateStarts.delete(home)
+  onIdle(group: Group): void {
+    for (const lateStart of this.#lateStarts.get(group.home)?.values() ?? []) lateStart.finish(group)
+    this.#lateStarts.delete(group.home)
   }
 
   onTopicDeleted(topicId: Uuid): void {
     this.#parentReads.forget(topicId)
   }
 
-  #beginIfLate(group: Group, topic: string, topicId: Uuid, { steps }: Growth): LateStart | undefined {
-    if (!group.offsets.durableOf(topic).next().done) return undefined
-    const lateStart = new LateStart(this.#parts, topic, topicId, steps[0]!.from)
+  #beginLate(group: Group, topic: string, topicId: Uuid, growth: Growth): LateStart {
+    const lateStart = new LateStart(this.#parts, group, topic, topicId, growth)
     this.#lateStarts.set(group.home, (this.#lateStarts.get(group.home) ?? new Map()).set(topicId, lateStart))
     return lateStart
   }

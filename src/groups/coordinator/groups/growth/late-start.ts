@@ -7,7 +7,7 @@
 // for. If it has begun at the end, the children begin where they ended when the group began. If it has begun at a time,
 // the members decide. In any other case the children begin at their first records, so that doubt never skips a record.
 
-import { Beginning, readerOf } from '../../../../base/model/growth.ts'
+import { Beginning, type Growth, isUnfinished, readerOf } from '../../../../base/model/growth.ts'
 import { BEGINNING, EARLIEST, LATEST } from '../../../../base/model/offset-marks.ts'
 import type { Uuid } from '../../../../base/model/uuid.ts'
 import type { Turn } from '../../turn.ts'
@@ -34,6 +34,8 @@ interface Family {
   readonly leaderEpoch: number
   /** The end offset of each child that was held. It is undefined unless its leader has told. */
   readonly endOffsets: Map<number, number | undefined>
+  /** The member that was last seen with the original partition, as its leader knows it. */
+  reader: number | null
   state: 'held' | 'asking' | 'decided'
 }
 
@@ -42,15 +44,21 @@ export class LateStart {
   readonly #topic: string
   readonly #topicId: Uuid
   readonly #originalCount: number
+  /** All cuts were taken when the group began, so the end of a parent lay beyond them. */
+  readonly #wasFinished: boolean
   readonly #sinceMs: number
+  /** The group has begun under an earlier coordinator, so nobody knows where. */
+  readonly #isResumed: boolean
   readonly #families = new Map<number, Family>()
 
-  constructor(parts: LateStartParts, topic: string, topicId: Uuid, originalCount: number) {
+  constructor(parts: LateStartParts, group: Group, topic: string, topicId: Uuid, growth: Growth) {
     this.#parts = parts
     this.#topic = topic
     this.#topicId = topicId
-    this.#originalCount = originalCount
+    this.#originalCount = growth.steps[0]!.from
+    this.#wasFinished = !isUnfinished(growth)
     this.#sinceMs = parts.turn.nowMs
+    this.#isResumed = hasOffsets(group, topic)
   }
 
   onHeld(child: number): void {
@@ -58,7 +66,7 @@ export class LateStart {
     const root = child % this.#originalCount
     if (!this.#families.has(root)) {
       const leaderEpoch = growths.leaderEpochOf(this.#topic, root)
-      this.#families.set(root, { leaderEpoch, endOffsets: new Map(), state: 'held' })
+      this.#families.set(root, { leaderEpoch, endOffsets: new Map(), reader: null, state: 'held' })
     }
     const { endOffsets, state } = this.#families.get(root)!
     if (state !== 'held' || endOffsets.has(child)) return
@@ -69,30 +77,45 @@ export class LateStart {
     })
   }
 
-  /** The child waits for no parent any more. Returns whether it must still wait for its start. */
+  /**
+   * Returns whether the child must wait for its start. That is decided even while the child is held, because the group
+   * may leave before it gets the child.
+   */
   isUndecided(group: Group, child: number): boolean {
     const root = child % this.#originalCount
     const family = this.#families.get(root)
     if (family === undefined || !family.endOffsets.has(child)) return false
-    if (family.state === 'held') this.#ask(group, root, family)
-    return family.state !== 'decided'
+    if (family.state !== 'held') return family.state !== 'decided'
+
+    const owner = ownersOf(group, this.#topic, this.#topicId).get(root)
+    if (owner !== undefined) family.reader = readerOf(owner)
+    if (this.#ageMs >= POSITIONED_MS || group.offsets.durable(this.#topic, root) !== null)
+      this.#ask(group, root, family)
+    return true
+  }
+
+  /** The group has lost its last member. One without offsets begins anew next time. */
+  finish(group: Group): void {
+    if (!hasOffsets(group, this.#topic)) return
+    for (const [root, family] of this.#families) if (family.state === 'held') this.#ask(group, root, family)
+  }
+
+  get #ageMs(): number {
+    return Math.ceil(this.#parts.turn.nowMs - this.#sinceMs)
   }
 
   #ask(group: Group, root: number, family: Family): void {
-    const { turn, lookUp } = this.#parts
     const topic = this.#topic
-    const owner = ownersOf(group, topic, this.#topicId).get(root)
-    const hasCommitted = group.offsets.durable(topic, root) !== null
-    const ageMs = Math.ceil(turn.nowMs - this.#sinceMs)
-    if ((owner === undefined || !hasCommitted) && ageMs < POSITIONED_MS) return
-    if (owner === undefined) {
+    const { leaderEpoch: currentLeaderEpoch, reader } = family
+    if (reader === null || this.#isResumed) {
       this.#decide(group, root, family, Beginning.Unknown)
       return
     }
 
     family.state = 'asking'
-    const question = { currentLeaderEpoch: family.leaderEpoch, reader: readerOf(owner), withinMs: ageMs + TRAVEL_MS }
-    lookUp({ topic, partition: root, timestamp: BEGINNING, ...question }, (found) => {
+    const hasCommitted = group.offsets.durable(topic, root) !== null
+    const question = { currentLeaderEpoch, reader, withinMs: this.#ageMs + TRAVEL_MS }
+    this.#parts.lookUp({ topic, partition: root, timestamp: BEGINNING, ...question }, (found) => {
       const isProvenByCommit = found === Beginning.AtEndOrNotYet && hasCommitted
       this.#decide(group, root, family, isProvenByCommit ? Beginning.AtEnd : found)
     })
@@ -115,13 +138,19 @@ export class LateStart {
 
     // Offset 0 may be deleted, and a member with `latest` would then go to the end.
     const unplaced = [...endOffsets.keys()].filter((child) => offsetOf(child) === undefined)
+    // A tail that commits nothing would otherwise wait for cuts that it has never been before.
+    if (beginning === Beginning.AtEnd && this.#wasFinished) unplaced.push(root)
     if (unplaced.length === 0) set()
     let pendingCount = unplaced.length
     for (const partition of unplaced) {
-      lookUp({ topic, partition, timestamp: EARLIEST }, (offset) => {
-        offsets.set(partition, Math.max(0, offset))
+      lookUp({ topic, partition, timestamp: partition === root ? LATEST : EARLIEST }, (offset) => {
+        if (offset >= 0 || partition !== root) offsets.set(partition, Math.max(0, offset))
         if (--pendingCount === 0) set()
       })
     }
   }
+}
+
+function hasOffsets({ offsets }: Group, topic: string): boolean {
+  return !offsets.durableOf(topic).next().done
 }
