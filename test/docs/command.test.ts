@@ -135,7 +135,17 @@ function pidOfNode(node: number): number {
 }
 
 test('the page, or that of a feature, has an example of every command', () => {
-  const lines = ['command', 'schemas', 'tiered-storage', 'restore', 'queues', 'mirroring', 'balancing', 'operating']
+  const lines = [
+    'command',
+    'schemas',
+    'tiered-storage',
+    'restore',
+    'queues',
+    'mirroring',
+    'balancing',
+    'operating',
+    'growth',
+  ]
     .flatMap((page) => parseBlocks(`docs/${page}.md`))
     .flatMap((block) => block.lines)
   expect([...leafCommands().keys()].filter((name) => !lines.some((line) => line.includes(name)))).toEqual([])

@@ -50,11 +50,14 @@ test.concurrent('the command grows a topic twice, and shows a group that waits u
 
   const wait =
     /group of-twice does not get twice:2,6 until it has committed offset (\d+) of twice-0: it is at 0, and is \1 behind/
+  expect(await run('topic grow twice --hash crc32')).toMatch(/^exit 1.*crc32 would have put/s)
   expect(await run('group describe of-twice')).toMatch(wait)
   expect(await run('topic describe twice')).toMatch(wait)
-  const [, ...values] = (await run('consume twice --group of-twice --count 120')).split('\n')
+  const [, ...values] = (await run('consume twice --group of-twice --until-end')).split('\n')
   expect(ordersIn(values)).toEqual(['0,1,2,3,4,5'])
   expect(await run('topic describe twice')).not.toContain('does not get')
+  const [, ...ofLaterGroup] = (await run('consume twice --group later --until-end')).split('\n')
+  expect(ordersIn(ofLaterGroup)).toEqual(['0,1,2,3,4,5'])
 })
 
 test.concurrent('the command refuses what would break the order, and says why', async () => {

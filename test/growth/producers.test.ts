@@ -2,10 +2,14 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/base/model/error-codes.ts'
 import { NEXT_RECORD } from '../../src/base/model/offset-marks.ts'
+import { SOFTWARE } from '../../src/base/model/protocol-values.ts'
+import { apiVersionsApi } from '../../src/base/wire/generated/18-api-versions.ts'
 import { callController, grownTopicsAt } from '../../src/client/admin/growth/state.ts'
 import { topicsOf } from '../../src/client/admin/topics.ts'
+import * as apis from '../../src/client/apis.ts'
 import { Client as AdminClient } from '../../src/client/client.ts'
 import { offsetsAt } from '../../src/client/offset-requests.ts'
+import { produceRequest } from '../../src/client/record-requests.ts'
 import { millrace } from '../apps/cli/millrace.ts'
 import { batchOf } from '../kit/batches.ts'
 import { alterTopic, type Client, createTopic, type ProduceOptions, produce, readAll } from '../kit/client.ts'
@@ -101,6 +105,23 @@ test.concurrent('a parent nudges and takes strays until its cut, and refuses the
 
   expect(await alterTopic(await connected(), 'flushed', { 'millrace.growth.strays': 'accept' })).toBe(None)
   await until(async () => (await deliver(0, [MOVING])) === None)
+})
+
+test.concurrent('a nudge names the leader, except to librdkafka', async () => {
+  const { announce, untilCut } = await topicNamed('hints')
+  async function nudgeFor(clientSoftwareName: string): Promise<number[]> {
+    const client = await broker.connect()
+    await client.call(apiVersionsApi, { ...SOFTWARE, clientSoftwareName })
+    const request = produceRequest('hints', [[0, batchOf([{ key: MOVING, value: 'v' }])]], -1)
+    const { errorCode, currentLeader } = (await client.call(apis.produce, request)).responses
+      .at(0)
+      .partitionResponses.at(0)
+    return [errorCode, currentLeader.leaderId]
+  }
+  await announce()
+  await untilCut()
+  expect(await nudgeFor('kgo')).toEqual([NotLeaderOrFollower, 1])
+  expect(await nudgeFor('confluent-kafka-python')).toEqual([NotLeaderOrFollower, -1])
 })
 
 test.concurrent('a later batch does not overtake the one that a closed child has refused', async () => {

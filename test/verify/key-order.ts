@@ -26,6 +26,8 @@ const SEND_MS_MAX = 3000
 const CATCH_UP_MS = 60_000
 /** With these a lagging member falls six seconds behind, which outlasts the growth and a failover. */
 const NAP_COUNT = 40
+/** franz-go refreshes its metadata once in five seconds at most, and the command takes two before a growth begins. */
+const METADATA_AGE_MS_MIN = 3000
 
 interface Scenario {
   readonly guarantee: 'default' | 'idempotent' | 'transactional'
@@ -83,6 +85,7 @@ async function play(program: ClientProgram, scenario: Scenario, shift: number, r
         [6, 2],
       ] as const
     ).entries()) {
+      await sleep(METADATA_AGE_MS_MIN)
       workload.sendNaps(NAP_COUNT)
       const kill = killTurn === undefined ? null : killOf(killTurn, turn, shift)
       const killing = kill && faults.killAt(await faults.holderOf(kill.role), from, kill.step)

@@ -163,6 +163,11 @@ export function readerOf({ clientId, clientHost }: Pick<TopicUser, 'clientId' | 
   return hash
 }
 
+/** The clients that are built on librdkafka show that in the name or the version of their software. */
+export function isLibrdkafka(software: string): boolean {
+  return /rdkafka|confluent-kafka/.test(software)
+}
+
 /** With the three bits that follow, the bits of a connection are still a small integer to V8. */
 const TOPIC_BIT_COUNT = 27
 /** The connection has carried a Produce. */

@@ -13,7 +13,7 @@ import { List } from '../../base/lib/list.ts'
 import { Operation, ResourceType } from '../../base/model/acl.ts'
 import type { Caller } from '../../base/model/caller.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
-import { PRODUCER_BIT, topicBitOf, UNACKNOWLEDGED_BIT } from '../../base/model/growth.ts'
+import { isLibrdkafka, PRODUCER_BIT, topicBitOf, UNACKNOWLEDGED_BIT } from '../../base/model/growth.ts'
 import { readOnlyMessage } from '../../base/model/mirror.ts'
 import { QuotaKey } from '../../base/model/quota.ts'
 import {
@@ -271,8 +271,9 @@ export class ProduceCall extends Call {
   }
 
   /**
-   * After any other retriable error, franz-go waits up to five seconds for new metadata. So a client that knows
-   * KIP-951 is told that the leader is still the same, which makes it retry after its usual backoff.
+   * After any other retriable error, franz-go stops the partition for up to five seconds, until it has new metadata. So
+   * a client that knows KIP-951 is told that the leader is still the same. franz-go then retries after its backoff, and
+   * refreshes meanwhile. librdkafka is not told, because it would never ask for the new number of partitions.
    */
   #explainGrowth(rowIndex: number, error: number): void {
     const row = this.#rows.at(rowIndex)
@@ -280,7 +281,7 @@ export class ProduceCall extends Call {
     if (error === MISPLACED_KEYS) {
       const { name, route, data } = this.#requestedAt(rowIndex)
       this.#context.onMisplaced(route?.image.name ?? name, data.index, this.caller!)
-    } else if (this.apiVersion >= CURRENT_LEADER_FROM) {
+    } else if (this.apiVersion >= CURRENT_LEADER_FROM && !isLibrdkafka(this.owner?.clientSoftware ?? '')) {
       row.errorCode = ErrorCode.NotLeaderOrFollower
       this.#setCurrentLeader(rowIndex)
     }

@@ -1,8 +1,9 @@
 // `millrace topic grow`: multiplies a topic's partitions with its keys in order, and manages such a topic.
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { CLIENTS_OF_HASH, KEY_HASHES } from '../../../base/model/key-hashes.ts'
+import { listAllGroups } from '../../../client/admin/groups.ts'
 import { growTopic } from '../../../client/admin/growth/grow.ts'
-import { type GrowthOptions, type GrowthPlan, planGrowth } from '../../../client/admin/growth/plan.ts'
+import { checkHash, type GrowthOptions, type GrowthPlan, planGrowth } from '../../../client/admin/growth/plan.ts'
 import { callController } from '../../../client/admin/growth/state.ts'
 import { type Client, RefusedError } from '../../../client/client.ts'
 import { NO_TIMEOUT } from '../../../client/routing/brokers.ts'
@@ -34,7 +35,10 @@ export function addGrowCommand(topic: Command, terminal: Terminal): void {
         KEY_HASHES,
       ),
     )
-    .option('--force', 'with --hash, grow although sampled keys do not fit, or Kafka Streams may read the topic')
+    .option(
+      '--force',
+      'go on with the named hash although sampled keys do not fit, or Kafka Streams may read the topic',
+    )
     .addOption(alone('--release <group>', 'give the group all partitions now, out of order', 'release'))
     .addOption(alone('--hold <group>', 'make a released group wait for the order again', 'hold'))
     .addOption(alone('--forget', 'give the order up: hold no group, and take any key in any partition', 'forget'))
@@ -42,7 +46,7 @@ export function addGrowCommand(topic: Command, terminal: Terminal): void {
       const { times, hash, release, hold, forget, force, dryRun } = options
       if (
         [times, hash, release, hold, forget].every((each) => each === undefined) ||
-        (times === undefined && (force || dryRun))
+        (times === undefined && (dryRun || (force && hash === undefined)))
       )
         return grow.error("error: '--times <count>' must be given")
       // The lines of a plan say themselves that nothing has happened.
@@ -88,7 +92,11 @@ function planInWords(plan: GrowthPlan, isDryRun: boolean): string[] {
   ]
 }
 
-async function alterGrowth(client: Client, topic: string, { release, hold, hash }: GrowOptions): Promise<Result> {
+async function alterGrowth(
+  client: Client,
+  topic: string,
+  { release, hold, hash, force }: GrowOptions,
+): Promise<Result> {
   const group = release ?? hold
   if (group !== undefined) {
     const isReleased = release !== undefined
@@ -96,9 +104,14 @@ async function alterGrowth(client: Client, topic: string, { release, hold, hash 
     const text = isReleased
       ? `released ${group}: it reads ${topic} without order`
       : `${group} reads ${topic} in order from its next rebalance on`
-    return { json: { topic, group, isReleased }, text: shownText(text) }
+    const { listed } = await usingCluster(client, NO_TIMEOUT, (cluster) => listAllGroups(cluster))
+    const warnings = listed.some(({ groupId }) => groupId === group)
+      ? []
+      : [shownText(`there is no group ${group} yet`)]
+    return { json: { topic, group, isReleased }, text: shownText(text), warnings }
   }
   if (hash !== undefined) {
+    if (!force) await usingCluster(client, NO_TIMEOUT, (cluster) => checkHash(cluster, client, topic, hash))
     await callController(client, 'setKeyHash', { topic, hash })
     return { json: { topic, hash }, text: `${topic} now takes keys as ${hash} places them` }
   }

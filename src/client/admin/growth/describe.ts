@@ -7,7 +7,7 @@ import type { Cluster } from '../cluster.ts'
 import { callBroker } from '../private-calls.ts'
 import { positionsOf } from './group-waits.ts'
 import { groupsReading, isHeld, reads } from './readers.ts'
-import { type GrownTopic, grownTopicsAt } from './state.ts'
+import { acceptsStrays, type GrownTopic, grownTopicsAt } from './state.ts'
 import { type ParentWait, waitInWords, waitsOf } from './waits.ts'
 
 /** One growth of a topic. The partition `c` from `from` on has taken its keys from the parent `c % from`. */
@@ -39,7 +39,7 @@ export interface GrowthDescription {
   readonly releasedGroups: readonly string[]
   /** The clients whose records were refused in the last hour, because their keys belong in other partitions. */
   readonly refusedProducers: readonly Omit<RefusedProducer, 'topic'>[]
-  /** Each line names something that could not be found out. */
+  /** Each line names something that could not be found out, or that undermines the order. */
   readonly problems: readonly string[]
 }
 
@@ -64,6 +64,9 @@ export async function describeGrowths(
     ))
       waits.push(...(await waitsOf(cluster, each, positionsOf(description, places, topic))))
     const refused = await refusedProducersOf(cluster, each)
+    const strays = (await acceptsStrays(client, topic))
+      ? [`${topic} accepts misplaced records, and those have no order`]
+      : []
     descriptions.push({
       topic,
       hash: growth.hash,
@@ -72,7 +75,7 @@ export async function describeGrowths(
       waits,
       releasedGroups: released.filter(({ upTo }) => upTo === lastStepOf(growth).to).map(({ group }) => group),
       refusedProducers: refused.producers,
-      problems: [...(holding.includes(topic) ? errors : []), ...refused.problems],
+      problems: [...(holding.includes(topic) ? errors : []), ...refused.problems, ...strays],
     })
   }
   return descriptions

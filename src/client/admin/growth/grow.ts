@@ -3,6 +3,7 @@ import { realClock } from '../../../base/lib/real-env.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { RefusedError } from '../../client.ts'
 import { ConnectionError } from '../../connection.ts'
+import { pause } from '../../routing/retries.ts'
 import type { Cluster } from '../cluster.ts'
 import type { GrowthPlan } from './plan.ts'
 import { callController, grownTopicsAt } from './state.ts'
@@ -19,7 +20,7 @@ export async function growTopic(cluster: Cluster, plan: GrowthPlan): Promise<voi
   await cluster.callAny((broker) => callController(broker, 'growTopic', call))
 
   const deadlineMs = realClock.nowMs() + FINISH_MS_MAX
-  for (let reason = 'no broker shows it yet'; ; await realClock.sleep(POLL_MS)) {
+  for (let reason = 'no broker shows it yet'; ; await pause(POLL_MS)) {
     try {
       const [grown] = await cluster.callAny((broker) => grownTopicsAt(broker, [topic]))
       const cuts = grown?.growth.steps.find((step) => step.from === from)?.cuts

@@ -1,6 +1,6 @@
 // Checks whether a topic can grow with its keys in order, and says who will get that order. It changes nothing.
 import { ErrorCode } from '../../../base/model/error-codes.ts'
-import type { TopicUser } from '../../../base/model/growth.ts'
+import { isLibrdkafka, type TopicUser } from '../../../base/model/growth.ts'
 import type { KeyHash } from '../../../base/model/key-hashes.ts'
 import { type Client, hasCode, RefusedError, throwIfError } from '../../client.ts'
 import type { Cluster } from '../cluster.ts'
@@ -8,7 +8,7 @@ import { configsOf } from '../configs.ts'
 import { topicsOf } from '../topics.ts'
 import { chooseHash, sampleKeys } from './key-sample.ts'
 import { groupsReading, isHeld, type ReadingGroup, usersOf } from './readers.ts'
-import { callController, grownTopicsAt } from './state.ts'
+import { acceptsStrays, callController, grownTopicsAt, STRAYS_CONFIG } from './state.ts'
 
 /** The options of a growth. */
 export interface GrowthOptions {
@@ -54,9 +54,6 @@ export interface GrowthPlan {
 
 /** A mirror of millrace copies the cuts, so its groups are held too. */
 const MIRROR_CLIENT_PREFIX = 'millrace-mirror-'
-
-/** The clients that are built on librdkafka have one of these in the name or the version of their software. */
-const LIBRDKAFKA = /rdkafka|confluent-kafka/
 
 const SARAMA_WARNING =
   'Sarama gives a record up after 0.3 s by default: raise Producer.Retry.Max and Backoff to cover five seconds'
@@ -131,6 +128,10 @@ async function checkedPlan(
   const warnings = [...problems, ...unseen]
   if (deniedGroups.length > 0)
     warnings.push(`this user may not describe ${deniedGroups.length} of the groups, so they were not checked`)
+  if (from === 1 && hash !== 'crc32' && producers.some(({ software }) => isLibrdkafka(software)))
+    warnings.push(`a producer uses librdkafka, whose default is crc32: unless it is set to ${hash}, it will be refused`)
+  if (await acceptsStrays(client, topic))
+    warnings.push(`${STRAYS_CONFIG}=accept takes misplaced records, which get no order`)
   if (hash === 'fnv1a' || producers.some(({ software }) => /sarama/i.test(software))) warnings.push(SARAMA_WARNING)
   return {
     topic,
@@ -139,11 +140,19 @@ async function checkedPlan(
     hash,
     sampledKeys: sample.keyCount,
     producers: producers.filter(({ isIdle }) => !isIdle).map(clientInWords),
-    awaitsReconnects: hash === 'crc32' || producers.some(({ software }) => LIBRDKAFKA.test(software)),
+    awaitsReconnects: hash === 'crc32' || producers.some(({ software }) => isLibrdkafka(software)),
     heldGroups: held.map(({ description }) => description.group),
     unheldReaders: unheldReadersOf(groups, held, streams, users),
     warnings: [...warnings, ...held.flatMap((group) => warningsOf(group, topic, peers))],
   }
+}
+
+/** Rejects with a `RefusedError` if the records since the topic's last cuts show another hash. */
+export async function checkHash(cluster: Cluster, client: Client, topic: string, hash: KeyHash): Promise<void> {
+  const [grown] = await grownTopicsAt(client, [topic])
+  if (grown === undefined) return
+  const chosen = chooseHash(await sampleKeys(cluster, topic, grown.growth), grown.partitionCount, hash)
+  if ('problem' in chosen) throw refusal(chosen.problem)
 }
 
 function refusal(message: string): RefusedError {

@@ -9,7 +9,10 @@ import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { TopicGrowth } from '../../../base/model/growth.ts'
 import { incrementalAlterConfigs } from '../../apis.ts'
 import { type Client, RefusedError } from '../../client.ts'
+import { configsOf } from '../configs.ts'
 import { callBroker } from '../private-calls.ts'
+
+export const STRAYS_CONFIG = 'millrace.growth.strays'
 
 /** A topic that has grown with its keys in order. */
 export type GrownTopic = TopicGrowth & { readonly growth: NonNullable<TopicGrowth['growth']> }
@@ -19,6 +22,12 @@ export async function grownTopicsAt(broker: Client, topics: readonly string[] | 
   if (topics?.length === 0) return []
   const described = await callBroker(broker, 'describeGrowths', { topics: topics ?? [] })
   return described?.filter((each): each is GrownTopic => each.growth !== null) ?? []
+}
+
+/** It resolves to false if the user may not see the topic's configs. */
+export async function acceptsStrays(broker: Client, topic: string): Promise<boolean> {
+  const [result] = await configsOf(broker, [{ topic }], [STRAYS_CONFIG])
+  return result?.configs.some(({ name, value }) => name === STRAYS_CONFIG && value === 'accept') ?? false
 }
 
 /** Rejects with a `RefusedError` unless the controller has carried the call out. */
