@@ -1,6 +1,6 @@
 // One broker's view of the cluster, in the shapes that the shard's classes need. Each broker learns of changes at its
 // own time.
-import type { MetadataImage } from '../../../src/cluster/metadata/image.ts'
+import { MetadataImage } from '../../../src/cluster/metadata/image.ts'
 import type { PartitionImage, TopicImage } from '../../../src/cluster/metadata/topics.ts'
 import { Routes } from '../../../src/storage/shard-storage/routes.ts'
 import { uuid } from '../../cluster/metadata/records.ts'
@@ -33,7 +33,12 @@ export class Metadata {
       partitionCountOf: (topic?: KnownTopic) => topic?.partitions.length ?? 0,
       internalPartitions: (name: string) => byName(name)?.partitions ?? [],
     }
-    this.image = { features, topics, brokers: { isAlive } } as unknown as MetadataImage
+    this.image = {
+      features,
+      topics,
+      configs: new MetadataImage().configs,
+      brokers: { isAlive },
+    } as unknown as MetadataImage
   }
 
   topic(name: string): TopicImage {
