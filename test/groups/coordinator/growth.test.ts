@@ -187,10 +187,14 @@ test('a later group that begins at the end gets the children although it commits
   const play = new Play()
   play.add(2, [50])
   play.rejoin()
+  let parentEnd = 70
   const offsetOf = ({ timestamp, partition }: OffsetLookUp) =>
-    ({ [LATEST]: partition === 0 ? 70 : 20, [BEGINNING]: Beginning.AtEnd })[timestamp] ?? 0
-  expect([1, 2, 3, 4].map(() => play.next(offsetOf)).at(-1)).toEqual([0, 1])
-  expect(play.bench.committed(1)).toBe(20)
+    ({ [LATEST]: partition === 0 ? parentEnd : 20, [BEGINNING]: Beginning.AtEnd })[timestamp] ?? 0
+  expect(play.next(offsetOf)).toBeNull()
+  parentEnd = 500
+  expect([1, 2, 3].map(() => play.next(offsetOf)).at(-1)).toEqual([0, 1])
+  // The member may not have handled what the parent has got meanwhile.
+  expect([play.bench.committed(0), play.bench.committed(1)]).toEqual([70, 20])
 })
 
 test.each(['leaves', 'loses its coordinator'])('a later group that %s while it is held skips nothing', (event) => {

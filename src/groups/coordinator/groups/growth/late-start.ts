@@ -7,7 +7,7 @@
 // for. If it has begun at the end, the children begin where they ended when the group began. If it has begun at a time,
 // the members decide. In any other case the children begin at their first records, so that doubt never skips a record.
 
-import { Beginning, type Growth, isUnfinished, readerOf } from '../../../../base/model/growth.ts'
+import { Beginning, type Growth, readerOf } from '../../../../base/model/growth.ts'
 import { BEGINNING, EARLIEST, LATEST } from '../../../../base/model/offset-marks.ts'
 import type { Uuid } from '../../../../base/model/uuid.ts'
 import type { Turn } from '../../turn.ts'
@@ -34,6 +34,8 @@ interface Family {
   readonly leaderEpoch: number
   /** The end offset of each child that was held. It is undefined unless its leader has told. */
   readonly endOffsets: Map<number, number | undefined>
+  /** The end offset of the original partition when the group began. It is negative unless its leader has told. */
+  rootEndOffset: number
   /** The member that was last seen with the original partition, as its leader knows it. */
   reader: number | null
   state: 'held' | 'asking' | 'decided'
@@ -44,8 +46,6 @@ export class LateStart {
   readonly #topic: string
   readonly #topicId: Uuid
   readonly #originalCount: number
-  /** All cuts were taken when the group began, so the end of a parent lay beyond them. */
-  readonly #wasFinished: boolean
   readonly #sinceMs: number
   /** The group has begun under an earlier coordinator, so nobody knows where. */
   readonly #isResumed: boolean
@@ -56,7 +56,6 @@ export class LateStart {
     this.#topic = topic
     this.#topicId = topicId
     this.#originalCount = growth.steps[0]!.from
-    this.#wasFinished = !isUnfinished(growth)
     this.#sinceMs = parts.turn.nowMs
     this.#isResumed = hasOffsets(group, topic)
   }
@@ -66,7 +65,9 @@ export class LateStart {
     const root = child % this.#originalCount
     if (!this.#families.has(root)) {
       const leaderEpoch = growths.leaderEpochOf(this.#topic, root)
-      this.#families.set(root, { leaderEpoch, endOffsets: new Map(), reader: null, state: 'held' })
+      const family: Family = { leaderEpoch, endOffsets: new Map(), rootEndOffset: -1, reader: null, state: 'held' }
+      this.#families.set(root, family)
+      lookUp({ topic: this.#topic, partition: root, timestamp: LATEST }, (offset) => (family.rootEndOffset = offset))
     }
     const { endOffsets, state } = this.#families.get(root)!
     if (state !== 'held' || endOffsets.has(child)) return
@@ -129,6 +130,8 @@ export class LateStart {
     if (family.state === 'decided') return
 
     const offsets = new Map(beginning === Beginning.AtEnd ? endOffsets : [])
+    // A tail that commits nothing would otherwise wait for cuts that it has never been before.
+    if (beginning === Beginning.AtEnd && family.rootEndOffset >= 0) offsets.set(root, family.rootEndOffset)
     const to = [...endOffsets.keys()].reduce((most, child) => Math.max(most, child + 1), 0)
     const offsetOf = (child: number) => offsets.get(child)
     const set = () => {
@@ -138,13 +141,11 @@ export class LateStart {
 
     // Offset 0 may be deleted, and a member with `latest` would then go to the end.
     const unplaced = [...endOffsets.keys()].filter((child) => offsetOf(child) === undefined)
-    // A tail that commits nothing would otherwise wait for cuts that it has never been before.
-    if (beginning === Beginning.AtEnd && this.#wasFinished) unplaced.push(root)
     if (unplaced.length === 0) set()
     let pendingCount = unplaced.length
     for (const partition of unplaced) {
-      lookUp({ topic, partition, timestamp: partition === root ? LATEST : EARLIEST }, (offset) => {
-        if (offset >= 0 || partition !== root) offsets.set(partition, Math.max(0, offset))
+      lookUp({ topic, partition, timestamp: EARLIEST }, (offset) => {
+        offsets.set(partition, Math.max(0, offset))
         if (--pendingCount === 0) set()
       })
     }
