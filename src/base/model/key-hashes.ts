@@ -85,7 +85,7 @@ export function murmur2(bytes: Uint8Array, offset = 0, length = bytes.length): n
   return (hash ^ (hash >>> 15)) | 0
 }
 
-/** Only the stand-in and a few commands come here, so this works bit by bit, without a table. */
+/** Only the stand-in, commands and recompressed batches come here, so this works bit by bit, without a table. */
 function crc32(bytes: Uint8Array, offset: number, length: number): number {
   let crc = -1
   for (let at = offset; at < offset + length; at++) {

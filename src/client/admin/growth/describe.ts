@@ -33,7 +33,7 @@ export interface GrowthDescription {
   readonly steps: readonly GrowthStepDescription[]
   /** Whether all new partitions take records. */
   readonly isFinished: boolean
-  /** What the groups wait for. A group without members is listed with what it would wait for. */
+  /** These are the cuts that groups wait for. A group without members is listed with those that it would wait for. */
   readonly waits: readonly ParentWait[]
   /** The groups that an operator has released from waiting. */
   readonly releasedGroups: readonly string[]

@@ -28,7 +28,7 @@ export interface UnheldReader {
   readonly reason: string
 }
 
-/** What a growth does, or has done. */
+/** A plan says what a growth does, or has done. */
 export interface GrowthPlan {
   /** The topic's name. */
   readonly topic: string
@@ -48,7 +48,7 @@ export interface GrowthPlan {
   readonly heldGroups: readonly string[]
   /** The readers that do not. */
   readonly unheldReaders: readonly UnheldReader[]
-  /** What else the operator should know. */
+  /** Each line names a risk, or something that could not be checked. */
   readonly warnings: readonly string[]
 }
 

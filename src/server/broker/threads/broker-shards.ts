@@ -260,7 +260,6 @@ export class BrokerShards {
     return Promise.all(this.all.map((shard) => shard.shared.connections()))
   }
 
-  /** Resolves to one list for each of `partitions`. */
   async topicUsers(topic: string): Promise<TopicUser[]> {
     return (await Promise.all(this.all.map((shard) => shard.call.topicUsers(topic)))).flat()
   }
@@ -269,6 +268,7 @@ export class BrokerShards {
     return (await Promise.all(this.all.map((shard) => shard.call.refusedProducers()))).flat()
   }
 
+  /** Resolves to one list for each of `partitions`. */
   async activeProducers(partitions: readonly PartitionName[]): Promise<ActiveProducer[][]> {
     const found = await Promise.all(this.all.map((shard) => shard.call.activeProducers(partitions)))
     return partitions.map((_, i) => found.flatMap((ofShard) => ofShard[i]!))

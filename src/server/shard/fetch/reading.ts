@@ -24,7 +24,7 @@ import { RecordDeletions } from './record-deletions.ts'
 
 export type Reading = Readonly<ReturnType<typeof assembleReading>>
 
-/** What the parents of grown topics need of reading. It is built with the first such topic. */
+/** These methods serve the parents of grown topics. They are built with the first such topic. */
 export interface Parents extends Pick<Owner, 'nextRecord' | 'notePosition' | 'beginningOf'> {
   onReadFromStart(log: PartitionLog): void
 }

@@ -26,7 +26,7 @@ export interface Announced {
   readonly awaitsReconnects: boolean
 }
 
-/** What a leader knows of one parent in one step. */
+/** A watch has what a leader knows of one parent in one step. */
 interface Watch {
   readonly from: number
   readonly leaderEpoch: number

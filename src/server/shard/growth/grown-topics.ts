@@ -41,7 +41,7 @@ const SETTLING_MS = 30_000
 /** Coordinators ask about once a second while a group is held. */
 const LINK_IDLE_MS = 10_000
 
-/** What this shard knows of a topic's last growth. */
+/** An announcement has what this shard knows of a topic's last growth. */
 interface Announcement extends Announced {
   readonly to: number
   /** It is null once they are over. */

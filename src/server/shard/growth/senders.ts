@@ -34,7 +34,7 @@ interface RefusedBatch {
 }
 
 export class Senders {
-  /** The time of the last stray, whether it was taken or not. */
+  /** This is the time of the last stray that the parent took, or would have taken but for a nudge. */
   lastStrayMs = Number.NEGATIVE_INFINITY
   /** A nudge is wasted until the other brokers show the new number of partitions. */
   mayNudgeEarly = false

@@ -46,7 +46,7 @@ export interface ProducesOptions extends ShardCore {
   moving: Pick<MovingPartition, 'keep'>
   verificationRequests: Pick<VerificationRequests, 'addPartition'>
   areRegistered: AreRegistered | undefined
-  /** These two are called only for topics that have grown. */
+  /** The next two are called only for topics that have grown. */
   growthGate: () => GrowthGate
   onMisplaced: ProduceContext['onMisplaced']
   nudgeWhole: ProduceContext['nudgeWhole']

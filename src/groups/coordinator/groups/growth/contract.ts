@@ -1,4 +1,4 @@
-// What the group machine needs to know of topics that have grown. server/shard/growth/README.md explains the terms.
+// Defines what the group machine needs to know of grown topics. server/shard/growth/README.md explains the terms.
 import type { Addition, Growth } from '../../../../base/model/growth.ts'
 import type { ListOffsetsPartition } from '../../../../base/wire/generated/02-list-offsets.ts'
 
