@@ -7,6 +7,8 @@ import { type Environment, runToEnd } from './run.ts'
 import { CLUSTER_ID, isFormatted, type NodeSettings, propertiesOf } from './settings.ts'
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url))
+/** It is below the timeout of a test, so that a start that hangs fails with the node's log. */
+const START_TIMEOUT_MS = 150_000
 
 export interface CommandOptions {
   /** The folder of the built millrace that runs. The default is this clone. */
@@ -74,7 +76,7 @@ export class BrokerProcess extends NodeProcess {
   }
 
   async ready(): Promise<this> {
-    const [, port] = await this.waitForOutput(/listening on \w+:\/\/[\d.]+:(\d+)/)
+    const [, port] = await this.waitForOutput(/listening on \w+:\/\/[\d.]+:(\d+)/, START_TIMEOUT_MS)
     this.port = Number(port)
     return this
   }

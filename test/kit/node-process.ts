@@ -83,10 +83,10 @@ export class NodeProcess {
   }
 
   /**
-   * Resolves when stdout matches. Rejects with the log if the process exits first; after three minutes it is killed.
+   * Resolves when stdout matches. Rejects with the log if the process exits first; after the timeout it is killed.
    */
-  async waitForOutput(pattern: RegExp): Promise<RegExpExecArray> {
-    const deadline = setTimeout(() => this.signal('SIGKILL'), OUTPUT_TIMEOUT_MS)
+  async waitForOutput(pattern: RegExp, timeoutMs = OUTPUT_TIMEOUT_MS): Promise<RegExpExecArray> {
+    const deadline = setTimeout(() => this.signal('SIGKILL'), timeoutMs)
     try {
       for (;;) {
         const match = pattern.exec(this.#output)
