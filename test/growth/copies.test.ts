@@ -1,7 +1,7 @@
 // Mirrors and restores keep what a later group needs to read a grown topic in order.
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
-import { FLUSHING, SPENT } from '../../src/base/model/growth.ts'
+import { SPENT, UNSEALED } from '../../src/base/model/growth.ts'
 import { changedGrowth } from '../../src/services/mirror/growths.ts'
 import { SavedStates } from '../../src/services/tier/cluster/saved-states.ts'
 import { millrace } from '../apps/cli/millrace.ts'
@@ -15,8 +15,8 @@ afterAll(stopSites)
 
 test('a mirror keeps a cut that its source has spent, and follows every other change', () => {
   const withCuts = (...cuts: number[]) => ({ hash: 'crc32', steps: [{ from: 2, to: 4, cuts }] }) as const
-  expect(changedGrowth(withCuts(5, 7), withCuts(5, FLUSHING))).toEqual(withCuts(5, 7))
-  expect(changedGrowth(withCuts(SPENT, FLUSHING), withCuts(5, 7))).toBeNull()
+  expect(changedGrowth(withCuts(5, 7), withCuts(5, UNSEALED))).toEqual(withCuts(5, 7))
+  expect(changedGrowth(withCuts(SPENT, UNSEALED), withCuts(5, 7))).toBeNull()
   expect(changedGrowth(null, withCuts(5, 7))).toEqual({ hash: 'crc32', steps: [] })
   expect(changedGrowth(null, null)).toBeNull()
 })

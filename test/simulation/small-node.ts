@@ -8,6 +8,7 @@ import type { Clock } from '../../src/base/lib/env.ts'
 import { Arena, ArenaView } from '../../src/base/memory/arena.ts'
 import type { DamageMark } from '../../src/base/model/damage.ts'
 import type { CutReport } from '../../src/base/model/growth.ts'
+import type { MoveReport } from '../../src/base/model/key-moves.ts'
 import type { Native } from '../../src/base/native/contract.ts'
 import { standIn } from '../../src/base/native/stand-in/stand-in.ts'
 import { COUNTER, Counters } from '../../src/base/observe/counters.ts'
@@ -29,6 +30,7 @@ import { FrameLoop } from '../../src/server/net/frame-loop.ts'
 import { hangUpsOf } from '../../src/server/net/hang-ups.ts'
 import { Requests } from '../../src/server/net/requests.ts'
 import type { Background } from '../../src/server/shard/background.ts'
+import { childBatches } from '../../src/server/shard/growth/moves/child-batches.ts'
 import { recompressAll } from '../../src/server/shard/produce/recompress.ts'
 import { Shard } from '../../src/server/shard/shard.ts'
 import { createSharedMemory, type SharedMemory } from '../../src/server/shard/shared-memory.ts'
@@ -58,6 +60,7 @@ const RETENTION_NEVER = ['log.initial.task.delay.ms=9000000000000']
 const background: Background = {
   recompress: async (job) => recompressAll(job, standIn.crc32c),
   findRecord: async (search) => findRecord(search),
+  childBatches: async (job) => childBatches(job, standIn.crc32c),
 }
 
 /** Caches of discarded nodes' memory and of settings, which take longer to create than a node takes to start. */
@@ -74,6 +77,7 @@ export interface Place {
   alterIsr(changes: readonly IsrChange[], shard: Shard): void
   markDamaged(marks: readonly DamageMark[]): void
   reportCuts(reports: readonly CutReport[]): Promise<void>
+  reportMoves(reports: readonly MoveReport[]): Promise<void>
 }
 
 const LISTENER = 'PLAINTEXT'
@@ -189,7 +193,8 @@ export class SmallNode {
         nodeId: place?.nodeId ?? 1,
         hasFollowers: this.hasFollowers,
         ...(loop !== null && { links: loop.links, hangUpsOf: (topicBit) => hangUpsOf(loop.connections, topicBit) }),
-        ...(place !== null && { directories: directoriesOf(place, shared.shards), reportCuts: place.reportCuts }),
+        ...(place !== null && { directories: directoriesOf(place, shared.shards) }),
+        ...(place !== null && { reportCuts: place.reportCuts, reportMoves: place.reportMoves }),
         alterIsr: (changes) => {
           if (place === null) this.isrChanges.push(...changes)
           else place.alterIsr(changes, shard)

@@ -7,14 +7,17 @@
 //   transactions  The same with transactions, of which every fifth is aborted.
 //   kills-N       Idempotent producers. The three parts together kill a leader, a coordinator and the controller at
 //                 each step, and while the groups are held. The third has transactions.
+//   compacted     A compacted topic without faults. In the end each key is in its own partition, and in no other.
+//   compacted-kills  The same with transactions, and a leader killed during each copy and while the keys are dropped.
 //   released      The lagging groups are released. They skip nothing, and the judge must see disorder.
 import { setTimeout as sleep } from 'node:timers/promises'
+import { groupBy } from '../../src/base/lib/group-by.ts'
 import { createTopics, withClient } from '../kit/admin.ts'
 import { millraceCommand } from '../kit/broker-process.ts'
 import { startCluster } from '../kit/cluster.ts'
 import { run } from '../kit/run.ts'
 import { retry, until } from '../kit/until.ts'
-import { Faults, ROLES, type Role, STEPS, type Step } from './key-order/faults.ts'
+import { Faults, ROLES, type Role, type Step } from './key-order/faults.ts'
 import { type ClientProgram, PROGRAMS } from './key-order/programs.ts'
 import { NAP_MS, type Reader, Workload } from './key-order/workload.ts'
 import { listed, runParts } from './lib/parts.ts'
@@ -34,6 +37,7 @@ interface Scenario {
   /** The growths take the steps in turn, and each step has another role in each of the three parts. */
   readonly killTurn?: number
   readonly isReleased?: boolean
+  readonly isCompacted?: boolean
 }
 
 const SCENARIOS: Readonly<Record<string, Scenario>> = {
@@ -42,6 +46,8 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
   'kills-1': { guarantee: 'idempotent', killTurn: 0 },
   'kills-2': { guarantee: 'idempotent', killTurn: 1 },
   'kills-3': { guarantee: 'transactional', killTurn: 2 },
+  compacted: { guarantee: 'idempotent', isCompacted: true },
+  'compacted-kills': { guarantee: 'transactional', isCompacted: true, killTurn: 0 },
   released: { guarantee: 'idempotent', isReleased: true },
 }
 
@@ -58,7 +64,7 @@ await verify('key-order', { client: { type: 'string' }, part: { type: 'string' }
 
 /** `shift` gives each client other pairs of a role and a step. */
 async function play(program: ClientProgram, scenario: Scenario, shift: number, report: Report): Promise<void> {
-  const { guarantee, killTurn, isReleased = false } = scenario
+  const { guarantee, killTurn, isReleased = false, isCompacted = false } = scenario
   const cluster = await startCluster(report.directory, {
     settings: { 'millrace.shards': 2, 'min.insync.replicas': 2 },
     rackOf: (id) => `rack-${id}`,
@@ -70,6 +76,8 @@ async function play(program: ClientProgram, scenario: Scenario, shift: number, r
     await withClient({ port: cluster.portOf(1) }, (client) =>
       createTopics(client, [{ name: TOPIC, partitions: 2, replicationFactor: 3 }]),
     )
+    // The judge expects every record, so ordinary compaction must not remove any.
+    if (isCompacted) await command(`config set --topic ${TOPIC} cleanup.policy=compact min.compaction.lag.ms=3600000`)
     await workload.startProducers(guarantee)
     const readers = program.protocols.map((protocol) =>
       workload.read(`lagging-${protocol}`, protocol, 'latest', { memberCount: 2, napMs: NAP_MS }),
@@ -87,7 +95,7 @@ async function play(program: ClientProgram, scenario: Scenario, shift: number, r
     ).entries()) {
       await sleep(METADATA_AGE_MS_MIN)
       workload.sendNaps(NAP_COUNT)
-      const kill = killTurn === undefined ? null : killOf(killTurn, turn, shift)
+      const kill = killTurn === undefined ? null : killOf(killTurn, turn, shift, isCompacted)
       const killing = kill && faults.killAt(await faults.holderOf(kill.role), from, kill.step)
       const [{ code, stdout, stderr }] = await Promise.all([command(`topic grow ${TOPIC} --times ${times}`), killing])
       const when = kill === null ? '' : `, with the ${kill.role} killed when it is ${kill.step}`
@@ -99,8 +107,10 @@ async function play(program: ClientProgram, scenario: Scenario, shift: number, r
     const { longestMs } = workload
 
     if (!isReleased) readers.push(...(await laterReaders(workload, program, command)))
+    if (isCompacted) readers.push(await readerAfterMove(workload, program, faults, killTurn !== undefined))
     await sleep(3000)
     await workload.pause()
+    if (isCompacted) await checkPlaces(command, report)
     await judge(workload, readers, program.isIdempotent || guarantee !== 'default', isReleased, report)
     const failed = `${workload.failures.length} of ${workload.failures.length + workload.acknowledged.length} sends failed`
     const wait = `the longest waited ${Math.round(longestMs)} ms${listed(workload.failures)}`
@@ -114,8 +124,13 @@ async function play(program: ClientProgram, scenario: Scenario, shift: number, r
   }
 }
 
-function killOf(killTurn: number, growthTurn: number, shift: number): { role: Role; step: Step; heldRole: Role } {
-  const steps = Object.keys(STEPS) as Step[]
+function killOf(
+  killTurn: number,
+  growthTurn: number,
+  shift: number,
+  isCompacted: boolean,
+): { role: Role; step: Step; heldRole: Role } {
+  const steps: Step[] = isCompacted ? ['hidden', 'cut'] : ['announced', 'sealed', 'cut']
   return {
     role: ROLES[killTurn]!,
     step: steps[(killTurn + growthTurn + shift) % steps.length]!,
@@ -155,6 +170,25 @@ async function laterReaders(workload: Workload, { protocols }: ClientProgram, co
   await sleep(500)
   fromEnd.from = workload.acknowledged.length
   return [...readers, fromEnd]
+}
+
+/** Waits until the parents have dropped the keys that have moved, and starts a group that reads the copies. */
+async function readerAfterMove(workload: Workload, { protocols }: ClientProgram, faults: Faults, kills: boolean) {
+  if (kills) await faults.killAt(await faults.holderOf('leader'), 6, 'dropping')
+  await faults.untilStep(1, 6, 'moved')
+  await faults.untilStep(1, 2, 'moved')
+  return workload.read('after-the-move', protocols[0]!, 'earliest')
+}
+
+async function checkPlaces(command: Command, report: Report): Promise<void> {
+  const { stdout } = await command(`consume ${TOPIC} --from beginning --until-end --json`)
+  const records: { key: string; partition: number }[] = stdout
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line))
+  const byKey = groupBy(records, ({ key }) => key)
+  const spread = [...byKey].filter(([, ofKey]) => ofKey.some(({ partition }) => partition !== ofKey[0]!.partition))
+  report.check(spread.length === 0, `${spread.length} of ${byKey.size} keys are in more than one partition`)
 }
 
 async function judge(

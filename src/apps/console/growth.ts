@@ -4,6 +4,7 @@ import { KEY_HASHES } from '../../base/model/key-hashes.ts'
 import type { Outcome } from '../../client/admin/errors.ts'
 import { closedInWords, describeGrowths, refusalsInWords } from '../../client/admin/growth/describe.ts'
 import { growTopic } from '../../client/admin/growth/grow.ts'
+import { movesInWords } from '../../client/admin/growth/moves.ts'
 import { planGrowth } from '../../client/admin/growth/plan.ts'
 import { callController } from '../../client/admin/growth/state.ts'
 import type { Link } from './broker-link.ts'
@@ -12,6 +13,8 @@ import type { GrowthPlanResponse, GrowthResponse } from './responses.ts'
 import { describeTopic } from './topics.ts'
 
 export const WAITS_MAX = 500
+/** The copy of a large compacted topic outlasts a request. The topic's page then shows how far it is. */
+const COPY_WAIT_MS_MAX = 5000
 
 export async function growthOf({ client, cluster }: Link, query: Query): Promise<GrowthResponse> {
   const topic = query.required('topic')
@@ -20,13 +23,14 @@ export async function growthOf({ client, cluster }: Link, query: Query): Promise
   if (described === undefined) return { hash: null, counts: [], waits: [], releasedGroups: [], problems: [] }
 
   const { hash, steps, waits, releasedGroups, problems } = described
+  const moves = steps.flatMap((step) => movesInWords(topic, step))
   const leftOut = waits.length > WAITS_MAX ? [`only ${WAITS_MAX} of ${waits.length} waits are shown`] : []
   return {
     hash,
     counts: [steps[0]!.from, ...steps.map(({ to }) => to)],
     waits: waits.slice(0, WAITS_MAX),
     releasedGroups,
-    problems: [...closedInWords(described), ...refusalsInWords(described), ...problems, ...leftOut],
+    problems: [...closedInWords(described), ...moves, ...refusalsInWords(described), ...problems, ...leftOut],
   }
 }
 
@@ -45,8 +49,11 @@ export async function grow({ client, cluster }: Link, body: Body): Promise<Outco
   const plan = await planGrowth(cluster, client, topic, { times, hash })
   if (isDryRun) return { value: plan, errors: [] }
   if (from !== plan.from) throw new BadRequest(`${topic} has ${plan.from} partitions by now`)
-  await growTopic(cluster, plan)
-  return { value: plan, errors: [] }
+  const isShown = await growTopic(cluster, plan, (waitedMs) => waitedMs < COPY_WAIT_MS_MAX)
+  return {
+    value: plan,
+    errors: isShown ? [] : [`${topic} is still being copied, and grows by itself when that is done`],
+  }
 }
 
 export function releaseGroup(isReleased: boolean) {

@@ -139,6 +139,7 @@ export interface GrowthPlanResponse {
   readonly to: number
   readonly hash: string
   readonly sampledKeys: number
+  readonly isCompacted: boolean
   readonly producers: readonly string[]
   readonly heldGroups: readonly string[]
   readonly unheldReaders: readonly { readonly reader: string; readonly reason: string }[]

@@ -3,6 +3,7 @@
 export type { RefusedProducer } from '../../base/model/growth.ts'
 export type { KeyHash } from '../../base/model/key-hashes.ts'
 export type { GrowthDescription, GrowthStepDescription } from '../../client/admin/growth/describe.ts'
+export type { MoveState } from '../../client/admin/growth/moves.ts'
 export type { GrowthOptions, GrowthPlan, UnheldReader } from '../../client/admin/growth/plan.ts'
 export type { ParentWait } from '../../client/admin/growth/waits.ts'
 export * as apis from '../../client/apis.ts'

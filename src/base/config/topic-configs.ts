@@ -488,11 +488,15 @@ export interface TopicSettings {
   /** It is no config: `LogManager` adds it. It is null for a topic that has not grown with its keys in order. */
   readonly growth: Growth | null
   readonly indexIntervalBytes: number
+  /** `LogManager` sets this while a key may have records in two partitions, where a tombstone removes only one. */
+  readonly keepsTombstones: boolean
   /** `LogManager` sets the hash by which the keys of a grown topic are checked. */
   readonly keyHashId: number
   readonly maxCompactionLagMs: number
   readonly maxDecompressedMessageBytes: number
   readonly maxMessageBytes: number
+  /** `LogManager` sets this while keys move to new partitions. It includes a step whose partitions are hidden. */
+  readonly movingGrowth: Growth | null
   readonly messageTimestampAfterMaxMs: number
   readonly messageTimestampBeforeMaxMs: number
   readonly logAppendTime: boolean
@@ -546,10 +550,12 @@ export function topicSettings(
     flushMs: number('flush.ms'),
     growth: null,
     indexIntervalBytes: number('index.interval.bytes'),
+    keepsTombstones: false,
     keyHashId: NO_HASH_ID,
     maxCompactionLagMs: number('max.compaction.lag.ms'),
     maxDecompressedMessageBytes: number(DECOMPRESSED_LIMIT),
     maxMessageBytes: number('max.message.bytes'),
+    movingGrowth: null,
     messageTimestampAfterMaxMs: number('message.timestamp.after.max.ms'),
     messageTimestampBeforeMaxMs: number('message.timestamp.before.max.ms'),
     logAppendTime: text('message.timestamp.type') === 'LogAppendTime',

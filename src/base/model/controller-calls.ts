@@ -3,6 +3,7 @@
 // forwards. Any other controller responds with no result.
 import type { CutReport, Growth } from './growth.ts'
 import type { KeyHash } from './key-hashes.ts'
+import type { MoveReport } from './key-moves.ts'
 
 export interface ControllerCalls {
   growTopic: {
@@ -11,6 +12,8 @@ export interface ControllerCalls {
     readonly to: number
     readonly hash: KeyHash
     readonly awaitsReconnects: boolean
+    /** The controller knows only the topic's own configs, and a broker's default may compact it too. */
+    readonly isCompacted?: boolean
     readonly validateOnly: boolean
   }
   setKeyHash: { readonly topic: string; readonly hash: KeyHash }
@@ -18,6 +21,7 @@ export interface ControllerCalls {
   forgetGrowth: { readonly topic: string }
   restoreGrowth: { readonly topic: string; readonly growth: Growth }
   reportCuts: { readonly reports: readonly CutReport[] }
+  reportMoves: { readonly reports: readonly MoveReport[] }
 }
 
 export type ControllerMethod = keyof ControllerCalls

@@ -4,18 +4,32 @@ import { KEY_HASHES, type KeyHash } from './key-hashes.ts'
 import type { Uuid } from './uuid.ts'
 
 /** The parent still takes strays, and its children are closed. */
-export const FLUSHING = -1
+export const UNSEALED = -1
 /** The parent refuses strays, but those that it has taken may not be committed yet. Its children are still closed. */
 export const SEALED = -2
-/** Retention has deleted everything before the cut, so no group needs to wait. */
+/** The parent has no record of a moved key any more, so no group needs to wait. */
 export const SPENT = 0
+
+/** The move of one parent's keys to its children. It has ended when the parent's cut is SPENT. */
+export interface KeyMove {
+  readonly phase: 'copying' | 'following' | 'inherited' | 'copied' | 'dropping'
+  /** The children's copy is unreliable, because the parent has lost records meanwhile. So the parent drops nothing. */
+  readonly isKept?: boolean
+  /** These replicas have dropped the keys while the parent had `partitionEpoch`. */
+  readonly droppedBy?: readonly number[]
+  readonly partitionEpoch?: number
+  /** The cut before it was spent. A mirror that has missed it may still have the keys in the parent. */
+  readonly formerCut?: number
+}
 
 /** One growth. `to` is a multiple of `from`, so the partition `c` from `from` on has the one parent `c % from`. */
 export interface GrowthStep {
   readonly from: number
   readonly to: number
-  /** For each parent, FLUSHING, SEALED or its cut: an offset from which on it has no stray of this step. */
+  /** For each parent, UNSEALED, SEALED or its cut: an offset from which on it has no stray of this step. */
   readonly cuts: readonly number[]
+  /** A compacted topic has one for each parent. */
+  readonly moves?: readonly KeyMove[]
 }
 
 export interface Growth {
@@ -31,6 +45,8 @@ export interface TopicGrowth {
   readonly partitionCount: number
   /** It is null for a topic that has not grown with its keys in order. */
   readonly growth: Growth | null
+  /** While the new partitions of a compacted topic are hidden, this is the growth with the step that adds them. */
+  readonly comingGrowth?: Growth
   /** These groups do not wait for the cuts of the steps up to that number of partitions. */
   readonly released: readonly { readonly group: string; readonly upTo: number }[]
 }
@@ -112,12 +128,13 @@ export function isUnfinished(growth: Growth): boolean {
 
 /** Checks a growth that comes from a file or from another cluster, for a topic with that many partitions. */
 export function isWellFormed({ hash, steps }: Growth, partitionCount: number): boolean {
-  const isValid = ({ from, to, cuts }: GrowthStep, i: number) =>
+  const isValid = ({ from, to, cuts, moves }: GrowthStep, i: number) =>
     from > 0 &&
     to > from &&
     to % from === 0 &&
     to === (steps[i + 1]?.from ?? partitionCount) &&
     cuts.length === from &&
+    (moves === undefined || moves.length === from) &&
     cuts.every((cut) => Number.isSafeInteger(cut) && cut >= (i === steps.length - 1 ? SEALED : 0))
   return KEY_HASHES.includes(hash) && steps.length > 0 && steps.every(isValid)
 }
@@ -166,21 +183,4 @@ export function readerOf({ clientId, clientHost }: Pick<TopicUser, 'clientId' | 
 /** The clients that are built on librdkafka show that in the name or the version of their software. */
 export function isLibrdkafka(software: string): boolean {
   return /rdkafka|confluent-kafka/.test(software)
-}
-
-/** With the three bits that follow, the bits of a connection are still a small integer to V8. */
-const TOPIC_BIT_COUNT = 27
-/** The connection has carried a Produce. */
-export const PRODUCER_BIT = 1 << TOPIC_BIT_COUNT
-/** It has carried a Produce with acks=0. */
-export const UNACKNOWLEDGED_BIT = PRODUCER_BIT << 1
-/** It has carried a Fetch. */
-export const CONSUMER_BIT = PRODUCER_BIT << 2
-
-/**
- * A connection has one bit for each topic that it has written to or asked about, so that a growth finds the clients
- * that know the old number of partitions. Topics share these bits, and at worst a client reconnects in vain.
- */
-export function topicBitOf(topicId: Uuid): number {
-  return 1 << ((topicId.charCodeAt(0) * 64 + topicId.charCodeAt(1)) % TOPIC_BIT_COUNT)
 }

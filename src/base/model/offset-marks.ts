@@ -30,6 +30,8 @@ export const ARRIVED_PARTLY = -1006
 export const NEXT_RECORD = -1007
 /** Asks where `reader` has begun to read `withinMs`. The response's offset is a `Beginning` of growth.ts. */
 export const BEGINNING = -1008
+/** Asks a parent of a compacted topic for the records of `child` from `fromOffset` on. Only brokers may. */
+export const CHILD_RECORDS = -1009
 const ARRIVED = -1_000_000
 const ARRIVED_MINUTES_MAX = 1_000_000
 

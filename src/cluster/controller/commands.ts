@@ -5,6 +5,7 @@ import type { ControllerCalls } from '../../base/model/controller-calls.ts'
 import type { ErrorCode } from '../../base/model/error-codes.ts'
 import type { CutReport, Growth } from '../../base/model/growth.ts'
 import type { KeyHash } from '../../base/model/key-hashes.ts'
+import type { MoveReport } from '../../base/model/key-moves.ts'
 import type { MirrorChanges, TopicChange } from '../../base/model/mirror.ts'
 import type { QuotaEntity } from '../../base/model/quota.ts'
 import type { Uuid } from '../../base/model/uuid.ts'
@@ -216,6 +217,10 @@ export interface Commands {
     result: { readonly error: ApiError | null }
   }
   'report-cuts': { command: { readonly reports: readonly CutReport[] }; result: { readonly error: ApiError | null } }
+  'report-moves': {
+    command: { readonly reports: readonly MoveReport[]; readonly wallMs: number }
+    result: { readonly error: ApiError | null }
+  }
   'alter-topic-configs': {
     command: {
       readonly topics: readonly ConfigChanges[]

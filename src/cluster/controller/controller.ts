@@ -30,6 +30,7 @@ import { updateFeatures } from './feature-updates.ts'
 import { alterGrowth } from './growth/alter-growth.ts'
 import { reportCuts } from './growth/cuts.ts'
 import { growTopic } from './growth/grow-topic.ts'
+import { reportMoves } from './growth/key-moves.ts'
 import { brokerDied, fence, heartbeat } from './heartbeats.ts'
 import { asWhole } from './log-batches.ts'
 import { changeLogDirs, renewLeaderships, unfenceBroker } from './lone-broker.ts'
@@ -76,6 +77,7 @@ const handlers: {
   'grow-topic': growTopic,
   'alter-growth': alterGrowth,
   'report-cuts': reportCuts,
+  'report-moves': reportMoves,
   'alter-topic-configs': alterTopicConfigs,
   'alter-broker-configs': alterBrokerConfigs,
   'alter-group-configs': alterGroupConfigs,

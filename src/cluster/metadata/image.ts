@@ -19,6 +19,7 @@ import type { AnyMetadataRecord, KeptRecord } from '../../base/wire/metadata-rec
 import { type BrokerImage, BrokersImage } from './brokers.ts'
 import { ConfigsImage, type ConfiguredResource, HIDDEN_BROKER, RESOURCE_BROKER, RESOURCE_TOPIC } from './configs.ts'
 import { ForeignStates, type ForeignTopics } from './foreign-states.ts'
+import { hidingOf, hidingTopicIdOf } from './hidden-partitions.ts'
 import { type ImageListener, Notices } from './listener.ts'
 import { MetadataError } from './metadata-error.ts'
 import { isSecurityRecord, SecurityImage, type SecurityRecord } from './security.ts'
@@ -177,6 +178,7 @@ export class MetadataImage {
     this.topics.isFiltered = copy.foreign !== undefined
     for (const each of copy.topics) this.topics.addCopy(each)
     if (copy.foreign) this.addForeign(copy.foreign)
+    for (const name of this.configs.of(RESOURCE_BROKER, HIDDEN_BROKER)?.keys() ?? []) this.followHiding(name)
     this.copyTargets = copy.copyTargets ?? []
     for (const record of copy.security) this.security.apply(record)
     this.transaction = copy.transaction === null ? null : [...copy.transaction]
@@ -207,6 +209,11 @@ export class MetadataImage {
       this.appliedEpoch = epoch
     }
     this.notices.deliver(this.appliedOffset)
+  }
+
+  private followHiding(configName: string): void {
+    const topicId = hidingTopicIdOf(configName)
+    if (topicId !== undefined) this.topics.setShownCount(topicId, hidingOf(this.configs, topicId)?.shownCount ?? null)
   }
 
   private addForeign({ memory, topics }: ForeignTopics): void {
@@ -266,8 +273,10 @@ export class MetadataImage {
       case 'ConfigRecord':
         this.configs.set(record)
         this.notices.configsChanged(record.resourceType, record.resourceName)
-        if (record.resourceType === RESOURCE_BROKER && record.resourceName === HIDDEN_BROKER)
+        if (record.resourceType === RESOURCE_BROKER && record.resourceName === HIDDEN_BROKER) {
+          this.followHiding(record.name)
           this.notices.hiddenConfigChanged(record.name)
+        }
         break
       case 'RegisterBrokerRecord':
         this.brokers.register(record)

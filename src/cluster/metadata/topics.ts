@@ -122,6 +122,8 @@ export class TopicsImage {
   private lastChanged: PartitionImage | null = null
   /** The topics that have grown since `showGrown`, each with its number of partitions before that, or NEW. */
   private readonly countsBefore = new Map<TopicView, number>()
+  /** The topics with hidden partitions, each with the number that clients are told. */
+  private readonly shownCounts = new Map<Uuid, number>()
   private partitionTotal = 0
   /** This is a shard's image, which gets no record of a foreign partition. */
   isFiltered = false
@@ -149,10 +151,13 @@ export class TopicsImage {
 
   /**
    * Returns the number of partitions that clients are told. A producer hashes its keys by it, so it never counts a part
-   * of the partitions that one batch adds in several slices.
+   * of the partitions that one batch adds in several slices, nor hidden ones.
    */
   partitionCountOf(topic: TopicView | undefined): number {
     if (topic === undefined) return 0
+    const shownCount = this.shownCounts.size === 0 ? undefined : this.shownCounts.get(topic.topicId)
+    // A snapshot may have the config before the partitions.
+    if (shownCount !== undefined) return Math.min(shownCount, (topic as TopicImage).partitions.length)
     const before = this.countsBefore.size === 0 ? undefined : this.countsBefore.get(topic)
     return before === undefined || isInternalTopic(topic.name)
       ? (topic as TopicImage).partitions.length
@@ -175,6 +180,14 @@ export class TopicsImage {
   internalPartitions(name: string): readonly PartitionImage[] {
     assert(isInternalTopic(name), 'the partitions of other topics may be foreign')
     return this.names.get(name)?.partitions ?? NONE
+  }
+
+  /** Hides the topic's partitions from `count` on. With null they are shown, at the end of the batch. */
+  setShownCount(topicId: Uuid, count: number | null): void {
+    const topic = this.ids.get(topicId)
+    const before = this.shownCounts.get(topicId)
+    if (count !== null) this.shownCounts.set(topicId, count)
+    else if (this.shownCounts.delete(topicId) && topic !== undefined) this.countsBefore.set(topic, before!)
   }
 
   /** Ends a batch. Returns the topics that it has created, or given more partitions. */

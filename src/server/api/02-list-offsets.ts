@@ -11,6 +11,7 @@ import { readerOf } from '../../base/model/growth.ts'
 import {
   arrivalMinutesOf,
   BEGINNING,
+  CHILD_RECORDS,
   DURABLE,
   EARLIEST,
   EARLIEST_LOCAL,
@@ -44,7 +45,7 @@ import {
 import type { PartitionRoute } from '../../storage/shard-storage/routes.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
 import { validateLeader } from './leader-error.ts'
-import { isTopicAllowed } from './permissions.ts'
+import { isClusterAllowed, isTopicAllowed } from './permissions.ts'
 
 /** The version that added OFFSET_NOT_AVAILABLE. Older clients get another retriable error. */
 const NOT_AVAILABLE_FROM = 5
@@ -64,6 +65,7 @@ const SPECIAL_TIMESTAMPS_FROM = new Map([
   [REPLICA_SYNCED, 1],
   [NEXT_RECORD, 6],
   [BEGINNING, 6],
+  [CHILD_RECORDS, 6],
 ])
 
 export const listOffsets = defineShardApi(listOffsetsCodec, async (request, context) => {
@@ -110,6 +112,7 @@ async function listOffset(
   if (error !== ErrorCode.None && !isServedByFollower) return { ...none, errorCode: error }
   const route = context.routes.topicByName(topic)!.partitions[partitionIndex]
   if (route === undefined) return { ...none, errorCode: ErrorCode.NotLeaderOrFollower }
+  if (timestamp === CHILD_RECORDS) return { ...none, ...(await readForChild(route, requested, context)) }
   const growth = growthOf(context.image, route.topic.image.topicId)
   if (timestamp === NEXT_RECORD || timestamp === BEGINNING) {
     if (growth === null) return { ...none, errorCode: ErrorCode.InvalidRequest }
@@ -138,6 +141,14 @@ function askParent(route: PartitionRoute, requested: Requested, { callOwner }: S
   return timestamp === NEXT_RECORD
     ? callOwner(route, 'nextRecord', { fromOffset, toOffset })
     : callOwner(route, 'beginningOf', { reader, withinMs, currentLeaderEpoch })
+}
+
+async function readForChild(route: PartitionRoute, requested: Requested, context: ShardContext) {
+  if (!isClusterAllowed(context, Operation.ClusterAction)) return { errorCode: ErrorCode.ClusterAuthorizationFailed }
+  const { timestamp, currentLeaderEpoch, child = -1, fromOffset = 0, lastFetchedEpoch = -1 } = requested
+  const argument = { child, fromOffset, lastFetchedEpoch, currentLeaderEpoch }
+  const { error: errorCode, isExhausted, ...result } = await context.callOwner(route, 'childRecords', argument)
+  return { ...result, errorCode, timestamp, isExhausted: isExhausted === 1 }
 }
 
 async function validate(topic: string, requested: Requested, context: ShardContext): Promise<ErrorCode> {

@@ -8,8 +8,8 @@
 //   v10  topic ids in the response   v12  topics by id                     v13 error of the whole request
 
 import { OPERATIONS_OMITTED, Operation, ResourceType } from '../../base/model/acl.ts'
+import { topicBitOf } from '../../base/model/connection-bits.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
-import { topicBitOf } from '../../base/model/growth.ts'
 import { isInternalTopic } from '../../base/model/internal-topics.ts'
 import { ZERO_UUID } from '../../base/model/uuid.ts'
 import type { Codec } from '../../base/wire/codec.ts'

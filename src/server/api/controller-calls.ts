@@ -4,9 +4,10 @@ import type { ControllerCalls, ControllerMethod, ControllerOutcome } from '../..
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { Growth } from '../../base/model/growth.ts'
 import { KEY_HASHES } from '../../base/model/key-hashes.ts'
+import { MOVE_EVENTS } from '../../base/model/key-moves.ts'
 import type { ApiError, GrowthChange } from '../../cluster/controller/commands.ts'
 import type { ControlContext } from './define-api.ts'
-import { isLike, parsedJson } from './json-shapes.ts'
+import { isLike, parsedJson, serveJsonCall } from './json-shapes.ts'
 import { withinMutationQuota } from './mutation-quota.ts'
 import {
   clusterDenied,
@@ -24,13 +25,24 @@ interface Handler<Argument> {
   serve(argument: Argument, context: ControlContext): Promise<ApiError | null>
 }
 
-export const GROWTH_EXAMPLE: Growth = { hash: 'murmur2', steps: [{ from: 0, to: 0, cuts: [0] }] }
+const MOVE_EXAMPLE = { phase: 'copying', isKept: false, droppedBy: [0], partitionEpoch: 0, formerCut: 0 } as const
+export const GROWTH_EXAMPLE: Growth = { hash: 'murmur2', steps: [{ from: 0, to: 0, cuts: [0], moves: [MOVE_EXAMPLE] }] }
+/** These members of `GROWTH_EXAMPLE` may be missing. */
+export const OPTIONAL_IN_GROWTH = ['moves', 'isKept', 'droppedBy', 'partitionEpoch', 'formerCut']
 
 const MALFORMED: ApiError = { code: ErrorCode.InvalidRequest, message: 'The call is malformed.' }
 
 const HANDLERS: { readonly [Method in ControllerMethod]: Handler<ControllerCalls[Method]> } = {
   growTopic: {
-    example: { topic: '', from: 0, to: 0, hash: 'murmur2', awaitsReconnects: false, validateOnly: false },
+    example: {
+      topic: '',
+      from: 0,
+      to: 0,
+      hash: 'murmur2',
+      awaitsReconnects: false,
+      isCompacted: false,
+      validateOnly: false,
+    },
     serve: growTopic,
   },
   setKeyHash: {
@@ -60,19 +72,26 @@ const HANDLERS: { readonly [Method in ControllerMethod]: Handler<ControllerCalls
         ? (await context.submit('report-cuts', { reports })).error
         : clusterDenied,
   },
+  reportMoves: {
+    example: { reports: [{ topicId: '', from: 0, parent: 0, event: 'copied', brokerId: 0, partitionEpoch: 0 }] },
+    serve: async ({ reports }, context) => {
+      if (!isClusterAllowed(context, Operation.ClusterAction)) return clusterDenied
+      if (!reports.every(({ event }) => MOVE_EVENTS.includes(event))) return MALFORMED
+      return (await context.submit('report-moves', { reports, wallMs: context.wallMs() })).error
+    },
+  },
 }
 
 /** The call is `{ method, argument }`, and the response a `ControllerOutcome`. */
-export async function serveControllerCall(bytes: Uint8Array, context: ControlContext): Promise<Uint8Array> {
-  const { method, argument } = (parsedJson(bytes) ?? {}) as { method?: unknown; argument?: unknown }
-  const isKnown = typeof method === 'string' && Object.hasOwn(HANDLERS, method)
-  return Buffer.from(JSON.stringify(isKnown ? await outcomeOf(method as ControllerMethod, argument, context) : {}))
+export function serveControllerCall(bytes: Uint8Array, context: ControlContext): Promise<Uint8Array> {
+  return serveJsonCall(bytes, HANDLERS, (method, argument) => outcomeOf(method, argument, context))
 }
 
 /** Returns the audit log's items for a call. What brokers report changes nothing that a user has asked for. */
 export function summarizeControllerCall(bytes: Uint8Array): string[] | null {
   const call = parsedJson(bytes) as { method?: unknown; argument?: { validateOnly?: unknown } } | null | undefined
-  if (call?.method === 'reportCuts' || call?.argument?.validateOnly === true) return null
+  const isReport = call?.method === 'reportCuts' || call?.method === 'reportMoves'
+  if (isReport || call?.argument?.validateOnly === true) return null
   return [JSON.stringify(call ?? null)]
 }
 
@@ -82,7 +101,8 @@ async function outcomeOf<Method extends ControllerMethod>(
   context: ControlContext,
 ): Promise<ControllerOutcome> {
   const handler: Handler<ControllerCalls[Method]> = HANDLERS[method]
-  const error = isLike(argument, handler.example) ? await handler.serve(argument, context) : MALFORMED
+  const optional = [...OPTIONAL_IN_GROWTH, 'isCompacted']
+  const error = isLike(argument, handler.example, optional) ? await handler.serve(argument, context) : MALFORMED
   return error === null ? { result: true } : { error }
 }
 

@@ -1,7 +1,7 @@
 // Describes the growths of topics from this node's metadata, for a private call. Runs on the control thread.
 import { Operation } from '../../base/model/acl.ts'
 import type { TopicGrowth } from '../../base/model/growth.ts'
-import { grownTopicIds, growthOf, releasedGroups } from '../../cluster/metadata/growths.ts'
+import { grownTopicIds, growthOf, releasedGroups, storedGrowthOf } from '../../cluster/metadata/growths.ts'
 import type { ControlContext } from './define-api.ts'
 import { isGroupAllowed, isTopicAllowed, silently } from './permissions.ts'
 
@@ -10,19 +10,22 @@ export function describeGrowths(names: readonly string[], context: ControlContex
   const rights = silently(context)
   const topics =
     names.length === 0
-      ? grownTopicIds(image).flatMap((topicId) => (growthOf(image, topicId) && image.topics.byId(topicId)) ?? [])
+      ? grownTopicIds(image).flatMap((topicId) => (storedGrowthOf(image, topicId) && image.topics.byId(topicId)) ?? [])
       : [...new Set(names)].flatMap((name) => image.topics.byName(name) ?? [])
 
   return topics
     .filter(({ name }) => isTopicAllowed(rights, Operation.Describe, name))
-    .map(({ name, topicId, partitions }) => {
+    .map((topic) => {
+      const { name, topicId } = topic
       const growth = growthOf(image, topicId)
-      const released = growth === null ? [] : releasedGroups(image, topicId)
+      const stored = storedGrowthOf(image, topicId)
+      const released = stored === null ? [] : releasedGroups(image, topicId)
       return {
         topic: name,
         topicId,
-        partitionCount: partitions.length,
+        partitionCount: image.topics.partitionCountOf(topic),
         growth,
+        ...(stored !== null && stored !== growth && { comingGrowth: stored }),
         released: released.filter(({ group }) => isGroupAllowed(rights, Operation.Describe, group)),
       }
     })

@@ -24,3 +24,14 @@ export function isLike<Value>(value: unknown, example: Value, optional: readonly
     members.every(([key, each]) => isLike(Reflect.get(value, key), each, optional))
   )
 }
+
+/** Serves a call of the form `{ method, argument }`. The response is empty if `handlers` lacks the method. */
+export async function serveJsonCall<Method extends string>(
+  bytes: Uint8Array,
+  handlers: Readonly<Record<Method, unknown>>,
+  serve: (method: Method, argument: unknown) => Promise<object>,
+): Promise<Uint8Array> {
+  const { method, argument } = (parsedJson(bytes) ?? {}) as { method?: unknown; argument?: unknown }
+  const isKnown = typeof method === 'string' && Object.hasOwn(handlers, method)
+  return Buffer.from(JSON.stringify(isKnown ? await serve(method as Method, argument) : {}))
+}

@@ -14,7 +14,7 @@ import {
 } from '../../base/model/mirror.ts'
 import type { ApiError } from '../../cluster/controller/commands.ts'
 import { RESOURCE_TOPIC } from '../../cluster/metadata/configs.ts'
-import { GROWTH_EXAMPLE } from './controller-calls.ts'
+import { GROWTH_EXAMPLE, OPTIONAL_IN_GROWTH } from './controller-calls.ts'
 import type { ControlContext } from './define-api.ts'
 import { errorFields } from './errors.ts'
 import { isLike, parsedJson } from './json-shapes.ts'
@@ -48,7 +48,7 @@ const CHANGES: MirrorChanges = {
 }
 
 /** These members of the examples may be missing. */
-const OPTIONAL_MEMBERS = ['ignoresSchemas', 'removedLinks', 'forgottenTopics', 'growth']
+const OPTIONAL_MEMBERS = ['ignoresSchemas', 'removedLinks', 'forgottenTopics', 'growth', ...OPTIONAL_IN_GROWTH]
 
 /** The result is JSON, with either `result` or `error`. */
 export async function serveMirrorQuery(bytes: Uint8Array, context: ControlContext): Promise<Uint8Array> {

@@ -4,7 +4,7 @@ import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { ArgumentOf, CallOutcome, PrivateMethod, ResultOfCall } from '../../base/model/private-calls.ts'
 import type { ControlContext } from './define-api.ts'
 import { describeGrowths } from './growths.ts'
-import { isLike, parsedJson } from './json-shapes.ts'
+import { isLike, serveJsonCall } from './json-shapes.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
 
 interface Handler<Method extends PrivateMethod> {
@@ -45,10 +45,8 @@ const HANDLERS: { readonly [Method in PrivateMethod]: Handler<Method> } = {
 }
 
 /** The call is `{ method, argument }`, and the response a `CallOutcome`. */
-export async function servePrivateCall(bytes: Uint8Array, context: ControlContext): Promise<Uint8Array> {
-  const { method, argument } = (parsedJson(bytes) ?? {}) as { method?: unknown; argument?: unknown }
-  const isKnown = typeof method === 'string' && Object.hasOwn(HANDLERS, method)
-  return Buffer.from(JSON.stringify(isKnown ? await outcomeOf(method as PrivateMethod, argument, context) : {}))
+export function servePrivateCall(bytes: Uint8Array, context: ControlContext): Promise<Uint8Array> {
+  return serveJsonCall(bytes, HANDLERS, (method, argument) => outcomeOf(method, argument, context))
 }
 
 async function outcomeOf<Method extends PrivateMethod>(

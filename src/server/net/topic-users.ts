@@ -3,7 +3,8 @@
 // Owner: the shard's loop. Nothing is recorded unless somebody watches.
 
 import type { Clock } from '../../base/lib/env.ts'
-import { PRODUCER_BIT, type TopicUser, topicBitOf } from '../../base/model/growth.ts'
+import { PRODUCER_BIT, topicBitOf } from '../../base/model/connection-bits.ts'
+import type { TopicUser } from '../../base/model/growth.ts'
 import type { Uuid } from '../../base/model/uuid.ts'
 import type { TopicView } from '../../cluster/metadata/topics.ts'
 import { ProduceCall } from '../api/00-produce.ts'

@@ -3,6 +3,7 @@ import { WorkerPool } from '../../base/lib/worker-pool.ts'
 import type { Log } from '../../base/observe/log.ts'
 import type { RecordSearch, TimedOffset } from '../../storage/log/read/record-search.ts'
 import type { Background } from './background.ts'
+import type { ChildBatchesJob } from './growth/moves/child-batches.ts'
 import type { Recompressed, RecompressionJob } from './produce/recompress.ts'
 
 export class BackgroundPool implements Background {
@@ -22,6 +23,10 @@ export class BackgroundPool implements Background {
 
   findRecord(search: RecordSearch): Promise<TimedOffset | null> {
     return this.#threads.run(search, { name: 'findRecord' })
+  }
+
+  childBatches(job: ChildBatchesJob): Promise<Uint8Array> {
+    return this.#threads.run(job, { name: 'filterForChild' })
   }
 
   close(): Promise<void> {

@@ -2,6 +2,7 @@
 
 import { loadNative } from '../../base/native/load.ts'
 import { findRecord } from '../../storage/log/read/record-search.ts'
+import { type ChildBatchesJob, childBatches } from './growth/moves/child-batches.ts'
 import { type Recompressed, type RecompressionJob, recompressAll } from './produce/recompress.ts'
 
 const { crc32c } = loadNative()
@@ -10,4 +11,8 @@ export { findRecord }
 
 export function recompress(job: RecompressionJob): Recompressed[] {
   return recompressAll(job, crc32c)
+}
+
+export function filterForChild(job: ChildBatchesJob): Uint8Array {
+  return childBatches(job, crc32c)
 }

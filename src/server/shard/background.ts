@@ -1,5 +1,6 @@
 // Slow work that a shard leaves to another thread. It needs only bytes, and none of the shard's state.
 import type { RecordSearch, TimedOffset } from '../../storage/log/read/record-search.ts'
+import type { ChildBatchesJob } from './growth/moves/child-batches.ts'
 import type { Recompressed, RecompressionJob } from './produce/recompress.ts'
 
 export interface Background {
@@ -7,4 +8,6 @@ export interface Background {
   recompress(job: RecompressionJob): Promise<Recompressed[]>
   /** See storage/log/read/record-search.ts:findRecord. */
   findRecord(search: RecordSearch): Promise<TimedOffset | null>
+  /** See `childBatches`. */
+  childBatches(job: ChildBatchesJob): Promise<Uint8Array>
 }

@@ -3,6 +3,7 @@
 import type { Arena, ArenaView } from '../../base/memory/arena.ts'
 import type { DamageMark } from '../../base/model/damage.ts'
 import type { CutReport } from '../../base/model/growth.ts'
+import type { MoveReport } from '../../base/model/key-moves.ts'
 import type { Native } from '../../base/native/contract.ts'
 import type { IsrChange } from '../../cluster/replication/isr-tracker.ts'
 import type { Authorizer } from '../../cluster/security/authorizer.ts'
@@ -106,6 +107,7 @@ export interface ShardOptions extends CoreOptions, Omit<UpkeepSetup, 'native'> {
   hangUpsOf?: (topicBit: number) => HangUps
   /** Has the controller store the next states of parents, in one attempt. Never rejects. If omitted, no growth ends. */
   reportCuts?: (reports: readonly CutReport[]) => Promise<void>
+  reportMoves?: (reports: readonly MoveReport[]) => Promise<void>
 }
 
 export interface HangUps {

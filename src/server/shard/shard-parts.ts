@@ -134,6 +134,7 @@ export abstract class ShardParts {
       shareGroups?.toCoordinators,
       this.grownTopics.built,
       this.grownTopics.built?.toLeaders,
+      this.grownTopics.built?.toParents,
       replication?.lowWatermarkWaits,
       reading.fetches,
       replication?.isrChanges,

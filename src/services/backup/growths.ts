@@ -1,7 +1,7 @@
 // Saves and restores the growths of topics, so that the groups of a restored topic wait for the same cuts.
 // server/shard/growth/README.md explains the terms.
 
-import { FLUSHING, isWellFormed, lastStepOf, SPENT } from '../../base/model/growth.ts'
+import { isWellFormed, lastStepOf, SPENT, UNSEALED } from '../../base/model/growth.ts'
 import { callController, grownTopicsAt } from '../../client/admin/growth/state.ts'
 import type { Client } from '../../client/client.ts'
 import { type RestoreContext, retryUntilReady } from './session.ts'
@@ -34,8 +34,15 @@ export function agreedGrowth(
   const fitting = growths.filter((growth) => isWellFormed(growth, partitionCount))
   const last = fitting.at(-1) ?? growths.at(-1)!
   const cutOf = (index: number, parent: number) =>
-    fitting.reduce((most, { steps }) => Math.max(most, steps[index]?.cuts[parent] ?? most), FLUSHING)
-  const steps = last.steps.map((step, index) => ({ ...step, cuts: step.cuts.map((_, parent) => cutOf(index, parent)) }))
+    fitting.reduce((most, { steps }) => Math.max(most, steps[index]?.cuts[parent] ?? most), UNSEALED)
+  const keptMoveOf = (index: number, parent: number) =>
+    fitting.map(({ steps }) => steps[index]?.moves?.[parent]).find((move) => move?.isKept)
+  const steps = last.steps.map(({ from, to, cuts, moves }, index) => ({
+    from,
+    to,
+    cuts: cuts.map((_, parent) => cutOf(index, parent)),
+    ...(moves && { moves: moves.map((move, parent) => keptMoveOf(index, parent) ?? move) }),
+  }))
   return { ...last, steps }
 }
 
@@ -62,8 +69,13 @@ export async function restoreUntieredGrowths(
 ): Promise<void> {
   for (const { name, growth, tier } of topics) {
     if (growth === undefined || tier !== undefined) continue
-    await restoreGrowth(name, emptyNames.has(name) ? withoutCuts(growth) : growth, context)
+    await restoreGrowth(name, withoutMoves(emptyNames.has(name) ? withoutCuts(growth) : growth), context)
   }
+}
+
+/** A move relies on offsets, which records lose when they are copied by a client. The parents then keep their keys. */
+function withoutMoves(growth: SavedGrowth): SavedGrowth {
+  return { ...growth, steps: growth.steps.map(({ from, to, cuts }) => ({ from, to, cuts })) }
 }
 
 /** A topic that comes back without records has nothing to wait for, but still refuses misplaced keys. */

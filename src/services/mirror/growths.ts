@@ -6,7 +6,7 @@
 // Thread: the mirror's. topics.ts calls these functions in every pass.
 
 import { isDeepStrictEqual } from 'node:util'
-import type { Growth, GrowthStep, TopicGrowth } from '../../base/model/growth.ts'
+import { type Growth, type GrowthStep, isUnfinished, lastStepOf, type TopicGrowth } from '../../base/model/growth.ts'
 import { callBroker } from '../../client/admin/private-calls.ts'
 import type { PassContext } from './pass-context.ts'
 
@@ -19,7 +19,7 @@ export interface Extent {
 
 /**
  * Resolves to the extents that the topics should have. A topic is missing, with a remark, if two of the source's
- * brokers disagree about its partitions. The next pass then tries again.
+ * brokers disagree about its partitions, and also while a compacted one is being cut. The next pass then tries again.
  */
 export async function extentsOf(context: PassContext, names: readonly string[]): Promise<Map<string, Extent>> {
   const { source, metadata, local, remarks } = context
@@ -37,11 +37,17 @@ export async function extentsOf(context: PassContext, names: readonly string[]):
       remarks.add('failure', [name], `${name}: the source's brokers do not agree on its partitions yet`)
       continue
     }
+    if (described?.growth && awaitsCuts(described.growth)) continue
     // Apache Kafka and earlier releases describe nothing, and add partitions without order.
     const growth = changedGrowth(described?.growth ?? null, here?.get(name)?.growth ?? null)
     extents.set(name, growth === null ? { partitionCount } : { partitionCount, growth })
   }
   return extents
+}
+
+/** After a failover before the cuts, a parent could take strays at offsets that its children have passed. */
+function awaitsCuts(growth: Growth): boolean {
+  return lastStepOf(growth).moves !== undefined && isUnfinished(growth)
 }
 
 /** Returns the growth that the mirror topic should get, or null if it has the right one. */
@@ -55,6 +61,7 @@ export function changedGrowth(inSource: Growth | null, here: Growth | null): Gro
 /** A cut stays when the source has deleted the records before it, because the mirror may still have them. */
 function withKnownCuts(step: GrowthStep, here: GrowthStep | undefined): GrowthStep {
   if (here?.from !== step.from || here.to !== step.to) return step
+  if (step.moves !== undefined) return here
   const cuts = step.cuts.map((cut, parent) => (cut <= 0 && here.cuts[parent]! >= 0 ? here.cuts[parent]! : cut))
   return { ...step, cuts }
 }

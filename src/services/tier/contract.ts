@@ -13,8 +13,9 @@
 import { inheritedConfigs } from '../../base/config/tier/inherited-configs.ts'
 import { defaultFolder } from '../../base/config/tier/topic-tiering.ts'
 import type { BrokerSettingLookup } from '../../base/config/topic-configs.ts'
+import { lastStepOf } from '../../base/model/growth.ts'
 import type { NodeRoute } from '../../client/routing/node-link.ts'
-import { growthOf } from '../../cluster/metadata/growths.ts'
+import { storedGrowthOf } from '../../cluster/metadata/growths.ts'
 import type { ImageView } from '../../cluster/metadata/image.ts'
 import { partitionOf } from '../../cluster/metadata/topics.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
@@ -205,11 +206,12 @@ export function describeTopic(
   // During a reassignment a partition has both its old and its new replicas, so those being added are not counted.
   const { replicas = [], addingReplicas = [] } = partitionOf(topic, 0) ?? {}
   const topicConfigs = configs.ofTopic(name)
-  const growth = growthOf(image, topicId)
+  // Hidden partitions have manifests too, so a restore must find the step that has added them.
+  const growth = storedGrowthOf(image, topicId)
 
   const description = {
     name,
-    partitions: topics.partitionCountOf(topic),
+    partitions: growth === null ? topics.partitionCountOf(topic) : lastStepOf(growth).to,
     replicationFactor: replicas.length - addingReplicas.length,
     configs: Object.fromEntries(topicConfigs ?? []),
     ...(growth !== null && { growth }),

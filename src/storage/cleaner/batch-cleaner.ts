@@ -7,7 +7,7 @@
 //   tombstone.
 //
 // Beyond Kafka's rules, expired tombstones and markers may be held for groups that have not read them: see
-// storage/log/retention-hold.ts.
+// storage/log/retention-hold.ts. A growth of the topic also filters records by their keys.
 //
 // A batch keeps its first and last offset, producer and sequence, whichever records are left. It is retained even when
 // empty if it is its producer's last batch, which gives the next sequence, or the last batch of the cleaned range,
@@ -15,6 +15,7 @@
 import { compressedBatch, decompressedBatch } from '../../base/compression/record-batches.ts'
 import { LIMITS } from '../../base/config/limits.ts'
 import type { Crc32c } from '../../base/lib/crc32c.ts'
+import type { RecordFilter } from '../../base/model/key-moves.ts'
 import { Reader } from '../../base/wire/reader.ts'
 import {
   BATCH_CRC_FROM,
@@ -58,7 +59,7 @@ export interface ProducerLastRecord {
 }
 
 export interface CleaningRules {
-  readonly map: OffsetMap
+  readonly map: Pick<OffsetMap, 'get'>
   /** The offset map covers the log up to this offset. */
   readonly mappedEndOffset: number
   /** The end of the cleanable range. */
@@ -67,11 +68,13 @@ export interface CleaningRules {
   readonly aborted: Pick<AbortedTransactions, 'has'>
   /** The wall-clock time. */
   readonly timeMs: number
-  /** `delete.retention.ms`: how long tombstones and markers are retained. */
-  readonly deleteRetentionMs: number
+  /** `delete.retention.ms`: how long tombstones and markers are retained. With null, that time does not begin yet. */
+  readonly deleteRetentionMs: number | null
   /** Whether tombstones and markers are retained even when expired: see cleaning-job.ts. */
   readonly keepsTombstones: boolean
   readonly hold: Pick<TombstoneHold, 'keeps'>
+  /** A record is removed unless this wants it. */
+  readonly filter?: RecordFilter | undefined
   readonly crc32c: Crc32c
 }
 
@@ -101,8 +104,9 @@ export class BatchCleaner {
     const isControl = batchIsControl(view, 0)
     const isDiscardable = isControl ? this.#isSpentMarker(batch, view) : this.#isAborted(view)
     const horizonMs = (batchAttributes(view, 0) & DELETE_HORIZON) === 0 ? null : batchBaseTimestamp(view, 0)
-    const { hold, keepsTombstones, timeMs } = this.#rules
-    const isExpired = !keepsTombstones && horizonMs !== null && horizonMs <= timeMs
+    const { hold, keepsTombstones, timeMs, deleteRetentionMs } = this.#rules
+    const mayExpire = deleteRetentionMs !== null
+    const isExpired = mayExpire && !keepsTombstones && horizonMs !== null && horizonMs <= timeMs
     if (isDiscardable && (!isControl || (isExpired && !hold.keeps(batchLastOffset(view, 0), batch.length)))) {
       return this.#mustRetain(view) ? this.#emptied(batch) : null
     }
@@ -111,7 +115,7 @@ export class BatchCleaner {
     const decompressedView = codec === 0 ? view : viewOf(decompressed)
     this.#selectRecords(decompressed, decompressedView, isControl, isExpired)
     if (this.#recordCount === 0) return this.#mustRetain(view) ? this.#emptied(batch) : null
-    const getsHorizon = horizonMs === null && (this.#hasTombstone || (isControl && isDiscardable))
+    const getsHorizon = mayExpire && horizonMs === null && (this.#hasTombstone || (isControl && isDiscardable))
     if (this.#recordCount === batchRecordCount(view, 0) && !getsHorizon) return batch
     const left = this.#copy(decompressed, decompressedView, getsHorizon)
     return codec === 0 ? left : compressedBatch(left, codec, this.#rules.crc32c)
@@ -164,8 +168,9 @@ export class BatchCleaner {
 
   #isRetained(batch: Uint8Array, view: DataView, isExpired: boolean): boolean {
     const { keyOffset, keyLength, valueLength, offsetDelta, recordOffset, recordEnd } = this.#cursor
-    const { map, mappedEndOffset, hold } = this.#rules
+    const { map, mappedEndOffset, hold, filter } = this.#rules
     const offset = batchBaseOffset(view, 0) + offsetDelta
+    if (filter?.(batch, keyOffset, keyLength, offset) === false) return false
     if (offset >= mappedEndOffset) return true
     if (keyLength < 0 || offset < map.get(batch, keyOffset, keyLength)) return false
     return valueLength >= 0 || !isExpired || hold.keeps(offset, recordEnd - recordOffset)
@@ -177,7 +182,7 @@ export class BatchCleaner {
     const { timeMs, deleteRetentionMs } = this.#rules
     writer.rewind()
     writer.writeRaw(batch.subarray(0, BATCH_HEADER_BYTES))
-    const horizonMs = Math.min(timeMs + deleteRetentionMs, Number.MAX_SAFE_INTEGER)
+    const horizonMs = Math.min(timeMs + (deleteRetentionMs ?? 0), Number.MAX_SAFE_INTEGER)
     for (let i = 0; i < this.#runs.length; i += 2) {
       const run = batch.subarray(this.#runs[i]!, this.#runs[i + 1]!)
       if (getsHorizon) this.#writeShifted(run, batchBaseTimestamp(view, 0) - horizonMs)

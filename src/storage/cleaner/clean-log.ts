@@ -9,6 +9,7 @@ import { decompressedBatch } from '../../base/compression/record-batches.ts'
 import { LIMITS } from '../../base/config/limits.ts'
 import type { Crc32c } from '../../base/lib/crc32c.ts'
 import type { Disk, DiskFile } from '../../base/lib/env.ts'
+import { withoutMovedKeys } from '../../base/model/key-moves.ts'
 import {
   BATCH_MAGIC,
   batchBaseOffset,
@@ -65,7 +66,7 @@ export interface CleaningWorld {
 }
 
 export interface CleaningReport {
-  /** The log is clean up to here. */
+  /** The log is clean up to here, or free of the moved keys. */
   readonly cleanOffset: number
   readonly readBytes: number
   readonly writtenBytes: number
@@ -100,7 +101,7 @@ class CleaningPass {
   }
 
   async run(): Promise<CleaningReport | null> {
-    const { endOffset, segments, producers, timeMs, deleteRetentionMs, keepsTombstones } = this.#job
+    const { endOffset, segments, producers, timeMs, deleteRetentionMs, keepsTombstones, movedKeys } = this.#job
     const mappedEndOffset = await this.#buildOffsetMap()
     if (this.#world.signal.aborted) return null
     const hold = new TombstoneHold(this.#job.hold)
@@ -114,6 +115,7 @@ class CleaningPass {
       deleteRetentionMs,
       keepsTombstones,
       hold,
+      filter: movedKeys && withoutMovedKeys(movedKeys),
       crc32c: this.#world.crc32c,
     })
     const cleaned = await this.#withIndexSizes(segments.filter(({ baseOffset }) => baseOffset < mappedEndOffset))
@@ -124,7 +126,7 @@ class CleaningPass {
       if (outcome === 'cleaned') continue
       // This group keeps obsolete records. The log must stay dirty from here on, or their tombstones would be removed
       // before them.
-      cleanOffset = Math.max(this.#job.dirtyOffset, group[0]!.baseOffset)
+      cleanOffset = Math.max(movedKeys ? 0 : this.#job.dirtyOffset, group[0]!.baseOffset)
       break
     }
     const { heldBytes, heldStartOffset, heldEndOffset, unreadBytes } = hold

@@ -7,6 +7,7 @@
 //
 // The segment that contains the last stable offset keeps all its batches. Consumers with read_committed wait for their
 // position to reach that offset, and only the batches before it take them there.
+import type { KeyDrop } from '../log/key-drop.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import type { Segment } from '../log/segment/segment.ts'
 
@@ -20,6 +21,8 @@ export interface Cleanable {
   readonly dirtyRatio: number
   /** Whether the log exceeds min.cleanable.dirty.ratio, or has a dirty record older than max.compaction.lag.ms. */
   readonly isDue: boolean
+  /** The pass only drops the keys that a growth has moved. */
+  readonly drop?: KeyDrop
 }
 
 /** Returns null if nothing can be cleaned at `timeMs`. */
@@ -43,6 +46,15 @@ export function cleanable(log: PartitionLog, timeMs: number): Cleanable | null {
   return { log, dirtyOffset, endOffset, dirtyBytes, dirtyRatio, isDue }
 }
 
+/** Returns the pass that the log's `keyDrop` needs, or null if there is none or it has to wait. It is due at once. */
+export function droppable(log: PartitionLog): Cleanable | null {
+  const { keyDrop: drop, segments } = log
+  if (drop === null || drop.isDoneOnDisk) return null
+  const endOffset = segments.find(({ baseOffset }) => baseOffset >= drop.endOffset)?.baseOffset
+  if (endOffset === undefined || endOffset > cleanableLimit(log)) return null
+  return { log, dirtyOffset: endOffset, endOffset, dirtyBytes: 0, dirtyRatio: 1, isDue: true, drop }
+}
+
 /** The dirty segments, if a compaction lag is set and so their timestamps are needed. */
 export function segmentsToDate(log: PartitionLog): readonly Segment[] {
   const { minCompactionLagMs, maxCompactionLagMs } = log.config
@@ -59,14 +71,16 @@ function dirtySegments({ segments }: PartitionLog, dirtyOffset: number): Segment
   return segments.filter((_, i) => i + 1 < segments.length && segments[i + 1]!.baseOffset > dirtyOffset)
 }
 
+/** A restore would lose a key whose newer record is not uploaded. */
+function cleanableLimit({ tier, config, lastStableOffset, localStartOffset }: PartitionLog): number {
+  if (tier === null || !config.tiering.copies) return lastStableOffset
+  return Math.min(lastStableOffset, Math.max(tier.endOffset, localStartOffset))
+}
+
 function firstUncleanableOffset(log: PartitionLog, dirtyOffset: number, timeMs: number): number {
   const { minCompactionLagMs } = log.config
-  const { segments, tier } = log
-  // A restore would lose a key whose newer record is not uploaded.
-  const limit =
-    tier !== null && log.config.tiering.copies
-      ? Math.min(log.lastStableOffset, Math.max(tier.endOffset, log.localStartOffset))
-      : log.lastStableOffset
+  const { segments } = log
+  const limit = cleanableLimit(log)
   let last = log.active.baseOffset <= limit ? log.active : log.segmentOf(limit)
   if (minCompactionLagMs > 0) {
     const isYoung = ({ largestTimestamp }: Segment) => largestTimestamp > timeMs - minCompactionLagMs

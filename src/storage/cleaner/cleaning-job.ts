@@ -1,4 +1,5 @@
 // Everything that a cleaner thread needs for one compaction pass. The log's shard builds it and posts it to the thread.
+import type { MovedKeys } from '../../base/model/key-moves.ts'
 import type { LogIdentity } from '../log/identity.ts'
 import { NOTHING_HELD, type TombstoneLimits } from '../log/retention-hold.ts'
 import type { ProducerLastRecord } from './batch-cleaner.ts'
@@ -17,11 +18,14 @@ export interface CleaningJob extends SegmentLimits {
   readonly producers: readonly ProducerLastRecord[]
   /** The wall-clock time. */
   readonly timeMs: number
-  readonly deleteRetentionMs: number
+  /** It is null while no tombstone or marker may begin to expire. */
+  readonly deleteRetentionMs: number | null
   /** A replica may lack tombstones and markers that it needs, so all of them stay, however old. */
   readonly keepsTombstones: boolean
   readonly hold: TombstoneLimits
   readonly indexIntervalBytes: number
+  /** The pass drops these keys of a grown topic. It then has no dirty part. */
+  readonly movedKeys?: MovedKeys
 }
 
 /** The methods of the cleaner thread that the shard calls during a pass. */
@@ -37,7 +41,7 @@ export interface LogOwnerApi {
 
 /** Captures the log's current state. The cleanable range must be drained. */
 export function cleaningJob(
-  { log, dirtyOffset, endOffset }: Cleanable,
+  { log, dirtyOffset, endOffset, drop }: Cleanable,
   timeMs: number,
   keepsTombstones: boolean,
   hold: TombstoneLimits = NOTHING_HELD,
@@ -51,11 +55,12 @@ export function cleaningJob(
     endOffset,
     producers: producers === null ? [] : [...producers.lastOffsets()],
     timeMs,
-    deleteRetentionMs,
+    deleteRetentionMs: config.keepsTombstones ? null : deleteRetentionMs,
     keepsTombstones,
     hold,
     indexIntervalBytes,
     segmentBytes,
     segmentIndexBytes,
+    ...(drop && { movedKeys: drop.keys }),
   }
 }

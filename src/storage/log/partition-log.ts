@@ -24,6 +24,7 @@ import { CheckpointMarks } from './checkpoint-marks.ts'
 import { Damage } from './damage.ts'
 import { ENTRY_APPEND_SPARSE } from './entry-kinds.ts'
 import type { LogIdentity } from './identity.ts'
+import type { KeyDrop } from './key-drop.ts'
 import { LogProgress } from './log-progress.ts'
 import { FirstBatches } from './producers/first-batches.ts'
 import { ProducerState, SEQUENCE_OK } from './producers/producer-state.ts'
@@ -77,6 +78,8 @@ export class PartitionLog extends LogProgress {
   cleanOffset = 0
   /** The records that are kept for slow groups. Null if the topic waits for none. */
   retentionHold: RetentionHold | null = null
+  /** It is null unless the log is dropping the keys that a growth has moved. */
+  keyDrop: KeyDrop | null = null
   /** It is null unless the topic is tiered, or has been. */
   tier: TierState | null
   /** It is null while the replica is healthy. */

@@ -9,9 +9,7 @@ import type { Settings } from '../../base/config/settings.ts'
 import { type BrokerSettingLookup, type TopicSettings, topicSettings } from '../../base/config/topic-configs.ts'
 import type { Disk } from '../../base/lib/env.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
-import { type Growth, isUnfinished } from '../../base/model/growth.ts'
 import { isInternalTopic } from '../../base/model/internal-topics.ts'
-import { hashIdOf } from '../../base/model/key-hashes.ts'
 import { isReadOnly } from '../../base/model/mirror.ts'
 import type { Uuid } from '../../base/model/uuid.ts'
 import type { InternTable } from '../../base/wire/intern.ts'
@@ -34,6 +32,7 @@ import type { RowChanges } from './checkpoint/row-changes.ts'
 import type { FileChanges } from './disk/file-changes.ts'
 import type { LogDirectories } from './disk/log-directories.ts'
 import type { OffsetChange } from './disk/offset-checkpoint.ts'
+import { movingGrowthOf, withGrowth } from './growth-settings.ts'
 import { maySleep, type SleepingLogs } from './recovery/sleeping-logs.ts'
 import { LogRemovals } from './removal/log-removals.ts'
 import { ReplicaRoles, type ReplicaRolesOptions } from './replica-roles.ts'
@@ -266,7 +265,9 @@ export class LogManager implements ImageListener {
     if (mirrored !== undefined) this.#configure(mirrored.name)
     // One batch may have the cuts of thousands of parents, and the first notice applies them all.
     const grown = image.topics.byId(grownTopicIdOf(name) ?? '')
-    if (grown !== undefined && this.configOf(grown.name).growth !== growthOf(image, grown.topicId))
+    if (grown === undefined) return
+    const { growth, movingGrowth } = this.configOf(grown.name)
+    if (growth !== growthOf(image, grown.topicId) || movingGrowth !== movingGrowthOf(image, grown.topicId))
       this.#configure(grown.name)
   }
 
@@ -384,8 +385,7 @@ export class LogManager implements ImageListener {
       }
       const mirror = mirrorStateOf(this.#options.image, topic)
       if (mirror !== null) config = { ...config, mirror, ...(isReadOnly(mirror) && NO_RETENTION) }
-      const growth = growthOf(this.#options.image, this.#options.image.topics.byName(topic)?.topicId)
-      if (growth !== null) config = withGrowth(config, growth)
+      config = withGrowth(config, this.#options.image, topic)
       if (this.#options.routes.topicByName(topic) !== undefined) this.#configs.set(topic, config)
     }
     return config
@@ -488,10 +488,4 @@ export class LogManager implements ImageListener {
     if (isHeld) this.#held.add(log)
     else this.#held.delete(log)
   }
-}
-
-/** Only decompressed keys can be hashed. A topic that accepts strays needs that only to flush them. */
-function withGrowth(config: TopicSettings, growth: Growth): TopicSettings {
-  if (config.acceptsStrays && !isUnfinished(growth)) return { ...config, growth }
-  return { ...config, growth, checksRecords: true, keyHashId: hashIdOf(growth.hash) }
 }

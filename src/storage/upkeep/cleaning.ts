@@ -15,7 +15,7 @@ import type { DescriptorHolds } from '../../base/memory/descriptor-holds.ts'
 import { COUNTER, type Counters } from '../../base/observe/counters.ts'
 import type { Log } from '../../base/observe/log.ts'
 import type { CleaningReport } from '../cleaner/clean-log.ts'
-import { type Cleanable, cleanable, segmentsToDate } from '../cleaner/cleanable.ts'
+import { type Cleanable, cleanable, droppable, segmentsToDate } from '../cleaner/cleanable.ts'
 import { type CleaningJob, cleaningJob } from '../cleaner/cleaning-job.ts'
 import type { SegmentChange } from '../cleaner/segment-swap.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
@@ -151,6 +151,12 @@ export class Cleaning {
     this.#options.wake()
   }
 
+  /** A log has become due, so the cleaner scans without waiting out its backoff. */
+  scanSoon(): void {
+    if (this.#isOpen && this.#isEnabled) this.#nextScanMs = 0
+    this.#options.wake()
+  }
+
   /** Starts no more work, and resolves when none is in flight. */
   async close(): Promise<void> {
     this.#isOpen = false
@@ -228,11 +234,13 @@ export class Cleaning {
       if (isDated || this.#timeless.has(segment) || this.#undated.length === DATED_AT_ONCE) continue
       this.#undated.push({ log, segment })
     }
-    const found = cleanable(log, timeMs)
-    if (found === null) return
-    this.#dirtyBytes += found.dirtyBytes
-    this.#dirtyRatioMax = Math.max(this.#dirtyRatioMax, found.dirtyRatio)
-    if (!found.isDue || (this.#backoffs.get(log)?.retryAtMs ?? 0) > nowMs) return
+    const dirty = cleanable(log, timeMs)
+    if (dirty !== null) {
+      this.#dirtyBytes += dirty.dirtyBytes
+      this.#dirtyRatioMax = Math.max(this.#dirtyRatioMax, dirty.dirtyRatio)
+    }
+    const found = droppable(log) ?? dirty
+    if (found === null || !found.isDue || (this.#backoffs.get(log)?.retryAtMs ?? 0) > nowMs) return
     if (this.#found === null || found.dirtyRatio > this.#found.dirtyRatio) this.#found = found
   }
 
@@ -250,8 +258,7 @@ export class Cleaning {
       .catch((error: Error) => this.#options.onFailure(error))
       .finally(() => {
         this.#pass = null
-        if (this.#isOpen && this.#isEnabled) this.#nextScanMs = 0
-        this.#options.wake()
+        this.scanSoon()
       })
     this.#pass = { log, abort, done }
   }
@@ -333,13 +340,17 @@ export class Cleaning {
     const { cleanOffset, readBytes, writtenBytes, keys, tombstones } = report
     retentionHolds.onCleaned(log, tombstones, this.#nowMs)
     retentionHolds.report([log], this.#nowMs)
-    if (cleanOffset > found.dirtyOffset) this.#backoffs.delete(log)
+    const { drop } = found
+    const hasProgress = drop === undefined ? cleanOffset > found.dirtyOffset : cleanOffset >= found.endOffset
+    if (hasProgress) this.#backoffs.delete(log)
     else this.#backoffs.set(log, { failures: 0, retryAtMs: this.#nowMs + RETRY_MS })
-    await this.#storeCleanOffset(log, Math.min(cleanOffset, log.endOffset))
+    if (drop === undefined) await this.#storeCleanOffset(log, Math.min(cleanOffset, log.endOffset))
+    else drop.isDoneOnDisk = hasProgress
     counters.add(COUNTER.cleanedLogs, 1)
     counters.add(COUNTER.cleanerReadBytes, readBytes)
     counters.add(COUNTER.cleanerWrittenBytes, writtenBytes)
-    lines.info({ partition: name, cleanOffset, keys, readBytes, writtenBytes }, 'a log was compacted')
+    const message = drop === undefined ? 'a log was compacted' : 'a log has dropped the keys that have moved'
+    lines.info({ partition: name, cleanOffset, keys, readBytes, writtenBytes }, message)
   }
 
   async #storeCleanOffset(log: PartitionLog, offset: number): Promise<void> {

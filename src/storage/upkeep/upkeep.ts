@@ -199,6 +199,11 @@ export class Upkeep {
     return this.#cleaning.state
   }
 
+  /** A log has got a `keyDrop`, or may now be able to carry it out. */
+  cleanSoon(): void {
+    this.#cleaning.scanSoon()
+  }
+
   /** The log has new damage, or was opened with some. */
   onDamaged(log: PartitionLog): void {
     this.repairs.add(log)

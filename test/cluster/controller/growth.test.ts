@@ -1,6 +1,7 @@
 // What the controller decides about a topic that grows with its keys in order.
 import { expect, test } from 'vitest'
-import { FLUSHING, SEALED, SPENT } from '../../../src/base/model/growth.ts'
+import { SEALED, SPENT, UNSEALED } from '../../../src/base/model/growth.ts'
+import type { MoveEvent } from '../../../src/base/model/key-moves.ts'
 import { GENERATION, registeredFeatures } from '../../../src/cluster/controller/features.ts'
 import { hiddenConfigs } from '../../../src/cluster/metadata/balance-state.ts'
 import { growthOf, releasedUpTo } from '../../../src/cluster/metadata/growths.ts'
@@ -35,6 +36,10 @@ class GrowthPlay extends ClusterPlay {
     return this.committed.topics.byId(TOPIC_ID)!.partitions.length
   }
 
+  get shownCount(): number {
+    return this.committed.topics.partitionCountOf(this.committed.topics.byId(TOPIC_ID))
+  }
+
   /** Returns the message of a refusal, or null. */
   grow(from: number, to: number, more = {}): string | null {
     const command = {
@@ -54,6 +59,18 @@ class GrowthPlay extends ClusterPlay {
     this.do('report-cuts', { reports: [{ topicId: TOPIC_ID, from: 1, parent: 0, leaderEpoch, cut }] })
   }
 
+  reportMove(event: MoveEvent, brokerId = 1, partitionEpoch = this.partition().partitionEpoch): void {
+    const report = { topicId: TOPIC_ID, from: 1, parent: 0, event, brokerId, partitionEpoch }
+    this.do('report-moves', { reports: [report], wallMs: 6 })
+  }
+
+  growToCopy(cut: number): this {
+    this.grow(1, 3, { isCompacted: true })
+    this.reportMove('following')
+    this.growToCut(cut).reportMove('copied')
+    return this
+  }
+
   growToCut(cut: number): this {
     this.grow(1, 3)
     this.report(SEALED)
@@ -67,10 +84,10 @@ test('a parent is sealed, cut and spent in that order, by its current leader, ac
   expect(play.grow(1, 3, { validateOnly: true })).toBeNull()
   expect([play.partitionCount, play.cuts]).toEqual([1, undefined])
   expect(play.grow(1, 3)).toBeNull()
-  expect([play.partitionCount, play.cuts]).toEqual([3, [[FLUSHING]]])
+  expect([play.partitionCount, play.cuts]).toEqual([3, [[UNSEALED]]])
 
   play.report(40)
-  expect(play.cuts).toEqual([[FLUSHING]])
+  expect(play.cuts).toEqual([[UNSEALED]])
   play.report(SEALED)
   play.failOver()
   play.beat(1, { wantFence: true })
@@ -96,7 +113,7 @@ test('a repeated command changes nothing, and the next growth waits for the cuts
   expect(play.grow(3, 6, { hash: 'crc32' })).toMatch(/placed by murmur2/)
   expect(play.grow(3, 7)).toMatch(/multiplied/)
   expect(play.grow(2, 4)).toMatch(/has 3 partitions by now/)
-  expect([play.grow(3, 6), play.cuts]).toEqual([null, [[7], [FLUSHING, FLUSHING, FLUSHING]]])
+  expect([play.grow(3, 6), play.cuts]).toEqual([null, [[7], [UNSEALED, UNSEALED, UNSEALED]]])
 })
 
 test('a growth is refused where the order could not be kept', () => {
@@ -111,11 +128,40 @@ test('a growth is refused where the order could not be kept', () => {
   const offline = new GrowthPlay()
   for (const id of [1, 2, 3]) offline.beat(id, { wantFence: true })
   expect(offline.grow(1, 2)).toMatch(/t1-0 has no leader/)
+})
 
-  const compacted = new GrowthPlay()
-  compacted.commit([configRecord('t1', 'cleanup.policy', 'compact,delete')])
-  compacted.failOver()
-  expect(compacted.grow(1, 2)).toMatch(/compacted/)
+test('the children of a compacted topic are shown when they have caught up, also after a failover', () => {
+  const play = new GrowthPlay()
+  play.commit([configRecord('t1', 'cleanup.policy', 'compact,delete')])
+  play.failOver()
+  expect(play.grow(1, 3)).toBeNull()
+  play.failOver()
+  play.report(SEALED)
+  expect([play.partitionCount, play.shownCount, play.cuts]).toEqual([3, 1, undefined])
+  expect([play.grow(1, 3), play.grow(1, 2)]).toEqual([null, expect.stringMatching(/is not finished/)])
+
+  play.reportMove('following')
+  expect([play.shownCount, play.cuts]).toEqual([3, [[UNSEALED]]])
+})
+
+test('a cut is spent when all replicas have dropped the keys within one partition epoch', () => {
+  const play = new GrowthPlay().growToCopy(7)
+  play.report(SPENT)
+  for (const id of [1, 2, 3]) play.reportMove('dropped', id)
+  expect(play.cuts).toEqual([[7]])
+
+  play.reportMove('passed')
+  const { partitionEpoch } = play.partition()
+  for (const id of [1, 2]) play.reportMove('dropped', id)
+  play.beat(2, { wantFence: true })
+  play.reportMove('dropped', 3, partitionEpoch)
+  for (const id of [1, 2, 3]) play.reportMove('dropped', id)
+  expect(play.cuts).toEqual([[7]])
+
+  const calm = new GrowthPlay().growToCopy(7)
+  calm.reportMove('passed')
+  for (const id of [1, 2, 3]) calm.reportMove('dropped', id)
+  expect(growthOf(calm.committed, TOPIC_ID)!.steps).toMatchObject([{ cuts: [SPENT], moves: [{ formerCut: 7 }] }])
 })
 
 test('a broker that keeps no order cannot join until the cuts are spent', () => {

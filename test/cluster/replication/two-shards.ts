@@ -87,6 +87,7 @@ export class TwoShards {
           onSlowBroker: () => undefined,
           markDamaged: () => undefined,
           reportCuts: async () => undefined,
+          reportMoves: async () => undefined,
           chargeMirror: async () => 0,
           handleRequest: unused,
           createTopics: unused,

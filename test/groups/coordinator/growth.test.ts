@@ -1,7 +1,7 @@
 // A coordinator holds the children of a grown topic, and gives groups their first offsets in added partitions.
 import { expect, test } from 'vitest'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
-import { type Addition, Beginning, FLUSHING, type GrowthStep } from '../../../src/base/model/growth.ts'
+import { type Addition, Beginning, type GrowthStep, type KeyMove, UNSEALED } from '../../../src/base/model/growth.ts'
 import { BEGINNING, EARLIEST, LATEST } from '../../../src/base/model/offset-marks.ts'
 import { assignmentBytes, readAssignment } from '../../../src/base/wire/consumer-protocol.ts'
 import type { OffsetLookUp } from '../../../src/groups/coordinator/groups/growth/contract.ts'
@@ -24,6 +24,7 @@ class Play {
     releasedUpTo: () => this.releasedUpTo,
     additionsOf: () => this.#additions,
     leaderEpochOf: () => 0,
+    leaderOf: () => 1,
   })
   #memberId = ''
   #generation = 0
@@ -97,7 +98,7 @@ function heldAt(cut: number): Play {
 }
 
 test('a child comes with the commit that reaches the cut, also under a new coordinator', () => {
-  const play = heldAt(FLUSHING)
+  const play = heldAt(UNSEALED)
   play.commit({ 0: 30 })
   expect(play.next()).toBeNull()
   play.steps = [{ from: 1, to: 2, cuts: [50] }]
@@ -124,6 +125,40 @@ test('an offset of an open transaction frees nothing, and its commit does', () =
   expect(play.next()).toBeNull()
   play.bench.end(1, true)
   expect(play.next()).toEqual([0, 1])
+})
+
+test('a group skips the copy of a compacted topic only while the parent has all its keys', () => {
+  function offsetInChildAfter(...moves: KeyMove[]): [number[] | null, number] {
+    const play = heldAt(50)
+    play.steps = [{ from: 1, to: 2, cuts: [50], moves: [{ phase: 'following' }] }]
+    play.commit({ 0: 50 })
+    expect(play.next()).toBeNull()
+    play.steps = [{ from: 1, to: 2, cuts: [50], moves }]
+    play.bench.topicsGrown(ORDERS)
+    return [play.next(), play.bench.committed(1)]
+  }
+  expect(offsetInChildAfter({ phase: 'copied' })).toEqual([[0, 1], 50])
+  expect(offsetInChildAfter({ phase: 'inherited' })).toEqual([null, 0])
+  expect(offsetInChildAfter({ phase: 'dropping' })).toEqual([[0, 1], 0])
+})
+
+test('a new group waits until the leader of a parent has dropped the moved keys, but not for ever', () => {
+  function waiting(): Play {
+    const play = new Play()
+    play.add(2, [50])
+    play.steps = [{ from: 1, to: 2, cuts: [50], moves: [{ phase: 'dropping', droppedBy: [2] }] }]
+    expect(play.partitionsIn(play.rejoin())).toEqual([])
+    expect(play.next()).toBeNull()
+    return play
+  }
+  const served = waiting()
+  served.steps = [{ from: 1, to: 2, cuts: [50], moves: [{ phase: 'dropping', droppedBy: [2, 1] }] }]
+  expect(served.next()).toEqual([0])
+
+  const stuck = waiting()
+  const assignments = Array.from({ length: 20 }, () => stuck.next())
+  expect(assignments.slice(0, 16)).toEqual(new Array(16).fill(null))
+  expect(assignments).toContainEqual([0])
 })
 
 test('a grandchild waits for both cuts', () => {

@@ -1,32 +1,32 @@
-// The timing of a parent's flush, and the nudges for clients with an old version of Produce.
+// The timing of a parent's grace period, and the nudges for clients with an old version of Produce.
 import { expect, test } from 'vitest'
 import {
   ANNOUNCED_MS,
-  type FlushProgress,
+  GracePeriod,
+  type GraceProgress,
   HANG_UPS_FROM_MS,
-  ParentFlush,
-} from '../../../src/server/shard/growth/parent-flush.ts'
+} from '../../../src/server/shard/growth/grace-period.ts'
 import { PAUSE_MS } from '../../../src/server/shard/growth/senders.ts'
 import { WholeNudges } from '../../../src/server/shard/growth/whole-nudges.ts'
 
 const STEP_MS = 50
 const CALM = { endOffset: 9, highWatermark: 9, hasEnoughInSync: true, lastStrayMs: -1e9, awaitsRetry: false }
 
-function endOf(progressAt: (nowMs: number) => Partial<FlushProgress>, start = {}): number {
-  const flush = new ParentFlush(0, { isSuccessor: false, awaitsReconnects: false, ...start })
+function endOf(progressAt: (nowMs: number) => Partial<GraceProgress>, start = {}): number {
+  const grace = new GracePeriod(0, { isSuccessor: false, awaitsReconnects: false, ...start })
   let nowMs = 0
-  while (!flush.isOver({ ...CALM, ...progressAt(nowMs) }, nowMs)) nowMs += STEP_MS
+  while (!grace.isOver({ ...CALM, ...progressAt(nowMs) }, nowMs)) nowMs += STEP_MS
   return nowMs
 }
 
-test('a flush ends a second after the last stray, and after ten seconds whatever producers do', () => {
+test('a grace period ends a second after the last stray, and after ten seconds whatever producers do', () => {
   expect(endOf(() => ({}))).toBe(ANNOUNCED_MS + 1000)
   expect(endOf((nowMs) => ({ lastStrayMs: Math.min(nowMs, 3000) }))).toBe(4000)
   expect(endOf((nowMs) => ({ awaitsRetry: nowMs < 2000 }))).toBe(2000)
   expect(endOf((nowMs) => ({ lastStrayMs: nowMs }))).toBe(10_000)
 })
 
-test('a flush outlasts the two seconds in which librdkafka reconnects after a hang-up', () => {
+test('a grace period outlasts the two seconds in which librdkafka reconnects after a hang-up', () => {
   const start = { awaitsReconnects: true }
   expect(endOf(() => ({}), start)).toBeGreaterThan(HANG_UPS_FROM_MS + 2000)
   expect(endOf((nowMs) => ({ lastStrayMs: nowMs < 2400 ? 0 : 2400 }), start)).toBe(2800)

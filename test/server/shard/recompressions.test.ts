@@ -41,6 +41,10 @@ class Jobs implements Background {
     return recompressAll(job, crc32c)
   }
 
+  childBatches(): never {
+    throw new Error('no topic grows')
+  }
+
   findRecord(): never {
     throw new Error('no test looks up a timestamp')
   }

@@ -393,6 +393,7 @@ class BrokerProcess {
         alterIsr: (changes, shard) => this.#alterIsr(changes, shard),
         markDamaged: (marks) => this.#marks!.submit(marks),
         reportCuts: async (reports) => void (await this.#request('report-cuts', { reports })),
+        reportMoves: async (reports) => void (await this.#request('report-moves', { reports, wallMs: world.wallMs })),
       },
     )
     node.msPerTick = world.stepMs

@@ -7,17 +7,18 @@ import { batchesIn, type ScannedBatch } from '../storage/scan.ts'
 import { numberOf, type SimulatedTopic } from './topics.ts'
 import type { World } from './world.ts'
 
-interface Replica {
+export interface Replica {
   readonly broker: number
   readonly log: PartitionLog
   readonly batches: readonly ScannedBatch[]
 }
 
-/** Stops every node first, so that each log is complete in its files. */
-export async function checkLogs(world: World): Promise<void> {
+/** Stops every node first, so that each log is complete in its files. Resolves to the replicas of all partitions. */
+export async function checkLogs(world: World): Promise<Replica[]> {
   const nodes = world.brokers.map(({ node }) => node!)
   for (const node of nodes) await node.close()
   const finals = new Map<string, [number, string][]>()
+  const checked: Replica[] = []
   const all = [...world.controllers.image.topics.all()]
   for (const { name, partitions } of all) {
     const topic = world.topics.find((each) => each.name === name)
@@ -27,6 +28,9 @@ export async function checkLogs(world: World): Promise<void> {
         return { broker: id, log, batches: scan(world.brokers[id - 1]!.disk, log) }
       })
       for (const replica of replicas) checkReplica(replica, disk(world, replica), leader)
+      checked.push(...replicas)
+      // A growth has keys of its own, and checks them itself.
+      if (topic?.isCompacted && world.growth !== null) continue
       if (topic?.isCompacted || topic === undefined) requireSameKeys(replicas, topic, partition)
       else requireSameBytes(replicas)
       if (topic === undefined || topic.isCompacted || topic.kind === 'shrinking' || topic.mayLose) continue
@@ -38,6 +42,7 @@ export async function checkLogs(world: World): Promise<void> {
   }
   const anomalies = world.history.anomalies(finals).filter((line) => finals.has(line.slice(0, line.indexOf(':'))))
   if (anomalies.length > 0) throw new Error(anomalies.slice(0, 5).join('; '))
+  return checked
 }
 
 const disk = (world: World, { broker }: Replica) => world.brokers[broker - 1]!.disk

@@ -27,8 +27,13 @@ import { KIND_NAMES, SimulatedTopic } from './topics.ts'
 const FIRST_CLIENT = 200
 const START_MS = 10_000
 const HEALING_MS = 20_000
-/** Each of two growths may wait ten seconds for a producer that ignores it, and then the groups catch up. */
-const GROWING_MS = 45_000
+/**
+ * Each of two growths may wait ten seconds for a producer that ignores it, and then the groups catch up. The
+ * parents of a compacted topic wait as long again before they drop their keys.
+ */
+const GROWING_MS = 60_000
+/** Of the growing topics, one in this many is compacted. */
+const COMPACTED_EVERY = 4
 /** After the faults have ended, every partition has a leader within this time. */
 const LED_MS = 8000
 /** One history in this many has disks that are slow to open files. */
@@ -189,7 +194,8 @@ export class World {
       'segment.bytes': `${(2 * valueBytesMax + 500) * this.oneOf([3, 10])}`,
       'index.interval.bytes': this.oneOf(['0', '4096']),
     }
-    const kinds = grows ? (['durable'] as const) : [KIND_NAMES[seed % KIND_NAMES.length]!, this.oneOf(KIND_NAMES)]
+    const growingKind = seed % COMPACTED_EVERY === 0 ? 'compacted' : 'durable'
+    const kinds = grows ? ([growingKind] as const) : [KIND_NAMES[seed % KIND_NAMES.length]!, this.oneOf(KIND_NAMES)]
     this.topics = kinds.map(
       (kind, i) =>
         new SimulatedTopic(
@@ -276,8 +282,8 @@ export class World {
       await this.#play(this.agenda.nowMs + this.setup.chaosMs)
       this.#heal()
       await this.#settle()
-      await checkLogs(this)
-      this.growth?.check()
+      const replicas = await checkLogs(this)
+      this.growth?.check(replicas)
       this.#sum()
       if (this.#violation !== null) throw this.#violation
     } catch (error) {

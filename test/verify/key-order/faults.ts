@@ -1,9 +1,9 @@
 // Kills a node in one of its roles at a step of a growth, and starts it again.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { coordinatorPartition } from '../../../src/base/model/coordinator-partition.ts'
-import { FLUSHING, type GrowthStep } from '../../../src/base/model/growth.ts'
+import { type GrowthStep, SPENT, UNSEALED } from '../../../src/base/model/growth.ts'
 import { OFFSETS_TOPIC } from '../../../src/base/model/ids.ts'
-import { grownTopicsAt } from '../../../src/client/admin/growth/state.ts'
+import { growthsAt } from '../../../src/client/admin/growth/state.ts'
 import { leadersOf, partitionsOf, withClient } from '../../kit/admin.ts'
 import type { Cluster } from '../../kit/cluster.ts'
 import { until } from '../../kit/until.ts'
@@ -12,10 +12,13 @@ export const ROLES = ['leader', 'coordinator', 'controller'] as const
 export type Role = (typeof ROLES)[number]
 
 /** Each says whether the step has been reached. The seal is short, so the kill may come just after it. */
-export const STEPS = {
+const STEPS = {
+  hidden: () => true,
   announced: () => true,
-  sealed: ({ cuts }: GrowthStep) => cuts[0] !== FLUSHING,
+  sealed: ({ cuts }: GrowthStep) => cuts[0] !== UNSEALED,
   cut: ({ cuts }: GrowthStep) => cuts.every((cut) => cut >= 0),
+  dropping: ({ moves }: GrowthStep) => moves!.some(({ phase }) => phase === 'dropping'),
+  moved: ({ cuts }: GrowthStep) => cuts.every((cut) => cut === SPENT),
 }
 export type Step = keyof typeof STEPS
 
@@ -41,14 +44,23 @@ export class Faults {
 
   /** Resolves when the node has been killed in the growth from that many partitions, and is in sync again. */
   async killAt(id: number, from: number, step: Step): Promise<void> {
-    await withClient({ port: this.#cluster.portOf(id) }, async (client) => {
-      for (const deadlineMs = performance.now() + 60_000; ; await sleep(2)) {
-        const last = (await grownTopicsAt(client, [this.#topic]))[0]?.growth.steps.at(-1)
-        if (last?.from === from && STEPS[step](last)) return
-        if (performance.now() > deadlineMs) throw new Error(`the growth has not become ${step}`)
+    await this.untilStep(id, from, step)
+    await this.kill(id)
+  }
+
+  /** Resolves when the node shows that the growth from that many partitions has reached the step. */
+  untilStep(id: number, from: number, step: Step): Promise<void> {
+    const pollMs = step === 'dropping' || step === 'moved' ? 200 : 2
+    return withClient({ port: this.#cluster.portOf(id) }, async (client) => {
+      for (const deadlineMs = performance.now() + 120_000; ; await sleep(pollMs)) {
+        const [grown] = await growthsAt(client, [this.#topic])
+        const growth = (step === 'hidden' ? grown?.comingGrowth : null) ?? grown?.growth
+        const found = growth?.steps.find((each) => each.from === from)
+        if (found !== undefined && STEPS[step](found)) return
+        if (performance.now() > deadlineMs)
+          throw new Error(`the growth has not become ${step}: ${JSON.stringify(found)}`)
       }
     })
-    await this.kill(id)
   }
 
   async kill(id: number): Promise<void> {

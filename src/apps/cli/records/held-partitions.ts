@@ -1,7 +1,6 @@
 // Keeps `consume --group --until-end` from ending before it has read the children of a grown topic, which its group
 // gets only after their parents.
 
-import { childrenOf } from '../../../base/model/growth.ts'
 import { describeGroup } from '../../../client/admin/groups.ts'
 import { grownTopicsAt } from '../../../client/admin/growth/state.ts'
 import { waitInWords } from '../../../client/admin/growth/waits.ts'
@@ -20,9 +19,9 @@ export function expectsChildren(router: Router, groupId: string, topics: readonl
 
     const { members, waits = [] } = await usingCluster(broker, NO_TIMEOUT, (cluster) => describeGroup(cluster, groupId))
     const accounted = [...members.flatMap(({ assignment }) => assignment ?? []), ...waits]
-    const isAccounted = (topic: string, child: number) =>
-      accounted.some((each) => each.topic === topic && each.partitions.includes(child))
-    if (grown.some(({ topic, growth }) => childrenOf(growth).some((child) => !isAccounted(topic, child)))) return true
+    const countOf = (topic: string) =>
+      new Set(accounted.flatMap((each) => (each.topic === topic ? each.partitions : []))).size
+    if (grown.some(({ topic, partitionCount }) => countOf(topic) < partitionCount)) return true
 
     for (const wait of waits) if (topics.includes(wait.topic)) router.notify(waitInWords(wait))
     return false

@@ -19,6 +19,8 @@ interface GrowOptions extends RemoteOptions, Partial<GrowthOptions> {
 
 /** More would exceed the partitions of one request, even for a topic that has one. */
 const TIMES_MAX = 1_000_000
+/** A user who has waited this long for the copy of a compacted topic is told why. */
+const COPY_NOTICE_MS = 3000
 
 export function addGrowCommand(topic: Command, terminal: Terminal): void {
   const alone = (flags: string, description: string, name: string) =>
@@ -35,10 +37,7 @@ export function addGrowCommand(topic: Command, terminal: Terminal): void {
         KEY_HASHES,
       ),
     )
-    .option(
-      '--force',
-      'go on with the named hash although sampled keys do not fit, or Kafka Streams may read the topic',
-    )
+    .option('--force', 'go on with the named hash although sampled keys do not fit, or a reader would come to harm')
     .addOption(alone('--release <group>', 'give the group all partitions now, out of order', 'release'))
     .addOption(alone('--hold <group>', 'make a released group wait for the order again', 'hold'))
     .addOption(alone('--forget', 'give the order up: hold no group, and take any key in any partition', 'forget'))
@@ -50,27 +49,46 @@ export function addGrowCommand(topic: Command, terminal: Terminal): void {
       )
         return grow.error("error: '--times <count>' must be given")
       // The lines of a plan say themselves that nothing has happened.
-      return runRemote({ ...options, dryRun: false }, terminal, (client) => resultOrRefusal(client, name, options))
+      return runRemote({ ...options, dryRun: false }, terminal, (client) =>
+        resultOrRefusal(client, name, options, terminal),
+      )
     })
 }
 
-async function resultOrRefusal(client: Client, topic: string, options: GrowOptions): Promise<Result> {
+async function resultOrRefusal(
+  client: Client,
+  topic: string,
+  options: GrowOptions,
+  terminal: Terminal,
+): Promise<Result> {
   const { times } = options
   try {
     return await (times === undefined
       ? alterGrowth(client, topic, options)
-      : grow(client, topic, { ...options, times }))
+      : grow(client, topic, { ...options, times }, terminal))
   } catch (error) {
     if (!(error instanceof RefusedError)) throw error
     return { json: null, text: '', errors: [shownText(`${topic}: ${error.message}`)] }
   }
 }
 
-function grow(client: Client, topic: string, options: GrowOptions & GrowthOptions): Promise<Result> {
+function grow(
+  client: Client,
+  topic: string,
+  options: GrowOptions & GrowthOptions,
+  terminal: Terminal,
+): Promise<Result> {
   const { dryRun = false } = options
+  let isTold = false
+  const keepsWaiting = (waitedMs: number) => {
+    if (!isTold && waitedMs >= COPY_NOTICE_MS)
+      terminal.writeError(`${topic} is being copied to its new partitions, also if this command ends`)
+    isTold ||= waitedMs >= COPY_NOTICE_MS
+    return true
+  }
   return usingCluster(client, NO_TIMEOUT, async (cluster) => {
     const plan = await planGrowth(cluster, client, topic, options)
-    if (!dryRun) await growTopic(cluster, plan)
+    if (!dryRun) await growTopic(cluster, plan, keepsWaiting)
     return {
       json: { ...plan, ...(dryRun && { isDryRun: true }) },
       text: planInWords(plan, dryRun).map(shownText).join('\n'),
@@ -86,6 +104,9 @@ function planInWords(plan: GrowthPlan, isDryRun: boolean): string[] {
       ? `${topic} can grow from ${from} to ${to} partitions (dry run)`
       : `grew ${topic} from ${from} to ${to} partitions`,
     `hash: ${hash}, the default of ${CLIENTS_OF_HASH[hash]}; ${sampledKeys} keys were sampled`,
+    ...(plan.isCompacted
+      ? ['compacted: the new partitions get the records of their keys, and the old ones drop them']
+      : []),
     ...producers.map((producer) => `producer: ${producer}`),
     ...heldGroups.map((group) => `in order: group ${group}`),
     ...unheldReaders.map(({ reader, reason }) => `NOT in order: ${reader}: ${reason}`),

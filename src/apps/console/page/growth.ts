@@ -82,6 +82,7 @@ function previewOf(values: Values, plan: GrowthPlanResponse, onDone: () => void)
   const { topic, from, to, hash, sampledKeys, producers, heldGroups, unheldReaders, warnings } = plan
   const lines = [
     `The hash is ${hash}, and ${count(sampledKeys)} keys were sampled.`,
+    ...(plan.isCompacted ? ['The new partitions get the records of their keys, and the old ones drop them.'] : []),
     ...producers.map((producer) => `Producer: ${producer}`),
     ...heldGroups.map((group) => `In order: group ${group}`),
   ]

@@ -64,7 +64,7 @@ function readListOffsetsTopic(reader: Reader, version: number): ListOffsetsTopic
     partitions: [],
   }
   into.name = reader.readInternedString(flexible)
-  into.partitions = readItems(reader, version, reader.readArrayCount(flexible, 12, 160), readListOffsetsPartition)
+  into.partitions = readItems(reader, version, reader.readArrayCount(flexible, 12, 176), readListOffsetsPartition)
   if (flexible) reader.skipTaggedFields()
   return into
 }
@@ -85,6 +85,8 @@ export interface ListOffsetsPartition {
   toOffset?: number
   reader?: number
   withinMs?: number
+  child?: number
+  lastFetchedEpoch?: number
 }
 
 function readListOffsetsPartition(reader: Reader, version: number): ListOffsetsPartition {
@@ -114,6 +116,10 @@ function readListOffsetsPartition(reader: Reader, version: number): ListOffsetsP
       } else if (tag === 10003) {
         const at = reader.take(8)
         into.withinMs = getInt64(view, at)
+      } else if (tag === 10004) {
+        into.child = reader.readInt32()
+      } else if (tag === 10005) {
+        into.lastFetchedEpoch = reader.readInt32()
       } else reader.position = tagEnd
       reader.endTag(tagEnd)
     }
@@ -154,6 +160,18 @@ function writeListOffsetsPartition(writer: Writer, version: number, value: ListO
       const mark = writer.beginTag(10003)
       const at = writer.reserve(8)
       setInt64(writer.view, at, value.withinMs)
+      writer.endTag(mark)
+      tags++
+    }
+    if (value.child !== undefined) {
+      const mark = writer.beginTag(10004)
+      writer.writeInt32(value.child)
+      writer.endTag(mark)
+      tags++
+    }
+    if (value.lastFetchedEpoch !== undefined) {
+      const mark = writer.beginTag(10005)
+      writer.writeInt32(value.lastFetchedEpoch)
       writer.endTag(mark)
       tags++
     }
@@ -205,7 +223,7 @@ function readListOffsetsTopicResponse(reader: Reader, version: number): ListOffs
   into.partitions = readItems(
     reader,
     version,
-    reader.readArrayCount(flexible, 22, 112),
+    reader.readArrayCount(flexible, 22, 152),
     readListOffsetsPartitionResponse,
   )
   if (flexible) reader.skipTaggedFields()
@@ -226,6 +244,9 @@ export interface ListOffsetsPartitionResponse {
   timestamp: number
   offset: number
   leaderEpoch: number
+  records?: Uint8Array
+  stableOffset?: number
+  isExhausted?: boolean
 }
 
 function readListOffsetsPartitionResponse(reader: Reader, version: number): ListOffsetsPartitionResponse {
@@ -244,7 +265,21 @@ function readListOffsetsPartitionResponse(reader: Reader, version: number): List
   into.timestamp = getInt64(view, at + 6)
   into.offset = getInt64(view, at + 14)
   if (version >= 4) into.leaderEpoch = reader.readInt32()
-  if (flexible) reader.skipTaggedFields()
+  if (flexible) {
+    for (let tags = reader.readTagCount(); tags > 0; tags--) {
+      const tag = reader.readUnsignedVarint()
+      const tagEnd = reader.readTagEnd()
+      if (tag === 10000) {
+        into.records = reader.readBytes(true)
+      } else if (tag === 10001) {
+        const at = reader.take(8)
+        into.stableOffset = getInt64(view, at)
+      } else if (tag === 10002) {
+        into.isExhausted = reader.readBool()
+      } else reader.position = tagEnd
+      reader.endTag(tagEnd)
+    }
+  }
   return into
 }
 
@@ -257,5 +292,28 @@ function writeListOffsetsPartitionResponse(writer: Writer, version: number, valu
   setInt64(writer.view, at + 14, value.offset)
   if (value.errorCode !== 0) writer.noteError(value.errorCode)
   if (version >= 4) writer.writeInt32(value.leaderEpoch)
-  if (flexible) writer.writeUnsignedVarint(0)
+  if (flexible) {
+    const tagsMark = writer.beginTags()
+    let tags = 0
+    if (value.records !== undefined) {
+      const mark = writer.beginTag(10000)
+      writer.writeBytes(value.records, true)
+      writer.endTag(mark)
+      tags++
+    }
+    if (value.stableOffset !== undefined) {
+      const mark = writer.beginTag(10001)
+      const at = writer.reserve(8)
+      setInt64(writer.view, at, value.stableOffset)
+      writer.endTag(mark)
+      tags++
+    }
+    if (value.isExhausted !== undefined) {
+      const mark = writer.beginTag(10002)
+      writer.writeBool(value.isExhausted)
+      writer.endTag(mark)
+      tags++
+    }
+    writer.endTags(tagsMark, tags)
+  }
 }

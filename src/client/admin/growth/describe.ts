@@ -1,13 +1,20 @@
 // Describes grown topics for the command, the console and the Node API: their cuts, who waits, and who is refused.
 import { groupBy } from '../../../base/lib/group-by.ts'
-import { hasCuts, isUnfinished, lastStepOf, type RefusedProducer } from '../../../base/model/growth.ts'
+import {
+  hasCuts,
+  isUnfinished,
+  lastStepOf,
+  type RefusedProducer,
+  type TopicGrowth,
+} from '../../../base/model/growth.ts'
 import type { KeyHash } from '../../../base/model/key-hashes.ts'
 import type { Client } from '../../client.ts'
 import type { Cluster } from '../cluster.ts'
 import { callBroker } from '../private-calls.ts'
 import { positionsOf } from './group-waits.ts'
+import { type MoveState, moveStatesOf, movesInWords } from './moves.ts'
 import { groupsReading, isHeld, reads } from './readers.ts'
-import { acceptsStrays, type GrownTopic, grownTopicsAt } from './state.ts'
+import { acceptsStrays, growthsAt } from './state.ts'
 import { type ParentWait, waitInWords, waitsOf } from './waits.ts'
 
 /** One growth of a topic. The partition `c` from `from` on has taken its keys from the parent `c % from`. */
@@ -21,6 +28,8 @@ export interface GrowthStepDescription {
    * parent is cut, and 0 once those records are deleted.
    */
   readonly cuts: readonly (number | null)[]
+  /** In a compacted topic, this says for each parent how far the keys have moved. */
+  readonly moves?: readonly MoveState[]
 }
 
 /** A topic that has grown with its keys in order. */
@@ -33,6 +42,8 @@ export interface GrowthDescription {
   readonly steps: readonly GrowthStepDescription[]
   /** Whether all new partitions take records. */
   readonly isFinished: boolean
+  /** Clients do not see the partitions of the last step yet, because those are being filled. */
+  readonly isHidden: boolean
   /** These are the cuts that groups wait for. A group without members is listed with those that it would wait for. */
   readonly waits: readonly ParentWait[]
   /** The groups that an operator has released from waiting. */
@@ -50,19 +61,20 @@ export async function describeGrowths(
   topics: readonly string[] | null,
   states: string[] = [],
 ): Promise<GrowthDescription[]> {
-  const grown = await grownTopicsAt(client, topics)
-  const holding = grown.filter(({ growth }) => hasCuts(growth)).map(({ topic }) => topic)
+  const grown = await growthsAt(client, topics)
+  const holding = grown.filter(({ growth }) => growth !== null && hasCuts(growth)).map(({ topic }) => topic)
   const { groups, errors } =
     holding.length > 0 ? await groupsReading(cluster, holding, states) : { groups: [], errors: [] }
 
   const descriptions: GrowthDescription[] = []
   for (const each of grown) {
-    const { topic, growth, released } = each
+    const { topic, growth: shown, comingGrowth, released } = each
+    const growth = comingGrowth ?? shown!
     const waits: ParentWait[] = []
     for (const { description, places } of groups.filter(
-      (group) => (isHeld(group) || group.kind === 'assigning') && reads(group, topic),
+      (group) => shown !== null && (isHeld(group) || group.kind === 'assigning') && reads(group, topic),
     ))
-      waits.push(...(await waitsOf(cluster, each, positionsOf(description, places, topic))))
+      waits.push(...(await waitsOf(cluster, { ...each, growth: shown! }, positionsOf(description, places, topic))))
     const refused = await refusedProducersOf(cluster, each)
     const strays = (await acceptsStrays(client, topic))
       ? [`${topic} accepts misplaced records, and those have no order`]
@@ -70,8 +82,14 @@ export async function describeGrowths(
     descriptions.push({
       topic,
       hash: growth.hash,
-      steps: growth.steps.map(({ from, to, cuts }) => ({ from, to, cuts: cuts.map((cut) => (cut < 0 ? null : cut)) })),
+      steps: growth.steps.map((step) => ({
+        from: step.from,
+        to: step.to,
+        cuts: step.cuts.map((cut) => (cut < 0 ? null : cut)),
+        ...(step.moves && { moves: moveStatesOf(step) }),
+      })),
       isFinished: !isUnfinished(growth),
+      isHidden: comingGrowth !== undefined,
       waits,
       releasedGroups: released.filter(({ upTo }) => upTo === lastStepOf(growth).to).map(({ group }) => group),
       refusedProducers: refused.producers,
@@ -83,11 +101,12 @@ export async function describeGrowths(
 
 /** Returns the lines that follow the partitions of a grown topic. */
 export function growthInWords(description: GrowthDescription): string[] {
-  const { topic, hash, steps, waits, releasedGroups, problems } = description
+  const { topic, hash, steps, isHidden, waits, releasedGroups, problems } = description
   const counts = [steps[0]!.from, ...steps.map(({ to }) => to)].join(' to ')
   return [
-    `${topic} has grown from ${counts} partitions, and keeps the order of keys that ${hash} places`,
+    `${topic} ${isHidden ? 'is growing' : 'has grown'} from ${counts} partitions, and keeps the order of keys that ${hash} places`,
     ...closedInWords(description),
+    ...steps.flatMap((step) => movesInWords(topic, step)),
     ...waits.map(waitInWords),
     ...releasedGroups.map((group) => `group ${group} is released, and does not wait for the order`),
     ...refusalsInWords(description),
@@ -95,7 +114,8 @@ export function growthInWords(description: GrowthDescription): string[] {
   ]
 }
 
-export function closedInWords({ topic, steps }: GrowthDescription): string[] {
+export function closedInWords({ topic, steps, isHidden }: GrowthDescription): string[] {
+  if (isHidden) return [`clients see ${steps.at(-1)!.from} partitions of ${topic} until the new ones have their keys`]
   const uncut = steps.at(-1)!.cuts.flatMap((cut, parent) => (cut === null ? parent : []))
   return uncut.length === 0 ? [] : [`the children of ${topic}:${uncut.join(',')} take no records until those are cut`]
 }
@@ -109,7 +129,7 @@ export function refusalsInWords({ topic, refusedProducers }: GrowthDescription):
 }
 
 /** Each shard of each broker counts by itself. */
-async function refusedProducersOf(cluster: Cluster, { topic }: GrownTopic) {
+async function refusedProducersOf(cluster: Cluster, { topic }: TopicGrowth) {
   const all: RefusedProducer[] = []
   const failures = await cluster.eachBroker(async (broker) => {
     all.push(...((await callBroker(broker, 'describeRefusedProducers', { topic })) ?? []))

@@ -6,26 +6,38 @@ import { ConnectionError } from '../../connection.ts'
 import { pause } from '../../routing/retries.ts'
 import type { Cluster } from '../cluster.ts'
 import type { GrowthPlan } from './plan.ts'
-import { callController, grownTopicsAt } from './state.ts'
+import { callController, growthsAt } from './state.ts'
 
 const POLL_MS = 100
 /** A growth takes a second or two, and a failover some more. Beyond this a parent lacks its leader or its replicas. */
 const FINISH_MS_MAX = 60_000
 
-/** Rejects with a `RefusedError`, whose message says whether the growth has begun. */
-export async function growTopic(cluster: Cluster, plan: GrowthPlan): Promise<void> {
-  const { topic, from, to, hash, awaitsReconnects } = plan
-  const call = { topic, from, to, hash, awaitsReconnects, validateOnly: false }
+/**
+ * Rejects with a `RefusedError`, whose message says whether the growth has begun. The copy of a compacted topic may
+ * take any time. `keepsWaiting` is asked meanwhile, and with false this resolves to false.
+ */
+export async function growTopic(
+  cluster: Cluster,
+  plan: GrowthPlan,
+  keepsWaiting: (waitedMs: number) => boolean = () => true,
+): Promise<boolean> {
+  const { topic, from, to, hash, awaitsReconnects, isCompacted } = plan
+  const call = { topic, from, to, hash, awaitsReconnects, isCompacted, validateOnly: false }
   // The controller takes a repeated call for the same growth, so another broker may be tried.
   await cluster.callAny((broker) => callController(broker, 'growTopic', call))
 
-  const deadlineMs = realClock.nowMs() + FINISH_MS_MAX
+  const beginMs = realClock.nowMs()
+  let deadlineMs = beginMs + FINISH_MS_MAX
   for (let reason = 'no broker shows it yet'; ; await pause(POLL_MS)) {
     try {
-      const [grown] = await cluster.callAny((broker) => grownTopicsAt(broker, [topic]))
-      const cuts = grown?.growth.steps.find((step) => step.from === from)?.cuts
+      const [grown] = await cluster.callAny((broker) => growthsAt(broker, [topic]))
+      if (grown?.comingGrowth !== undefined) {
+        if (!keepsWaiting(realClock.nowMs() - beginMs)) return false
+        deadlineMs = realClock.nowMs() + FINISH_MS_MAX
+      }
+      const cuts = grown?.growth?.steps.find((step) => step.from === from)?.cuts
       const uncut = cuts?.flatMap((cut, parent) => (cut < 0 ? parent : []))
-      if (uncut?.length === 0) return
+      if (uncut?.length === 0) return true
       if (uncut !== undefined) reason = `${topic}:${uncut.join(',')} must have a leader and enough replicas in sync`
     } catch (error) {
       if (!(error instanceof ConnectionError)) throw error

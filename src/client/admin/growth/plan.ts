@@ -16,7 +16,7 @@ export interface GrowthOptions {
   readonly times: number
   /** The producers' hash. It is needed only where the topic's last records do not show it. */
   readonly hash?: KeyHash | undefined
-  /** With `hash`, the topic grows although sampled keys do not fit, or Kafka Streams may read it. */
+  /** With `hash`, the topic grows although sampled keys do not fit, or a reader would come to harm. */
   readonly force?: boolean | undefined
 }
 
@@ -44,6 +44,8 @@ export interface GrowthPlan {
   readonly producers: readonly string[]
   /** Some producers use librdkafka, which is slow to reconnect, so the new partitions open a second later. */
   readonly awaitsReconnects: boolean
+  /** The topic is compacted, so the records of the keys that move are copied to the new partitions first. */
+  readonly isCompacted: boolean
   /** The groups that get each key's records in order. */
   readonly heldGroups: readonly string[]
   /** The readers that do not. */
@@ -93,7 +95,7 @@ async function checkedPlan(
   const named = given ?? growth?.hash
   if (force && named === undefined) throw refusal('a growth can be forced only with a named hash')
 
-  // These two refuse whatever the keys are, so they come before the slower checks.
+  // This refuses whatever the keys are, so it comes before the slower checks.
   await callController(client, 'growTopic', {
     topic,
     from,
@@ -102,7 +104,7 @@ async function checkedPlan(
     awaitsReconnects: false,
     validateOnly: true,
   })
-  await refuseCompacted(client, topic)
+  const isCompacted = await isCompactedTopic(client, topic)
 
   const sample = await sampleKeys(cluster, topic, growth)
   const chosen = chooseHash(sample, from, named)
@@ -114,6 +116,11 @@ async function checkedPlan(
     ...streams.map(
       ({ description }) => `Kafka Streams reads it as ${description.group}, and its state would not follow the keys`,
     ),
+    ...groups
+      .filter(({ kind }) => isCompacted && kind === 'share')
+      .map(
+        ({ description }) => `it is compacted, and the share group ${description.group} would get its records again`,
+      ),
     ...errors,
   ]
   if (problems.length > 0 && !force) throw refusal(problems.join('; '))
@@ -141,6 +148,7 @@ async function checkedPlan(
     sampledKeys: sample.keyCount,
     producers: producers.filter(({ isIdle }) => !isIdle).map(clientInWords),
     awaitsReconnects: hash === 'crc32' || producers.some(({ software }) => isLibrdkafka(software)),
+    isCompacted,
     heldGroups: held.map(({ description }) => description.group),
     unheldReaders: unheldReadersOf(groups, held, streams, users),
     warnings: [...warnings, ...held.flatMap((group) => warningsOf(group, topic, peers))],
@@ -160,10 +168,10 @@ function refusal(message: string): RefusedError {
 }
 
 /** The controller sees only the topic's own configs, and a broker's default may compact it too. */
-async function refuseCompacted(client: Client, topic: string): Promise<void> {
+async function isCompactedTopic(client: Client, topic: string): Promise<boolean> {
   const { errorCode, errorMessage, configs } = (await configsOf(client, [{ topic }], ['cleanup.policy']))[0]!
   throwIfError(errorCode, errorMessage)
-  if (configs.some(({ value }) => value?.includes('compact'))) throw refusal("it is compacted by its broker's default")
+  return configs.some(({ value }) => value?.includes('compact'))
 }
 
 /** An application that is stopped shows no protocol, but its internal topics give it away. */

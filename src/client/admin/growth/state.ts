@@ -19,9 +19,14 @@ export type GrownTopic = TopicGrowth & { readonly growth: NonNullable<TopicGrowt
 
 /** Resolves to those of the topics that have grown, or to all such topics for null. Apache Kafka has none. */
 export async function grownTopicsAt(broker: Client, topics: readonly string[] | null): Promise<GrownTopic[]> {
+  return (await growthsAt(broker, topics)).filter((each): each is GrownTopic => each.growth !== null)
+}
+
+/** This also has the compacted topics whose first growth is still hidden. */
+export async function growthsAt(broker: Client, topics: readonly string[] | null): Promise<TopicGrowth[]> {
   if (topics?.length === 0) return []
   const described = await callBroker(broker, 'describeGrowths', { topics: topics ?? [] })
-  return described?.filter((each): each is GrownTopic => each.growth !== null) ?? []
+  return described?.filter(({ growth, comingGrowth }) => growth !== null || comingGrowth !== undefined) ?? []
 }
 
 /** It resolves to false if the user may not see the topic's configs. */

@@ -1,10 +1,17 @@
 // Decides what an operator may change in a topic that has grown, and takes over the state of a restored one. Pure.
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
-import { type Growth, isWellFormed, lastStepOf } from '../../../base/model/growth.ts'
+import { type Growth, isWellFormed, lastStepOf, SPENT } from '../../../base/model/growth.ts'
+import { inherited } from '../../../base/model/key-moves.ts'
 import { isReadOnly } from '../../../base/model/mirror.ts'
 import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
-import { forgettingRecords, growthOf, growthRecords, releasedGroups, releaseRecord } from '../../metadata/growths.ts'
+import {
+  forgettingRecords,
+  growthRecords,
+  releasedGroups,
+  releaseRecord,
+  storedGrowthOf,
+} from '../../metadata/growths.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { mirrorStateOf } from '../../metadata/mirrors.ts'
 import type { TopicImage } from '../../metadata/topics.ts'
@@ -28,11 +35,14 @@ export function alterGrowth(
 function decide(image: MetadataImage, topic: TopicImage, change: GrowthChange): MetadataRecord[] | ApiError {
   const { name, topicId } = topic
   if (change.type === 'restore') return restore(image, topic, change.growth)
-  const growth = growthOf(image, topicId)
+  const growth = storedGrowthOf(image, topicId)
   if (growth === null) return { code: ErrorCode.InvalidRequest, message: `The topic ${name} has no growth.` }
   const mirror = mirrorStateOf(image, name)
-  const followsSource = isReadOnly(mirror) && (change.type === 'hash' || change.type === 'forget')
-  if (followsSource) return refused(`The topic ${name} is a mirror, and its growth follows the source.`)
+  if (change.type === 'hash' || change.type === 'forget') {
+    if (isReadOnly(mirror)) return refused(`The topic ${name} is a mirror, and its growth follows the source.`)
+    if (willMoveKeys(growth))
+      return refused(`The keys of ${name} are still moving to their new partitions: see \`millrace topic describe\`.`)
+  }
 
   switch (change.type) {
     case 'hash':
@@ -49,6 +59,13 @@ function decide(image: MetadataImage, topic: TopicImage, change: GrowthChange): 
   }
 }
 
+/** A parent that keeps its keys for good has nothing more to do once its children have their copy. */
+function willMoveKeys({ steps }: Growth): boolean {
+  return steps.some(({ cuts, moves = [] }) =>
+    moves.some(({ phase, isKept }, parent) => cuts[parent] !== SPENT && !(isKept && phase === 'copied')),
+  )
+}
+
 function validateGroup(group: string): ApiError | null {
   if (group.length > 0 && group.length <= GROUP_ID_CHARACTERS_MAX) return null
   return {
@@ -63,6 +80,6 @@ function restore(image: MetadataImage, topic: TopicImage, growth: Growth): Metad
   if (!isWellFormed(growth, partitions.length)) {
     return { code: ErrorCode.InvalidRequest, message: `The growth does not fit the partitions of ${name}.` }
   }
-  if (growthOf(image, topicId) !== null) return []
-  return obstacleInNodes(image) ?? growthRecords(image, topicId, growth)
+  if (storedGrowthOf(image, topicId) !== null) return []
+  return obstacleInNodes(image) ?? growthRecords(image, topicId, { ...growth, steps: growth.steps.map(inherited) })
 }

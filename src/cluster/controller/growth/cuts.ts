@@ -1,9 +1,9 @@
-// Stores the states that the leaders of parents report: FLUSHING, then SEALED, then the cut, and at last SPENT. Pure.
+// Stores the states that the leaders of parents report: UNSEALED, then SEALED, then the cut, and at last SPENT. Pure.
 //
 // Invariant: a parent is sealed in the metadata before its cut is taken. So whichever broker leads it later has stopped
 // taking strays before it leads.
 
-import { type CutReport, FLUSHING, SEALED, SPENT } from '../../../base/model/growth.ts'
+import { type CutReport, SEALED, SPENT, UNSEALED } from '../../../base/model/growth.ts'
 import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
 import { cutRecord, growthOf } from '../../metadata/growths.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
@@ -20,9 +20,12 @@ export function reportCuts(
 }
 
 function recordsOf(image: MetadataImage, { topicId, from, parent, leaderEpoch, cut }: CutReport): MetadataRecord[] {
-  const stored = growthOf(image, topicId)?.steps.find((step) => step.from === from)?.cuts[parent]
+  const step = growthOf(image, topicId)?.steps.find((each) => each.from === from)
+  const stored = step?.cuts[parent]
   const partition = image.topics.byId(topicId)?.partitions[parent]
   if (stored === undefined || partition?.leaderEpoch !== leaderEpoch || !isNext(stored, cut)) return []
+  // The cut of a compacted topic is spent by its move, because groups need it to begin behind the copy.
+  if (stored > 0 && step!.moves !== undefined) return []
 
   const record = cutRecord(topicId, from, parent, cut)
   // A new leader epoch makes the parent's consumers refresh their metadata, so the leaders of classic groups learn of
@@ -31,6 +34,6 @@ function recordsOf(image: MetadataImage, { topicId, from, parent, leaderEpoch, c
 }
 
 function isNext(stored: number, cut: number): boolean {
-  if (stored === FLUSHING) return cut === SEALED
+  if (stored === UNSEALED) return cut === SEALED
   return stored === SEALED ? cut >= 0 : stored !== SPENT && cut === SPENT
 }

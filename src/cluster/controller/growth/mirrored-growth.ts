@@ -1,6 +1,7 @@
 // Decides what becomes of a mirror topic's growth when its source's partitions or cuts change. Pure.
 
-import { isWellFormed } from '../../../base/model/growth.ts'
+import { type GrowthStep, isWellFormed, SPENT } from '../../../base/model/growth.ts'
+import { inherited } from '../../../base/model/key-moves.ts'
 import type { TopicChange } from '../../../base/model/mirror.ts'
 import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
 import { additionRecord, forgettingRecords, growthOf, growthRecords } from '../../metadata/growths.ts'
@@ -24,7 +25,19 @@ export function mirroredGrowthRecords(
 
   const obstacle = obstacleInNodes(image)
   if (obstacle !== null) return refused(`The topic has grown in the source. ${obstacle.message}`)
-  const records = growthRecords(image, topicId, growth)
+  const steps = growth.steps.map((step, i) => withOwnMoves(step, before?.steps[i]))
+  const records = growthRecords(image, topicId, { ...growth, steps })
   if (isExtended) records.push(additionRecord(image, topicId, { from: oldCount, to: partitionCount, atMs: wallMs }))
   return records
+}
+
+/** A mirror's parents may have keys that the source has dropped long ago, so the mirror moves them by itself. */
+function withOwnMoves(step: GrowthStep, own: GrowthStep | undefined): GrowthStep {
+  const { from, to, cuts, moves } = step
+  if (moves === undefined) return step
+  if (own?.from === from && own.to === to) return own
+  return inherited({
+    ...step,
+    cuts: cuts.map((cut, parent) => (cut === SPENT ? (moves[parent]!.formerCut ?? cut) : cut)),
+  })
 }

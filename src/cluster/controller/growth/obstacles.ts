@@ -4,13 +4,15 @@
 import { takesDeadLetters } from '../../../base/config/groups/dead-letter-topics.ts'
 import { ENGINE_LISTENER } from '../../../base/model/caller.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
-import { hasCuts } from '../../../base/model/growth.ts'
+import { hasCuts, SPENT } from '../../../base/model/growth.ts'
 import type { BrokerFeature } from '../../../base/wire/generated/metadata-records.ts'
 import type { ResourceConfigs } from '../../metadata/configs.ts'
-import { grownTopicIds, growthOf } from '../../metadata/growths.ts'
+import { grownTopicIds, storedGrowthOf } from '../../metadata/growths.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import type { ApiError } from '../commands.ts'
 import { isApacheKafka, isEarlierRelease } from '../features.ts'
+
+const REVIVED_KEYS = 'With compaction, a key that is deleted in its new partition would come back from the old one.'
 
 export function refused(message: string): ApiError {
   return { code: ErrorCode.PolicyViolation, message }
@@ -20,10 +22,11 @@ export function unknownTopic(name: string): ApiError {
   return { code: ErrorCode.UnknownTopicOrPartition, message: `The topic ${name} does not exist.` }
 }
 
+export function isCompacted(configs: ResourceConfigs | undefined): boolean {
+  return configs?.get('cleanup.policy')?.includes('compact') === true
+}
+
 export function obstacleInConfigs(configs: ResourceConfigs | undefined): ApiError | null {
-  if (configs?.get('cleanup.policy')?.includes('compact')) {
-    return refused('In a compacted topic, a key that is deleted in its new partition would come back from the old one.')
-  }
   return takesDeadLetters(configs) ? refused('Dead letters are placed by their source, and not by their keys.') : null
 }
 
@@ -48,7 +51,7 @@ export function validateUnawareBroker(image: MetadataImage, features: readonly B
   const software = unawareSoftware(features)
   if (software === null) return null
   for (const topicId of grownTopicIds(image)) {
-    const growth = growthOf(image, topicId)
+    const growth = storedGrowthOf(image, topicId)
     const name = image.topics.byId(topicId)?.name
     if (growth === null || name === undefined || !hasCuts(growth)) continue
     const message = `The broker runs ${software}, which would not keep the keys of ${name} in order. ${howToForget(name)}`
@@ -59,15 +62,24 @@ export function validateUnawareBroker(image: MetadataImage, features: readonly B
 
 /** Returns why the topic must not get these configs, or null. */
 export function validateGrownConfigs(image: MetadataImage, name: string, configs: ResourceConfigs): ApiError | null {
-  const growth = growthOf(image, image.topics.byName(name)?.topicId)
-  // Once no parent has a stray left, every key is in one partition, and compaction is safe.
-  const obstacle = growth !== null && (hasCuts(growth) || takesDeadLetters(configs)) ? obstacleInConfigs(configs) : null
-  return obstacle && refused(`The topic ${name} has grown. ${obstacle.message} ${howToForget(name)}`)
+  const growth = storedGrowthOf(image, image.topics.byName(name)?.topicId)
+  if (growth === null) return null
+
+  // Once no parent has a stray left, every key is in one partition, and any policy is safe.
+  const unspent = growth.steps.filter(({ cuts }) => cuts.some((cut) => cut !== SPENT))
+  const wasCompacted = isCompacted(image.configs.ofTopic(name))
+  const isPolicySet = configs.has('cleanup.policy') || wasCompacted
+  if (isPolicySet && !isCompacted(configs) && unspent.some(({ moves }) => moves !== undefined))
+    return refused(`The topic ${name} must stay compacted until its keys have moved: see \`millrace topic describe\`.`)
+
+  const wouldRevive = !wasCompacted && isCompacted(configs) && unspent.some(({ moves }) => moves === undefined)
+  const obstacle = wouldRevive ? REVIVED_KEYS : obstacleInConfigs(configs)?.message
+  return obstacle === undefined ? null : refused(`The topic ${name} has grown. ${obstacle} ${howToForget(name)}`)
 }
 
 /** Returns why CreatePartitions must not add to the topic, or null. */
 export function validatePlainAddition(image: MetadataImage, name: string): ApiError | null {
-  if (growthOf(image, image.topics.byName(name)?.topicId) === null) return null
+  if (storedGrowthOf(image, image.topics.byName(name)?.topicId) === null) return null
   return refused(`The topic ${name} keeps its keys in order, so use \`millrace topic grow\`. ${howToForget(name)}`)
 }
 

@@ -91,6 +91,11 @@ export class GroupOffsets {
     return entry !== undefined && (entry.latest !== null || entry.pending !== null || entry.unsettledPending > 0)
   }
 
+  /** Returns whether no write of the partition's offset is in flight. */
+  isSettled(topic: string, partition: number): boolean {
+    return (this.#topics.get(topic)?.get(partition)?.unsettled ?? 0) === 0
+  }
+
   /** Returns the memory that the write adds once it is durable. */
   growthOf({ topic, partition, value }: OffsetWrite): number {
     const partitions = this.#topics.get(topic)

@@ -10,6 +10,7 @@ import type { Caller } from '../../../base/model/caller.ts'
 import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
 import type { CutReport } from '../../../base/model/growth.ts'
 import { isInternalTopic } from '../../../base/model/internal-topics.ts'
+import type { MoveReport } from '../../../base/model/key-moves.ts'
 import { COUNTER, type Counters } from '../../../base/observe/counters.ts'
 import type { ErrorCounts } from '../../../base/observe/error-counts.ts'
 import type { LimitedLog } from '../../../base/observe/limited-log.ts'
@@ -107,12 +108,23 @@ export class ControlRequests {
   }
 
   /** Makes one attempt, because a shard repeats its reports until the metadata shows them. Never rejects. */
-  async reportCuts(reports: readonly CutReport[]): Promise<void> {
-    const { shared, forwarding, log } = this.#options
+  reportCuts(reports: readonly CutReport[]): Promise<void> {
+    const { shared, forwarding } = this.#options
+    return this.#report(() => forwarding?.call('reportCuts', { reports }) ?? shared.submit('report-cuts', { reports }))
+  }
+
+  /** This is like `reportCuts`. */
+  reportMoves(reports: readonly MoveReport[]): Promise<void> {
+    const { shared, forwarding } = this.#options
+    const submit = () => shared.submit('report-moves', { reports, wallMs: shared.wallMs() })
+    return this.#report(() => forwarding?.call('reportMoves', { reports }) ?? submit())
+  }
+
+  async #report(send: () => Promise<unknown>): Promise<void> {
     try {
-      await (forwarding === null ? shared.submit('report-cuts', { reports }) : forwarding.reportCuts(reports))
+      await send()
     } catch (error) {
-      log.write('warn', () => ({ err: error }), 'the controller has not learnt how far a topic has grown')
+      this.#options.log.write('warn', () => ({ err: error }), 'the controller has not learnt how far a topic has grown')
     }
   }
 

@@ -6,9 +6,8 @@
 import type { Settings } from '../../../base/config/settings.ts'
 import type { Clock } from '../../../base/lib/env.ts'
 import type { Caller } from '../../../base/model/caller.ts'
-import { controllerCall } from '../../../base/model/controller-calls.ts'
+import { type ControllerCalls, type ControllerMethod, controllerCall } from '../../../base/model/controller-calls.ts'
 import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
-import type { CutReport } from '../../../base/model/growth.ts'
 import { METADATA_PARTITION, METADATA_TOPIC } from '../../../base/model/ids.ts'
 import { isInternalTopic } from '../../../base/model/internal-topics.ts'
 import { requestBody, responseOf } from '../../../base/wire/bodies.ts'
@@ -120,9 +119,9 @@ export class Forwarding {
     }
   }
 
-  /** Rejects if no controller responds. The metadata shows whether it has taken the reports. */
-  async reportCuts(reports: readonly CutReport[]): Promise<void> {
-    await this.#options.channel.request(callAtController, controllerCall('reportCuts', { reports }))
+  /** Rejects if no controller responds. The metadata shows whether it has carried the call out. */
+  async call<Method extends ControllerMethod>(method: Method, argument: ControllerCalls[Method]): Promise<void> {
+    await this.#options.channel.request(callAtController, controllerCall(method, argument))
   }
 
   async #forwardCreation(request: CreateTopicsRequest, caller: Caller): Promise<CreateTopicsResponse> {

@@ -20,6 +20,7 @@ const NODE_COMMANDS: ReadonlySet<CommandType> = new Set<CommandType>([
   'allocate-producer-ids',
   'assign-directories',
   'report-cuts',
+  'report-moves',
 ])
 
 export function notControllerSubmit(submit: Submit): Submit {

@@ -372,6 +372,7 @@ export class BrokerShards {
         createTopics: (names, caller) => whenApplied(requests.createTopics(names, caller)),
         takeProducerId: () => requests.takeProducerId(),
         reportCuts: (reports) => requests.reportCuts(reports),
+        reportMoves: (reports) => requests.reportMoves(reports),
         createDeadLetterTopic: (name) => whenApplied(requests.createDeadLetterTopic(name)),
         areRegistered: run.areRegistered,
         connectTier: run.connectTier,

@@ -177,6 +177,7 @@ export function runShard(given: ShardData, port: MessagePort, ownsThread = false
     alterIsr: control.notify.alterIsr,
     markDamaged: control.notify.markDamaged,
     reportCuts: control.call.reportCuts,
+    reportMoves: control.call.reportMoves,
     hangUpsOf: (topicBit) => hangUpsOf(loop.connections, topicBit),
     arenas,
     doorbell: loop.doorbell,

@@ -11,6 +11,7 @@ import type { Settings } from '../../../base/config/settings.ts'
 import type { DiskError } from '../../../base/lib/env.ts'
 import type { DamageMark, DamageReport, LossAcceptance, LossRefusal } from '../../../base/model/damage.ts'
 import type { CutReport, RefusedProducer, TopicUser } from '../../../base/model/growth.ts'
+import type { MoveReport } from '../../../base/model/key-moves.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { JwtVerdict } from '../../../base/sasl/server/exchange.ts'
 import type { ImageCopy } from '../../../cluster/metadata/image.ts'
@@ -169,6 +170,8 @@ export interface ControlApi extends ControlThreadRequests {
   markDamaged(marks: readonly DamageMark[]): void
   /** Resolves after one attempt to have the controller store the next states of parents. */
   reportCuts(reports: readonly CutReport[]): Promise<void>
+  /** This does the same for the keys that move out of the parents of compacted topics. */
+  reportMoves(reports: readonly MoveReport[]): Promise<void>
 
   /** The shard has applied the metadata up to and including `offset`. */
   onApplied(offset: number): void

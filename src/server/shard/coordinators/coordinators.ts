@@ -10,6 +10,7 @@ import { Limited } from '../../../base/lib/limited.ts'
 import type { Pieces } from '../../../base/memory/pieces.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import { RecordBatchBuilder } from '../../../base/wire/record-batch-builder.ts'
+import { grownTopicIdOf, isMoveConfig } from '../../../cluster/metadata/growths.ts'
 import type { ImageListener } from '../../../cluster/metadata/listener.ts'
 import type { TopicImage } from '../../../cluster/metadata/topics.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
@@ -106,6 +107,11 @@ export class Coordinators implements CoordinatorHost, ImageListener {
 
   topicGrown({ topicId }: TopicImage): void {
     if (this.#isOpen) this.#grownTopicIds.add(topicId)
+  }
+
+  /** Groups begin behind the copy in a compacted topic's children as soon as their parent's move allows it. */
+  hiddenConfigChanged(name: string): void {
+    if (this.#isOpen && isMoveConfig(name)) this.#grownTopicIds.add(grownTopicIdOf(name)!)
   }
 
   partitionAdded(topic: TopicImage, partition: number): void {

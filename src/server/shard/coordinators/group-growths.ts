@@ -11,10 +11,15 @@ import type { GroupGrowths } from '../../../groups/coordinator/groups/growth/con
 /** The shards of one node get a batch of metadata within milliseconds of each other. */
 const SHARD_LAG_MS_MAX = 1000
 
+/** A broker whose metadata is older than this has been fenced. */
+export function metadataLagMsMax(settings: Settings): number {
+  return SHARD_LAG_MS_MAX + (settings.cluster === null ? 0 : settings['broker.session.timeout.ms'])
+}
+
 export function groupGrowths(image: ImageView, settings: Settings): GroupGrowths {
   const idOf = (topic: string) => image.topics.shownByName(topic)?.topicId ?? ''
   return {
-    metadataLagMsMax: SHARD_LAG_MS_MAX + (settings.cluster === null ? 0 : settings['broker.session.timeout.ms']),
+    metadataLagMsMax: metadataLagMsMax(settings),
     extendedTopics: () => extendedTopicIds(image).flatMap((topicId) => image.topics.byId(topicId)?.name ?? []),
     hasGrown: (topic) => hasGrown(image, idOf(topic)),
     growthOf: (topic) => growthOf(image, idOf(topic)),
@@ -25,5 +30,6 @@ export function groupGrowths(image: ImageView, settings: Settings): GroupGrowths
       return additionsOf(image, idOf(topic)).filter(({ to }) => to <= count)
     },
     leaderEpochOf: (topic, partition) => partitionOf(image.topics.byName(topic), partition)?.leaderEpoch ?? -1,
+    leaderOf: (topic, partition) => partitionOf(image.topics.byName(topic), partition)?.leader ?? -1,
   }
 }

@@ -4,6 +4,7 @@
 // Owner: the shard. A call to another shard spends a credit until its result arrives: see `ShardChannels`.
 
 import { Limited } from '../../../base/lib/limited.ts'
+import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
 import type { CallOwner, OwnerArgument, OwnerMethod, OwnerResult } from '../../api/owner-calls.ts'
@@ -17,7 +18,7 @@ export type Owner = {
 
 export type OwnerCallsOptions = Pick<
   ShardCore,
-  'shardIndex' | 'clock' | 'routes' | 'channels' | 'metadataVersion' | 'wake'
+  'shardIndex' | 'clock' | 'routes' | 'channels' | 'arena' | 'arenas' | 'metadataVersion' | 'wake'
 >
 
 export class OwnerCalls {
@@ -50,9 +51,32 @@ export class OwnerCalls {
       response.ticket = ticket
       response.method = method
       response.result = result
+      if ('records' in result) this.#lend(result.records as Uint8Array, response)
       channels.respond(thread, response)
       wake()
     })
+  }
+
+  #lend<Method extends OwnerMethod>(records: Uint8Array, response: OwnerResultMessage<Method>): void {
+    if (records.length === 0) return
+    const { arena } = this.#options
+    const offset = arena.allocate(records.length)
+    if (offset < 0) {
+      response.result = { ...response.result, error: ErrorCode.OffsetNotAvailable }
+      return
+    }
+    arena.bytes.set(records, offset)
+    response.recordsOffset = offset
+    response.recordsLength = records.length
+  }
+
+  #resultOf<Method extends OwnerMethod>(shard: number, words: Int32Array, at: number): OwnerResult<Method> {
+    const { result, recordsOffset, recordsLength } = new OwnerResultMessage<Method>().read(words, at)
+    if (recordsLength === 0) return result
+    const arena = this.#options.arenas[shard]!
+    const records = new Uint8Array(arena.bytes.subarray(recordsOffset, recordsOffset + recordsLength))
+    arena.release(arena.blockOf(recordsOffset))
+    return { ...result, records }
   }
 
   #call<Method extends OwnerMethod>(
@@ -63,16 +87,17 @@ export class OwnerCalls {
     if (route.moved !== null) return route.moved.then(() => this.#call(route, method, argument))
     const { shardIndex, routes, channels, metadataVersion, wake } = this.#options
     if (route.shard === shardIndex) return this.#owner[method](routes.logOf(route), argument)
+    const { shard } = route
     return new Promise((resolve) => {
       const request = new OwnerCallMessage<Method>()
       request.ticket = channels.issueTicket({
-        onResponse: (words, at) => resolve(new OwnerResultMessage<Method>().read(words, at).result),
+        onResponse: (words, at) => resolve(this.#resultOf<Method>(shard, words, at)),
       })
       request.handle = route.handle
       request.metadataVersion = metadataVersion()
       request.method = method
       request.argument = argument
-      channels.request(route.shard, request)
+      channels.request(shard, request)
       wake()
     })
   }

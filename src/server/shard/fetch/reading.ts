@@ -25,7 +25,7 @@ import { RecordDeletions } from './record-deletions.ts'
 export type Reading = Readonly<ReturnType<typeof assembleReading>>
 
 /** These methods serve the parents of grown topics. They are built with the first such topic. */
-export interface Parents extends Pick<Owner, 'nextRecord' | 'notePosition' | 'beginningOf'> {
+export interface Parents extends Pick<Owner, 'nextRecord' | 'notePosition' | 'beginningOf' | 'childRecords'> {
   onReadFromStart(log: PartitionLog): void
 }
 
@@ -80,6 +80,7 @@ export function assembleReading(
     nextRecord: (log, range) => ofParents().nextRecord(log, range),
     notePosition: (log, note) => ofParents().notePosition(log, note),
     beginningOf: (log, question) => ofParents().beginningOf(log, question),
+    childRecords: (log, range) => ofParents().childRecords(log, range),
   })
   return { aborted, reads, metadataWaits, fetches, crossShardFetches, commits, ownerCalls }
 }

@@ -2,14 +2,14 @@
 //
 // Owner: the shard. Everything that matters is in the metadata, so a new leader goes on where the last one has stopped.
 
-import { type CutReport, FLUSHING, type Growth, SEALED, SPENT } from '../../../base/model/growth.ts'
+import { type CutReport, type Growth, SEALED, SPENT, UNSEALED } from '../../../base/model/growth.ts'
 import { isReadOnly } from '../../../base/model/mirror.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
 import type { ShardCore } from '../shard-core.ts'
+import { ANNOUNCED_MS, GracePeriod, HANG_UPS_FROM_MS } from './grace-period.ts'
 import type { KeyGate } from './key-gate.ts'
-import { ANNOUNCED_MS, HANG_UPS_FROM_MS, ParentFlush } from './parent-flush.ts'
 import type { Senders } from './senders.ts'
 
 /** A healthy controller has committed a report long before. */
@@ -30,7 +30,7 @@ export interface Announced {
 interface Watch {
   readonly from: number
   readonly leaderEpoch: number
-  readonly flush: ParentFlush
+  readonly grace: GracePeriod
   readonly senders: Senders
   /** The log's end when the leader first saw the seal, or -1. */
   sealedEnd: number
@@ -49,9 +49,11 @@ export class Cuts {
 
   visit(topicId: Uuid, { steps }: Growth, announced: Announced, nowMs: number): void {
     const routes = this.#options.routes.topicById(topicId)?.partitions ?? []
-    for (const { from, cuts } of steps) {
+    for (const { from, cuts, moves } of steps) {
       for (const [parent, stored] of cuts.entries()) {
-        const log = stored === SPENT ? null : this.#ledLogOf(routes[parent])
+        // The move of a compacted topic spends its cut.
+        const isOver = stored === SPENT || (stored > 0 && moves !== undefined)
+        const log = isOver ? null : this.#ledLogOf(routes[parent])
         if (log === null) continue
         const { leaderEpoch } = log.partition
         const cut = stored < 0 ? this.#advance(log, from, stored, announced, nowMs) : spentOrNull(log, stored)
@@ -74,7 +76,7 @@ export class Cuts {
     // A nudged producer waits for the children, so it is not nudged before the time that the hang-ups take has begun.
     watch.senders.mayNudgeEarly =
       nowMs >= announced.atMs + (announced.awaitsReconnects ? HANG_UPS_FROM_MS : ANNOUNCED_MS)
-    const cut = stored === FLUSHING ? sealOrNull(log, watch, nowMs) : cutOrNull(log, watch)
+    const cut = stored === UNSEALED ? sealOrNull(log, watch, nowMs) : cutOrNull(log, watch)
     const isRecent = watch.reported?.cut === cut && nowMs < watch.reported.atMs + REPEAT_MS
     if (cut === null || isRecent || this.#isReporting) return null
     watch.reported = { cut, atMs: nowMs }
@@ -86,9 +88,9 @@ export class Cuts {
     const known = this.#watches.get(log)
     if (known?.from === from && known.leaderEpoch === leaderEpoch) return known
 
-    const flush = new ParentFlush(nowMs, { ...announced, isSuccessor: nowMs > announced.atMs + ANNOUNCED_MS })
+    const grace = new GracePeriod(nowMs, { ...announced, isSuccessor: nowMs > announced.atMs + ANNOUNCED_MS })
     const senders = this.#options.gate.renewSenders(log)
-    const watch = { from, leaderEpoch, flush, senders, sealedEnd: -1, reported: null }
+    const watch = { from, leaderEpoch, grace, senders, sealedEnd: -1, reported: null }
     this.#watches.set(log, watch)
     return watch
   }
@@ -102,7 +104,7 @@ export class Cuts {
   }
 }
 
-function sealOrNull(log: PartitionLog, { flush, senders }: Watch, nowMs: number): number | null {
+function sealOrNull(log: PartitionLog, { grace, senders }: Watch, nowMs: number): number | null {
   const progress = {
     endOffset: log.endOffset,
     highWatermark: log.highWatermark,
@@ -110,7 +112,7 @@ function sealOrNull(log: PartitionLog, { flush, senders }: Watch, nowMs: number)
     lastStrayMs: senders.lastStrayMs,
     awaitsRetry: senders.awaitsRetry(nowMs),
   }
-  return flush.isOver(progress, nowMs) ? SEALED : null
+  return grace.isOver(progress, nowMs) ? SEALED : null
 }
 
 /**

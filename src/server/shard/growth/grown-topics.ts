@@ -5,12 +5,14 @@
 // the cuts that retention has passed.
 
 import { RACK_AWARE_SELECTOR } from '../../../base/config/replica-selector.ts'
+import { topicBitOf } from '../../../base/model/connection-bits.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
-import { type Growth, hasCuts, isUnfinished, lastStepOf, topicBitOf } from '../../../base/model/growth.ts'
+import { type Growth, hasCuts, isUnfinished, lastStepOf } from '../../../base/model/growth.ts'
+import { isMoving } from '../../../base/model/key-moves.ts'
 import { READ_COMMITTED } from '../../../base/model/protocol-values.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import { LimitedLog } from '../../../base/observe/limited-log.ts'
-import { additionsOf, growthOf } from '../../../cluster/metadata/growths.ts'
+import { additionsOf, growthOf, storedGrowthOf } from '../../../cluster/metadata/growths.ts'
 import type { OffsetLookUp } from '../../../groups/coordinator/groups/growth/contract.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
@@ -23,18 +25,21 @@ import type { HangUps, ShardOptions } from '../shard-options.ts'
 import type { ShardPart } from '../shard-part.ts'
 import { FileRuns } from '../share/file-runs.ts'
 import { type Announced, Cuts } from './cuts.ts'
+import { HANG_UPS_FROM_MS } from './grace-period.ts'
 import { KeyGate } from './key-gate.ts'
+import { KeyMoves } from './moves/key-moves.ts'
 import { nextRecordIn } from './next-record.ts'
-import { HANG_UPS_FROM_MS } from './parent-flush.ts'
 import { PositionNotes } from './position-notes.ts'
 import { RefusedProducers } from './refused-producers.ts'
 import { WholeNudges } from './whole-nudges.ts'
 
 /** This is also the time for which a connection must have been silent to count as idle. */
 const STEP_MS = 50
+/** This adds to the time that each phase of a move takes, but only the first ones keep producers waiting. */
+const MOVE_STEP_MS = 200
 /** A cut that stays a little longer than its records only costs a new group one look-up. */
 const SPENT_CHECK_MS = 30_000
-/** A flush has ended by then, so a hang-up would come too late. */
+/** A grace period has ended by then, so a hang-up would come too late. */
 const HANG_UPS_MS = 10_000
 /** A partition stays on its shard this long after a growth, because the batches that it has refused may return. */
 const SETTLING_MS = 30_000
@@ -55,9 +60,13 @@ export class GrownTopics implements ShardPart {
   readonly wholeNudges: WholeNudges
   readonly refusedProducers: RefusedProducers
   readonly toLeaders: BrokersPart
+  readonly toParents: BrokersPart
   readonly #core: ShardCore
   readonly #hangUpsOf: ShardOptions['hangUpsOf']
   readonly #cuts: Cuts
+  readonly #moves: KeyMoves
+  /** The compacted topics whose keys may still be moving. */
+  readonly #moving = new Set<Uuid>()
   readonly #search: Parameters<typeof nextRecordIn>[2]
   readonly #announcements = new Map<Uuid, Announcement>()
   readonly #notes = new WeakMap<PartitionLog, PositionNotes>()
@@ -67,7 +76,7 @@ export class GrownTopics implements ShardPart {
 
   constructor(core: ShardCore, logs: LocalLogs, { aborted, reads }: Reading, options: ShardOptions) {
     const { clock, counters, settings, log, arenas } = core
-    const { reportCuts = async () => undefined } = options
+    const { background, reportCuts = async () => undefined, reportMoves = async () => undefined } = options
     const { files, indexes } = logs.storage
     const clientLog = new LimitedLog(log, settings['millrace.log.client.lines.max'], () => clock.nowMs())
     this.#core = core
@@ -76,6 +85,7 @@ export class GrownTopics implements ShardPart {
     this.gate = new KeyGate(core.nowMs, this.wholeNudges)
     this.refusedProducers = new RefusedProducers(clock, counters, clientLog)
     this.toLeaders = core.newBrokerRequests({ idleMsMax: LINK_IDLE_MS })
+    this.toParents = core.newBrokerRequests({ idleMsMax: LINK_IDLE_MS })
     this.#cuts = new Cuts({ ...core, gate: this.gate, reportCuts })
     this.#search = {
       arenas,
@@ -84,12 +94,23 @@ export class GrownTopics implements ShardPart {
       errorOf: (failure, failed, offset) => reads.errorOf(failure, failed, offset),
       yieldTurn: () => clock.sleep(0),
     }
+    this.#moves = new KeyMoves(core, logs, {
+      ...this.#search,
+      background,
+      reportMoves,
+      toParents: this.toParents,
+      toBrokers: this.toLeaders,
+      nextRecord: this.parents.nextRecord,
+      lookUpOffset: (lookUp) => this.lookUpOffset(lookUp),
+      readFromStartMs: (parent) => this.#notesOf(parent).readFromStartMs,
+    })
   }
 
   /** `isNews` is false for the topics that the shard has started with. */
   onChanged(topicId: Uuid, isNews: boolean): void {
     const { image, clock } = this.#core
     const growth = growthOf(image, topicId)
+    this.#moving.add(topicId)
     if (growth === null) {
       this.#announcements.delete(topicId)
       this.wholeNudges.end(topicId)
@@ -121,11 +142,20 @@ export class GrownTopics implements ShardPart {
       const growth = growthOf(this.#core.image, topicId)
       if (growth !== null) this.#dueMs = Math.min(this.#dueMs, nowMs + this.#step(topicId, growth, announcement, nowMs))
     }
+    for (const topicId of this.#moving) {
+      const growth = storedGrowthOf(this.#core.image, topicId)
+      if (growth !== null && isMoving(growth)) this.#moves.visit(topicId, growth, nowMs)
+      else this.#moving.delete(topicId)
+    }
+    if (this.#moving.size > 0) this.#dueMs = Math.min(this.#dueMs, nowMs + MOVE_STEP_MS)
     this.#cuts.send()
+    this.#moves.send()
   }
 
   beginClose(): void {
     this.#announcements.clear()
+    this.#moving.clear()
+    this.#moves.close()
   }
 
   /** Returns whether the partition must stay on its shard for now. */
@@ -157,6 +187,7 @@ export class GrownTopics implements ShardPart {
     },
     nextRecord: async (log, range) =>
       log === null ? { error: ErrorCode.NotLeaderOrFollower, offset: -1 } : nextRecordIn(log, range, this.#search),
+    childRecords: (log, request) => this.#moves.childRecords(log, request),
     notePosition: async (log, { reader, timestamp }) => {
       if (log !== null) this.#notesOf(log).note(reader, timestamp, this.#core.clock.nowMs())
       return { error: ErrorCode.None }

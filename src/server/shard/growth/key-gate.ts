@@ -4,12 +4,13 @@
 //
 // Owner: the shard. It runs for each batch of such a topic, and allocates nothing for one that it takes.
 //
-// Invariants: a closed child acknowledges nothing, and a parent that is not FLUSHING takes no stray. Both follow from
+// Invariants: a closed child acknowledges nothing, and a parent that is not UNSEALED takes no stray. Both follow from
 // the metadata alone, so they hold on every leader, and after a move to another shard.
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
-import { FLUSHING, isClosed, lastStepOf } from '../../../base/model/growth.ts'
+import { isClosed, lastStepOf, UNSEALED } from '../../../base/model/growth.ts'
 import { NO_HASH_ID } from '../../../base/model/key-hashes.ts'
+import { awaitsCopy } from '../../../base/model/key-moves.ts'
 import {
   BATCH_BASE_SEQUENCE,
   BATCH_FLAGS,
@@ -46,7 +47,8 @@ export class KeyGate implements GrowthGate {
 
   admit(append: Append, producerId: number, rows: Int32Array, at: number): number {
     const log = append.log!
-    if (isClosed(log.config.growth!, log.identity.partition))
+    const { partition } = log.identity
+    if (isClosed(log.config.growth!, partition) || awaitsCopy(log.config.growth!, partition, log.endOffset))
       return this.#defer(STILL_GROWING, log, producerId, rows, at)
 
     const senders = this.#senders.get(log)
@@ -66,9 +68,9 @@ export class KeyGate implements GrowthGate {
     if (keyHashId === NO_HASH_ID) return ErrorCode.None
     const { partition } = log.identity
     const { from, to, cuts } = lastStepOf(growth!)
-    const isFlushing = partition < from && cuts[partition] === FLUSHING
+    const isUnsealed = partition < from && cuts[partition] === UNSEALED
     // Before its first growth a topic took any key in any partition.
-    const takesAnyKey = acceptsStrays || (isFlushing && growth!.steps.length === 1)
+    const takesAnyKey = acceptsStrays || (isUnsealed && growth!.steps.length === 1)
 
     // Another thread may have validated the batch before the topic had this hash.
     if ((rows[at + BATCH_FLAGS]! & KEY_HASH_MASK) >> KEY_HASH_SHIFT !== keyHashId)
@@ -79,10 +81,10 @@ export class KeyGate implements GrowthGate {
     if (belongsIn(partition, to, rows, at)) return ErrorCode.None
 
     const senders = this.#sendersOf(log)
-    const isTaken = takesAnyKey || (isFlushing && belongsIn(partition, from, rows, at))
+    const isTaken = takesAnyKey || (isUnsealed && belongsIn(partition, from, rows, at))
     const isNudgedWhole =
       append.apiVersion <= WHOLE_NUDGES_VERSION_MAX && this.#wholeNudges.covers(log.identity.topicId)
-    const mayNudge = !isNudgedWhole && (!isTaken || (isFlushing && senders.mayNudgeEarly))
+    const mayNudge = !isNudgedWhole && (!isTaken || (isUnsealed && senders.mayNudgeEarly))
     if (isTaken) senders.lastStrayMs = nowMs
     if (mayNudge && senders.takeNudge(sender, nowMs)) return this.#defer(OLD_PARTITION_COUNT, log, producerId, rows, at)
     return isTaken ? ErrorCode.None : MISPLACED_KEYS

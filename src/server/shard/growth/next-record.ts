@@ -50,7 +50,7 @@ export async function nextRecordIn(
  * An unclean election or a restore may leave a log that ends before its cut. Whatever is appended then is no stray. A
  * mirror has yet to copy the rest, however, and a damaged replica may get it back.
  */
-function endsForGood(log: PartitionLog, offset: number): boolean {
+export function endsForGood(log: PartitionLog, offset: number): boolean {
   return offset >= log.endOffset && !isReadOnly(log.config.mirror) && log.damage === null
 }
 

@@ -9,7 +9,7 @@
 
 import type { Clock } from '../../../base/lib/env.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
-import { ANNOUNCED_MS } from './parent-flush.ts'
+import { ANNOUNCED_MS } from './grace-period.ts'
 import { PAUSE_MS } from './senders.ts'
 
 /** kafkajs refreshes its metadata after five minutes by itself, and Sarama after ten. */

@@ -14,6 +14,7 @@ import { allowAll } from '../../../cluster/security/authorizer.ts'
 import type { CoordinatorCalls } from '../../../groups/coordinator/coordinator-calls.ts'
 import { listOffsets } from '../../api/02-list-offsets.ts'
 import { offsetFetch } from '../../api/09-offset-fetch.ts'
+import { listGroups } from '../../api/16-list-groups.ts'
 import { addPartitionsToTxn } from '../../api/24-add-partitions-to-txn.ts'
 import { describeTransactions } from '../../api/65-describe-transactions.ts'
 import { listTransactions } from '../../api/66-list-transactions.ts'
@@ -25,7 +26,10 @@ export const INTERNAL_CALLER: Caller = { principal: ANONYMOUS, clientId: 'millra
 
 /** These handlers use only the members of their context that `handle` gives them. Check that before you add one. */
 const apis = new Map<number, ShardApi<unknown, unknown>>(
-  [listOffsets, offsetFetch, addPartitionsToTxn, describeTransactions, listTransactions].map((api) => [api.key, api]),
+  [listOffsets, offsetFetch, listGroups, addPartitionsToTxn, describeTransactions, listTransactions].map((api) => [
+    api.key,
+    api,
+  ]),
 )
 
 export interface LocalBrokerOptions

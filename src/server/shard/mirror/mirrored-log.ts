@@ -5,7 +5,6 @@
 
 import { Alarm } from '../../../base/lib/alarm.ts'
 import type { Limited } from '../../../base/lib/limited.ts'
-import type { Pieces } from '../../../base/memory/pieces.ts'
 import { holesInWords } from '../../../base/model/damage.ts'
 import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
 import {
@@ -17,14 +16,7 @@ import {
   NEVER_MIRRORED,
   type PartitionReport,
 } from '../../../base/model/mirror.ts'
-import {
-  batchBaseOffset,
-  batchBytes,
-  batchLastOffset,
-  batchMaxTimestamp,
-  setBatchBaseOffset,
-  setBatchLeaderEpoch,
-} from '../../../base/wire/record-batch.ts'
+import { batchBaseOffset, batchBytes, batchMaxTimestamp, setBatchBaseOffset } from '../../../base/wire/record-batch.ts'
 import { RecordBatchBuilder } from '../../../base/wire/record-batch-builder.ts'
 import { pause } from '../../../client/routing/retries.ts'
 import { firstLineOf } from '../../../services/mirror/error-line.ts'
@@ -35,22 +27,16 @@ import { fingerprintOf } from '../../../services/tier/format/manifest.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import { markerBatch } from '../../../storage/log/producers/transaction-marker.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
-import type { LocalLogs } from '../local-logs.ts'
+import { appendCopies, type CopyHost, onCommitted } from '../replica/copied-batches.ts'
 import type { FollowerChanges } from '../replica/follower-changes.ts'
-import type { ShardCore } from '../shard-core.ts'
 import { headerAt } from '../tier/comparison.ts'
 
 /** A partition whose replicas or memory take longer holds up the others of its response no more. */
 const PATIENCE_MS = 1000
 const NO_ROOM_MS = 2
-/** Shared memory is copied by words only between addresses of the same alignment. */
-const ALIGNMENT_BYTES = 8
 
-export interface MirrorHost {
-  readonly core: ShardCore
-  readonly logs: LocalLogs
+export interface MirrorHost extends CopyHost {
   readonly changes: FollowerChanges
-  readonly pieces: Pieces
   /** It limits the logs whose files are open for a phase's work. */
   readonly turns: Limited
   linkOf(source: string): MirrorLink
@@ -261,34 +247,12 @@ export class MirroredLog implements MirrorPartition {
     if (fetched.highWatermark > log.endOffset) log.markLate()
   }
 
-  /**
-   * Appends as many batches as one block takes, with this leader's epoch. Returns the position after those that the log
-   * has taken.
-   */
+  /** Returns the position after the batches that the log has taken. */
   #appendRun(records: DataView, from: number): number {
     const { log } = this
-    const { core, logs, pieces } = this.#host
-    const skew = (records.byteOffset + from) % ALIGNMENT_BYTES
-    let end = from
-    do {
-      setBatchLeaderEpoch(records, end, this.#leaderEpoch)
-      end += batchBytes(records, end)
-    } while (isWholeBatch(records, end) && skew + end + batchBytes(records, end) - from <= core.arena.blockBytes)
-    const offset = pieces.put(new Uint8Array(records.buffer, records.byteOffset + from - skew, skew + end - from))
-    core.wakeAgain()
-    if (offset < 0) {
-      logs.storage.drainer.startAll()
-      return from
-    }
-    const block = core.arena.blockOf(offset)
-    const { endOffset } = log
-    const error = logs.followed.followerAppends.append(log, offset + skew, end - from, block)
-    core.arena.release(block)
+    const { end, error } = appendCopies(this.#host, log, records, from)
     this.hasCorruptBatch = error === ErrorCode.CorruptMessage
-    if (error === ErrorCode.None) return end
-    if (log.endOffset > endOffset) return positionAfter(records, from, log.endOffset)
-    // The log changes its way to the disk, and takes the batch in a moment.
-    if (error === ErrorCode.NotLeaderOrFollower) return from
+    if (end > from || error === ErrorCode.None) return end
     throw new Error(`the source's batch at offset ${batchBaseOffset(records, from)} is invalid: ${errorName(error)}`)
   }
 
@@ -340,21 +304,9 @@ export class MirroredLog implements MirrorPartition {
   }
 }
 
-function positionAfter(records: DataView, from: number, endOffset: number): number {
-  let at = from
-  while (batchLastOffset(records, at) + 1 !== endOffset) at += batchBytes(records, at)
-  return at + batchBytes(records, at)
-}
-
 async function committedWithin(log: PartitionLog, ms: number): Promise<boolean> {
   const alarm = new Alarm()
-  log.waits.commits.add({
-    requiredOffset: log.endOffset,
-    deadlineMs: Number.POSITIVE_INFINITY,
-    next: null,
-    onReached: alarm.ring,
-    onGone: alarm.ring,
-  })
+  onCommitted(log, alarm.ring)
   await alarm.wait(ms)
   return log.highWatermark === log.endOffset
 }

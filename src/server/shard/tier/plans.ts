@@ -186,9 +186,17 @@ export function dueCompaction(
   timeMs: number,
   areAllInSync: boolean,
 ): Compaction | null {
-  const { config } = log
-  const { minCompactionLagMs, maxCompactionLagMs, minCleanableDirtyRatio, deleteRetentionMs } = config
+  const { config, keyDrop } = log
+  const { minCompactionLagMs, maxCompactionLagMs, minCleanableDirtyRatio } = config
   if (!config.cleanupPolicy.compact || config.tiering.isPaused) return null
+
+  const deleteRetentionMs = config.keepsTombstones ? null : config.deleteRetentionMs
+  const job = { timeMs, deleteRetentionMs, groupBytes: config.segmentBytes }
+  // The drop on the disk has waited until all those records were uploaded.
+  if (keyDrop?.isDoneOnDisk && !keyDrop.isDoneInTier) {
+    const endOffset = runs.findLast(({ baseOffset }) => baseOffset < keyDrop.endOffset)?.endOffset ?? 0
+    return { ...job, endOffset, keptOffset: 0, movedKeys: keyDrop.keys }
+  }
 
   const isTooYoung = (run: Run) => minCompactionLagMs > 0 && dateOfRun(run) > timeMs - minCompactionLagMs
   const firstYoungIndex = runs.findIndex(isTooYoung)
@@ -202,7 +210,7 @@ export function dueCompaction(
   // Either reason to compact needs a dirty run, so there is a last cleanable one.
   const { endOffset } = cleanableRuns.at(-1)!
   const keptOffset = firstKeptTombstoneOffset(log, areAllInSync)
-  return { endOffset, keptOffset, timeMs, deleteRetentionMs, groupBytes: config.segmentBytes }
+  return { ...job, endOffset, keptOffset }
 }
 
 /**

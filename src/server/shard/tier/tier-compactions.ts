@@ -78,12 +78,16 @@ export class TierCompactions {
 
   #start(compaction: Compaction): void {
     const { call, cleanerSettings } = this.#options
+    const drop = compaction.movedKeys && this.#log.keyDrop
     this.#isRunning = true
 
     const result = call('compact', this.#view.place, this.#view.describeLeader(), compaction, cleanerSettings())
     result
       .then(
-        () => null,
+        () => {
+          if (drop) drop.isDoneInTier = true
+          return null
+        },
         (error: Error) => error.message,
       )
       .then((errorMessage) => this.#onEnded(errorMessage))

@@ -17,6 +17,7 @@
 // - A run that a repair has left incomplete keeps its offsets and its `isPartial`. The replicas that still have all its
 //   records keep them only because of that flag, and only if the whole run is on their disk.
 
+import { type MovedKeys, withoutMovedKeys } from '../../../base/model/key-moves.ts'
 import {
   batchBaseOffset,
   batchIsControl,
@@ -42,10 +43,12 @@ export interface Compaction {
   readonly keptOffset: number
   /** The wall-clock time by which tombstones and markers expire. */
   readonly timeMs: number
-  /** The topic's `delete.retention.ms`. */
-  readonly deleteRetentionMs: number
+  /** The topic's `delete.retention.ms`, or null while no tombstone or marker may begin to expire. */
+  readonly deleteRetentionMs: number | null
   /** Adjacent runs are merged into one as long as their sizes before compaction add up to at most this. */
   readonly groupBytes: number
+  /** The pass only drops these keys of a grown topic. It maps no key, and leaves the clean offset where it is. */
+  readonly movedKeys?: MovedKeys
 }
 
 /** The size and the load factor of the offset map. */
@@ -69,7 +72,7 @@ export async function compactRuns(leader: Leader, job: Compaction, context: Comp
   // This change alters no run. It gets the current manifest, and stops a fenced leader before it downloads anything.
   const initial = await writer.change(leader, async (manifest) => manifest)
   const cleanableRuns = initial.runs.filter((run) => run.endOffset <= job.endOffset)
-  const dirtyOffset = Math.max(initial.cleanOffset, initial.startOffset)
+  const dirtyOffset = job.movedKeys ? job.endOffset : Math.max(initial.cleanOffset, initial.startOffset)
 
   const mappedKeys = await mapDirtyKeys(cleanableRuns, dirtyOffset, job.endOffset, context)
   const { mappedEndOffset } = mappedKeys
@@ -83,6 +86,7 @@ export async function compactRuns(leader: Leader, job: Compaction, context: Comp
     })
   }
 
+  if (job.movedKeys) return
   await writer.change(leader, async (manifest) => ({
     ...manifest,
     cleanOffset: Math.min(mappedEndOffset, manifest.endOffset),
@@ -151,6 +155,7 @@ class GroupRewriter {
       timeMs: job.timeMs,
       deleteRetentionMs: job.deleteRetentionMs,
       keepsTombstones: false,
+      filter: job.movedKeys && withoutMovedKeys(job.movedKeys),
       crc32c: context.transfers.crc32c,
       // The local cleaner keeps each producer's last batch, even if it is empty, so that the producer state can be
       // rebuilt. Here each run's index has that state, so no batch has to stay for it.

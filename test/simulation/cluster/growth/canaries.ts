@@ -4,8 +4,10 @@ import { ErrorCode } from '../../../../src/base/model/error-codes.ts'
 import { AddedPartitions } from '../../../../src/groups/coordinator/groups/growth/added-partitions.ts'
 import { Holds } from '../../../../src/groups/coordinator/groups/growth/holds.ts'
 import { KeyGate } from '../../../../src/server/shard/growth/key-gate.ts'
+import { ParentDrop } from '../../../../src/server/shard/growth/moves/parent-drop.ts'
+import { ParentSource } from '../../../../src/server/shard/growth/moves/parent-source.ts'
 import type { Canary } from '../../canary.ts'
-import { replaceMethod } from '../../replace-method.ts'
+import { around, replaceMethod } from '../../replace-method.ts'
 
 export const CANARIES: Readonly<Record<string, Canary>> = {
   'a parent takes strays after its cut': {
@@ -17,6 +19,20 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
     breaks: /reads out of order/,
     seed: 1,
     install: () => replaceMethod(Holds.prototype, 'heldIn', () => () => new Set<number>()),
+  },
+  'a child gets an empty copy': {
+    breaks: /has lost once/,
+    seed: 4,
+    install: () =>
+      around(ParentSource.prototype, 'read', async (read, _, request) => ({
+        ...(await read(request)),
+        records: new Uint8Array(),
+      })),
+  },
+  'a parent reports a drop that it has not done': {
+    breaks: /whose key has moved|is at .* and at|reads out of order/,
+    seed: 4,
+    install: () => replaceMethod(ParentDrop.prototype, 'isDone', () => () => true),
   },
   'a group gets no offset in an added partition': {
     breaks: /would skip its records/,

@@ -125,14 +125,17 @@ abstract class Member {
     if (data?.errorCode !== ErrorCode.None || data.recordsLength <= 0) return
 
     const bytes = fetched!.bytes.slice(data.recordsOffset, data.recordsOffset + data.recordsLength)
-    const endOffset = world.isHealed ? Number.POSITIVE_INFINITY : position + this.group.pollRecordsMax
-    for (const { values, offsets } of batchesIn(bytes, topic.nameOf(partition))) {
+    let leftCount = world.isHealed ? Number.POSITIVE_INFINITY : this.group.pollRecordsMax
+    for (const { values, offsets, lastOffset } of batchesIn(bytes, topic.nameOf(partition))) {
       for (const [i, offset] of offsets.entries()) {
-        if (offset < position || offset >= endOffset) continue
+        if (offset < position || leftCount === 0) continue
+        leftCount--
         const [key, number] = values[i]!.split(' ')
         this.group.order.add(key!, Number(number), partition, offset)
         position = offset + 1
       }
+      // Compaction may have removed the batch's last records, or all of them.
+      if (leftCount > 0) position = Math.max(position, lastOffset + 1)
     }
     this.positions.set(partition, position)
     const [disorder] = this.group.order.disordered

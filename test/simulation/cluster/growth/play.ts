@@ -1,12 +1,15 @@
 // A topic of the simulated cluster grows twice, while two producers take turns on its keys and groups lag. Every group
-// must get each key's acknowledged records in order, and no stray may lie beyond a cut.
+// must get each key's acknowledged records in order, and no stray may lie beyond a cut. Of a compacted topic a
+// group must get each key's last record, and in the end every key must be in its own partition and in no other.
 
 import { ErrorCode } from '../../../../src/base/model/error-codes.ts'
 import { type Growth, isUnfinished } from '../../../../src/base/model/growth.ts'
 import { hashOfKey, KEY_HASHES, type KeyHash } from '../../../../src/base/model/key-hashes.ts'
+import { isMoving } from '../../../../src/base/model/key-moves.ts'
 import { offsetCommit } from '../../../../src/client/apis.ts'
 import { growthOf } from '../../../../src/cluster/metadata/growths.ts'
 import { KeyOrder } from '../../../kit/key-order.ts'
+import type { Replica } from '../check.ts'
 import { Caller } from '../clients.ts'
 import type { SimulatedTopic } from '../topics.ts'
 import type { World } from '../world.ts'
@@ -35,12 +38,14 @@ export interface GrowthOutcome {
   refusedStrays: number
   /** Acknowledged records of keys that have moved, in their old partitions. */
   takenStrays: number
+  /** Parents of compacted topics that have dropped keys. */
+  droppedParents: number
 }
 
 export class GrowthPlay {
   readonly world: World
   readonly topic: SimulatedTopic
-  readonly outcome: GrowthOutcome = { growthsUnderFaults: 0, refusedStrays: 0, takenStrays: 0 }
+  readonly outcome: GrowthOutcome = { growthsUnderFaults: 0, refusedStrays: 0, takenStrays: 0, droppedParents: 0 }
   /** The growths are over, and the producers send nothing new. */
   isQuiet = false
   readonly #hash: KeyHash
@@ -67,23 +72,51 @@ export class GrowthPlay {
   get awaited(): string | null {
     if (!this.isQuiet) return `the growths finish: ${JSON.stringify(this.#growth)}`
     if (!this.#producers.every(({ isIdle }) => isIdle)) return 'every keyed producer has its responses'
-    const names = this.#acknowledged.map(({ key, number }) => `${key} ${number}`)
+    if (isMoving(this.#growth!)) return `the keys move: ${JSON.stringify(this.#growth)}`
+    const names = this.#lasting.map(({ key, number }) => `${key} ${number}`)
     const behind = this.#groups.find(({ order }) => order.missing(names).length > 0)
     return behind === undefined ? null : `${behind.id} reads ${behind.order.missing(names).slice(0, 3)}`
   }
 
   /** Throws unless each acknowledged record that a growth has left behind lies before that growth's cut. */
-  check(): void {
+  check(replicas: readonly Replica[]): void {
     for (const { key, number, partition, offset } of this.#acknowledged) {
-      for (const { from, to, cuts } of this.#growth!.steps) {
+      for (const { from, to, cuts, moves } of this.#growth!.steps) {
         if (partition >= from || this.partitionOf(key, to) === partition) continue
         this.outcome.takenStrays++
-        if (offset >= cuts[partition]!)
-          throw new Error(`${key} ${number} is a stray at ${partition}@${offset}, beyond the cut ${cuts[partition]}`)
+        const cut = moves?.[partition]?.formerCut ?? cuts[partition]!
+        if (offset >= cut)
+          throw new Error(`${key} ${number} is a stray at ${partition}@${offset}, beyond the cut ${cut}`)
       }
     }
     for (const { id, order } of this.#groups)
       if (order.doubled.length > 0) throw new Error(`${id}: ${order.doubled[0]}`)
+    if (this.topic.isCompacted) this.#checkMoved(replicas.filter(({ log }) => log.identity.topic === this.topic.name))
+  }
+
+  /** The acknowledged records that compaction must not remove. */
+  get #lasting(): KeyedRecord[] {
+    if (!this.topic.isCompacted) return this.#acknowledged
+    const byNumber = this.#acknowledged.toSorted((a, b) => a.number - b.number)
+    return [...new Map(byNumber.map((record) => [record.key, record])).values()]
+  }
+
+  #checkMoved(replicas: readonly Replica[]): void {
+    const { steps } = this.#growth!
+    const partitionOf = (key: string) => this.partitionOf(key, steps.at(-1)!.to)
+    for (const { broker, log, batches } of replicas) {
+      const { partition } = log.identity
+      const values = batches.flatMap((batch) => batch.values)
+      const where = `partition ${partition} at broker ${broker}`
+      const misplaced = values.find((value) => partitionOf(value.split(' ')[0]!) !== partition)
+      if (misplaced !== undefined) throw new Error(`${where} still has ${misplaced}, whose key has moved`)
+
+      for (const { key, number } of this.#lasting.filter((record) => partitionOf(record.key) === partition)) {
+        const last = values.findLast((value) => value.startsWith(`${key} `))
+        if (last !== `${key} ${number}`) throw new Error(`${where} has lost ${key} ${number}, and ends with ${last}`)
+      }
+    }
+    this.outcome.droppedParents = steps.flatMap(({ moves = [] }) => moves).filter(({ formerCut }) => formerCut).length
   }
 
   // ---- For the clients
@@ -99,8 +132,8 @@ export class GrowthPlay {
 
   /** The broker may be behind. It is 0 if that broker is down. */
   partitionCountAtAnyBroker(): number {
-    const { node } = this.world.oneOf(this.world.brokers)
-    return node?.shards[0]?.routes.topicByName(this.topic.name)?.partitions.length ?? 0
+    const topics = this.world.oneOf(this.world.brokers).node?.shards[0]?.image.topics
+    return topics?.partitionCountOf(topics.byName(this.topic.name)) ?? 0
   }
 
   takeSharedKey(): string | null {

@@ -35,6 +35,7 @@ export class KeyedProducer {
   /** It keeps its number of partitions until a record is refused for good, as a frozen client does. */
   readonly #isStubborn: boolean
   #partitionCount: number
+  #onceCount = 0
 
   constructor(play: GrowthPlay, place: number) {
     this.#play = play
@@ -55,6 +56,8 @@ export class KeyedProducer {
       const key =
         world.chance() < 0.5 ? this.#play.takeSharedKey() : `own${this.#place}-${world.random() % OWN_KEY_COUNT}`
       if (key !== null) this.#send(key)
+      // A key with a single record survives a growth only by its copy.
+      if (this.#play.topic.isCompacted && world.chance() < 0.2) this.#send(`once${this.#place}-${this.#onceCount++}`)
       const isPausing = world.chance() < 0.02
       await world.sleep(world.chance() * (isPausing ? 3000 : world.setup.pauseMs + 40))
     }

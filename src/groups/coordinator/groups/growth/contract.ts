@@ -15,6 +15,7 @@ export interface GroupGrowths {
   releasedUpTo(topic: string, groupId: string): number
   additionsOf(topic: string): readonly Addition[]
   leaderEpochOf(topic: string, partition: number): number
+  leaderOf(topic: string, partition: number): number
 }
 
 /** A ListOffsets for one partition, at its leader. */

@@ -6,6 +6,7 @@ import type { Groups } from '../groups.ts'
 import type { OffsetCommits } from '../offset-commits.ts'
 import { AddedPartitions } from './added-partitions.ts'
 import type { GroupGrowths, LookUpOffset } from './contract.ts'
+import { CopySkips } from './copy-skips.ts'
 import { HeldAssignments, type HeldAssignmentsParts } from './held-assignments.ts'
 import { Holds } from './holds.ts'
 import { StartOffsets } from './start-offsets.ts'
@@ -18,6 +19,7 @@ const NO_GROWTHS: GroupGrowths = {
   releasedUpTo: () => 0,
   additionsOf: () => [],
   leaderEpochOf: () => -1,
+  leaderOf: () => -1,
 }
 
 export interface GroupGrowthParts extends Pick<HeldAssignmentsParts, 'rebalance'> {
@@ -34,6 +36,7 @@ export class GroupGrowth {
   readonly #growths: GroupGrowths
   readonly #holds: Holds
   readonly #added: AddedPartitions
+  readonly #skips: CopySkips
 
   constructor({ turn, groups, commits, options, rebalance }: GroupGrowthParts) {
     const { topics, growths = NO_GROWTHS } = options
@@ -43,17 +46,23 @@ export class GroupGrowth {
     this.starts = new StartOffsets(turn, groups, commits, options)
     this.#holds = new Holds({ turn, growths, starts: this.starts, lookUp })
     this.#added = new AddedPartitions(turn, groups, topics, growths, this.starts)
+    this.#skips = new CopySkips({ turn, groups, topics, growths, holds: this.#holds, starts: this.starts })
     this.assignments = new HeldAssignments({ turn, groups, topics, growths, holds: this.#holds, rebalance })
   }
 
   onLoaded(): void {
     this.#added.onLoaded()
-    this.assignments.watchReaders(this.#growths.extendedTopics())
+    this.#watch(this.#growths.extendedTopics())
   }
 
   onMetadata({ grownTopicIds, deletedTopicIds }: MetadataEvent): void {
     for (const topicId of deletedTopicIds) this.#holds.onTopicDeleted(topicId)
     this.#added.onMetadata(grownTopicIds, deletedTopicIds)
-    this.assignments.watchReaders(grownTopicIds.flatMap((topicId) => this.#options.topics.nameOf(topicId) ?? []))
+    this.#watch(grownTopicIds.flatMap((topicId) => this.#options.topics.nameOf(topicId) ?? []))
+  }
+
+  #watch(topics: readonly string[]): void {
+    this.assignments.watchReaders(topics)
+    this.#skips.watch(topics)
   }
 }

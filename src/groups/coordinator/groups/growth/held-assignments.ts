@@ -166,24 +166,30 @@ export class HeldAssignments {
 
   /** Removes the topics of which the group has every partition, or none. */
   #review(group: ClassicGroup | ConsumerGroup, watched: Set<string>): void {
-    const { turn, topics, holds, rebalance } = this.#parts
+    const { turn, topics, growths, holds, rebalance } = this.#parts
     const isSettled =
       group instanceof ClassicGroup ? group.state === 'Stable' : group.epoch === group.epochs.targetEpoch
     const pacing = this.#pacingOf(group)
-    let lacksOpen = false
+    const hasMoves = (topic: string) => growths.growthOf(topic)?.steps.some(({ moves }) => moves) === true
+    const opened: string[] = []
     for (const topic of watched) {
       const shape = topics.shapeOf(topic)
       const held = shape && holds.heldIn(group, topic, shape.id)
       if (held !== undefined && !isSettled) continue
 
       const owners = shape && ownersOf(group, topic, shape.id)
-      const lacking = owners?.size ? range(shape!.partitionCount).filter((partition) => !owners.has(partition)) : []
+      // Only of a compacted topic may all partitions be held. Otherwise the group's assignor leaves the topic out.
+      const isRead = owners !== undefined && (owners.size > 0 || (hasMoves(topic) && group.isSubscribedTo(topic)))
+      const lacking = isRead ? range(shape!.partitionCount).filter((partition) => !owners.has(partition)) : []
       if (lacking.length === 0 || pacing.staleCount > STALE_LEADER_TRIES_MAX) watched.delete(topic)
-      else lacksOpen ||= lacking.some((partition) => !held!.has(partition))
+      else if (lacking.some((partition) => !held!.has(partition))) opened.push(topic)
     }
 
-    if (!lacksOpen || turn.nowMs < pacing.lastRebalanceMs + REBALANCE_INTERVAL_MS * 2 ** pacing.staleCount) return
+    if (opened.length === 0 || turn.nowMs < pacing.lastRebalanceMs + REBALANCE_INTERVAL_MS * 2 ** pacing.staleCount)
+      return
     pacing.lastRebalanceMs = turn.nowMs
+    // The next assignment that has the topic is watched again, so an assignor that leaves it out is asked only once.
+    for (const topic of opened) if (ownersOf(group, topic, topics.idOf(topic)!).size === 0) watched.delete(topic)
     rebalance(group, OPENED)
   }
 

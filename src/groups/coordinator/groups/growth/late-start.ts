@@ -95,6 +95,12 @@ export class LateStart {
     return true
   }
 
+  /** Returns whether the child is about to get a start. */
+  isPending(child: number): boolean {
+    const family = this.#families.get(child % this.#originalCount)
+    return family?.endOffsets.has(child) === true && family.state !== 'decided'
+  }
+
   /** The group has lost its last member. One without offsets begins anew next time. */
   finish(group: Group): void {
     if (!hasOffsets(group, this.#topic)) return

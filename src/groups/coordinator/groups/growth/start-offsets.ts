@@ -1,6 +1,6 @@
 // Commits the offsets at which a group is to begin partitions that it has no offsets in. Pure.
 //
-// Invariants: a start never replaces an offset. OffsetFetch returns a start from the moment at which it is set, also
+// Invariants: `set` never replaces an offset. OffsetFetch returns a start from the moment at which it is set, also
 // while the log does not take it, because a member that got no offset would begin at the end.
 
 import { ErrorCode } from '../../../../base/model/error-codes.ts'
@@ -49,6 +49,14 @@ export class StartOffsets {
     this.#write(home, starts, starts.from)
   }
 
+  /** Replaces the offsets of as many of the partitions as one batch holds. The caller tries again until all have it. */
+  advance(group: Group, topic: string, partitions: readonly number[], value: CommittedOffset): void {
+    const writes = partitions
+      .slice(0, this.#countMax(group.home, topic))
+      .map((partition) => ({ topic, partition, value }))
+    if (hasRoomFor(group, writes)) this.#commits.write(group, writes, () => undefined)
+  }
+
   /** Returns the group's durable offset, or else the start that it is about to get. */
   offsetOf({ home, offsets }: Group, topic: string, partition: number): CommittedOffset | null {
     const durable = offsets.durable(topic, partition)
@@ -62,7 +70,7 @@ export class StartOffsets {
 
   /** Writes one batch of starts, from the partition `next` on, and then goes on with the rest. */
   #write(home: GroupHome, starts: Starts, next: number): void {
-    const { topics, settings } = this.#options
+    const { topics } = this.#options
     const { topic, topicId, to } = starts
     const group = this.#groups.find(home.id)
     if (next >= to || group?.home !== home || group.state === 'Dead' || topics.idOf(topic) !== topicId) {
@@ -70,8 +78,7 @@ export class StartOffsets {
       return
     }
 
-    const recordBytes = TOMBSTONE_BYTES + VALUE_BYTES_MAX + CHARACTER_BYTES_MAX * (home.id.length + topic.length)
-    const countMax = Math.max(1, Math.floor(settings.batchBytesMax / recordBytes))
+    const countMax = this.#countMax(home, topic)
     const writes: OffsetWrite[] = []
     let end = next
     for (; end < to && writes.length < countMax; end++) {
@@ -81,11 +88,19 @@ export class StartOffsets {
 
     const retry = () => this.#turn.schedule(new Timer(() => this.#write(home, starts, next)), RETRY_MS)
     const proceed = () => this.#write(home, starts, end)
-    const bytes = writes.reduce((sum, write) => sum + group.offsets.growthOf(write), 0)
     if (writes.length === 0) proceed()
-    else if (!group.memory.hasRoomToGrow(bytes)) retry()
+    else if (!hasRoomFor(group, writes)) retry()
     else this.#commits.write(group, writes, (error) => (error === ErrorCode.None ? proceed() : retry()))
   }
+
+  #countMax(home: GroupHome, topic: string): number {
+    const recordBytes = TOMBSTONE_BYTES + VALUE_BYTES_MAX + CHARACTER_BYTES_MAX * (home.id.length + topic.length)
+    return Math.max(1, Math.floor(this.#options.settings.batchBytesMax / recordBytes))
+  }
+}
+
+function hasRoomFor({ memory, offsets }: Group, writes: readonly OffsetWrite[]): boolean {
+  return memory.hasRoomToGrow(writes.reduce((sum, write) => sum + offsets.growthOf(write), 0))
 }
 
 function startOf(starts: Starts, partition: number): CommittedOffset | null {

@@ -1,5 +1,5 @@
 // A call of `OwnerCalls`, and its result. Word 4 is the method, and each field of the argument or the result follows as
-// a double. Nothing is lent, so a call also gets through while the arena is full.
+// a double. Only a result's `records` are lent, so any other call also gets through while the arena is full.
 
 import { assert } from '../../../../base/lib/assert.ts'
 import { MESSAGE_WORDS } from '../../../../base/ring/descriptor.ts'
@@ -31,6 +31,10 @@ const SHAPES: { [Method in OwnerMethod]: [OwnerArgument<Method>, OwnerResult<Met
   beginningOf: [
     { reader: 0, withinMs: 0, currentLeaderEpoch: 0 },
     { error: 0, offset: 0 },
+  ],
+  childRecords: [
+    { child: 0, fromOffset: 0, lastFetchedEpoch: 0, currentLeaderEpoch: 0 },
+    { error: 0, offset: 0, leaderEpoch: 0, stableOffset: 0, isExhausted: 0 },
   ],
 }
 const METHODS = Object.keys(SHAPES) as OwnerMethod[]
@@ -65,16 +69,23 @@ export class OwnerResultMessage<Method extends OwnerMethod> implements Message {
   ticket = 0
   method!: Method
   result!: OwnerResult<Method>
+  /** The place of the records in the sender's arena. The receiver releases their block, unless they are empty. */
+  recordsOffset = 0
+  recordsLength = 0
 
   write(words: Int32Array, at: number): void {
     words[at] = OWNER_RESULT
     words[at + 1] = this.ticket
+    words[at + 2] = this.recordsOffset
+    words[at + 3] = this.recordsLength
     words[at + 4] = METHODS.indexOf(this.method)
     writeFields(words, at, SHAPES[this.method][1], this.result)
   }
 
   read(words: Int32Array, at: number): this {
     this.ticket = words[at + 1]!
+    this.recordsOffset = words[at + 2]!
+    this.recordsLength = words[at + 3]!
     this.method = METHODS[words[at + 4]!] as Method
     this.result = readFields(words, at, SHAPES[this.method][1])
     return this

@@ -1,4 +1,4 @@
-// Times the flush of one parent under one leader: it says when the producers have stopped sending strays. Pure.
+// Times one parent's grace period under one leader: it says when the producers have stopped sending strays. Pure.
 //
 // No broker can know that. So this decides only how many records are refused later, and never their order.
 
@@ -18,11 +18,11 @@ const QUIET_MS = 1000
 /** After an election, a producer may wait this long for its backoff and for the name of the new leader. */
 const ELECTED_MS = 2000
 /** A producer that ignores every nudge must not keep the children closed until the others' sends time out. */
-const FLUSH_MS_MAX = 10_000
+const GRACE_MS_MAX = 10_000
 /** Producers whose acknowledgements take this long have filled their connections, and may have strays queued behind. */
 const STALLED_MS = 500
 
-export interface FlushProgress {
+export interface GraceProgress {
   readonly endOffset: number
   readonly highWatermark: number
   readonly hasEnoughInSync: boolean
@@ -30,13 +30,13 @@ export interface FlushProgress {
   readonly awaitsRetry: boolean
 }
 
-export interface FlushStart {
+export interface GraceStart {
   /** The leadership has begun after the growth. */
   readonly isSuccessor: boolean
   readonly awaitsReconnects: boolean
 }
 
-export class ParentFlush {
+export class GracePeriod {
   readonly #quietMs: number
   #quietFromMs: number
   #deadlineMs: number
@@ -44,16 +44,16 @@ export class ParentFlush {
   /** The high watermark has to reach this offset, which the log had at that time. */
   #goal = { offset: 0, sinceMs: 0 }
 
-  constructor(nowMs: number, { isSuccessor, awaitsReconnects }: FlushStart) {
+  constructor(nowMs: number, { isSuccessor, awaitsReconnects }: GraceStart) {
     const waitMs = awaitsReconnects ? RECONNECTED_MS - QUIET_AFTER_RECONNECTS_MS : ANNOUNCED_MS
     this.#quietMs = awaitsReconnects && !isSuccessor ? QUIET_AFTER_RECONNECTS_MS : QUIET_MS
     this.#quietFromMs = nowMs + (isSuccessor ? Math.max(waitMs, ELECTED_MS) : waitMs)
-    this.#deadlineMs = nowMs + FLUSH_MS_MAX
+    this.#deadlineMs = nowMs + GRACE_MS_MAX
     this.#checkedMs = nowMs
   }
 
   /** The caller asks several times a second. The time in which the parent or its shard is stalled does not count. */
-  isOver(progress: FlushProgress, nowMs: number): boolean {
+  isOver(progress: GraceProgress, nowMs: number): boolean {
     const { endOffset, highWatermark, hasEnoughInSync, lastStrayMs, awaitsRetry } = progress
     const passedMs = nowMs - this.#checkedMs
     this.#checkedMs = nowMs

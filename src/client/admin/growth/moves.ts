@@ -1,0 +1,34 @@
+// Says how far a growth has moved the keys of a compacted topic. server/shard/growth/moves/README.md has the phases.
+import { type GrowthStep, SPENT } from '../../../base/model/growth.ts'
+
+/**
+ * How far the keys of one parent of a compacted topic have moved.
+ *
+ * `copying`: the new partitions get the parent's records of their keys. `waiting`: the parent keeps those records for
+ * the groups that have not read them. `dropping`: its replicas remove them. `done`: they are gone. `kept`: they stay,
+ * because the parent has lost records during the copy.
+ */
+export type MoveState = 'copying' | 'waiting' | 'dropping' | 'done' | 'kept'
+
+const WORDS: Readonly<Record<Exclude<MoveState, 'done'>, (parents: string) => string>> = {
+  copying: (parents) => `the keys that leave ${parents} are being copied to their new partitions`,
+  waiting: (parents) => `the keys that have left ${parents} stay there too, until every group has read them`,
+  dropping: (parents) =>
+    `the keys that have left ${parents} are being removed there, which needs compaction and every replica`,
+  kept: (parents) => `the keys that have left ${parents} stay there for good, because it lost records during the copy`,
+}
+
+export function moveStatesOf({ cuts, moves = [] }: GrowthStep): MoveState[] {
+  return moves.map(({ phase, isKept }, parent) => {
+    if (cuts[parent] === SPENT) return 'done'
+    if (phase === 'copied') return isKept ? 'kept' : 'waiting'
+    return phase === 'dropping' ? 'dropping' : 'copying'
+  })
+}
+
+export function movesInWords(topic: string, { moves = [] }: { readonly moves?: readonly MoveState[] }): string[] {
+  return Object.entries(WORDS).flatMap(([state, inWords]) => {
+    const parents = moves.flatMap((each, parent) => (each === state ? parent : []))
+    return parents.length === 0 ? [] : inWords(`${topic}:${parents.join(',')}`)
+  })
+}
