@@ -1,8 +1,10 @@
 // A compacted topic grows: its keys are copied to the new partitions, and then dropped in the old ones.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/base/model/error-codes.ts'
+import { COPIED_PRODUCER_IDS } from '../../src/base/model/key-moves.ts'
 import { CHILD_RECORDS } from '../../src/base/model/offset-marks.ts'
 import { listOffsetsApi } from '../../src/base/wire/generated/02-list-offsets.ts'
+import { writeTxnMarkersApi } from '../../src/base/wire/generated/27-write-txn-markers.ts'
 import { TRANSACTIONAL } from '../../src/base/wire/record-batch.ts'
 import { millrace } from '../apps/cli/millrace.ts'
 import { batchOf } from '../kit/batches.ts'
@@ -125,6 +127,17 @@ test.concurrent.each([true, false])('a transaction that is open at the cut ends 
   await addPartitions(client, producer, topic, [1])
   await until(async () => (await send(1, 'in the child')) === ErrorCode.None)
   expect(await readCommitted(client, topic, 1)).toEqual(['before'])
+  expect(await described(topic)).toContain('waits for open transactions')
+
+  // Nobody but its parent may end the copy of a transaction.
+  expect((await ok('status')).join()).not.toContain('hangs')
+  expect(await failure(`transaction abort --topic ${topic}:1 --start-offset 1`)).toMatch(/^exit 1/)
+  const marker = { ...producer, producerId: producer.producerId + COPIED_PRODUCER_IDS, transactionResult: false }
+  const markers = [
+    { ...marker, coordinatorEpoch: 0, transactionVersion: 0, topics: [{ name: topic, partitionIndexes: [1] }] },
+  ]
+  const [written] = (await client.call(writeTxnMarkersApi, { markers })).markers
+  expect(written!.topics[0]!.partitions[0]!.errorCode).toBe(ErrorCode.InvalidProducerIdMapping)
   expect((await endTransaction(client, producer, commits)).errorCode).toBe(ErrorCode.None)
   await ok(`produce ${topic} --key-separator :`, `${key}:after\n`)
 

@@ -38,6 +38,14 @@ export const COPIED_PRODUCER_IDS = 1e15
 /** Each copy of a copy adds to the id again, and after more of them it would not be a safe integer. */
 export const MOVES_MAX = 8
 
+/** Only the marker from the parent may end such a producer's transaction, so nobody else is told of it. */
+export function isCopiedProducer(
+  { movingGrowth }: { readonly movingGrowth: Growth | null },
+  producerId: number,
+): boolean {
+  return movingGrowth !== null && producerId >= COPIED_PRODUCER_IDS
+}
+
 /** Returns whether a parent may still have keys that it is to drop. */
 export function isMoving({ steps }: Growth): boolean {
   return steps.some(({ moves, cuts }) => moves !== undefined && cuts.some((cut) => cut !== SPENT))

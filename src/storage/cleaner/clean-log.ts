@@ -89,6 +89,8 @@ class CleaningPass {
   #knowsAborted = false
   /** The first offset of the earliest transaction that has no marker yet. */
   #firstOpenOffset = Number.POSITIVE_INFINITY
+  /** The segments before this offset may have been replaced by this pass. */
+  #replacedEndOffset = 0
   #readBytes = 0
   #writtenBytes = 0
 
@@ -121,6 +123,7 @@ class CleaningPass {
     const cleaned = await this.#withIndexSizes(segments.filter(({ baseOffset }) => baseOffset < mappedEndOffset))
     let cleanOffset = mappedEndOffset
     for (const group of groupSegments(cleaned, endOffset, this.#job)) {
+      this.#replacedEndOffset = group[0]!.baseOffset
       const outcome = await this.#cleanGroup(cleaner, group)
       if (outcome === 'ended') return null
       if (outcome === 'cleaned') continue
@@ -172,10 +175,13 @@ class CleaningPass {
     return batchIsTransactional(view, 0) && this.#aborted.has(batchProducerId(view, 0), batchBaseOffset(view, 0))
   }
 
-  /** Finds the aborted transactions. It reads all segments, because a marker may come long after its records. */
+  /**
+   * Finds the aborted transactions. It reads on to the log's end, because a marker may come long after its records. The
+   * segments that were replaced had no transaction, or this would have run before.
+   */
   async #findAborted(): Promise<void> {
     const cursor = new RecordCursor()
-    for (const segment of this.#job.segments) {
+    for (const segment of this.#job.segments.filter(({ baseOffset }) => baseOffset >= this.#replacedEndOffset)) {
       await this.#forEachBatch(segment, (batch, view) => {
         if (!batchIsTransactional(view, 0)) return true
         let controlType = -1

@@ -1,6 +1,7 @@
 // A compaction pass on a fake disk, and the clean offset that it reports.
 import { afterEach, expect, test, vi } from 'vitest'
 import { crc32c } from '../../../src/base/native/stand-in/crc32c.ts'
+import { TRANSACTIONAL } from '../../../src/base/wire/record-batch.ts'
 import { RecordBatchBuilder } from '../../../src/base/wire/record-batch-builder.ts'
 import { cleanLog } from '../../../src/storage/cleaner/clean-log.ts'
 import { CleanedSegment } from '../../../src/storage/cleaner/cleaned-segment.ts'
@@ -11,16 +12,20 @@ import { FakeDisk, fakeEnv } from '../../cluster/raft/fake-disk.ts'
 
 const IDENTITY = { topic: 't', topicId: 'AAAAAAAAAAAAAAAAAAAAEQ', partition: 0, directory: 'data/t-0' }
 const BASES = [0, 10, 20]
+const TRANSACTION = { producerId: 7, producerEpoch: 0, baseSequence: 0, attributes: TRANSACTIONAL }
 const disk = new FakeDisk()
 
 afterEach(() => vi.restoreAllMocks())
 
 /** Each segment has one record, of the same key. */
-async function clean(dirtyOffset: number) {
+async function clean(dirtyOffset: number, transactionalOffset = -1) {
   const swapped: number[] = []
   const segments = []
   for (const baseOffset of BASES) {
-    const builder = new RecordBatchBuilder(crc32c).begin({ baseOffset })
+    const builder = new RecordBatchBuilder(crc32c).begin({
+      baseOffset,
+      ...(baseOffset === transactionalOffset && TRANSACTION),
+    })
     builder.add({ timestampMs: 1, key: Buffer.from('a'), value: Buffer.from(`${baseOffset}`) })
     const bytes = builder.finish().slice()
     const file = await disk.open(segmentPath(IDENTITY.directory, baseOffset, 'log'), 'write')
@@ -51,6 +56,7 @@ async function clean(dirtyOffset: number) {
     throttle: async () => undefined,
     swapIn: async ({ baseOffset }) => {
       swapped.push(baseOffset)
+      await disk.remove(segmentPath(IDENTITY.directory, baseOffset, 'log'))
       return true
     },
     signal: new AbortController().signal,
@@ -60,6 +66,10 @@ async function clean(dirtyOffset: number) {
 
 test('the whole range is clean if every segment can be rewritten', async () => {
   expect(await clean(0)).toEqual({ cleanOffset: 30, swapped: [0, 10] })
+})
+
+test('a transaction that only the clean part has is looked for in no segment that was replaced', async () => {
+  expect(await clean(20, 10)).toEqual({ cleanOffset: 30, swapped: [0, 10] })
 })
 
 test('the clean offset stops at a segment that would be too long, which keeps records that later tombstones delete', async () => {

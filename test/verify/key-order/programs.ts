@@ -21,6 +21,11 @@ export interface ClientProgram {
   readonly protocols: readonly string[]
   /** Whether a producer without settings is idempotent. */
   readonly isIdempotent: boolean
+  /**
+   * Its producer drops, repeats and reorders records when a leader dies, also with idempotence, also without a growth.
+   * So it keeps its defaults under kills, and a group is judged by what the topic has.
+   */
+  readonly failsAtElections?: true
 }
 
 const BOTH = ['classic', 'consumer']
@@ -52,7 +57,13 @@ export const PROGRAMS: Readonly<Record<string, () => Promise<ClientProgram>>> = 
   async kafkajs() {
     const [, program] = (await installClient('kafkajs')).installation.command
     const env = { PACKAGES: join(program!, '..'), KAFKAJS_NO_PARTITIONER_WARNING: '1' }
-    return { command: typescriptCommand(NODE_CLIENTS, 'kafkajs'), env, protocols: ['classic'], isIdempotent: false }
+    return {
+      command: typescriptCommand(NODE_CLIENTS, 'kafkajs'),
+      env,
+      protocols: ['classic'],
+      isIdempotent: false,
+      failsAtElections: true,
+    }
   },
   millrace: async () => ({ command: typescriptCommand(NODE_CLIENTS, 'millrace'), protocols: BOTH, isIdempotent: true }),
 }

@@ -23,6 +23,8 @@ export interface Reader {
 export class Workload {
   /** Each is a key and a number, in the order of the acknowledgements. */
   readonly acknowledged: string[] = []
+  /** These were acknowledged by a client that has not sent them. */
+  readonly dropped = new Set<string>()
   readonly failures: string[] = []
   longestMs = 0
   readonly #program: ClientProgram

@@ -4,14 +4,19 @@ import { type GrowthStep, SPENT } from '../../../base/model/growth.ts'
 /**
  * How far the keys of one parent of a compacted topic have moved.
  *
- * `copying`: the new partitions get the parent's records of their keys. `waiting`: the parent keeps those records for
- * the groups that have not read them. `dropping`: its replicas remove them. `done`: they are gone. `kept`: they stay,
- * because the parent has lost records during the copy.
+ * - `copying`: the new partitions get the parent's records of their keys.
+ * - `committing`: they are open, and their copy waits for replicas or for transactions.
+ * - `waiting`: the parent keeps those records for the groups that have not read them.
+ * - `dropping`: its replicas remove them.
+ * - `done`: they are gone.
+ * - `kept`: they stay, because the parent has lost records during the copy.
  */
-export type MoveState = 'copying' | 'waiting' | 'dropping' | 'done' | 'kept'
+export type MoveState = 'copying' | 'committing' | 'waiting' | 'dropping' | 'done' | 'kept'
 
 const WORDS: Readonly<Record<Exclude<MoveState, 'done'>, (parents: string) => string>> = {
   copying: (parents) => `the keys that leave ${parents} are being copied to their new partitions`,
+  committing: (parents) =>
+    `the keys that have left ${parents} are being committed in their new partitions, which waits for open transactions`,
   waiting: (parents) => `the keys that have left ${parents} stay there too, until every group has read them`,
   dropping: (parents) =>
     `the keys that have left ${parents} are being removed there, which needs compaction and every replica`,
@@ -22,6 +27,7 @@ export function moveStatesOf({ cuts, moves = [] }: GrowthStep): MoveState[] {
   return moves.map(({ phase, isKept }, parent) => {
     if (cuts[parent] === SPENT) return 'done'
     if (phase === 'copied') return isKept ? 'kept' : 'waiting'
+    if (phase === 'following' && cuts[parent]! > 0) return 'committing'
     return phase === 'dropping' ? 'dropping' : 'copying'
   })
 }

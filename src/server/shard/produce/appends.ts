@@ -10,7 +10,7 @@ import { fromWords, highWord, lowWord } from '../../../base/lib/int64.ts'
 import { Pool } from '../../../base/lib/pool.ts'
 import { Codec } from '../../../base/model/codec.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
-import { awaitsCopy } from '../../../base/model/key-moves.ts'
+import { awaitsCopy, isCopiedProducer } from '../../../base/model/key-moves.ts'
 import {
   BATCH_ATTRIBUTES,
   BATCH_BASE_SEQUENCE,
@@ -261,9 +261,11 @@ export class Appends {
       if (error !== ErrorCode.None) return error
     }
     const { movingGrowth } = log.config
-    // Markers and records with acks=0 pass no gate, but they too would take the offsets of the copy.
-    if (movingGrowth !== null && awaitsCopy(movingGrowth, log.identity.partition, log.endOffset))
-      return ErrorCode.NotEnoughReplicas
+    if (movingGrowth !== null) {
+      // Markers and records with acks=0 pass no gate, but they too would take the offsets of the copy.
+      if (awaitsCopy(movingGrowth, log.identity.partition, log.endOffset)) return ErrorCode.NotEnoughReplicas
+      if (isCopiedProducer(log.config, producerId)) return ErrorCode.InvalidProducerIdMapping
+    }
     if (isTransactional) {
       const admission = verifications.admit(append, producerId, producerEpoch, baseSequence)
       if (admission !== ErrorCode.None) return admission === VERIFYING ? ErrorCode.None : admission

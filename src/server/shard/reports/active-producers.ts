@@ -2,6 +2,7 @@
 //
 // Owner: the shard.
 
+import { isCopiedProducer } from '../../../base/model/key-moves.ts'
 import { isReadOnly } from '../../../base/model/mirror.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import { snapshotOf } from '../../../storage/log/segment/producer-snapshot.ts'
@@ -17,8 +18,9 @@ export function activeProducers(routes: Routes, partitions: readonly PartitionNa
   })
 }
 
-function producersOf({ producers, transactions }: PartitionLog): ActiveProducer[] {
-  return snapshotOf(producers, transactions).map((row) => ({
+function producersOf({ producers, transactions, config }: PartitionLog): ActiveProducer[] {
+  const rows = snapshotOf(producers, transactions).filter(({ producerId }) => !isCopiedProducer(config, producerId))
+  return rows.map((row) => ({
     producerId: row.producerId,
     producerEpoch: row.epoch,
     lastSequence: row.lastSequence,

@@ -8,7 +8,7 @@
 // Owner: the shard that leads the partition. Age counts from when the shard first saw the transaction, because clients
 // choose the timestamps of their records.
 
-import { COPIED_PRODUCER_IDS } from '../../../base/model/key-moves.ts'
+import { isCopiedProducer } from '../../../base/model/key-moves.ts'
 import { isReadOnly } from '../../../base/model/mirror.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import type { TransactionState } from '../../../base/wire/generated/65-describe-transactions.ts'
@@ -121,8 +121,7 @@ export class HangingTransactions {
     const [oldest] = log.transactions?.open ?? []
     // The transactions of a mirror have their coordinators in the source.
     if (oldest === undefined || isReadOnly(log.config.mirror)) return null
-    // A transaction in the copy of a grown topic's child ends with the one in its parent.
-    if (log.config.movingGrowth !== null && oldest.producerId >= COPIED_PRODUCER_IDS) return null
+    if (isCopiedProducer(log.config, oldest.producerId)) return null
     const { nodeId, image } = this.#options
     const { topicId, partition } = log.identity
     if (partitionOf(image.topics.byId(topicId), partition)?.leader !== nodeId) return null

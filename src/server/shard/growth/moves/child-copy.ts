@@ -9,7 +9,7 @@
 
 import type { Limited } from '../../../../base/lib/limited.ts'
 import { ErrorCode, errorName } from '../../../../base/model/error-codes.ts'
-import { awaitsCopy, COPIED_PRODUCER_IDS, movingStepOf } from '../../../../base/model/key-moves.ts'
+import { awaitsCopy, isCopiedProducer, movingStepOf } from '../../../../base/model/key-moves.ts'
 import { isReadOnly } from '../../../../base/model/mirror.ts'
 import { CHILD_RECORDS } from '../../../../base/model/offset-marks.ts'
 import { CONSUMER_REPLICA_ID } from '../../../../base/model/protocol-values.ts'
@@ -215,8 +215,8 @@ function isOpen({ config: { movingGrowth }, identity, endOffset }: PartitionLog)
 }
 
 /** The oldest comes first. */
-function copiedTransactionsOf({ transactions }: PartitionLog): TransactionalProducer[] {
-  return [...(transactions?.open ?? [])].filter(({ producerId }) => producerId >= COPIED_PRODUCER_IDS)
+function copiedTransactionsOf({ transactions, config }: PartitionLog): TransactionalProducer[] {
+  return [...(transactions?.open ?? [])].filter(({ producerId }) => isCopiedProducer(config, producerId))
 }
 
 function* batchesIn(records: Uint8Array = new Uint8Array()): Generator<DataView> {
