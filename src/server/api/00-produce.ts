@@ -57,6 +57,11 @@ export const WHOLE_NUDGES_VERSION_MAX = 7
  */
 const RECORD_ERRORS_MAX = 1024
 
+export interface RequestNudges {
+  /** Returns true if a request with the topic is to be refused, a promise that its response must wait for, or false. */
+  judge(topicId: string, connectionId: number, lastPartition: number, isTransactional: boolean): boolean | Promise<void>
+}
+
 export interface ProduceContext {
   readonly routes: Routes
   readonly brokers: BrokersImage
@@ -66,8 +71,8 @@ export interface ProduceContext {
   readonly arena: { readonly bytes: Uint8Array; readonly view: DataView }
   /** Looks up a topic's configs. It is too slow to call for every batch. */
   settingsOf(topic: string): TopicSettings
-  /** Returns true if a request with the topic is to be refused, a promise that its response must wait for, or false. */
-  nudgeWhole(topicId: string, connectionId: number): boolean | Promise<void>
+  /** It returns null until the cluster has a topic that has grown. */
+  wholeNudges(): RequestNudges | null
   /** A grown topic has refused the caller's batch for good. */
   onMisplaced(topic: string, partition: number, caller: Caller): void
   /**
@@ -255,11 +260,18 @@ export class ProduceCall extends Call {
   }
 
   #nudgeWhole(context: ProduceContext): boolean {
-    const { topicData } = this.request
+    const nudges = context.wholeNudges()
+    if (nudges === null) return false
+
+    const { topicData, transactionalId } = this.request
     let isNudged = false
     for (let i = 0; i < topicData.count; i++) {
-      const topic = context.routes.topicByName(topicData.at(i).name)
-      const verdict = topic !== undefined && context.nudgeWhole(topic.image.topicId, this.connectionId)
+      const { name, partitionData } = topicData.at(i)
+      const topic = context.routes.topicByName(name)
+      if (topic === undefined) continue
+      let lastPartition = 0
+      for (let j = 0; j < partitionData.count; j++) lastPartition = Math.max(lastPartition, partitionData.at(j).index)
+      const verdict = nudges.judge(topic.image.topicId, this.connectionId, lastPartition, transactionalId !== null)
       if (typeof verdict === 'boolean') isNudged ||= verdict
       else this.#respondAfter(verdict)
     }

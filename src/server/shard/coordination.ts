@@ -25,7 +25,7 @@ const MARKER_TIMEOUT_MS = 30_000
 export interface CoordinationOptions
   extends Pick<CoordinatorsOptions, 'scan' | 'suspect'>,
     Pick<GroupCoordinatorsOptions, 'authorizer' | 'shareStates' | 'lookUpOffset'>,
-    Pick<TransactionsOptions, 'logs' | 'takeProducerId' | 'trustedMs'>,
+    Pick<TransactionsOptions, 'logs' | 'takeProducerId' | 'trustedMs' | 'defersTransaction'>,
     Pick<ShareCoordinatorsOptions, 'onShareCoordinator'>,
     Pick<MarkerWritesOptions, 'sync'>,
     Pick<LocalBrokerOptions, 'callOwner' | 'awaitMetadata'> {

@@ -202,7 +202,7 @@ export abstract class ShardParts {
         addPartition: (request) => this.coordination.transactions.verificationRequests.addPartition(request),
       },
       growthGate: () => this.grownTopics.get().gate,
-      nudgeWhole: (topicId, connectionId) => this.grownTopics.built?.wholeNudges.judge(topicId, connectionId) ?? false,
+      wholeNudges: () => this.grownTopics.built?.wholeNudges ?? null,
       onMisplaced: (...refusal) => this.grownTopics.get().refusedProducers.add(...refusal),
       relieve: () => this.relieveMemory(),
     })
@@ -222,6 +222,11 @@ export abstract class ShardParts {
       authorizer: this.options.authorizer,
       takeProducerId: () => this.takeProducerId(),
       lookUpOffset: (lookUp) => this.grownTopics.get().lookUpOffset(lookUp),
+      defersTransaction: (topic, producerId) =>
+        this.grownTopics.built?.wholeNudges.defersTransaction(
+          this.core.image.topics.byName(topic)?.topicId ?? '',
+          producerId,
+        ) ?? false,
       shareStates: () => this.shareGroups.get().shareStates,
       // `OvertakenQueues` watches a coordinator's share partitions even if no member fetches.
       onShareCoordinator: () => this.shareGroups.get(),

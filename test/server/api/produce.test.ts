@@ -79,8 +79,8 @@ class World implements ProduceContext {
 
   onMisplaced(): void {}
 
-  nudgeWhole(): boolean {
-    return false
+  wholeNudges(): null {
+    return null
   }
 
   settingsOf(): TopicSettings {

@@ -43,10 +43,10 @@ test('every connection is refused for one pause, from the same moment on all bro
   const clock = { nowMs: () => nowMs, wallMs: () => 5000 + nowMs, sleep: async () => undefined }
   const prompt = new WholeNudges(clock)
   const delayed = new WholeNudges(clock)
-  const verdicts = (connectionId: number) => [prompt, delayed].map((each) => each.judge('id', connectionId))
-  prompt.begin('id', 5000, true)
+  const verdicts = (connectionId: number) => [prompt, delayed].map((each) => each.judge('id', connectionId, 1, false))
+  prompt.begin('id', { atMs: 5000, from: 2 }, true)
   nowMs = 60
-  delayed.begin('id', 5000, true)
+  delayed.begin('id', { atMs: 5000, from: 2 }, true)
   expect(verdicts(1)).toEqual([false, false])
 
   nowMs = ANNOUNCED_MS - 1
@@ -55,5 +55,23 @@ test('every connection is refused for one pause, from the same moment on all bro
   expect(verdicts(1)).toEqual([true, true])
   nowMs += PAUSE_MS
   expect([...verdicts(1), ...verdicts(2)]).toEqual([false, false, true, true])
-  expect(prompt.judge('another topic', 3)).toBe(false)
+  expect(prompt.judge('another topic', 3, 1, false)).toBe(false)
+  expect([prompt.judge('id', 4, 2, false), prompt.judge('id', 4, 1, false)]).toEqual([false, false])
+})
+
+test('a transactional producer is nudged by its coordinator first, and by the leaders only later', () => {
+  let nowMs = 0
+  const nudges = new WholeNudges({ nowMs: () => nowMs, wallMs: () => nowMs, sleep: async () => undefined })
+  const verdictsAt = (ms: number) => {
+    nowMs = ms
+    return [nudges.defersTransaction('id', 7), nudges.judge('id', 1, 0, true)]
+  }
+  nudges.begin('id', { atMs: 0, from: 2 }, true)
+  expect([0, 300, 499, 500, 1000].map(verdictsAt)).toEqual([
+    [true, false],
+    [true, false],
+    [true, false],
+    [false, false],
+    [false, true],
+  ])
 })

@@ -214,6 +214,7 @@ export class Node {
       logs: () => [],
       trustedMs: () => clock.wallMs(),
       shareStates: notSimulated,
+      defersTransaction: () => false,
       lookUpOffset: notSimulated,
       onShareCoordinator: notSimulated,
     })

@@ -25,6 +25,8 @@ import type { TransactionalIds } from './transactional-ids.ts'
 
 const BROKER_VERSIONS_FROM = 4
 const PRODUCER_FENCED_FROM = 2
+/** This is the last version that kafkajs has: see server/shard/growth/whole-nudges.ts. */
+const DEFERRED_VERSION_MAX = 1
 
 export class AddPartitions {
   readonly #turn: TransactionTurn
@@ -58,11 +60,20 @@ export class AddPartitions {
       producerEpoch: request.v3AndBelowProducerEpoch,
     }
     const topics = request.v3AndBelowTopics
-    this.#add(producer, topics.map(toSchema), 0, (error) => {
+    const respond = (error: ErrorCode) => {
       const known = fencedError(error, apiVersion, PRODUCER_FENCED_FROM)
       const resultsByTopicV3AndBelow = resultsOf(topics, () => known)
       this.#turn.respond(token, { errorCode: 0, resultsByTransaction: [], resultsByTopicV3AndBelow })
-    })
+    }
+    if (apiVersion <= DEFERRED_VERSION_MAX && this.#isDeferred(producer, topics))
+      respond(ErrorCode.ConcurrentTransactions)
+    else this.#add(producer, topics.map(toSchema), 0, respond)
+  }
+
+  #isDeferred({ transactionalId, producerId }: Producer, topics: readonly { readonly name: string }[]): boolean {
+    const state = this.#ids.find(transactionalId)
+    const begins = state?.producerId === producerId && state.status !== Status.Ongoing
+    return begins && topics.some(({ name }) => this.#options.defersTransaction?.(name, producerId))
   }
 
   onOffsets({ token, apiVersion, request }: RequestEvent<AddOffsetsToTxnRequest, AddOffsetsToTxnResponse>): void {

@@ -69,6 +69,8 @@ export interface TransactionMachineOptions {
   readonly memory: CoordinatorMemory
   /** Returns the partition of __consumer_offsets that a group belongs to. */
   readonly offsetsPartitionOf: (groupId: string) => number
+  /** Returns whether an old client is to refresh its metadata before it begins a transaction in a grown topic. */
+  readonly defersTransaction?: (topic: string, producerId: number) => boolean
   /** Reports a rejected marker to the operator. */
   readonly onMarkerRejected?: (rejected: RejectedMarker) => void
   /** Returns the time that ids expire by. The default is the wall clock, which may jump. */

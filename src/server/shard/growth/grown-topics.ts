@@ -126,7 +126,7 @@ export class GrownTopics implements ShardPart {
         hangUps,
         unfinishedMs: atMs,
       })
-      if (addition !== undefined) this.wholeNudges.begin(topicId, addition.atMs, isNews)
+      if (addition !== undefined) this.wholeNudges.begin(topicId, addition, isNews)
     }
     this.#dueMs = 0
   }

@@ -5,10 +5,15 @@
 // again, but sends nothing to a leader that has succeeded. So it would drop the records that have moved there, and
 // report success. Therefore all brokers begin to refuse at the same time, and whatever the keys are.
 //
-// Owner: the shard of the connections.
+// The parts of a transactional send leave one after the other, and would often lie on both sides of that time. So its
+// coordinator nudges such a producer first, when a transaction begins and nothing of it is written yet.
+//
+// Owner: the shard of the connections, or of the transaction coordinator.
 
 import type { Clock } from '../../../base/lib/env.ts'
+import type { Addition } from '../../../base/model/growth.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
+import type { RequestNudges } from '../../api/00-produce.ts'
 import { ANNOUNCED_MS } from './grace-period.ts'
 import { PAUSE_MS } from './senders.ts'
 
@@ -21,17 +26,24 @@ const STALE_MS = 600_000
  */
 const LULL_MS = 100
 const START_MARGIN_MS = 20
+/** Leaders nudge transactional requests this much later, which is still before the earliest seal. */
+const TRANSACTIONS_LATER_MS = 800
+/** All additions of one send arrive within this time, and the shortest backoff of kafkajs is 240 ms. */
+const TRANSACTION_PAUSE_MS = 200
 /** The start is by the controller's clock, unless this broker's differs by more than that. */
 const CLOCK_SKEW_MS_MAX = 100
-const CONNECTIONS_MAX = 100_000
+const SENDERS_MAX = 100_000
 
 interface Stretch {
   readonly startMs: number
+  readonly firstChild: number
+  /** The time of each transactional producer's nudge, by its id. */
+  readonly deferredMs: Map<number, number>
   /** The time of each connection's nudge, by its id. */
   readonly nudgedMs: Map<number, number>
 }
 
-export class WholeNudges {
+export class WholeNudges implements RequestNudges {
   readonly #clock: Clock
   readonly #stretches = new Map<Uuid, Stretch>()
 
@@ -39,11 +51,12 @@ export class WholeNudges {
     this.#clock = clock
   }
 
-  /** `announcedWallMs` is the controller's time of the growth. `isNews` says that this shard has just learnt of it. */
-  begin(topicId: Uuid, announcedWallMs: number, isNews: boolean): void {
-    const ageMs = this.#clock.wallMs() - announcedWallMs
+  /** `isNews` says that this shard has just learnt of the addition. */
+  begin(topicId: Uuid, { atMs, from }: Pick<Addition, 'atMs' | 'from'>, isNews: boolean): void {
+    const ageMs = this.#clock.wallMs() - atMs
     const trustedAgeMs = isNews ? Math.max(-CLOCK_SKEW_MS_MAX, Math.min(CLOCK_SKEW_MS_MAX, ageMs)) : ageMs
-    this.#stretches.set(topicId, { startMs: this.#clock.nowMs() - trustedAgeMs + ANNOUNCED_MS, nudgedMs: new Map() })
+    const startMs = this.#clock.nowMs() - trustedAgeMs + ANNOUNCED_MS
+    this.#stretches.set(topicId, { startMs, firstChild: from, deferredMs: new Map(), nudgedMs: new Map() })
   }
 
   end(topicId: Uuid): void {
@@ -57,17 +70,37 @@ export class WholeNudges {
     return this.#stretches.has(topicId)
   }
 
-  /** Returns true if the request is to be refused, a promise that its response must wait for, or false. */
-  judge(topicId: Uuid, connectionId: number): boolean | Promise<void> {
+  judge(topicId: Uuid, connectionId: number, lastPartition: number, isTransactional: boolean): boolean | Promise<void> {
     if (!this.covers(topicId)) return false
-    const { startMs, nudgedMs } = this.#stretches.get(topicId)!
+    const stretch = this.#stretches.get(topicId)!
+    const { firstChild, nudgedMs } = stretch
+    // A client that names a child knows of the growth.
+    if (lastPartition >= firstChild) {
+      remember(nudgedMs, connectionId, Number.NEGATIVE_INFINITY)
+      return false
+    }
+
+    const startMs = stretch.startMs + (isTransactional ? TRANSACTIONS_LATER_MS : 0)
     const nowMs = this.#clock.nowMs()
     if (nowMs < startMs) return nowMs >= startMs - LULL_MS && this.#clock.sleep(startMs + START_MARGIN_MS - nowMs)
-
-    if (!nudgedMs.has(connectionId)) {
-      if (nudgedMs.size >= CONNECTIONS_MAX) nudgedMs.delete(nudgedMs.keys().next().value!)
-      nudgedMs.set(connectionId, nowMs)
-    }
-    return nowMs < nudgedMs.get(connectionId)! + PAUSE_MS
+    return nowMs < remember(nudgedMs, connectionId, nowMs) + PAUSE_MS
   }
+
+  /** Returns whether a transaction that begins with the topic is refused for now, so that its client refreshes. */
+  defersTransaction(topicId: Uuid, producerId: number): boolean {
+    if (!this.covers(topicId)) return false
+    const { startMs, deferredMs } = this.#stretches.get(topicId)!
+    const nowMs = this.#clock.nowMs()
+    // Before the start, the refresh may go to a broker that does not know of the growth yet.
+    return nowMs < startMs || nowMs < remember(deferredMs, producerId, nowMs) + TRANSACTION_PAUSE_MS
+  }
+}
+
+/** Returns the time that the sender has. That is `ms` if it had none. */
+function remember(times: Map<number, number>, sender: number, ms: number): number {
+  if (!times.has(sender)) {
+    if (times.size >= SENDERS_MAX) times.delete(times.keys().next().value!)
+    times.set(sender, ms)
+  }
+  return times.get(sender)!
 }

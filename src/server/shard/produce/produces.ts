@@ -49,7 +49,7 @@ export interface ProducesOptions extends ShardCore {
   /** The next two are called only for topics that have grown. */
   growthGate: () => GrowthGate
   onMisplaced: ProduceContext['onMisplaced']
-  nudgeWhole: ProduceContext['nudgeWhole']
+  wholeNudges: ProduceContext['wholeNudges']
   /** Frees memory when the arena is short of it. */
   relieve: () => void
 }
@@ -60,7 +60,7 @@ export class Produces implements ProduceContext {
   readonly arena: Arena
   readonly settingsOf: (topic: string) => TopicSettings
   readonly onMisplaced: ProduceContext['onMisplaced']
-  readonly nudgeWhole: ProduceContext['nudgeWhole']
+  readonly wholeNudges: ProduceContext['wholeNudges']
   readonly #options: ProducesOptions
   readonly #appends: Appends
   readonly #decompressions: Decompressions
@@ -82,7 +82,7 @@ export class Produces implements ProduceContext {
     this.arena = options.arena
     this.settingsOf = options.settingsOf
     this.onMisplaced = options.onMisplaced
-    this.nudgeWhole = options.nudgeWhole
+    this.wholeNudges = options.wholeNudges
     const { shardIndex, native, arena, arenas, storage, background, doorbell, counters, tick, relieve, log, wake } =
       options
     this.#decompressions = new Decompressions({

@@ -23,6 +23,7 @@ export interface TransactionCoordinatorsOptions {
   services: TransactionServices
   /** Returns the wall-clock time, following a jump of the clock only as far as it is trusted. */
   trustedMs: () => number
+  defersTransaction: (topic: string, producerId: number) => boolean
   log: Log
 }
 
@@ -82,6 +83,7 @@ export class TransactionCoordinators implements CoordinatorKind {
       },
       memory: this.#memory.part(),
       offsetsPartitionOf: (groupId) => coordinatorPartition(groupId, offsetsPartitions()),
+      defersTransaction: this.#options.defersTransaction,
       onMarkerRejected: (rejected) => this.#logRejected(rejected),
       trustedMs,
     })

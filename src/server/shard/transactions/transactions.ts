@@ -10,7 +10,7 @@ import type { ShardCore } from '../shard-core.ts'
 import { HangingTransactions } from './hanging-transactions.ts'
 import { MarkerSender } from './marker-sender.ts'
 import { PartitionSyncs } from './partition-syncs.ts'
-import { TransactionCoordinators } from './transaction-coordinators.ts'
+import { TransactionCoordinators, type TransactionCoordinatorsOptions } from './transaction-coordinators.ts'
 import { TransactionOwners } from './transaction-owners.ts'
 
 /** A leader responds to a marker once the whole ISR has it, and waits up to 30 s for that. */
@@ -24,6 +24,7 @@ export interface TransactionsOptions extends ShardCore {
   /** Resolves to -1 if no producer id is available now. Never rejects. */
   takeProducerId: () => Promise<number>
   trustedMs: () => number
+  defersTransaction: TransactionCoordinatorsOptions['defersTransaction']
 }
 
 export class Transactions {
@@ -54,6 +55,7 @@ export class Transactions {
         mark: (...args) => this.#markers.mark(...args),
       },
       trustedMs: options.trustedMs,
+      defersTransaction: options.defersTransaction,
       log: options.log,
     })
     const owners = new TransactionOwners({ nodeId, image, brokerRequests: this.#toCoordinators })
