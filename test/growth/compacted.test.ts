@@ -45,7 +45,7 @@ function fill(topic: string, from: number, to: number, port?: number): Promise<s
 }
 
 test.concurrent('groups get each record once, and the parents drop the keys only when all have read them', async () => {
-  await ok(`topic create table --partitions 2 ${COMPACTED} --config compression.type=zstd`)
+  await ok(`topic create table --partitions 2 --config cleanup.policy=compact,delete --config compression.type=zstd`)
   await fill('table', 0, 2)
   await ok('group reset-offsets slow --topic table --to-earliest')
   await ok('consume table --group idle --until-end')
@@ -59,6 +59,7 @@ test.concurrent('groups get each record once, and the parents drop the keys only
   expect(ordersIn(await ok('consume table --group early --until-end'))).toEqual(['0,1,2,3'])
   expect(await described('table')).toMatch(/table:0,1 stay there too.*group slow does not get/s)
   expect(await failure('topic grow table --forget')).toMatch(/^exit 1.*still moving/s)
+  expect(await failure('topic delete-records table --all')).toMatch(/^exit 1.*still moving/s)
   expect(await failure('config set --topic table cleanup.policy=delete')).toMatch(/^exit 1.*must stay compacted/s)
   expect(ordersIn(await ok('consume table --group slow --until-end'))).toEqual(['0,1,2,3'])
 

@@ -108,7 +108,7 @@ async function play(program: ClientProgram, scenario: Scenario, shift: number, r
     }
     const { longestMs } = workload
 
-    if (!isReleased) readers.push(...(await laterReaders(workload, program, command)))
+    readers.push(...(await (isReleased ? releasedReaders : laterReaders)(workload, program, command)))
     if (isCompacted) readers.push(await readerAfterMove(workload, program, faults, killTurn !== undefined))
     await sleep(3000)
     await workload.pause()
@@ -154,6 +154,12 @@ async function untilCommitted(readers: readonly Reader[], command: Command): Pro
     )
     if (!isReady) throw new Error(`the groups have not committed in both partitions: ${stdout}`)
   }, 60_000)
+}
+
+/** The lagging groups may have caught up before their release. This one reads parents and children side by side. */
+async function releasedReaders(workload: Workload, { protocols }: ClientProgram, command: Command): Promise<Reader[]> {
+  await command(`topic grow ${TOPIC} --release side-by-side`)
+  return [workload.read('side-by-side', protocols[0]!, 'earliest')]
 }
 
 /** One group begins at the first records, one is reset to them, and one begins at the end. */

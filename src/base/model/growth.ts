@@ -47,6 +47,8 @@ export interface TopicGrowth {
   readonly growth: Growth | null
   /** While the new partitions of a compacted topic are hidden, this is the growth with the step that adds them. */
   readonly comingGrowth?: Growth
+  /** These hidden partitions have no leader. Their replicas are on these brokers. */
+  readonly offline?: { readonly partitions: readonly number[]; readonly brokers: readonly number[] }
   /** These groups do not wait for the cuts of the steps up to that number of partitions. */
   readonly released: readonly { readonly group: string; readonly upTo: number }[]
 }

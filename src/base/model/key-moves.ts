@@ -51,6 +51,13 @@ export function isMoving({ steps }: Growth): boolean {
   return steps.some(({ moves, cuts }) => moves !== undefined && cuts.some((cut) => cut !== SPENT))
 }
 
+/** A parent that keeps its keys for good has nothing more to do once its children have their copy. */
+export function willMoveKeys({ steps }: Growth): boolean {
+  return steps.some(({ cuts, moves = [] }) =>
+    moves.some(({ phase, isKept }, parent) => cuts[parent] !== SPENT && !(isKept && phase === 'copied')),
+  )
+}
+
 /** Returns the step that has added the partition, if the move of its parent has not ended. */
 export function movingStepOf({ steps }: Growth, child: number): GrowthStep | undefined {
   for (const step of steps) {

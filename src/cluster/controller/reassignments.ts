@@ -38,6 +38,7 @@ export function alterReassignments(
         ? cancellation(state, topic, partitionId, partition)
         : (validateReplicas(state, replicas, undefined, partition.replicas) ??
           (allowReplicationFactorChange ? null : validateReplicationFactor(partition, replicas)) ??
+          validateHiddenPartitions(state, topic, partition, replicas) ??
           validateDroppedCopies(partition, replicas) ??
           reassignment(partition, replicas))
     if ('code' in change) return change
@@ -126,6 +127,19 @@ function cancellation(
   return invalid(
     `Unable to revert partition assignment for ${topic.name}:${partitionId} because it would require an unclean leader election.`,
   )
+}
+
+/** The caller knows nothing of a growth's hidden partitions, which would keep the old replication factor. */
+function validateHiddenPartitions(
+  { image }: ControllerState,
+  topic: TopicImage,
+  partition: PartitionImage,
+  target: readonly number[],
+): ApiError | null {
+  const hasHidden = image.topics.partitionCountOf(topic) < topic.partitions.length
+  if (!hasHidden || validateReplicationFactor(partition, target) === null) return null
+  const message = `The replication factor of ${topic.name} can change when its growth has shown the new partitions.`
+  return { code: ErrorCode.InvalidReplicationFactor, message }
 }
 
 /** The current replication factor does not count replicas that a reassignment in progress removes. */

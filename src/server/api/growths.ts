@@ -2,6 +2,7 @@
 import { Operation } from '../../base/model/acl.ts'
 import type { TopicGrowth } from '../../base/model/growth.ts'
 import { grownTopicIds, growthOf, releasedGroups, storedGrowthOf } from '../../cluster/metadata/growths.ts'
+import type { TopicImage } from '../../cluster/metadata/topics.ts'
 import type { ControlContext } from './define-api.ts'
 import { isGroupAllowed, isTopicAllowed, silently } from './permissions.ts'
 
@@ -17,16 +18,26 @@ export function describeGrowths(names: readonly string[], context: ControlContex
     .filter(({ name }) => isTopicAllowed(rights, Operation.Describe, name))
     .map((topic) => {
       const { name, topicId } = topic
+      const partitionCount = image.topics.partitionCountOf(topic)
       const growth = growthOf(image, topicId)
       const stored = storedGrowthOf(image, topicId)
       const released = stored === null ? [] : releasedGroups(image, topicId)
       return {
         topic: name,
         topicId,
-        partitionCount: image.topics.partitionCountOf(topic),
+        partitionCount,
         growth,
-        ...(stored !== null && stored !== growth && { comingGrowth: stored }),
+        ...(stored !== null &&
+          stored !== growth && { comingGrowth: stored, offline: offlineFrom(partitionCount, topic) }),
         released: released.filter(({ group }) => isGroupAllowed(rights, Operation.Describe, group)),
       }
     })
+}
+
+function offlineFrom(first: number, topic: TopicImage): NonNullable<TopicGrowth['offline']> {
+  const partitions = topic.partitions.flatMap(({ leader }, partition) =>
+    partition >= first && leader < 0 ? partition : [],
+  )
+  const brokers = new Set(partitions.flatMap((partition) => topic.partitions[partition]!.replicas))
+  return { partitions, brokers: [...brokers].sort((a, b) => a - b) }
 }

@@ -139,6 +139,9 @@ test('the children of a compacted topic are shown when they have caught up, also
   play.report(SEALED)
   expect([play.partitionCount, play.shownCount, play.cuts]).toEqual([3, 1, undefined])
   expect([play.grow(1, 3), play.grow(1, 2)]).toEqual([null, expect.stringMatching(/is not finished/)])
+  const topics = [{ name: 't1', partitions: [{ partition: 0, replicas: [1, 2] }] }]
+  const reassigned = play.do('alter-reassignments', { topics, allowReplicationFactorChange: true }).result
+  expect(JSON.stringify(reassigned)).toContain('can change when its growth has shown')
 
   play.reportMove('following')
   expect([play.shownCount, play.cuts]).toEqual([3, [[UNSEALED]]])

@@ -142,6 +142,14 @@ test('a group skips the copy of a compacted topic only while the parent has all 
   expect(offsetInChildAfter({ phase: 'dropping' })).toEqual([[0, 1], 0])
 })
 
+test('the offset in a copy follows that in the parent, so that a mirror knows what the group has read', () => {
+  const play = heldAt(50)
+  play.steps = [{ from: 1, to: 2, cuts: [50], moves: [{ phase: 'copied' }] }]
+  play.bench.topicsGrown(ORDERS)
+  play.commit({ 0: 40 })
+  expect([play.next(), play.bench.committed(1)]).toEqual([null, 40])
+})
+
 test('a new group waits until the leader of a parent has dropped the moved keys, but not for ever', () => {
   function waiting(): Play {
     const play = new Play()

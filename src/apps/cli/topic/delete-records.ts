@@ -12,6 +12,8 @@ import type { Terminal } from '../terminal.ts'
 
 /** The partitions of one request. A leader responds only when all replicas have deleted the records. */
 const AT_ONCE = 100
+/** The response has no message. */
+const POLICY = 'the topic is only compacted, is a mirror, or is still moving its keys after a growth'
 
 export async function deleteRecordsOf(
   terminal: Terminal,
@@ -40,7 +42,9 @@ export async function deleteRecordsOf(
       ['TOPIC', 'PARTITION', 'EARLIEST OFFSET'],
       deleted.map(({ topic, partition, earliestOffset }) => [topic, partition, earliestOffset]),
     ),
-    errors: results.flatMap((result) => errorLines(nameOf(result), result.errorCode, null)),
+    errors: results.flatMap(({ errorCode, ...place }) =>
+      errorLines(nameOf(place), errorCode, errorCode === ErrorCode.PolicyViolation ? POLICY : null),
+    ),
   }
 }
 

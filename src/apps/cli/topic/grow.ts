@@ -6,6 +6,7 @@ import { growTopic } from '../../../client/admin/growth/grow.ts'
 import { checkHash, type GrowthOptions, type GrowthPlan, planGrowth } from '../../../client/admin/growth/plan.ts'
 import { callController } from '../../../client/admin/growth/state.ts'
 import { type Client, RefusedError } from '../../../client/client.ts'
+import { ConnectionError } from '../../../client/connection.ts'
 import { NO_TIMEOUT } from '../../../client/routing/brokers.ts'
 import { changing, type RemoteOptions, type Result, runRemote, usingCluster } from '../remote.ts'
 import { shownText } from '../table.ts'
@@ -87,7 +88,11 @@ function grow(
     return true
   }
   return usingCluster(client, NO_TIMEOUT, async (cluster) => {
-    const plan = await planGrowth(cluster, client, topic, options)
+    const plan = await planGrowth(cluster, client, topic, options).catch((error) => {
+      // A growth cannot be taken back, so the user must know whether to run the command again.
+      if (error instanceof ConnectionError && !dryRun) terminal.writeError(`${topic} has not been changed`)
+      throw error
+    })
     if (!dryRun) await growTopic(cluster, plan, keepsWaiting)
     return {
       json: { ...plan, ...(dryRun && { isDryRun: true }) },

@@ -93,7 +93,7 @@ export async function describeGrowths(
       waits,
       releasedGroups: released.filter(({ upTo }) => upTo === lastStepOf(growth).to).map(({ group }) => group),
       refusedProducers: refused.producers,
-      problems: [...(holding.includes(topic) ? errors : []), ...refused.problems, ...strays],
+      problems: [...(holding.includes(topic) ? errors : []), ...refused.problems, ...strays, ...offlineInWords(each)],
     })
   }
   return descriptions
@@ -126,6 +126,14 @@ export function refusalsInWords({ topic, refusedProducers }: GrowthDescription):
       `${topic} has refused ${batchCount} ${batchCount === 1 ? 'batch' : 'batches'} of the client ${clientId} at ${clientHost.slice(1)} (${principal}), ` +
       `last at ${new Date(lastMs).toISOString()}: their keys belong in other partitions`,
   )
+}
+
+function offlineInWords({ topic, offline }: TopicGrowth): string[] {
+  if (offline === undefined || offline.partitions.length === 0) return []
+  const { partitions, brokers } = offline
+  return [
+    `the hidden partitions ${topic}:${partitions.join(',')} are offline, and wait for broker ${brokers.join(', ')}`,
+  ]
 }
 
 /** Each shard of each broker counts by itself. */

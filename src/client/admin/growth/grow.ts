@@ -11,6 +11,8 @@ import { callController, growthsAt } from './state.ts'
 const POLL_MS = 100
 /** A growth takes a second or two, and a failover some more. Beyond this a parent lacks its leader or its replicas. */
 const FINISH_MS_MAX = 60_000
+/** Another broker may be behind the one that has shown the growth, but not for longer than its session. */
+const VANISHED_MS = 10_000
 
 /**
  * Rejects with a `RefusedError`, whose message says whether the growth has begun. The copy of a compacted topic may
@@ -28,9 +30,13 @@ export async function growTopic(
 
   const beginMs = realClock.nowMs()
   let deadlineMs = beginMs + FINISH_MS_MAX
+  let seenMs = Number.POSITIVE_INFINITY
   for (let reason = 'no broker shows it yet'; ; await pause(POLL_MS)) {
     try {
       const [grown] = await cluster.callAny((broker) => growthsAt(broker, [topic]))
+      if (grown !== undefined) seenMs = realClock.nowMs()
+      if (realClock.nowMs() > seenMs + VANISHED_MS)
+        throw new RefusedError(ErrorCode.UnknownTopicOrPartition, 'it was deleted while it grew')
       if (grown?.comingGrowth !== undefined) {
         if (!keepsWaiting(realClock.nowMs() - beginMs)) return false
         deadlineMs = realClock.nowMs() + FINISH_MS_MAX

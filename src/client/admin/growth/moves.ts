@@ -17,9 +17,10 @@ const WORDS: Readonly<Record<Exclude<MoveState, 'done'>, (parents: string) => st
   copying: (parents) => `the keys that leave ${parents} are being copied to their new partitions`,
   committing: (parents) =>
     `the keys that have left ${parents} are being committed in their new partitions, which waits for open transactions`,
-  waiting: (parents) => `the keys that have left ${parents} stay there too, until every group has read them`,
+  waiting: (parents) =>
+    `the keys that have left ${parents} stay there too, until every group has read them, and any tier has their copies`,
   dropping: (parents) =>
-    `the keys that have left ${parents} are being removed there, which needs compaction and every replica`,
+    `the keys that have left ${parents} are being removed there, which needs the log cleaner and every replica; groups that begin now wait up to a minute`,
   kept: (parents) => `the keys that have left ${parents} stay there for good, because it lost records during the copy`,
 }
 

@@ -13,6 +13,7 @@ const ACTIVE_STATES = ['Stable', 'Reconciling']
 export async function growthAdvice(client: Client, cluster: Cluster): Promise<string[]> {
   const all = (await describeGrowths(cluster, client, null, ACTIVE_STATES)).flatMap((growth) => [
     ...closedInWords(growth),
+    ...(growth.isHidden ? growth.problems : []),
     ...refusalsInWords(growth),
     ...growth.waits
       .filter(({ offset, cut }) => offset === null && cut !== null)

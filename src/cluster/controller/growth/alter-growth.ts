@@ -1,8 +1,8 @@
 // Decides what an operator may change in a topic that has grown, and takes over the state of a restored one. Pure.
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
-import { type Growth, isWellFormed, lastStepOf, SPENT } from '../../../base/model/growth.ts'
-import { inherited } from '../../../base/model/key-moves.ts'
+import { type Growth, isWellFormed, lastStepOf } from '../../../base/model/growth.ts'
+import { inherited, willMoveKeys } from '../../../base/model/key-moves.ts'
 import { isReadOnly } from '../../../base/model/mirror.ts'
 import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
 import {
@@ -57,13 +57,6 @@ function decide(image: MetadataImage, topic: TopicImage, change: GrowthChange): 
       return validateGroup(change.group) ?? [releaseRecord(topicId, change.group, lastStepOf(growth).to)]
     }
   }
-}
-
-/** A parent that keeps its keys for good has nothing more to do once its children have their copy. */
-function willMoveKeys({ steps }: Growth): boolean {
-  return steps.some(({ cuts, moves = [] }) =>
-    moves.some(({ phase, isKept }, parent) => cuts[parent] !== SPENT && !(isKept && phase === 'copied')),
-  )
 }
 
 function validateGroup(group: string): ApiError | null {

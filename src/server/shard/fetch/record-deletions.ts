@@ -3,6 +3,7 @@
 // Owner: the shard. storage/upkeep/log-starts.ts advances the log start offset.
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { willMoveKeys } from '../../../base/model/key-moves.ts'
 import { isReadOnly } from '../../../base/model/mirror.ts'
 import { UP_TO_HIGH_WATERMARK } from '../../../base/model/protocol-values.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
@@ -32,6 +33,9 @@ export class RecordDeletions {
     if (log === null) return failed(ErrorCode.UnknownTopicOrPartition)
     if (log.isClosed) return failed(log.closedError)
     if (!log.config.cleanupPolicy.delete || isReadOnly(log.config.mirror)) return failed(ErrorCode.PolicyViolation)
+    // The records would stay in the other partition that has their keys.
+    const { movingGrowth } = log.config
+    if (movingGrowth !== null && willMoveKeys(movingGrowth)) return failed(ErrorCode.PolicyViolation)
     if (offset === UP_TO_HIGH_WATERMARK || offset > log.highWatermark) await this.#options.commits.committed(log)
     if (log.isClosed) return failed(log.closedError)
     const target = offset === UP_TO_HIGH_WATERMARK ? log.highWatermark : offset

@@ -1,4 +1,5 @@
-// Has a group begin the children of a compacted topic behind their copy, once it has read those records in the parent.
+// Keeps a group's offsets in the children of a compacted topic at its offset in their parent, up to the cut. So it
+// skips those records of the copy that it has read in the parent, also after a failover to a mirror or a restore.
 // Pure. server/shard/growth/moves/README.md explains the phases.
 //
 // Invariant: a group skips a copy only while the parent has all its keys. A group that is too late for that reads the
@@ -66,13 +67,18 @@ export class CopySkips {
     if (!group.offsets.isSettled(topic, parent)) return
 
     const cut = step.cuts[parent]!
-    const children = childrenOfParent(step, parent).filter((child) => {
-      const isBefore = (starts.offsetOf(group, topic, child)?.offset ?? -1) < cut
-      return isBefore && group.offsets.isSettled(topic, child) && !holds.awaitsStart(group, topicId, child)
-    })
-    if (children.length === 0 || !holds.hasRead(topic, topicId, { from: step.from, parent, cut }, inParent.offset))
-      return
-    starts.advance(group, topic, children, { ...inParent, offset: cut, leaderEpoch: -1, metadata: '' })
+    const isBefore = (child: number, offset: number) => (starts.offsetOf(group, topic, child)?.offset ?? -1) < offset
+    const unfinished = childrenOfParent(step, parent).filter(
+      (child) =>
+        isBefore(child, cut) && group.offsets.isSettled(topic, child) && !holds.awaitsStart(group, topicId, child),
+    )
+    if (unfinished.length === 0) return
+
+    const hasRead = holds.hasRead(topic, topicId, { from: step.from, parent, cut }, inParent.offset)
+    const offset = hasRead ? cut : inParent.offset
+    const children = unfinished.filter((child) => isBefore(child, offset))
+    if (children.length > 0)
+      starts.advance(group, topic, children, { ...inParent, offset, leaderEpoch: -1, metadata: '' })
   }
 }
 

@@ -112,7 +112,6 @@ export class ChildCopy {
     const parent = log.identity.partition % step.from
     // This is read before the parent's leader epoch, so that only a leader that has all records before it can respond.
     const cut = step.cuts[parent]!
-    const wasOpen = isOpen(log)
 
     this.#position ??= await this.#findPosition()
     const response = await this.#fetch(parent, this.#position)
@@ -123,8 +122,6 @@ export class ChildCopy {
     if (cut > 0 && (offset >= cut || isExhausted) && log.endOffset < cut)
       await this.#append(this.#emptyBatchAt(cut - 1))
     this.#position = { offset, epoch: isOpen(log) ? -1 : leaderEpoch }
-    // Only a sealed segment is uploaded, and the parent drops no key before the tier has the copy.
-    if (!wasOpen && isOpen(log) && log.tier !== null) log.roll()
 
     // The parent has lost the marker of a transaction that is stable there, and still open here.
     const orphans = isOpen(log) ? copiedTransactionsOf(log).filter(({ firstOffset }) => firstOffset < stableOffset) : []

@@ -68,7 +68,7 @@ export class KeyMoves {
     for (const step of growth.steps) {
       for (const [parent, { phase }] of step.moves?.entries() ?? []) {
         if (step.cuts[parent] === SPENT) continue
-        for (const child of childrenOfParent(step, parent)) this.#copyTo(routes[child])
+        for (const child of childrenOfParent(step, parent)) this.#copyTo(routes[child], step.cuts[parent]!)
 
         const log = this.#logOf(routes[parent])
         if (log === null) continue
@@ -101,11 +101,13 @@ export class KeyMoves {
     return error === ErrorCode.None ? this.#progressOf(log!).source.read(request) : failure(error)
   }
 
-  #copyTo(route: PartitionRoute | undefined): void {
+  #copyTo(route: PartitionRoute | undefined, cut: number): void {
     const log = this.#logOf(route)
+    if (log === null || !log.partition.isLeader) return
+    // Only a sealed segment is uploaded, and the parent drops no key before the tier has the copy.
+    if (log.tier !== null && log.active.baseOffset < cut && log.endOffset >= cut) log.roll()
     // A mirror gets the copy from its source.
-    if (log === null || !log.partition.isLeader || isReadOnly(log.config.mirror)) return
-    if (this.#copies.has(log) || !hasWork(log)) return
+    if (isReadOnly(log.config.mirror) || this.#copies.has(log) || !hasWork(log)) return
 
     const copy = new ChildCopy(this.#copyHost, route!, log)
     this.#copies.set(log, copy)
