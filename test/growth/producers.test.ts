@@ -107,18 +107,19 @@ test.concurrent('a parent nudges and takes strays until its cut, and refuses the
   await until(async () => (await deliver(0, [MOVING])) === None)
 })
 
-test.concurrent('a nudge names the leader, except to librdkafka', async () => {
+test.concurrent('a closed child and a nudge name the leader, but a nudge not to librdkafka', async () => {
   const { announce, untilCut } = await topicNamed('hints')
-  async function nudgeFor(clientSoftwareName: string): Promise<number[]> {
+  async function nudgeFor(clientSoftwareName: string, partition = 0): Promise<number[]> {
     const client = await broker.connect()
     await client.call(apiVersionsApi, { ...SOFTWARE, clientSoftwareName })
-    const request = produceRequest('hints', [[0, batchOf([{ key: MOVING, value: 'v' }])]], -1)
+    const request = produceRequest('hints', [[partition, batchOf([{ key: MOVING, value: 'v' }])]], -1)
     const { errorCode, currentLeader } = (await client.call(apis.produce, request)).responses
       .at(0)
       .partitionResponses.at(0)
     return [errorCode, currentLeader.leaderId]
   }
   await announce()
+  expect(await nudgeFor('confluent-kafka-python', 1)).toEqual([NotLeaderOrFollower, 1])
   await untilCut()
   expect(await nudgeFor('kgo')).toEqual([NotLeaderOrFollower, 1])
   expect(await nudgeFor('confluent-kafka-python')).toEqual([NotLeaderOrFollower, -1])

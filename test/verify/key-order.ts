@@ -114,7 +114,8 @@ async function play(program: ClientProgram, scenario: Scenario, shift: number, r
     await workload.pause()
     if (isCompacted) checkPlaces(await recordsOf(command), report)
     if (isUnreliable) excuseProducers(workload, await recordsOf(command), report)
-    await judge(workload, readers, program.isIdempotent || guarantee !== 'default', isReleased, report)
+    const isIdempotent = program.isIdempotent || (guarantee !== 'default' && program.failsAtElections !== true)
+    await judge(workload, readers, isIdempotent, isReleased, report)
     const failed = `${workload.failures.length} of ${workload.failures.length + workload.acknowledged.length} sends failed`
     const wait = `the longest waited ${Math.round(longestMs)} ms${listed(workload.failures)}`
     if (killTurn === undefined)

@@ -44,6 +44,7 @@ import {
   isRecordError,
   MISPLACED_KEYS,
   OLD_PARTITION_COUNT,
+  STILL_GROWING,
 } from './record-errors.ts'
 
 const TOPIC_IDS_FROM = 13
@@ -286,7 +287,8 @@ export class ProduceCall extends Call {
   /**
    * After any other retriable error, franz-go stops the partition for up to five seconds, until it has new metadata. So
    * a client that knows KIP-951 is told that the leader is still the same. franz-go then retries after its backoff, and
-   * refreshes meanwhile. librdkafka is not told, because it would never ask for the new number of partitions.
+   * refreshes meanwhile. librdkafka is not told with a nudge, because it would never ask for the new number of
+   * partitions. At a closed child it is, since its backoff would otherwise grow to a second.
    */
   #explainGrowth(rowIndex: number, error: number): void {
     const row = this.#rows.at(rowIndex)
@@ -294,7 +296,10 @@ export class ProduceCall extends Call {
     if (error === MISPLACED_KEYS) {
       const { name, route, data } = this.#requestedAt(rowIndex)
       this.#context.onMisplaced(route?.image.name ?? name, data.index, this.caller!)
-    } else if (this.apiVersion >= CURRENT_LEADER_FROM && !isLibrdkafka(this.owner?.clientSoftware ?? '')) {
+    } else if (
+      this.apiVersion >= CURRENT_LEADER_FROM &&
+      (error === STILL_GROWING || !isLibrdkafka(this.owner?.clientSoftware ?? ''))
+    ) {
       row.errorCode = ErrorCode.NotLeaderOrFollower
       this.#setCurrentLeader(rowIndex)
     }

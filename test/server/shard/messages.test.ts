@@ -6,6 +6,7 @@ import { CallMessage } from '../../../src/server/shard/cross-shard/messages/call
 import { FetchResponseMessage } from '../../../src/server/shard/cross-shard/messages/fetch.ts'
 import { CoordinatorMessage, CoordinatorResponseMessage } from '../../../src/server/shard/cross-shard/messages/group.ts'
 import { metadataVersionOf } from '../../../src/server/shard/cross-shard/messages/message.ts'
+import { OwnerResultMessage } from '../../../src/server/shard/cross-shard/messages/owner-call.ts'
 import { ProduceMessage } from '../../../src/server/shard/cross-shard/messages/produce.ts'
 import { Random } from '../../kit/random.ts'
 
@@ -20,7 +21,13 @@ const modules = await Promise.all(
 )
 const classes = modules.flat().filter(([, value]) => typeof value === 'function' && value.prototype?.read)
 /** Their offsets are positions in an arena. */
-const IN_ARENA: unknown[] = [CallMessage, ProduceMessage, CoordinatorMessage, CoordinatorResponseMessage]
+const IN_ARENA: unknown[] = [
+  CallMessage,
+  ProduceMessage,
+  CoordinatorMessage,
+  CoordinatorResponseMessage,
+  OwnerResultMessage,
+]
 /** The fields that are not single numbers. */
 const GIVEN: Record<string, object> = {
   OwnerCallMessage: {

@@ -85,6 +85,7 @@ async function inTurns(client: NodeClient): Promise<void> {
   for (let count = 1; ; count++) {
     while (waiting.length === 0) await sleep(1)
     const lines = [...waiting]
+    for (const line of lines) console.log(`begun ${line}`)
     const records = lines.map(recordOf)
     const isAborted = transactionalId !== '' && count % 5 === 0
     const sending = transactionalId === '' ? client.send(records) : client.transact(records, isAborted)

@@ -3,7 +3,7 @@
 //   produce BOOTSTRAP TOPIC TRANSACTIONAL_ID idempotent|default
 //     It prints `ready`, and then sends each line `KEY VALUE` of its input. It prints `acknowledged KEY VALUE` or
 //     `failed KEY VALUE REASON`. With an id, it sends what is waiting in one transaction. It aborts every fifth, and
-//     sends those records again.
+//     sends those records again. If a record has waited for an earlier send, `begun KEY VALUE` may mark its own.
 //   consume BOOTSTRAP TOPIC GROUP classic|consumer earliest|latest NAP_MS
 //     It prints `read KEY VALUE PARTITION OFFSET` for each committed record, and sleeps at the value `nap`.
 import { spawn } from 'node:child_process'
@@ -23,7 +23,8 @@ export interface ClientProgram {
   readonly isIdempotent: boolean
   /**
    * Its producer drops, repeats and reorders records when a leader dies, also with idempotence, also without a growth.
-   * So it keeps its defaults under kills, and a group is judged by what the topic has.
+   * So it keeps its defaults under kills, and a group is then judged by what the topic has. It also repeats a part of a
+   * transaction if one leader is slow while another part is retried.
    */
   readonly failsAtElections?: true
 }

@@ -52,6 +52,7 @@ export class Workload {
       const id = guarantee === 'transactional' ? `${this.#place[1]}-${name}` : ''
       const producer = this.#start(['produce', ...this.#place, id, guarantee], ([event, key, value, ...reason]) => {
         if (event === 'ready') readyCount++
+        else if (event === 'begun') this.#sentMs.set(`${key} ${value}`, performance.now())
         else this.#onDecided(`${key} ${value}`, event === 'acknowledged' ? null : reason.join(' '))
       })
       this.#producers.push(producer)
