@@ -1,7 +1,7 @@
 // Drives a shard's part in moving the keys of compacted topics that grow. README.md explains the phases.
 //
-// Owner: the shard. It is built with the first such topic. Everything that matters is in the metadata and in the logs,
-// so each visit finds anew what this shard has to do.
+// Owner: the shard. Everything that matters is in the metadata and in the logs, so each visit finds anew what this
+// shard has to do.
 
 import { Limited } from '../../../../base/lib/limited.ts'
 import { Pieces } from '../../../../base/memory/pieces.ts'
