@@ -8,7 +8,7 @@ import { writeTxnMarkersApi } from '../../src/base/wire/generated/27-write-txn-m
 import { TRANSACTIONAL } from '../../src/base/wire/record-batch.ts'
 import { millrace } from '../apps/cli/millrace.ts'
 import { batchOf } from '../kit/batches.ts'
-import { produce } from '../kit/client.ts'
+import { type Client, produce } from '../kit/client.ts'
 import { TestBroker } from '../kit/test-broker.ts'
 import { addPartitions, endTransaction, initProducer, readCommitted } from '../kit/transaction-client.ts'
 import { retry, until } from '../kit/until.ts'
@@ -39,6 +39,11 @@ const untilMoved = (topic: string, port?: number) =>
   retry(async () => expect(await described(topic, port)).not.toMatch(MOVING), 60_000)
 const recordsIn = async (topic: string, port?: number) =>
   (await ok(`consume ${topic} --from beginning --until-end --json`, '', port)).map((line) => JSON.parse(line))
+
+/** A growth closes the idle connections of its producers, and sometimes those of other topics. */
+function connected<Result>(request: (client: Client) => Promise<Result>): Promise<Result> {
+  return retry(async () => request(await broker.connect()))
+}
 
 function fill(topic: string, from: number, to: number, port?: number): Promise<string[]> {
   return ok(`produce ${topic} --key-separator :`, numbered(from, to), port)
@@ -76,7 +81,10 @@ test.concurrent('a group that begins while the parents drop their keys gets each
   await fill('during', 0, 2)
   await ok('topic grow during --times 2 --hash murmur2')
   await fill('during', 2, 3)
-  await until(async () => (await described('during')).includes('are being removed'))
+  await retry(
+    async () => expect(await described('during')).not.toMatch(/being copied|being committed|stay there/),
+    60_000,
+  )
   expect(ordersIn(await ok('consume during --group in-time --until-end'))).toEqual(['0,1,2'])
 })
 
@@ -114,20 +122,19 @@ test.concurrent.each([true, false])('a transaction that is open at the cut ends 
   const topic = `open-${commits}`
   const key = keyFor(1, 2)
   await ok(`topic create ${topic} --partitions 1 ${COMPACTED}`)
-  let client = await broker.connect()
-  const producer = await initProducer(client, topic)
+  const producer = await connected((client) => initProducer(client, topic))
+  const committedIn = (partition: number) => connected((client) => readCommitted(client, topic, partition))
   const send = async (partition: number, value: string) => {
     const batch = batchOf([{ key, value }], { ...producer, attributes: TRANSACTIONAL, baseSequence: 0 })
-    return (await produce(client, topic, partition, batch, { transactionalId: topic })).errorCode
+    return (await connected((client) => produce(client, topic, partition, batch, { transactionalId: topic }))).errorCode
   }
   await ok(`produce ${topic} --key-separator :`, `${key}:before\n`)
   expect(await send(0, 'in the parent')).toBe(ErrorCode.None)
 
   await ok(`topic grow ${topic} --times 2 --hash murmur2`)
-  client = await broker.connect()
-  await addPartitions(client, producer, topic, [1])
+  await connected((client) => addPartitions(client, producer, topic, [1]))
   await until(async () => (await send(1, 'in the child')) === ErrorCode.None)
-  expect(await readCommitted(client, topic, 1)).toEqual(['before'])
+  expect(await committedIn(1)).toEqual(['before'])
   expect(await described(topic)).toContain('waits for open transactions')
 
   // Nobody but its parent may end the copy of a transaction.
@@ -137,15 +144,15 @@ test.concurrent.each([true, false])('a transaction that is open at the cut ends 
   const markers = [
     { ...marker, coordinatorEpoch: 0, transactionVersion: 0, topics: [{ name: topic, partitionIndexes: [1] }] },
   ]
-  const [written] = (await client.call(writeTxnMarkersApi, { markers })).markers
+  const [written] = (await connected((client) => client.call(writeTxnMarkersApi, { markers }))).markers
   expect(written!.topics[0]!.partitions[0]!.errorCode).toBe(ErrorCode.InvalidProducerIdMapping)
-  expect((await endTransaction(client, producer, commits)).errorCode).toBe(ErrorCode.None)
+  expect((await connected((client) => endTransaction(client, producer, commits))).errorCode).toBe(ErrorCode.None)
   await ok(`produce ${topic} --key-separator :`, `${key}:after\n`)
 
   await untilMoved(topic)
   const inTransaction = commits ? ['in the parent', 'in the child'] : []
-  expect(await readCommitted(client, topic, 1)).toEqual(['before', ...inTransaction, 'after'])
-  expect(await readCommitted(client, topic, 0)).toEqual([])
+  expect(await committedIn(1)).toEqual(['before', ...inTransaction, 'after'])
+  expect(await committedIn(0)).toEqual([])
 })
 
 test.concurrent('a parent keeps its keys if a child has records that the parent has lost', async () => {

@@ -338,6 +338,8 @@ class BrokerProcess {
     if (this.#hasEnded) return
     this.#world.network.listen(id, (wire) => (this.isOpen ? this.node!.accept(wire) : null))
     this.#step({ type: 'ready' })
+    // Shards also report the image that they have started from, and an idle cluster may never have a later batch.
+    this.#step({ type: 'applied', offset: this.node!.shards[0]!.image.offset })
   }
 
   async #startPlane(): Promise<ControlPlane> {
