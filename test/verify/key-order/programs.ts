@@ -23,8 +23,8 @@ export interface ClientProgram {
   readonly isIdempotent: boolean
   /**
    * Its producer drops, repeats and reorders records when a leader dies, also with idempotence, also without a growth.
-   * So it keeps its defaults under kills, and a group is then judged by what the topic has. It also repeats a part of a
-   * transaction if one leader is slow while another part is retried.
+   * So it keeps its defaults under kills, and a group is then judged by what the topic has. Its transactions may be
+   * read twice: it sends a slow part again, and its consumer lets records of overlapping aborted ones through.
    */
   readonly failsAtElections?: true
 }

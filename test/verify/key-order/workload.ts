@@ -52,7 +52,7 @@ export class Workload {
       const id = guarantee === 'transactional' ? `${this.#place[1]}-${name}` : ''
       const producer = this.#start(['produce', ...this.#place, id, guarantee], ([event, key, value, ...reason]) => {
         if (event === 'ready') readyCount++
-        else if (event === 'begun') this.#sentMs.set(`${key} ${value}`, performance.now())
+        else if (event === 'begun') this.#onBegun(`${key} ${value}`)
         else this.#onDecided(`${key} ${value}`, event === 'acknowledged' ? null : reason.join(' '))
       })
       this.#producers.push(producer)
@@ -114,6 +114,10 @@ export class Workload {
     this.#counts.set(key, number + 1)
     this.#sentMs.set(`${key} ${number}`, performance.now())
     this.#producers[producer]!.write(`${key} ${number}`)
+  }
+
+  #onBegun(name: string): void {
+    if (this.#sentMs.has(name)) this.#sentMs.set(name, performance.now())
   }
 
   #onDecided(name: string, failure: string | null): void {
