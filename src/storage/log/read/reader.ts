@@ -169,6 +169,8 @@ export class LogReader {
       } finally {
         this.#holds.release(holder)
       }
+      // The cleaner may have merged the following segments into this one's replacement, which must not be skipped.
+      if (segment.isGone) continue
       const next = log.segments.find(({ baseOffset }) => baseOffset > segment.baseOffset)
       if (next === undefined || next.baseOffset >= limitOf(log, kind)) return false
       if (!log.hasGaps) throw new UnreadableOffsetError(segment, from)

@@ -20,4 +20,8 @@ test.runIf(isFullTier)(`groups read each key of a growing topic in order: ${SEED
   expect(growthsUnderFaults).toBeGreaterThan(0)
 })
 
+test.runIf(isFullTier)('a fetch skips no segment that the cleaner merges while it reads: seed 4976', async () => {
+  expect((await new GrowingWorld(4976).run()).droppedParents).toBeGreaterThan(0)
+})
+
 testCanaries(CANARIES, CANARY_SEEDS, (seed) => new GrowingWorld(seed).run())
