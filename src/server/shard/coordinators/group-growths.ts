@@ -11,7 +11,10 @@ import type { GroupGrowths } from '../../../groups/coordinator/groups/growth/con
 /** The shards of one node get a batch of metadata within milliseconds of each other. */
 const SHARD_LAG_MS_MAX = 1000
 
-/** A broker whose metadata is older than this has been fenced. */
+/**
+ * How long a coordinator is given to learn of a growth. This is an assumption and not a bound: a broker that hears
+ * nothing for so long is fenced as a rule, but its metadata can also fall behind while it is not.
+ */
 export function metadataLagMsMax(settings: Settings): number {
   return SHARD_LAG_MS_MAX + (settings.cluster === null ? 0 : settings['broker.session.timeout.ms'])
 }

@@ -4,7 +4,7 @@ import type { ListOffsetsPartition } from '../../../../base/wire/generated/02-li
 
 /** Looks up the growths in this thread's metadata image. Topics are given by name. */
 export interface GroupGrowths {
-  /** A broker whose metadata is older than this has been fenced. */
+  /** The metadata is assumed to be no older than this. Nothing enforces that. */
   readonly metadataLagMsMax: number
   /** Returns the topics that have had partitions added, with or without order. */
   extendedTopics(): readonly string[]

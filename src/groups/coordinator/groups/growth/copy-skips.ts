@@ -3,7 +3,7 @@
 // Pure. server/shard/growth/moves/README.md explains the phases.
 //
 // Invariant: a group skips a copy only while the parent has all its keys. A group that is too late for that reads the
-// copy, so that doubt repeats records and never loses one.
+// copy, and so gets some records twice. This holds only while the metadata is no older than `metadataLagMsMax`.
 
 import { type Growth, type GrowthStep, SPENT } from '../../../../base/model/growth.ts'
 import { childrenOfParent } from '../../../../base/model/key-moves.ts'

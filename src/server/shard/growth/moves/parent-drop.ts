@@ -14,7 +14,7 @@ export class ParentDrop {
   readonly #beginMs: number
   #drop: KeyDrop | null = null
 
-  /** By `beginMs`, no coordinator lets a group skip the children's copy any more. */
+  /** `beginMs` leaves the coordinators `metadataLagMsMax` to stop groups from skipping the children's copy. */
   constructor(log: PartitionLog, keys: MovedKeys, partitionEpoch: number, beginMs: number) {
     this.#log = log
     this.keys = keys
