@@ -85,7 +85,10 @@ export function murmur2(bytes: Uint8Array, offset = 0, length = bytes.length): n
   return (hash ^ (hash >>> 15)) | 0
 }
 
-/** Only the stand-in, commands and recompressed batches come here, so this works bit by bit, without a table. */
+/**
+ * This works bit by bit, without a table, since ordinary produce requests do not come here. The stand-in, commands and
+ * recompressed batches do, and so does each record of a compacted topic while its keys move.
+ */
 function crc32(bytes: Uint8Array, offset: number, length: number): number {
   let crc = -1
   for (let at = offset; at < offset + length; at++) {

@@ -46,7 +46,7 @@ export interface ProducesOptions extends ShardCore {
   moving: Pick<MovingPartition, 'keep'>
   verificationRequests: Pick<VerificationRequests, 'addPartition'>
   areRegistered: AreRegistered | undefined
-  /** The next two are called only for topics that have grown. */
+  /** This and `onMisplaced` are called only for topics that have grown. */
   growthGate: () => GrowthGate
   onMisplaced: ProduceContext['onMisplaced']
   wholeNudges: ProduceContext['wholeNudges']

@@ -24,8 +24,9 @@ import { ParentDrop } from './parent-drop.ts'
 import { ParentProgress, type ParentProgressOptions } from './parent-progress.ts'
 import { failure } from './parent-source.ts'
 
-/** Each has a megabyte in memory. With more than one, a read from the disk overlaps the filtering of another. */
+/** Each copy has a megabyte in memory. */
 const COPIES_AT_ONCE = 8
+/** With more than one, a read from the disk overlaps the filtering of another. */
 const READS_AT_ONCE = 2
 const FAILURE_LINES_MAX = 1
 
