@@ -18,6 +18,8 @@ import { keyFor, misplacedIn, numbered, ordersIn } from './keys.ts'
 
 const QUICK = { 'group.initial.rebalance.delay.ms': 0, 'transaction.state.log.num.partitions': 1 }
 const COMPACTED = '--config cleanup.policy=compact'
+/** A parent rolls to drop its keys. The cleaner would then compact the histories that a test compares. */
+const KEEPS_HISTORY = '--config min.compaction.lag.ms=3600000'
 const MOVING = /the keys that (leave|have left)/
 let broker: TestBroker
 
@@ -50,7 +52,8 @@ function fill(topic: string, from: number, to: number, port?: number): Promise<s
 }
 
 test.concurrent('groups get each record once, and the parents drop the keys only when all have read them', async () => {
-  await ok(`topic create table --partitions 2 --config cleanup.policy=compact,delete --config compression.type=zstd`)
+  const configs = `--config cleanup.policy=compact,delete --config compression.type=zstd ${KEEPS_HISTORY}`
+  await ok(`topic create table --partitions 2 ${configs}`)
   await fill('table', 0, 2)
   await ok('group reset-offsets slow --topic table --to-earliest')
   await ok('consume table --group idle --until-end')
@@ -77,7 +80,7 @@ test.concurrent('groups get each record once, and the parents drop the keys only
 })
 
 test.concurrent('a group that begins while the parents drop their keys gets each record once', async () => {
-  await ok(`topic create during --partitions 1 ${COMPACTED}`)
+  await ok(`topic create during --partitions 1 ${COMPACTED} ${KEEPS_HISTORY}`)
   await fill('during', 0, 2)
   await ok('topic grow during --times 2 --hash murmur2')
   await fill('during', 2, 3)
@@ -176,7 +179,7 @@ test.concurrent('a parent keeps its keys if a child has records that the parent 
 
 test('a mirror drops the keys by itself, also if it has missed the whole move', async () => {
   const { east, west } = await startSites({ east: {}, west: {} })
-  await east.ok(`topic create table --partitions 1 ${COMPACTED}`)
+  await east.ok(`topic create table --partitions 1 ${COMPACTED} ${KEEPS_HISTORY}`)
   await fill('table', 0, 2, east.broker.port)
   await west.ok('mirror start east --topics table')
   await until(async () => (await recordsIn('table', west.broker.port).catch(() => [])).length === 40)
@@ -198,9 +201,8 @@ test('a mirror drops the keys by itself, also if it has missed the whole move', 
 test('the keys leave the tier too, and a restore in the middle of the move finishes it', async () => {
   const old = await start({ ...QUICK, 'millrace.tier.roll.ms': 1000 }, null)
   const tiered = '--config remote.storage.enable=true --config local.retention.bytes=1'
-  const keepsHistory = '--config min.compaction.lag.ms=3600000'
   const untilUploaded = (node: typeof old) => until(async () => (await node.command('status')).includes(', 0 not yet'))
-  await ok(`topic create table --partitions 2 ${COMPACTED} ${tiered} ${keepsHistory}`, '', old.broker.port)
+  await ok(`topic create table --partitions 2 ${COMPACTED} ${tiered} ${KEEPS_HISTORY}`, '', old.broker.port)
   await fill('table', 0, 2, old.broker.port)
   await untilUploaded(old)
   await old.command('group reset-offsets slow --topic table --to-earliest')

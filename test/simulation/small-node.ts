@@ -76,6 +76,7 @@ export interface Place {
   connect(address: string, port: number, end: End): Wire
   alterIsr(changes: readonly IsrChange[], shard: Shard): void
   markDamaged(marks: readonly DamageMark[]): void
+  confirmMetadata(): Promise<boolean>
   reportCuts(reports: readonly CutReport[]): Promise<void>
   reportMoves(reports: readonly MoveReport[]): Promise<void>
 }
@@ -194,6 +195,7 @@ export class SmallNode {
         hasFollowers: this.hasFollowers,
         ...(loop !== null && { links: loop.links, hangUpsOf: (topicBit) => hangUpsOf(loop.connections, topicBit) }),
         ...(place !== null && { directories: directoriesOf(place, shared.shards) }),
+        ...(place !== null && { confirmMetadata: place.confirmMetadata }),
         ...(place !== null && { reportCuts: place.reportCuts, reportMoves: place.reportMoves }),
         alterIsr: (changes) => {
           if (place === null) this.isrChanges.push(...changes)

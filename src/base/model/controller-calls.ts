@@ -22,14 +22,21 @@ export interface ControllerCalls {
   restoreGrowth: { readonly topic: string; readonly growth: Growth }
   reportCuts: { readonly reports: readonly CutReport[] }
   reportMoves: { readonly reports: readonly MoveReport[] }
+  commitBarrier: Record<string, never>
 }
 
 export type ControllerMethod = keyof ControllerCalls
 
-/** The controller responds with neither member if it does not know the method. */
+/** The controller responds with no member if it does not know the method. */
 export interface ControllerOutcome {
   readonly result?: true
+  /** The offset behind the record of `commitBarrier`. */
+  readonly endOffset?: number
   readonly error?: { readonly code: number; readonly message: string }
+}
+
+export function readOutcome(callResult: Uint8Array | undefined): ControllerOutcome {
+  return callResult ? JSON.parse(new TextDecoder().decode(callResult)) : {}
 }
 
 export function controllerCall<Method extends ControllerMethod>(method: Method, argument: ControllerCalls[Method]) {

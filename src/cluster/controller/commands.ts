@@ -221,6 +221,10 @@ export interface Commands {
     command: { readonly reports: readonly MoveReport[]; readonly wallMs: number }
     result: { readonly error: ApiError | null }
   }
+  'commit-barrier': {
+    command: Record<string, never>
+    result: { readonly error: ApiError } | { readonly error: null; readonly endOffset: number }
+  }
   'alter-topic-configs': {
     command: {
       readonly topics: readonly ConfigChanges[]

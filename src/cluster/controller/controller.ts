@@ -15,6 +15,7 @@ import { copyRecordsFor } from '../metadata/config-copies.ts'
 import { type ImageCopy, MetadataImage } from '../metadata/image.ts'
 import { alterPartition } from './alter-partition.ts'
 import { applyMoves, markSlow } from './balance/moves.ts'
+import { commitBarrier } from './barrier.ts'
 import { bootstrap } from './bootstrap.ts'
 import { BrokerSessions } from './broker-sessions.ts'
 import type { BalanceHints, CommandOf, CommandType, ResultOf } from './commands.ts'
@@ -78,6 +79,7 @@ const handlers: {
   'alter-growth': alterGrowth,
   'report-cuts': reportCuts,
   'report-moves': reportMoves,
+  'commit-barrier': commitBarrier,
   'alter-topic-configs': alterTopicConfigs,
   'alter-broker-configs': alterBrokerConfigs,
   'alter-group-configs': alterGroupConfigs,

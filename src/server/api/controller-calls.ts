@@ -21,8 +21,8 @@ import {
 interface Handler<Argument> {
   /** An argument must have these members, with these types. */
   readonly example: Argument
-  /** Checks the caller's rights, and resolves to the error or to null. */
-  serve(argument: Argument, context: ControlContext): Promise<ApiError | null>
+  /** Checks the caller's rights, and resolves to the error. After a success it is null, or what the caller learns. */
+  serve(argument: Argument, context: ControlContext): Promise<ApiError | Pick<ControllerOutcome, 'endOffset'> | null>
 }
 
 const MOVE_EXAMPLE = { phase: 'copying', isKept: false, droppedBy: [0], partitionEpoch: 0, formerCut: 0 } as const
@@ -80,18 +80,28 @@ const HANDLERS: { readonly [Method in ControllerMethod]: Handler<ControllerCalls
       return (await context.submit('report-moves', { reports, wallMs: context.wallMs() })).error
     },
   },
+  commitBarrier: {
+    example: {},
+    serve: async (_, context) => {
+      if (!isClusterAllowed(context, Operation.ClusterAction)) return clusterDenied
+      const barrier = await context.submit('commit-barrier', {})
+      return barrier.error ?? { endOffset: barrier.endOffset }
+    },
+  },
 }
+
+/** Brokers make these calls by themselves. They change nothing that a user has asked for. */
+const UNAUDITED: readonly unknown[] = ['reportCuts', 'reportMoves', 'commitBarrier'] satisfies ControllerMethod[]
 
 /** The call is `{ method, argument }`, and the response a `ControllerOutcome`. */
 export function serveControllerCall(bytes: Uint8Array, context: ControlContext): Promise<Uint8Array> {
   return serveJsonCall(bytes, HANDLERS, (method, argument) => outcomeOf(method, argument, context))
 }
 
-/** Returns the audit log's items for a call. What brokers report changes nothing that a user has asked for. */
+/** Returns the audit log's items for a call. */
 export function summarizeControllerCall(bytes: Uint8Array): string[] | null {
   const call = parsedJson(bytes) as { method?: unknown; argument?: { validateOnly?: unknown } } | null | undefined
-  const isReport = call?.method === 'reportCuts' || call?.method === 'reportMoves'
-  if (isReport || call?.argument?.validateOnly === true) return null
+  if (UNAUDITED.includes(call?.method) || call?.argument?.validateOnly === true) return null
   return [JSON.stringify(call ?? null)]
 }
 
@@ -102,8 +112,8 @@ async function outcomeOf<Method extends ControllerMethod>(
 ): Promise<ControllerOutcome> {
   const handler: Handler<ControllerCalls[Method]> = HANDLERS[method]
   const optional = [...OPTIONAL_IN_GROWTH, 'isCompacted']
-  const error = isLike(argument, handler.example, optional) ? await handler.serve(argument, context) : MALFORMED
-  return error === null ? { result: true } : { error }
+  const served = isLike(argument, handler.example, optional) ? await handler.serve(argument, context) : MALFORMED
+  return served !== null && 'code' in served ? { error: served } : { result: true, ...served }
 }
 
 /** A growth needs the same right as CreatePartitions, and counts against the same quota. */

@@ -105,6 +105,8 @@ export interface ShardOptions extends CoreOptions, Omit<UpkeepSetup, 'native'> {
   onAccepted: (descriptor: number, listener: number, addressSlot: number, isKnown: boolean, topicBits: number) => void
   /** Begins to hang up on the clients that know the topic with this bit. If omitted, no connection is closed. */
   hangUpsOf?: (topicBit: number) => HangUps
+  /** See `GroupServices`. If omitted, the shard's metadata is always current. */
+  confirmMetadata?: () => Promise<boolean>
   /** Has the controller store the next states of parents, in one attempt. Never rejects. If omitted, no growth ends. */
   reportCuts?: (reports: readonly CutReport[]) => Promise<void>
   reportMoves?: (reports: readonly MoveReport[]) => Promise<void>

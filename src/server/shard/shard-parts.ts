@@ -222,6 +222,7 @@ export abstract class ShardParts {
       authorizer: this.options.authorizer,
       takeProducerId: () => this.takeProducerId(),
       lookUpOffset: (lookUp) => this.grownTopics.get().lookUpOffset(lookUp),
+      confirmMetadata: async () => this.options.confirmMetadata?.() ?? true,
       defersTransaction: (topic, producerId) =>
         this.grownTopics.built?.wholeNudges.defersTransaction(
           this.core.image.topics.byName(topic)?.topicId ?? '',

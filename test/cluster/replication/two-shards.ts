@@ -91,6 +91,7 @@ export class TwoShards {
           chargeMirror: async () => 0,
           handleRequest: unused,
           createTopics: unused,
+          confirmMetadata: unused,
           takeProducerId: unused,
           createDeadLetterTopic: unused,
           areRegistered: unused,

@@ -7,7 +7,6 @@ import { assignmentBytes, readAssignment } from '../../../src/base/wire/consumer
 import type { OffsetLookUp } from '../../../src/groups/coordinator/groups/growth/contract.ts'
 import { Bench, ORDERS, SETTINGS, subscription } from './harness.ts'
 
-const METADATA_LAG_MS = 2000
 const REVIEW_MS = 250
 const REBALANCE_INTERVAL_MS = 3000
 
@@ -15,9 +14,9 @@ const REBALANCE_INTERVAL_MS = 3000
 class Play {
   steps: GrowthStep[] = []
   releasedUpTo = 0
+  hasController = true
   readonly #additions: Addition[] = []
   readonly bench = new Bench({ offsetsRetentionMs: 1e9 }, undefined, {
-    metadataLagMsMax: METADATA_LAG_MS,
     extendedTopics: () => (this.#additions.length > 0 ? ['orders'] : []),
     hasGrown: () => this.steps.length > 0,
     growthOf: () => (this.steps.length > 0 ? { hash: 'murmur2', steps: this.steps } : null),
@@ -63,6 +62,7 @@ class Play {
 
   leave(): void {
     this.bench.leave([this.#memberId])
+    this.#memberId = ''
   }
 
   partitionsIn(token: number): number[] {
@@ -82,6 +82,7 @@ class Play {
     for (let ms = 0; ms <= REBALANCE_INTERVAL_MS; ms += REVIEW_MS) {
       this.bench.pass(REVIEW_MS)
       this.bench.completeLookUps(offsetOf)
+      this.bench.completeConfirmations(this.hasController)
     }
     const error = this.bench.heartbeat(this.#memberId, this.#generation)
     return error === ErrorCode.RebalanceInProgress ? this.partitionsIn(this.rejoin()) : null
@@ -192,11 +193,47 @@ test('a leader that knows more partitions than the coordinator waits for its met
   const play = new Play()
   play.rejoin()
   const token = play.rejoin(2)
-  play.bench.pass(METADATA_LAG_MS / 2)
+  for (let i = 0; i < 5; i++) {
+    play.bench.completeConfirmations(false)
+    play.bench.pass(REVIEW_MS)
+  }
   expect(play.bench.response(token)).toBeUndefined()
   play.add(2, [50])
-  play.bench.pass(REVIEW_MS)
+  play.bench.completeConfirmations(true)
   expect(play.partitionsIn(token)).toEqual([0])
+})
+
+test('a partition that does not exist stays in an assignment, after a proof that began later than it came', () => {
+  const play = new Play()
+  play.rejoin(2)
+  play.leave()
+  const token = play.rejoin(3)
+  play.bench.completeConfirmations(true)
+  expect(play.bench.response(token)).toBeUndefined()
+  play.bench.completeConfirmations(true)
+  expect(play.partitionsIn(token)).toEqual([0, 1, 2])
+})
+
+test('a coordinator with outdated metadata lets no group skip a copy whose parent is dropping its keys', () => {
+  const play = heldAt(50)
+  play.steps = [{ from: 1, to: 2, cuts: [50], moves: [{ phase: 'copied' }] }]
+  play.bench.topicsGrown(ORDERS)
+  play.hasController = false
+  play.commit({ 0: 50 })
+  expect([play.next(), play.bench.committed(1)]).toEqual([null, 0])
+  play.steps = [{ from: 1, to: 2, cuts: [50], moves: [{ phase: 'dropping' }] }]
+  play.hasController = true
+  expect([play.next(), play.bench.committed(1)]).toEqual([[0, 1], 0])
+})
+
+test('a proof covers only what a group has read before it began', () => {
+  const play = heldAt(50)
+  play.steps = [{ from: 1, to: 2, cuts: [50], moves: [{ phase: 'copied' }] }]
+  play.bench.topicsGrown(ORDERS)
+  play.bench.pass(REVIEW_MS)
+  play.commit({ 0: 50 })
+  play.bench.completeConfirmations(true)
+  expect(play.bench.committed(1)).toBe(10)
 })
 
 test('a group that reads a topic begins each added partition at 0, and no other group does', () => {

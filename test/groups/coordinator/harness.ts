@@ -75,6 +75,7 @@ export class Bench {
   readonly shareCalls: ShareCall[] = []
   /** The look-ups of offsets that wait for `completeLookUps`. */
   readonly lookUps: (OffsetLookUp & { readonly ticket: number })[] = []
+  readonly #confirmations: number[] = []
   readonly #settings: GroupSettings
   readonly #groupBytesMax: number
   readonly #growths: GroupGrowths | undefined
@@ -154,6 +155,10 @@ export class Bench {
   completeLookUps(offsetOf: (lookUp: OffsetLookUp) => number): void {
     for (const each of this.lookUps.splice(0))
       this.#step({ type: 'offset', ticket: each.ticket, offset: offsetOf(each) })
+  }
+
+  completeConfirmations(isConfirmed: boolean): void {
+    for (const ticket of this.#confirmations.splice(0)) this.#step({ type: 'confirmation', ticket, isConfirmed })
   }
 
   /** Completes the calls that wait now, and returns them. */
@@ -339,6 +344,9 @@ export class Bench {
     },
     lookUpOffset: (ticket, lookUp) => {
       this.lookUps.push({ ticket, ...lookUp })
+    },
+    confirmMetadata: (ticket) => {
+      this.#confirmations.push(ticket)
     },
     deleteShareState: (ticket, key) => {
       this.shareCalls.push({ ticket, ...key })

@@ -26,6 +26,7 @@ test('heartbeats of 10,000 members move no timer and get one response each', () 
     initializeShareState: () => expect.unreachable(),
     deleteShareState: () => expect.unreachable(),
     lookUpOffset: () => expect.unreachable(),
+    confirmMetadata: () => expect.unreachable(),
     respond(token: number, response: unknown): void {
       responses++
       const { memberId, errorCode } = response as { memberId?: string; errorCode: number }

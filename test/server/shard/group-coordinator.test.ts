@@ -55,6 +55,7 @@ function world(blocks = 8) {
     verifyTransaction: async () => ({ verification: null, error: ErrorCode.None }),
     shareStates: {} as never,
     lookUpOffset: async () => -1,
+    confirmMetadata: async () => true,
   })
   const request = (name: string) =>
     coordinator.request(

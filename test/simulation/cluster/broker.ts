@@ -2,6 +2,7 @@
 // what `src/server/broker/broker.ts` does with threads and sockets: it takes part in the quorum, registers, catches up
 // with the metadata, recovers its logs, and serves.
 
+import { OffsetPromises } from '../../../src/base/lib/offset-promises.ts'
 import { isWithoutRoom, PatientDisk } from '../../../src/base/lib/patient-disk.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { NO_BROKER } from '../../../src/base/model/ids.ts'
@@ -13,6 +14,7 @@ import { ShardFeed } from '../../../src/cluster/metadata/shard-feed.ts'
 import type { QuorumDriver } from '../../../src/cluster/raft/quorum-driver.ts'
 import type { IsrChange } from '../../../src/cluster/replication/isr-tracker.ts'
 import type { ControlPlane } from '../../../src/server/broker/control/control-plane.ts'
+import { MetadataBarrier } from '../../../src/server/broker/control/metadata-barrier.ts'
 import { RunRecordKeeper } from '../../../src/server/broker/directories/run-record.ts'
 import { AlterPartitionManager } from '../../../src/server/broker/lifecycle/alter-partition-manager.ts'
 import {
@@ -185,6 +187,8 @@ class BrokerProcess {
   #arrived: MetadataBatch[] = []
   /** Null before the shards start. */
   #feed: ShardFeed | null = null
+  #barrier: MetadataBarrier | null = null
+  readonly #applied = new OffsetPromises()
   /** Resolves when the move of a partition to another shard is over. Null while none moves. */
   #moving: Promise<void> | null = null
   #hasEnded = false
@@ -394,6 +398,7 @@ class BrokerProcess {
         connect: (address, _port, end) => world.network.connect(id, Number(address.split('.')[3]), end),
         alterIsr: (changes, shard) => this.#alterIsr(changes, shard),
         markDamaged: (marks) => this.#marks!.submit(marks),
+        confirmMetadata: () => this.#confirmMetadata(),
         reportCuts: async (reports) => void (await this.#request('report-cuts', { reports })),
         reportMoves: async (reports) => void (await this.#request('report-moves', { reports, wallMs: world.wallMs })),
       },
@@ -435,8 +440,21 @@ class BrokerProcess {
       for (const shard of this.node?.shards ?? []) shard.applyMetadata(batch)
       if (batch.isPart) continue
       this.#feed?.onApplied(batch.offset)
+      this.#applied.reach(batch.offset)
       this.#step({ type: 'applied', offset: batch.offset })
     }
+  }
+
+  async #confirmMetadata(): Promise<boolean> {
+    const { image } = this.plane!
+    this.#barrier ??= new MetadataBarrier(image, envOf(this.#world, this.#patient).clock, async () => {
+      const barrier = await this.#request('commit-barrier', {})
+      if (barrier?.error !== null) throw new Error('no controller has committed the barrier')
+      return barrier.endOffset
+    })
+    const isConfirmed = await this.#barrier.confirm()
+    if (this.#arrived.length > 0) await this.#applied.wait(image.offset)
+    return isConfirmed
   }
 
   // ---- Requests to the controller

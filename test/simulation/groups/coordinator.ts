@@ -154,6 +154,7 @@ export class Coordinator {
       initializeShareState: unexpected,
       deleteShareState: unexpected,
       lookUpOffset: unexpected,
+      confirmMetadata: unexpected,
     }
   }
 

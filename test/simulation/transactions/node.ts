@@ -216,6 +216,7 @@ export class Node {
       shareStates: notSimulated,
       defersTransaction: () => false,
       lookUpOffset: notSimulated,
+      confirmMetadata: notSimulated,
       onShareCoordinator: notSimulated,
     })
     this.coordinators = coordinators

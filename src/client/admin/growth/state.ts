@@ -2,8 +2,8 @@
 import {
   type ControllerCalls,
   type ControllerMethod,
-  type ControllerOutcome,
   controllerCall,
+  readOutcome,
 } from '../../../base/model/controller-calls.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { TopicGrowth } from '../../../base/model/growth.ts'
@@ -42,7 +42,7 @@ export async function callController<Method extends ControllerMethod>(
   argument: ControllerCalls[Method],
 ): Promise<void> {
   const { callResult } = await broker.request(incrementalAlterConfigs, controllerCall(method, argument))
-  const { result, error }: ControllerOutcome = callResult ? JSON.parse(Buffer.from(callResult).toString()) : {}
+  const { result, error } = readOutcome(callResult)
   if (error !== undefined) throw new RefusedError(error.code, error.message)
   if (result === undefined) {
     const message = 'the active controller is of Apache Kafka, or of a release of millrace before 0.4.0'

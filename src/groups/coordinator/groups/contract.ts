@@ -14,6 +14,7 @@ export type GroupEvent =
   | { readonly type: 'share-state'; readonly ticket: number; readonly error: number }
   /** A leader has responded to `lookUpOffset`. The offset is negative if it could not tell. */
   | { readonly type: 'offset'; readonly ticket: number; readonly offset: number }
+  | { readonly type: 'confirmation'; readonly ticket: number; readonly isConfirmed: boolean }
 
 /** A Heartbeat gets this in place of an error if its connection is to be closed. It never reaches the wire. */
 export const HANG_UP = -100
@@ -39,6 +40,8 @@ export interface GroupEffects extends CoordinatorEffects {
   deleteShareState(ticket: number, key: SharePartitionKey): void
   /** `offset` follows. */
   lookUpOffset(ticket: number, lookUp: OffsetLookUp): void
+  /** Tries to prove that the machine has all metadata that is committed now. `confirmation` follows. */
+  confirmMetadata(ticket: number): void
 }
 
 /** The hash of no topics. A hash is 16 hexadecimal digits. */

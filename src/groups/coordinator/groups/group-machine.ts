@@ -167,6 +167,9 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
       case 'offset':
         this.#turn.onResult(event.ticket, event.offset)
         return
+      case 'confirmation':
+        this.#turn.onResult(event.ticket, Number(event.isConfirmed))
+        return
       case 'time':
         this.#turn.fireDue()
         return

@@ -28,6 +28,7 @@ import type { ApiTable } from '../../api/table.ts'
 import { ResponseWriter } from '../../net/response-writer.ts'
 import type { SharedContext } from './control-context.ts'
 import type { Forwarding } from './forwarding.ts'
+import { MetadataBarrier } from './metadata-barrier.ts'
 import { notControllerSubmit } from './not-controller-submit.ts'
 
 /** How long a forwarded request's response waits for this node's metadata to catch up. */
@@ -51,10 +52,14 @@ const NO_RESPONSE = new Uint8Array(0)
 export class ControlRequests {
   readonly #options: ControlRequestsOptions
   readonly #offsets: OffsetWaiter
+  /** Null on a single node, whose control thread always has all metadata. */
+  readonly #barrier: MetadataBarrier | null
 
   constructor(options: ControlRequestsOptions) {
+    const { shared, clock, forwarding } = options
     this.#options = options
-    this.#offsets = new OffsetWaiter(options.shared.image, options.clock)
+    this.#offsets = new OffsetWaiter(shared.image, clock)
+    this.#barrier = forwarding && new MetadataBarrier(shared.image, clock, () => forwarding.commitBarrier())
   }
 
   /** `apis` is the table of the request's listener. Never rejects. */
@@ -105,6 +110,11 @@ export class ControlRequests {
     if (forwarding !== null) return forwarding.createOwnTopic(name, configs)
     const internalTopics = new Map([[name, { partitionCount: -1, replicationFactor: -1, configs }]])
     return (await autoCreateTopics({ ...shared, internalTopics }, [name])).get(name) ?? ErrorCode.None
+  }
+
+  /** Resolves to whether this thread is proven to have all metadata that was committed before. Never rejects. */
+  async confirmMetadata(): Promise<boolean> {
+    return this.#barrier?.confirm() ?? true
   }
 
   /** Makes one attempt, because a shard repeats its reports until the metadata shows them. Never rejects. */

@@ -6,7 +6,13 @@
 import type { Settings } from '../../../base/config/settings.ts'
 import type { Clock } from '../../../base/lib/env.ts'
 import type { Caller } from '../../../base/model/caller.ts'
-import { type ControllerCalls, type ControllerMethod, controllerCall } from '../../../base/model/controller-calls.ts'
+import {
+  type ControllerCalls,
+  type ControllerMethod,
+  type ControllerOutcome,
+  controllerCall,
+  readOutcome,
+} from '../../../base/model/controller-calls.ts'
 import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
 import { METADATA_PARTITION, METADATA_TOPIC } from '../../../base/model/ids.ts'
 import { isInternalTopic } from '../../../base/model/internal-topics.ts'
@@ -38,7 +44,7 @@ const createTopicsAtController = {
   },
 }
 
-/** The caller repeats a call until the metadata shows it, so the channel need not see its error. */
+/** The caller repeats a call until it has had its effect, so the channel need not see its error. */
 const callAtController = {
   ...incrementalAlterConfigsApi,
   read: (reader: Reader, version: number) => ({
@@ -119,9 +125,23 @@ export class Forwarding {
     }
   }
 
-  /** Rejects if no controller responds. The metadata shows whether it has carried the call out. */
-  async call<Method extends ControllerMethod>(method: Method, argument: ControllerCalls[Method]): Promise<void> {
-    await this.#options.channel.request(callAtController, controllerCall(method, argument))
+  /** Rejects if no controller responds. */
+  async call<Method extends ControllerMethod>(
+    method: Method,
+    argument: ControllerCalls[Method],
+  ): Promise<ControllerOutcome> {
+    const { callResult } = await this.#options.channel.request(callAtController, controllerCall(method, argument))
+    return readOutcome(callResult)
+  }
+
+  /**
+   * Resolves to the offset behind a record that the controller has committed now, or rejects. A controller of Apache
+   * Kafka or of an earlier release does not know the call. No topic grows in order under it, so 0 will do.
+   */
+  async commitBarrier(): Promise<number> {
+    const { error, endOffset = 0 } = await this.call('commitBarrier', {})
+    if (error !== undefined) throw new Error(error.message)
+    return endOffset
   }
 
   async #forwardCreation(request: CreateTopicsRequest, caller: Caller): Promise<CreateTopicsResponse> {

@@ -21,6 +21,7 @@ const NODE_COMMANDS: ReadonlySet<CommandType> = new Set<CommandType>([
   'assign-directories',
   'report-cuts',
   'report-moves',
+  'commit-barrier',
 ])
 
 export function notControllerSubmit(submit: Submit): Submit {

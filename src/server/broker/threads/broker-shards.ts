@@ -371,6 +371,7 @@ export class BrokerShards {
         handleRequest: (request) => whenApplied(requests.serve(brokerApis, request)),
         createTopics: (names, caller) => whenApplied(requests.createTopics(names, caller)),
         takeProducerId: () => requests.takeProducerId(),
+        confirmMetadata: () => whenApplied(requests.confirmMetadata()),
         reportCuts: (reports) => requests.reportCuts(reports),
         reportMoves: (reports) => requests.reportMoves(reports),
         createDeadLetterTopic: (name) => whenApplied(requests.createDeadLetterTopic(name)),

@@ -176,6 +176,7 @@ export function runShard(given: ShardData, port: MessagePort, ownsThread = false
     onSlowBroker: control.notify.onSlowBroker,
     alterIsr: control.notify.alterIsr,
     markDamaged: control.notify.markDamaged,
+    confirmMetadata: control.call.confirmMetadata,
     reportCuts: control.call.reportCuts,
     reportMoves: control.call.reportMoves,
     hangUpsOf: (topicBit) => hangUpsOf(loop.connections, topicBit),

@@ -168,6 +168,8 @@ export interface ControlApi extends ControlThreadRequests {
   alterIsr(changes: readonly IsrChange[]): void
   /** See `Membership`. */
   markDamaged(marks: readonly DamageMark[]): void
+  /** Resolves to whether every shard is proven to have all metadata that was committed before the call. */
+  confirmMetadata(): Promise<boolean>
   /** Resolves after one attempt to have the controller store the next states of parents. */
   reportCuts(reports: readonly CutReport[]): Promise<void>
   /** This does the same for the keys that move out of the parents of compacted topics. */

@@ -33,6 +33,8 @@ export interface GroupServices {
   readonly verifyTransaction: Produces['verifyTransaction']
   /** Resolves to a negative offset if the leader does not tell. Never rejects. */
   readonly lookUpOffset: (lookUp: OffsetLookUp) => Promise<number>
+  /** Resolves to whether the shard is proven to have all metadata that was committed before. Never rejects. */
+  readonly confirmMetadata: () => Promise<boolean>
   readonly shareStates: () => {
     initialize(
       key: SharePartitionKey,
@@ -113,6 +115,12 @@ export class GroupCoordinator extends Coordinator<GroupEvent, GroupEffects> impl
 
   lookUpOffset(ticket: number, lookUp: OffsetLookUp): void {
     void this.#services.lookUpOffset(lookUp).then((offset) => this.step({ type: 'offset', ticket, offset }))
+  }
+
+  confirmMetadata(ticket: number): void {
+    void this.#services
+      .confirmMetadata()
+      .then((isConfirmed) => this.step({ type: 'confirmation', ticket, isConfirmed }))
   }
 
   #report(ticket: number, result: Promise<{ readonly errorCode: number }>): void {

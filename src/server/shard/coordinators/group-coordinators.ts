@@ -59,7 +59,7 @@ export class GroupCoordinators implements CoordinatorKind {
     this.#shared = {
       settings: groupSettings(settings, image),
       topics: new ImageTopics(image, authorizer),
-      growths: groupGrowths(image, settings),
+      growths: groupGrowths(image),
       pace: new HeartbeatPace(),
     }
     this.#options = options

@@ -2,6 +2,7 @@
 
 import { ErrorCode } from '../../../../src/base/model/error-codes.ts'
 import { AddedPartitions } from '../../../../src/groups/coordinator/groups/growth/added-partitions.ts'
+import { CurrentMetadata, type Decision } from '../../../../src/groups/coordinator/groups/growth/current-metadata.ts'
 import { Holds } from '../../../../src/groups/coordinator/groups/growth/holds.ts'
 import { KeyGate } from '../../../../src/server/shard/growth/key-gate.ts'
 import { ParentDrop } from '../../../../src/server/shard/growth/moves/parent-drop.ts'
@@ -19,6 +20,12 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
     breaks: /reads out of order/,
     seed: 1,
     install: () => replaceMethod(Holds.prototype, 'heldIn', () => () => new Set<number>()),
+  },
+  'a coordinator takes its metadata to be current': {
+    breaks: /would skip its records|reads out of order/,
+    seed: 3673,
+    install: () =>
+      replaceMethod(CurrentMetadata.prototype, 'decide', () => (_: object, decision: Decision) => decision.make()),
   },
   'a child gets an empty copy': {
     breaks: /has lost once/,

@@ -4,8 +4,6 @@ import type { ListOffsetsPartition } from '../../../../base/wire/generated/02-li
 
 /** Looks up the growths in this thread's metadata image. Topics are given by name. */
 export interface GroupGrowths {
-  /** The metadata is assumed to be no older than this. Nothing enforces that. */
-  readonly metadataLagMsMax: number
   /** Returns the topics that have had partitions added, with or without order. */
   extendedTopics(): readonly string[]
   /** This is also true if the growth was forgotten. */

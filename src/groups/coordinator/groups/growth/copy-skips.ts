@@ -3,16 +3,18 @@
 // Pure. server/shard/growth/moves/README.md explains the phases.
 //
 // Invariant: a group skips a copy only while the parent has all its keys. A group that is too late for that reads the
-// copy, and so gets some records twice. This holds only while the metadata is no older than `metadataLagMsMax`.
+// copy, and so gets some records twice. The parent may be dropping its keys before this coordinator hears of it, so
+// a skip is written only after the metadata is proven to be current.
 
 import { type Growth, type GrowthStep, SPENT } from '../../../../base/model/growth.ts'
 import { childrenOfParent } from '../../../../base/model/key-moves.ts'
-import type { Uuid } from '../../../../base/model/uuid.ts'
 import { Timer, type Turn } from '../../turn.ts'
 import type { GroupTopics } from '../contract.ts'
-import type { Group } from '../group.ts'
+import type { Group, GroupHome } from '../group.ts'
 import type { Groups } from '../groups.ts'
+import type { CommittedOffset } from '../offsets.ts'
 import type { GroupGrowths } from './contract.ts'
+import type { CurrentMetadata } from './current-metadata.ts'
 import type { Holds } from './holds.ts'
 import type { StartOffsets } from './start-offsets.ts'
 
@@ -26,6 +28,17 @@ export interface CopySkipsParts {
   readonly growths: GroupGrowths
   readonly holds: Holds
   readonly starts: StartOffsets
+  readonly metadata: CurrentMetadata
+}
+
+/** A group is to have `value` as its offset in these children of a parent. */
+interface Skip {
+  readonly home: GroupHome
+  readonly topic: string
+  readonly from: number
+  readonly parent: number
+  readonly children: readonly number[]
+  readonly value: CommittedOffset
 }
 
 export class CopySkips {
@@ -48,23 +61,48 @@ export class CopySkips {
 
   /** Groups without members count too, because the parent drops its keys only when all have passed. */
   #review(): void {
-    const { turn, groups, topics, growths } = this.#parts
+    const { groups, growths, metadata } = this.#parts
+    const skips: Skip[] = []
     for (const topic of this.#watched) {
       const skippable = skippableIn(growths.growthOf(topic))
       if (skippable.length === 0) this.#watched.delete(topic)
       for (const group of groups.all())
-        for (const { step, parent } of skippable) this.#skip(group, topic, topics.idOf(topic)!, step, parent)
+        for (const { step, parent } of skippable) {
+          const skip = this.#skipOf(group, topic, step, parent, Number.POSITIVE_INFINITY)
+          if (skip !== null) skips.push(skip)
+        }
     }
-    if (this.#watched.size > 0) turn.schedule(this.#timer, REVIEW_MS)
+    if (skips.length > 0) metadata.decide(this, { isWanted: () => true, make: () => this.#finish(skips) })
+    else this.#scheduleReview()
   }
 
-  #skip(group: Group, topic: string, topicId: Uuid, step: GrowthStep, parent: number): void {
-    const { growths, holds, starts } = this.#parts
+  /** A parent that still has its keys had them when the skips were found. What was read since does not count. */
+  #finish(skips: readonly Skip[]): void {
+    const { groups, growths, starts } = this.#parts
+    for (const { home, topic, from, parent, value } of skips) {
+      const group = groups.find(home.id)
+      const step = growths.growthOf(topic)?.steps.find((each) => each.from === from)
+      if (group?.home !== home || step === undefined || !isSkippable(step, parent)) continue
+      const skip = this.#skipOf(group, topic, step, parent, value.offset)
+      if (skip?.value.topicId === value.topicId) starts.advance(group, topic, skip.children, skip.value)
+    }
+    this.#scheduleReview()
+  }
+
+  #scheduleReview(): void {
+    if (this.#watched.size > 0) this.#parts.turn.schedule(this.#timer, REVIEW_MS)
+  }
+
+  /** Returns null if no offset of the group has to change. */
+  #skipOf(group: Group, topic: string, step: GrowthStep, parent: number, offsetMax: number): Skip | null {
+    const { topics, growths, holds, starts } = this.#parts
+    const { from } = step
+    const topicId = topics.idOf(topic)!
     const inParent = group.offsets.durable(topic, parent)
     // A released group may be reading the children already.
-    if (inParent?.topicId !== topicId || growths.releasedUpTo(topic, group.id) > step.from) return
+    if (inParent?.topicId !== topicId || growths.releasedUpTo(topic, group.id) > from) return null
     // The write in flight may be a reset.
-    if (!group.offsets.isSettled(topic, parent)) return
+    if (!group.offsets.isSettled(topic, parent)) return null
 
     const cut = step.cuts[parent]!
     const isBefore = (child: number, offset: number) => (starts.offsetOf(group, topic, child)?.offset ?? -1) < offset
@@ -72,20 +110,22 @@ export class CopySkips {
       (child) =>
         isBefore(child, cut) && group.offsets.isSettled(topic, child) && !holds.awaitsStart(group, topicId, child),
     )
-    if (unfinished.length === 0) return
+    if (unfinished.length === 0) return null
 
-    const hasRead = holds.hasRead(topic, topicId, { from: step.from, parent, cut }, inParent.offset)
-    const offset = hasRead ? cut : inParent.offset
+    const hasRead = holds.hasRead(topic, topicId, { from, parent, cut }, inParent.offset)
+    const offset = Math.min(hasRead ? cut : inParent.offset, offsetMax)
     const children = unfinished.filter((child) => isBefore(child, offset))
-    if (children.length > 0)
-      starts.advance(group, topic, children, { ...inParent, offset, leaderEpoch: -1, metadata: '' })
+    const value = { ...inParent, offset, leaderEpoch: -1, metadata: '' }
+    return children.length === 0 ? null : { home: group.home, topic, from, parent, children, value }
   }
+}
+
+function isSkippable({ moves, cuts }: GrowthStep, parent: number): boolean {
+  return moves?.[parent]?.phase === 'copied' && cuts[parent] !== SPENT
 }
 
 function skippableIn(growth: Growth | null): { step: GrowthStep; parent: number }[] {
   return (growth?.steps ?? []).flatMap((step) =>
-    (step.moves ?? []).flatMap(({ phase }, parent) =>
-      phase === 'copied' && step.cuts[parent] !== SPENT ? { step, parent } : [],
-    ),
+    step.cuts.flatMap((_, parent) => (isSkippable(step, parent) ? { step, parent } : [])),
   )
 }

@@ -7,12 +7,12 @@ import type { OffsetCommits } from '../offset-commits.ts'
 import { AddedPartitions } from './added-partitions.ts'
 import type { GroupGrowths, LookUpOffset } from './contract.ts'
 import { CopySkips } from './copy-skips.ts'
+import { CurrentMetadata } from './current-metadata.ts'
 import { HeldAssignments, type HeldAssignmentsParts } from './held-assignments.ts'
 import { Holds } from './holds.ts'
 import { StartOffsets } from './start-offsets.ts'
 
 const NO_GROWTHS: GroupGrowths = {
-  metadataLagMsMax: 0,
   extendedTopics: () => [],
   hasGrown: () => false,
   growthOf: () => null,
@@ -46,8 +46,9 @@ export class GroupGrowth {
     this.starts = new StartOffsets(turn, groups, commits, options)
     this.#holds = new Holds({ turn, growths, starts: this.starts, lookUp })
     this.#added = new AddedPartitions(turn, groups, topics, growths, this.starts)
-    this.#skips = new CopySkips({ turn, groups, topics, growths, holds: this.#holds, starts: this.starts })
-    this.assignments = new HeldAssignments({ turn, groups, topics, growths, holds: this.#holds, rebalance })
+    const parts = { turn, groups, topics, growths, holds: this.#holds, metadata: new CurrentMetadata(turn) }
+    this.#skips = new CopySkips({ ...parts, starts: this.starts })
+    this.assignments = new HeldAssignments({ ...parts, rebalance })
   }
 
   onLoaded(): void {

@@ -14,6 +14,7 @@ import type { Groups } from '../groups.ts'
 import type { Cause } from '../history.ts'
 import { filter, type Partitions } from '../modern/partitions.ts'
 import type { GroupGrowths } from './contract.ts'
+import type { CurrentMetadata } from './current-metadata.ts'
 import type { Holds } from './holds.ts'
 import { canBeHeld, ownersOf } from './owners.ts'
 
@@ -26,7 +27,6 @@ const REBALANCE_INTERVAL_MS = 3000
  * these take about as long as `metadata.max.age.ms`. After that its assignor is taken to omit them on purpose.
  */
 const STALE_LEADER_TRIES_MAX = 7
-const METADATA_POLL_MS = 20
 
 const OPENED: Cause = {
   kind: 'topics',
@@ -40,6 +40,7 @@ export interface HeldAssignmentsParts {
   readonly topics: GroupTopics
   readonly growths: GroupGrowths
   readonly holds: Holds
+  readonly metadata: CurrentMetadata
   readonly rebalance: (group: ClassicGroup | ConsumerGroup, cause: Cause) => void
 }
 
@@ -86,29 +87,26 @@ export class HeldAssignments {
 
   /**
    * Takes the held children out of the assignments of a classic group's leader. The leader may know of partitions that
-   * this broker has not heard of, and those may be children. `onRestricted` then waits for the metadata.
+   * this broker has not heard of, and those may be children. `onRestricted` then waits until the metadata is proven to
+   * be current. A partition that is still unknown then does not exist, and stays in the assignment as in Kafka.
    */
   restrictAssignments(group: ClassicGroup, given: Assignments, onRestricted: (assignments: Assignments) => void): void {
     if (!canBeHeld(group)) {
       onRestricted(given)
       return
     }
-    const { turn, topics, growths } = this.#parts
+    const { topics, metadata } = this.#parts
     const { generation } = group
     const assigned = partitionsByTopic(given)
-    const deadlineMs = turn.nowMs + growths.metadataLagMsMax
-    const isAhead = ([topic, partitions]: [string, Set<number>]) => {
-      const count = topics.shapeOf(topic)?.partitionCount ?? Number.POSITIVE_INFINITY
+    const isUnknown = ([topic, partitions]: [string, Set<number>]) => {
+      const count = topics.shapeOf(topic)?.partitionCount ?? 0
       return [...partitions].some((partition) => partition >= count)
     }
 
-    const attempt = () => {
-      const isCurrent = group.state === 'CompletingRebalance' && group.generation === generation
-      if (!isCurrent) return
-      if (turn.nowMs < deadlineMs && [...assigned].some(isAhead)) turn.schedule(new Timer(attempt), METADATA_POLL_MS)
-      else onRestricted(this.#withoutHeld(group, given, assigned))
-    }
-    attempt()
+    const make = () => onRestricted(this.#withoutHeld(group, given, assigned))
+    const isWanted = () => group.state === 'CompletingRebalance' && group.generation === generation
+    if ([...assigned].some(isUnknown)) metadata.decide(group.home, { isWanted, make })
+    else make()
   }
 
   /** Returns true once after the group's leader has omitted partitions. A lost connection makes a client refresh. */

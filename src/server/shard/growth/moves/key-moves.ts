@@ -15,7 +15,6 @@ import { partitionOf } from '../../../../cluster/metadata/topics.ts'
 import type { PartitionLog } from '../../../../storage/log/partition-log.ts'
 import type { PartitionRoute } from '../../../../storage/shard-storage/routes.ts'
 import type { OwnerArgument, OwnerResult } from '../../../api/owner-calls.ts'
-import { metadataLagMsMax } from '../../coordinators/group-growths.ts'
 import type { Brokers } from '../../inter-broker/broker-requests.ts'
 import type { LocalLogs } from '../../local-logs.ts'
 import type { ShardCore } from '../../shard-core.ts'
@@ -75,7 +74,7 @@ export class KeyMoves {
         if (log === null) continue
         if (phase !== 'dropping') this.#advance(log, step, nowMs)
         // A parent of several steps drops their keys one after the other.
-        else if (!dropping.has(log) && this.#drop(log, growth, step, nowMs)) dropping.add(log)
+        else if (!dropping.has(log) && this.#drop(log, growth, step)) dropping.add(log)
       }
     }
   }
@@ -123,8 +122,8 @@ export class KeyMoves {
   }
 
   /** Returns false if this replica has nothing to do for the step. */
-  #drop(log: PartitionLog, { hash }: Growth, step: GrowthStep, nowMs: number): boolean {
-    const { image, nodeId, settings } = this.#core
+  #drop(log: PartitionLog, { hash }: Growth, step: GrowthStep): boolean {
+    const { image, nodeId } = this.#core
     const { topicId, partition: parent } = log.identity
     const { partitionEpoch, isr, leader } = partitionOf(image.topics.byId(topicId), parent)!
     const { from, to, cuts, moves } = step
@@ -136,10 +135,10 @@ export class KeyMoves {
     if (drop?.keys.from !== from || drop.partitionEpoch !== partitionEpoch) {
       drop?.end()
       const keys = { hash, from, to, parent, cut: cuts[parent]! }
-      drop = new ParentDrop(log, keys, partitionEpoch, nowMs + metadataLagMsMax(settings))
+      drop = new ParentDrop(log, keys, partitionEpoch)
       this.#drops.set(log, drop)
     }
-    if (drop.begin(nowMs)) this.#logs.upkeep.cleanSoon()
+    if (drop.begin()) this.#logs.upkeep.cleanSoon()
     if (drop.isDone(leader === nodeId)) {
       drop.end()
       this.#reporterOf(log, step)('dropped')

@@ -11,15 +11,12 @@ export class ParentDrop {
   readonly keys: MovedKeys
   readonly partitionEpoch: number
   readonly #log: PartitionLog
-  readonly #beginMs: number
   #drop: KeyDrop | null = null
 
-  /** `beginMs` leaves the coordinators `metadataLagMsMax` to stop groups from skipping the children's copy. */
-  constructor(log: PartitionLog, keys: MovedKeys, partitionEpoch: number, beginMs: number) {
+  constructor(log: PartitionLog, keys: MovedKeys, partitionEpoch: number) {
     this.#log = log
     this.keys = keys
     this.partitionEpoch = partitionEpoch
-    this.#beginMs = beginMs
   }
 
   isDone(isLeader: boolean): boolean {
@@ -28,12 +25,12 @@ export class ParentDrop {
   }
 
   /** Returns true if the cleaner has got new work. The replica must be in the ISR. */
-  begin(nowMs: number): boolean {
+  begin(): boolean {
     const log = this.#log
     const { keys } = this
     // A mirror has yet to get the rest. Any other log that ends before its cut gets no moved key any more.
     const isWhole = log.endOffset >= keys.cut || !isReadOnly(log.config.mirror)
-    if (this.#drop !== null || nowMs < this.#beginMs || !isWhole) return false
+    if (this.#drop !== null || !isWhole) return false
 
     const endOffset = Math.min(keys.cut, log.endOffset)
     if (log.active.baseOffset < endOffset) log.roll()
