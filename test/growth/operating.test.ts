@@ -95,6 +95,18 @@ test.concurrent('a group that begins at the end skips nothing in a partition tha
   expect(await run('consume added --group of-added --from end --count 1')).toBe('exit 0\nthe first')
 })
 
+test.concurrent('a group that begins at a time begins the children there too', async () => {
+  await create('timed')
+  await run('topic grow timed --times 2')
+  await fill('timed', 2, 3)
+  const time = Date.now() + 1
+  await until(() => Date.now() > time)
+  await fill('timed', 3, 4)
+  const from = new Date(time).toISOString()
+  const [, ...values] = (await run(`consume timed --group at-a-time --from ${from} --count 20`)).split('\n')
+  expect(ordersIn(values)).toEqual(['3'])
+})
+
 test.concurrent('a queue with order by key gets no record of a child while one of its parent is unsettled', async () => {
   await create('jobs')
   const first = gate()

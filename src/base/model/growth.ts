@@ -10,9 +10,11 @@ export const SEALED = -2
 /** The parent has no record of a moved key any more, so no group needs to wait. */
 export const SPENT = 0
 
+const MOVE_PHASES = ['copying', 'following', 'inherited', 'copied', 'dropping'] as const
+
 /** The move of one parent's keys to its children. It has ended when the parent's cut is SPENT. */
 export interface KeyMove {
-  readonly phase: 'copying' | 'following' | 'inherited' | 'copied' | 'dropping'
+  readonly phase: (typeof MOVE_PHASES)[number]
   /** The children's copy is unreliable, because the parent has lost records meanwhile. So the parent drops nothing. */
   readonly isKept?: boolean
   /** These replicas have dropped the keys while the parent had `partitionEpoch`. */
@@ -73,15 +75,22 @@ export interface Cut {
 }
 
 /** Where a reader has begun a parent, as far as the parent's leader can tell. */
-export const Beginning = {
-  /** It may have begun at the first record. */
-  Unknown: 0,
-  AtEnd: 1,
-  /** It has begun at the end, unless it has not fetched yet. */
-  AtEndOrNotYet: 2,
-  AtTime: 3,
-} as const
-export type Beginning = (typeof Beginning)[keyof typeof Beginning]
+export interface Beginning {
+  /** It is LATEST, or the time that the reader has looked up. */
+  readonly timestamp: number
+  /** The reader has also looked up the first record, and may yet begin there if it has not fetched. */
+  readonly mayBeFirst: boolean
+}
+
+/** Returns the offset of a response to BEGINNING. A null beginning is unknown. */
+export function offsetOfBeginning(beginning: Beginning | null): number {
+  const offset = beginning === null ? 0 : 2 * (beginning.timestamp + 1) + (beginning.mayBeFirst ? 2 : 1)
+  return Number.isSafeInteger(offset) ? offset : 0
+}
+
+export function beginningOfOffset(offset: number): Beginning | null {
+  return offset <= 0 ? null : { timestamp: Math.floor((offset - 1) / 2) - 1, mayBeFirst: offset % 2 === 0 }
+}
 
 /** Partitions that were added to a topic, with or without order. */
 export interface Addition {
@@ -136,7 +145,7 @@ export function isWellFormed({ hash, steps }: Growth, partitionCount: number): b
     to % from === 0 &&
     to === (steps[i + 1]?.from ?? partitionCount) &&
     cuts.length === from &&
-    (moves === undefined || moves.length === from) &&
+    (moves === undefined || (moves.length === from && moves.every(({ phase }) => MOVE_PHASES.includes(phase)))) &&
     cuts.every((cut) => Number.isSafeInteger(cut) && cut >= (i === steps.length - 1 ? SEALED : 0))
   return KEY_HASHES.includes(hash) && steps.length > 0 && steps.every(isValid)
 }

@@ -1,14 +1,22 @@
 // A coordinator holds the children of a grown topic, and gives groups their first offsets in added partitions.
 import { expect, test } from 'vitest'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
-import { type Addition, Beginning, type GrowthStep, type KeyMove, UNSEALED } from '../../../src/base/model/growth.ts'
+import {
+  type Addition,
+  type GrowthStep,
+  type KeyMove,
+  offsetOfBeginning,
+  UNSEALED,
+} from '../../../src/base/model/growth.ts'
 import { BEGINNING, EARLIEST, LATEST } from '../../../src/base/model/offset-marks.ts'
 import { assignmentBytes, readAssignment } from '../../../src/base/wire/consumer-protocol.ts'
-import type { OffsetLookUp } from '../../../src/groups/coordinator/groups/growth/contract.ts'
+import { NO_RESPONSE, type OffsetLookUp } from '../../../src/groups/coordinator/groups/growth/contract.ts'
 import { Bench, ORDERS, SETTINGS, subscription } from './harness.ts'
 
 const REVIEW_MS = 250
 const REBALANCE_INTERVAL_MS = 3000
+
+const begunAt = (timestamp: number) => offsetOfBeginning({ timestamp, mayBeFirst: false })
 
 /** One classic member reads `orders`, which begins with one partition. */
 class Play {
@@ -269,7 +277,7 @@ test('a later group that begins at the end gets the children although it commits
   play.rejoin()
   let parentEnd = 70
   const offsetOf = ({ timestamp, partition }: OffsetLookUp) =>
-    ({ [LATEST]: partition === 0 ? parentEnd : 20, [BEGINNING]: Beginning.AtEnd })[timestamp] ?? 0
+    ({ [LATEST]: partition === 0 ? parentEnd : 20, [BEGINNING]: begunAt(LATEST) })[timestamp] ?? 0
   expect(play.next(offsetOf)).toBeNull()
   parentEnd = 500
   expect([1, 2, 3].map(() => play.next(offsetOf)).at(-1)).toEqual([0, 1])
@@ -289,9 +297,12 @@ test.each(['leaves', 'loses its coordinator'])('a later group that %s while it i
 })
 
 test.each([
-  ['at the end', Beginning.AtEnd, 20],
-  ['somewhere unknown', Beginning.Unknown, 3],
-  ['at a time', Beginning.AtTime, -1],
+  ['at the end', begunAt(LATEST), 20],
+  ['somewhere unknown', offsetOfBeginning(null), 3],
+  ['at a time', begunAt(1000), 12],
+  ['at a time that the child has reached later', begunAt(2000), 20],
+  ['at a time that the child has not reached', begunAt(3000), 20],
+  ['at a time for which the child does not respond', begunAt(4000), 3],
 ])('a later group that has begun the parent %s skips nothing in the child', (_, beginning, start) => {
   const play = new Play()
   play.add(2, [50])
@@ -299,8 +310,9 @@ test.each([
 
   // The child has the offsets 3 to 20 when the group begins, and more by the time of its first commit.
   let childEnd = 20
+  const byTime = { 1000: 12, 2000: 60, 3000: -1, 4000: NO_RESPONSE }
   const offsetOf = ({ timestamp, fromOffset }: OffsetLookUp) =>
-    ({ [LATEST]: childEnd, [EARLIEST]: 3, [BEGINNING]: beginning })[timestamp] ?? fromOffset!
+    ({ [LATEST]: childEnd, [EARLIEST]: 3, [BEGINNING]: beginning, ...byTime })[timestamp] ?? fromOffset!
   expect(play.next(offsetOf)).toBeNull()
   childEnd = 99
   play.commit({ 0: 70 })

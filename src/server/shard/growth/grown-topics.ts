@@ -7,13 +7,13 @@
 import { RACK_AWARE_SELECTOR } from '../../../base/config/replica-selector.ts'
 import { topicBitOf } from '../../../base/model/connection-bits.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
-import { type Growth, hasCuts, isUnfinished, lastStepOf } from '../../../base/model/growth.ts'
+import { type Growth, hasCuts, isUnfinished, lastStepOf, offsetOfBeginning } from '../../../base/model/growth.ts'
 import { isMoving } from '../../../base/model/key-moves.ts'
 import { READ_COMMITTED } from '../../../base/model/protocol-values.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import { LimitedLog } from '../../../base/observe/limited-log.ts'
 import { additionsOf, growthOf, storedGrowthOf } from '../../../cluster/metadata/growths.ts'
-import type { OffsetLookUp } from '../../../groups/coordinator/groups/growth/contract.ts'
+import { NO_RESPONSE, type OffsetLookUp } from '../../../groups/coordinator/groups/growth/contract.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
 import type { Parents, Reading } from '../fetch/reading.ts'
@@ -169,7 +169,7 @@ export class GrownTopics implements ShardPart {
     this.#notesOf(log).beginAnew(this.#core.clock.nowMs())
   }
 
-  /** Resolves to -1 if the leader does not tell. Never rejects. */
+  /** Resolves to NO_RESPONSE if the leader does not tell. Never rejects. */
   async lookUpOffset({ topic, partition, timestamp, ...details }: OffsetLookUp): Promise<number> {
     if (this.#lookUps === null) {
       // A group that begins at the end must not skip the records of a transaction that is open then.
@@ -178,7 +178,7 @@ export class GrownTopics implements ShardPart {
       queueMicrotask(() => (this.#lookUps = null))
     }
     const found = await this.#lookUps.lookUp(topic, partition, timestamp, details)
-    return 'unknown' in found ? -1 : found.offset
+    return 'unknown' in found ? NO_RESPONSE : found.offset
   }
 
   readonly parents: Parents = {
@@ -197,7 +197,8 @@ export class GrownTopics implements ShardPart {
       if (error !== ErrorCode.None) return { error, offset: -1 }
       const { clock, settings } = this.#core
       const seesAllFetches = settings['replica.selector.class'] !== RACK_AWARE_SELECTOR
-      return { error, offset: this.#notesOf(log!).beginningOf(reader, clock.nowMs() - withinMs, seesAllFetches) }
+      const beginning = this.#notesOf(log!).beginningOf(reader, clock.nowMs() - withinMs, seesAllFetches)
+      return { error, offset: offsetOfBeginning(beginning) }
     },
   }
 

@@ -1,11 +1,13 @@
 // Remembers which offsets each reader has lately looked up in one parent. A group's coordinator learns from this where
 // a new member has begun: see groups/coordinator/groups/growth/late-start.ts. Pure.
 
-import { Beginning } from '../../../base/model/growth.ts'
+import type { Beginning } from '../../../base/model/growth.ts'
 import { EARLIEST, LATEST } from '../../../base/model/offset-marks.ts'
 
 /** With more readers the notes begin anew, since a missing one could make a reader seem to have begun at the end. */
 const READERS_MAX = 10_000
+/** A coordinator asks at most eleven seconds after a group has begun, and the member may have looked up two times. */
+const SAME_BEGINNING_MS = 30_000
 const NEVER = Number.NEGATIVE_INFINITY
 
 /** The last time at which a reader has asked for each kind of offset. */
@@ -13,6 +15,8 @@ interface LookUps {
   endMs: number
   startMs: number
   timeMs: number
+  /** The earliest of the times that it has lately looked up. */
+  timestamp: number
 }
 
 export class PositionNotes {
@@ -24,8 +28,14 @@ export class PositionNotes {
 
   note(reader: number, timestamp: number, nowMs: number): void {
     if (this.#byReader.size >= READERS_MAX) this.beginAnew(nowMs)
-    const lookUps = this.#byReader.get(reader) ?? { endMs: NEVER, startMs: NEVER, timeMs: NEVER }
-    lookUps[timestamp === LATEST ? 'endMs' : timestamp === EARLIEST ? 'startMs' : 'timeMs'] = nowMs
+    const lookUps = this.#byReader.get(reader) ?? { endMs: NEVER, startMs: NEVER, timeMs: NEVER, timestamp: 0 }
+    if (timestamp === LATEST) lookUps.endMs = nowMs
+    else if (timestamp === EARLIEST) lookUps.startMs = nowMs
+    else if (timestamp >= 0) {
+      const isSameBeginning = nowMs < lookUps.timeMs + SAME_BEGINNING_MS
+      lookUps.timestamp = isSameBeginning ? Math.min(lookUps.timestamp, timestamp) : timestamp
+      lookUps.timeMs = nowMs
+    }
     this.#byReader.set(reader, lookUps)
   }
 
@@ -34,14 +44,19 @@ export class PositionNotes {
     this.#completeFromMs = nowMs
   }
 
-  /** `seesAllFetches` is false if a consumer may be sent to a follower before its fetch reaches the log. */
-  beginningOf(reader: number, sinceMs: number, seesAllFetches: boolean): Beginning {
+  /**
+   * Returns null if the reader may have begun at the first record. `seesAllFetches` is false if a consumer may be sent
+   * to a follower before its fetch reaches the log.
+   */
+  beginningOf(reader: number, sinceMs: number, seesAllFetches: boolean): Beginning | null {
     const lookUps = this.#byReader.get(reader)
-    if (lookUps === undefined || this.#completeFromMs >= sinceMs) return Beginning.Unknown
-    if (lookUps.timeMs >= sinceMs) return Beginning.AtTime
-    if (lookUps.endMs < sinceMs) return Beginning.Unknown
-    if (lookUps.startMs < sinceMs) return Beginning.AtEnd
+    if (lookUps === undefined || this.#completeFromMs >= sinceMs) return null
+    if (lookUps.timeMs < sinceMs && lookUps.endMs < sinceMs) return null
+
+    const timestamp = lookUps.timeMs >= sinceMs ? lookUps.timestamp : LATEST
     // Programs that report their lag ask for both ends.
-    return seesAllFetches && this.readFromStartMs < sinceMs ? Beginning.AtEndOrNotYet : Beginning.Unknown
+    const mayBeFirst = lookUps.startMs >= sinceMs
+    const mayHaveReadFirst = !seesAllFetches || this.readFromStartMs >= sinceMs
+    return mayBeFirst && mayHaveReadFirst ? null : { timestamp, mayBeFirst }
   }
 }

@@ -23,5 +23,8 @@ export interface OffsetLookUp extends Partial<Omit<ListOffsetsPartition, 'partit
   readonly timestamp: number
 }
 
-/** `onFound` is called once and later, with a negative offset if the leader did not tell. */
+/** This stands for the offset if the leader does not tell. A look-up of a time without a record finds -1. */
+export const NO_RESPONSE = -2
+
+/** `onFound` is called once, and later. */
 export type LookUpOffset = (lookUp: OffsetLookUp, onFound: (offset: number) => void) => void

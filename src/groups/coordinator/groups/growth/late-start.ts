@@ -1,18 +1,18 @@
 // Finds where a group begins the children of a topic that it first reads after the growth. Pure.
 //
 // Such a group has no offsets, and its members apply `auto.offset.reset` to a child only when they get it. That is
-// right for `earliest` and for a time. But `latest` would skip what the child has got while it was held.
+// right for `earliest`. But `latest` and `by_duration` would skip what the child has got while it was held.
 //
 // No request tells the coordinator that setting. The parent's leader knows, however, which offsets the member has asked
 // for. If it has begun at the end, the children begin where they ended when the group began. If it has begun at a time,
-// the members decide. In any other case the children begin at their first records, so that doubt never skips a record.
+// so do the children. In any other case they begin at their first records, so that doubt never skips a record.
 
-import { Beginning, type Growth, readerOf } from '../../../../base/model/growth.ts'
+import { beginningOfOffset, type Growth, readerOf } from '../../../../base/model/growth.ts'
 import { BEGINNING, EARLIEST, LATEST } from '../../../../base/model/offset-marks.ts'
 import type { Uuid } from '../../../../base/model/uuid.ts'
 import type { Turn } from '../../turn.ts'
 import type { Group } from '../group.ts'
-import type { GroupGrowths, LookUpOffset } from './contract.ts'
+import { type GroupGrowths, type LookUpOffset, NO_RESPONSE } from './contract.ts'
 import { ownersOf } from './owners.ts'
 import type { StartOffsets } from './start-offsets.ts'
 
@@ -114,45 +114,60 @@ export class LateStart {
   #ask(group: Group, root: number, family: Family): void {
     const topic = this.#topic
     const { leaderEpoch: currentLeaderEpoch, reader } = family
+    family.state = 'asking'
     if (reader === null || this.#isResumed) {
-      this.#decide(group, root, family, Beginning.Unknown)
+      this.#decide(group, root, family, EARLIEST)
       return
     }
 
-    family.state = 'asking'
     const hasCommitted = group.offsets.durable(topic, root) !== null
     const question = { currentLeaderEpoch, reader, withinMs: this.#ageMs + TRAVEL_MS }
     this.#parts.lookUp({ topic, partition: root, timestamp: BEGINNING, ...question }, (found) => {
-      const isProvenByCommit = found === Beginning.AtEndOrNotYet && hasCommitted
-      this.#decide(group, root, family, isProvenByCommit ? Beginning.AtEnd : found)
+      const beginning = beginningOfOffset(found)
+      // A member that has committed has fetched too.
+      const isKnown = beginning !== null && (!beginning.mayBeFirst || hasCommitted)
+      this.#decide(group, root, family, isKnown ? beginning.timestamp : EARLIEST)
     })
   }
 
-  #decide(group: Group, root: number, family: Family, beginning: number): void {
-    const { turn, starts, lookUp } = this.#parts
-    const { endOffsets } = family
-    const topic = this.#topic
-    family.state = beginning === Beginning.AtTime ? 'decided' : 'asking'
-    if (family.state === 'decided') return
-
-    const offsets = new Map(beginning === Beginning.AtEnd ? endOffsets : [])
+  /** `timestamp` is where the group has begun: EARLIEST, LATEST or a time. */
+  #decide(group: Group, root: number, family: Family, timestamp: number): void {
+    const { turn, starts } = this.#parts
+    const { endOffsets, rootEndOffset } = family
+    const offsets = new Map<number, number>()
     // A tail that commits nothing would otherwise wait for cuts that it has never been before.
-    if (beginning === Beginning.AtEnd && family.rootEndOffset >= 0) offsets.set(root, family.rootEndOffset)
-    const to = [...endOffsets.keys()].reduce((most, child) => Math.max(most, child + 1), 0)
-    const offsetOf = (child: number) => offsets.get(child)
-    const set = () => {
-      family.state = 'decided'
-      starts.set(group, { topic, topicId: this.#topicId, from: root, to, commitTimestampMs: turn.wallMs, offsetOf })
-    }
+    if (timestamp === LATEST && rootEndOffset >= 0) offsets.set(root, rootEndOffset)
 
+    const to = [...endOffsets.keys()].reduce((most, child) => Math.max(most, child + 1), 0)
+    const range = { topic: this.#topic, topicId: this.#topicId, from: root, to }
+    let pendingCount = endOffsets.size
+    for (const [child, endOffset] of endOffsets) {
+      this.#findStart(child, timestamp, endOffset, (offset) => {
+        offsets.set(child, offset)
+        if (--pendingCount > 0) return
+        family.state = 'decided'
+        starts.set(group, { ...range, commitTimestampMs: turn.wallMs, offsetOf: (each) => offsets.get(each) })
+      })
+    }
+  }
+
+  /** No start lies beyond `endOffset`, where the child ended when the group began. */
+  #findStart(
+    partition: number,
+    timestamp: number,
+    endOffset: number | undefined,
+    onFound: (offset: number) => void,
+  ): void {
+    const { lookUp } = this.#parts
+    const topic = this.#topic
     // Offset 0 may be deleted, and a member with `latest` would then go to the end.
-    const unplaced = [...endOffsets.keys()].filter((child) => offsetOf(child) === undefined)
-    if (unplaced.length === 0) set()
-    let pendingCount = unplaced.length
-    for (const partition of unplaced) {
-      lookUp({ topic, partition, timestamp: EARLIEST }, (offset) => {
-        offsets.set(partition, Math.max(0, offset))
-        if (--pendingCount === 0) set()
+    const findFirst = () => lookUp({ topic, partition, timestamp: EARLIEST }, (offset) => onFound(Math.max(0, offset)))
+    if (timestamp === EARLIEST || endOffset === undefined) findFirst()
+    else if (timestamp === LATEST) onFound(endOffset)
+    else {
+      lookUp({ topic, partition, timestamp }, (offset) => {
+        if (offset === NO_RESPONSE) findFirst()
+        else onFound(offset < 0 ? endOffset : Math.min(offset, endOffset))
       })
     }
   }

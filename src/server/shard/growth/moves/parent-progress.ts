@@ -19,7 +19,7 @@ const DROP_CHECK_MS = 2000
 const FIRST_COMMIT_MS = 10_000
 
 export interface ParentProgressOptions extends ParentSourceOptions, UnreadGroupsOptions, Pick<ShardCore, 'clock'> {
-  /** The latest offset is the last stable one. Resolves to -1 if the leader does not tell. */
+  /** The latest offset is the last stable one. It is negative if the leader does not tell. */
   readonly lookUpOffset: (lookUp: OffsetLookUp) => Promise<number>
   /** Returns the last time at which a consumer has fetched the log's first record. */
   readonly readFromStartMs: (log: PartitionLog) => number
