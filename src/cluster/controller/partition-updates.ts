@@ -132,7 +132,7 @@ export function onlineElection(state: ControllerState, topic: TopicImage): Elect
 }
 
 /** The effective `min.insync.replicas` is at most the replication factor. */
-function inSyncMinOf(state: ControllerState, topic: TopicImage): number {
+export function inSyncMinOf(state: ControllerState, topic: TopicImage): number {
   const config = effectiveConfig(state, topic, MIN_INSYNC_REPLICAS)
   const inSyncMin = config === undefined ? (state.settings.cluster?.inSyncMinDefault ?? 1) : Number(config)
   return Math.min(inSyncMin, topic.partitions[0]!.replicas.length)

@@ -19,7 +19,7 @@ export interface Extent {
 
 /**
  * Resolves to the extents that the topics should have. A topic is missing, with a remark, if two of the source's
- * brokers disagree about its partitions, and also while a compacted one is being cut. The next pass then tries again.
+ * brokers disagree about its partitions, or while a compacted one is being cut. The next pass then tries again.
  */
 export async function extentsOf(context: PassContext, names: readonly string[]): Promise<Map<string, Extent>> {
   const { source, metadata, local, remarks } = context
@@ -37,7 +37,10 @@ export async function extentsOf(context: PassContext, names: readonly string[]):
       remarks.add('failure', [name], `${name}: the source's brokers do not agree on its partitions yet`)
       continue
     }
-    if (described?.growth && awaitsCuts(described.growth)) continue
+    if (described?.growth && awaitsCuts(described.growth)) {
+      remarks.add('failure', [name], `${name}: it is growing at the source, and its new partitions are not open yet`)
+      continue
+    }
     // Apache Kafka and earlier releases describe nothing, and add partitions without order.
     const growth = changedGrowth(described?.growth ?? null, here?.get(name)?.growth ?? null)
     extents.set(name, growth === null ? { partitionCount } : { partitionCount, growth })

@@ -147,6 +147,26 @@ test('the children of a compacted topic are shown when they have caught up, also
   expect([play.shownCount, play.cuts]).toEqual([3, [[UNSEALED]]])
 })
 
+test('hidden partitions are not shown while they could take no records', () => {
+  const play = new GrowthPlay()
+  play.grow(1, 3, { isCompacted: true })
+  for (const id of [1, 2, 3]) play.beat(id, { wantFence: true })
+  play.reportMove('following')
+  expect(play.shownCount).toBe(1)
+  for (const id of [1, 2, 3]) play.beat(id)
+  play.reportMove('following')
+  expect(play.shownCount).toBe(3)
+})
+
+test('the hash of a topic whose records have moved cannot change', () => {
+  const play = new GrowthPlay().growToCopy(7)
+  play.reportMove('passed')
+  for (const id of [1, 2, 3]) play.reportMove('dropped', id)
+  const { name: topic } = play.committed.topics.byId(TOPIC_ID)!
+  const { error } = play.do('alter-growth', { topic, change: { type: 'hash', hash: 'crc32' } }).result
+  expect(error?.message).toMatch(/were moved by murmur2/)
+})
+
 test('a cut is spent when all replicas have dropped the keys within one partition epoch', () => {
   const play = new GrowthPlay().growToCopy(7)
   play.report(SPENT)

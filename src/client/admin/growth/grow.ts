@@ -5,14 +5,13 @@ import { RefusedError } from '../../client.ts'
 import { ConnectionError } from '../../connection.ts'
 import { pause } from '../../routing/retries.ts'
 import type { Cluster } from '../cluster.ts'
+import { callBroker } from '../private-calls.ts'
 import type { GrowthPlan } from './plan.ts'
-import { callController, growthsAt } from './state.ts'
+import { callController } from './state.ts'
 
 const POLL_MS = 100
 /** A growth takes a second or two, and a failover some more. Beyond this a parent lacks its leader or its replicas. */
 const FINISH_MS_MAX = 60_000
-/** Another broker may be behind the one that has shown the growth, but not for longer than its session. */
-const VANISHED_MS = 10_000
 
 /**
  * Rejects with a `RefusedError`, whose message says whether the growth has begun. The copy of a compacted topic may
@@ -25,17 +24,18 @@ export async function growTopic(
 ): Promise<boolean> {
   const { topic, from, to, hash, awaitsReconnects, isCompacted } = plan
   const call = { topic, from, to, hash, awaitsReconnects, isCompacted, validateOnly: false }
+  const describe = async () =>
+    (await cluster.callAny((broker) => callBroker(broker, 'describeGrowths', { topics: [topic] })))?.[0]
+  const topicId = (await describe())?.topicId
   // The controller takes a repeated call for the same growth, so another broker may be tried.
   await cluster.callAny((broker) => callController(broker, 'growTopic', call))
 
   const beginMs = realClock.nowMs()
   let deadlineMs = beginMs + FINISH_MS_MAX
-  let seenMs = Number.POSITIVE_INFINITY
   for (let reason = 'no broker shows it yet'; ; await pause(POLL_MS)) {
     try {
-      const [grown] = await cluster.callAny((broker) => growthsAt(broker, [topic]))
-      if (grown !== undefined) seenMs = realClock.nowMs()
-      if (realClock.nowMs() > seenMs + VANISHED_MS)
+      const grown = await describe()
+      if (topicId !== undefined && grown?.topicId !== topicId)
         throw new RefusedError(ErrorCode.UnknownTopicOrPartition, 'it was deleted while it grew')
       if (grown?.comingGrowth !== undefined) {
         if (!keepsWaiting(realClock.nowMs() - beginMs)) return false

@@ -46,6 +46,9 @@ function decide(image: MetadataImage, topic: TopicImage, change: GrowthChange): 
 
   switch (change.type) {
     case 'hash':
+      // A mirror or a restore may repeat a move. With another hash it would drop keys that no child has a copy of.
+      if (change.hash !== growth.hash && growth.steps.some(({ moves }) => moves !== undefined))
+        return refused(`The records of ${name} were moved by ${growth.hash}, so another hash would split its keys.`)
       return growthRecords(image, topicId, { ...growth, hash: change.hash })
     case 'forget':
       return forgettingRecords(image, topicId, growth.hash)

@@ -10,36 +10,42 @@ import type { Uuid } from '../../../base/model/uuid.ts'
 import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
 import { additionRecord, growthRecords, storedGrowthOf } from '../../metadata/growths.ts'
 import { hidingOf, hidingRecord } from '../../metadata/hidden-partitions.ts'
-import type { MetadataImage } from '../../metadata/image.ts'
 import type { PartitionImage } from '../../metadata/topics.ts'
 import type { CommandOf, ResultOf } from '../commands.ts'
+import { inSyncMinOf } from '../partition-updates.ts'
 import type { ControllerState, Outcome } from '../state.ts'
 
 /** A report that is out of date is dropped. Its replica repeats a report until the metadata shows it. */
 export function reportMoves(
-  { image }: ControllerState,
+  state: ControllerState,
   { reports, wallMs }: CommandOf<'report-moves'>,
 ): Outcome<ResultOf<'report-moves'>> {
   const byTopic = groupBy(reports, ({ topicId }) => topicId)
-  const records = [...byTopic].flatMap(([topicId, ofTopic]) => recordsOf(image, topicId, ofTopic, wallMs))
+  const records = [...byTopic].flatMap(([topicId, ofTopic]) => recordsOf(state, topicId, ofTopic, wallMs))
   return { records, result: { error: null } }
 }
 
 function recordsOf(
-  image: MetadataImage,
+  state: ControllerState,
   topicId: Uuid,
   reports: readonly MoveReport[],
   wallMs: number,
 ): MetadataRecord[] {
+  const { image } = state
   const stored = storedGrowthOf(image, topicId)
-  const partitions = image.topics.byId(topicId)?.partitions
-  if (stored === null || partitions === undefined) return []
+  const topic = image.topics.byId(topicId)
+  if (stored === null || topic === undefined) return []
 
+  const { partitions } = topic
   const growth = { ...stored, steps: stored.steps.map((step) => stepAfter(step, reports, partitions)) }
   const records = growthRecords(image, topicId, growth)
   const hiding = hidingOf(image.configs, topicId)
   const { from, to, moves = [] } = lastStepOf(growth)
   if (hiding === null || moves.some(({ phase }) => phase === 'copying')) return records
+
+  // Nobody who stops a node sees the hidden partitions, so they are shown only when they could take records.
+  const inSyncMin = inSyncMinOf(state, topic)
+  if (partitions.slice(from).some(({ leader, isr }) => leader < 0 || isr.length < inSyncMin)) return []
 
   // Every child has caught up, so the growth goes on like that of any other topic.
   const addition = { from, to, atMs: wallMs, ...(hiding.awaitsReconnects && { awaitsReconnects: true as const }) }
