@@ -489,7 +489,7 @@ export interface TopicSettings {
   readonly growth: Growth | null
   readonly indexIntervalBytes: number
   /** `LogManager` sets this while a key may have records in two partitions, where a tombstone removes only one. */
-  readonly keepsTombstones: boolean
+  readonly hasUnspentCuts: boolean
   /** `LogManager` sets the hash by which the keys of a grown topic are checked. */
   readonly keyHashId: number
   readonly maxCompactionLagMs: number
@@ -550,7 +550,7 @@ export function topicSettings(
     flushMs: number('flush.ms'),
     growth: null,
     indexIntervalBytes: number('index.interval.bytes'),
-    keepsTombstones: false,
+    hasUnspentCuts: false,
     keyHashId: NO_HASH_ID,
     maxCompactionLagMs: number('max.compaction.lag.ms'),
     maxDecompressedMessageBytes: number(DECOMPRESSED_LIMIT),

@@ -85,16 +85,16 @@ export function murmur2(bytes: Uint8Array, offset = 0, length = bytes.length): n
   return (hash ^ (hash >>> 15)) | 0
 }
 
-/**
- * This works bit by bit, without a table, since ordinary produce requests do not come here. The stand-in, commands and
- * recompressed batches do, and so does each record of a compacted topic while its keys move.
- */
+/** The CRC-32 of each byte. zlib's function would need a new view for each key. */
+const CRC_TABLE = Int32Array.from({ length: 256 }, (_, byte) => {
+  let crc = byte
+  for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (-(crc & 1) & 0xedb88320)
+  return crc
+})
+
 function crc32(bytes: Uint8Array, offset: number, length: number): number {
   let crc = -1
-  for (let at = offset; at < offset + length; at++) {
-    crc ^= bytes[at]!
-    for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (-(crc & 1) & 0xedb88320)
-  }
+  for (let at = offset; at < offset + length; at++) crc = (crc >>> 8) ^ CRC_TABLE[(crc ^ bytes[at]!) & 0xff]!
   return ~crc >>> 0
 }
 

@@ -9,6 +9,7 @@ import {
   type BatchHeader,
   CONTROL,
   emptyBatchHeader,
+  NO_TIMESTAMP,
   setBatchCrc,
   setBatchHeader,
 } from './record-batch.ts'
@@ -100,7 +101,12 @@ function writeBytes(writer: Writer, bytes: Uint8Array | null): void {
 }
 
 /** Builds a batch without records, as compaction leaves one, which takes a reader beyond `offset`. */
-export function emptyBatchAt(offset: number, leaderEpoch: number, crc32c: Crc32c): Uint8Array {
+export function emptyBatchAt(
+  offset: number,
+  leaderEpoch: number,
+  crc32c: Crc32c,
+  maxTimestamp = NO_TIMESTAMP,
+): Uint8Array {
   const bytes = new Uint8Array(BATCH_HEADER_BYTES)
   const view = new DataView(bytes.buffer)
   setBatchHeader(view, 0, bytes.length, 0, {
@@ -108,6 +114,7 @@ export function emptyBatchAt(offset: number, leaderEpoch: number, crc32c: Crc32c
     baseOffset: offset,
     lastOffsetDelta: 0,
     leaderEpoch,
+    maxTimestamp,
   })
   setBatchCrc(view, 0, crc32c(bytes, BATCH_CRC_FROM, bytes.length - BATCH_CRC_FROM, 0))
   return bytes

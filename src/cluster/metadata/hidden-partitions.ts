@@ -4,6 +4,7 @@
 
 import type { Uuid } from '../../base/model/uuid.ts'
 import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
+import { hiddenRecord } from './balance-state.ts'
 import { type ConfigsImage, HIDDEN_BROKER, RESOURCE_BROKER } from './configs.ts'
 
 export interface Hiding {
@@ -26,14 +27,7 @@ export function hidingOf(configs: ConfigsImage, topicId: Uuid): Hiding | null {
 
 /** With null the partitions are shown. */
 export function hidingRecord(topicId: Uuid, hiding: Hiding | null): MetadataRecord {
-  const value = hiding && JSON.stringify(hiding)
-  return {
-    type: 'ConfigRecord',
-    resourceType: RESOURCE_BROKER,
-    resourceName: HIDDEN_BROKER,
-    name: nameOf(topicId),
-    value,
-  }
+  return hiddenRecord(nameOf(topicId), hiding && JSON.stringify(hiding))
 }
 
 function nameOf(topicId: Uuid): string {

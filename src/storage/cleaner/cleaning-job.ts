@@ -55,7 +55,7 @@ export function cleaningJob(
     endOffset,
     producers: producers === null ? [] : [...producers.lastOffsets()],
     timeMs,
-    deleteRetentionMs: config.keepsTombstones ? null : deleteRetentionMs,
+    deleteRetentionMs: config.hasUnspentCuts ? null : deleteRetentionMs,
     keepsTombstones,
     hold,
     indexIntervalBytes,

@@ -13,7 +13,7 @@ export function withGrowth(config: TopicSettings, image: ImageView, topic: strin
   if (stored === null) return config
 
   const growth = growthOf(image, topicId)
-  const grown = { ...config, growth, movingGrowth: movingGrowthOf(image, topicId!), keepsTombstones: hasCuts(stored) }
+  const grown = { ...config, growth, movingGrowth: movingGrowthOf(image, topicId!), hasUnspentCuts: hasCuts(stored) }
   // Only decompressed keys can be hashed. A topic that accepts strays needs that only until its parents are cut.
   if (growth === null || (config.acceptsStrays && !isUnfinished(growth))) return grown
   return { ...grown, checksRecords: true, keyHashId: hashIdOf(growth.hash) }

@@ -8,8 +8,9 @@ import { isReadOnly } from '../../../base/model/mirror.ts'
 import { batchIsControl } from '../../../base/wire/record-batch.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { OwnerArgument, OwnerResult } from '../../api/owner-calls.ts'
-import { BatchCursor, type BatchCursorOptions } from '../share/batch-cursor.ts'
+import type { BatchCursor, BatchCursorOptions } from '../share/batch-cursor.ts'
 import { isCompacted, offsetsIn, viewOf } from '../share/batch-records.ts'
+import { AwaitedCursor } from './awaited-cursor.ts'
 
 /** The search lets the shard turn to other work after this many batches. */
 const BATCHES_PER_TURN = 1000
@@ -21,8 +22,7 @@ export async function nextRecordIn(
   { fromOffset, toOffset }: OwnerArgument<'nextRecord'>,
   options: BatchCursorOptions & { readonly yieldTurn: () => Promise<void> },
 ): Promise<Result> {
-  let onRead: (hasProgress: boolean) => void = () => undefined
-  const cursor = new BatchCursor(log, options, (hasProgress) => onRead(hasProgress))
+  const cursor = new AwaitedCursor(log, options)
   try {
     for (let offset = fromOffset, count = 1; ; count++) {
       if (log.isClosed || !log.partition.isLeader) return failure(ErrorCode.NotLeaderOrFollower)
@@ -31,8 +31,8 @@ export async function nextRecordIn(
       if (offset >= log.lastStableOffset) return found(offset)
 
       if (!cursor.seek(offset, true, true)) {
-        const hasProgress = await new Promise<boolean>((resolve) => (onRead = resolve))
-        if (!hasProgress) return failure((cursor.takeError() as ErrorCode) || ErrorCode.OffsetNotAvailable)
+        const error = await cursor.finishRead()
+        if (error !== ErrorCode.None) return failure(error)
         continue
       }
       const first = firstRecordOf(cursor, offset)

@@ -17,7 +17,6 @@ import {
   type PartitionReport,
 } from '../../../base/model/mirror.ts'
 import { batchBaseOffset, batchBytes, batchMaxTimestamp, setBatchBaseOffset } from '../../../base/wire/record-batch.ts'
-import { RecordBatchBuilder } from '../../../base/wire/record-batch-builder.ts'
 import { pause } from '../../../client/routing/retries.ts'
 import { firstLineOf } from '../../../services/mirror/error-line.ts'
 import type { MirrorPartition } from '../../../services/mirror/fetch-state.ts'
@@ -25,9 +24,8 @@ import { type FetchedPartition, PartitionCopy } from '../../../services/mirror/p
 import { isWholeBatch } from '../../../services/mirror/whole-batches.ts'
 import { fingerprintOf } from '../../../services/tier/format/manifest.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
-import { markerBatch } from '../../../storage/log/producers/transaction-marker.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
-import { appendCopies, type CopyHost, onCommitted } from '../replica/copied-batches.ts'
+import { abortMarkerOf, appendCopies, type CopyHost, onCommitted } from '../replica/copied-batches.ts'
 import type { FollowerChanges } from '../replica/follower-changes.ts'
 import { headerAt } from '../tier/comparison.ts'
 
@@ -285,13 +283,8 @@ export class MirroredLog implements MirrorPartition {
   /** Returns false if the log did not take all markers. */
   #abortOpen(): boolean {
     const { log } = this
-    const { core } = this.#host
-    const builder = new RecordBatchBuilder(core.crc32c)
-    return [...(log.transactions?.open ?? [])].every(({ producerId, epoch: producerEpoch, coordinatorEpoch }) => {
-      const fields = { producerId, producerEpoch, coordinatorEpoch: Math.max(0, coordinatorEpoch), isCommit: false }
-      const marker = new DataView(
-        Uint8Array.from(markerBatch(builder, { ...fields, timestampMs: core.clock.wallMs() })).buffer,
-      )
+    return [...(log.transactions?.open ?? [])].every((producer) => {
+      const marker = abortMarkerOf(producer, this.#host.core)
       setBatchBaseOffset(marker, 0, log.endOffset)
       return this.#appendRun(marker, 0) > 0
     })

@@ -6,8 +6,11 @@
 import type { Pieces } from '../../../base/memory/pieces.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { batchBytes, batchLastOffset, setBatchLeaderEpoch } from '../../../base/wire/record-batch.ts'
+import { RecordBatchBuilder } from '../../../base/wire/record-batch-builder.ts'
 import { isWholeBatch } from '../../../services/mirror/whole-batches.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
+import { markerBatch } from '../../../storage/log/producers/transaction-marker.ts'
+import type { TransactionalProducer } from '../../../storage/log/producers/transactions.ts'
 import type { LocalLogs } from '../local-logs.ts'
 import type { ShardCore } from '../shard-core.ts'
 
@@ -51,6 +54,14 @@ export function appendCopies(
   if (log.endOffset > endOffset) return { end: positionAfter(records, from, log.endOffset), error }
   // The log changes its way to the disk.
   return { end: from, error: error === ErrorCode.NotLeaderOrFollower ? ErrorCode.None : error }
+}
+
+/** Builds the marker that aborts a copied transaction whose own marker will never come. It has no offset yet. */
+export function abortMarkerOf(producer: TransactionalProducer, { clock, crc32c }: ShardCore): DataView {
+  const { producerId, epoch: producerEpoch } = producer
+  const coordinatorEpoch = Math.max(0, producer.coordinatorEpoch)
+  const marker = { producerId, producerEpoch, coordinatorEpoch, isCommit: false, timestampMs: clock.wallMs() }
+  return new DataView(Uint8Array.from(markerBatch(new RecordBatchBuilder(crc32c), marker)).buffer)
 }
 
 /** Calls back when all that the log has now is committed, or when this broker no longer leads it. */

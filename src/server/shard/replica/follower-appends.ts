@@ -33,10 +33,8 @@ import {
   batchIsTransactional,
   batchLeaderEpoch,
   batchProducerId,
-  emptyBatchHeader,
-  sealBatch,
-  setBatchHeader,
 } from '../../../base/wire/record-batch.ts'
+import { emptyBatchAt } from '../../../base/wire/record-batch-builder.ts'
 import type { Batch } from '../../../storage/log/batch.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import { countProducer } from '../../../storage/log/read/segment-walk.ts'
@@ -121,9 +119,7 @@ export class FollowerAppends {
     if (isReadOnly(log.config.mirror)) return true
     const offset = arena.allocate(BATCH_HEADER_BYTES)
     if (offset < 0) return false
-    const header = { ...emptyBatchHeader(), baseOffset: log.endOffset, leaderEpoch: log.partition.leaderEpoch }
-    setBatchHeader(arena.view, offset, BATCH_HEADER_BYTES, 0, { ...header, maxTimestamp: Math.floor(wallMs()) })
-    sealBatch(arena.bytes.subarray(offset, offset + BATCH_HEADER_BYTES), native.crc32c)
+    arena.bytes.set(emptyBatchAt(log.endOffset, log.partition.leaderEpoch, native.crc32c, Math.floor(wallMs())), offset)
     const block = arena.blockOf(offset)
     const error = this.append(log, offset, BATCH_HEADER_BYTES, block)
     arena.release(block)

@@ -190,7 +190,7 @@ export function dueCompaction(
   const { minCompactionLagMs, maxCompactionLagMs, minCleanableDirtyRatio } = config
   if (!config.cleanupPolicy.compact || config.tiering.isPaused) return null
 
-  const deleteRetentionMs = config.keepsTombstones ? null : config.deleteRetentionMs
+  const deleteRetentionMs = config.hasUnspentCuts ? null : config.deleteRetentionMs
   const job = { timeMs, deleteRetentionMs, groupBytes: config.segmentBytes }
   // The drop on the disk has waited until all those records were uploaded.
   if (keyDrop?.isDoneOnDisk && !keyDrop.isDoneInTier) {

@@ -15,27 +15,22 @@ import { CHILD_RECORDS } from '../../../../base/model/offset-marks.ts'
 import { CONSUMER_REPLICA_ID } from '../../../../base/model/protocol-values.ts'
 import { type ListOffsetsPartitionResponse, listOffsetsCodec } from '../../../../base/wire/generated/02-list-offsets.ts'
 import {
-  BATCH_HEADER_BYTES,
   batchBaseOffset,
   batchBaseSequence,
   batchBytes,
   batchIsControl,
   batchLastOffset,
   batchProducerId,
-  emptyBatchHeader,
-  sealBatch,
   setBatchBaseOffset,
-  setBatchHeader,
 } from '../../../../base/wire/record-batch.ts'
-import { RecordBatchBuilder } from '../../../../base/wire/record-batch-builder.ts'
+import { emptyBatchAt } from '../../../../base/wire/record-batch-builder.ts'
 import { partitionOf } from '../../../../cluster/metadata/topics.ts'
 import { isWholeBatch } from '../../../../services/mirror/whole-batches.ts'
 import type { PartitionLog } from '../../../../storage/log/partition-log.ts'
-import { markerBatch } from '../../../../storage/log/producers/transaction-marker.ts'
 import type { TransactionalProducer } from '../../../../storage/log/producers/transactions.ts'
 import type { PartitionRoute } from '../../../../storage/shard-storage/routes.ts'
 import type { Brokers } from '../../inter-broker/broker-requests.ts'
-import { appendCopies, type CopyHost, onCommitted } from '../../replica/copied-batches.ts'
+import { abortMarkerOf, appendCopies, type CopyHost, onCommitted } from '../../replica/copied-batches.ts'
 import { viewOf } from '../../share/batch-records.ts'
 import { headerAt } from '../../tier/comparison.ts'
 
@@ -59,10 +54,10 @@ interface Position {
 }
 
 export class ChildCopy {
-  readonly leaderEpoch: number
   readonly #host: ChildCopyHost
   readonly #route: PartitionRoute
   readonly #log: PartitionLog
+  readonly #leaderEpoch: number
   /** It is null if it has to be found from the log. */
   #position: Position | null = null
   #isEnded = false
@@ -71,7 +66,7 @@ export class ChildCopy {
     this.#host = host
     this.#route = route
     this.#log = log
-    this.leaderEpoch = log.partition.leaderEpoch
+    this.#leaderEpoch = log.partition.leaderEpoch
   }
 
   end(): void {
@@ -99,15 +94,16 @@ export class ChildCopy {
 
   get #mayAppend(): boolean {
     const { isClosed, isMoving, isTruncating, partition, config } = this.#log
-    const isLeading = partition.isLeader && partition.leaderEpoch === this.leaderEpoch && !isReadOnly(config.mirror)
+    const isLeading = partition.isLeader && partition.leaderEpoch === this.#leaderEpoch && !isReadOnly(config.mirror)
     return isLeading && !this.#isEnded && !isClosed && !isMoving && !isTruncating && this.#route.moved === null
   }
 
   /** Resolves to the time to wait before the next call. */
   async #copyMore(): Promise<number> {
     const log = this.#log
+    const { core, logs } = this.#host
     if (!this.#mayAppend || !hasWork(log)) return 0
-    if (this.#host.logs.storage.isFull) return RETRY_MS
+    if (logs.storage.isFull) return RETRY_MS
     const step = movingStepOf(log.config.movingGrowth!, log.identity.partition)!
     const parent = log.identity.partition % step.from
     // This is read before the parent's leader epoch, so that only a leader that has all records before it can respond.
@@ -116,16 +112,16 @@ export class ChildCopy {
     this.#position ??= await this.#findPosition()
     const response = await this.#fetch(parent, this.#position)
     if (response?.errorCode !== ErrorCode.None || response.timestamp !== CHILD_RECORDS) return POLL_MS
-    const { records, offset, leaderEpoch, stableOffset = -1, isExhausted } = response
+    const { records = new Uint8Array(), offset, leaderEpoch, stableOffset = -1, isExhausted } = response
 
-    for (const batch of batchesIn(records)) await this.#take(batch)
+    for (const run of runsIn(records, log.endOffset, cut)) await this.#take(run)
     if (cut > 0 && (offset >= cut || isExhausted) && log.endOffset < cut)
-      await this.#append(this.#emptyBatchAt(cut - 1))
+      await this.#append(viewOf(emptyBatchAt(cut - 1, this.#leaderEpoch, core.crc32c, Math.floor(core.clock.wallMs()))))
     this.#position = { offset, epoch: isOpen(log) ? -1 : leaderEpoch }
 
     // The parent has lost the marker of a transaction that is stable there, and still open here.
     const orphans = isOpen(log) ? copiedTransactionsOf(log).filter(({ firstOffset }) => firstOffset < stableOffset) : []
-    for (const orphan of orphans) await this.#append(this.#abortMarkerOf(orphan))
+    for (const orphan of orphans) await this.#append(abortMarkerOf(orphan, core))
     return stableOffset < 0 ? 0 : POLL_MS
   }
 
@@ -156,47 +152,35 @@ export class ChildCopy {
     return (await sending)?.topics[0]?.partitions[0]
   }
 
-  async #take(batch: DataView): Promise<void> {
+  async #take(run: DataView): Promise<void> {
     const log = this.#log
-    if (!batchIsControl(batch, 0)) {
-      if (!isOpen(log) && batchLastOffset(batch, 0) >= log.endOffset) await this.#append(batch)
+    if (!batchIsControl(run, 0)) {
+      if (batchLastOffset(run, 0) >= log.endOffset) await this.#append(run)
       return
     }
-    const producerId = batchProducerId(batch, 0)
+    const producerId = batchProducerId(run, 0)
     const open = log.transactions?.isOpen(producerId) ? log.transactions.producer(producerId) : undefined
-    if (open !== undefined && open.firstOffset < batchBaseOffset(batch, 0)) await this.#append(batch)
+    if (open !== undefined && open.firstOffset < batchBaseOffset(run, 0)) await this.#append(run)
   }
 
-  /** Rejects if the log does not take the batch. Once the child is open, it gets the next offset. */
-  async #append(batch: DataView): Promise<void> {
+  /** Rejects if the log does not take the batches. Once the child is open, it takes only a marker, at its end. */
+  async #append(run: DataView): Promise<void> {
     const log = this.#log
     const { clock } = this.#host.core
-    const deadlineMs = clock.nowMs() + RETRY_MS
-    for (; this.#mayAppend && clock.nowMs() < deadlineMs; await clock.sleep(NO_ROOM_MS)) {
+    let deadlineMs = clock.nowMs() + RETRY_MS
+    for (let at = 0; at < run.byteLength; ) {
+      if (!this.#mayAppend || clock.nowMs() >= deadlineMs)
+        throw new Error(`a batch of ${batchBytes(run, at)} bytes finds no room: see millrace.arena.bytes`)
       if (isOpen(log)) {
-        if (!batchIsControl(batch, 0)) return
-        setBatchBaseOffset(batch, 0, log.endOffset)
+        if (!batchIsControl(run, at)) return
+        setBatchBaseOffset(run, at, log.endOffset)
       }
-      const { end, error } = appendCopies(this.#host, log, batch, 0)
+      const { end, error } = appendCopies(this.#host, log, run, at)
       if (error !== ErrorCode.None) throw new Error(`a batch of its parent is invalid: ${errorName(error)}`)
-      if (end > 0) return
+      if (end === at) await clock.sleep(NO_ROOM_MS)
+      else deadlineMs = clock.nowMs() + RETRY_MS
+      at = end
     }
-    throw new Error(`a batch of ${batch.byteLength} bytes finds no room: see millrace.arena.bytes`)
-  }
-
-  #emptyBatchAt(baseOffset: number): DataView {
-    const { clock, crc32c } = this.#host.core
-    const batch = new Uint8Array(BATCH_HEADER_BYTES)
-    const header = { ...emptyBatchHeader(), baseOffset, maxTimestamp: Math.floor(clock.wallMs()) }
-    setBatchHeader(viewOf(batch), 0, batch.length, 0, header)
-    sealBatch(batch, crc32c)
-    return viewOf(batch)
-  }
-
-  #abortMarkerOf({ producerId, epoch: producerEpoch }: TransactionalProducer): DataView {
-    const { clock, crc32c } = this.#host.core
-    const marker = { producerId, producerEpoch, coordinatorEpoch: 0, isCommit: false, timestampMs: clock.wallMs() }
-    return viewOf(new Uint8Array(markerBatch(new RecordBatchBuilder(crc32c), marker)))
   }
 }
 
@@ -216,10 +200,18 @@ function copiedTransactionsOf({ transactions, config }: PartitionLog): Transacti
   return [...(transactions?.open ?? [])].filter(({ producerId }) => isCopiedProducer(config, producerId))
 }
 
-function* batchesIn(records: Uint8Array = new Uint8Array()): Generator<DataView> {
+/**
+ * Splits the records into runs of batches that are appended together. A batch is alone if the child may not need it:
+ * a marker, one before `endOffset`, and one beyond a known cut.
+ */
+function* runsIn(records: Uint8Array, endOffset: number, cut: number): Generator<DataView> {
   const all = viewOf(records)
-  for (let at = 0; at < all.byteLength; at += batchBytes(all, at)) {
-    if (!isWholeBatch(all, at)) throw new Error('its parent has sent a part of a batch')
-    yield viewOf(records.subarray(at, at + batchBytes(all, at)))
+  const isAlone = (at: number) =>
+    batchIsControl(all, at) || batchLastOffset(all, at) < endOffset || (cut > 0 && batchLastOffset(all, at) >= cut)
+  for (let from = 0, end = 0; from < all.byteLength; from = end) {
+    if (!isWholeBatch(all, from)) throw new Error('its parent has sent a part of a batch')
+    do end += batchBytes(all, end)
+    while (!isAlone(from) && isWholeBatch(all, end) && !isAlone(end))
+    yield viewOf(records.subarray(from, end))
   }
 }

@@ -9,7 +9,8 @@ import { childrenOfParent, movingStepOf } from '../../../../base/model/key-moves
 import type { PartitionLog } from '../../../../storage/log/partition-log.ts'
 import type { OwnerArgument, OwnerResult } from '../../../api/owner-calls.ts'
 import type { Background } from '../../background.ts'
-import { BatchCursor, type BatchCursorOptions } from '../../share/batch-cursor.ts'
+import type { BatchCursorOptions } from '../../share/batch-cursor.ts'
+import { AwaitedCursor } from '../awaited-cursor.ts'
 import { endsForGood } from '../next-record.ts'
 
 /** A response covers this much of the parent, like a follower's fetch, or one batch if that is longer. */
@@ -103,8 +104,7 @@ export class ParentSource {
   ): Promise<{ batches: Uint8Array[]; offset: number } | Result> {
     const log = this.#log
     const batches: Uint8Array[] = []
-    let onRead: (hasProgress: boolean) => void = () => undefined
-    const cursor = new BatchCursor(log, this.#options, (hasProgress) => onRead(hasProgress))
+    const cursor = new AwaitedCursor(log, this.#options)
     try {
       for (let offset = fromOffset, bytes = 0; ; ) {
         if (!this.#isLeading) return failure(ErrorCode.NotLeaderOrFollower)
@@ -112,8 +112,8 @@ export class ParentSource {
         if (offset >= toOffset || bytes >= READ_BYTES) return { batches, offset }
 
         if (!cursor.seek(offset, true, false)) {
-          const hasProgress = await new Promise<boolean>((resolve) => (onRead = resolve))
-          if (!hasProgress) return failure((cursor.takeError() as ErrorCode) || ErrorCode.OffsetNotAvailable)
+          const error = await cursor.finishRead()
+          if (error !== ErrorCode.None) return failure(error)
           continue
         }
         // The next batch may lie behind a gap, and beyond the high watermark.
