@@ -24,7 +24,7 @@ export interface ClientProgram {
   /**
    * Its producer drops, repeats and reorders records when a leader dies, also with idempotence, also without a growth.
    * So it keeps its defaults under kills, and a group is then judged by what the topic has. Its transactions may be
-   * read twice: it sends a slow part again, and by its source its consumer can miss overlapping aborts.
+   * read twice: it sends a slow part again, and its consumer misses overlapping aborts, also with Apache Kafka.
    */
   readonly failsAtElections?: true
 }
