@@ -3,8 +3,9 @@
 
 import { ELR_FEATURE } from '../../base/model/ids.ts'
 import type { AnyMetadataRecord } from '../../base/wire/metadata-record.ts'
-import { DEFAULT_MODE, hiddenRecord } from '../metadata/balance-state.ts'
+import { DEFAULT_MODE } from '../metadata/balance-state.ts'
 import { copyRepairs } from '../metadata/config-copies.ts'
+import { hiddenRecord } from '../metadata/configs.ts'
 import type { CommandOf } from './commands.ts'
 import { commonInSyncMin, isElrEnabled } from './eligible-replicas.ts'
 import {

@@ -4,7 +4,6 @@
 import { BROKER_STATE } from '../../base/config/balance-definitions.ts'
 import type { Settings } from '../../base/config/settings.ts'
 import { NO_BROKER } from '../../base/model/ids.ts'
-import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
 import { HIDDEN_BROKER, RESOURCE_BROKER } from './configs.ts'
 import type { ImageView } from './image.ts'
 import { dynamicSetting, storedTopicDefault } from './topic-defaults.ts'
@@ -36,10 +35,6 @@ const NONE: ReadonlyMap<string, string> = new Map()
 
 export function hiddenConfigs({ configs }: ImageView): ReadonlyMap<string, string> {
   return configs.of(RESOURCE_BROKER, HIDDEN_BROKER) ?? NONE
-}
-
-export function hiddenRecord(name: string, value: string | null): MetadataRecord {
-  return { type: 'ConfigRecord', resourceType: RESOURCE_BROKER, resourceName: HIDDEN_BROKER, name, value }
 }
 
 export function slowBrokerOf(image: ImageView): number {

@@ -11,8 +11,8 @@
 import type { Uuid } from '../../base/model/uuid.ts'
 import type { ConfigRecord } from '../../base/wire/generated/metadata-records.ts'
 import type { AnyMetadataRecord } from '../../base/wire/metadata-record.ts'
-import { hiddenConfigs, hiddenRecord } from './balance-state.ts'
-import { HIDDEN_BROKER, RESOURCE_BROKER, RESOURCE_GROUP, RESOURCE_TOPIC } from './configs.ts'
+import { hiddenConfigs } from './balance-state.ts'
+import { HIDDEN_BROKER, hiddenRecord, RESOURCE_BROKER, RESOURCE_GROUP, RESOURCE_TOPIC } from './configs.ts'
 import type { MetadataImage } from './image.ts'
 
 export const TOPIC_COPY_PREFIX = 'millrace.copy.topic.'

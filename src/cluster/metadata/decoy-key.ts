@@ -3,7 +3,7 @@
 // Such a salt must be the same on every node and after every restart, as a real one is. The key is a config of a broker
 // that cannot exist. So Apache Kafka and earlier releases keep it, no request describes it, and dumps hide it.
 import type { ConfigRecord } from '../../base/wire/generated/metadata-records.ts'
-import { HIDDEN_BROKER, RESOURCE_BROKER } from './configs.ts'
+import { HIDDEN_BROKER, hiddenRecord, RESOURCE_BROKER } from './configs.ts'
 import type { MetadataImage } from './image.ts'
 
 const NAME = 'millrace.scram.decoy.key'
@@ -13,5 +13,5 @@ export function decoyKeyOf({ configs }: Pick<MetadataImage, 'configs'>): string 
 }
 
 export function decoyKeyRecord(value: string): ConfigRecord {
-  return { type: 'ConfigRecord', resourceType: RESOURCE_BROKER, resourceName: HIDDEN_BROKER, name: NAME, value }
+  return hiddenRecord(NAME, value)
 }

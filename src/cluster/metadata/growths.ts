@@ -15,7 +15,8 @@ import { type Addition, type Growth, type GrowthStep, type KeyMove, UNSEALED } f
 import type { KeyHash } from '../../base/model/key-hashes.ts'
 import type { Uuid } from '../../base/model/uuid.ts'
 import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
-import { hiddenConfigs, hiddenRecord } from './balance-state.ts'
+import { hiddenConfigs } from './balance-state.ts'
+import { hiddenRecord } from './configs.ts'
 import { hidingOf } from './hidden-partitions.ts'
 import type { ImageView } from './image.ts'
 

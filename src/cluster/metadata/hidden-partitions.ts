@@ -4,8 +4,7 @@
 
 import type { Uuid } from '../../base/model/uuid.ts'
 import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
-import { hiddenRecord } from './balance-state.ts'
-import { type ConfigsImage, HIDDEN_BROKER, RESOURCE_BROKER } from './configs.ts'
+import { type ConfigsImage, HIDDEN_BROKER, hiddenRecord, RESOURCE_BROKER } from './configs.ts'
 
 export interface Hiding {
   /** The number of partitions that clients are told. */

@@ -4,7 +4,8 @@
 // So a leadership can be taken from a broker without a lease at any moment, even from a frozen one, and nothing that it
 // has acknowledged is lost. server/broker/lifecycle/leader-lease.ts has the broker's side.
 import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
-import { hiddenConfigs, hiddenRecord } from './balance-state.ts'
+import { hiddenConfigs } from './balance-state.ts'
+import { hiddenRecord } from './configs.ts'
 import type { MetadataImage } from './image.ts'
 
 /** The value is the broker's epoch and the sequence of its claim, so a lease ends with the process that held it. */

@@ -5,7 +5,8 @@
 
 import type { DeletedTopic, MirrorLink, MirrorState, MirrorTopic } from '../../base/model/mirror.ts'
 import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
-import { hiddenConfigs, hiddenRecord } from './balance-state.ts'
+import { hiddenConfigs } from './balance-state.ts'
+import { hiddenRecord } from './configs.ts'
 import type { ImageView } from './image.ts'
 import type { TopicView } from './topics.ts'
 

@@ -5,7 +5,8 @@
 // release wrote no brackets, and reads them as a part of the reason.
 import type { Uuid } from '../../base/model/uuid.ts'
 import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
-import { hiddenConfigs, hiddenRecord } from './balance-state.ts'
+import { hiddenConfigs } from './balance-state.ts'
+import { hiddenRecord } from './configs.ts'
 import type { ImageView } from './image.ts'
 import type { PartitionImage } from './topics.ts'
 

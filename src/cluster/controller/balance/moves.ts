@@ -6,7 +6,8 @@
 
 import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
 import { isPaused, storedPause } from '../../metadata/balance-pause.ts'
-import { avoidanceOf, hiddenRecord, SLOW_BROKER } from '../../metadata/balance-state.ts'
+import { avoidanceOf, SLOW_BROKER } from '../../metadata/balance-state.ts'
+import { hiddenRecord } from '../../metadata/configs.ts'
 import { holdsLease } from '../../metadata/leader-leases.ts'
 import { noteRecord } from '../../metadata/move-notes.ts'
 import type { PartitionImage } from '../../metadata/topics.ts'

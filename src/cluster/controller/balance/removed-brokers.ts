@@ -4,9 +4,9 @@
 import { BROKER_STATE, brokerStates } from '../../../base/config/balance-definitions.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
-import { avoidanceOf, hiddenConfigs, hiddenRecord } from '../../metadata/balance-state.ts'
+import { avoidanceOf, hiddenConfigs } from '../../metadata/balance-state.ts'
 import type { BrokerImage } from '../../metadata/brokers.ts'
-import { RESOURCE_BROKER } from '../../metadata/configs.ts'
+import { hiddenRecord, RESOURCE_BROKER } from '../../metadata/configs.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { configRecords } from '../configs/config-changes.ts'
 
