@@ -1,5 +1,6 @@
 // A topic grows in a cluster in which a node misses metadata, or is down.
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { ErrorCode } from '../../src/base/model/error-codes.ts'
 import { assignmentBytes } from '../../src/base/wire/consumer-protocol.ts'
 import { callController } from '../../src/client/admin/growth/state.ts'
 import { millrace } from '../apps/cli/millrace.ts'
@@ -8,7 +9,7 @@ import { createTopics, partitionsOf } from '../kit/admin.ts'
 import { Client } from '../kit/client.ts'
 import { type Cluster, startCluster } from '../kit/cluster.ts'
 import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
-import { findCoordinators, join, sync } from '../kit/group-client.ts'
+import { findCoordinators, heartbeat, join, sync } from '../kit/group-client.ts'
 import { suspend } from '../kit/node-process.ts'
 import { QUICK_SETTINGS } from '../kit/settings.ts'
 import { retry, until } from '../kit/until.ts'
@@ -59,28 +60,31 @@ async function joinAsLeader(groupId: string) {
     expect(response.errorCode).toBe(0)
     return response
   })
-  return (assignment: Uint8Array) =>
-    sync(client, groupId, joined, { [joined.memberId]: assignment }).finally(() => client.close())
+  onTestFinished(() => client.close())
+  return {
+    assign: (assignment: Uint8Array) => sync(client, groupId, joined, { [joined.memberId]: assignment }),
+    isRebalancing: async () => (await heartbeat(client, groupId, joined)) === ErrorCode.RebalanceInProgress,
+  }
 }
 
-test('a coordinator that misses a growth hands out no child', async () => {
+test('a coordinator that misses a growth hands out no child, and rebalances when it has caught up', async () => {
   await create('orders', CONTROLLER)
   await run('produce orders --key-separator :', numbered(0, 1))
-  const assign = await joinAsLeader('billing')
+  const { assign, isRebalancing } = await joinAsLeader('billing')
 
   cluster.isolate(COORDINATOR)
   await grow('orders', 2)
-  const synced = assign(assignmentOf('orders', [0, 1]))
-  await until(async () => !/take no records/.test(await run('topic describe orders')))
+  const synced = await assign(assignmentOf('orders', [0, 1]))
+  expect(synced).toEqual({ errorCode: 0, assignment: `${assignmentOf('orders', [0])}` })
   expect(await cluster.withClient(COORDINATOR, (client) => partitionsOf(client, 'orders'))).toHaveLength(1)
-  expect(await Promise.race([synced, 'waits'])).toBe('waits')
+  expect(await isRebalancing()).toBe(false)
 
   cluster.reconnect(COORDINATOR)
-  expect(await synced).toEqual({ errorCode: 0, assignment: `${assignmentOf('orders', [0])}` })
+  await until(isRebalancing)
 })
 
 test('an assignment keeps the partitions that do not exist', async () => {
-  const assign = await joinAsLeader('tasks')
+  const { assign } = await joinAsLeader('tasks')
   const assignment = assignmentOf('no-such-topic', [0, 7])
   expect(await assign(assignment)).toEqual({ errorCode: 0, assignment: `${assignment}` })
 })

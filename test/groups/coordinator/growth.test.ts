@@ -201,15 +201,30 @@ test('a leader that knows more partitions than the coordinator waits for its met
   const play = new Play()
   play.rejoin()
   const token = play.rejoin(2)
-  for (let i = 0; i < 5; i++) {
-    play.bench.completeConfirmations(false)
-    play.bench.pass(REVIEW_MS)
-  }
+  play.bench.pass(REBALANCE_INTERVAL_MS)
   expect(play.bench.response(token)).toBeUndefined()
   play.add(2, [50])
   play.bench.completeConfirmations(true)
   expect(play.partitionsIn(token)).toEqual([0])
 })
+
+test.each(['the controller returns', 'its coordinator changes'])(
+  'a group goes on with the known partitions without a controller, and gets the others when %s',
+  (event) => {
+    const play = new Play()
+    play.hasController = false
+    const token = play.rejoin(2)
+    play.bench.completeConfirmations(false)
+    expect([play.partitionsIn(token), play.next()]).toEqual([[0], null])
+
+    play.add(2)
+    if (event === 'the controller returns') play.hasController = true
+    else play.bench.restart()
+    expect([play.next(), play.next()]).toEqual([[0, 1], null])
+    play.bench.restart()
+    expect(play.next()).toBeNull()
+  },
+)
 
 test('a partition that does not exist stays in an assignment, after a proof that began later than it came', () => {
   const play = new Play()
@@ -271,13 +286,13 @@ test('a coordinator that has missed an addition makes up for it when it loads', 
   expect(play.bench.committed(1)).toBe(0)
 })
 
-test('a later group that begins at the end gets the children although it commits nothing', () => {
+test.each([LATEST, 3000])('a later group that begins at %i gets the children although it commits nothing', (time) => {
   const play = new Play()
   play.add(2, [50])
   play.rejoin()
   let parentEnd = 70
   const offsetOf = ({ timestamp, partition }: OffsetLookUp) =>
-    ({ [LATEST]: partition === 0 ? parentEnd : 20, [BEGINNING]: begunAt(LATEST) })[timestamp] ?? 0
+    ({ [LATEST]: partition === 0 ? parentEnd : 20, [BEGINNING]: begunAt(time), 3000: -1 })[timestamp] ?? 0
   expect(play.next(offsetOf)).toBeNull()
   parentEnd = 500
   expect([1, 2, 3].map(() => play.next(offsetOf)).at(-1)).toEqual([0, 1])

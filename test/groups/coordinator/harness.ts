@@ -99,6 +99,7 @@ export class Bench {
     this.#held = []
     this.shareCalls.length = 0
     this.lookUps.length = 0
+    this.#confirmations.length = 0
     this.memory = new CoordinatorMemory(this.#groupBytesMax)
     this.#machine = new GroupMachine({
       settings: this.#settings,

@@ -1,11 +1,14 @@
-// The timing of a parent's grace period, and the nudges for clients with an old version of Produce.
+// The timing of a parent's grace period, its notes of readers, and the nudges for old versions of Produce.
 import { expect, test } from 'vitest'
+import { beginningOfOffset, offsetOfBeginning } from '../../../src/base/model/growth.ts'
+import { EARLIEST, LATEST, MAX_TIMESTAMP } from '../../../src/base/model/offset-marks.ts'
 import {
   ANNOUNCED_MS,
   GracePeriod,
   type GraceProgress,
   HANG_UPS_FROM_MS,
 } from '../../../src/server/shard/growth/grace-period.ts'
+import { PositionNotes } from '../../../src/server/shard/growth/position-notes.ts'
 import { PAUSE_MS } from '../../../src/server/shard/growth/senders.ts'
 import { WholeNudges } from '../../../src/server/shard/growth/whole-nudges.ts'
 
@@ -36,6 +39,21 @@ test('the time in which producers cannot write to the parent does not count', ()
   expect(endOf(() => ({}), { isSuccessor: true })).toBe(3000)
   expect(endOf((nowMs) => ({ hasEnoughInSync: nowMs > 60_000 }))).toBe(61_000)
   expect(endOf((nowMs) => ({ highWatermark: nowMs > 60_000 ? 9 : 5 }))).toBe(61_000)
+})
+
+test('a parent tells where a reader has begun, and in doubt that it does not know', () => {
+  function beginningAfter(timestamps: number[], isFirstFetched = false) {
+    const notes = new PositionNotes()
+    for (const timestamp of timestamps) notes.note(7, timestamp, 100)
+    if (isFirstFetched) notes.readFromStartMs = 100
+    return beginningOfOffset(offsetOfBeginning(notes.beginningOf(7, 50, true)))
+  }
+  expect(beginningAfter([LATEST, MAX_TIMESTAMP])).toEqual({ timestamp: LATEST, mayBeFirst: false })
+  expect(beginningAfter([1000, 2000, LATEST], true)).toEqual({ timestamp: 1000, mayBeFirst: false })
+  expect(beginningAfter([0, EARLIEST])).toEqual({ timestamp: 0, mayBeFirst: true })
+  expect(beginningAfter([1000, EARLIEST], true)).toBeNull()
+  expect(beginningAfter([EARLIEST])).toBeNull()
+  expect(beginningAfter([Number.MAX_SAFE_INTEGER])).toBeNull()
 })
 
 test('every connection is refused for one pause, from the same moment on all brokers', () => {

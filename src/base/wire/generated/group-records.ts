@@ -4,7 +4,7 @@
 // A key begins with an int16 that gives its type: 1 an offset commit (0 in old logs), 2 a group. A value begins with
 // an int16, its version. A null value is a tombstone.
 //
-// Tag 10000 is millrace's. Only the record that ends a consumer group has it.
+// The tags 10000 are millrace's. Only the record that ends a consumer group has a member's.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'
@@ -126,6 +126,7 @@ export interface GroupMetadataValue {
   leader: string | null
   currentStateTimestamp: number
   members: MemberMetadata[]
+  isProvisional: boolean
 }
 
 export function readGroupMetadataValue(reader: Reader, version: number): GroupMetadataValue {
@@ -137,6 +138,7 @@ export function readGroupMetadataValue(reader: Reader, version: number): GroupMe
     leader: '',
     currentStateTimestamp: -1,
     members: [],
+    isProvisional: false,
   }
   const { view } = reader
   into.protocolType = reader.readString(flexible)
@@ -148,7 +150,16 @@ export function readGroupMetadataValue(reader: Reader, version: number): GroupMe
     into.currentStateTimestamp = getInt64(view, at)
   }
   into.members = readItems(reader, version, reader.readArrayCount(flexible, 15, 112), readMemberMetadata)
-  if (flexible) reader.skipTaggedFields()
+  if (flexible) {
+    for (let tags = reader.readTagCount(); tags > 0; tags--) {
+      const tag = reader.readUnsignedVarint()
+      const tagEnd = reader.readTagEnd()
+      if (tag === 10000) {
+        into.isProvisional = reader.readBool()
+      } else reader.position = tagEnd
+      reader.endTag(tagEnd)
+    }
+  }
   return into
 }
 
@@ -164,7 +175,17 @@ export function writeGroupMetadataValue(writer: Writer, version: number, value: 
   }
   writer.writeArrayCount(value.members.length, flexible)
   for (const item of value.members) writeMemberMetadata(writer, version, item)
-  if (flexible) writer.writeUnsignedVarint(0)
+  if (flexible) {
+    const tagsMark = writer.beginTags()
+    let tags = 0
+    if (value.isProvisional) {
+      const mark = writer.beginTag(10000)
+      writer.writeBool(value.isProvisional)
+      writer.endTag(mark)
+      tags++
+    }
+    writer.endTags(tagsMark, tags)
+  }
 }
 
 export interface MemberMetadata {

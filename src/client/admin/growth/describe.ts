@@ -15,7 +15,7 @@ import { positionsOf } from './group-waits.ts'
 import { type MoveState, moveStatesOf, movesInWords } from './moves.ts'
 import { groupsReading, isHeld, reads } from './readers.ts'
 import { acceptsStrays, growthsAt } from './state.ts'
-import { type ParentWait, waitInWords, waitsOf } from './waits.ts'
+import { type ParentWait, skipsInWords, waitInWords, waitsOf } from './waits.ts'
 
 /** One growth of a topic. The partition `c` from `from` on has taken its keys from the parent `c % from`. */
 export interface GrowthStepDescription {
@@ -71,10 +71,15 @@ export async function describeGrowths(
     const { topic, growth: shown, comingGrowth, released } = each
     const growth = comingGrowth ?? shown!
     const waits: ParentWait[] = []
+    const skips: string[] = []
     for (const { description, places } of groups.filter(
       (group) => shown !== null && (isHeld(group) || group.kind === 'assigning') && reads(group, topic),
-    ))
-      waits.push(...(await waitsOf(cluster, { ...each, growth: shown! }, positionsOf(description, places, topic))))
+    )) {
+      const positions = positionsOf(description, places, topic)
+      const ofGroup = await waitsOf(cluster, { ...each, growth: shown! }, positions)
+      waits.push(...ofGroup)
+      if (!description.isShareGroup) skips.push(...skipsInWords({ ...each, growth: shown! }, positions, ofGroup))
+    }
     const refused = await refusedProducersOf(cluster, each)
     const strays = (await acceptsStrays(client, topic))
       ? [`${topic} accepts misplaced records, and those have no order`]
@@ -93,7 +98,13 @@ export async function describeGrowths(
       waits,
       releasedGroups: released.filter(({ upTo }) => upTo === lastStepOf(growth).to).map(({ group }) => group),
       refusedProducers: refused.producers,
-      problems: [...(holding.includes(topic) ? errors : []), ...refused.problems, ...strays, ...offlineInWords(each)],
+      problems: [
+        ...(holding.includes(topic) ? errors : []),
+        ...refused.problems,
+        ...strays,
+        ...offlineInWords(each),
+        ...skips,
+      ],
     })
   }
   return descriptions

@@ -1,5 +1,6 @@
 // Works out which children of a grown topic a group waits for, by the rule that its coordinator applies.
 import { type Cut, childrenOf, cutsBefore } from '../../../base/model/growth.ts'
+import { movingStepOf } from '../../../base/model/key-moves.ts'
 import { NEXT_RECORD } from '../../../base/model/offset-marks.ts'
 import { offsetsAt } from '../../offset-requests.ts'
 import type { Cluster, FoundOffset } from '../cluster.ts'
@@ -75,6 +76,22 @@ export function waitInWords({ group, topic, partitions, parent, offset, cut, beh
   const distance = behind === null ? '' : `, and is ${behind} behind`
   const place = offset === null ? 'it has committed nothing there' : `it is at ${offset}${distance}`
   return `${head} until it has committed offset ${cut} of ${topic}-${parent}: ${place}`
+}
+
+/** Names the children that a group lacks only because its coordinator has yet to move it behind their copy. */
+export function skipsInWords(grown: GrownTopic, positions: Positions, waits: readonly ParentWait[]): string[] {
+  const { topic, growth, released } = grown
+  const { group, offsets } = positions
+  const releasedUpTo = released.find((each) => each.group === group)?.upTo ?? 0
+  const awaited = new Set(waits.flatMap(({ partitions }) => partitions))
+  const children = childrenOf(growth).filter((child) => {
+    const step = movingStepOf(growth, child)
+    if (step === undefined || step.from < releasedUpTo || awaited.has(child)) return false
+    const parent = child % step.from
+    return step.moves![parent]!.phase === 'copied' && (offsets.get(child) ?? -1) < step.cuts[parent]!
+  })
+  if (children.length === 0) return []
+  return [`group ${group} gets ${topic}:${children.join(',')} when it has skipped their copy, which needs a controller`]
 }
 
 function keyOf({ from, parent }: Pick<Cut, 'from' | 'parent'>): string {

@@ -29,8 +29,8 @@ const GROUP_METADATA_KEY = 2
 const OFFSET_COMMIT_VERSION = 4
 const EXPIRING_OFFSET_COMMIT_VERSION = 1
 const GROUP_METADATA_VERSION = 3
-/** Only this version has tags, which hold the members' epochs. */
-const CONVERTED_GROUP_METADATA_VERSION = 4
+/** Only this version has tags, which a converted group and a provisional assignment need. */
+const TAGGED_GROUP_METADATA_VERSION = 4
 const VALUE_VERSION_MAX = 4
 
 export type ReplayedRecord =
@@ -102,7 +102,7 @@ export function offsetRecord(group: string, { topic, partition, value }: OffsetW
 /** Encodes the group's current state with the given assignments. */
 export function groupRecord(group: ClassicGroup, assignmentOf: (member: GroupMember) => Uint8Array): CoordinatorRecord {
   const key = groupKey(group.id)
-  const version = group.isConverted ? CONVERTED_GROUP_METADATA_VERSION : GROUP_METADATA_VERSION
+  const version = group.isConverted || group.isProvisional ? TAGGED_GROUP_METADATA_VERSION : GROUP_METADATA_VERSION
   writer.rewind()
   writer.writeInt16(version)
   writeGroupMetadataValue(writer, version, {
@@ -122,6 +122,7 @@ export function groupRecord(group: ClassicGroup, assignmentOf: (member: GroupMem
       assignment: assignmentOf(member),
       memberEpoch: member.epoch ?? -1,
     })),
+    isProvisional: group.isProvisional,
   })
   return { key, value: writer.written().slice() }
 }

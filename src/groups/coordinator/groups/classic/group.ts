@@ -69,6 +69,8 @@ export class ClassicGroup extends Group {
   initialRemainingMs = 0
   /** The generation whose assignment is being written, or -1. */
   storingGeneration = -1
+  /** This generation's assignment lacks partitions that its coordinator did not know, so a rebalance has to follow. */
+  isProvisional = false
   readonly #supporters = new Map<string, number>()
 
   /** The assignments from before the rebalance in progress, by instance id or member id. */
@@ -280,6 +282,7 @@ export class ClassicGroup extends Group {
 
   startGeneration(wallMs: number): void {
     this.generation++
+    this.isProvisional = false
     for (const member of this.members.values()) member.epoch = null
     this.protocolName = this.members.size > 0 ? this.selectProtocol() : null
     this.pendingSyncs.clear()

@@ -3,7 +3,7 @@
 import type { GroupMetadataValue } from '../../../../base/wire/generated/group-records.ts'
 import type { GroupMachineOptions } from '../contract.ts'
 import type { ClassicGroup } from './group.ts'
-import { CONVERSION, type Rebalances } from './rebalance.ts'
+import { CONVERSION, PROVISIONAL, type Rebalances } from './rebalance.ts'
 
 /** Resets everything but the group's offsets. */
 export function unloadGroup(group: ClassicGroup): void {
@@ -14,6 +14,7 @@ export function unloadGroup(group: ClassicGroup): void {
   group.protocolName = null
   group.leaderId = null
   group.stateSinceMs = -1
+  group.isProvisional = false
   group.updateSubscriptions()
 }
 
@@ -22,6 +23,7 @@ export function loadGroup(group: ClassicGroup, value: GroupMetadataValue, rebala
   group.protocolType = value.protocolType === '' ? null : value.protocolType
   group.protocolName = value.protocol
   group.stateSinceMs = value.currentStateTimestamp
+  group.isProvisional = value.isProvisional && value.members.length > 0
   for (const each of value.members) {
     const member = rebalances.newMember(group, {
       id: each.memberId,
@@ -45,6 +47,7 @@ export function loadGroup(group: ClassicGroup, value: GroupMetadataValue, rebala
 export function startLoadedGroup(group: ClassicGroup, rebalances: Rebalances, { settings }: GroupMachineOptions): void {
   for (const member of group.members.values()) rebalances.renewSession(member)
   if (group.isConverted) rebalances.prepare(group, CONVERSION)
+  else if (group.isProvisional) rebalances.prepare(group, PROVISIONAL)
   else if (group.members.size > settings.groupMaxSize)
     rebalances.prepare(group, { kind: 'coordinator', member: null, reason: 'it is larger than group.max.size' })
 }

@@ -32,6 +32,12 @@ const NEW_MEMBER_JOIN_TIMEOUT_MS = 300_000
 /** The minimum backoff before another attempt to complete a rebalance that no member has joined. */
 const RETRY_MIN_MS = 1000
 
+export const PROVISIONAL: Cause = {
+  kind: 'coordinator',
+  member: null,
+  reason: 'its assignment lacks partitions that the coordinator did not know while no controller responded',
+}
+
 export const CONVERSION: Cause = {
   kind: 'conversion',
   member: null,

@@ -13,6 +13,8 @@ export interface Decision {
   /** A decision that is no longer wanted is dropped, so that an outage does not pile them up. */
   isWanted(): boolean
   make(): void
+  /** It is called after each attempt that has failed. */
+  onUnproven?(): void
 }
 
 export class CurrentMetadata {
@@ -39,9 +41,14 @@ export class CurrentMetadata {
     const covered = new WeakSet(this.#decisions.values())
     const ticket = this.#turn.expectResult((isConfirmed) => {
       if (isConfirmed) this.#onConfirmed(covered)
-      else this.#turn.schedule(this.#retry, RETRY_MS)
+      else this.#onFailed()
     })
     this.#turn.effects.confirmMetadata(ticket)
+  }
+
+  #onFailed(): void {
+    for (const decision of [...this.#decisions.values()]) if (decision.isWanted()) decision.onUnproven?.()
+    this.#turn.schedule(this.#retry, RETRY_MS)
   }
 
   /** A decision that has come after the attempt began needs the next one. */

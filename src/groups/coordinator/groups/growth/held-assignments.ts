@@ -7,6 +7,7 @@ import type { Uuid } from '../../../../base/model/uuid.ts'
 import { readAssignment, withoutPartitions } from '../../../../base/wire/consumer-protocol.ts'
 import { Timer, type Turn } from '../../turn.ts'
 import { ClassicGroup } from '../classic/group.ts'
+import { PROVISIONAL } from '../classic/rebalance.ts'
 import type { ConsumerGroup } from '../consumer/group.ts'
 import type { GroupTopics } from '../contract.ts'
 import type { Group, GroupHome } from '../group.ts'
@@ -89,6 +90,8 @@ export class HeldAssignments {
    * Takes the held children out of the assignments of a classic group's leader. The leader may know of partitions that
    * this broker has not heard of, and those may be children. `onRestricted` then waits until the metadata is proven to
    * be current. A partition that is still unknown then does not exist, and stays in the assignment as in Kafka.
+   *
+   * Without a proof, the group goes on with the known partitions, and rebalances when there is one.
    */
   restrictAssignments(group: ClassicGroup, given: Assignments, onRestricted: (assignments: Assignments) => void): void {
     if (!canBeHeld(group)) {
@@ -98,14 +101,18 @@ export class HeldAssignments {
     const { topics, metadata } = this.#parts
     const { generation } = group
     const assigned = partitionsByTopic(given)
-    const isUnknown = ([topic, partitions]: [string, Set<number>]) => {
-      const count = topics.shapeOf(topic)?.partitionCount ?? 0
-      return [...partitions].some((partition) => partition >= count)
-    }
+    const isUnknown = (topic: string, partition: number) => partition >= (topics.shapeOf(topic)?.partitionCount ?? 0)
+    const hasUnknown = [...assigned].some(([topic, partitions]) =>
+      [...partitions].some((partition) => isUnknown(topic, partition)),
+    )
 
     const make = () => onRestricted(this.#withoutHeld(group, given, assigned))
     const isWanted = () => group.state === 'CompletingRebalance' && group.generation === generation
-    if ([...assigned].some(isUnknown)) metadata.decide(group.home, { isWanted, make })
+    const onUnproven = () => {
+      this.#makeProvisional(group)
+      onRestricted(without(this.#withoutHeld(group, given, assigned), isUnknown))
+    }
+    if (hasUnknown) metadata.decide(group.home, { isWanted, make, onUnproven })
     else make()
   }
 
@@ -115,6 +122,15 @@ export class HeldAssignments {
     if (pacing?.mustRefreshLeader !== true || memberId !== group.leaderId) return false
     pacing.mustRefreshLeader = false
     return true
+  }
+
+  #makeProvisional(group: ClassicGroup): void {
+    const { groups, metadata, rebalance } = this.#parts
+    group.isProvisional = true
+    metadata.decide(group.home, {
+      isWanted: () => group.isProvisional && group.state !== 'PreparingRebalance' && groups.find(group.id) === group,
+      make: () => rebalance(group, PROVISIONAL),
+    })
   }
 
   #withoutHeld(group: ClassicGroup, given: Assignments, assigned: Map<string, Set<number>>): Assignments {
@@ -131,8 +147,7 @@ export class HeldAssignments {
     const pacing = this.#pacingOf(group)
     pacing.staleCount = isStale ? pacing.staleCount + 1 : 0
     pacing.mustRefreshLeader = isStale && pacing.staleCount <= STALE_LEADER_TRIES_MAX
-    const isHeld = (topic: string, partition: number) => held.get(topic)?.has(partition) === true
-    return new Map(Array.from(given, ([memberId, bytes]) => [memberId, withoutPartitions(bytes, isHeld)]))
+    return without(given, (topic, partition) => held.get(topic)?.has(partition) === true)
   }
 
   /** Returns null for a topic that has not grown in order. */
@@ -200,6 +215,10 @@ export class HeldAssignments {
     this.#pacings.set(home, pacing)
     return pacing
   }
+}
+
+function without(assignments: Assignments, isLeftOut: (topic: string, partition: number) => boolean): Assignments {
+  return new Map(Array.from(assignments, ([memberId, bytes]) => [memberId, withoutPartitions(bytes, isLeftOut)]))
 }
 
 function partitionsByTopic(assignments: Assignments): Map<string, Set<number>> {

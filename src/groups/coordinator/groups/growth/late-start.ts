@@ -133,17 +133,17 @@ export class LateStart {
   /** `timestamp` is where the group has begun: EARLIEST, LATEST or a time. */
   #decide(group: Group, root: number, family: Family, timestamp: number): void {
     const { turn, starts } = this.#parts
-    const { endOffsets, rootEndOffset } = family
-    const offsets = new Map<number, number>()
-    // A tail that commits nothing would otherwise wait for cuts that it has never been before.
-    if (timestamp === LATEST && rootEndOffset >= 0) offsets.set(root, rootEndOffset)
+    const endOffsets = new Map(family.endOffsets)
+    // A group that commits nothing would otherwise wait for cuts that it has never been before.
+    if (timestamp !== EARLIEST && family.rootEndOffset >= 0) endOffsets.set(root, family.rootEndOffset)
 
+    const offsets = new Map<number, number>()
     const to = [...endOffsets.keys()].reduce((most, child) => Math.max(most, child + 1), 0)
     const range = { topic: this.#topic, topicId: this.#topicId, from: root, to }
     let pendingCount = endOffsets.size
-    for (const [child, endOffset] of endOffsets) {
-      this.#findStart(child, timestamp, endOffset, (offset) => {
-        offsets.set(child, offset)
+    for (const [partition, endOffset] of endOffsets) {
+      this.#findStart(partition, timestamp, endOffset, (offset) => {
+        offsets.set(partition, offset)
         if (--pendingCount > 0) return
         family.state = 'decided'
         starts.set(group, { ...range, commitTimestampMs: turn.wallMs, offsetOf: (each) => offsets.get(each) })
@@ -151,7 +151,7 @@ export class LateStart {
     }
   }
 
-  /** No start lies beyond `endOffset`, where the child ended when the group began. */
+  /** No start lies beyond `endOffset`, where the partition ended when the group began. */
   #findStart(
     partition: number,
     timestamp: number,
