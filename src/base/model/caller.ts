@@ -25,3 +25,12 @@ export interface Caller {
   /** The listener that the client is connected to. A response names the addresses of the same listener. */
   readonly listenerName: string
 }
+
+/** Returns the client id of a shard's requests to other brokers. */
+export function shardClientId(nodeId: number, shardIndex: number): string {
+  return `broker-${nodeId}-shard-${shardIndex}`
+}
+
+export function isShardClientId(clientId: string): boolean {
+  return /^broker-\d+-shard-\d+$/.test(clientId)
+}

@@ -45,7 +45,7 @@ import {
 import type { PartitionRoute } from '../../storage/shard-storage/routes.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
 import { validateLeader } from './leader-error.ts'
-import { isClusterAllowed, isTopicAllowed } from './permissions.ts'
+import { isClusterAllowed, isTopicAllowed, withNodeRights } from './permissions.ts'
 
 /** The version that added OFFSET_NOT_AVAILABLE. Older clients get another retriable error. */
 const NOT_AVAILABLE_FROM = 5
@@ -68,7 +68,8 @@ const SPECIAL_TIMESTAMPS_FROM = new Map([
   [CHILD_RECORDS, 6],
 ])
 
-export const listOffsets = defineShardApi(listOffsetsCodec, async (request, context) => {
+export const listOffsets = defineShardApi(listOffsetsCodec, async (request, given) => {
+  const context = withNodeRights(given)
   const topics = Array.from(byPartition(request.topics), async ([name, partitions]) => ({
     name,
     partitions: await Promise.all(

@@ -18,14 +18,15 @@ import {
 import { callForEach } from '../../groups/coordinator/coordinator-calls.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
 import { callGroupCoordinator } from './group-calls.ts'
-import { isTopicAllowed, silently } from './permissions.ts'
+import { isTopicAllowed, silently, withNodeRights } from './permissions.ts'
 
 /** From this version on, the response has an error code for the whole group. */
 const GROUP_ERROR_VERSION = 2
 const SEVERAL_GROUPS_VERSION = 8
 const NONE = -1
 
-export const offsetFetch = defineShardApi(offsetFetchCodec, async (request, context) => {
+export const offsetFetch = defineShardApi(offsetFetchCodec, async (request, given) => {
+  const context = withNodeRights(given)
   if (context.apiVersion < SEVERAL_GROUPS_VERSION) return fetchOne(request, context)
   const byId = new Map(request.groups.map((group) => [group.groupId, group]))
   const groups = await callForEach([...byId.values()], (group) => fetchGroup(group, request, context))

@@ -7,9 +7,10 @@ import { Operation } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { listGroupsCodec } from '../../base/wire/generated/16-list-groups.ts'
 import { defineShardApi } from './define-api.ts'
-import { hasClusterWide, isGroupAllowed, silently } from './permissions.ts'
+import { hasClusterWide, isGroupAllowed, silently, withNodeRights } from './permissions.ts'
 
-export const listGroups = defineShardApi(listGroupsCodec, async (request, context) => {
+export const listGroups = defineShardApi(listGroupsCodec, async (request, given) => {
+  const context = withNodeRights(given)
   const results = await context.groups.sendToAll(listGroupsCodec, request)
   // Other brokers list what they coordinate. Any other error would leave the list incomplete, so it fails the request.
   const error = results.find((result) => result.error !== null && result.error !== ErrorCode.NotCoordinator)?.error

@@ -1,6 +1,7 @@
 // Authorization of single resources, for a handler and its request's caller. Pure.
 
-import { CLUSTER_NAME, type Operation, ResourceType } from '../../base/model/acl.ts'
+import { CLUSTER_NAME, Operation, ResourceType } from '../../base/model/acl.ts'
+import { isShardClientId } from '../../base/model/caller.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { ApiError } from '../../cluster/controller/commands.ts'
 import {
@@ -9,6 +10,7 @@ import {
   RESOURCE_GROUP,
   RESOURCE_TOPIC,
 } from '../../cluster/metadata/configs.ts'
+import { allowAll } from '../../cluster/security/authorizer.ts'
 import type { RequestContext } from './define-api.ts'
 
 export type AuthorizationContext = Pick<RequestContext, 'authorizer' | 'caller'>
@@ -40,6 +42,15 @@ export function silently({ authorizer, caller }: AuthorizationContext): Authoriz
  */
 export function hasClusterWide(context: AuthorizationContext, operation: Operation): boolean {
   return isClusterAllowed(silently(context), operation) && isClusterAllowed(context, operation)
+}
+
+/**
+ * Shards ask other brokers for the offsets of topics and groups, for which ClusterAction is enough. The client id only
+ * keeps Kafka's checks for every other client with that right.
+ */
+export function withNodeRights<Context extends AuthorizationContext>(context: Context): Context {
+  const isNode = isShardClientId(context.caller.clientId) && hasClusterWide(context, Operation.ClusterAction)
+  return isNode ? { ...context, authorizer: allowAll } : context
 }
 
 export function isTopicAllowed(

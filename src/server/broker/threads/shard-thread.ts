@@ -15,7 +15,7 @@ import { realClock, realEnvInTurns } from '../../../base/lib/real-env.ts'
 import { ThreadCalls } from '../../../base/lib/thread-calls.ts'
 import { kernelThreadId } from '../../../base/lib/thread-time.ts'
 import { Arena, ArenaView } from '../../../base/memory/arena.ts'
-import { ENGINE_LISTENER } from '../../../base/model/caller.ts'
+import { ENGINE_LISTENER, shardClientId } from '../../../base/model/caller.ts'
 import type { Native } from '../../../base/native/contract.ts'
 import { loadNative } from '../../../base/native/load.ts'
 import { COUNTER, Counters } from '../../../base/observe/counters.ts'
@@ -121,7 +121,7 @@ export function runShard(given: ShardData, port: MessagePort, ownsThread = false
     errors: new ErrorCounts(shared.errors, shardIndex),
     limits: connectionLimits(settings),
     isRingWanted: settings['millrace.io.uring.enable'],
-    clientId: `broker-${data.nodeId}-shard-${shardIndex}`,
+    clientId: shardClientId(data.nodeId, shardIndex),
     requestTimeoutMs: settings['replica.socket.timeout.ms'],
     log: clientLog,
     ...(shared.shards > 1 && { openCountOf }),
