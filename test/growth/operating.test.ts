@@ -56,6 +56,10 @@ test.concurrent('the command grows a topic twice, and shows a group that waits u
   const [, ...values] = (await run('consume twice --group of-twice --until-end')).split('\n')
   expect(ordersIn(values)).toEqual(['0,1,2,3,4,5'])
   expect(await run('topic describe twice')).not.toContain('does not get')
+  expect(await run('group reset-offsets of-twice --topic twice:0,2 --to-earliest')).toMatch(
+    /^exit 1.*twice:4,6 have newer/s,
+  )
+  expect(await run('group reset-offsets of-twice --topic twice:0,2,4,6 --to-earliest')).toMatch(/^exit 0/)
   const [, ...ofLaterGroup] = (await run('consume twice --group later --until-end')).split('\n')
   expect(ordersIn(ofLaterGroup)).toEqual(['0,1,2,3,4,5'])
 })

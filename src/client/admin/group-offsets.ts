@@ -8,6 +8,7 @@ import { nameOf, type TopicChoice, type TopicPartition, topicRows } from '../par
 import { type Cluster, chosenPartitions } from './cluster.ts'
 import { groupErrorLines, throwIfGroupError } from './errors.ts'
 import { committedOffsetsAt, describeAt } from './groups.ts'
+import { requireChildrenInReset } from './growth/resets.ts'
 import { alterShareOffsets, deleteShareOffsets, shareOffsetsOf } from './share-groups.ts'
 
 /** `timestamp` is a time, or a special value of ListOffsets such as EARLIEST. */
@@ -47,6 +48,7 @@ export async function resetOffsets(
   const planned = await planOf(cluster, current, to)
   errors.push(...planned.errors)
   let { resets } = planned
+  if (!isShareGroup) await requireChildrenInReset(coordinator, groupId, resets, offsets)
   if (!isDryRun && resets.length > 0) {
     const store = isShareGroup || createsShareGroup ? alterShareOffsets : commitOffsets
     const failed = failuresIn(await store(coordinator, groupId, resets))
