@@ -13,6 +13,7 @@ import { produceRequest } from '../../src/client/record-requests.ts'
 import { millrace } from '../apps/cli/millrace.ts'
 import { batchOf } from '../kit/batches.ts'
 import { alterTopic, type Client, createTopic, type ProduceOptions, produce, readAll } from '../kit/client.ts'
+import { listGroups } from '../kit/group-client.ts'
 import { TestBroker } from '../kit/test-broker.ts'
 import { endTransaction, initProducer, whenComplete, write } from '../kit/transaction-client.ts'
 import { until } from '../kit/until.ts'
@@ -157,6 +158,18 @@ test.concurrent('an idle producer is hung up on, and an admin client of millrace
     await untilCut()
     expect((await topicsOf(admin, ['idle']))[0]!.partitions).toHaveLength(2)
   })
+})
+
+test.concurrent('librdkafka is hung up on where it has asked for nothing, and not where it has another use', async () => {
+  const { announce, untilCut } = await topicNamed('unasked')
+  const [unused, used] = await Promise.all([broker.connect(), broker.connect()])
+  await listGroups(used)
+  for (const client of [used, unused])
+    await client.call(apiVersionsApi, { ...SOFTWARE, clientSoftwareName: 'confluent-kafka-python' })
+  await announce()
+  await unused.closed
+  await untilCut()
+  expect((await listGroups(used)).errorCode).toBe(None)
 })
 
 test.concurrent('an old version of Produce is refused once as a whole, whatever its keys are', async () => {

@@ -4,6 +4,7 @@
 // Owner: the shard's loop. A connection is closed once at most, and only while it has nothing in flight.
 
 import { CONSUMER_BIT, PRODUCER_BIT, UNACKNOWLEDGED_BIT } from '../../base/model/connection-bits.ts'
+import { isLibrdkafka } from '../../base/model/growth.ts'
 import type { HangUps } from '../shard/shard-options.ts'
 import type { Connection } from './connection.ts'
 import type { Connections } from './connections.ts'
@@ -11,14 +12,22 @@ import type { Connections } from './connections.ts'
 /** This client notices a closed connection only when it uses it, so a hang-up would just delay its next refresh. */
 const FRANZ_GO = 'kgo '
 
+/**
+ * When librdkafka has lost all its connections, it may end up with one on which it has asked for nothing. It still
+ * places keys by the metadata that it has, of any topic.
+ */
+export function mayBeIdleProducer({ topicBits, clientSoftware }: Connection): boolean {
+  return topicBits === 0 && isLibrdkafka(clientSoftware)
+}
+
 export function hangUpsOf(connections: Connections, topicBit: number): HangUps {
   /** Each connection that is left, with its number of requests at the last sweep. */
   const left = new Map<Connection, number>()
   for (const connection of connections.open()) {
     // Some consumers exit when their last connection ends. They learn of a growth from the leader epoch of a cut.
     const onlyFetches = (connection.topicBits & (CONSUMER_BIT | PRODUCER_BIT)) === CONSUMER_BIT
-    if ((connection.topicBits & topicBit) === 0 || onlyFetches || connection.clientSoftware.startsWith(FRANZ_GO))
-      continue
+    const mayKnowTopic = (connection.topicBits & topicBit) !== 0 || mayBeIdleProducer(connection)
+    if (!mayKnowTopic || onlyFetches || connection.clientSoftware.startsWith(FRANZ_GO)) continue
     left.set(connection, connection.requests)
     // The bit is set again if the client goes on writing to the topic. A stray then tells it of the growth.
     connection.topicBits &= ~topicBit

@@ -13,6 +13,7 @@ import type { Call } from '../api/call.ts'
 import type { FetchSessions } from '../api/fetch-sessions.ts'
 import type { Connection } from './connection.ts'
 import type { Connections } from './connections.ts'
+import { mayBeIdleProducer } from './hang-ups.ts'
 import type { Requests } from './requests.ts'
 
 /** A consumer whose fetch is not waiting at the start sends its next one within this time, unless it is stuck. */
@@ -45,9 +46,10 @@ export async function topicUsersOf(topic: TopicView, options: TopicUsersOptions)
   requests.watchers.delete(watcher)
 
   const producerBits = PRODUCER_BIT | topicBitOf(topic.topicId)
-  for (const { topicBits, clientSoftware } of connections.open()) {
-    if ((topicBits & producerBits) !== producerBits || users.size >= USERS_MAX) continue
-    const software = clientSoftware.slice(0, NAME_CHARACTERS_MAX)
+  for (const connection of connections.open()) {
+    const mayProduce = (connection.topicBits & producerBits) === producerBits || mayBeIdleProducer(connection)
+    if (!mayProduce || users.size >= USERS_MAX) continue
+    const software = connection.clientSoftware.slice(0, NAME_CHARACTERS_MAX)
     users.set(software, { clientId: '', clientHost: '', software, isProducer: true, isIdle: true })
   }
   return [...users.values()]

@@ -117,7 +117,7 @@ export function growthInWords(description: GrowthDescription): string[] {
   return [
     `${topic} ${isHidden ? 'is growing' : 'has grown'} from ${counts} partitions, and keeps the order of keys that ${hash} places`,
     ...closedInWords(description),
-    ...steps.flatMap((step) => movesInWords(topic, step)),
+    ...new Set(steps.flatMap((step) => movesInWords(topic, step))),
     ...waits.map(waitInWords),
     ...releasedGroups.map((group) => `group ${group} is released, and does not wait for the order`),
     ...refusalsInWords(description),

@@ -18,7 +18,7 @@ const WORDS: Readonly<Record<Exclude<MoveState, 'done'>, (parents: string) => st
   committing: (parents) =>
     `the keys that have left ${parents} are being committed in their new partitions, which waits for open transactions`,
   waiting: (parents) =>
-    `the keys that have left ${parents} stay there too, until every group has read them, and any tier has their copies`,
+    `the keys that have left ${parents} stay there too, until every group has read them, any earlier move has ended, and any tier has their copies`,
   dropping: (parents) =>
     `the keys that have left ${parents} are being removed there, which needs the log cleaner and every replica; groups that begin now wait up to a minute`,
   kept: (parents) => `the keys that have left ${parents} stay there for good, because it lost records during the copy`,

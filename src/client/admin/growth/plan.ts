@@ -60,6 +60,10 @@ const MIRROR_CLIENT_PREFIX = 'millrace-mirror-'
 const SARAMA_WARNING =
   'Sarama gives a record up after 0.3 s by default: raise Producer.Retry.Max and Backoff to cover five seconds'
 
+/** When its only connection ends, librdkafka opens one to another broker, and keeps the metadata that it has. */
+const LIBRDKAFKA_WARNING =
+  'a producer of librdkafka that is idle and has one connection misses the growth, and its next records may be refused'
+
 const REASONS = {
   share: 'it is a share group without order by key',
   assigning: 'it has had no member here, and gets the order only if its consumers subscribe',
@@ -137,6 +141,7 @@ async function checkedPlan(
     warnings.push(`this user may not describe ${deniedGroups.length} of the groups, so they were not checked`)
   if (from === 1 && hash !== 'crc32' && producers.some(({ software }) => isLibrdkafka(software)))
     warnings.push(`a producer uses librdkafka, whose default is crc32: unless it is set to ${hash}, it will be refused`)
+  if (producers.some(({ software }) => isLibrdkafka(software))) warnings.push(LIBRDKAFKA_WARNING)
   if (await acceptsStrays(client, topic))
     warnings.push(`${STRAYS_CONFIG}=accept takes misplaced records, which get no order`)
   if (hash === 'fnv1a' || producers.some(({ software }) => /sarama/i.test(software))) warnings.push(SARAMA_WARNING)
