@@ -1,4 +1,6 @@
 // What the partitions of a growing topic respond to Produce, request by request.
+//
+// The tests take turns, because a growth may also close the connections of another topic.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/base/model/error-codes.ts'
 import { NEXT_RECORD } from '../../src/base/model/offset-marks.ts'
@@ -80,7 +82,7 @@ async function topicNamed(topic: string) {
   }
 }
 
-test.concurrent('a parent nudges and takes strays until its cut, and refuses them afterwards', async () => {
+test('a parent nudges and takes strays until its cut, and refuses them afterwards', async () => {
   const { announce, connected, cut, deliver, send, untilCut } = await topicNamed('flushed')
   await announce()
   expect(await deliver(1, [MOVING])).toBe(NotEnoughReplicas)
@@ -108,7 +110,7 @@ test.concurrent('a parent nudges and takes strays until its cut, and refuses the
   await until(async () => (await deliver(0, [MOVING])) === None)
 })
 
-test.concurrent('a closed child and a nudge name the leader, but a nudge not to librdkafka', async () => {
+test('a closed child and a nudge name the leader, but a nudge not to librdkafka', async () => {
   const { announce, untilCut } = await topicNamed('hints')
   async function nudgeFor(clientSoftwareName: string, partition = 0): Promise<number[]> {
     const client = await broker.connect()
@@ -126,7 +128,7 @@ test.concurrent('a closed child and a nudge name the leader, but a nudge not to 
   expect(await nudgeFor('confluent-kafka-python')).toEqual([NotLeaderOrFollower, -1])
 })
 
-test.concurrent('a later batch does not overtake the one that a closed child has refused', async () => {
+test('a later batch does not overtake the one that a closed child has refused', async () => {
   const { announce, deliver, untilCut } = await topicNamed('sequences')
   const numbered = (baseSequence: number) => ({ producerId: 77, producerEpoch: 0, baseSequence })
   await announce()
@@ -137,7 +139,7 @@ test.concurrent('a later batch does not overtake the one that a closed child has
   expect(await deliver(1, [MOVING], numbered(6))).toBe(None)
 })
 
-test.concurrent('the retry of a stray that was appended before the cut is acknowledged', async () => {
+test('the retry of a stray that was appended before the cut is acknowledged', async () => {
   const { announce, connected, deliver, untilCut } = await topicNamed('retried')
   const first = { producerId: 78, producerEpoch: 0, baseSequence: 0 }
   expect(await deliver(0, [MOVING], first)).toBe(None)
@@ -147,7 +149,7 @@ test.concurrent('the retry of a stray that was appended before the cut is acknow
   expect(await readAll(await connected(), 'retried', 0)).toEqual([MOVING])
 })
 
-test.concurrent('an idle producer is hung up on, and an admin client of millrace is not', async () => {
+test('an idle producer is hung up on, and an admin client of millrace is not', async () => {
   const { announce, connected, send, untilCut } = await topicNamed('idle')
   await send(0, [MOVING])
   const producer = await connected()
@@ -160,7 +162,7 @@ test.concurrent('an idle producer is hung up on, and an admin client of millrace
   })
 })
 
-test.concurrent('librdkafka is hung up on where it has asked for nothing, and not where it has another use', async () => {
+test('librdkafka is hung up on where it has asked for nothing, and not where it has another use', async () => {
   const { announce, untilCut } = await topicNamed('unasked')
   const [unused, used] = await Promise.all([broker.connect(), broker.connect()])
   await listGroups(used)
@@ -172,7 +174,7 @@ test.concurrent('librdkafka is hung up on where it has asked for nothing, and no
   expect((await listGroups(used)).errorCode).toBe(None)
 })
 
-test.concurrent('an old version of Produce is refused once as a whole, whatever its keys are', async () => {
+test('an old version of Produce is refused once as a whole, whatever its keys are', async () => {
   const { announce, deliver, send, untilCut } = await topicNamed('old')
   await announce()
   await untilCut()
@@ -180,22 +182,19 @@ test.concurrent('an old version of Produce is refused once as a whole, whatever 
   expect(await deliver(0, [STAYING], {}, { version: 7 })).toBe(None)
 })
 
-test.concurrent.each([true, false])(
-  'the cut waits for no transaction, and a reader does: commit %s',
-  async (commits) => {
-    const topic = `open-${commits}`
-    const { announce, connected, untilCut } = await topicNamed(topic)
-    const producer = await initProducer(await connected(), topic)
-    await write(await connected(), producer, topic, [[0, 'open']])
-    await announce()
-    await untilCut()
+test.each([true, false])('the cut waits for no transaction, and a reader does: commit %s', async (commits) => {
+  const topic = `open-${commits}`
+  const { announce, connected, untilCut } = await topicNamed(topic)
+  const producer = await initProducer(await connected(), topic)
+  await write(await connected(), producer, topic, [[0, 'open']])
+  await announce()
+  await untilCut()
 
-    const range = { topic, partition: 0, fromOffset: 0, toOffset: 1 }
-    const nextRecord = async () => (await asAdmin((admin) => offsetsAt(admin, [range], NEXT_RECORD)))[0]!.offset
-    expect(await nextRecord()).toBe(0)
-    const client = await broker.connect()
-    await endTransaction(client, producer, commits)
-    await whenComplete(client, topic)
-    expect(await nextRecord()).toBe(commits ? 0 : 1)
-  },
-)
+  const range = { topic, partition: 0, fromOffset: 0, toOffset: 1 }
+  const nextRecord = async () => (await asAdmin((admin) => offsetsAt(admin, [range], NEXT_RECORD)))[0]!.offset
+  expect(await nextRecord()).toBe(0)
+  const client = await broker.connect()
+  await endTransaction(client, producer, commits)
+  await whenComplete(client, topic)
+  expect(await nextRecord()).toBe(commits ? 0 : 1)
+})

@@ -23,10 +23,9 @@ export async function requireChildrenInReset(
   const rewound = new Set(resets.filter(goesBack).map(({ topic }) => topic))
   const leftOut = places.filter((place) => rewound.has(place.topic) && place.offset > 0 && !byName.has(nameOf(place)))
   const readPartitions = new Set(leftOut.map(nameOf))
+  const topics = [...new Set(leftOut.map(({ topic }) => topic))]
 
-  for (const { topic, growth, released } of await grownTopicsAt(broker, [
-    ...new Set(leftOut.map(({ topic }) => topic)),
-  ])) {
+  for (const { topic, growth, released } of await grownTopicsAt(broker, topics)) {
     const releasedUpTo = released.find((each) => each.group === group)?.upTo ?? 0
     const isCrossed = ({ from, parent, cut }: Cut) => {
       const reset = byName.get(nameOf({ topic, partition: parent }))
