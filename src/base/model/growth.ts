@@ -125,7 +125,7 @@ export interface TopicUser {
   /** The name and version of the client's library, or empty. */
   readonly software: string
   readonly isProducer: boolean
-  /** It is silent, and has probably written to the topic before. Only its software is known. */
+  /** It is silent, and may have written to the topic before. Only its software is known. */
   readonly isIdle?: true
 }
 

@@ -2,13 +2,13 @@
 // behind while its heartbeats go on, and a deposed controller still tells its old high watermark. Only a record that
 // the quorum commits after that moment rules out both.
 //
-// Owner: the control thread. One record is in flight, so the calls that come meanwhile share the next one.
+// Owner: the control thread. One attempt runs at a time, and the calls that come meanwhile share the next one.
 
 import type { Clock } from '../../../base/lib/env.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
 import { OffsetWaiter } from '../../../cluster/metadata/offset-waiter.ts'
 
-/** An election of the controller takes about three seconds. After this, the callers see whether they still care. */
+/** A SyncGroup may wait for two attempts. Together they stay well below the 30 s of a client's request timeout. */
 const ATTEMPT_MS_MAX = 5000
 
 export class MetadataBarrier {

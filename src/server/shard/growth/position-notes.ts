@@ -6,7 +6,7 @@ import { EARLIEST, LATEST } from '../../../base/model/offset-marks.ts'
 
 /** With more readers the notes begin anew, since a missing one could make a reader seem to have begun at the end. */
 const READERS_MAX = 10_000
-/** A coordinator asks at most eleven seconds after a group has begun, and the member may have looked up two times. */
+/** A member may look its time up again until its coordinator asks, about ten seconds after the group has begun. */
 const SAME_BEGINNING_MS = 30_000
 const NEVER = Number.NEGATIVE_INFINITY
 

@@ -1,7 +1,7 @@
 // Delays the decisions that would be wrong with outdated metadata, until the metadata is proven to be current. Pure.
 //
 // Invariant: a decision is made with all metadata that was committed before it was asked for. Without a controller it
-// waits, however long that takes.
+// is not made, and its owner may do something safe meanwhile.
 
 import { Timer, type Turn } from '../../turn.ts'
 import type { GroupEffects } from '../contract.ts'
