@@ -129,8 +129,9 @@ export class Cleaning {
     this.#backoffMs = options.backoffMs
   }
 
-  get state(): CleaningState {
-    return { ...this.#state, idleMs: this.#nowMs - this.#scannedAtMs }
+  /** It takes the time, because a quiet shard may not tick for a minute. */
+  state(nowMs: number): CleaningState {
+    return { ...this.#state, idleMs: nowMs - this.#scannedAtMs }
   }
 
   /** Called once the logs are recovered and the journal is open. */

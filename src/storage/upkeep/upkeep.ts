@@ -196,7 +196,7 @@ export class Upkeep {
   }
 
   get cleaning(): CleaningState {
-    return this.#cleaning.state
+    return this.#cleaning.state(this.#clock.nowMs())
   }
 
   /** A log has got a `keyDrop`, or may now be able to carry it out. */

@@ -1,4 +1,4 @@
-// Compaction passes that do not succeed: the log is deleted meanwhile, or the pass fails.
+// Compaction passes that do not succeed: the log is deleted meanwhile, or the pass fails. And the cleaner's state.
 import { setImmediate } from 'node:timers/promises'
 import { expect, test, vi } from 'vitest'
 import { Cleaning, type CleaningOptions } from '../../../src/storage/upkeep/cleaning.ts'
@@ -81,7 +81,7 @@ test('a log whose passes fail is checked for damage once, and marked uncleanable
     cleaning.run(nowMs, 1)
     await setImmediate()
     cleaning.run(nowMs, 1)
-    history.push([clean.mock.calls.length, cleaning.state.logsSetAside])
+    history.push([clean.mock.calls.length, cleaning.state(0).logsSetAside])
   }
   expect(history).toEqual([
     [1, 0],
@@ -92,4 +92,13 @@ test('a log whose passes fail is checked for damage once, and marked uncleanable
     [4, 1],
   ])
   expect(suspect.mock.calls).toEqual([[log]])
+})
+
+test('the time since the last scan grows while the shard does not tick', () => {
+  const options = { logs: () => new Set(), guard: { now: () => 1 }, isEnabled: true, backoffMs: 10 }
+  const cleaning = new Cleaning(options as unknown as CleaningOptions)
+  cleaning.open(1000)
+  expect(cleaning.state(1005).idleMs).toBe(5)
+  cleaning.run(1010, 1)
+  expect(cleaning.state(31_010).idleMs).toBe(30_000)
 })
