@@ -82,7 +82,8 @@ describe('a broker that stalls for 200 ms', () => {
     const { produced } = await runLoad({ mode: 'produce', port: await nullBroker(pause), requestsMax: 2000 })
     expect(produced!.requests).toBe(2000)
     expect(produced!.latency.maxNs).toBeGreaterThan(200 * MS)
-    expect(produced!.latency.p99Ns).toBeLessThan(100 * MS)
+    // An open loop would have counted the stall for every request that was due meanwhile.
+    expect(countFrom(produced!.latency, 50 * MS)).toBeLessThan(20)
   })
 })
 

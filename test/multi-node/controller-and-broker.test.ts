@@ -142,7 +142,6 @@ test('a restarted controller has the metadata, reconnects to the broker that ser
   await until(async () => (await leadersOf(client, 'requested')).join() === '2,2,2,2,2,2')
   expect(await valuesIn(client, 'requested', 0)).toEqual(['kept', 'meanwhile'])
   client.close()
-  const startedMs = performance.now()
-  await broker.stop()
-  expect(performance.now() - startedMs).toBeLessThan(15_000)
+  // A shutdown that waited for the end of its session would be killed.
+  expect(await broker.stop()).toBe(0)
 })

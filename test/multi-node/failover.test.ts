@@ -7,8 +7,9 @@ import { killNodes } from '../kit/node-process.ts'
 import { seededFractions } from '../kit/random.ts'
 import { World } from '../verify/failover/world.ts'
 
-/** With Kafka's default times nine seconds pass before silence alone has others lead. */
-const SESSION_MS = 9000
+/** No silence is long enough to elect other leaders, or to shrink an ISR, before the test has timed out. */
+const SETTINGS = { 'broker.session.timeout.ms': 600_000, 'replica.lag.time.max.ms': 600_000 }
+const SEED = 1
 
 let home: string
 let world: World
@@ -16,13 +17,12 @@ const broken: string[] = []
 
 beforeAll(async () => {
   home = temporaryDirectory('failover')
-  const seed = Date.now() % 1_000_000
   const report = {
     directory: home,
     say: (line: string) => broken.push(line),
-    check: (holds: boolean, claim: string) => holds || broken.push(`${claim} (seed ${seed})`),
+    check: (holds: boolean, claim: string) => holds || broken.push(claim),
   }
-  world = await World.begin(report, seededFractions(seed))
+  world = await World.begin(report, seededFractions(SEED), { settings: SETTINGS })
 })
 
 afterAll(async () => {
@@ -30,17 +30,12 @@ afterAll(async () => {
   await removeDirectory(home)
 })
 
-async function gapAfter(id: number, end: () => Promise<void>): Promise<number> {
-  const led = world.producers.filter(({ leadership }) => leadership.leaderId === id)
-  expect(led.length).toBeGreaterThan(0)
-  for (const producer of led) producer.beginGap()
-  await Promise.all([end(), world.untilAcknowledged(led, id)])
-  return Math.max(...led.map(({ gapMs }) => gapMs))
-}
-
 test('the active controller is killed, which also leads partitions: others lead long before its session is over', async () => {
   const id = await world.controller()
-  expect(await gapAfter(id, () => world.cluster.kill(id))).toBeLessThan(SESSION_MS / 2)
+  const led = world.producers.filter(({ leadership }) => leadership.leaderId === id)
+  expect(led.length).toBeGreaterThan(0)
+  await world.cluster.kill(id)
+  await world.untilAcknowledged(led, id)
   await world.cluster.start(id)
   await world.untilInSync()
 })

@@ -112,6 +112,12 @@ test('a leader that was paused beyond its session acknowledges none', async () =
   const writers = await beginWriting('paused', [3, 2])
   await cluster.processOf(3).suspend()
   await until(async () => (await leaderOf('paused')) === 2, PATIENCE_MS)
+  // Until the successor knows that it leads, it still copies what the former leader appends.
+  const request = produceRequest('paused', [[0, batchOf([{ value: 'to the successor' }])]], 1)
+  await until(async () => {
+    const { responses } = await cluster.withClient(2, (client) => client.request(produce, request))
+    return responses.at(0).partitionResponses.at(0).errorCode === ErrorCode.None
+  }, PATIENCE_MS)
 
   // What it had acknowledged before is lost as in any failure with acks=1, and so is a response that it was just
   // sending.

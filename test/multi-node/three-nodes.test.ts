@@ -80,7 +80,7 @@ test('after the active controller is killed, the others create topics, and it ca
 })
 
 test('all nodes may stop at once', async () => {
-  const startedMs = performance.now()
+  const nodes = IDS.map((id) => cluster.processOf(id))
   await Promise.all(IDS.map((id) => cluster.stop(id)))
-  expect(performance.now() - startedMs).toBeLessThan(15_000)
+  expect(await Promise.all(nodes.map(({ exited }) => exited))).toEqual([0, 0, 0])
 })

@@ -89,7 +89,7 @@ export function clientSoftware(apiVersion: number, request: ApiVersionsRequest):
 }
 
 /** Letters and digits, with dots and dashes between them. */
-function isClientSoftware({ clientSoftwareName, clientSoftwareVersion }: ApiVersionsRequest): boolean {
+export function isClientSoftware({ clientSoftwareName, clientSoftwareVersion }: ApiVersionsRequest): boolean {
   const pattern = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/
   return pattern.test(clientSoftwareName) && pattern.test(clientSoftwareVersion)
 }

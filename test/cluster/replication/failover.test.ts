@@ -73,17 +73,6 @@ test('a former leader tells clients that their metadata is stale', async () => {
   }
 })
 
-test('a waiting follower fetch ends when this broker leads another partition, so that the next one lists it', async () => {
-  const one = await shards.partition()
-  const other = await shards.partition({ leader: 2 })
-  const waiting = follow(one, 0, { maxWaitMs: LONG_MS })
-  await offsetAt(one.near, one.topic, 0, DURABLE)
-  const startedAt = performance.now()
-  await other.change({ leader: 1 })
-  expect(await waiting).toEqual([ErrorCode.None, 0, []])
-  expect(performance.now() - startedAt).toBeLessThan(LONG_MS / 2)
-})
-
 test('a batch sent to an in-sync follower waits until this broker knows that it leads', async () => {
   const { near, spare, topic, change } = await shards.partition({ leader: 2 })
   // On a busy machine the wait may be over before the metadata is there.

@@ -3,7 +3,12 @@ import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { apiVersionsApi, readApiVersionsResponse } from '../../../src/base/wire/generated/18-api-versions.ts'
 import { responseHeaderVersion } from '../../../src/base/wire/generated/apis.ts'
 import { Writer } from '../../../src/base/wire/writer.ts'
-import { apiVersions, clientSoftware, writeUnsupportedApiVersions } from '../../../src/server/api/18-api-versions.ts'
+import {
+  apiVersions,
+  clientSoftware,
+  isClientSoftware,
+  writeUnsupportedApiVersions,
+} from '../../../src/server/api/18-api-versions.ts'
 import { ApiTable, brokerApis, controllerApis } from '../../../src/server/api/table.ts'
 import { client, decode, imageOf, shardContext, versionsOf } from './harness.ts'
 
@@ -93,13 +98,11 @@ test('a connection keeps the client software only if it is short', () => {
   expect(clientSoftware(3, { ...kcat, clientSoftwareName: 'a client' })).toBe('')
 })
 
-test('a name of 30,000 dashes costs no time', async () => {
-  const before = process.cpuUsage()
-  const clientSoftwareName = `a${'-'.repeat(30_000)}`
-  const response = await call(3, { ...kcat, clientSoftwareName, clientSoftwareVersion: '1' }, shardContext(image))
-  expect(response.errorCode).toBe(ErrorCode.InvalidRequest)
-  const { user, system } = process.cpuUsage(before)
-  expect((user + system) / 1000).toBeLessThan(200)
+test('a name that ends in very many dashes is refused', async () => {
+  const named = (dashes: number) => ({ ...kcat, clientSoftwareName: `a${'-'.repeat(dashes)}` })
+  expect((await call(3, named(30_000), shardContext(image))).errorCode).toBe(ErrorCode.InvalidRequest)
+  // A check in quadratic time would outlast the test's timeout with this many, on any machine.
+  expect(isClientSoftware(named(2_000_000))).toBe(false)
 })
 
 test('features: supported, finalized, and in v3 none whose lowest version is 0', async () => {
