@@ -206,11 +206,11 @@ export class Producer {
       if (attempt !== this.#attempt) return
       if (response === null) return this.#backOff()
       const { errorCode, baseOffset } = response.responses.at(0).partitionResponses.at(0)
-      this.#onResponse(batch, errorCode, baseOffset)
+      this.#onResponse(leader, batch, errorCode, baseOffset)
     })
   }
 
-  #onResponse(batch: SentBatch, error: number, baseOffset: number): void {
+  #onResponse(leader: number, batch: SentBatch, error: number, baseOffset: number): void {
     this.#world.note(error === ErrorCode.None ? baseOffset : -error)
     const isKnown = error === ErrorCode.DuplicateSequenceNumber
     if (error === ErrorCode.None || isKnown) {
@@ -227,8 +227,9 @@ export class Producer {
     }
     const isForgotten = error === ErrorCode.OutOfOrderSequenceNumber || error === ErrorCode.UnknownProducerId
     if (isForgotten && batch === this.#unacknowledged[0]) {
-      // A damaged replica that has to lead knows nothing of the batches that it lacks.
-      const isDamaged = Boolean(this.#world.damages?.victim.logOf(this.#topic.name, this.#partition)?.damage)
+      // A damaged replica that has to lead knows nothing of the batches that it lacks. Any other leader must know them.
+      const victim = this.#world.damages?.victim
+      const isDamaged = victim?.id === leader && Boolean(victim.logOf(this.#topic.name, this.#partition)?.damage)
       if (this.#isStrict && !isDamaged) {
         const where = `${this.#topic.nameOf(this.#partition)}, sequence ${batch.baseSequence}`
         this.#world.fail(new Error(`a producer that lost nothing gets ${errorName(error)}: ${where}`))
