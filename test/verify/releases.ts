@@ -3,7 +3,8 @@
 // the examples run against this package, its command runs against this broker, and the command lines of its tests run
 // against this command. A release without tiered storage must refuse a directory with evicted segments.
 //
-//   npm run verify -- releases [--small]     needs a clone with its history, a JDK, and Maven once
+//   npm run verify -- releases [--only data|programs] [--small]     needs a clone with its history, a JDK, and Maven
+//     once
 //
 // With `--small` each release ends in only one of the two ways, and only two files of the last release's tests run.
 import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
@@ -19,6 +20,7 @@ import { installRelease, RELEASES, unpackRelease } from './lib/releases.ts'
 import { type Report, ROOT, requirePrograms, verify } from './lib/verify.ts'
 import { checkBypass } from './releases/bypass.ts'
 import { checkFeatures } from './releases/features.ts'
+import { checkGrowth } from './releases/growth.ts'
 
 const CONTENTS = join(ROOT, 'test/verify/data-directory/Contents.java')
 const ENGINE = join(ROOT, 'test/verify/releases/engine.mjs')
@@ -39,39 +41,46 @@ interface TestResults {
   testResults: { assertionResults: { status: string; fullName: string; failureMessages: string[] }[] }[]
 }
 
-await verify('releases', {}, async ({ small }, report) => {
-  const { directory, say } = report
+await verify('releases', { only: { type: 'string' } }, async ({ small, only }, report) => {
+  if (![undefined, 'data', 'programs'].includes(only)) throw new Error('the parts are data, programs')
   requirePrograms('javac')
-  await runToEnd(['javac', '-nowarn', '-cp', kafkaClassPath(), '-d', directory, CONTENTS])
+  await runToEnd(['javac', '-nowarn', '-cp', kafkaClassPath(), '-d', report.directory, CONTENTS])
   for (const [i, { format, commit }] of RELEASES.entries()) {
-    const release = installRelease(commit)
-    say(`format ${format}: ${commit}`)
-    for (const end of small ? [ENDS[i % 2]!] : ENDS) {
-      await checkBroker(release, join(directory, `${format}-${end}`), end, report)
-      await checkEngine(release, join(directory, `${format}-engine-${end}`), end, report)
-      if (format >= 3) await checkFeatures(release, join(directory, `${format}-features-${end}`), end, report)
-    }
-    if (format === 3 || format === 4) await checkBypass(release, join(directory, `${format}-bypass`), report)
-    if (format === 2)
-      for (const end of ENDS) await checkDowngrade(release, join(directory, `${format}-tiered-${end}`), end, report)
-    if (small && i < RELEASES.length - 1) continue
-    const folder = join(directory, `${format}-tests`)
-    unpackRelease(commit, folder)
-    copyFileSync(join(ROOT, 'package.json'), join(folder, 'package.json'))
-    for (const name of ['dist', 'build', 'node_modules']) symlinkSync(join(ROOT, name), join(folder, name))
-    if (format === 1) followPinoExport(folder)
-    await checkTests("tests of its users' programs", folder, small ? ['embedded-broker'] : PROGRAM_TESTS, {}, report)
-    copyFileSync(COMMAND, join(folder, 'test/cli/millrace.ts'))
-    await checkTests(
-      'tests of its command lines',
-      folder,
-      small ? ['cli/remote'] : COMMAND_TESTS,
-      { MILLRACE_TESTS_FORMAT: `${format}` },
-      report,
-    )
-    rmSync(folder, { recursive: true })
+    // Recovery after a kill reads the most, so the last release always ends that way.
+    const age = RELEASES.length - 1 - i
+    report.say(`format ${format}: ${commit}`)
+    if (only !== 'programs') await checkData(format, commit, small ? [age % 2 === 0 ? 'kill' : 'stop'] : ENDS, report)
+    if (only !== 'data' && (!small || age === 0)) await checkPrograms(format, commit, small, report)
   }
 })
+
+async function checkData(format: number, commit: string, ends: readonly End[], report: Report): Promise<void> {
+  const release = installRelease(commit)
+  const folderOf = (name: string) => join(report.directory, `${format}-${name}`)
+  for (const end of ends) {
+    await checkBroker(release, folderOf(end), end, report)
+    await checkEngine(release, folderOf(`engine-${end}`), end, report)
+    if (format >= 3) await checkFeatures(release, folderOf(`features-${end}`), end, report)
+    if (format >= 5) await checkGrowth(release, folderOf(`growth-${end}`), end, report)
+  }
+  if (format >= 3) await checkBypass(release, folderOf('bypass'), report)
+  if (format === 2) for (const end of ENDS) await checkDowngrade(release, folderOf(`tiered-${end}`), end, report)
+}
+
+async function checkPrograms(format: number, commit: string, small: boolean, report: Report): Promise<void> {
+  const folder = join(report.directory, `${format}-tests`)
+  unpackRelease(commit, folder)
+  copyFileSync(join(ROOT, 'package.json'), join(folder, 'package.json'))
+  for (const name of ['dist', 'build', 'node_modules']) symlinkSync(join(ROOT, name), join(folder, name))
+  if (format === 1) followPinoExport(folder)
+  await checkTests("tests of its users' programs", folder, small ? ['embedded-broker'] : PROGRAM_TESTS, {}, report)
+
+  const helper = join(folder, format < 5 ? 'test/cli/millrace.ts' : 'test/apps/cli/millrace.ts')
+  copyFileSync(COMMAND, helper)
+  const env = { MILLRACE_TESTS_FORMAT: `${format}`, MILLRACE_TESTS_COMMAND: join(ROOT, 'dist/cli/millrace.js') }
+  await checkTests('tests of its command lines', folder, small ? ['cli/remote'] : COMMAND_TESTS, env, report)
+  rmSync(folder, { recursive: true })
+}
 
 /** A test of the first release names the file behind `millrace/pino`, where a user's program names the export. */
 function followPinoExport(folder: string): void {

@@ -2,7 +2,9 @@
 // upgraded one by one, rolled back, and upgraded again. Then eligible leader replicas (KIP-966) are enabled. Every
 // partition has three replicas. A producer and a consumer group must get no error.
 //
-//   npm run verify -- rolling [--small] [--keep]     needs a clone with its history, a JDK, and Maven once
+//   npm run verify -- rolling [--format N] [--small] [--keep]     needs a clone with its history, a JDK, and Maven once
+//
+// `--format` chooses an earlier release than the last, by its disk format.
 
 import { balanceOf } from '../../src/client/admin/balance.ts'
 import { createTopics } from '../kit/admin.ts'
@@ -15,8 +17,10 @@ import { verify } from './lib/verify.ts'
 const SETTINGS = { ...STRESS_SETTINGS, 'offsets.topic.replication.factor': 1, 'offsets.topic.num.partitions': 6 }
 const SHUT_OUT = 'config set --broker= max.connections.per.ip.overrides=127.0.0.7:0'
 
-await verify('rolling', {}, async ({ small }, report) => {
-  const release = installRelease(RELEASES.at(-1)!.commit)
+await verify('rolling', { format: { type: 'string' } }, async ({ small, ...flags }, report) => {
+  const chosen = RELEASES.findLast(({ format }) => flags.format === undefined || flags.format === `${format}`)
+  if (chosen === undefined) throw new Error(`no release has the format ${flags.format}`)
+  const release = installRelease(chosen.commit)
   const upgraded = new Set<number>()
   const launch = (id: number) => (upgraded.has(id) ? {} : { release })
   const cluster = await startCluster(report.directory, { settings: SETTINGS, launch })
@@ -34,7 +38,8 @@ await verify('rolling', {}, async ({ small }, report) => {
       if (!upgraded.delete(id)) upgraded.add(id)
       await cluster.start(id)
       await operator.healthy(`node ${id} is ${step}`, cluster.ids)
-      if (step === 'upgraded' && id === 1)
+      // A release before format 5 would stop at this limit.
+      if (step === 'upgraded' && id === 1 && chosen.format < 5)
         await atFirst.isRefused('a limit stops no node', SHUT_OUT, 'an earlier release')
     }
   }

@@ -168,6 +168,8 @@ public class Contents {
 
     static KafkaConsumer<byte[], byte[]> consumer(Map<String, String> extra) {
         Map<String, Object> all = new TreeMap<>(Map.of("bootstrap.servers", bootstrap, "enable.auto.commit", "false"));
+        // The fetch at the end of one partition would hold up the first fetch of the next.
+        all.put("fetch.max.wait.ms", 10);
         all.putAll(extra);
         return new KafkaConsumer<>(all, new ByteArrayDeserializer(), new ByteArrayDeserializer());
     }

@@ -1,5 +1,6 @@
-// Formats 3 and 4 wrote busy logs past the journal, and nothing on the disk says where those logs end. A release is
-// killed while it writes that way, and this build must have every acknowledged batch, also after a kill of its own.
+// Since format 3 busy logs are written past the journal, and before format 5 nothing on the disk says where those logs
+// end. A release is killed while it writes that way, and this build must have every acknowledged batch, also after a
+// kill of its own.
 import { mkdirSync } from 'node:fs'
 import { type BrokerProcess, startBroker } from '../../kit/broker-process.ts'
 import { DiskFaults } from '../../kit/disk-faults.ts'
@@ -9,7 +10,7 @@ import { connectMany } from '../crashes/crash-loop.ts'
 import { Producers } from '../crashes/producers.ts'
 import type { Report } from '../lib/verify.ts'
 
-/** Both releases bypass their journal for batches of 500 KB, but only while the journal is their bottleneck. */
+/** The releases bypass their journal for batches of 500 KB, but only while the journal is their bottleneck. */
 const TOPIC = { name: 'large', partitions: 2, isIdempotent: true, valueBytes: () => 100_000 }
 const BYTES_PAST_JOURNAL = 10e6
 const JOURNAL_FSYNC_MICROS = 100_000

@@ -1,10 +1,9 @@
-// Replaces `test/cli/millrace.ts` in a release's tests, so that their command lines run this package's command.
+// Replaces `cli/millrace.ts` in a release's tests, so that their command lines run this package's command.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { text } from 'node:stream/consumers'
-import { fileURLToPath } from 'node:url'
 
-const COMMAND = fileURLToPath(new URL('../../dist/cli/millrace.js', import.meta.url))
+const COMMAND = process.env.MILLRACE_TESTS_COMMAND
 
 /** The release of format 1 printed only the code of some errors. They now have a message before the code. */
 const WORDS = 'there is no such topic or partition (UNKNOWN_TOPIC_OR_PARTITION)'
