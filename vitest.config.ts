@@ -1,52 +1,60 @@
 import { availableParallelism } from 'node:os'
-import { join } from 'node:path'
+import { relative } from 'node:path'
 import { defineConfig } from 'vitest/config'
-import { isFullTier } from './test/kit/tier.ts'
-import quickTier from './test/quick-tier.json' with { type: 'json' }
+import { BaseSequencer, type TestCase, type TestSpecification } from 'vitest/node'
+import { DURATIONS_MS, GATE_FILES, QUICK_FILES, TEST_FILES } from './test/tiers/files.ts'
+import { ResultsReporter } from './test/tiers/reporter.ts'
 
+/** Without a tier, vitest runs every test of the files that it is given. See docs/contributing.md. */
+const TIER = process.env.TEST_TIER
 const REPORTS = process.env.TEST_REPORTS
 
-/** These tests leave nothing behind, so that one process reads the sources for all of them. */
-const TOGETHER = [
-  'server/api',
-  'base/config',
-  'cluster/controller',
-  'groups/coordinator',
-  'base/lib',
-  'storage/log',
-  'cluster/metadata',
-  'cluster/raft',
-  'server/shard',
-  'storage/shard-storage',
-  'base/wire',
-]
-/** What a test allocates is measured in a process of its own. */
-const together = TOGETHER.map((folder) => `test/${folder}/**/!(allocation).test.ts`)
+/**
+ * Loading the sources takes longer than most tests, so files share their processes. These measure what they allocate,
+ * or change the process for good.
+ */
+const ALONE = /^(base\/native|base\/compression|bench)\/|\/allocation\.test\.ts$/
+const isTogether = (path: string) => !ALONE.test(path)
 
-/** A new file is only in the full tier, until it gets its place in this list: see docs/contributing.md. */
-const quick = Object.keys(quickTier).map((path) => `test/${path}`)
-const ALL = 'test/**/*.test.ts'
-const PLAYS = 'test/verify/*.test.ts'
+// Node reads these authorities at each start, which takes 0.2 s for a system's bundle. No test needs them.
+delete process.env.NODE_EXTRA_CA_CERTS
 
-const QUICK = [{ name: 'quick', include: quick, isolate: false, maxWorkers: availableParallelism() + 1 }]
-const FULL = [
-  { name: 'together', include: together, isolate: false },
-  { name: 'alone', include: [ALL], exclude: [...together, PLAYS] },
-  // Each play runs several hosts, which would starve the other tests.
-  { name: 'plays', include: [PLAYS], maxConcurrency: 3, sequence: { groupOrder: 1 } },
+const pathsOf = (files: readonly string[]) => files.map((path) => `test/${path}`)
+const files = TIER === 'gate' ? GATE_FILES : TEST_FILES
+const QUICK = [{ name: 'quick', include: pathsOf(QUICK_FILES), isolate: false }]
+const OTHERS = [
+  { name: 'alone', include: pathsOf(files.filter((path) => !isTogether(path))) },
+  { name: 'together', include: pathsOf(files.filter(isTogether)), isolate: false },
 ]
+
+function isInTier({ tags }: TestCase): boolean {
+  return TIER === undefined || tags.includes('long') === (TIER === 'long')
+}
+
+/** The longest files come first, so that all cores are busy to the end. */
+class LongestFirst extends BaseSequencer {
+  override async sort(specifications: TestSpecification[]): Promise<TestSpecification[]> {
+    const msOf = ({ moduleId }: TestSpecification) => DURATIONS_MS[relative('test', moduleId)] ?? 0
+    return specifications.toSorted((a, b) => a.project.name.localeCompare(b.project.name) || msOf(b) - msOf(a))
+  }
+}
 
 export default defineConfig({
   test: {
     pool: 'forks',
-    // Many tests wait for disks, sockets and processes: two at a time fill two cores.
-    maxWorkers: Math.max(2, availableParallelism() - 1),
+    // Many tests wait for disks, sockets and processes, so there are more workers than cores. The quick ones wait less.
+    maxWorkers: availableParallelism() + (TIER === 'gate' ? 2 : 1),
+    // Node loads what is built faster than vitest does.
+    server: { deps: { external: [/\/dist\//] } },
+    sequence: { sequencer: LongestFirst },
     // For a test that hangs. On a busy machine some of the others take a minute.
     testTimeout: 180_000,
     hookTimeout: 180_000,
-    expect: { poll: { timeout: 60_000 } },
-    // CI counts the tests and their skips in these reports.
-    ...(REPORTS && { reporters: ['default', 'json'], outputFile: join(REPORTS, `${process.pid}.json`) }),
-    projects: (isFullTier ? FULL : QUICK).map((test) => ({ extends: true, test })),
+    // A poll may start a whole program, so a shorter interval would take a core from what it waits for.
+    expect: { poll: { timeout: 60_000, interval: 200 } },
+    tags: [{ name: 'long', description: 'It runs in npm run test:long, and not in the gate' }],
+    ...(TIER !== undefined && { tagsFilter: [TIER === 'long' ? 'long' : '!long'] }),
+    ...(REPORTS && { reporters: ['default', new ResultsReporter(REPORTS, isInTier)] }),
+    projects: (TIER === 'quick' ? QUICK : OTHERS).map((test) => ({ extends: true, test })),
   },
 })

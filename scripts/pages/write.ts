@@ -4,6 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { apiTables } from './apis.ts'
 import { exportTables } from './exports.ts'
+import { longTestTables } from './long-tests.ts'
 import { metricTables } from './metrics.ts'
 import { optionTables } from './options.ts'
 import { performanceTables, readmeTables } from './performance.ts'
@@ -13,6 +14,7 @@ import { settingsTables } from './settings.ts'
 export const GENERATED: Readonly<Record<string, () => Record<string, string> | Promise<Record<string, string>>>> = {
   'README.md': readmeTables,
   'docs/apis.md': apiTables,
+  'docs/contributing.md': longTestTables,
   'docs/exports.md': exportTables,
   'docs/metrics.md': metricTables,
   'docs/options.md': optionTables,

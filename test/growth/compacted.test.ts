@@ -1,5 +1,5 @@
 // A compacted topic grows: its keys are copied to the new partitions, and then dropped in the old ones.
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, afterEach, beforeEach, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/base/model/error-codes.ts'
 import { COPIED_PRODUCER_IDS } from '../../src/base/model/key-moves.ts'
 import { CHILD_RECORDS } from '../../src/base/model/offset-marks.ts'
@@ -9,7 +9,8 @@ import { TRANSACTIONAL } from '../../src/base/wire/record-batch.ts'
 import { millrace } from '../apps/cli/millrace.ts'
 import { batchOf } from '../kit/batches.ts'
 import { type Client, produce } from '../kit/client.ts'
-import { TestBroker } from '../kit/test-broker.ts'
+import { PLACE_BY_TIER, TestBroker } from '../kit/test-broker.ts'
+import { LONG } from '../kit/tier.ts'
 import { addPartitions, endTransaction, initProducer, readCommitted } from '../kit/transaction-client.ts'
 import { retry, until } from '../kit/until.ts'
 import { startSites, stopSites } from '../services/mirror/sites.ts'
@@ -23,10 +24,12 @@ const KEEPS_HISTORY = '--config min.compaction.lag.ms=3600000'
 const MOVING = /the keys that (leave|have left)/
 let broker: TestBroker
 
-beforeAll(async () => {
-  broker = await TestBroker.start({ ...QUICK, 'millrace.shards': 2, 'log.cleaner.backoff.ms': 100 })
+// A growth may close the connections of any topic, so each test has a broker of its own.
+beforeEach(async () => {
+  broker = await TestBroker.start({ ...QUICK, 'millrace.shards': 2, 'log.cleaner.backoff.ms': 100 }, PLACE_BY_TIER)
 })
-afterAll(() => Promise.all([broker.destroy(), stopSites()]))
+afterEach(() => broker.destroy())
+afterAll(stopSites)
 
 /** Resolves to the lines of a command that must succeed. */
 async function ok(line: string, input = '', port = broker.port): Promise<string[]> {
@@ -42,7 +45,7 @@ const untilMoved = (topic: string, port?: number) =>
 const recordsIn = async (topic: string, port?: number) =>
   (await ok(`consume ${topic} --from beginning --until-end --json`, '', port)).map((line) => JSON.parse(line))
 
-/** A growth closes the idle connections of its producers, and sometimes those of other topics. */
+/** A growth closes the idle connections of its producers. */
 function connected<Result>(request: (client: Client) => Promise<Result>): Promise<Result> {
   return retry(async () => request(await broker.connect()))
 }
@@ -51,7 +54,7 @@ function fill(topic: string, from: number, to: number, port?: number): Promise<s
   return ok(`produce ${topic} --key-separator :`, numbered(from, to), port)
 }
 
-test.concurrent('groups get each record once, and the parents drop the keys only when all have read them', async () => {
+test('groups get each record once, and the parents drop the keys only when all have read them', async () => {
   const configs = `--config cleanup.policy=compact,delete --config compression.type=zstd ${KEEPS_HISTORY}`
   await ok(`topic create table --partitions 2 ${configs}`)
   await fill('table', 0, 2)
@@ -79,7 +82,7 @@ test.concurrent('groups get each record once, and the parents drop the keys only
   expect(await ok('consume table --group slow --until-end')).toEqual([])
 })
 
-test.concurrent('a group that begins while the parents drop their keys gets each record once', async () => {
+test('a group that begins while the parents drop their keys gets each record once', async () => {
   await ok(`topic create during --partitions 1 ${COMPACTED} ${KEEPS_HISTORY}`)
   await fill('during', 0, 2)
   await ok('topic grow during --times 2 --hash murmur2')
@@ -91,7 +94,7 @@ test.concurrent('a group that begins while the parents drop their keys gets each
   expect(ordersIn(await ok('consume during --group in-time --until-end'))).toEqual(['0,1,2'])
 })
 
-test.concurrent('a key that is deleted in its new partition does not come back from the old one', async () => {
+test('a key that is deleted in its new partition does not come back from the old one', async () => {
   const eager = ['delete.retention.ms=1', 'segment.ms=1', 'min.cleanable.dirty.ratio=0']
   const deleted = keyFor(1, 4)
   const other = keyFor(3, 4)
@@ -121,7 +124,7 @@ test.concurrent('a key that is deleted in its new partition does not come back f
   await untilCleaned([])
 })
 
-test.concurrent.each([true, false])('a transaction that is open at the cut ends in the copy: %s', async (commits) => {
+test.each([true, false])('a transaction that is open at the cut ends in the copy: %s', async (commits) => {
   const topic = `open-${commits}`
   const key = keyFor(1, 2)
   await ok(`topic create ${topic} --partitions 1 ${COMPACTED}`)
@@ -158,7 +161,7 @@ test.concurrent.each([true, false])('a transaction that is open at the cut ends 
   expect(await committedIn(0)).toEqual([])
 })
 
-test.concurrent('a parent keeps its keys if a child has records that the parent has lost', async () => {
+test('a parent keeps its keys if a child has records that the parent has lost', async () => {
   await ok(`topic create diverged --partitions 1 ${COMPACTED}`)
   await fill('diverged', 0, 1)
   await ok('group reset-offsets of-diverged --topic diverged --to-earliest')
@@ -177,7 +180,7 @@ test.concurrent('a parent keeps its keys if a child has records that the parent 
   await ok('topic grow diverged --forget')
 })
 
-test('a mirror drops the keys by itself, also if it has missed the whole move', async () => {
+test('a mirror drops the keys by itself, also if it has missed the whole move', LONG, async () => {
   const { east, west } = await startSites({ east: {}, west: {} })
   await east.ok(`topic create table --partitions 1 ${COMPACTED} ${KEEPS_HISTORY}`)
   await fill('table', 0, 2, east.broker.port)
@@ -198,7 +201,7 @@ test('a mirror drops the keys by itself, also if it has missed the whole move', 
   expect(ordersIn(await west.ok('consume table --group later --until-end'))).toEqual(['0,1,2,3'])
 })
 
-test('the keys leave the tier too, and a restore in the middle of the move finishes it', async () => {
+test('the keys leave the tier too, and a restore in the middle of the move finishes it', LONG, async () => {
   const old = await start({ ...QUICK, 'millrace.tier.roll.ms': 1000 }, null)
   const tiered = '--config remote.storage.enable=true --config local.retention.bytes=1'
   const untilUploaded = (node: typeof old) => until(async () => (await node.command('status')).includes(', 0 not yet'))

@@ -1,10 +1,10 @@
 // A topic grows by the command, the Node API and the console, and its groups and queues read each key in order.
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { RemoteLog } from '../../src/apps/node-api/index.ts'
 import { millrace } from '../apps/cli/millrace.ts'
 import { connect, EARLIEST, gate, QUICK_GROUPS } from '../apps/node-api/package.ts'
 import { bearer, send } from '../kit/http.ts'
-import { TestBroker } from '../kit/test-broker.ts'
+import { PLACE_BY_TIER, TestBroker } from '../kit/test-broker.ts'
 import { until } from '../kit/until.ts'
 import { keyFor, numbered, ordersIn } from './keys.ts'
 
@@ -12,12 +12,13 @@ const TOKEN = 'a-token-of-some-length'
 let broker: TestBroker
 let log: RemoteLog
 
-beforeAll(async () => {
+// A growth may close the connections of any topic, so each test has a broker of its own.
+beforeEach(async () => {
   const http = { 'millrace.http.listener': '127.0.0.1:0', 'millrace.http.token': TOKEN }
-  broker = await TestBroker.start({ ...QUICK_GROUPS, ...http, 'millrace.shards': 2 })
+  broker = await TestBroker.start({ ...QUICK_GROUPS, ...http, 'millrace.shards': 2 }, PLACE_BY_TIER)
   log = await connect({ bootstrap: `127.0.0.1:${broker.port}`, onNotice() {} })
 })
-afterAll(() => log.close().finally(() => broker.destroy()))
+afterEach(() => log.close().finally(() => broker.destroy()))
 
 async function run(line: string, input = ''): Promise<string> {
   return (await millrace(line, `127.0.0.1:${broker.port}`, { input: [input] })).join('\n')
@@ -38,7 +39,7 @@ async function api(path: string, body?: object) {
   return { status, ...JSON.parse(text) }
 }
 
-test.concurrent('the command grows a topic twice, and shows a group that waits until it has read', async () => {
+test('the command grows a topic twice, and shows a group that waits until it has read', async () => {
   await create('twice')
   expect(await run('topic grow twice --times 2 --dry-run')).toMatch(
     /^exit 0\ntwice can grow from 2 to 4.*group of-twice/s,
@@ -64,7 +65,7 @@ test.concurrent('the command grows a topic twice, and shows a group that waits u
   expect(ordersIn(ofLaterGroup)).toEqual(['0,1,2,3,4,5'])
 })
 
-test.concurrent('the command refuses what would break the order, and says why', async () => {
+test('the command refuses what would break the order, and says why', async () => {
   await run('topic create placed --partitions 2')
   expect(await run('topic grow placed --times 2')).toMatch(/^exit 1.*hash/s)
   await run('produce placed --partition 1 --key-separator :', numbered(0, 1))
@@ -81,7 +82,7 @@ test.concurrent('the command refuses what would break the order, and says why', 
   expect(await run('topic grow streamed --times 2')).toMatch(/^exit 1.*Kafka Streams reads it as of-streamed/s)
 })
 
-test.concurrent('a group need not read what has been deleted before a cut', async () => {
+test('a group need not read what has been deleted before a cut', async () => {
   await create('deleted')
   await run('topic grow deleted --times 2')
   await run('topic delete-records deleted:0,1 --all')
@@ -91,7 +92,7 @@ test.concurrent('a group need not read what has been deleted before a cut', asyn
   expect(values.filter((value) => value.endsWith(' 2'))).toHaveLength(20)
 })
 
-test.concurrent('a group that begins at the end skips nothing in a partition that is added without order', async () => {
+test('a group that begins at the end skips nothing in a partition that is added without order', async () => {
   await run('topic create added --partitions 1')
   await run('group reset-offsets of-added --topic added --to-latest')
   await run('topic alter added --partitions 2')
@@ -99,7 +100,7 @@ test.concurrent('a group that begins at the end skips nothing in a partition tha
   expect(await run('consume added --group of-added --from end --count 1')).toBe('exit 0\nthe first')
 })
 
-test.concurrent('a group that begins at a time begins the children there too', async () => {
+test('a group that begins at a time begins the children there too', async () => {
   await create('timed')
   await run('topic grow timed --times 2')
   await fill('timed', 2, 3)
@@ -111,7 +112,7 @@ test.concurrent('a group that begins at a time begins the children there too', a
   expect(ordersIn(values)).toEqual(['3'])
 })
 
-test.concurrent('a queue with order by key gets no record of a child while one of its parent is unsettled', async () => {
+test('a queue with order by key gets no record of a child while one of its parent is unsettled', async () => {
   await create('jobs')
   const first = gate()
   const done: string[] = []
@@ -136,7 +137,7 @@ test.concurrent('a queue with order by key gets no record of a child while one o
   await worker.close()
 })
 
-test.concurrent('dead letters and replayed records return to the partitions that their keys have now', async () => {
+test('dead letters and replayed records return to the partitions that their keys have now', async () => {
   await run('topic create mails --partitions 1')
   await run('topic create dlq.mails --config errors.deadletterqueue.group.enable=true')
   await run('produce mails --key-separator :', `${keyFor(1, 2)}:first\n${keyFor(1, 2)}:second\n`)
@@ -152,7 +153,7 @@ test.concurrent('dead letters and replayed records return to the partitions that
   expect(await run('consume mails:1 --until-end')).toBe('exit 0\nfirst\nsecond\nfirst')
 })
 
-test.concurrent('the console grows a topic once for each preview, and releases a group', async () => {
+test('the console grows a topic once for each preview, and releases a group', async () => {
   await create('clicks')
   expect(await api('growth?topic=clicks')).toMatchObject({ status: 200, hash: null })
   const growth = { topic: 'clicks', times: 2 }

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { CACHE, install } from './cache.ts'
 import { hasProgram, run, runToEnd } from './run.ts'
+import { withPeer } from './tier.ts'
 
 const pom = readFileSync(new URL('../../scripts/kafka-jars/pom.xml', import.meta.url), 'utf8')
 export const KAFKA_VERSION = /<kafka\.version>(.*)<\/kafka\.version>/.exec(pom)![1]!
@@ -23,10 +24,9 @@ export const QUICK_JVM = [
   ...[`-XX:SharedArchiveFile=${ARCHIVE}`, '-Xlog:disable'],
 ]
 
-/** Tests that need the jars are skipped without them. Scripts download them. */
-export const hasKafka = existsSync(JARS) && hasProgram('java')
-
-export const hasPreviousKafka = existsSync(jarsOf(PREVIOUS_KAFKA_VERSION)) && hasProgram('java')
+/** The options of a test that needs the jars. `npm run test:peers` downloads them, and so does a script that runs. */
+export const WITH_KAFKA = withPeer(existsSync(JARS) && hasProgram('java'))
+export const WITH_PREVIOUS_KAFKA = withPeer(existsSync(jarsOf(PREVIOUS_KAFKA_VERSION)) && hasProgram('java'))
 
 /** Downloads the jars if they are missing. */
 export function kafkaClassPath(version = KAFKA_VERSION): string {

@@ -16,13 +16,15 @@ import { NodeProcess } from './node-process.ts'
 import { freePorts } from './ports.ts'
 import { hasProgram } from './run.ts'
 import { type NodeSettings, propertiesOf } from './settings.ts'
+import { withPeer } from './tier.ts'
 import { retry } from './until.ts'
 
 const VERSION = '2025.01.20.14.49.07'
 export const SECRET = 'dummy-secret-key'
 
 /** MinIO comes from conda-forge, so tests that need it are skipped without micromamba. */
-export const hasMinio = hasProgram('micromamba')
+/** The options of a test that needs MinIO. */
+export const WITH_MINIO = withPeer(hasProgram('micromamba'))
 
 export function storeOf(settings: NodeSettings): Store {
   return openStore(loadSettings({ overrides: propertiesOf(settings) }).settings.tier!, loadNative())

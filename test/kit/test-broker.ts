@@ -12,6 +12,12 @@ type BrokerModule = typeof import('../../src/server/broker/broker.ts')
 type LogModule = typeof import('../../src/base/observe/log.ts')
 type Running = Awaited<ReturnType<BrokerModule['startBroker']>>
 
+/**
+ * Where the shards run in tests that start many brokers. A shard's thread takes most of a second to start, so the gate
+ * has one shard on the calling thread. The part `threads` of the long tests runs them again with their own threads.
+ */
+export const PLACE_BY_TIER = process.env.TEST_TIER === 'gate' ? 'here' : 'workers'
+
 export async function fromDist<Module>(path: string): Promise<Module> {
   return (await import(new URL(`../../dist/${path}`, import.meta.url).href)) as Module
 }

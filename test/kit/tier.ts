@@ -1,2 +1,7 @@
-// `npm test` runs the quick tier. Every other way to start vitest runs the full one.
-export const isFullTier = process.env.TEST_TIER !== 'quick'
+// A test with these options runs in `npm run test:long`, although its file is in the gate. See docs/contributing.md.
+export const LONG = { tags: ['long'] }
+
+/** The options of a test that needs a foreign peer. It is skipped unless that peer is installed. */
+export function withPeer(isInstalled: boolean): typeof LONG & { skip: boolean } {
+  return { ...LONG, skip: !isInstalled }
+}

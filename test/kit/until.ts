@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 
 const POLL_MS = 20
+const PAUSE_MS_MAX = 500
 const TIMEOUT_MS = 20_000
 
 /** Resolves when the condition holds. An error of the condition rejects at once. */
@@ -11,9 +12,9 @@ export async function until(
   description = `${condition}`,
 ): Promise<void> {
   const deadlineMs = performance.now() + timeoutMs
-  while (!(await condition())) {
+  for (let startedMs = performance.now(); !(await condition()); startedMs = performance.now()) {
     if (performance.now() > deadlineMs) throw new Error(`timed out after ${timeoutMs} ms waiting for: ${description}`)
-    await sleep(POLL_MS)
+    await pauseAfter(startedMs)
   }
 }
 
@@ -21,11 +22,17 @@ export async function until(
 export async function retry<Result>(attempt: () => Promise<Result>, timeoutMs = TIMEOUT_MS): Promise<Result> {
   const deadlineMs = performance.now() + timeoutMs
   for (;;) {
+    const startedMs = performance.now()
     try {
       return await attempt()
     } catch (error) {
       if (performance.now() > deadlineMs) throw error
-      await sleep(POLL_MS)
+      await pauseAfter(startedMs)
     }
   }
+}
+
+/** An attempt may start a whole program. Without a pause to match, it would take a core from what it waits for. */
+function pauseAfter(startedMs: number): Promise<void> {
+  return sleep(Math.min(PAUSE_MS_MAX, Math.max(POLL_MS, 2 * (performance.now() - startedMs))))
 }

@@ -14,7 +14,7 @@ import { leadersOf, valuesIn } from '../kit/admin.ts'
 import type { BrokerProcess } from '../kit/broker-process.ts'
 import { startNode } from '../kit/broker-process.ts'
 import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
-import { hasKafka, runKafka } from '../kit/kafka.ts'
+import { runKafka, WITH_KAFKA } from '../kit/kafka.ts'
 import { type KafkaProcess, startKafkaController } from '../kit/kafka-process.ts'
 import { type NodeSettings, nodeSettings } from '../kit/settings.ts'
 import { until } from '../kit/until.ts'
@@ -27,7 +27,6 @@ let client: Client
 let settings: NodeSettings
 
 beforeAll(async () => {
-  if (!hasKafka) return
   base = temporaryDirectory('stranger')
   controller = await startKafkaController(join(base, 'controller'), {
     'broker.session.timeout.ms': 3000,
@@ -50,11 +49,9 @@ afterAll(async () => {
   if (base !== undefined) await removeDirectory(base)
 })
 
-const options = { skip: !hasKafka }
-
 test(
   'a topic created by kafka-topics is served, with its partitions spread over the log directories',
-  options,
+  WITH_KAFKA,
   async () => {
     const server = `127.0.0.1:${broker.port}`
     const create = ['--create', '--topic', 'orders', '--partitions', '4']
@@ -72,20 +69,24 @@ test(
   },
 )
 
-test('clients are served during a restart of the controller, and can create topics afterwards', options, async () => {
-  await controller.stop()
-  await produceRecords(client, 'orders', 0, [{ value: 'without a controller' }])
-  controller = await controller.restart()
-  const topic = { name: 'later', numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }
-  const response = await client.request(createTopics, { topics: [topic], timeoutMs: 20_000, validateOnly: false })
-  expect(response.topics.map(({ errorCode }) => errorCode)).toEqual([0])
-  await until(async () => (await leadersOf(client, 'later')).join() === '2')
-  expect(await valuesIn(client, 'orders', 0)).toEqual(['0', 'without a controller'])
-})
+test(
+  'clients are served during a restart of the controller, and can create topics afterwards',
+  WITH_KAFKA,
+  async () => {
+    await controller.stop()
+    await produceRecords(client, 'orders', 0, [{ value: 'without a controller' }])
+    controller = await controller.restart()
+    const topic = { name: 'later', numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }
+    const response = await client.request(createTopics, { topics: [topic], timeoutMs: 20_000, validateOnly: false })
+    expect(response.topics.map(({ errorCode }) => errorCode)).toEqual([0])
+    await until(async () => (await leadersOf(client, 'later')).join() === '2')
+    expect(await valuesIn(client, 'orders', 0)).toEqual(['0', 'without a controller'])
+  },
+)
 
 test(
   'topics take millrace.* from the settings of the broker, since Kafka rejects it as a topic config',
-  options,
+  WITH_KAFKA,
   async () => {
     const name = 'millrace.durability'
     const value = 'os'
@@ -108,16 +109,20 @@ test(
   },
 )
 
-test('a setting that would stop the broker does not reach the controller, which would store it', options, async () => {
-  const configs = [{ name: 'cordoned.log.dirs', configOperation: 0, value: '/elsewhere' }]
-  const resources = [{ resourceType: RESOURCE_BROKER, resourceName: `${ID}`, configs }]
-  const { responses } = await client.request(incrementalAlterConfigs, { resources, validateOnly: false })
-  expect(responses).toMatchObject([
-    { errorCode: ErrorCode.InvalidRequest, errorMessage: expect.stringMatching(/^Nothing was altered: cordoned/) },
-  ])
-})
+test(
+  'a setting that would stop the broker does not reach the controller, which would store it',
+  WITH_KAFKA,
+  async () => {
+    const configs = [{ name: 'cordoned.log.dirs', configOperation: 0, value: '/elsewhere' }]
+    const resources = [{ resourceType: RESOURCE_BROKER, resourceName: `${ID}`, configs }]
+    const { responses } = await client.request(incrementalAlterConfigs, { resources, validateOnly: false })
+    expect(responses).toMatchObject([
+      { errorCode: ErrorCode.InvalidRequest, errorMessage: expect.stringMatching(/^Nothing was altered: cordoned/) },
+    ])
+  },
+)
 
-test('an ACL stops the broker with a message, and it starts again when the ACL is deleted', options, async () => {
+test('an ACL stops the broker with a message, and it starts again when the ACL is deleted', WITH_KAFKA, async () => {
   const admin = await Client.connect({ host: '127.0.0.1', port: controller.port })
   // Mallory may do nothing with the topic `orders`.
   const denied = { operation: 2, permissionType: 2 }
@@ -139,7 +144,7 @@ test('an ACL stops the broker with a message, and it starts again when the ACL i
 
 test(
   'a stop requests a controlled shutdown, and each partition has its files where the metadata says',
-  options,
+  WITH_KAFKA,
   async () => {
     client.close()
     await broker.stop()

@@ -11,7 +11,7 @@ import { connect, leadersOf, partitionsOf, reassign, valuesIn } from '../kit/adm
 import type { BrokerProcess } from '../kit/broker-process.ts'
 import { startNode } from '../kit/broker-process.ts'
 import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
-import { hasKafka } from '../kit/kafka.ts'
+import { WITH_KAFKA } from '../kit/kafka.ts'
 import { type KafkaProcess, startKafkaController, startKafkaNode } from '../kit/kafka-process.ts'
 import { freePort } from '../kit/ports.ts'
 import { nodeSettings } from '../kit/settings.ts'
@@ -50,7 +50,6 @@ async function write(client: Client, first: number): Promise<void> {
 }
 
 beforeAll(async () => {
-  if (!hasKafka) return
   base = temporaryDirectory('leader')
   controller = await startKafkaController(join(base, 'controller'), { 'broker.session.timeout.ms': 3000 })
   const directories = DIRECTORIES.map((name) => join(base, name)).join()
@@ -73,9 +72,7 @@ afterAll(async () => {
   if (base !== undefined) await removeDirectory(base)
 })
 
-const options = { skip: !hasKafka }
-
-test('millrace stays in the ISR of a Kafka leader, so every record is acknowledged', options, async () => {
+test('millrace stays in the ISR of a Kafka leader, so every record is acknowledged', WITH_KAFKA, async () => {
   const assignments = [{ partitionIndex: 0, brokerIds: [KAFKA, MILLRACE] }]
   const topic = { name: TOPIC, numPartitions: -1, replicationFactor: -1, assignments, configs: [] }
   const client = await clientOf(kafka)
@@ -88,7 +85,7 @@ test('millrace stays in the ISR of a Kafka leader, so every record is acknowledg
   expect(await valuesIn(client, TOPIC, 0)).toEqual(valuesFrom(0))
 })
 
-test('a partition is reassigned from Kafka to millrace, and back', options, async () => {
+test('a partition is reassigned from Kafka to millrace, and back', WITH_KAFKA, async () => {
   const topic = 'moving'
   const wanted = { name: topic, numPartitions: -1, replicationFactor: -1, configs: [] }
   const assignments = [{ partitionIndex: 0, brokerIds: [KAFKA] }]
@@ -108,7 +105,7 @@ test('a partition is reassigned from Kafka to millrace, and back', options, asyn
   await until(() => !DIRECTORIES.some((name) => existsSync(join(base, name, `${topic}-0`))))
 })
 
-test('when the leader is killed, millrace leads and has every acknowledged record', options, async () => {
+test('when the leader is killed, millrace leads and has every acknowledged record', WITH_KAFKA, async () => {
   await kafka.kill()
   const client = await clientOf(millrace)
   await until(async () => (await stateOf(client))[0] === MILLRACE)
@@ -118,7 +115,7 @@ test('when the leader is killed, millrace leads and has every acknowledged recor
   expect(await valuesIn(client, TOPIC, 0)).toEqual([...valuesFrom(0), ...valuesFrom(COUNT)])
 })
 
-test('the Kafka broker comes back as a follower, and can lead again', options, async () => {
+test('the Kafka broker comes back as a follower, and can lead again', WITH_KAFKA, async () => {
   kafka = await kafka.restart()
   const client = await clientOf(kafka)
   await until(async () => (await stateOf(client))[1].length === 2, 40_000)

@@ -7,7 +7,7 @@ import { listSnapshots } from '../../src/cluster/raft/store/snapshot.ts'
 import { millrace } from '../apps/cli/millrace.ts'
 import { startBroker, startNode } from '../kit/broker-process.ts'
 import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
-import { hasKafka, hasPreviousKafka, kafkaCommand, PREVIOUS_KAFKA_VERSION, runKafka } from '../kit/kafka.ts'
+import { kafkaCommand, PREVIOUS_KAFKA_VERSION, runKafka, WITH_KAFKA, WITH_PREVIOUS_KAFKA } from '../kit/kafka.ts'
 import { formatKafka, startKafka, writeProperties } from '../kit/kafka-process.ts'
 import { killNodes, NodeProcess } from '../kit/node-process.ts'
 import { freePort } from '../kit/ports.ts'
@@ -30,8 +30,9 @@ const commandAt =
   async (line: string, ...input: string[]) =>
     (await millrace(line, `127.0.0.1:${port}`, { input })).join('\n')
 
-test.runIf(hasKafka)(
+test(
   'the directory of a default node is served with its limit on decompressed records, and goes back',
+  WITH_KAFKA,
   async () => {
     const options = {
       directory: join(base, 'default'),
@@ -58,21 +59,18 @@ test.runIf(hasKafka)(
   },
 )
 
-test.runIf(hasKafka)(
-  'a directory that kafka-storage has only formatted begins with its features and users',
-  async () => {
-    const options = {
-      directory: join(base, 'formatted'),
-      settings: { ...NODE, ...(await soleController(await freePort())) },
-    }
-    await formatKafka({ ...options, formatting: ['--add-scram', 'SCRAM-SHA-256=[name=alice,password=secret]'] })
-    const type = commandAt((await startBroker(options)).port)
-    expect(await type('feature list')).toMatch(LATEST_LEVELS)
-    expect(await type('user list')).toMatch('alice')
-  },
-)
+test('a directory that kafka-storage has only formatted begins with its features and users', WITH_KAFKA, async () => {
+  const options = {
+    directory: join(base, 'formatted'),
+    settings: { ...NODE, ...(await soleController(await freePort())) },
+  }
+  await formatKafka({ ...options, formatting: ['--add-scram', 'SCRAM-SHA-256=[name=alice,password=secret]'] })
+  const type = commandAt((await startBroker(options)).port)
+  expect(await type('feature list')).toMatch(LATEST_LEVELS)
+  expect(await type('user list')).toMatch('alice')
+})
 
-test.runIf(hasKafka)('a deny for an address range is refused below level 32, and denies from then on', async () => {
+test('a deny for an address range is refused below level 32, and denies from then on', WITH_KAFKA, async () => {
   const { port } = await startBroker({ directory: join(base, 'ranges'), settings: AUTHORIZER })
   const type = commandAt(port)
   const words = `--bootstrap-server 127.0.0.1:${port} --add --deny-principal User:* --deny-host 127.0.0.0/8 --operation Write --topic t`
@@ -89,39 +87,37 @@ test.runIf(hasKafka)('a deny for an address range is refused below level 32, and
   expect(await type('produce t', 'x')).toMatch('TOPIC_AUTHORIZATION_FAILED')
 })
 
-test.runIf(hasKafka)(
-  'Kafka resumes a dead letter that was pending in millrace, and takes its hidden configs',
-  async () => {
-    const small = { ...QUICK_SETTINGS, 'share.coordinator.state.topic.num.partitions': 1 }
-    const options = {
-      directory: join(base, 'letters'),
-      settings: { ...NODE, ...small, ...(await soleController(await freePort())) },
-    }
-    await formatKafka(options)
-    const broker = await startBroker(options)
-    const type = commandAt(broker.port)
-    expect(await type('user add alice', 'secret')).toMatch('exit 0')
-    await type('topic create jobs --partitions 1')
-    await type('config set --broker 1 errors.deadletterqueue.topic.name.prefix=dead.')
-    expect(
-      await type(
-        'config set --group g share.auto.offset.reset=earliest errors.deadletterqueue.topic.name=dead.jobs errors.deadletterqueue.copy.record.enable=true',
-      ),
-    ).toMatch('exit 0')
-    await type('produce jobs', 'bad')
-    expect(await type('consume jobs --share g --reject --count 1')).toMatch('bad')
-    await expect.poll(() => type('status')).toMatch('the topic does not exist')
-    await broker.stop()
-    await startKafka(options)
-    await type('topic create dead.jobs --config errors.deadletterqueue.group.enable=true')
-    await type('produce jobs', 'good')
-    expect(await type('consume jobs --share g --count 1')).toMatch('good')
-    await expect.poll(() => type('consume dead.jobs --from beginning --until-end')).toMatch('bad')
-  },
-)
+test('Kafka resumes a dead letter that was pending in millrace, and takes its hidden configs', WITH_KAFKA, async () => {
+  const small = { ...QUICK_SETTINGS, 'share.coordinator.state.topic.num.partitions': 1 }
+  const options = {
+    directory: join(base, 'letters'),
+    settings: { ...NODE, ...small, ...(await soleController(await freePort())) },
+  }
+  await formatKafka(options)
+  const broker = await startBroker(options)
+  const type = commandAt(broker.port)
+  expect(await type('user add alice', 'secret')).toMatch('exit 0')
+  await type('topic create jobs --partitions 1')
+  await type('config set --broker 1 errors.deadletterqueue.topic.name.prefix=dead.')
+  expect(
+    await type(
+      'config set --group g share.auto.offset.reset=earliest errors.deadletterqueue.topic.name=dead.jobs errors.deadletterqueue.copy.record.enable=true',
+    ),
+  ).toMatch('exit 0')
+  await type('produce jobs', 'bad')
+  expect(await type('consume jobs --share g --reject --count 1')).toMatch('bad')
+  await expect.poll(() => type('status')).toMatch('the topic does not exist')
+  await broker.stop()
+  await startKafka(options)
+  await type('topic create dead.jobs --config errors.deadletterqueue.group.enable=true')
+  await type('produce jobs', 'good')
+  expect(await type('consume jobs --share g --count 1')).toMatch('good')
+  await expect.poll(() => type('consume dead.jobs --from beginning --until-end')).toMatch('bad')
+})
 
-test.runIf(hasKafka)(
+test(
   "millrace's own configs outlast the snapshots of Kafka, in a controller and in a broker that fetches one",
+  WITH_KAFKA,
   async () => {
     const own = await soleController(await freePort())
     const settings = { ...NODE, ...own, ...QUICK_SETTINGS }
@@ -171,8 +167,9 @@ test.runIf(hasKafka)(
   },
 )
 
-test.runIf(hasPreviousKafka)(
+test(
   'a broker joins a node of the previous release, which keeps its levels when millrace takes it over',
+  WITH_PREVIOUS_KAFKA,
   async () => {
     const port = await freePort()
     const own = await soleController(port)

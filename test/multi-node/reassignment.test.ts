@@ -8,7 +8,7 @@ import { ErrorCode } from '../../src/base/model/error-codes.ts'
 import { ZERO_UUID } from '../../src/base/model/uuid.ts'
 import { findCoordinator, offsetCommit, offsetFetch } from '../../src/client/apis.ts'
 import { listReassignments, reassign } from '../kit/admin.ts'
-import { hasKafka, runKafka } from '../kit/kafka.ts'
+import { runKafka, WITH_KAFKA } from '../kit/kafka.ts'
 import { SmallCluster } from '../kit/small-cluster.ts'
 import { until } from '../kit/until.ts'
 
@@ -92,7 +92,7 @@ test('the active controller is killed during a reassignment, and the next one co
   await cluster.start(active)
 })
 
-test.runIf(hasKafka)("Apache Kafka's tool reassigns a partition with a throttle, and clears the throttle", async () => {
+test("Apache Kafka's tool reassigns a partition with a throttle, and clears the throttle", WITH_KAFKA, async () => {
   await cluster.create('slow', [1])
   const written = await writing('slow', async () => {
     const plan = join(cluster.directory, 'plan.json')

@@ -7,7 +7,7 @@ import { afterEach, expect, test } from 'vitest'
 import { millrace } from '../apps/cli/millrace.ts'
 import { batchOf, recordsIn } from '../kit/batches.ts'
 import { createTopic, fetch, produce } from '../kit/client.ts'
-import { hasKafka, runKafka } from '../kit/kafka.ts'
+import { runKafka, WITH_KAFKA } from '../kit/kafka.ts'
 import { TestBroker } from '../kit/test-broker.ts'
 import { endTransaction, initProducer, readCommitted, whenComplete, write } from '../kit/transaction-client.ts'
 
@@ -90,7 +90,7 @@ test('a hanging transaction is listed, and aborted', async () => {
   })
 })
 
-test.runIf(hasKafka)("Apache Kafka's tool finds a hanging transaction, and aborts it", async () => {
+test("Apache Kafka's tool finds a hanging transaction, and aborts it", WITH_KAFKA, async () => {
   const { producerId } = await loseMarker()
   const runTool = async (...parameters: string[]) =>
     (await runKafka(TOOL, '--bootstrap-server', `127.0.0.1:${broker.port}`, ...parameters)).trim().split('\n')

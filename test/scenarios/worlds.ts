@@ -1,7 +1,7 @@
 // The worlds that scenarios run in: one shard, several, one on the calling thread, and the stand-in for the add-on.
 import { afterAll, beforeAll, describe } from 'vitest'
 import { TestBroker } from '../kit/test-broker.ts'
-import { isFullTier } from '../kit/tier.ts'
+import { LONG } from '../kit/tier.ts'
 
 const WORLDS = [
   { world: 'one shard', shards: 1, native: 'on', where: 'workers' },
@@ -11,22 +11,24 @@ const WORLDS = [
 ] as const
 
 /**
- * Declares the scenarios once for each world, or for three shards in the quick tier. `broker()` is running during them.
+ * Declares the scenarios once for each world. `broker()` is running during them. The gate has the world in which
+ * requests cross between shards, and the others are long tests.
  */
 export function inEveryWorld(
   options: Record<string, string | number>,
   declare: (broker: () => TestBroker, shards: number) => void,
 ): void {
-  describe.each(WORLDS.filter(({ shards }) => isFullTier || shards > 1))('with $world', ({ shards, native, where }) => {
-    let broker: TestBroker
-    beforeAll(async () => {
-      process.env.MILLRACE_NATIVE = native
-      broker = await TestBroker.start({ 'millrace.shards': shards, ...options }, where)
+  for (const { world, shards, native, where } of WORLDS)
+    describe(`with ${world}`, shards > 1 ? {} : LONG, () => {
+      let broker: TestBroker
+      beforeAll(async () => {
+        process.env.MILLRACE_NATIVE = native
+        broker = await TestBroker.start({ 'millrace.shards': shards, ...options }, where)
+      })
+      afterAll(async () => {
+        await broker.destroy()
+        delete process.env.MILLRACE_NATIVE
+      })
+      declare(() => broker, shards)
     })
-    afterAll(async () => {
-      await broker.destroy()
-      delete process.env.MILLRACE_NATIVE
-    })
-    declare(() => broker, shards)
-  })
 }

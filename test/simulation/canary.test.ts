@@ -26,16 +26,16 @@ const losing = canaryOf((count) => Math.min(count, 4))
 const { endAfter } = Log.prototype
 afterEach(() => expect(Log.prototype.endAfter, 'the bug is removed').toBe(endAfter))
 
-test('a known seed is played once with each bug, and once without any', async () => {
+test('a seed is played once with each bug, and once without any', async () => {
   const counted = vi.fn(play)
-  const search = new CanarySearch(counted, 10)
-  for (const canary of [losing, canaryOf(() => 0)]) expect(await search.find({ ...canary, seed: 7 })).toBe(7)
+  const search = new CanarySearch(counted, 7, 10)
+  for (const canary of [losing, canaryOf(() => 0)]) expect(await search.find(canary)).toBe(7)
   expect(counted.mock.calls.map(([seed]) => seed)).toEqual([7, 7, 7])
 })
 
-test('the search goes on from a seed that no longer finds the bug, up to its limit', async () => {
-  expect(await new CanarySearch(play, 4).find({ ...losing, seed: 2 })).toBe(5)
-  await expect(new CanarySearch(play, 3).find({ ...losing, seed: 2 })).rejects.toThrow('none of 3 seeds from 2 on')
+test('the search goes on from a seed that misses the bug, up to its limit', async () => {
+  expect(await new CanarySearch(play, 2, 4).find(losing)).toBe(5)
+  await expect(new CanarySearch(play, 2, 3).find(losing)).rejects.toThrow('none of 3 seeds from 2 on')
 })
 
 test.each([
@@ -48,16 +48,16 @@ test.each([
   ],
   ['patches a method that is gone', canaryOf(() => 0, 'endBefore'), /Log has no endBefore/],
 ])('a canary fails if it %s', async (_, canary, message) => {
-  await expect(new CanarySearch(play, 10).find(canary)).rejects.toThrow(message)
+  await expect(new CanarySearch(play, 1, 10).find(canary)).rejects.toThrow(message)
 })
 
 test('a canary fails if its history breaks the invariant without it', async () => {
-  const search = new CanarySearch(() => ({ violations: ['a record is lost'] }), 10)
+  const search = new CanarySearch(() => ({ violations: ['a record is lost'] }), 1, 10)
   await expect(search.find(losing)).rejects.toThrow('seed 1 also fails without the bug')
 })
 
 test('any of the listed violations may be the named one', async () => {
-  const search = new CanarySearch<never, string[]>((_seed, _climate, violations = []) => ({ violations }), 1)
+  const search = new CanarySearch<never, string[]>((_seed, _climate, violations = []) => ({ violations }), 1, 1)
   expect(await search.find({ breaks: /lost/, bug: ['late', 'lost'] })).toBe(1)
   await expect(search.find({ breaks: /lost/, bug: ['late'] })).rejects.toThrow(/instead: Error: late/)
 })

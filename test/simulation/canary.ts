@@ -1,14 +1,11 @@
 // A canary is a bug that is planted on purpose, to show that a simulation would find it. It counts as found only if a
 // history breaks the invariant that the canary names, and the same history is clean without the bug.
+//
+// A canary names no seed, because every change of the product changes the histories. It is searched for in each run.
 
 export interface Canary<Climate = never, Bug = never> {
   /** Matches the violation of the invariant that the bug must break. */
   readonly breaks: RegExp
-  /**
-   * This seed is known to find the bug; the default is 1. A change of the product changes the histories, so the search
-   * goes on from it.
-   */
-  readonly seed?: number
   /** The bug shows soon in this climate. By default the seed chooses one. */
   readonly climate?: Partial<Climate>
   /** The simulation builds this bug into its own parts. */
@@ -34,18 +31,21 @@ export function isFoundBy({ breaks }: Pick<Canary, 'breaks'>, failure: Error): b
 
 export class CanarySearch<Climate, Bug> {
   readonly #play: Play<Climate, Bug>
+  readonly #firstSeed: number
   readonly #seedsMax: number
   /** Many canaries share a history, which is played without a bug only once. */
   readonly #clean = new Set<string>()
 
-  constructor(play: Play<Climate, Bug>, seedsMax: number) {
+  constructor(play: Play<Climate, Bug>, firstSeed: number, seedsMax: number) {
     this.#play = play
+    this.#firstSeed = firstSeed
     this.#seedsMax = seedsMax
   }
 
-  /** Resolves to the first seed that finds the canary, and rejects if none does. */
-  async find(canary: Canary<Climate, Bug>): Promise<number> {
-    const { breaks, seed: first = 1, climate, bug } = canary
+  /** Resolves to the first seed that finds the canary, and rejects if none does. `onMiss` counts the others. */
+  async find(canary: Canary<Climate, Bug>, onMiss?: (count: number) => void): Promise<number> {
+    const { breaks, climate, bug } = canary
+    const first = this.#firstSeed
     const others: string[] = []
     for (let seed = first; seed < first + this.#seedsMax; seed++) {
       // A patch may keep state, which must not reach the next history.
@@ -57,6 +57,7 @@ export class CanarySearch<Climate, Bug> {
       }
       if (failures.length > 0 && others.length < OTHERS_SHOWN)
         others.push(`\n  seed ${seed} has instead: ${failures[0]}`)
+      onMiss?.(seed - first + 1)
     }
     throw new Error(`none of ${this.#seedsMax} seeds from ${first} on breaks ${breaks}${others.join('')}`)
   }

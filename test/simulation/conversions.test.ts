@@ -4,11 +4,11 @@ import { expect, test } from 'vitest'
 import { errorName } from '../../src/base/model/error-codes.ts'
 import { benchWith } from '../groups/coordinator/consumer/members.ts'
 import { Random } from '../kit/random.ts'
-import { isFullTier } from '../kit/tier.ts'
 import { ClassicClient, type Client, NewClient } from './consumer-groups/clients.ts'
 import { Compactor } from './consumer-groups/kafka-replay.ts'
+import { seedsOf } from './seeds.ts'
 
-const SEEDS = Number(process.env.GROUP_SEEDS ?? (isFullTier ? 100 : 4))
+const SEEDS = 100
 const HARMLESS = ['NONE', 'REBALANCE_IN_PROGRESS', 'MEMBER_ID_REQUIRED']
 const PARTITIONS = 6
 
@@ -63,14 +63,6 @@ function violationsOf(seed: number): string[] {
   return [...violations, ...new Compactor().compact(bench.log)].map((text) => `seed ${seed}: ${text}`)
 }
 
-test(
-  'a conversion at any moment of a rebalance fences nobody, and gives no partition twice',
-  () => {
-    expect(
-      Array.from({ length: SEEDS }, (_, i) => violationsOf(i + 1))
-        .flat()
-        .slice(0, 20),
-    ).toEqual([])
-  },
-  60_000 + SEEDS * 100,
-)
+test('a conversion at any moment of a rebalance fences nobody, and gives no partition twice', () => {
+  expect(seedsOf(SEEDS).flatMap(violationsOf).slice(0, 20)).toEqual([])
+})

@@ -19,15 +19,8 @@
 // After Ctrl-C it reports how far it came. Exits with 1 if it found a violation.
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
-import { World as WorldOfBalance } from './balance/world.ts'
-import { DamagedWorld, GrowingWorld, World as WorldOfBrokers } from './cluster/world.ts'
 import { playOnEveryCore, serveSeeds } from './every-core.ts'
-import { World as WorldOfMirrors } from './mirror/world.ts'
-import { World } from './quorum/world.ts'
-import { World as WorldOfNodes } from './quorum-nodes/world.ts'
-import { World as WorldOfReplicas } from './replication/world.ts'
-import { World as WorldOfShares } from './share-groups/world.ts'
-import { World as WorldOfTransactions } from './transactions/world.ts'
+import { KINDS, type Kind } from './kinds.ts'
 
 /** A history without disks takes milliseconds, so a child gets this many at a time. */
 const SEEDS_AT_ONCE = 50
@@ -40,28 +33,12 @@ interface Report {
   readonly violations: readonly string[]
 }
 
+const kindFlags = Object.fromEntries(Object.keys(KINDS).map((name) => [name, { type: 'boolean' } as const]))
 const { values } = parseArgs({
-  options: {
-    seed: { type: 'string' },
-    seeds: { type: 'string' },
-    nodes: { type: 'boolean', default: false },
-    damage: { type: 'boolean', default: false },
-    growth: { type: 'boolean', default: false },
-    cluster: { type: 'boolean', default: false },
-    replication: { type: 'boolean', default: false },
-    transactions: { type: 'boolean', default: false },
-    mirror: { type: 'boolean', default: false },
-    balance: { type: 'boolean', default: false },
-    share: { type: 'boolean', default: false },
-    workers: { type: 'string' },
-  },
+  options: { ...kindFlags, seed: { type: 'string' }, seeds: { type: 'string' }, workers: { type: 'string' } },
 })
-const Coordinated = values.share ? WorldOfShares : values.transactions ? WorldOfTransactions : null
-const Modelled = values.mirror ? WorldOfMirrors : values.balance ? WorldOfBalance : World
-const Quick = Coordinated ?? (values.replication ? WorldOfReplicas : Modelled)
-const Brokers = values.damage ? DamagedWorld : values.growth ? GrowingWorld : values.cluster ? WorldOfBrokers : null
-const Played = Brokers ?? (values.nodes ? WorldOfNodes : Quick)
-const seedsAtOnce = Played === Quick ? SEEDS_AT_ONCE : 1
+const kind: Kind = Object.entries(KINDS).find(([name]) => name in values)?.[1] ?? KINDS.quorum
+const seedsAtOnce = kind.hasDisks ? 1 : SEEDS_AT_ONCE
 const firstSeed = Number(values.seed ?? 1)
 
 if (process.send !== undefined) serveSeeds((chunk) => playAll(firstSeed + chunk * seedsAtOnce, seedsAtOnce))
@@ -73,7 +50,7 @@ async function playAll(first: number, count: number): Promise<Report> {
   const violations: string[] = []
   for (let seed = first; seed < first + count; seed++) {
     try {
-      const outcome = await new Played(seed).run()
+      const outcome = await new kind.World(seed).run()
       for (const [name, value] of Object.entries(outcome)) sum[name] = (sum[name] ?? 0) + value
     } catch (error) {
       violations.push((error as Error).message)

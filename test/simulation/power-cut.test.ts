@@ -8,14 +8,14 @@ import { partitionRecord, topicRecord } from '../cluster/metadata/records.ts'
 import { FakeDisk, untilCut } from '../cluster/raft/fake-disk.ts'
 import { batchOf, recordsIn } from '../kit/batches.ts'
 import { seededRandom } from '../kit/random.ts'
-import { isFullTier } from '../kit/tier.ts'
+import { FIRST_SEED } from './seeds.ts'
 import { noEvents, SmallNode } from './small-node.ts'
 
 const PARTITIONS = 16
 /** The other partitions get a little now and then, which stays in memory while the journal wraps around. */
 const BUSY = 3
 /** Operations between two cuts: 1 takes an hour. */
-const STRIDE = Number(process.env.POWER_CUT_STRIDE ?? (isFullTier ? 97 : 997))
+const STRIDE = Number(process.env.POWER_CUT_STRIDE ?? 97)
 const JOURNAL_BYTES = 4 * 16 * 1024
 const METADATA: MetadataRecord[] = [
   topicRecord('logs', 1),
@@ -113,7 +113,7 @@ describe('the power is cut', () => {
     let isWhole = false
     let cuts = 0
     for (let cutAfter = 20 + shards; !isWhole; cutAfter += STRIDE) {
-      const seed = cutAfter * 10 + shards
+      const seed = FIRST_SEED + cutAfter * 10 + shards
       const random = seededRandom(seed)
       const history = newHistory()
       try {
@@ -155,10 +155,10 @@ describe('the power is cut', () => {
         throw new Error(`seed ${seed}, cut after ${cutAfter}`, { cause: error })
       }
     }
-    if (isFullTier) expect(cuts).toBeGreaterThan(5)
+    expect(cuts).toBeGreaterThan(5)
   })
 
-  test.runIf(isFullTier)('and the runs covered moves, carries, deltas and batches out of order', () => {
+  test('and the runs covered moves, carries, deltas and batches out of order', () => {
     process.stdout.write(`${nodes} shards: ${JSON.stringify(counts)}\n`)
     expect(counts.moves).toBeGreaterThan(100)
     expect(counts.carriedBatches).toBeGreaterThan(1000)

@@ -10,7 +10,7 @@ import { configRecord, partitionRecord, topicRecord, uuid } from '../cluster/met
 import { FakeDisk, untilCut } from '../cluster/raft/fake-disk.ts'
 import { batchOf, recordsIn } from '../kit/batches.ts'
 import { seededRandom } from '../kit/random.ts'
-import { isFullTier } from '../kit/tier.ts'
+import { FIRST_SEED } from './seeds.ts'
 import { SmallNode } from './small-node.ts'
 
 const JOURNAL_BYTES = 4 * 32 * 1024
@@ -154,7 +154,7 @@ function checkDone(node: SmallNode): void {
 }
 
 async function play(shards: number, cutAfter: number): Promise<boolean> {
-  const random = seededRandom(cutAfter * 10 + shards)
+  const random = seededRandom(FIRST_SEED + cutAfter * 10 + shards)
   const history = new History()
   let disk = new FakeDisk()
   disk.operationsLeft = cutAfter
@@ -185,15 +185,15 @@ async function play(shards: number, cutAfter: number): Promise<boolean> {
 
 test('the power is cut at every operation while retention deletes', async () => {
   let cuts = 0
-  for (let isWhole = false, cutAfter = 21; !isWhole; cutAfter += isFullTier ? 61 : 499, cuts++) {
+  for (let isWhole = false, cutAfter = 21; !isWhole; cutAfter += 61, cuts++) {
     const shards = 1 + (cuts % 3)
     try {
       isWhole = await play(shards, cutAfter)
     } catch (error) {
-      throw new Error(`with ${shards} shards, cut after ${cutAfter}`, { cause: error })
+      throw new Error(`first seed ${FIRST_SEED}, with ${shards} shards, cut after ${cutAfter}`, { cause: error })
     }
   }
-  if (isFullTier) expect(cuts).toBeGreaterThan(5)
+  expect(cuts).toBeGreaterThan(5)
 })
 
 describe('while the node runs', () => {

@@ -12,17 +12,17 @@ import { configRecord, partitionChange, partitionRecord, topicRecord, uuid } fro
 import { FakeDisk, untilCut } from '../cluster/raft/fake-disk.ts'
 import { batchOf } from '../kit/batches.ts'
 import { seededRandom } from '../kit/random.ts'
-import { isFullTier } from '../kit/tier.ts'
 import { type Acked, Client, checkPartition, load, valuesOf } from './many-logs.ts'
+import { seedsOf } from './seeds.ts'
 import { LoneNode, type SmallNode } from './small-node.ts'
 
 /** Each of two shards has more than recovery opens. */
 const PARTITIONS = LIMITS.checkpointDrainsMax * 2 + 400
 const LAST = PARTITIONS - 1
 const JOURNAL_BYTES = 4 * 256 * 1024
-const RUNS = isFullTier ? 8 : 2
+const RUNS = 8
 const TICKS_MAX = 10_000
-const SEEDS = Number(process.env.SLEEPING_SEEDS ?? (isFullTier ? 6 : 1))
+const SEEDS = 1
 const QUICK_STOP = 'millrace.stop.drains.max=100'
 const NUMBERS = Array.from({ length: PARTITIONS }, (_, partition) => partition)
 
@@ -112,7 +112,7 @@ async function goRound(history: History, node: SmallNode): Promise<void> {
   client.close()
 }
 
-test.each(Array.from({ length: SEEDS }, (_, seed) => seed))('sleeping logs lose nothing, seed %i', async (seed) => {
+test.each(seedsOf(SEEDS))('sleeping logs lose nothing, seed %i', async (seed) => {
   const history = await new History(seed).fill()
   const { acked, random } = history
   // Otherwise few bases would be written while logs sleep and wake.
@@ -133,7 +133,7 @@ test.each(Array.from({ length: SEEDS }, (_, seed) => seed))('sleeping logs lose 
     })
     history.cutPower()
   }
-  if (isFullTier) expect(sleptCount).toBeGreaterThan(0)
+  expect(sleptCount).toBeGreaterThan(0)
   history.checkAll(await history.start(1))
 })
 
@@ -172,7 +172,7 @@ test('a log that slept through two starts knows its producer, its epochs and its
   ])
 })
 
-test.runIf(isFullTier).each([
+test.each([
   ['millrace.durability', 'os'],
   ['cleanup.policy', 'compact'],
 ])('logs wake when their topic gets %s=%s, and sleep no more', async (name, value) => {
@@ -204,7 +204,7 @@ test('the logs of a deleted topic do not return in a topic of that name', async 
   expect((await history.start(1)).shards[0]!.reports.logEnds()).toEqual([])
 })
 
-test.runIf(isFullTier)('retention wakes every log, and deletes what is old', async () => {
+test('retention wakes every log, and deletes what is old', async () => {
   const history = await new History().fill()
   const node = await history.start(1, ['log.initial.task.delay.ms=1000', 'log.retention.ms=500'])
   expect(sleepersOf(node)).toContain(LAST)
@@ -215,7 +215,7 @@ test.runIf(isFullTier)('retention wakes every log, and deletes what is old', asy
   expect((await history.start(1)).logOf('logs', LAST)).toMatchObject({ logStartOffset: 1, endOffset: 1 })
 })
 
-test.runIf(isFullTier)('a shutdown that may drain all logs leaves none asleep', async () => {
+test('a shutdown that may drain all logs leaves none asleep', async () => {
   const history = await new History().fill()
   const node = await history.start(2, ['millrace.stop.drains.max=-1'])
   expect(sleepersOf(node)).not.toEqual([])

@@ -5,17 +5,17 @@ import { LIMITS } from '../../src/base/config/limits.ts'
 import { partitionRecord, topicRecord } from '../cluster/metadata/records.ts'
 import { FakeDisk, PowerCut } from '../cluster/raft/fake-disk.ts'
 import { seededRandom } from '../kit/random.ts'
-import { isFullTier } from '../kit/tier.ts'
 import { type Acked, checkPartition, load } from './many-logs.ts'
+import { seedsOf } from './seeds.ts'
 import { SmallNode } from './small-node.ts'
 
 /** More than recovery drains, whatever the number of shards. */
 const PARTITIONS = LIMITS.checkpointDrainsMax * 2 + 200
 const JOURNAL_BYTES = 4 * 256 * 1024
-const RUNS = isFullTier ? 6 : 2
+const RUNS = 6
 /** With this many logs, a clean shutdown leaves either most of them in the journals, or none. */
 const STOPS = ['millrace.stop.drains.max=100', 'millrace.stop.drains.max=-1']
-const SEEDS = Number(process.env.STRAGGLER_SEEDS ?? (isFullTier ? 6 : 1))
+const SEEDS = 1
 
 const METADATA = {
   offset: 10,
@@ -38,34 +38,31 @@ async function untilCut(action: () => Promise<void>): Promise<void> {
   }
 }
 
-test.each(Array.from({ length: SEEDS }, (_, seed) => seed))(
-  'very many small logs lose nothing, seed %i',
-  async (seed) => {
-    const random = seededRandom(seed)
-    const acked: Acked = Array.from({ length: PARTITIONS }, () => new Map())
-    let disk = new FakeDisk()
-    let keptStarts = 0
-    const stop = STOPS[seed % STOPS.length]!
-    for (let run = 1; run <= RUNS; run++) {
-      const isLast = run === RUNS
-      if (run > 1) disk = disk.afterPowerCut(random)
-      // Some runs end during recovery.
-      if (!isLast) disk.operationsLeft = run === 1 ? 2000 : random() % 300
-      await untilCut(async () => {
-        const node = new SmallNode(disk, 1 + (random() % 2), run, JOURNAL_BYTES, METADATA, null, [stop])
-        await node.start()
-        check(node, acked)
-        if (run > 1 && node.logOf('logs', 0).tail !== null) keptStarts++
-        await load(node, acked, random, PARTITIONS * 2)
-        if (!isLast) return
-        await node.close()
-        const left = Array.from({ length: PARTITIONS }, (_, partition) => node.logOf('logs', partition).tail)
-        expect(left.some((tail) => tail !== null)).toBe(stop === STOPS[0])
-      })
-    }
-    expect(keptStarts).toBeGreaterThan(0)
-    const node = new SmallNode(disk, 1, RUNS + 1, JOURNAL_BYTES, METADATA)
-    await node.start()
-    check(node, acked)
-  },
-)
+test.each(seedsOf(SEEDS))('very many small logs lose nothing, seed %i', async (seed) => {
+  const random = seededRandom(seed)
+  const acked: Acked = Array.from({ length: PARTITIONS }, () => new Map())
+  let disk = new FakeDisk()
+  let keptStarts = 0
+  const stop = STOPS[seed % STOPS.length]!
+  for (let run = 1; run <= RUNS; run++) {
+    const isLast = run === RUNS
+    if (run > 1) disk = disk.afterPowerCut(random)
+    // Some runs end during recovery.
+    if (!isLast) disk.operationsLeft = run === 1 ? 2000 : random() % 300
+    await untilCut(async () => {
+      const node = new SmallNode(disk, 1 + (random() % 2), run, JOURNAL_BYTES, METADATA, null, [stop])
+      await node.start()
+      check(node, acked)
+      if (run > 1 && node.logOf('logs', 0).tail !== null) keptStarts++
+      await load(node, acked, random, PARTITIONS * 2)
+      if (!isLast) return
+      await node.close()
+      const left = Array.from({ length: PARTITIONS }, (_, partition) => node.logOf('logs', partition).tail)
+      expect(left.some((tail) => tail !== null)).toBe(stop === STOPS[0])
+    })
+  }
+  expect(keptStarts).toBeGreaterThan(0)
+  const node = new SmallNode(disk, 1, RUNS + 1, JOURNAL_BYTES, METADATA)
+  await node.start()
+  check(node, acked)
+})

@@ -154,23 +154,3 @@ export function unmeasuredFigures(files: Files): string[] {
 function hasFigure(text: string, figure: string): boolean {
   return text.split(/[^\d.,]+/).includes(figure)
 }
-
-/**
- * With a list of 90,800 ms, `npm test` took 72 s and 134 CPU-seconds on two cores, including types, lint and the build.
- * The budget leaves a little room above that.
- */
-const QUICK_TIER_BUDGET_MS = 95_000
-
-/** The list has the durations that were measured when each file was added, so a busy machine cannot fail this check. */
-export function quickTierProblems(files: Files): string[] {
-  const durationsMs: Record<string, number> = JSON.parse(files.get('test/quick-tier.json')!)
-  const problems = Object.keys(durationsMs)
-    .filter((path) => !files.has(`test/${path}`))
-    .map((path) => `the quick tier lists ${path}, which is not there`)
-
-  const totalMs = Object.values(durationsMs).reduce((sum, ms) => sum + ms, 0)
-  if (totalMs > QUICK_TIER_BUDGET_MS) {
-    problems.push(`the quick tier takes ${totalMs} ms, and may take ${QUICK_TIER_BUDGET_MS}: take a file out`)
-  }
-  return problems
-}

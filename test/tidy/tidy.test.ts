@@ -11,7 +11,6 @@ import {
   longFiles,
   looseDependencies,
   packedLines,
-  quickTierProblems,
   traces,
   unmeasuredFigures,
 } from './texts.ts'
@@ -53,7 +52,6 @@ describe('the project', () => {
   test('no file is two nouns', () => expect(longFiles(files)).toEqual([]))
   test('comments wrap as code does', () => expect(longComments(files)).toEqual([]))
   test('each declaration has its own line', () => expect(packedLines(files)).toEqual([]))
-  test('the quick tier keeps its budget', () => expect(quickTierProblems(files)).toEqual([]))
   test('no folder is crowded', () => expect(crowdedFolders(files)).toEqual([]))
   test('no trace of a machine, nothing left for later', () => expect(traces(files)).toEqual([]))
   test('dependencies are pinned and explained', () => expect(looseDependencies(files)).toEqual([]))
@@ -187,13 +185,6 @@ describe('each rule bites', () => {
     expect(['const [a] = [...all]', 'const [a, b] = [1, 2].map(f)', '  ...(a && { b }),'].map(packed)).toEqual([
       0, 0, 0,
     ])
-  })
-
-  test('a quick tier that is too long, or lists what is not there', () => {
-    const problems = (list: object) =>
-      quickTierProblems(pieces({ 'test/quick-tier.json': JSON.stringify(list), 'test/a.test.ts': '' }))
-    expect(problems({ 'a.test.ts': 100 })).toEqual([])
-    expect(problems({ 'a.test.ts': 1e6, 'b.test.ts': 100 })).toHaveLength(2)
   })
 
   test('traces of a machine', () => {

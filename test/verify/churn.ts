@@ -11,7 +11,7 @@ import { run } from '../kit/run.ts'
 import { BULK_SETTINGS, BULK_TOPICS, startBulk } from './failover/bulk.ts'
 import { World } from './failover/world.ts'
 import { makeLeader, partitionsBy, untilInSync } from './lib/cluster-admin.ts'
-import { megabytes, verify } from './lib/verify.ts'
+import { megabytes, SEED_OPTION, verify } from './lib/verify.ts'
 
 const SESSION_MS = 4000
 const SETTINGS = { ...BULK_SETTINGS, 'broker.session.timeout.ms': SESSION_MS, 'broker.heartbeat.interval.ms': 500 }
@@ -21,14 +21,13 @@ const ELECTIONS_PER_FAULT = 2
 
 const options = {
   minutes: { type: 'string', default: '15' },
-  seed: { type: 'string', default: `${Date.now() % 1_000_000}` },
+  seed: SEED_OPTION,
 } as const
 
 await verify('churn', options, async ({ small, minutes, seed }, report) => {
   const { check, say } = report
   const random = seededFractions(Number(seed))
   const oneOf = <Item>(items: readonly Item[]) => items[Math.floor(random() * items.length)]!
-  say(`seed ${seed}`)
   const world = await World.begin(report, random, { settings: SETTINGS, keyBytes: 1000, intervalMs: 20 })
   const { cluster } = world
   const stopBulk = await startBulk(cluster, seededFractions(Number(seed) + 1))

@@ -2,7 +2,7 @@
 // passes at increasing times, some with a small offset map. The remaining segments, batches and records must be equal.
 // Then both clean one large log, and the times are printed.
 //
-//   npm run verify -- compaction [--seed 1] [--logs 400]     needs a JDK, and Maven once
+//   npm run verify -- compaction [--seed N] [--logs 400]     needs a JDK, and Maven once
 //
 // A batch's base timestamp is compared only if it is a delete horizon (KIP-534). Compressed sizes are not compared.
 
@@ -14,12 +14,12 @@ import { cleanWithKafka, cleanWithMillrace, DAY_MS } from './compaction/cleaners
 import type { WrittenLog } from './compaction/random-log.ts'
 import { writeLargeLog, writeRandomLog } from './compaction/random-log.ts'
 import { segmentsOf } from './compaction/segments.ts'
-import { megabytes, verify } from './lib/verify.ts'
+import { megabytes, SEED_OPTION, verify } from './lib/verify.ts'
 
 /** The size of an entry in the offset map. */
 const KEY_BYTES = 24
 
-const options = { seed: { type: 'string', default: '1' }, logs: { type: 'string' } } as const
+const options = { seed: SEED_OPTION, logs: { type: 'string' } } as const
 await verify('compaction', options, async ({ small, seed, logs }, { directory, check, say }) => {
   const count = Number(logs ?? (small ? 30 : 400))
   const startMs = Date.now() - 20 * DAY_MS

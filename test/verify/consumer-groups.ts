@@ -20,12 +20,12 @@ import { moves } from './consumer-groups/moves.ts'
 import { responses } from './consumer-groups/responses.ts'
 import { settling } from './consumer-groups/settling.ts'
 import { runParts } from './lib/parts.ts'
-import { type Report, verify } from './lib/verify.ts'
+import { type Report, SEED_OPTION, verify } from './lib/verify.ts'
 
 const options = {
   only: { type: 'string' },
   clients: { type: 'string', default: 'apache-kafka,confluent-python,franz-go,platformatic' },
-  seed: { type: 'string', default: `${Date.now() % 1e6}` },
+  seed: SEED_OPTION,
 } as const
 
 await verify('consumer-groups', options, ({ only, clients, seed, small }, report) => {

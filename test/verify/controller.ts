@@ -8,12 +8,12 @@ import { seededFractions } from '../kit/random.ts'
 import { ControllerHistory } from './controller/controller-history.ts'
 import { Difference, KafkaFails } from './controller/controller-pair.ts'
 import { KafkaController } from './controller/kafka-controller.ts'
-import { verify } from './lib/verify.ts'
+import { SEED_OPTION, verify } from './lib/verify.ts'
 
 const SHOWN_MAX = 10
 
 const options = {
-  seed: { type: 'string', default: `${Date.now() % 1e6}` },
+  seed: SEED_OPTION,
   histories: { type: 'string' },
   steps: { type: 'string', default: '150' },
 } as const

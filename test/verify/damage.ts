@@ -8,7 +8,6 @@
 //
 // With --alone there is a single node. It may lack the records that `topic accept-loss` names, and uses no offset
 // twice.
-import { randomInt } from 'node:crypto'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { millraceCommand } from '../kit/broker-process.ts'
@@ -19,16 +18,15 @@ import { type NodeSettings, QUICK_SETTINGS } from '../kit/settings.ts'
 import { retry } from '../kit/until.ts'
 import { harmOne } from './damage/harms.ts'
 import { INTERNAL_TOPICS, TOPICS, Traffic } from './damage/traffic.ts'
-import { verify } from './lib/verify.ts'
+import { SEED_OPTION, verify } from './lib/verify.ts'
 
 const SMALL_ROUNDS = 15
-const SMALL_SEED = 1
-const HEALING_MS_MAX = 60_000
+const HEALING_MS_MAX = 40_000
 const STATES = ['running', 'running', 'stopped', 'killed'] as const
 const OPTIONS = {
   alone: { type: 'boolean', default: false },
   rounds: { type: 'string', default: '200' },
-  seed: { type: 'string' },
+  seed: SEED_OPTION,
 } as const
 
 class SingleNode extends Cluster {
@@ -47,10 +45,9 @@ class SingleNode extends Cluster {
 }
 
 await verify('damage', OPTIONS, async ({ small, alone: isAlone, ...flags }, { directory, say, check }) => {
-  const seed = Number(flags.seed ?? (small ? SMALL_SEED : randomInt(2 ** 31)))
+  const seed = Number(flags.seed)
   const rounds = small ? SMALL_ROUNDS : Number(flags.rounds)
   const random = new Random(seed)
-  say(`seed ${seed}`)
 
   mkdirSync(join(directory, 'tier'))
   const settings = {

@@ -5,7 +5,7 @@
 //
 //   npm run verify -- exactly-once [--clients apache-kafka,…] [--nodes 1,3] [--records 100000] [--client-kills 20]
 //     [--node-kills 20]
-//                                  [--seed 1] [--maker kafka]
+//                                  [--seed N] [--maker kafka]
 //
 // Needs kcat, and what scripts/clients/all.ts needs.
 
@@ -24,7 +24,7 @@ import { PreparedKills } from './exactly-once/prepared.ts'
 import { Progress } from './exactly-once/progress.ts'
 import { Transformers } from './exactly-once/transformers.ts'
 import { untilInSync } from './lib/cluster-admin.ts'
-import { verify } from './lib/verify.ts'
+import { SEED_OPTION, verify } from './lib/verify.ts'
 import { listAtBothLevels } from './transactions/reads.ts'
 
 const PARTITIONS = 6
@@ -59,7 +59,7 @@ const options = {
   records: { type: 'string' },
   'client-kills': { type: 'string' },
   'node-kills': { type: 'string' },
-  seed: { type: 'string', default: '1' },
+  seed: SEED_OPTION,
 } as const
 
 await verify('exactly-once', options, async (flags, { directory, check, say }) => {

@@ -31,7 +31,7 @@ import { waitFor } from './lib/cluster-admin.ts'
 import { cutTogether, fillDisk } from './lib/loop-disk.ts'
 import { runParts } from './lib/parts.ts'
 import { currentNetwork, inNetwork } from './lib/test-network.ts'
-import { megabytes, type Report, requireRoot, verify } from './lib/verify.ts'
+import { megabytes, type Report, requireRoot, SEED_OPTION, verify } from './lib/verify.ts'
 
 const ELECTION_MS_MAX = 1500
 const PAUSE_MS = 30_000
@@ -49,7 +49,7 @@ const options = {
   rounds: { type: 'string', default: '10' },
   cuts: { type: 'string', default: '50' },
   minutes: { type: 'string', default: '20' },
-  seed: { type: 'string', default: `${Date.now() % 1_000_000}` },
+  seed: SEED_OPTION,
 } as const
 
 await verify('failover', options, async ({ small, seed, ...flags }, report) => {
@@ -57,7 +57,6 @@ await verify('failover', options, async ({ small, seed, ...flags }, report) => {
   const size = (smallSize: number, fullSize: number | string) => (small ? smallSize : Number(fullSize))
   const steadySeconds = size(4, 60 * Number(flags.minutes))
   const only = flags.only ?? (small ? 'kill,restart' : undefined)
-  report.say(`seed ${seed}`)
   await runParts({ kill, restart, pause, divide, slow, full, power, busy, loaded }, only, report)
 
   /** Chooses the active controller, or one of the other nodes. */

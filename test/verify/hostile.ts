@@ -1,7 +1,7 @@
 // Does the broker withstand bad clients? It gets the malformed frames of hostile/frames.ts beside a healthy client,
 // then thousands of idle connections, and then connections that never complete a request.
 //
-//   npm run verify -- hostile [--small] [--seed 1]
+//   npm run verify -- hostile [--small] [--seed N]
 //
 // The healthy client produces a record with acks=all and fetches it, every few milliseconds. Its p99 beside malformed
 // frames is compared with its p99 beside as many harmless ones. The rate is low enough to leave a small machine to the
@@ -20,7 +20,7 @@ import type { Order, Result } from './hostile/sender.ts'
 import { append, createTopic, readPartition, recordBatch } from './lib/records.ts'
 import { percentile, steadyLatencies } from './lib/steady-client.ts'
 import { counterSum, cpuSeconds, residentBytes } from './lib/usage.ts'
-import { megabytes, type Report, verify } from './lib/verify.ts'
+import { megabytes, type Report, SEED_OPTION, verify } from './lib/verify.ts'
 
 const HEALTHY_TOPIC = 'healthy'
 const WARM_UP_SHARE = 0.15
@@ -33,7 +33,7 @@ const SLOW_TIMEOUT_MS = 3000
 /** After its deadline a connection waits for up to two sweeps, which are a second apart. */
 const SLOW_SLACK_MS = 5000
 
-await verify('hostile', { seed: { type: 'string', default: '1' } }, async ({ small, seed }, report) => {
+await verify('hostile', { seed: SEED_OPTION }, async ({ small, seed }, report) => {
   const share = small ? 0.03 : 1
   await checkFrames(1_000_000 * share, seed, report)
   await checkIdle(15_000 * share, small ? 5 : 10, report)

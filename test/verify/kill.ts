@@ -12,7 +12,7 @@ import { seededFractions } from '../kit/random.ts'
 import { Committers } from './crashes/committers.ts'
 import { type Crasher, crashRepeatedly } from './crashes/crash-loop.ts'
 import { Producers, type Topic } from './crashes/producers.ts'
-import { verify } from './lib/verify.ts'
+import { SEED_OPTION, verify } from './lib/verify.ts'
 
 const START_MS_MAX = 800
 const LOAD_MS_MAX = 500
@@ -24,9 +24,8 @@ const TOPICS: Topic[] = [
   { ...EVERY_TOPIC, name: 'killed-os', acks: 1, configs: { 'millrace.durability': 'os' } },
 ]
 
-await verify('kill', { kills: { type: 'string' }, seed: { type: 'string' } }, async (flags, report) => {
-  const { kills = flags.small ? 3 : 50, seed = Date.now() % 1e6 } = flags
-  report.say(`seed ${seed}`)
+await verify('kill', { kills: { type: 'string' }, seed: SEED_OPTION }, async (flags, report) => {
+  const { kills = flags.small ? 3 : 50, seed } = flags
   const random = seededFractions(Number(seed))
   const killWithin = (broker: BrokerProcess, ms: number) => sleep(random() * ms).then(() => broker.kill())
   const crasher: Crasher = {

@@ -24,7 +24,7 @@ import type { Producer } from './failover/producer.ts'
 import { RECOVERY_MS_MAX, World } from './failover/world.ts'
 import { leadersBy, untilInSync, waitFor } from './lib/cluster-admin.ts'
 import { installRelease, RELEASES } from './lib/releases.ts'
-import { type Report, verify } from './lib/verify.ts'
+import { type Report, SEED_OPTION, verify } from './lib/verify.ts'
 
 const CONTROLLERS = 3
 const LONGER_MS_MAX = 1000
@@ -49,13 +49,12 @@ type LongestWaits = Map<string, number>
 
 const options = {
   brokers: { type: 'string', default: '24' },
-  seed: { type: 'string', default: `${Date.now() % 1_000_000}` },
+  seed: SEED_OPTION,
 } as const
 
 await verify('large-cluster', options, async ({ small, seed, ...flags }, report) => {
   const random = seededFractions(Number(seed))
   const brokers = small ? 5 : Number(flags.brokers)
-  report.say(`seed ${seed}`)
 
   // The few faults of a small run would say nothing about the longest waits.
   const before = small

@@ -6,16 +6,12 @@
 
 import { KAFKA_VERSION } from '../kit/kafka.ts'
 import { runParts } from './lib/parts.ts'
-import { requirePrograms, verify } from './lib/verify.ts'
+import { requirePrograms, SEED_OPTION, verify } from './lib/verify.ts'
 import { mirrorKafka } from './mirror/kafka-source.ts'
 
-await verify(
-  'mirror',
-  { only: { type: 'string' }, seed: { type: 'string', default: '1' } },
-  async ({ small, only, seed }, report) => {
-    requirePrograms('javac', 'mvn', 'micromamba')
-    report.say(`seed ${seed}; the newest source is Apache Kafka ${KAFKA_VERSION}`)
-    const part = (isOld: boolean) => (own: typeof report) => mirrorKafka(own, isOld, small ? 1 : 10, Number(seed))
-    await runParts({ newest: part(false), oldest: part(true) }, only, report)
-  },
-)
+await verify('mirror', { only: { type: 'string' }, seed: SEED_OPTION }, async ({ small, only, seed }, report) => {
+  requirePrograms('javac', 'mvn', 'micromamba')
+  report.say(`the newest source is Apache Kafka ${KAFKA_VERSION}`)
+  const part = (isOld: boolean) => (own: typeof report) => mirrorKafka(own, isOld, small ? 1 : 10, Number(seed))
+  await runParts({ newest: part(false), oldest: part(true) }, only, report)
+})

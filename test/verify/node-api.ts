@@ -5,7 +5,7 @@
 //
 // It needs Debian's postgresql, kcat and Java.
 import { runParts } from './lib/parts.ts'
-import { verify } from './lib/verify.ts'
+import { SEED_OPTION, verify } from './lib/verify.ts'
 import { exampleService } from './node-api/example-service.ts'
 import { frameworks } from './node-api/frameworks.ts'
 import { kills } from './node-api/kills.ts'
@@ -14,21 +14,18 @@ import { packed } from './node-api/packed.ts'
 import { peers } from './node-api/peers.ts'
 import { toolchains } from './node-api/toolchains.ts'
 
-await verify(
-  'node-api',
-  { only: { type: 'string' }, seed: { type: 'string', default: '1' } },
-  ({ only, small, seed }, report) =>
-    runParts(
-      {
-        kills: (each) => kills(each, small, Number(seed)),
-        memory: (each) => memory(each, small),
-        peers,
-        package: packed,
-        toolchains,
-        frameworks,
-        service: (each) => exampleService(each, small),
-      },
-      only,
-      report,
-    ),
+await verify('node-api', { only: { type: 'string' }, seed: SEED_OPTION }, ({ only, small, seed }, report) =>
+  runParts(
+    {
+      kills: (each) => kills(each, small, Number(seed)),
+      memory: (each) => memory(each, small),
+      peers,
+      package: packed,
+      toolchains,
+      frameworks,
+      service: (each) => exampleService(each, small),
+    },
+    only,
+    report,
+  ),
 )

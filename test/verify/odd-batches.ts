@@ -23,15 +23,15 @@ import { seededFractions } from '../kit/random.ts'
 import { run, runToEnd } from '../kit/run.ts'
 import { until } from '../kit/until.ts'
 import { CODECS, createTopic } from './lib/records.ts'
-import { verify } from './lib/verify.ts'
+import { SEED_OPTION, verify } from './lib/verify.ts'
 import { randomCase, TOPICS } from './odd-batches/random-case.ts'
 
 const READABLE = new URL('./odd-batches/Readable.java', import.meta.url)
 
-const options = { seed: { type: 'string', default: '1' }, batches: { type: 'string' } } as const
+const options = { seed: SEED_OPTION, batches: { type: 'string' } } as const
 await verify('odd-batches', options, async ({ small, seed, batches }, { directory, check, say }) => {
   const count = Number(batches ?? (small ? 50 : 200))
-  say(`seed ${seed}, ${count} batches of each codec`)
+  say(`${count} batches of each codec`)
   const [kafka, broker] = await Promise.all([
     startKafka({ directory: join(directory, 'kafka') }),
     startBroker({ directory: join(directory, 'millrace') }),

@@ -19,7 +19,7 @@ import { seededFractions } from '../kit/random.ts'
 import { type Crasher, crashRepeatedly } from './crashes/crash-loop.ts'
 import { Producers, type Topic } from './crashes/producers.ts'
 import { LoopDisk } from './lib/loop-disk.ts'
-import { verify } from './lib/verify.ts'
+import { SEED_OPTION, verify } from './lib/verify.ts'
 
 /** A new file system follows, since reading everything back would otherwise take most of the time. */
 const CYCLES_PER_DISK = 20
@@ -125,15 +125,15 @@ class PowerCuts implements Crasher {
 
 const OPTIONS = {
   cycles: { type: 'string' },
-  seed: { type: 'string' },
+  seed: SEED_OPTION,
   filesystem: { type: 'string', default: 'ext4' },
   ring: { type: 'boolean', default: false },
 } as const
 
 await verify('power-loss', OPTIONS, async ({ small, filesystem, ring, ...flags }, report) => {
   const { directory, say, check } = report
-  const { cycles = small ? Object.keys(TARGETS).length : 100, seed = Date.now() % 1e6 } = flags
-  say(`seed ${seed}: ${cycles} power cuts under load, on ${filesystem}`)
+  const { cycles = small ? Object.keys(TARGETS).length : 100, seed } = flags
+  say(`${cycles} power cuts under load, on ${filesystem}`)
   const random = seededFractions(Number(seed))
   const faults = new DiskFaults(directory, join(directory, 'disk'))
   const environment = { ...faults.environment, ...(ring && { MILLRACE_FAULTS_RING: '1' }) }

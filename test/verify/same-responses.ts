@@ -7,21 +7,20 @@
 import { openBroker } from '../../scripts/clients/lib/brokers.ts'
 import { Client } from '../kit/client.ts'
 import { seededFractions } from '../kit/random.ts'
-import { verify } from './lib/verify.ts'
+import { SEED_OPTION, verify } from './lib/verify.ts'
 import { BrokerSide } from './same-responses/broker-side.ts'
 import { RandomRequests } from './same-responses/random-requests.ts'
 
 const SHOWN_MAX = 20
 
 const options = {
-  seed: { type: 'string', default: `${Date.now() % 1e6}` },
+  seed: SEED_OPTION,
   requests: { type: 'string' },
   theirs: { type: 'string', default: 'kafka' },
 } as const
 
 await verify('same-responses', options, async (flags, { directory, check, say }) => {
   const count = Number(flags.requests ?? (flags.small ? 300 : 2000))
-  say(`seed ${flags.seed}`)
   const sides = await Promise.all(
     [flags.theirs, 'millrace'].map(
       async (which) => new BrokerSide(await Client.connect((await openBroker(which, directory)).port)),

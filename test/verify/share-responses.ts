@@ -9,7 +9,7 @@
 // Messages and times are not compared. A difference that is intended is counted under its reason.
 import { Random } from '../kit/random.ts'
 import { outline } from './lib/outline.ts'
-import { verify } from './lib/verify.ts'
+import { SEED_OPTION, verify } from './lib/verify.ts'
 import { members } from './share-responses/members.ts'
 import { records } from './share-responses/records.ts'
 import { openSide, type Part, type Side } from './share-responses/side.ts'
@@ -19,12 +19,11 @@ const SHOWN_MAX = 4
 
 const options = {
   only: { type: 'string', default: 'members,records' },
-  seed: { type: 'string', default: `${Date.now() % 1e6}` },
+  seed: SEED_OPTION,
   count: { type: 'string' },
 } as const
 
 await verify('share-responses', options, async ({ only, seed, count, small }, { directory, check, say }) => {
-  say(`seed ${seed}`)
   const sides = await Promise.all(['kafka', 'millrace'].map((which) => openSide(which, directory)))
   const parts: Record<string, Part> = { members, records }
   for (const name of only.split(',')) {

@@ -4,7 +4,7 @@
 // `kafka-transactions` aborts the open transactions, and the markers are compared. A compacted topic goes through
 // millrace's cleaner on the way.
 //
-//   npm run verify -- transactions [--seed 1]     needs a JDK, kcat, Go, and Maven once
+//   npm run verify -- transactions [--seed N]     needs a JDK, kcat, Go, and Maven once
 
 import { cpSync, existsSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
@@ -17,7 +17,7 @@ import { startKafka } from '../kit/kafka-process.ts'
 import type { NodeProcess } from '../kit/node-process.ts'
 import { runToEnd } from '../kit/run.ts'
 import { filesOf } from './lib/dump-log.ts'
-import { verify } from './lib/verify.ts'
+import { SEED_OPTION, verify } from './lib/verify.ts'
 import { abortedOverSegments, compareDumps, lastMarkerOf } from './transactions/files.ts'
 import { expectedResults, listAtBothLevels, offsetOf, readsFor, readWithKcat } from './transactions/reads.ts'
 
@@ -35,7 +35,7 @@ const KAFKA = {
 type Server = { readonly port: number }
 type Results = Map<string, string>
 
-await verify('transactions', { seed: { type: 'string', default: '1' } }, async (options, { directory, check, say }) => {
+await verify('transactions', { seed: SEED_OPTION }, async (options, { directory, check, say }) => {
   const seed = Number(options.seed)
   const transactions = options.small ? 200 : 2000
   const { command: goCommand } = (await installClient('franz-go')).installation

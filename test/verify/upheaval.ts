@@ -3,11 +3,11 @@
 //
 //   npm run verify -- upheaval [--seed N] [--seeds COUNT] [--small] [--keep]
 import { runParts } from './lib/parts.ts'
-import { type Report, verify } from './lib/verify.ts'
+import { type Report, SEED_OPTION, verify } from './lib/verify.ts'
 import { Upheaval } from './upheaval/history.ts'
 
 const options = {
-  seed: { type: 'string', default: '1' },
+  seed: SEED_OPTION,
   seeds: { type: 'string' },
 } as const
 

@@ -8,6 +8,7 @@ import { batchOf, produceBatch, produceRecords } from '../../../src/client/recor
 import { Client } from '../../kit/client.ts'
 import { commit, findCoordinators } from '../../kit/group-client.ts'
 import { seededFractions } from '../../kit/random.ts'
+import { LONG } from '../../kit/tier.ts'
 import { until } from '../../kit/until.ts'
 import { millrace as run } from './millrace.ts'
 
@@ -52,7 +53,7 @@ async function fill(topic: string, weights: readonly number[]): Promise<number[]
   return weights.slice(0, 5).map((_, key) => keys.filter((each) => each === key).length / RECORDS)
 }
 
-test('of Zipf keys the five hottest are named, each share within 3 points', async () => {
+test('of Zipf keys the five hottest are named, each share within 3 points', LONG, async () => {
   const shares = await fill(
     'zipf',
     Array.from({ length: 1000 }, (_, rank) => 1 / (rank + 1) ** 1.2),
@@ -72,7 +73,7 @@ test('of Zipf keys the five hottest are named, each share within 3 points', asyn
   ])
 })
 
-test.each([8, 64, 1000])('%i uniform keys name none', async (count) => {
+test.each([8, 64, 1000])('%i uniform keys name none', LONG, async (count) => {
   await fill(`uniform-${count}`, new Array(count).fill(1))
   expect((await millrace(`topic hot uniform-${count}`)).slice(2)).toEqual(['no partition is hot', 'no key is hot'])
 })

@@ -8,7 +8,6 @@ import { Codec } from '../../../src/base/model/codec.ts'
 import { batchOf } from '../../kit/batches.ts'
 import { type Client, createTopic, deleteRecords, produce } from '../../kit/client.ts'
 import { TestBroker } from '../../kit/test-broker.ts'
-import { isFullTier } from '../../kit/tier.ts'
 import { millrace } from './millrace.ts'
 
 const SMALL_SEGMENTS = { 'segment.bytes': 1 << 20 }
@@ -76,7 +75,7 @@ async function flip(path: string, position: number): Promise<void> {
 
 const verdicts = (lines: string[]) => lines.map((line) => line.replace(/^([\w-]+: \w+): .*/, '$1'))
 
-describe.runIf(isFullTier)('check', () => {
+describe('check', () => {
   test.each(['killed', 'stopped'])('a %s node has lost nothing, and nothing is changed', async (name) => {
     const directory = join(scratch, name)
     const before = await hashes(directory)

@@ -3,7 +3,6 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmdirSync, rmSync, w
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { isFullTier } from '../../kit/tier.ts'
 
 type Package = typeof import('../../../src/index.ts')
 type RunningEngine = Awaited<ReturnType<Package['Engine']['open']>>
@@ -48,7 +47,7 @@ async function values(log: Log, partition: number, options = {}): Promise<string
 
 const names = (count: number, prefix = 'r') => Array.from({ length: count }, (_, i) => `${prefix}${i}`)
 
-describe.each(isFullTier ? [0, 1, 2] : [2])('with %i threads of its own', (shards) => {
+describe.each([0, 1, 2])('with %i threads of its own', (shards) => {
   test.each(['os', 'durable'] as const)(
     '%s: what was flushed is read back, and again after a restart',
     async (durability) => {
@@ -104,7 +103,7 @@ describe.each(isFullTier ? [0, 1, 2] : [2])('with %i threads of its own', (shard
   })
 })
 
-describe.runIf(isFullTier)('reading', () => {
+describe('reading', () => {
   test('from an offset, from a time, in small pieces, from memory and from segments', async () => {
     const settings = { 'log.segment.bytes': 1 << 20 }
     const log = await (await open({ settings, batchBytes: 4096 })).topic('events')
@@ -346,7 +345,7 @@ describe('topics', () => {
   })
 })
 
-describe.runIf(isFullTier)('the end', () => {
+describe('the end', () => {
   test('close finishes what was appended, and rejects what comes after', async () => {
     const { EngineClosedError } = millrace
     await open({ memoryBytes: 8 << 20, lingerMs: 60_000 })

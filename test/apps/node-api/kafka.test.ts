@@ -1,14 +1,14 @@
 import { beforeAll, describe } from 'vitest'
 import type { RemoteLog } from '../../../src/apps/node-api/index.ts'
 import { removeDirectory, temporaryDirectory } from '../../kit/directories.ts'
-import { hasKafka } from '../../kit/kafka.ts'
+import { WITH_KAFKA } from '../../kit/kafka.ts'
 import { startKafka } from '../../kit/kafka-process.ts'
 import { testAdmin } from './admin-suite.ts'
 import { connect, QUICK_GROUPS } from './package.ts'
 import { testSteering } from './steering-suite.ts'
 import { testLog } from './suite.ts'
 
-describe.runIf(hasKafka)('on Apache Kafka', () => {
+describe('on Apache Kafka', WITH_KAFKA, () => {
   let log: RemoteLog
   beforeAll(async () => {
     const directory = temporaryDirectory('node-api')

@@ -7,10 +7,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { Client } from '../../../src/client/client.ts'
 import { produceRecords } from '../../../src/client/records.ts'
 import { partitionsOf, valuesIn, withClient } from '../../kit/admin.ts'
-import { isFullTier } from '../../kit/tier.ts'
 import { retry, until } from '../../kit/until.ts'
-
-const slow = test.runIf(isFullTier)
 
 type Package = typeof import('../../../src/index.ts')
 const { Broker, Cluster }: Package = await import(new URL('../../../dist/esm/index.js', import.meta.url).href)
@@ -166,26 +163,23 @@ describe('three nodes', () => {
     await expect(Cluster.start({ settings: { 'num.partitions': 'many' } })).rejects.toThrow(/num.partitions/)
   })
 
-  slow(
-    'no acknowledged record is lost when the leader is killed, paused or stopped, nor when all are killed',
-    async () => {
-      const ends = ['kill', 'pause', 'stop'] as const
-      for (const end of ends) {
-        const leader = await cluster.leaderOf('orders')
-        await cluster[end](leader)
-        expect(await cluster.leaderOf('orders')).not.toBe(leader)
-        await at('orders', (client) => produceRecords(client, 'orders', 0, [{ value: end }]))
-        if (end === 'pause') cluster.resume(leader)
-        else await cluster.restart(leader)
-        await until(
-          async () => (await at('orders', (client) => partitionsOf(client, 'orders')))[0]!.isrNodes.length === 3,
-        )
-      }
-      await Promise.all(cluster.running.map((id) => cluster.kill(id)))
-      await Promise.all([1, 2, 3].map((id) => cluster.restart(id)))
-      expect(await valuesOf('orders')).toEqual(ends)
-    },
-  )
+  test('no acknowledged record is lost when the leader is killed, paused or stopped, nor when all are killed', async () => {
+    const ends = ['kill', 'pause', 'stop'] as const
+    for (const end of ends) {
+      const leader = await cluster.leaderOf('orders')
+      await cluster[end](leader)
+      expect(await cluster.leaderOf('orders')).not.toBe(leader)
+      await at('orders', (client) => produceRecords(client, 'orders', 0, [{ value: end }]))
+      if (end === 'pause') cluster.resume(leader)
+      else await cluster.restart(leader)
+      await until(
+        async () => (await at('orders', (client) => partitionsOf(client, 'orders')))[0]!.isrNodes.length === 3,
+      )
+    }
+    await Promise.all(cluster.running.map((id) => cluster.kill(id)))
+    await Promise.all([1, 2, 3].map((id) => cluster.restart(id)))
+    expect(await valuesOf('orders')).toEqual(ends)
+  })
 })
 
 test('with an authorizer the nodes work, and only the users with rights do', async () => {
@@ -209,7 +203,7 @@ test('with an authorizer the nodes work, and only the users with rights do', asy
   expect(await send('admin')).toMatchObject([{ baseOffset: '0' }])
 })
 
-slow('a closed cluster leaves no directory, thread or descriptor, also with a paused node', async () => {
+test('a closed cluster leaves no directory, thread or descriptor, also with a paused node', async () => {
   const own = (parent: string) =>
     (existsSync(parent) ? readdirSync(parent) : []).filter((name) => name.includes(`-${process.pid}-`))
   const left = () => ({
@@ -242,7 +236,7 @@ test('a single broker has its topics at once too', async () => {
   )
 })
 
-slow('a kill closes the connections that the node is just accepting', async () => {
+test('a kill closes the connections that the node is just accepting', async () => {
   const cluster = await Cluster.start({ nodes: 1, memory: true })
   onTestFinished(() => cluster.close())
   for (let round = 0; round < 3; round++) {

@@ -3,17 +3,15 @@
 import { expect, test } from 'vitest'
 import { DecodeError } from '../../../src/base/wire/errors.ts'
 import { Random } from '../../kit/random.ts'
-import { isFullTier } from '../../kit/tier.ts'
 import { type Codec, loadCodecs, versionsOf } from './support/messages.ts'
 
 const codecs = await loadCodecs()
 const named = codecs.map((codec) => [codec.message.name, codec] as const)
 
-/** Calls `visit` for each version and for the seeds 1 to `seeds`. The quick tier takes a fifth of them. */
+/** Calls `visit` for each version and for the seeds 1 to `seeds`. */
 function each(codec: Codec, seeds: number, visit: (version: number, random: Random, where: string) => void): void {
-  const last = isFullTier ? seeds : Math.ceil(seeds / 5)
   for (const version of versionsOf(codec.message))
-    for (let seed = 1; seed <= last; seed++) visit(version, new Random(seed), `v${version}, seed ${seed}`)
+    for (let seed = 1; seed <= seeds; seed++) visit(version, new Random(seed), `v${version}, seed ${seed}`)
 }
 
 test.each(named)('%s round-trips', (_name, codec) => {

@@ -2,7 +2,6 @@
 // for an imbalance.
 import { expect, test } from 'vitest'
 import { LEAVING_AT_ONCE, LEAVING_FACTOR } from '../../../src/base/config/balance-definitions.ts'
-import { isFullTier } from '../../kit/tier.ts'
 import { ClusterModel, GB, MINUTE } from '../../simulation/balance/model.ts'
 
 const inTurn =
@@ -277,7 +276,7 @@ test.each(['millrace.balance.mode is plan', 'broker 9 is Apache Kafka'])('it onl
   ])
 })
 
-test.runIf(isFullTier)('ten thousand leaders are rebalanced in a few rounds', () => {
+test('ten thousand leaders are rebalanced in a few rounds', () => {
   const model = new ClusterModel(3)
   for (let i = 0; i < 3; i++) model.addTopic(5000, () => [1, 2, 3])
   model.run(6 * MINUTE, MINUTE)

@@ -12,7 +12,6 @@ import { LogDirectoryError } from '../../../src/cluster/raft/store/log-directory
 import { CorruptLogError } from '../../../src/cluster/raft/store/log-scan.ts'
 import { makeSnapshot } from '../../../src/cluster/raft/store/make-snapshot.ts'
 import { seededRandom } from '../../kit/random.ts'
-import { isFullTier } from '../../kit/tier.ts'
 import { topicRecord, uuid } from '../metadata/records.ts'
 import { crc32c } from './crc32c.ts'
 import { FakeDisk, fakeEnv, PowerCut } from './fake-disk.ts'
@@ -231,7 +230,7 @@ describe('a file with a copy', () => {
     for (const path of paths) {
       const bytes = whole.bytesOf(path)
       const harms: ((disk: FakeDisk) => void)[] = [(disk) => disk.drop(path)]
-      for (let at = 0; at < bytes.length; at += isFullTier ? 3 : 41) {
+      for (let at = 0; at < bytes.length; at += 3) {
         harms.push((disk) => disk.setBytes(path, bytes.slice(0, at)))
         harms.push((disk) =>
           disk.setBytes(

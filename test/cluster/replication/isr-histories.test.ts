@@ -2,7 +2,7 @@
 // followers restart with less than they had; metadata is delayed.
 //
 // After each step every replica that the controller counts as in sync has everything that is committed.
-import { describe, expect, test } from 'vitest'
+import { describe } from 'vitest'
 import type { TopicSettings } from '../../../src/base/config/topic-configs.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { Counters, createCountersMemory } from '../../../src/base/observe/counters.ts'
@@ -16,7 +16,7 @@ import { LogProgress } from '../../../src/storage/log/log-progress.ts'
 import type { PartitionLog } from '../../../src/storage/log/partition-log.ts'
 import type { Routes } from '../../../src/storage/shard-storage/routes.ts'
 import { seededIntegers } from '../../kit/random.ts'
-import { testCanaries } from '../../simulation/histories.ts'
+import { atAll, testCanaries, testHistories } from '../../simulation/histories.ts'
 import { brokerRecord, uuid } from '../metadata/records.ts'
 
 const LEADER = 1
@@ -216,25 +216,17 @@ class History {
   }
 }
 
-/** The first seed that breaks the rule; null if none does. */
-function firstViolation(seeds: number): string | null {
-  for (let seed = 1; seed <= seeds; seed++) {
-    try {
-      new History(seed, 'none').run()
-    } catch (error) {
-      return `seed ${seed}: ${(error as Error).message}`
-    }
-  }
-  return null
-}
-
 describe('every replica in the ISR has everything that is committed', () => {
-  test('in 500 histories, in which replicas join again and again', () => {
-    expect(firstViolation(500)).toBe(null)
-    const history = new History(1, 'none')
-    history.run()
-    expect(history.joins).toBeGreaterThan(0)
-  })
+  testHistories(
+    'while replicas join again and again',
+    500,
+    (seed) => {
+      const history = new History(seed, 'none')
+      history.run()
+      return { joins: history.joins }
+    },
+    atAll(['joins']),
+  )
 
   const breaks = /is in sync and ends at/
   testCanaries<never, Bug>(

@@ -8,7 +8,6 @@ import { millraceCommand, startBroker } from '../../kit/broker-process.ts'
 import { Client } from '../../kit/client.ts'
 import { killNodes } from '../../kit/node-process.ts'
 import { run } from '../../kit/run.ts'
-import { isFullTier } from '../../kit/tier.ts'
 import { append, createTopic, readWhole, recordBatch } from '../../verify/lib/records.ts'
 
 let base: string
@@ -50,7 +49,7 @@ async function checkLog(): Promise<string> {
   return (await run(millraceCommand(['log', 'check', directory]))).stdout
 }
 
-test.runIf(isFullTier)('a damaged manifest is named by the check and by the start', async () => {
+test('a damaged manifest is named by the check and by the start', async () => {
   await runOnce('kill')
   flipLastBit('millrace-shard-0.manifest')
   expect(await checkLog()).toMatch(/millrace-shard-0.manifest.*cannot tell whether the journal is complete/)
@@ -59,7 +58,7 @@ test.runIf(isFullTier)('a damaged manifest is named by the check and by the star
   expect(broker.log).toContain('manifest is torn or damaged')
 })
 
-test.runIf(isFullTier)('a bad last batch of the metadata log is named by the check and by the start', async () => {
+test('a bad last batch of the metadata log is named by the check and by the start', async () => {
   await runOnce('stop')
   flipLastBit('__cluster_metadata-0/00000000000000000000.log')
   expect(await checkLog()).toMatch(/__cluster_metadata.*damaged.*The next start mends that from its copy/)
@@ -69,13 +68,13 @@ test.runIf(isFullTier)('a bad last batch of the metadata log is named by the che
   expect(await runOnce('stop')).toBe(1)
 })
 
-test.runIf(isFullTier)('with a damaged count of the runs, it has every record', async () => {
+test('with a damaged count of the runs, it has every record', async () => {
   await runOnce('stop')
   writeFileSync(join(directory, 'millrace.run'), 'x')
   expect([await runOnce('kill'), await runOnce('stop')]).toEqual([1, 2])
 })
 
-test.runIf(isFullTier)('a damaged topic id does not make a stray of a partition with records', async () => {
+test('a damaged topic id does not make a stray of a partition with records', async () => {
   await runOnce('stop')
   flipLastBit('events-0/partition.metadata')
   expect(await checkLog()).toMatch(/events-0\/partition.metadata.*instead of/)
@@ -90,14 +89,14 @@ test.runIf(isFullTier)('a damaged topic id does not make a stray of a partition 
   expect(await runOnce('stop')).toBe(3)
 })
 
-test.runIf(isFullTier)('without the count of its runs, it keeps the records of later runs', async () => {
+test('without the count of its runs, it keeps the records of later runs', async () => {
   for (let run = 0; run < 3; run++) await runOnce('stop')
   writeFileSync(join(directory, 'millrace.run'), '')
   await runOnce('stop')
   expect(await runOnce('stop')).toBe(4)
 })
 
-test.runIf(isFullTier)('it needs its journals after a kill, but not after a clean shutdown', async () => {
+test('it needs its journals after a kill, but not after a clean shutdown', async () => {
   await runOnce('stop')
   remove(/^millrace-shard-/)
   expect(await runOnce('kill')).toBe(1)
@@ -107,56 +106,50 @@ test.runIf(isFullTier)('it needs its journals after a kill, but not after a clea
   await expect(runOnce('stop')).rejects.toThrow('millrace-shard-* of the last run are missing')
 })
 
-test.runIf(isFullTier)('with a damaged record of the needed run, it has every record', async () => {
+test('with a damaged record of the needed run, it has every record', async () => {
   await runOnce('kill')
   writeFileSync(join(directory, 'millrace.needed-run'), Buffer.alloc(2))
   expect(await runOnce('stop')).toBe(1)
 })
 
-test.runIf(isFullTier)(
-  'after its journal was made much smaller, it starts with the memory that it asks for',
-  async () => {
-    const first = await startBroker({ directory, settings: { 'millrace.journal.bytes': 2 ** 28 } })
-    const client = await Client.connect(first.port)
-    await createTopic(client, 'events', 1)
-    await append(client, 'events', [[0, recordBatch(['x'])]])
-    await first.kill()
+test('after its journal was made much smaller, it starts with the memory that it asks for', async () => {
+  const first = await startBroker({ directory, settings: { 'millrace.journal.bytes': 2 ** 28 } })
+  const client = await Client.connect(first.port)
+  await createTopic(client, 'events', 1)
+  await append(client, 'events', [[0, recordBatch(['x'])]])
+  await first.kill()
 
-    const small = {
-      'millrace.arena.bytes': 2 ** 25,
-      'socket.request.max.bytes': 2 ** 23,
-      'millrace.journal.bytes': 2 ** 24,
-    }
-    await expect(startBroker({ directory, settings: small })).rejects.toThrow(`millrace.arena.bytes=${2 ** 28}`)
-    await (await startBroker({ directory, settings: { ...small, 'millrace.arena.bytes': 2 ** 28 } })).stop()
-    const last = await Client.connect((await startBroker({ directory, settings: small })).port)
-    expect((await readWhole(last, 'events', 0, () => () => undefined)).end).toBe(1)
-  },
-)
+  const small = {
+    'millrace.arena.bytes': 2 ** 25,
+    'socket.request.max.bytes': 2 ** 23,
+    'millrace.journal.bytes': 2 ** 24,
+  }
+  await expect(startBroker({ directory, settings: small })).rejects.toThrow(`millrace.arena.bytes=${2 ** 28}`)
+  await (await startBroker({ directory, settings: { ...small, 'millrace.arena.bytes': 2 ** 28 } })).stop()
+  const last = await Client.connect((await startBroker({ directory, settings: small })).port)
+  expect((await readWhole(last, 'events', 0, () => () => undefined)).end).toBe(1)
+})
 
-test.runIf(isFullTier)(
-  'with an older metadata log, a partition that was written once becomes one whole stray',
-  async () => {
-    const metadata = join(directory, '__cluster_metadata-0')
-    const replaceMetadata = (copy: string) => {
-      rmSync(metadata, { recursive: true })
-      cpSync(join(base, copy), metadata, { recursive: true })
-    }
-    await runOnce('stop')
-    cpSync(metadata, join(base, 'older'), { recursive: true })
+test('with an older metadata log, a partition that was written once becomes one whole stray', async () => {
+  const metadata = join(directory, '__cluster_metadata-0')
+  const replaceMetadata = (copy: string) => {
+    rmSync(metadata, { recursive: true })
+    cpSync(join(base, copy), metadata, { recursive: true })
+  }
+  await runOnce('stop')
+  cpSync(metadata, join(base, 'older'), { recursive: true })
 
-    const broker = await startBroker({ directory, settings: { 'millrace.write.once.bytes': 50_000 } })
-    const client = await Client.connect(broker.port)
-    await createTopic(client, 'later', 1)
-    for (let i = 0; i < 30; i++) await append(client, 'later', [[0, recordBatch(['x'.repeat(100_000)])]])
-    await broker.kill()
-    cpSync(metadata, join(base, 'newer'), { recursive: true })
+  const broker = await startBroker({ directory, settings: { 'millrace.write.once.bytes': 50_000 } })
+  const client = await Client.connect(broker.port)
+  await createTopic(client, 'later', 1)
+  for (let i = 0; i < 30; i++) await append(client, 'later', [[0, recordBatch(['x'.repeat(100_000)])]])
+  await broker.kill()
+  cpSync(metadata, join(base, 'newer'), { recursive: true })
 
-    replaceMetadata('older')
-    await (await startBroker({ directory })).stop()
-    expect(readdirSync(directory).filter((name) => name.endsWith('-stray'))).toHaveLength(1)
-    replaceMetadata('newer')
-    const restored = await Client.connect((await startBroker({ directory })).port)
-    expect((await readWhole(restored, 'later', 0, () => () => undefined)).end).toBe(30)
-  },
-)
+  replaceMetadata('older')
+  await (await startBroker({ directory })).stop()
+  expect(readdirSync(directory).filter((name) => name.endsWith('-stray'))).toHaveLength(1)
+  replaceMetadata('newer')
+  const restored = await Client.connect((await startBroker({ directory })).port)
+  expect((await readWhole(restored, 'later', 0, () => () => undefined)).end).toBe(30)
+})

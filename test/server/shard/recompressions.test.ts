@@ -22,7 +22,6 @@ import { crc32c } from '../../cluster/raft/crc32c.ts'
 import { FakeDisk } from '../../cluster/raft/fake-disk.ts'
 import { recordsIn } from '../../kit/batches.ts'
 import { Random } from '../../kit/random.ts'
-import { isFullTier } from '../../kit/tier.ts'
 import { type Appended, SmallNode } from '../../simulation/small-node.ts'
 
 const JOURNAL_BYTES = 16 << 20
@@ -190,7 +189,7 @@ test('later batches of a log wait behind one that is being recompressed, and oth
   expect(stored().map(([, value]) => value)).toEqual(['a', 'b', 'c', 'd'])
 })
 
-test.runIf(isFullTier)('each log keeps its producers’ order, in whichever order jobs finish', async () => {
+test('each log keeps its producers’ order, in whichever order jobs finish', async () => {
   for (let seed = 1; seed <= 30; seed++) {
     const random = new Random(seed)
     await start({ 'compression.type': random.oneOf(['uncompressed', 'snappy', 'lz4']) }, 3)

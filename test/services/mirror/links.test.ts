@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { afterEach, expect, onTestFinished, test } from 'vitest'
 import { freePort } from '../../kit/ports.ts'
 import { Relay } from '../../kit/relay.ts'
+import { LONG } from '../../kit/tier.ts'
 import { startSites, stopSites } from './sites.ts'
 
 afterEach(stopSites)
@@ -20,7 +21,7 @@ async function sitesWithRelay() {
 
 const batchOfBytes = (bytes: number) => [randomBytes(bytes / 2).toString('hex')]
 
-test('a narrow link brings the first records of a large backlog within seconds', async () => {
+test('a narrow link brings the first records of a large backlog within seconds', LONG, async () => {
   const { east, west, relay } = await sitesWithRelay()
   await east.create('orders', {}, ...Array.from({ length: 200 }, () => batchOfBytes(50_000)))
   relay.bytesPerSecond = 100_000
@@ -31,7 +32,7 @@ test('a narrow link brings the first records of a large backlog within seconds',
   await west.untilRange('orders', 0, 200)
 })
 
-test('a batch that takes longer than the timeout of a request is copied', async () => {
+test('a batch that takes longer than the timeout of a request is copied', LONG, async () => {
   const { east, west, relay } = await sitesWithRelay()
   await east.create('orders', {})
   await west.ok('mirror start east --topics orders')

@@ -13,7 +13,7 @@ import { decodeProducerSnapshot } from '../../../src/storage/log/segment/produce
 import { crc32c } from '../../base/wire/support/crc32c.ts'
 import { batchOf } from '../../kit/batches.ts'
 import { produce } from '../../kit/client.ts'
-import { hasKafka, kafkaCommand } from '../../kit/kafka.ts'
+import { kafkaCommand, WITH_KAFKA } from '../../kit/kafka.ts'
 import { freePort } from '../../kit/ports.ts'
 import { Relay } from '../../kit/relay.ts'
 import { endTransaction, initProducer, readCommitted, write } from '../../kit/transaction-client.ts'
@@ -192,8 +192,9 @@ test('the snapshot that Apache Kafka would load after a promotion has no copied 
   expect(await producersAtStop()).toEqual([])
 })
 
-test.skipIf(!hasKafka)(
+test(
   "Java's producers of both sites, with one id, outlive a failover that cuts off an acknowledgement",
+  WITH_KAFKA,
   async ({ onTestFinished }) => {
     // Clients reach the first site only through the relay, and the mirror reaches it directly.
     const clientPort = await freePort()

@@ -12,7 +12,7 @@ import { type Client, createTopic, fetch, offsetAt, produce } from '../../kit/cl
 import { commit, committed, findCoordinators, type Joined, join, sync } from '../../kit/group-client.ts'
 import { freePort } from '../../kit/ports.ts'
 import type { NodeSettings } from '../../kit/settings.ts'
-import { TestBroker } from '../../kit/test-broker.ts'
+import { PLACE_BY_TIER, TestBroker } from '../../kit/test-broker.ts'
 
 const QUICK = {
   'millrace.shards': 2,
@@ -33,7 +33,7 @@ export class Site {
   }
 
   async start(more: NodeSettings = {}): Promise<this> {
-    if (this.broker === undefined) this.broker = await TestBroker.start(this.settings)
+    if (this.broker === undefined) this.broker = await TestBroker.start(this.settings, PLACE_BY_TIER)
     else await this.broker.start({ ...this.settings, ...more })
     this.client = await this.broker.connect()
     return this

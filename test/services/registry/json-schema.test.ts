@@ -5,7 +5,7 @@ import { Document } from '../../../src/services/registry/json-schema/compile.ts'
 import { matches } from '../../../src/services/registry/json-schema/pattern.ts'
 import { accepts } from '../../../src/services/registry/json-schema/validate.ts'
 import { Random } from '../../kit/random.ts'
-import { isFullTier } from '../../kit/tier.ts'
+import { LONG } from '../../kit/tier.ts'
 import { jsonValue, pairOf, parse, rulesOf } from './generated.ts'
 
 const SEEDS = Number(process.env.SCHEMA_SEEDS ?? 1000)
@@ -83,7 +83,7 @@ function withOverlaps(_: string, value: { oneOf?: unknown; allOf?: unknown[] } |
     : { ...value, oneOf: undefined, allOf: [...(value.allOf ?? []), { anyOf: value.oneOf }] }
 }
 
-test.runIf(isFullTier)('generated data of an accepted writer is valid for its reader, by another validator', () => {
+test('generated data of an accepted writer is valid for its reader, by another validator', LONG, () => {
   const random = new Random(1)
   const values = Array.from({ length: 400 }, () => jsonValue(random))
   let accepted = 0

@@ -9,7 +9,7 @@ import type { Schema } from '../../../src/services/registry/format/schema.ts'
 import { BUILT_IN } from '../../../src/services/registry/protobuf/built-in.ts'
 import { removeDirectory, temporaryDirectory } from '../../kit/directories.ts'
 import { Random } from '../../kit/random.ts'
-import { isFullTier } from '../../kit/tier.ts'
+import { LONG } from '../../kit/tier.ts'
 import { pairOf, parse, rulesOf } from './generated.ts'
 
 const SEEDS = Number(process.env.SCHEMA_SEEDS ?? 1000)
@@ -185,29 +185,26 @@ function seen(read: ReflectMessage, written: ReflectMessage): number[] {
   })
 }
 
-test.runIf(isFullTier)(
-  'generated data of an accepted writer is read by its reader, with every field that both know',
-  () => {
-    let accepted = 0
-    let fields = 0
-    for (let seed = 1; seed <= SEEDS; seed++) {
-      const pair = pairOf('PROTOBUF', seed)
-      if (rulesOf('PROTOBUF', ...pair) !== '') continue
-      const [reader, writer] = pair.map(
-        (text) => createFileRegistry(descriptorOf(parse('PROTOBUF', text)), () => undefined).getMessage('A')!,
-      )
-      for (let i = 0, random = new Random(seed); i < 5; i++) {
-        const written = filled(writer!, random, 3)
-        const values = seen(reflect(reader!, fromBinary(reader!, toBinary(writer!, written.message))), written)
-        expect(
-          values.filter((value) => value !== 1),
-          `seed ${seed}: ${pair}`,
-        ).toEqual([])
-        fields += values.length
-      }
-      accepted++
+test('generated data of an accepted writer is read by its reader, with every field that both know', LONG, () => {
+  let accepted = 0
+  let fields = 0
+  for (let seed = 1; seed <= SEEDS; seed++) {
+    const pair = pairOf('PROTOBUF', seed)
+    if (rulesOf('PROTOBUF', ...pair) !== '') continue
+    const [reader, writer] = pair.map(
+      (text) => createFileRegistry(descriptorOf(parse('PROTOBUF', text)), () => undefined).getMessage('A')!,
+    )
+    for (let i = 0, random = new Random(seed); i < 5; i++) {
+      const written = filled(writer!, random, 3)
+      const values = seen(reflect(reader!, fromBinary(reader!, toBinary(writer!, written.message))), written)
+      expect(
+        values.filter((value) => value !== 1),
+        `seed ${seed}: ${pair}`,
+      ).toEqual([])
+      fields += values.length
     }
-    expect(accepted).toBeGreaterThan(SEEDS / 4)
-    expect(fields).toBeGreaterThan(accepted * 5)
-  },
-)
+    accepted++
+  }
+  expect(accepted).toBeGreaterThan(SEEDS / 4)
+  expect(fields).toBeGreaterThan(accepted * 5)
+})

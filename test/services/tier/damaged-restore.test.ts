@@ -7,10 +7,11 @@ import { produce } from '../../kit/client.ts'
 import { Random } from '../../kit/random.ts'
 import { endTransaction, initProducer, whenComplete, write } from '../../kit/transaction-client.ts'
 import { until } from '../../kit/until.ts'
+import { FIRST_SEED, seedsOf } from '../../simulation/seeds.ts'
 import { numbers, offsetOf, RETAINING, untilEvicted } from './history.ts'
 import { scratch, start } from './node.ts'
 
-const SEEDS = Number(process.env.DAMAGE_SEEDS ?? 16)
+const SEEDS = seedsOf(4)
 const QUICK = { ...RETAINING, 'millrace.tier.roll.ms': 30, 'transaction.state.log.num.partitions': 1 }
 
 type Node = Awaited<ReturnType<typeof start>>
@@ -47,14 +48,15 @@ function damage(path: string, random: Random): void {
 }
 
 test('a restore from a damaged store deletes no object, and names each gap', {
-  timeout: 180_000 + SEEDS * 10_000,
+  timeout: 180_000 + SEEDS.length * 10_000,
 }, async () => {
   const history = await writeHistory()
   const objects = history.keys.slice(0, -1)
   const manifest = history.keys.at(-1)!
   const baseOf = (key: string) => Number(/\/(\d{20})-/.exec(key)![1])
   const outcomes = new Set<boolean>()
-  for (const seed of numbers(1, SEEDS + 1)) {
+  // It goes on until one restore has had gaps and one has not.
+  for (let seed = FIRST_SEED; SEEDS.includes(seed) || outcomes.size < 2; seed++) {
     const random = new Random(seed)
     const directory = scratch()
     cpSync(history.directory, directory, { recursive: true })
@@ -100,5 +102,4 @@ test('a restore from a damaged store deletes no object, and names each gap', {
     expect(await node.offline('tier verify'), said).toMatch(/^exit 0/)
     await node.broker.stop()
   }
-  expect(outcomes.size).toBe(2)
 })

@@ -7,7 +7,7 @@ import { removeDirectory, temporaryDirectory } from '../../kit/directories.ts'
 import { keysIn, startBucket, storeOf } from '../../kit/object-store.ts'
 import { runToEnd } from '../../kit/run.ts'
 import { type NodeSettings, propertiesOf } from '../../kit/settings.ts'
-import { TestBroker } from '../../kit/test-broker.ts'
+import { PLACE_BY_TIER, TestBroker } from '../../kit/test-broker.ts'
 import { until } from '../../kit/until.ts'
 import { fill, OFTEN, TIERED, untilEvicted } from './history.ts'
 
@@ -37,7 +37,7 @@ export async function bucket() {
 export async function start(given: NodeSettings = {}, configs: Record<string, string | number> | null = {}) {
   const directory = scratch()
   const settings = { ...OFTEN, 'millrace.tier.url': `file://${directory}`, ...given }
-  const broker = await TestBroker.start(settings)
+  const broker = await TestBroker.start(settings, PLACE_BY_TIER)
   onTestFinished(() => broker.destroy())
   const store = propertiesOf(settings)
     .filter((each) => each.startsWith('millrace.tier.'))

@@ -20,8 +20,9 @@ import {
   produce,
 } from '../../kit/client.ts'
 import { NodeProcess } from '../../kit/node-process.ts'
-import { hasMinio, keysIn, SECRET, startMinio, storeOf } from '../../kit/object-store.ts'
+import { keysIn, SECRET, startMinio, storeOf, WITH_MINIO } from '../../kit/object-store.ts'
 import { hasProgram, runToEnd } from '../../kit/run.ts'
+import { LONG } from '../../kit/tier.ts'
 import { endTransaction, initProducer, whenComplete, write } from '../../kit/transaction-client.ts'
 import { until } from '../../kit/until.ts'
 import { FIRST_MS, fill, numbers, OFTEN, offsetOf, padded, RETAINING, read, TIERED, untilEvicted } from './history.ts'
@@ -210,46 +211,43 @@ test("another broker's directory with evicted segments is refused by name", asyn
   expect(await offsetOf(await broker.connect(), -2)).toBe(400)
 })
 
-test.runIf(hasMinio)(
-  'a bucket that is down, loses responses and damages chunks holds up no other partition',
-  async () => {
-    const { faults, settings, close } = await startMinio(scratch())
-    onTestFinished(async () => void (await close()))
-    const node = await startFilled(settings('faults', true))
-    faults.isDown = true
-    await fill(node.client, 450, 650)
-    await produce(node.client, 'events', 1, batchOf(['local']))
-    const { partitions } = await fetchAll(
-      node.client,
-      'events',
-      [
-        [0, 0],
-        [1, 0],
-      ],
-      { maxWaitMs: 600_000 },
-    )
-    expect(partitions.map(({ errorCode, bytes }) => [errorCode, bytes.length > 0])).toEqual([
-      [0, false],
-      [0, true],
-    ])
-    await node.untilStatus('tiered storage fails')
-    const configs = await node.command('config describe --broker 1 --all')
-    expect([configs.includes('secret.access.key'), configs.includes(SECRET)], configs).toEqual([true, false])
-    Object.assign(faults, { isDown: false, rangesToDamage: 3, writesToLose: 2 })
-    await untilEvicted(node.client, 600)
-    expect(await read(node.client)).toEqual(numbers(0, 650))
-    expect(faults.rangesToDamage).toBe(0)
-    await until(async () => (await node.runs()) === 6)
-    faults.delayMs = 3000
-    const topics = [
-      { name: 'events', partitions: [{ partitionIndex: 0, currentLeaderEpoch: -1, timestamp: FIRST_MS + 5 }] },
-    ]
-    for (const client of await node.broker.connectMany(2)) {
-      const response = await client.call(listOffsetsApi, { replicaId: -1, isolationLevel: 0, topics, timeoutMs: 100 })
-      expect(response.topics[0]!.partitions[0]!.errorCode).toBe(ErrorCode.RequestTimedOut)
-    }
-  },
-)
+test('a bucket that is down, loses responses and damages chunks holds up no other partition', WITH_MINIO, async () => {
+  const { faults, settings, close } = await startMinio(scratch())
+  onTestFinished(async () => void (await close()))
+  const node = await startFilled(settings('faults', true))
+  faults.isDown = true
+  await fill(node.client, 450, 650)
+  await produce(node.client, 'events', 1, batchOf(['local']))
+  const { partitions } = await fetchAll(
+    node.client,
+    'events',
+    [
+      [0, 0],
+      [1, 0],
+    ],
+    { maxWaitMs: 600_000 },
+  )
+  expect(partitions.map(({ errorCode, bytes }) => [errorCode, bytes.length > 0])).toEqual([
+    [0, false],
+    [0, true],
+  ])
+  await node.untilStatus('tiered storage fails')
+  const configs = await node.command('config describe --broker 1 --all')
+  expect([configs.includes('secret.access.key'), configs.includes(SECRET)], configs).toEqual([true, false])
+  Object.assign(faults, { isDown: false, rangesToDamage: 3, writesToLose: 2 })
+  await untilEvicted(node.client, 600)
+  expect(await read(node.client)).toEqual(numbers(0, 650))
+  expect(faults.rangesToDamage).toBe(0)
+  await until(async () => (await node.runs()) === 6)
+  faults.delayMs = 3000
+  const topics = [
+    { name: 'events', partitions: [{ partitionIndex: 0, currentLeaderEpoch: -1, timestamp: FIRST_MS + 5 }] },
+  ]
+  for (const client of await node.broker.connectMany(2)) {
+    const response = await client.call(listOffsetsApi, { replicaId: -1, isolationLevel: 0, topics, timeoutMs: 100 })
+    expect(response.topics[0]!.partitions[0]!.errorCode).toBe(ErrorCode.RequestTimedOut)
+  }
+})
 
 test('a run of several chunks is served from any of them, but never from a corrupt one', async () => {
   const node = await start({}, { 'segment.bytes': 10_100_000 })
@@ -303,7 +301,7 @@ test('with uploads disabled the tier stays readable, and they go on where they e
   await untilEvicted(node.client, 600)
 })
 
-test('a partition that moves between shards all the time is uploaded, evicted and read', async () => {
+test('a partition that moves between shards all the time is uploaded, evicted and read', LONG, async () => {
   const directory = scratch()
   const script = fileURLToPath(new URL('../../scenarios/restless-broker.mjs', import.meta.url))
   const settings = Object.entries({

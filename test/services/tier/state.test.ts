@@ -7,12 +7,9 @@ import { deleteTopic } from '../../kit/client.ts'
 import { storeOf } from '../../kit/object-store.ts'
 import { freePort } from '../../kit/ports.ts'
 import { setScramPassword } from '../../kit/security.ts'
-import { isFullTier } from '../../kit/tier.ts'
 import { retry } from '../../kit/until.ts'
 import { fill } from './history.ts'
 import { scratch, start, startFilled } from './node.ts'
-
-const slow = test.runIf(isFullTier)
 
 const NO_STORE = { 'millrace.tier.url': '' }
 
@@ -30,7 +27,7 @@ async function withRegistry(settings = {}, configs: Record<string, string> | nul
   return { ...node, register }
 }
 
-slow('schemas keep their ids, later ids are skipped, and a registry with other schemas is refused', async () => {
+test('schemas keep their ids, later ids are skipped, and a registry with other schemas is refused', async () => {
   const old = await withRegistry(NO_STORE)
   const fresh = await withRegistry(NO_STORE)
   const used = await withRegistry(NO_STORE)
@@ -71,7 +68,7 @@ test('an import says what it leaves out, and changes no default under topics tha
     expect(await node.command(`state ${verb} ${file}`)).toMatch(/^exit 1.*has been edited/s)
 })
 
-slow('dead letters keep the rights of the user who directed them, and do not get those of the importer', async () => {
+test('dead letters keep the rights of the user who directed them, and do not get those of the importer', async () => {
   const settings = {
     ...NO_STORE,
     ...AUTHORIZER_SETTINGS,
@@ -97,7 +94,7 @@ slow('dead letters keep the rights of the user who directed them, and do not get
   await node.untilStatus("User:carol has set the group's dead-letter configs, and lacks Describe on events")
 })
 
-slow('a group that had read beyond the tier resumes at its end, and --state chooses among two clusters', async () => {
+test('a group that had read beyond the tier resumes at its end, and --state chooses among two clusters', async () => {
   const first = await startFilled()
   expect(await first.command('group reset-offsets readers --topic events:0 --to-offset 430')).toMatch(/^exit 0/)
   await first.untilSaved()
@@ -118,7 +115,7 @@ test('the state names a folder that has vanished', async () => {
   expect(await node.offline('tier verify')).toMatch(/^exit 1.*events-0: records at offsets 0 to 399 are lost/s)
 })
 
-slow('the last state with the schemas stays when their topic is deleted', async () => {
+test('the last state with the schemas stays when their topic is deleted', async () => {
   const node = await withRegistry({}, {})
   await node.register('a', 'long')
   await node.untilSaved()

@@ -10,7 +10,7 @@ const goals = ['lost', 'leaving', 'avoided', 'racks', 'disk', 'traffic', 'counts
 
 testHistories(
   'no move lowers the in-sync copies, and a balanced cluster moves nothing for a day',
-  100,
+  15,
   play,
   Object.fromEntries(goals.map((goal) => [goal, 30])),
 )

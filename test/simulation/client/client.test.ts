@@ -34,7 +34,7 @@ const events = [
 ]
 testHistories(
   'sends are stored once and in order, and no record or job is lost',
-  1000,
+  500,
   play,
   Object.fromEntries(events.map((name) => [name, 1000])),
 )

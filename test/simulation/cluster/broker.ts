@@ -59,6 +59,8 @@ export class SimulatedBroker implements QuorumPlace {
   boots = 1
   run = 0
   hasPower = true
+  /** The shards get no metadata before this time, while the heartbeats go on. */
+  staleUntilMs = 0
   #isDiskStuck = false
   /** Null while the broker is down. */
   process: BrokerProcess | null = null
@@ -435,7 +437,8 @@ class BrokerProcess {
   /** Metadata is held back while the logs recover or a partition moves. */
   #takeMetadata(): void {
     const isRecovering = this.node !== null && !this.isOpen
-    if (isRecovering || this.#moving !== null || this.#world.random() % 4 === 0) return
+    const isStale = this.#world.agenda.nowMs < this.#broker.staleUntilMs
+    if (isRecovering || isStale || this.#moving !== null || this.#world.random() % 4 === 0) return
     for (const batch of this.#arrived.splice(0)) {
       for (const shard of this.node?.shards ?? []) shard.applyMetadata(batch)
       if (batch.isPart) continue

@@ -15,7 +15,6 @@ import { replaceMethod } from '../replace-method.ts'
 export const CANARIES: Readonly<Record<string, Canary>> = {
   'recovery drops records that a follower has acknowledged': {
     breaks: /a consumer has read beyond the end|was acknowledged, and is lost/,
-    seed: 12,
     install: () =>
       replaceMethod(
         LogManager.prototype,
@@ -29,7 +28,6 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'acknowledged records are not fsynced': {
     breaks: /is found damaged|was acknowledged, and is lost/,
-    seed: 10,
     install: () => {
       // The first fsync of a file goes through. Otherwise recovery would refuse the journal for its length alone.
       const synced = new WeakSet<FakeFile>()
@@ -46,7 +44,6 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'truncated records come back after a crash': {
     breaks: /is found damaged/,
-    seed: 136,
     install: () =>
       replaceMethod(
         JournalEntryWriter.prototype,
@@ -61,7 +58,6 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'after a start the end of the log counts as committed': {
     breaks: /is committed at broker \d+, and broker \d+ ends at/,
-    seed: 2,
     install: () =>
       replaceMethod(
         HighWatermarkTracker.prototype,
@@ -77,17 +73,14 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'an epoch without records is forgotten (KAFKA-7415)': {
     breaks: /epoch \d+ has begun, and -?\d+ is known/,
-    seed: 5,
     install: () => replaceMethod(PartitionLog.prototype, 'beginEpoch', () => () => false),
   },
   'a coordinator starts without the committed offsets': {
     breaks: /committed \d+, and gets -1/,
-    seed: 5,
     install: () => replaceMethod(GroupMachine.prototype, 'replay', () => () => undefined),
   },
   'a power cut takes a broker out of the eligible leader replicas': {
     breaks: /leads by an unclean election/,
-    seed: 9,
     install: () => replaceMethod(RunRecordKeeper.prototype, 'onMetadata', () => () => undefined),
   },
 }

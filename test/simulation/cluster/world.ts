@@ -20,7 +20,7 @@ import { BROKERS } from './control-thread.ts'
 import { Controllers } from './controllers.ts'
 import { type DamageClimate, Damages } from './damage.ts'
 import { Faults, SYNC_MS_MAX } from './faults.ts'
-import { GROUP_SETTINGS, type GrowthOutcome, GrowthPlay } from './growth/play.ts'
+import { GROUP_SETTINGS, type GrowthClimate, type GrowthOutcome, GrowthPlay } from './growth/play.ts'
 import { Network } from './network.ts'
 import { KIND_NAMES, SimulatedTopic } from './topics.ts'
 
@@ -152,10 +152,15 @@ export class World {
   readonly #seen = new Map<string, SeenLog>()
 
   /**
-   * With `damage`, one broker's disk damages its files, and every committed record has two replicas. With `grows`, the
+   * With `damage`, one broker's disk damages its files, and every committed record has two replicas. With `growth`, the
    * cluster has one topic, which grows, and the clients of growth/play.ts.
    */
-  constructor(seed: number, damage: Partial<DamageClimate> | null = null, grows = false) {
+  constructor(
+    seed: number,
+    damage: Partial<DamageClimate> | null = null,
+    growth: Partial<GrowthClimate> | null = null,
+  ) {
+    const grows = growth !== null
     const hasDamage = damage !== null
     this.#seed = seed
     this.random = seededRandom(seed)
@@ -208,7 +213,7 @@ export class World {
         ),
     )
     this.damages = hasDamage ? new Damages(this, damage) : null
-    this.growth = grows ? new GrowthPlay(this, this.topics[0]!) : null
+    this.growth = grows ? new GrowthPlay(this, this.topics[0]!, growth) : null
   }
 
   /**
@@ -536,8 +541,8 @@ export class World {
 }
 
 export class GrowingWorld extends World {
-  constructor(seed: number) {
-    super(seed, null, true)
+  constructor(seed: number, climate: Partial<GrowthClimate> = {}) {
+    super(seed, null, climate)
   }
 }
 

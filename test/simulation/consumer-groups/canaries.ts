@@ -81,7 +81,6 @@ export const CANARIES: Record<string, Canary> = {
   },
   'a conversion leaves the classic record': {
     breaks: /replaces a classic group that is not deleted/,
-    seed: 3,
     install: () => writing((records) => records.filter(({ key, value }) => key[1] !== 2 || value !== null)),
   },
   "a static member's predecessor stays in the log": {
@@ -95,7 +94,6 @@ export const CANARIES: Record<string, Canary> = {
   },
   'two threads of a process hold a task': {
     breaks: /a process holds a task twice/,
-    seed: 12,
     install: () => replaceMethod(StreamsGroup.prototype, 'isFreeFor', () => ModernGroup.prototype.isFreeFor),
   },
   'loaded members have no sessions': {
@@ -148,7 +146,6 @@ function downgradingQuietly(): () => void {
 export const KAFKA_CANARIES: Record<string, Canary> = {
   'KAFKA-16147: a partition that returns to its member while it is being revoked has no owner in the books': {
     breaks: /two members own a partition/,
-    seed: 7,
     install: () => {
       const returned = new WeakMap<object, Set<string>>()
       return together(
@@ -168,7 +165,6 @@ export const KAFKA_CANARIES: Record<string, Canary> = {
   },
   "KAFKA-17306: the load expects a group's records before those of its members": {
     breaks: /two members own a partition/,
-    seed: 3,
     install: () =>
       around(LoadedGroups.prototype, 'add', (original, groups, record, position) => {
         if (record?.part !== 'current' || groups.get(record.groupId)?.records.has('epoch ')) original(record, position)
@@ -176,7 +172,6 @@ export const KAFKA_CANARIES: Record<string, Canary> = {
   },
   'KAFKA-18916: a change of a topic that a regular expression matches causes no epoch': {
     breaks: /the group does not settle/,
-    seed: 127,
     install: () =>
       around(ConsumerGroup.prototype, 'topicNames', (_, group) =>
         new Set([...group.members.values()].flatMap(({ subscription }) => subscription.subscribedTopicNames)).values(),
@@ -196,18 +191,15 @@ export const KAFKA_CANARIES: Record<string, Canary> = {
   },
   'KAFKA-19449: a member waits for a partition that it has been revoking itself': {
     breaks: /a member waits for nobody/,
-    seed: 7,
     install: () =>
       around(ModernGroup.prototype, 'isFreeFor', (_, group, __, key, partition) => !group.ownerOf(key, partition)),
   },
   'KAFKA-19546: the successor of a static member downgrades the group, and nobody rebalances': {
     breaks: /the group does not settle/,
-    seed: 25,
     install: () => downgradingQuietly(),
   },
   'KAFKA-19720: a classic member keeps the regular expression of its predecessor': {
     breaks: /the group does not settle/,
-    seed: 7,
     install: () =>
       around(Membership.prototype, 'subscribe', (original, _, edit, id, subscription) => {
         const subscribedTopicRegex = edit.group.members.get(id)?.subscription.subscribedTopicRegex ?? ''
@@ -220,7 +212,6 @@ export const KAFKA_CANARIES: Record<string, Canary> = {
   },
   'KAFKA-19891: the removal of a regular expression causes no epoch': {
     breaks: /the group does not settle/,
-    seed: 7,
     install: () =>
       around(Membership.prototype, 'subscribe', (original, _, edit, id, subscription) => {
         const old = edit.group.members.get(id)?.subscription
@@ -231,7 +222,6 @@ export const KAFKA_CANARIES: Record<string, Canary> = {
   },
   'KAFKA-20254: committed offsets that come first in the log keep a streams group from loading': {
     breaks: /has two owners/,
-    seed: 4,
     install: () => {
       const withOffsets = new WeakSet<object>()
       return around(Loading.prototype, 'replay', (original, loading, key, value) => {
@@ -242,7 +232,6 @@ export const KAFKA_CANARIES: Record<string, Canary> = {
   },
   'KAFKA-20845: a downgrade is undone in memory, while its records are written': {
     breaks: /replaces a classic group that is not deleted/,
-    seed: 3,
     install: () =>
       around(Membership.prototype, 'conversionAfter', (original, _, edit) => {
         const downgrade: Change | null = original(edit)
@@ -256,7 +245,6 @@ export const KAFKA_CANARIES: Record<string, Canary> = {
 export const SHARE_CANARIES: Record<string, Canary> = {
   'KAFKA-20910: altering offsets does not raise the state epoch': {
     breaks: /an initialization undoes a later one/,
-    seed: 4,
     install: () =>
       around(StateChanges.prototype, 'initialize', (original, _, edit, starts, onOutcome) => {
         const { group, change } = edit
@@ -288,7 +276,6 @@ export const SHARE_CANARIES: Record<string, Canary> = {
   },
   'partitions that are initialized after the last join are never assigned': {
     breaks: /the group does not settle/,
-    seed: 11,
     install: () =>
       around(ShareEdit.prototype, 'advanceTarget', (original, { group }, ...given) => {
         group.hasNewPartitions = false

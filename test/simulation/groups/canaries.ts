@@ -23,7 +23,6 @@ export const CANARIES: Readonly<Record<string, Canary<never, Bug>>> = {
   },
   'an assignment is sent before it is durable': {
     breaks: TWO_OWNERS_IN_A_GENERATION,
-    seed: 5,
     bug: { assignsBeforeAppend: true },
   },
   'an append that failed counts as done': {
@@ -40,7 +39,6 @@ export const CANARIES: Readonly<Record<string, Canary<never, Bug>>> = {
   },
   'a heartbeat of an unknown member succeeds': {
     breaks: /has [2-9] owners/,
-    seed: 3,
     bug: {
       response: (event, response) => {
         if (isHeartbeat(event) && response.errorCode === UNKNOWN_MEMBER_ID) response.errorCode = 0
@@ -57,7 +55,6 @@ export const CANARIES: Readonly<Record<string, Canary<never, Bug>>> = {
   },
   'a commit succeeds for any member and generation': {
     breaks: /is committed at \d+ after \d+/,
-    seed: 2,
     bug: {
       response: (event, response) => {
         if (event.apiKey !== OFFSET_COMMIT) return
@@ -85,7 +82,6 @@ export const CANARIES: Readonly<Record<string, Canary<never, Bug>>> = {
   },
   'sessions never expire': {
     breaks: /has 0 owners/,
-    seed: 5,
     install: () => replaceMethod(Rebalances.prototype, 'renewSession', () => (): void => {}),
   },
   'a rebalance does not wait for the existing members': {
@@ -94,7 +90,6 @@ export const CANARIES: Readonly<Record<string, Canary<never, Bug>>> = {
   },
   'a SyncGroup of an interrupted rebalance succeeds': {
     breaks: TWO_OWNERS_IN_A_GENERATION,
-    seed: 39,
     install: () =>
       replaceMethod(
         Rebalances.prototype,

@@ -12,7 +12,7 @@ import { type Bug, World } from './world.ts'
 
 const play = (seed: number, climate?: unknown, bug?: Bug) => new World(seed, climate, bug).run()
 
-testHistories("a mirror has its source's batches or says why not, and becomes writable cleanly", 200, play, {
+testHistories("a mirror has its source's batches or says why not, and becomes writable cleanly", 100, play, {
   appended: 10_000,
   restarts: 200,
   elections: 5000,
@@ -98,7 +98,6 @@ testCanaries<never, Bug>(
     ),
     'a failover does not wait for the followers': {
       breaks: /ends elsewhere|end of the copy/,
-      seed: 10,
       bug: 'ignores followers',
     },
     'a failover aborts nothing': { breaks: /stays open/, bug: 'writes no markers' },

@@ -7,12 +7,10 @@ import { replaceMethod } from '../replace-method.ts'
 export const CANARIES: Readonly<Record<string, Canary>> = {
   'a snapshot gets its name before it is on disk (KAFKA-15312)': {
     breaks: /\.checkpoint is corrupt/,
-    seed: 2,
     install: () => leaveUnsynced('.checkpoint.part'),
   },
   'log goes that no snapshot stands for (KAFKA-14238)': {
     breaks: /has a snapshot of all that comes before its log/,
-    seed: 2,
     install: () =>
       replaceMethod(
         MetadataLog.prototype,

@@ -43,7 +43,6 @@ const CHANGING: Partial<Climate> = {
 export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   'a voter does not look at the log of a candidate': {
     breaks: /has what was committed at/,
-    seed: 2,
     install: () =>
       replaceMethod(
         Elections.prototype,
@@ -60,7 +59,6 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a vote is told before it is on disk': {
     breaks: /epoch \d+ begins once/,
-    seed: 32,
     climate: { ...FRAGILE, diskMsMax: 100 },
     install: () =>
       replaceMethod(
@@ -76,7 +74,6 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a node that led leads on in the same epoch after its restart (KAFKA-10527)': {
     breaks: /epoch \d+ begins once/,
-    seed: 11,
     climate: UNLUCKY,
     install: () => {
       const running = new WeakSet<QuorumNode>()
@@ -107,7 +104,6 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'the leader counts records that its own disk may lose (KAFKA-10533)': {
     breaks: /a majority has what is committed/,
-    seed: 9,
     install: () =>
       replaceMethod(
         Term.prototype,
@@ -120,12 +116,10 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a follower asks for the next records before its sync (KAFKA-17332)': {
     breaks: /a majority has what is committed/,
-    seed: 2,
     install: () => replaceMethod(QuorumNode.prototype, 'isWriting', () => () => false),
   },
   'a new leader commits what earlier ones wrote before a record of its own (KAFKA-12619)': {
     breaks: /nobody is electable without the record/,
-    seed: 4,
     climate: UNLUCKY,
     install: () =>
       replaceMethod(
@@ -139,7 +133,6 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a majority is one too few': {
     breaks: /a majority has what is committed/,
-    seed: 3,
     install: () =>
       replaceMethod(
         Term.prototype,
@@ -152,7 +145,6 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a leader that does not vote counts itself (KAFKA-16530)': {
     breaks: /a majority has what is committed/,
-    seed: 2,
     climate: CHANGING,
     install: () =>
       replaceMethod(
@@ -204,7 +196,6 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a leader that resigns leaves fetches without a response (KAFKA-10677)': {
     breaks: /responds to every request/,
-    seed: 14,
     install: () => replaceMethod(Term.prototype, 'takeAll', () => () => []),
   },
   'voters that stand wait equally long (KAFKA-18345)': {
@@ -222,7 +213,6 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a node that comes back begins an epoch without asking first (KAFKA-16164)': {
     breaks: /a leader that a majority hears leads on/,
-    seed: 2,
     climate: { ...QUIET, voterCount: 3 },
     install: () =>
       replaceMethod(
@@ -236,7 +226,6 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a replaced disk votes for the old one (KAFKA-17426)': {
     breaks: /a majority has what is committed/,
-    seed: 40,
     climate: { voterCount: 3, disturbances: ['replace-disk', 'replace-disk', 'power-cut', 'divide'] },
     install: () => {
       const nameless = new WeakMap<readonly Voter[], readonly Voter[]>()
@@ -273,7 +262,6 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a cut leaves the voters of the records that went': {
     breaks: /nobody is electable without the record/,
-    seed: 97,
     climate: CHANGING,
     install: () =>
       replaceMethod(
@@ -289,13 +277,11 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'voters change while the last change is not committed': {
     breaks: /nobody is electable without the record/,
-    seed: 48,
     climate: CHANGING,
     install: () => replaceMethod(LogOutline.prototype, 'votersOffset', () => () => -1),
   },
   'voters change before the leader has committed a record of its own': {
     breaks: /one node leads in the end/,
-    seed: 169,
     climate: {
       voterCount: 3,
       observerCount: 0,

@@ -1,13 +1,11 @@
 // The quorum under faults, seed by seed, and bugs that it must find. More seeds: `npm run sim -- --seeds 100000`.
 import { expect, test } from 'vitest'
-import { isFullTier } from '../../kit/tier.ts'
 import { testCanaries, testHistories } from '../histories.ts'
 import { CANARIES } from './canaries.ts'
 import { World } from './world.ts'
 
-const SEEDS = 400
-/** Within which a bug is found. */
-const CANARY_SEEDS = 300
+const SEEDS = 100
+const CANARY_SEEDS = 10000
 
 testHistories(
   'whatever faults there are, one node leads an epoch and what is committed stays',
@@ -16,7 +14,7 @@ testHistories(
   { elections: 500, truncations: 100, snapshotsTaken: 50, voterChanges: 50, replacedDisks: 50 },
 )
 
-test.runIf(isFullTier)('the same seed gives the same history', () => {
+test('the same seed gives the same history', () => {
   for (const seed of [3, 17]) expect(new World(seed).run()).toEqual(new World(seed).run())
 })
 

@@ -101,13 +101,11 @@ const unchanged = (_controller: Controller, command: never) => command
 export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   'the high watermark passes replicas that were proposed for the ISR': {
     breaks: LACKS_COMMITTED,
-    seed: 62,
     climate: ONE_NEEDED,
     install: () => replaceMethod(IsrTracker.prototype, 'joining', () => () => []),
   },
   'a new log does not wait for a replica that was proposed while the partition had none': {
     breaks: LACKS_COMMITTED,
-    seed: 16,
     // Each partition has one first record, which must come while a proposal is in flight.
     climate: {
       ...ONE_NEEDED,
@@ -154,7 +152,6 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a leader does not compare epochs before it gives records': {
     breaks: DIVERGES,
-    seed: 18,
     install: () => replaceMethod(LeaderEpochs.prototype, 'divergence', () => () => null),
   },
   'a follower fetches the next records before its fsync': {
@@ -192,19 +189,16 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a replica joins the ISR before it has reached the current epoch (KAFKA-7128)': {
     breaks: LACKS_COMMITTED,
-    seed: 516,
     climate: { ...FRAGILE, brokerCount: 4, topics: [{ ...TOPIC, replicationFactor: 4, inSyncMin: 1 }] },
     install: () => replaceMethod(LeaderEpochs.prototype, 'latestStartOffset', () => () => 0),
   },
   'a new leader does not note where its epoch begins (KAFKA-7415)': {
     breaks: DIVERGES,
-    seed: 1103,
     climate: FRAGILE,
     install: () => replaceMethod(PartitionLog.prototype, 'beginEpoch', () => () => false),
   },
   'a follower takes the high watermark before it has truncated its log (KAFKA-14704)': {
     breaks: DIVERGES,
-    seed: 9,
     install: () => {
       const told = new Map<string, number>()
       return all(
@@ -233,7 +227,6 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a broker that is fenced, or stops, joins the ISR (KAFKA-13916)': {
     breaks: /joins the ISR, and does not serve/,
-    seed: 2,
     climate: { ...ONE_NEEDED, metadataMsMax: 300 },
     install: () =>
       all(
@@ -253,7 +246,6 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'records are committed while the ISR is too small (KAFKA-15583)': {
     breaks: /is eligible and lacks/,
-    seed: 2,
     climate: ELIGIBLE,
     install: () =>
       replaceMethod(
@@ -267,7 +259,6 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'the high watermark stands still when the ISR shrinks (KAFKA-13091)': {
     breaks: /the high watermark .* could have moved before/,
-    seed: 15,
     install: () =>
       replaceMethod(
         HighWatermarkTracker.prototype,
@@ -283,13 +274,11 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a fully truncated log keeps its high watermark (KAFKA-9491, KAFKA-7414)': {
     breaks: /is committed, and the log begins at/,
-    seed: 3,
     climate: { ...THREE, disturbances: ['delete-records', 'delete-records', 'divide', 'kill'] },
     install: () => replaceMethod(HighWatermarkTracker.prototype, 'learnCommitted', () => () => false),
   },
   'a leader counts the offset of a follower whose log has diverged (KAFKA-13141)': {
     breaks: LACKS_COMMITTED,
-    seed: 23,
     climate: RESTLESS,
     install: () =>
       replaceMethod(
@@ -306,7 +295,6 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a broker that comes back goes on leading in its old epoch (KAFKA-18106)': {
     breaks: LACKS_COMMITTED,
-    seed: 57,
     install: () =>
       replaceCommand('register-broker', unchanged, () =>
         replaceMethod(TopicsImage.prototype, 'all', () => () => [].values()),
@@ -314,7 +302,6 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'an unclean shutdown is taken for a clean one': {
     breaks: /is eligible and lacks/,
-    seed: 46,
     climate: { ...ELIGIBLE, topics: [{ ...TOPIC, isDurable: false }] },
     install: () =>
       replaceCommand('register-broker', ({ image }, command: { readonly brokerId: number }) => {
@@ -323,7 +310,6 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'producers are not told that another broker leads': {
     breaks: /was acknowledged, and is lost/,
-    seed: 48,
     climate: RESTLESS,
     // Two guards tell them, and either is enough.
     install: () =>
@@ -336,7 +322,6 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a truncation leaves the producer state as it was (KAFKA-12153)': {
     breaks: /was acknowledged, and is lost/,
-    seed: 110,
     climate: RESTLESS,
     install: () =>
       replaceMethod(
@@ -350,7 +335,6 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'recovery takes everything that is on the disk for committed': {
     breaks: /follows, and knows of \d+ before a leader does/,
-    seed: 3,
     install: () =>
       replaceMethod(
         LogManager.prototype,
@@ -363,7 +347,6 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a follower does not learn of producers': {
     breaks: /is there twice/,
-    seed: 93,
     climate: RESTLESS,
     install: () =>
       replaceMethod(
@@ -377,7 +360,6 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a partition that is led here for a moment is removed from its fetch session for ever': {
     breaks: /partitions are healthy.* has the replicas .*, and in sync/,
-    seed: 63,
     // The others keep the session open.
     climate: { ...RESTLESS, topics: [{ ...TOPIC, partitionCount: 3 }], disturbances: ['pause', 'elect-preferred'] },
     install: () => {

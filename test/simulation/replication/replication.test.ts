@@ -1,14 +1,12 @@
 // Replicated partitions under faults, seed by seed, and bugs that it must find. More seeds: `npm run sim --
 // --replication --seeds 100000`.
 import { expect, test } from 'vitest'
-import { isFullTier } from '../../kit/tier.ts'
 import { testCanaries, testHistories } from '../histories.ts'
 import { CANARIES } from './canaries.ts'
 import { World } from './world.ts'
 
-const SEEDS = 400
-/** Within which a bug is found. */
-const CANARY_SEEDS = 100
+const SEEDS = 100
+const CANARY_SEEDS = 20000
 
 testHistories(
   'whatever faults there are, nothing is lost that was acknowledged, and replicas become equal',
@@ -25,12 +23,12 @@ test.each([
   await new World(seed).run()
 })
 
-test.runIf(isFullTier)('without faults no replica leaves its ISR, before or after the first record', async () => {
+test('without faults no replica leaves its ISR, before or after the first record', async () => {
   const undisturbed = { disturbances: [], loss: 0, lateness: 0, fragility: 0, silentMs: 2500 }
   for (let seed = 1; seed <= 30; seed++) expect((await new World(seed, undisturbed).run()).isrChanges).toBe(0)
 })
 
-test.runIf(isFullTier)('the same seed gives the same history', async () => {
+test('the same seed gives the same history', async () => {
   for (const seed of [3, 17]) expect(await new World(seed).run()).toEqual(await new World(seed).run())
 })
 

@@ -22,7 +22,6 @@ function placesOf(partition: SharePartition, ...states: number[]): [Window, numb
 export const CANARIES: Record<string, Canary> = {
   'a write that leaves the start alone omits its ranges': {
     breaks: /start passes|confirmed accept|out of order/,
-    seed: 2,
     install: () =>
       around(StateWrites.prototype, 'take', (original) => {
         const write: StateWrite | null = original()
@@ -33,7 +32,6 @@ export const CANARIES: Record<string, Canary> = {
   },
   'a record without a holder is settled although its write has failed': {
     breaks: /start passes|out of order/,
-    seed: 2,
     install: () =>
       around(SharePartition.prototype, 'onWritten', (original, partition, error) => {
         const places = placesOf(partition, State.Settling, State.Returning)
@@ -44,7 +42,6 @@ export const CANARIES: Record<string, Canary> = {
   },
   'a rejected record is archived before its topic has it': {
     breaks: /without a dead letter/,
-    seed: 2,
     install: () =>
       around(SharePartition.prototype, 'takeDeadLetters', (original, partition) => {
         for (const letter of original()) partition.onDeadLettered(letter)
@@ -53,7 +50,6 @@ export const CANARIES: Record<string, Canary> = {
   },
   'a retry time is stored as past': {
     breaks: /forgets the backoff/,
-    seed: 53,
     install: () =>
       around(StateWrites.prototype, 'take', (original) => {
         const write: StateWrite | null = original()
@@ -68,7 +64,6 @@ export const CANARIES: Record<string, Canary> = {
   },
   'a rejected record is not stored as archiving': {
     breaks: /forgets the backoff or the reject/,
-    seed: 47,
     install: () =>
       around(StateWrites.prototype, 'take', (original) => {
         const write: StateWrite | null = original()
@@ -84,7 +79,6 @@ export const CANARIES: Record<string, Canary> = {
   },
   'a record that its key has blocked forgets its delay': {
     breaks: /is early/,
-    seed: 10,
     install: () =>
       around(Window.prototype, 'set', (original, window, slot, state) => {
         if (state === State.Blocked) window.timesMs[slot] = 0
@@ -97,7 +91,6 @@ export const CANARIES: Record<string, Canary> = {
 export const KAFKA_CANARIES: Record<string, Canary> = {
   'KAFKA-17796: a read does not store its leader epoch': {
     breaks: /confirmed accept|wrong delivery count|out of order/,
-    seed: 3,
     install: () =>
       around(PartitionStates.prototype, 'update', (original, _, state, update) => {
         if (update.leaderEpoch === state.leaderEpoch) return original(state, update)
@@ -173,7 +166,6 @@ export const KAFKA_CANARIES: Record<string, Canary> = {
   },
   'KAFKA-19972: the deliveries of a session that ends do not count': {
     breaks: /wrong delivery count/,
-    seed: 3,
     install: () =>
       around(SharePartition.prototype, 'releaseAll', (original, partition, member) => {
         const acquired = placesOf(partition, State.Acquired)

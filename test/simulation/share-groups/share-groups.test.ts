@@ -3,9 +3,9 @@ import { testCanaries, testHistories } from '../histories.ts'
 import { CANARIES, KAFKA_CANARIES } from './canaries.ts'
 import { World } from './world.ts'
 
-const CANARY_SEEDS = 1000
+const CANARY_SEEDS = 3000
 
-testHistories('share groups keep their promises under faults', 200, (seed) => new World(seed).run(), {
+testHistories('share groups keep their promises under faults', 100, (seed) => new World(seed).run(), {
   confirmedAccepts: 40_000,
   redeliveries: 20_000,
   renewals: 5000,

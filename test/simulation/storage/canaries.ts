@@ -57,7 +57,6 @@ const syncOnly = (isSynced: (path: string) => boolean) =>
 export const CANARIES: Readonly<Record<string, Canary>> = {
   'acknowledged-before-fsync': {
     breaks: LOSES_SYNCED,
-    seed: 16,
     install: () =>
       around(FakeQueue.prototype, 'filesToSync', (original, _queue, group) =>
         (group[0].flags & DISK_ALIGNED) !== 0 ? [] : original(group),
@@ -65,22 +64,18 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'checkpoint-before-segment-fsync': {
     breaks: NOT_DURABLE,
-    seed: 2,
     install: () => replaceMethod(Drainer.prototype, 'syncAll', asyncNothing),
   },
   'flush-without-fsync': {
     breaks: LOSES_SYNCED,
-    seed: 39,
     install: () => replaceMethod(SegmentSyncs.prototype, 'sync', asyncNothing),
   },
   'reference-before-earlier-segments-are-synced': {
     breaks: FOUND_DAMAGED,
-    seed: 4,
     install: () => replaceMethod(SegmentSyncs.prototype, 'syncTo', asyncNothing),
   },
   'reference-before-fsync': {
     breaks: FOUND_DAMAGED,
-    seed: 6,
     install: () =>
       replaceMethod(
         DiskWriter.prototype,
@@ -103,7 +98,6 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'committed-before-its-intent': {
     breaks: LOSES_SYNCED,
-    seed: 20,
     install: () =>
       around(OnceWrite.prototype, 'onSegmentsSynced', (original, write) => {
         write.onIntentDurable()
@@ -112,7 +106,6 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'committed-by-its-intent-alone': {
     breaks: LOSES_SYNCED,
-    seed: 8,
     install: () =>
       around(OnceWrite.prototype, 'onIntentDurable', (original, write) => {
         write.onSegmentsSynced()
@@ -121,7 +114,6 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'intent-ignored': {
     breaks: LOSES_SYNCED,
-    seed: 4,
     install: () =>
       around(EntryCollector.prototype, 'note', (original, _collector, entry, isInRows) => {
         if (entry.kind !== ENTRY_INTENT) original(entry, isInRows)
@@ -129,28 +121,23 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'intent-trusted-across-a-checkpoint': {
     breaks: LOSES_SYNCED,
-    seed: 94,
     install: () => replaceMethod(RowChanges.prototype, 'snapshotCount', () => () => 0),
   },
   'written-once-before-its-row': {
     breaks: /is found damaged|but was synced to/,
-    seed: 8,
     install: () => replaceMethod(CheckpointMarks.prototype, 'isRowCurrent', () => () => true),
   },
   'page-cache-trusted-after-failed-fsync': {
     breaks: NOT_DURABLE,
-    seed: 136,
     install: () => replaceMethod(FakeFile.prototype, 'evict', nothing),
   },
   'torn-journal-write-replayed': {
     breaks: TAKES_GARBAGE,
-    seed: 11,
     install: () => replaceMethod(BatchCheck.prototype, 'isIntact', () => () => true),
   },
   // With sectors that reach the disk in order, an intact last batch would prove the ones before it.
   'sectors-taken-for-ordered': {
     breaks: TAKES_GARBAGE,
-    seed: 95,
     install: () => {
       let writeEnd = 0
       return together(
@@ -166,12 +153,10 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'journal-never-sealed': {
     breaks: UNREPORTED,
-    seed: 25,
     install: () => replaceMethod(JournalFiles.prototype, 'seal', asyncNothing),
   },
   'manifest-never-written': {
     breaks: UNREPORTED,
-    seed: 124,
     install: () =>
       around(FakeFile.prototype, 'writeNow', (original, file, bytes, position) => {
         if (!file.path.endsWith('.manifest')) original(bytes, position)
@@ -179,12 +164,10 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'direct-before-its-row': {
     breaks: /is not at \d+, but undefined/,
-    seed: 54,
     install: () => replaceMethod(CheckpointMarks.prototype, 'hasWalkedRow', () => () => true),
   },
   'round-fsyncs-only-its-last-file': {
     breaks: FOUND_DAMAGED,
-    seed: 26,
     install: () =>
       replaceMethod(
         FakeQueue.prototype,
@@ -225,7 +208,6 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'batches-left-for-readers-taken-for-new': {
     breaks: /is found damaged|ends at \d+, but was synced to/,
-    seed: 81,
     install: () =>
       replaceMethod(
         Drainer.prototype,
@@ -239,7 +221,6 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'grown-journal-file-without-durable-name': {
     breaks: FOUND_DAMAGED,
-    seed: 9,
     install: () =>
       replaceMethod(
         FakeDisk.prototype,
@@ -255,7 +236,6 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'journal-shrinks-before-its-checkpoint': {
     breaks: /is found damaged|before any crash: write the journal/,
-    seed: 68,
     install: () => {
       // A checkpoint that is asked for at the same time would usually be quicker than the removal.
       const hasShrunk = new WeakSet<FileRotation>()
@@ -275,7 +255,6 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'moved-log-left-in-the-old-journal': {
     breaks: LOSES_SYNCED,
-    seed: 123,
     install: () => replaceMethod(Storage.prototype, 'passJournal', asyncNothing),
   },
   'directory-not-synced': {
@@ -292,12 +271,10 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'stale-journal-writes-replayed': {
     breaks: LOSES_SYNCED,
-    seed: 25,
     install: () => replaceMethod(History.prototype, 'epochOnDisk', () => () => 1),
   },
   'journal-file-freed-early': {
     breaks: FOUND_DAMAGED,
-    seed: 4,
     install: () =>
       replaceMethod(
         Journal.prototype,
@@ -310,17 +287,14 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'changed-row-not-written': {
     breaks: LOSES_SYNCED,
-    seed: 52,
     install: () => replaceMethod(RowChanges.prototype, 'changing', nothing),
   },
   'producers-forgotten': {
     breaks: FORGETS_PRODUCER,
-    seed: 2,
     install: () => replaceMethod(ProducerState.prototype, 'asOf', () => () => [].values()),
   },
   'log-start-not-journaled': {
     breaks: /what was deleted to \d+ is back/,
-    seed: 2,
     install: () =>
       replaceMethod(
         JournalEntryWriter.prototype,
@@ -347,17 +321,14 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'cleaned-segment-not-synced': {
     breaks: TAKES_GARBAGE,
-    seed: 74,
     install: () => syncOnly((path) => !path.endsWith('.cleaned')),
   },
   'full-disk-ends-the-node': {
     breaks: /before any crash: .*ENOSPC/,
-    seed: 3,
     install: () => replaceMethod(DiskSpace.prototype, 'setPatient', nothing),
   },
   'truncation-within-a-batch': {
     breaks: /is truncated to \d+, not \d+/,
-    seed: 3,
     install: () =>
       replaceMethod(
         PartitionLog.prototype,
@@ -370,7 +341,6 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'truncation-forgets-producers': {
     breaks: FORGETS_PRODUCER,
-    seed: 4,
     install: () =>
       replaceMethod(
         PartitionLog.prototype,
@@ -383,7 +353,6 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'truncation-remembers-five-batches': {
     breaks: FORGETS_PRODUCER,
-    seed: 9,
     install: () =>
       replaceMethod(
         PartitionLog.prototype,
@@ -404,7 +373,6 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'truncated-marker-still-ends-its-transaction': {
     breaks: /was aborted, and/,
-    seed: 30,
     install: () => replaceMethod(Transactions.prototype, 'truncateFrom', nothing),
   },
   'epoch-without-records-not-noted': {
@@ -413,7 +381,6 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'follower-believes-its-end-is-committed': {
     breaks: /committed up to \d+, but the leader said/,
-    seed: 3,
     install: () =>
       replaceMethod(
         HighWatermarkTracker.prototype,
@@ -429,7 +396,6 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'snapshots-outlive-a-truncation': {
     breaks: FORGETS_PRODUCER,
-    seed: 51,
     install: () =>
       replaceMethod(
         FakeDisk.prototype,
@@ -442,7 +408,6 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'gap-written-before-its-row': {
     breaks: FOUND_DAMAGED,
-    seed: 18,
     install: () =>
       replaceMethod(
         DirectWrites.prototype,
@@ -455,7 +420,6 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'index-files-without-turns': {
     breaks: /index: another task is writing this file/,
-    seed: 69,
     install: () => {
       indexTurns.run = (_segment, task) => task()
       return () => void Reflect.deleteProperty(indexTurns, 'run')
@@ -463,7 +427,6 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'topic-recreated-elsewhere': {
     breaks: /another task is writing this file/,
-    seed: 241,
     install: () =>
       replaceMethod(
         Routes.prototype,

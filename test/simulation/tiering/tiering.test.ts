@@ -1,22 +1,17 @@
-import { expect, test } from 'vitest'
-import { isFullTier } from '../../kit/tier.ts'
 import type { Canary } from '../canary.ts'
-import { testCanaries } from '../histories.ts'
+import { testCanaries, testHistories } from '../histories.ts'
 import { type Bug, runHistory } from './history.ts'
 
-const SEEDS = Number(process.env.TIER_SEEDS ?? (isFullTier ? 300 : 10))
+const SEEDS = 300
 
-async function runAll(seeds: number): Promise<number> {
-  let evicted = 0
-  for (let seed = 1; seed <= seeds; seed++)
-    evicted += await runHistory(seed).catch(({ message }) => Promise.reject(new Error(`seed ${seed}: ${message}`)))
-  return evicted
-}
-
-test('no evicted record is lost, and no orphan stays', { timeout: 180_000 + SEEDS * 100 }, async () => {
-  const evicted = await runAll(SEEDS)
-  if (isFullTier) expect(evicted).toBeGreaterThan(SEEDS * 20)
-})
+testHistories(
+  'no evicted record is lost, and no orphan stays',
+  SEEDS,
+  async (seed) => ({ evicted: await runHistory(seed) }),
+  {
+    evicted: 20_000,
+  },
+)
 
 const canaries: Record<string, Canary<never, Bug>> = {
   'a write without condition': {
@@ -28,14 +23,12 @@ const canaries: Record<string, Canary<never, Bug>> = {
   },
   'a higher epoch ignored': {
     breaks: /evicted records are not in the manifest/,
-    seed: 14,
     bug: (writer) => {
       writer.requireMayWrite = () => undefined
     },
   },
   'an object removed after a timeout': {
     breaks: /an object is missing/,
-    seed: 2,
     bug: ({ folder }) => {
       const write = folder.writeManifest.bind(folder)
       folder.writeManifest = (before, manifest) =>
@@ -59,7 +52,6 @@ const canaries: Record<string, Canary<never, Bug>> = {
   },
   'a sweep without a write': {
     breaks: /is missing/,
-    seed: 3,
     bug: ({ folder, sweeper }) => {
       const read = folder.readManifest.bind(folder)
       folder.readManifest = async () => {
@@ -71,7 +63,6 @@ const canaries: Record<string, Canary<never, Bug>> = {
   },
   'a sweep of higher epochs': {
     breaks: /is missing/,
-    seed: 218,
     bug: ({ sweeper }) => {
       const sweep = sweeper.sweep.bind(sweeper)
       sweeper.sweep = (revision) => sweep({ ...revision, manifest: { ...revision.manifest, leaderEpoch: 1000 } })
@@ -79,4 +70,4 @@ const canaries: Record<string, Canary<never, Bug>> = {
   },
 }
 
-testCanaries(canaries, 3000, (seed, _climate, bug) => runHistory(seed, bug))
+testCanaries(canaries, 10_000, (seed, _climate, bug) => runHistory(seed, bug))

@@ -80,7 +80,6 @@ function isComplete({ status }: TransactionState): boolean {
 export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   'a late marker ends the next transaction (KAFKA-19446, KAFKA-19999)': {
     breaks: /as a whole, or not at all/,
-    seed: 6,
     climate: HASTY,
     install: () =>
       replaceMethod(
@@ -140,7 +139,6 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a marker is acknowledged before its offsets are applied (KAFKA-17507)': {
     breaks: /a transaction ends in time: __consumer_offsets/,
-    seed: 9,
     // Only a client that has just started fetches its offsets.
     climate: { ...FRAGILE, disturbances: ['crash-client', 'crash-client', 'move', 'stall'] },
     install: () =>
@@ -156,7 +154,6 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'the Complete record is not retried after a failed append (KAFKA-5416)': {
     breaks: /every application makes progress/,
-    seed: 19,
     climate: FRAGILE,
     install: () =>
       replaceChange((_ids, original, id, next, settled) => {
@@ -165,7 +162,6 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'an id is busy for ever when its record cannot be written (KAFKA-7519)': {
     breaks: /a transaction ends in time/,
-    seed: 19,
     climate: FRAGILE,
     install: () =>
       replaceChange((ids, original, id, next, settled) =>
@@ -186,7 +182,6 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'read_committed consumers get records above the last stable offset (KAFKA-9807)': {
     breaks: /readers get what is committed/,
-    seed: 3,
     install: () =>
       replaceMethod(
         AbortedSearch.prototype,
@@ -224,7 +219,6 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a commit is acknowledged before it is in the log': {
     breaks: /as a whole, or not at all: attempt \d+ \(committed/,
-    seed: 9,
     climate: FRAGILE,
     install: () =>
       replaceChange((_ids, original, id, next, settled) => {
@@ -247,7 +241,6 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a commit does not check whether a power cut has lost some of its records': {
     breaks: /as a whole, or not at all: attempt \d+ \(committed/,
-    seed: 3,
     climate: DARK,
     install: () =>
       replaceMethod(
@@ -261,7 +254,6 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a coordinator acts on records that other replicas may lack': {
     breaks: /as a whole, or not at all/,
-    seed: 261,
     climate: FRAGILE,
     install: () =>
       replaceMethod(

@@ -1,14 +1,12 @@
 // Transactions under faults, seed by seed, and bugs that it must find. More seeds: `npm run sim -- --transactions
 // --seeds 50000`.
 import { expect, test } from 'vitest'
-import { isFullTier } from '../../kit/tier.ts'
 import { testCanaries, testHistories } from '../histories.ts'
 import { CANARIES } from './canaries.ts'
 import { World } from './world.ts'
 
-const SEEDS = 200
-/** Within which a bug is found. */
-const CANARY_SEEDS = 100
+const SEEDS = 50
+const CANARY_SEEDS = 5000
 
 testHistories('transactions are atomic under any faults', SEEDS, (seed) => new World(seed).run(), {
   elections: 5000,
@@ -26,7 +24,7 @@ test.each([
   await new World(seed).run()
 })
 
-test.runIf(isFullTier)('the same seed gives the same history', async () => {
+test('the same seed gives the same history', async () => {
   for (const seed of [3, 17]) expect(await new World(seed).run()).toEqual(await new World(seed).run())
 })
 

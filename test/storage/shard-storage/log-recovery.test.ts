@@ -5,7 +5,6 @@ import type { PartitionCheckpoint } from '../../../src/storage/journal/checkpoin
 import { FakeDisk } from '../../cluster/raft/fake-disk.ts'
 import { batchOf } from '../../kit/batches.ts'
 import { seededRandom } from '../../kit/random.ts'
-import { isFullTier } from '../../kit/tier.ts'
 import { IDENTITY, pathOf, recover } from './recover.ts'
 
 /** Creates durable segments with one batch at each of these offsets. */
@@ -91,7 +90,7 @@ test('a gap ends a log, unless another broker has compacted it', async () => {
   expect([await ends(false), await ends(true)]).toEqual([3, 7])
 })
 
-test.runIf(isFullTier)('recovery removes nothing of a sealed segment, whichever byte is corrupt', async () => {
+test('recovery removes nothing of a sealed segment, whichever byte is corrupt', async () => {
   const disk = await diskWith([0, 1], [2, 3])
   disk.setBytes(pathOf(0), new Uint8Array(64 << 10))
   const sealed = disk.bytesOf(pathOf(0))

@@ -48,6 +48,8 @@ export async function inNetwork(nodeCount: number, programArguments: readonly st
     }
     const command = ['netns', 'exec', name, process.execPath, ...process.execArgv, ...programArguments]
     const child = spawn('ip', command, { stdio: 'inherit', env: { ...process.env, [INSIDE]: name } })
+    // The namespaces are deleted once the program has ended.
+    for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => child.kill(signal))
     const [code] = await once(child, 'exit')
     return code ?? 1
   } finally {

@@ -1,5 +1,6 @@
 // The frame of every verify script: its flags, its scratch directory, its findings and its exit code.
 import { spawnSync } from 'node:child_process'
+import { randomInt } from 'node:crypto'
 import { fileURLToPath } from 'node:url'
 import { type ParseArgsConfig, parseArgs } from 'node:util'
 import { removeDirectory, temporaryDirectory } from '../../kit/directories.ts'
@@ -13,6 +14,9 @@ const COMMON_OPTIONS = {
   small: { type: 'boolean', default: false },
   keep: { type: 'boolean', default: false },
 } as const
+
+/** The flag `--seed`. Each run takes a new seed, and `npm run test:long` gives all of its parts the same one. */
+export const SEED_OPTION = { type: 'string', default: process.env.FIRST_SEED ?? `${randomInt(1, 1e9)}` } as const
 
 type Options = NonNullable<ParseArgsConfig['options']>
 
@@ -46,15 +50,14 @@ export async function verify<const Given extends Options>(
   const { small, keep } = values as Flags
   const directory = temporaryDirectory(name, process.env.MILLRACE_VERIFY_DIR)
   const startedMs = performance.now()
-  // The exit hooks kill the script's children. A signal alone would not run them.
-  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
+  exitOnSignals()
   let hasFailed = false
   const say = (line: string) => console.log(`  ${line}`)
   const check = (holds: boolean, claim: string) => {
     say(`${holds ? 'ok  ' : 'FAIL'} ${claim}`)
     hasFailed ||= !holds
   }
-  console.log(`${name}${small ? ' (small)' : ''}`)
+  console.log(`${name}${small ? ' (small)' : ''}${'seed' in values ? `, seed ${values.seed}` : ''}`)
   try {
     await body(values, { directory, say, check })
   } catch (error) {
@@ -66,6 +69,11 @@ export async function verify<const Given extends Options>(
   else await removeDirectory(directory)
   console.log(`${name}: ${hasFailed ? 'FAILED' : 'passed'} in ${((performance.now() - startedMs) / 1000).toFixed(1)} s`)
   process.exit(hasFailed ? 1 : 0)
+}
+
+/** The exit hooks end a program's children. A signal alone would not run them. */
+export function exitOnSignals(): void {
+  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
 }
 
 /** Throws unless all these programs are installed. A script that cannot run fails. */

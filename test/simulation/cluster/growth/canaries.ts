@@ -9,27 +9,25 @@ import { ParentDrop } from '../../../../src/server/shard/growth/moves/parent-dro
 import { ParentSource } from '../../../../src/server/shard/growth/moves/parent-source.ts'
 import type { Canary } from '../../canary.ts'
 import { around, replaceMethod } from '../../replace-method.ts'
+import type { GrowthClimate } from './play.ts'
 
-export const CANARIES: Readonly<Record<string, Canary>> = {
+export const CANARIES: Readonly<Record<string, Canary<GrowthClimate>>> = {
   'a parent takes strays after its cut': {
     breaks: /beyond the cut|reads out of order/,
-    seed: 2,
     install: () => replaceMethod(KeyGate.prototype, 'checkKeys', () => () => ErrorCode.None),
   },
   'a group gets a child before it has read the parent': {
     breaks: /reads out of order/,
-    seed: 1,
     install: () => replaceMethod(Holds.prototype, 'heldIn', () => () => new Set<number>()),
   },
   'a coordinator takes its metadata to be current': {
     breaks: /would skip its records|reads out of order/,
-    seed: 3673,
+    climate: { hasStaleCoordinator: true },
     install: () =>
       replaceMethod(CurrentMetadata.prototype, 'decide', () => (_: object, decision: Decision) => decision.make()),
   },
   'a child gets an empty copy': {
     breaks: /has lost once/,
-    seed: 4,
     install: () =>
       around(ParentSource.prototype, 'read', async (read, _, request) => ({
         ...(await read(request)),
@@ -38,12 +36,10 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'a parent reports a drop that it has not done': {
     breaks: /whose key has moved|is at .* and at|reads out of order/,
-    seed: 4,
     install: () => replaceMethod(ParentDrop.prototype, 'isDone', () => () => true),
   },
   'a group gets no offset in an added partition': {
     breaks: /would skip its records/,
-    seed: 1,
     install: () => replaceMethod(AddedPartitions.prototype, 'onMetadata', () => () => undefined),
   },
 }

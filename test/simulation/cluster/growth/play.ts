@@ -18,6 +18,8 @@ import { KeyedProducer, type KeyedRecord } from './producer.ts'
 
 const SHARED_KEY_COUNT = 12
 const FIRST_CLIENT = 300
+/** A group has time to hear of a growth, and to rebalance, while its coordinator has not heard of it. */
+const STALE_MS = 2500
 const text = new TextEncoder()
 
 /** Histories are short, so groups must notice a lost member quickly. */
@@ -30,6 +32,11 @@ export const GROUP_SETTINGS = [
   'group.consumer.heartbeat.interval.ms=200',
   'group.consumer.assignment.interval.ms=0',
 ]
+
+export interface GrowthClimate {
+  /** The metadata of the groups' coordinator stands still when a growth begins. */
+  readonly hasStaleCoordinator: boolean
+}
 
 export interface GrowthOutcome {
   /** Growths that began while the faults lasted. */
@@ -49,6 +56,7 @@ export class GrowthPlay {
   /** The growths are over, and the producers send nothing new. */
   isQuiet = false
   readonly #hash: KeyHash
+  readonly #climate: GrowthClimate
   readonly #producers: KeyedProducer[] = []
   readonly #groups: SimulatedGroup[] = []
   readonly #freeKeys = Array.from({ length: SHARED_KEY_COUNT }, (_, i) => `shared${i}`)
@@ -56,10 +64,11 @@ export class GrowthPlay {
   readonly #acknowledged: (KeyedRecord & { readonly partition: number; readonly offset: number })[] = []
   #nextPlace = FIRST_CLIENT
 
-  constructor(world: World, topic: SimulatedTopic) {
+  constructor(world: World, topic: SimulatedTopic, climate: Partial<GrowthClimate>) {
     this.world = world
     this.topic = topic
     this.#hash = world.oneOf(KEY_HASHES)
+    this.#climate = { hasStaleCoordinator: world.chance() < 0.2, ...climate }
   }
 
   begin(): void {
@@ -193,6 +202,9 @@ export class GrowthPlay {
       awaitsReconnects: this.#hash === 'crc32',
       validateOnly: false,
     }
+    const coordinator = world.brokers[world.leaderOf('__consumer_offsets', 0) - 1]
+    if (this.#climate.hasStaleCoordinator && coordinator !== undefined)
+      coordinator.staleUntilMs = world.agenda.nowMs + STALE_MS
     while ((await world.controllers.submit('grow-topic', { ...command, wallMs: world.wallMs }))?.error !== null)
       await world.sleep(100)
     if (!world.isHealed) this.outcome.growthsUnderFaults++

@@ -1,0 +1,96 @@
+// Every test is in a tier, the tiers keep their times, and the runners choose and judge their parts rightly.
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, expect, test } from 'vitest'
+import { PAGES, parseBlocks, ROOT, runnerOf } from '../docs/manual.ts'
+import { DURATIONS_MS, GATE_FILES, QUICK_FILES, TEST_FILES, TEST_FOLDER } from './files.ts'
+import { LONG_PARTS } from './long-parts.ts'
+import { chosenBy, stalestFirst } from './schedule.ts'
+
+const sumOf = (names: readonly string[]) => names.reduce((sum, name) => sum + (DURATIONS_MS[name] ?? 0), 0)
+const isInPart = (path: string) =>
+  LONG_PARTS.some(({ command }) => command.some((word) => word.startsWith('test/') && `test/${path}`.startsWith(word)))
+
+// The durations come from a file, so a busy machine cannot fail these tests.
+describe('the measured times', () => {
+  /** Three workers share this sum. A run with 365 s took 181 s on two slow cores, with types, lint and the build. */
+  const QUICK_MS_MAX = 300_000
+
+  test('cover each file of `npm test`', () => {
+    expect(QUICK_FILES.filter((path) => !TEST_FILES.includes(path) || !(path in DURATIONS_MS))).toEqual([])
+  })
+
+  test('keep `npm test` within three minutes', () => {
+    expect(sumOf(QUICK_FILES)).toBeLessThan(QUICK_MS_MAX)
+  })
+})
+
+describe('the long tests', () => {
+  const scriptsOf = (parts: typeof LONG_PARTS) =>
+    new Set(parts.flatMap(({ command }) => /test\/verify\/([\w-]+)\.ts/.exec(command.join(' '))?.[1] ?? []))
+
+  test('have every script of verify', () => {
+    const scripts = readdirSync(join(TEST_FOLDER, 'verify')).flatMap((file) => /^(.*)\.ts$/.exec(file)?.[1] ?? [])
+    expect(new Set([...scriptsOf(LONG_PARTS), 'all'])).toEqual(new Set(scripts))
+  })
+
+  test('play every script that has blocks of the manual', () => {
+    const runners = PAGES.flatMap((page) => parseBlocks(page)).map(runnerOf)
+    const scripts = runners.flatMap((runner) => /^test\/verify\/([\w-]+)/.exec(runner)?.[1] ?? [])
+    expect(scriptsOf(chosenBy(['manual'], LONG_PARTS))).toEqual(new Set(scripts))
+  })
+
+  test('have every file that the gate leaves out, in whole or in part', () => {
+    const hasLongTests = (path: string) =>
+      /\b(testCanaries[<(]|inEveryWorld\(|WITH_(KAFKA|PREVIOUS_KAFKA|MINIO),)|\/kit\/tier\.ts'/.test(
+        readFileSync(join(TEST_FOLDER, path), 'utf8'),
+      )
+    const leftOut = TEST_FILES.filter(
+      (path) => !path.startsWith('tiers/') && (hasLongTests(path) || ![...QUICK_FILES, ...GATE_FILES].includes(path)),
+    )
+    expect(leftOut.length).toBeGreaterThan(20)
+    expect(leftOut.filter((path) => !isInPart(path))).toEqual([])
+  })
+
+  test('have distinct names, and folders that exist', () => {
+    expect(new Set(LONG_PARTS.map(({ name }) => name)).size).toBe(LONG_PARTS.length)
+    const folders = new Set(LONG_PARTS.flatMap(({ folders }) => folders))
+    expect([...folders].filter((folder) => !existsSync(join(ROOT, folder)))).toEqual([])
+  })
+
+  test('have a part for every folder of the source', () => {
+    const foldersIn = (folder: string) =>
+      readdirSync(join(ROOT, folder), { withFileTypes: true })
+        .filter((entry) => entry.isDirectory())
+        .map(({ name }) => `${folder}/${name}`)
+    for (const folder of foldersIn('src').flatMap(foldersIn)) expect(chosenBy([folder], LONG_PARTS)).not.toEqual([])
+  })
+})
+
+describe('the choice of parts', () => {
+  const parts = [
+    { name: 'kill', folders: ['src/storage/log'] },
+    { name: 'kill-at', folders: ['src/storage/journal'] },
+    { name: 'manual/clone', folders: ['README.md'] },
+  ]
+  const namesOf = (chosen: typeof parts) => chosen.map(({ name }) => name)
+
+  test.each([
+    [[], ['kill', 'kill-at', 'manual/clone']],
+    [['kill'], ['kill']],
+    [['manual'], ['manual/clone']],
+    [['./src/storage/'], ['kill', 'kill-at']],
+    [['src/storage/log/read/reader.ts', 'kill'], ['kill']],
+  ])('%j chooses %j', (words, names) => {
+    expect(namesOf(chosenBy(words, parts))).toEqual(names)
+  })
+
+  test('a word that chooses nothing is refused', () => {
+    expect(() => chosenBy(['kill', 'kil'], parts)).toThrow('no part has the name or the folder kil')
+  })
+
+  test('what has not passed comes first, and then what has passed longest ago', () => {
+    const history = { kill: { endedMs: 2000, ms: 1 }, 'kill-at': { endedMs: 1000, ms: 1 } }
+    expect(namesOf(stalestFirst(parts, history))).toEqual(['manual/clone', 'kill-at', 'kill'])
+  })
+})
