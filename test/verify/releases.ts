@@ -3,10 +3,11 @@
 // the examples run against this package, its command runs against this broker, and the command lines of its tests run
 // against this command. A release without tiered storage must refuse a directory with evicted segments.
 //
-//   npm run verify -- releases [--only data|programs] [--small]     needs a clone with its history, a JDK, and Maven
-//     once
+//   npm run verify -- releases [--format N] [--only data] [--small]     needs a clone with its history, a JDK, and
+//     Maven once
 //
 // With `--small` each release ends in only one of the two ways, and only two files of the last release's tests run.
+// `--only data` checks only that this build finds what the releases have stored.
 import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type BrokerProcess, startBroker } from '../kit/broker-process.ts'
@@ -16,7 +17,7 @@ import { type Environment, run, runToEnd } from '../kit/run.ts'
 import { until } from '../kit/until.ts'
 import { fill, OFTEN, offsetOf, read, TIERED, untilEvicted } from '../services/tier/history.ts'
 import { append, createTopic, initProducerId, recordBatch } from './lib/records.ts'
-import { installRelease, RELEASES, unpackRelease } from './lib/releases.ts'
+import { installRelease, RELEASES, releaseOf, unpackRelease } from './lib/releases.ts'
 import { type Report, ROOT, requirePrograms, verify } from './lib/verify.ts'
 import { checkBypass } from './releases/bypass.ts'
 import { checkFeatures } from './releases/features.ts'
@@ -41,31 +42,32 @@ interface TestResults {
   testResults: { assertionResults: { status: string; fullName: string; failureMessages: string[] }[] }[]
 }
 
-await verify('releases', { only: { type: 'string' } }, async ({ small, only }, report) => {
-  if (![undefined, 'data', 'programs'].includes(only)) throw new Error('the parts are data, programs')
+const OPTIONS = { only: { type: 'string' }, format: { type: 'string' } } as const
+
+await verify('releases', OPTIONS, async ({ small, only, ...flags }, report) => {
+  if (only !== undefined && only !== 'data') throw new Error('the only part with a name is data')
+  const goesOn = only === undefined
   requirePrograms('javac')
   await runToEnd(['javac', '-nowarn', '-cp', kafkaClassPath(), '-d', report.directory, CONTENTS])
-  for (const [i, { format, commit }] of RELEASES.entries()) {
-    // Recovery after a kill reads the most, so the last release always ends that way.
-    const age = RELEASES.length - 1 - i
+  for (const { format, commit } of flags.format === undefined ? RELEASES : [releaseOf(flags.format)]) {
     report.say(`format ${format}: ${commit}`)
-    if (only !== 'programs') await checkData(format, commit, small ? [age % 2 === 0 ? 'kill' : 'stop'] : ENDS, report)
-    if (only !== 'data' && (!small || age === 0)) await checkPrograms(format, commit, small, report)
+    const release = installRelease(commit)
+    const folderOf = (name: string) => join(report.directory, `${format}-${name}`)
+    // Recovery after a kill reads the most, so the last release always ends that way.
+    const age = RELEASES.at(-1)!.format - format
+    for (const end of small ? ([age % 2 === 0 ? 'kill' : 'stop'] as const) : ENDS) {
+      await checkBroker(release, folderOf(end), end, goesOn, report)
+      await checkEngine(release, folderOf(`engine-${end}`), end, report)
+      if (format >= 3) await checkFeatures(release, folderOf(`features-${end}`), end, report)
+      if (format >= 5) await checkGrowth(release, folderOf(`growth-${end}`), end, report)
+    }
+    // Format 4 is the last in which nothing says where such a log ends, so its recovery is a case of its own.
+    if (format === 4 || (format >= 3 && goesOn)) await checkBypass(release, folderOf('bypass'), report)
+    if (!goesOn) continue
+    if (format === 2) for (const end of ENDS) await checkDowngrade(release, folderOf(`tiered-${end}`), end, report)
+    if (!small || age === 0) await checkPrograms(format, commit, small, report)
   }
 })
-
-async function checkData(format: number, commit: string, ends: readonly End[], report: Report): Promise<void> {
-  const release = installRelease(commit)
-  const folderOf = (name: string) => join(report.directory, `${format}-${name}`)
-  for (const end of ends) {
-    await checkBroker(release, folderOf(end), end, report)
-    await checkEngine(release, folderOf(`engine-${end}`), end, report)
-    if (format >= 3) await checkFeatures(release, folderOf(`features-${end}`), end, report)
-    if (format >= 5) await checkGrowth(release, folderOf(`growth-${end}`), end, report)
-  }
-  if (format >= 3) await checkBypass(release, folderOf('bypass'), report)
-  if (format === 2) for (const end of ENDS) await checkDowngrade(release, folderOf(`tiered-${end}`), end, report)
-}
 
 async function checkPrograms(format: number, commit: string, small: boolean, report: Report): Promise<void> {
   const folder = join(report.directory, `${format}-tests`)
@@ -88,7 +90,14 @@ function followPinoExport(folder: string): void {
   writeFileSync(logger, readFileSync(logger, 'utf8').replace('dist/engine/pino.js', 'dist/esm/pino.js'))
 }
 
-async function checkBroker(release: string, directory: string, end: End, report: Report): Promise<void> {
+/** With `goesOn` this build then writes more, and is killed. */
+async function checkBroker(
+  release: string,
+  directory: string,
+  end: End,
+  goesOn: boolean,
+  report: Report,
+): Promise<void> {
   const contents = async ({ port }: BrokerProcess, task: 'fill' | 'read', ...parameters: string[]) => {
     const command = kafkaCommand('Contents', [task, `127.0.0.1:${port}`, ...parameters], { classes: report.directory })
     return runToEnd(command, { timeoutSeconds: 180 })
@@ -100,6 +109,7 @@ async function checkBroker(release: string, directory: string, end: End, report:
   await earlier[end]()
   const current = await startBroker({ directory, shards: 2 })
   compare(`a broker's data after a ${end}`, written, await contents(current, 'read'), report)
+  if (!goesOn) return current.kill()
   await contents(current, 'fill', '2')
   const extended = await contents(current, 'read')
   await current.kill()

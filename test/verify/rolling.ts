@@ -11,15 +11,14 @@ import { createTopics } from '../kit/admin.ts'
 import { startCluster } from '../kit/cluster.ts'
 import { STRESS_SETTINGS } from '../kit/settings.ts'
 import { Operator } from './grow/operator.ts'
-import { installRelease, RELEASES } from './lib/releases.ts'
+import { installRelease, RELEASES, releaseOf } from './lib/releases.ts'
 import { verify } from './lib/verify.ts'
 
 const SETTINGS = { ...STRESS_SETTINGS, 'offsets.topic.replication.factor': 1, 'offsets.topic.num.partitions': 6 }
 const SHUT_OUT = 'config set --broker= max.connections.per.ip.overrides=127.0.0.7:0'
 
 await verify('rolling', { format: { type: 'string' } }, async ({ small, ...flags }, report) => {
-  const chosen = RELEASES.findLast(({ format }) => flags.format === undefined || flags.format === `${format}`)
-  if (chosen === undefined) throw new Error(`no release has the format ${flags.format}`)
+  const chosen = flags.format === undefined ? RELEASES.at(-1)! : releaseOf(flags.format)
   const release = installRelease(chosen.commit)
   const upgraded = new Set<number>()
   const launch = (id: number) => (upgraded.has(id) ? {} : { release })

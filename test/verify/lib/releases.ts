@@ -14,6 +14,13 @@ export const RELEASES = [
   { format: 5, commit: '8896dcfe037c078a706ae0c68b76753e169e06d2' },
 ] as const
 
+/** `format` is the value of a flag. */
+export function releaseOf(format: string): (typeof RELEASES)[number] {
+  const release = RELEASES.find((each) => `${each.format}` === format)
+  if (release === undefined) throw new Error(`no release has the format ${format}`)
+  return release
+}
+
 /** Returns the folder of the built release. */
 export function installRelease(commit: string): string {
   const folder = join(CACHE, `release-${commit.slice(0, 12)}`)
