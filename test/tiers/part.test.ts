@@ -42,3 +42,9 @@ test('a skip, a failed hook and a file that does not load each count as a failur
     'skips.test.js: lacks a program is skipped unexpectedly',
   ])
 })
+
+test('a part whose files have run no test fails', async () => {
+  const report = JSON.stringify([{ name: 'empty.test.ts', ms: 1, passed: 0, failures: [], skips: [] }])
+  const { failures } = await runPart(shell('empty', `echo '${report}' > "$TEST_REPORTS/report.json"`))
+  expect(failures).toEqual(['no test has run'])
+})

@@ -60,6 +60,8 @@ export async function runPart({ name, command, env }: Part, silenceSeconds = SIL
     details.push({ name, ms, passed: 0, failures: [`${end}\n${excerptOf(readFileSync(log, 'utf8'))}`], skips: [] })
   }
   if (details.length === 0) details.push({ name, ms, passed: 1, failures: [], skips: [] })
+  if (hasPassed(details) && details.every(({ passed }) => passed === 0))
+    details.push({ name, ms, passed: 0, failures: ['no test has run'], skips: [] })
   const named = (each: Result, line: string) => (each.name === name ? line : `${each.name}: ${line}`)
   return {
     name,
