@@ -22,8 +22,7 @@ import { retry } from './until.ts'
 const VERSION = '2025.01.20.14.49.07'
 export const SECRET = 'dummy-secret-key'
 
-/** MinIO comes from conda-forge, so tests that need it are skipped without micromamba. */
-/** The options of a test that needs MinIO. */
+/** The options of a test that needs MinIO. It comes from conda-forge, so the test is skipped without micromamba. */
 export const WITH_MINIO = withPeer(hasProgram('micromamba'))
 
 export function storeOf(settings: NodeSettings): Store {

@@ -30,5 +30,5 @@ export const GATE_FILES = TEST_FILES.filter(
   (path) => !QUICK_FILES.includes(path) && !MANUAL_FILES.includes(path) && !path.startsWith('bench/'),
 )
 
-/** The milliseconds that each file and each part took in one run. `npm run test:durations` writes them. */
+/** The milliseconds that each file and each part took when it last passed. `npm run test:durations` writes them. */
 export const DURATIONS_MS: Readonly<Record<string, number>> = durations.ms
