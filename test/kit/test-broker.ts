@@ -14,7 +14,7 @@ type Running = Awaited<ReturnType<BrokerModule['startBroker']>>
 
 /**
  * Where the shards run in tests that start many brokers. A shard's thread takes most of a second to start, so the gate
- * has one shard on the calling thread. The part `threads` of the long tests runs them again with their own threads.
+ * has one shard on the calling thread. The long tests run them again with their own threads.
  */
 export const PLACE_BY_TIER = process.env.TEST_TIER === 'gate' ? 'here' : 'workers'
 
@@ -51,6 +51,8 @@ export class TestBroker {
         'millrace.journal.bytes': 16 << 20,
         // Partitions stay spread out, so that requests cross between shards.
         'millrace.shards.gather.ms': -1,
+        // A test may connect long before its first request.
+        'millrace.first.request.timeout.ms': 600_000,
         // Retention does not run, since tests use old timestamps.
         'log.initial.task.delay.ms': 86_400_000,
         ...options,

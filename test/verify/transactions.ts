@@ -55,7 +55,7 @@ await verify('transactions', { seed: SEED_OPTION }, async (options, { directory,
     seed,
     2,
     'cleanup.policy=compact',
-    'segment.index.bytes=200',
+    'segment.index.bytes=100',
   ])
   const ledger = await listAtBothLevels(addressOf(kafka), LEDGER)
   const accounts = await listAtBothLevels(addressOf(kafka), COMPACTED)

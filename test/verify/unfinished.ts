@@ -30,8 +30,8 @@ const FUTURE_EPOCH = 1000
 const CONCURRENT = 100
 const COMPLETION_TIMEOUT_MS = 60_000
 /** The values of `transactionStatus` in the transaction log. */
-const PREPARED = [2, 3]
-const COMPLETE = [4, 5]
+const PREPARED = ['PrepareCommit', 'PrepareAbort']
+const COMPLETE = ['CompleteCommit', 'CompleteAbort']
 
 const isCommitted = (id: string) => id.startsWith('commit')
 
@@ -127,8 +127,8 @@ async function stopWhileEnding(directory: string): Promise<Transaction[]> {
 }
 
 /** Resolves to the last status of each transactional id in the transaction log. */
-async function lastStates(data: string): Promise<number[]> {
+async function lastStates(data: string): Promise<string[]> {
   const dump = await dumpLog(data, filesOf(data, '__transaction_state', /\.log$/), '--transaction-log-decoder')
-  const records = dump.matchAll(/"transactionalId":"([\w-]+)".*"transactionStatus":(\d)/g)
-  return [...new Map(Array.from(records, ([, id, status]) => [id, Number(status)])).values()]
+  const records = dump.matchAll(/"transactionalId":"([\w-]+)".*"transactionStatus":"(\w+)"/g)
+  return [...new Map(Array.from(records, ([, id, status]) => [id, status!])).values()]
 }

@@ -102,8 +102,12 @@ export async function mirrorKafka(
   const producer = launch('produce')
   const consumer = launch('consume', 'readers', 'plain')
   const transactions = () => producer.output.split('\n').length - 1
-  const moreTransactions = (count: number, from = transactions()) =>
-    until(() => transactions() >= from + count, TIMEOUT_MS)
+  const moreTransactions = async (count: number) => {
+    const end = transactions() + count
+    // Each transaction has the whole time, so a slow machine is no failure.
+    for (let seen = transactions(); seen < end; seen = transactions())
+      await until(() => transactions() > seen, TIMEOUT_MS)
+  }
   // The source has compacted by then, so the mirror begins with gaps.
   await moreTransactions(isOld ? 1200 : 100)
   say((await command('start', 'kafka', '--topics', '.*')).trim())

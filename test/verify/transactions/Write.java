@@ -41,6 +41,7 @@ public class Write {
     static long seed;
     /** The number of transactions begun so far. */
     static final AtomicInteger begun = new AtomicInteger();
+    static final AtomicInteger ended = new AtomicInteger();
 
     public static void main(String[] arguments) throws Exception {
         address = arguments[0];
@@ -95,6 +96,7 @@ public class Write {
         if (isAborted && number % 50 == 1) sendTooLarge(producer, (first + partitions) % PARTITIONS);
         if (isAborted) producer.abortTransaction();
         else producer.commitTransaction();
+        ended.incrementAndGet();
     }
 
     static void send(KafkaProducer<String, byte[]> producer, Random random, int partition, int transaction) {
@@ -117,11 +119,14 @@ public class Write {
         }
     }
 
-    /** Begins a transaction in half of the partitions, once so many others were begun, and never ends it. */
+    /**
+     * Begins a transaction in half of the partitions, once so many others have ended, and never ends it. A cleaner stops
+     * at the segment of an open transaction, so the last one must not come early.
+     */
     static Callable<Void> leftAlone(String name, int timeoutMs, int after) {
         return () -> {
             var producer = producer(name, timeoutMs, "none");
-            while (begun.get() < after) Thread.sleep(5);
+            while (ended.get() < after) Thread.sleep(5);
             producer.beginTransaction();
             for (int i = 0; i < 3 * PARTITIONS; i++) send(producer, new Random(i), i % (PARTITIONS / 2), -1);
             producer.flush();
