@@ -11,7 +11,7 @@ import { withPeer } from './tier.ts'
 const pom = readFileSync(new URL('../../scripts/kafka-jars/pom.xml', import.meta.url), 'utf8')
 export const KAFKA_VERSION = /<kafka\.version>(.*)<\/kafka\.version>/.exec(pom)![1]!
 
-/** One test keeps this release as its peer. */
+/** A few tests keep this release as their peer. */
 export const PREVIOUS_KAFKA_VERSION = '4.3.1'
 const jarsOf = (version: string) => join(CACHE, `kafka-${version}`)
 const JARS = jarsOf(KAFKA_VERSION)

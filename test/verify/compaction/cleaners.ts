@@ -11,7 +11,7 @@ import { KeyHash } from '../../../src/storage/cleaner/key-hash.ts'
 import { commitSwap, finishSwap, replacementOf } from '../../../src/storage/cleaner/segment-swap.ts'
 import { PartitionLog } from '../../../src/storage/log/partition-log.ts'
 import { recoverLog } from '../../../src/storage/shard-storage/recovery/log-recovery.ts'
-import { kafkaCommand } from '../../kit/kafka.ts'
+import { kafkaClassPath, kafkaCommand, PREVIOUS_KAFKA_VERSION } from '../../kit/kafka.ts'
 import { runToEnd } from '../../kit/run.ts'
 import { crc32c } from '../lib/records.ts'
 
@@ -41,12 +41,18 @@ export interface Cleaned {
   readonly cpuMs: number
 }
 
+/**
+ * Like millrace, Kafka up to 4.3 retains the last batch of each pass even if it is empty. Later ones retain only the
+ * batch before the high watermark (KAFKA-20452), and may then expire a marker one pass sooner.
+ */
 export async function cleanWithKafka(jobs: readonly Job[]): Promise<Cleaned[]> {
   const input = jobs.map(({ theirs, segmentBytes, mapBytes, passes }) => {
     const ends = passes.map(({ timeMs, endOffset }) => `${timeMs}:${endOffset}`)
     return `${theirs} ${segmentBytes} ${DELETE_RETENTION_MS} ${mapBytes} 0 ${ends.join(' ')}\n`
   })
-  const options = { classes: compiled(new URL('./KafkaCleaner.java', import.meta.url)), jvm: ['-Xmx1g'] }
+  const version = PREVIOUS_KAFKA_VERSION
+  const classes = compiled(new URL('./KafkaCleaner.java', import.meta.url), kafkaClassPath(version))
+  const options = { classes, version, jvm: ['-Xmx1g'] }
   const command = kafkaCommand('org.apache.kafka.storage.internals.log.KafkaCleaner', [], options)
   const output = await runToEnd(command, { input: input.join(''), timeoutSeconds: JAVA_TIMEOUT_SECONDS })
   return Array.from(output.matchAll(/^[\d -]+$/gm), ([line]) => {

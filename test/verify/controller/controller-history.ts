@@ -208,7 +208,7 @@ export class ControllerHistory extends Choices {
     const isReassigning = state.addingReplicas.length + state.removingReplicas.length > 0
     const cancels = this.chance(isReassigning ? 0.4 : 0.1)
     const target = this.chance(0.02) ? [] : this.#some(this.chance(0.95) ? this.#known() : [1, 1, 9], 4)
-    const replicas = cancels || confusesKafka(state, target) ? null : target
+    const replicas = cancels || confusesKafka(state, target) || meetsPartialCopy(state, target) ? null : target
     const topics = [{ name: topic.name, partitions: [{ partitionIndex: partition, replicas }] }]
     const version = this.oneOf([0, 1])
     await this.pair.call(alterPartitionReassignmentsCodec, version, {
@@ -338,4 +338,16 @@ function confusesKafka(
   const adds = target.some((id) => !replicas.includes(id))
   const removes = replicas.some((id) => !target.includes(id))
   return (!removes && removingReplicas.length > 0) || (!adds && !addingReplicas.every((id) => target.includes(id)))
+}
+
+/**
+ * When a new target replaces a running one, Kafka counts a partial copy among the earlier replicas from then on.
+ * millrace drops it or goes on adding it (src/cluster/controller/reassignments.ts), so such requests are not generated.
+ */
+function meetsPartialCopy(
+  { replicas, addingReplicas, isr }: Record<'replicas' | 'addingReplicas' | 'isr', readonly number[]>,
+  target: number[],
+) {
+  const adds = target.some((id) => !replicas.includes(id))
+  return addingReplicas.some((id) => !isr.includes(id) && (adds || !target.includes(id)))
 }

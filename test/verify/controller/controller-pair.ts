@@ -2,13 +2,13 @@
 
 import { UNASSIGNED } from '../../../src/base/model/directory-ids.ts'
 import { errorName } from '../../../src/base/model/error-codes.ts'
-import { RECOVERING } from '../../../src/base/model/protocol-values.ts'
 import type { Codec } from '../../../src/base/wire/codec.ts'
 import type { PartitionRecord } from '../../../src/base/wire/generated/metadata-records.ts'
 import type { AnyMetadataRecord } from '../../../src/base/wire/metadata-record.ts'
 import { automaticAssignment } from '../../../src/cluster/controller/assignment.ts'
 import { Controller } from '../../../src/cluster/controller/controller.ts'
 import { balanceLeaders, electUncleanLeaders } from '../../../src/cluster/controller/elections.ts'
+import { ADDED_PREFIX } from '../../../src/cluster/metadata/growths.ts'
 import { MetadataImage } from '../../../src/cluster/metadata/image.ts'
 import { noQuotas } from '../../../src/cluster/quota/quotas.ts'
 import { allowAll } from '../../../src/cluster/security/authorizer.ts'
@@ -182,7 +182,9 @@ export class ControllerPair {
   async compareElections(): Promise<void> {
     for (const [name, elect] of Object.entries({ balance: balanceLeaders, unclean: electUncleanLeaders })) {
       this.step = name
-      this.#compareRecords((await this.#kafka.do(name)).records, elect(this.controller))
+      const { records } = await this.#kafka.do(name)
+      this.#noteElections(records)
+      this.#compareRecords(records, elect(this.controller))
     }
   }
 
@@ -225,6 +227,7 @@ export class ControllerPair {
       internalTopics: new Map(),
       brokerConfigs: [],
       balancer: () => null,
+      wallMs: () => this.#nowMs,
     }
     // Kafka heeds every registered controller, so all of them are running here.
     const observers = Array.from(this.image.controllers.keys(), (id) => ({ id }))
@@ -252,7 +255,9 @@ export class ControllerPair {
       throw new KafkaFails('an offline partition has lost its ELR')
     const textsOf = (records: Records) => records.map((record) => this.#textOf(record)).sort()
     const expected = textsOf(theirs.filter((record) => !isRepeated(record) && !isDefault(record)))
-    const found = textsOf(ours)
+    // Only millrace notes when partitions were added.
+    const isNote = (record: AnyMetadataRecord) => record.type === 'ConfigRecord' && record.name.startsWith(ADDED_PREFIX)
+    const found = textsOf(ours.filter((record) => !isNote(record)))
     if (expected.join('\n') === found.join('\n')) return
     const only = (from: string[], others: string[]) =>
       from.filter((each) => !others.includes(each)).join('\n           ')
@@ -277,12 +282,7 @@ export class ControllerPair {
     if (records.length === 0) return
     const image = this.#theirs
     this.#hasClearedElr ||= has(records, 'ClearElrRecord')
-    this.#hasElectedPartialCopy ||= records.some(
-      (record) =>
-        record.type === 'PartitionChangeRecord' &&
-        record.leaderRecoveryState === RECOVERING &&
-        image.topics.byId(record.topicId)?.partitions[record.partitionId]?.addingReplicas.includes(record.leader),
-    )
+    this.#noteElections(records)
     image.apply({ offset: image.offset + records.length, epoch: 1, records })
     for (const record of records) {
       const state =
@@ -290,6 +290,16 @@ export class ControllerPair {
       if (state?.eligibleLeaderReplicas.some((id) => !state.replicas.includes(id)))
         throw new KafkaFails('the ELR has a replica that was reassigned away')
     }
+  }
+
+  #noteElections(records: Records): void {
+    this.#hasElectedPartialCopy ||= records.some((record) => {
+      if (record.type !== 'PartitionChangeRecord') return false
+      const before = this.#theirs.topics.byId(record.topicId)?.partitions[record.partitionId]
+      if (before === undefined) return false
+      const complete = [...before.isr, ...before.eligibleLeaderReplicas]
+      return before.addingReplicas.includes(record.leader) && !complete.includes(record.leader)
+    })
   }
 
   #partitionOf({ topicId, partitionId }: { topicId: string; partitionId: number }) {

@@ -15,7 +15,8 @@ const PARTITIONS_MAX = 3
 const FIRST_TIME_MS = 1_700_000_000_000
 const LONG_TIMEOUT_MS = 30_000
 const MAX_TIMESTAMP = -3
-const SENTINELS = [LATEST, LATEST, -2, MAX_TIMESTAMP, -4, -5, -6, -7, -8, -100, -(2 ** 52)]
+/** millrace's own marks are left out: see src/base/model/offset-marks.ts. */
+const SENTINELS = [LATEST, LATEST, -2, MAX_TIMESTAMP, -4, -5, -6, -7, -8, -100, -(2 ** 31)]
 /** No topic of this name is ever created. */
 const NEVER = 'never'
 export const TOPIC_IDS_FROM = 13
