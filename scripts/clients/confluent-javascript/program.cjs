@@ -73,7 +73,11 @@ import('./protocol.mjs').then(async (protocol) => {
         sayRecords(messages.map(({ offset, key, value }) => ({ partition, offset, key, value })))
         const last = messages.at(-1).offset
         resolveOffset(last)
-        if (commit === 'manual') await consumer.commitOffsets([{ topic, partition, offset: `${Number(last) + 1}` }])
+        if (commit !== 'manual') return
+        await consumer.commitOffsets([{ topic, partition, offset: `${Number(last) + 1}` }])
+        // That call does not wait for the broker, but this one does. A heartbeat behind a long queue of commits would
+        // time out, and librdkafka would then reconnect and retry old commits after newer ones.
+        await consumer.committed([{ topic, partition }])
       },
     })
     await untilStopped()
