@@ -54,7 +54,8 @@ export default defineConfig({
     expect: { poll: { timeout: 60_000, interval: 200 } },
     tags: [{ name: 'long', description: 'It runs in npm run test:long, and not in the gate' }],
     ...(TIER !== undefined && { tagsFilter: [TIER === 'long' ? 'long' : '!long'] }),
-    ...(REPORTS && { reporters: ['default', new ResultsReporter(REPORTS, isInTier)] }),
+    // A runner takes a line for each test as a sign of progress.
+    ...(REPORTS && { reporters: ['verbose', new ResultsReporter(REPORTS, isInTier)] }),
     projects: (TIER === 'quick' ? QUICK : OTHERS).map((test) => ({ extends: true, test })),
   },
 })

@@ -12,7 +12,7 @@ beforeEach(async () => {
 
 afterEach(() => cluster.close())
 
-test('a producer survives the death of its leader', { timeout: 30_000 }, async () => {
+test('a producer survives the death of its leader', async () => {
   const producer = kafka.producer()
   await producer.connect()
   await producer.send({ topic: 'orders', messages: [{ value: 'a kettle' }] })

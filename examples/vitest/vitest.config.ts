@@ -1,2 +1,2 @@
-// This empty config keeps vitest from using the config of the enclosing project.
-export default {}
+// On a busy machine a cluster may take longer to start than vitest's default of ten seconds.
+export default { test: { hookTimeout: 60_000, testTimeout: 60_000 } }

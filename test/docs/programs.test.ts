@@ -1,12 +1,11 @@
 // Every TypeScript example in the manual and in the comments of src/ compiles and runs in a package that depends on
 // this one, and the API reference has no gaps.
-import { execFile } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
 import ts from 'typescript'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { runToEnd } from '../kit/run.ts'
 import { PAGES, parseBlocks, ROOT, readPage } from './manual.ts'
 
 /** An example without imports is a fragment, and runs between these two parts. */
@@ -80,11 +79,11 @@ test('all of them compile, with types for both import and require', () => {
 
 test.each(examples.map(({ name }, index) => [name, index] as const))('%s runs to its end', async (_, index) => {
   const program = files[index]!.replace('.mts', '.mjs')
-  await promisify(execFile)(process.execPath, [program], { cwd: directory, timeout: 20_000 })
+  await runToEnd([process.execPath, program], { cwd: directory })
 })
 
 test('every export is documented, and every link of the reference resolves', async () => {
   const typedoc = join(ROOT, 'node_modules', 'typedoc', 'bin', 'typedoc')
   // Types are checked elsewhere.
-  await promisify(execFile)(process.execPath, [typedoc, '--emit', 'none', '--skipErrorChecking'], { cwd: ROOT })
+  await runToEnd([process.execPath, typedoc, '--emit', 'none', '--skipErrorChecking'], { cwd: ROOT, timeoutSeconds: 0 })
 })

@@ -10,7 +10,6 @@ import { millrace } from '../apps/cli/millrace.ts'
 import { batchOf } from '../kit/batches.ts'
 import { type Client, produce } from '../kit/client.ts'
 import { PLACE_BY_TIER, TestBroker } from '../kit/test-broker.ts'
-import { LONG } from '../kit/tier.ts'
 import { addPartitions, endTransaction, initProducer, readCommitted } from '../kit/transaction-client.ts'
 import { retry, until } from '../kit/until.ts'
 import { startSites, stopSites } from '../services/mirror/sites.ts'
@@ -180,7 +179,7 @@ test('a parent keeps its keys if a child has records that the parent has lost', 
   await ok('topic grow diverged --forget')
 })
 
-test('a mirror drops the keys by itself, also if it has missed the whole move', LONG, async () => {
+test('a mirror drops the keys by itself, also if it has missed the whole move', async () => {
   const { east, west } = await startSites({ east: {}, west: {} })
   await east.ok(`topic create table --partitions 1 ${COMPACTED} ${KEEPS_HISTORY}`)
   await fill('table', 0, 2, east.broker.port)
@@ -201,7 +200,7 @@ test('a mirror drops the keys by itself, also if it has missed the whole move', 
   expect(ordersIn(await west.ok('consume table --group later --until-end'))).toEqual(['0,1,2,3'])
 })
 
-test('the keys leave the tier too, and a restore in the middle of the move finishes it', LONG, async () => {
+test('the keys leave the tier too, and a restore in the middle of the move finishes it', async () => {
   const old = await start({ ...QUICK, 'millrace.tier.roll.ms': 1000 }, null)
   const tiered = '--config remote.storage.enable=true --config local.retention.bytes=1'
   const untilUploaded = (node: typeof old) => until(async () => (await node.command('status')).includes(', 0 not yet'))

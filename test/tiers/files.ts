@@ -25,10 +25,60 @@ export const MANUAL_FILES = [
   'services/tier/drill.test.ts',
 ]
 
+/**
+ * Half an hour has no room for these files, which start many nodes. They test how a cluster is operated, or an optional
+ * feature whose main path other files of the gate cover.
+ */
+export const SLOW_FILES = [
+  'apps/cli/apply/apply.test.ts',
+  'apps/cli/cluster/try.test.ts',
+  'apps/cli/completion.test.ts',
+  'apps/cli/failover.test.ts',
+  'apps/cli/queue-troubles.test.ts',
+  'apps/cli/records/outages.test.ts',
+  'apps/cli/secrets.test.ts',
+  'apps/cli/security/commands.test.ts',
+  'apps/cli/share-groups.test.ts',
+  'apps/console/cluster.test.ts',
+  'apps/console/records.test.ts',
+  'apps/engine/hosts.test.ts',
+  'apps/node-api/combined.test.ts',
+  'apps/node-api/secured.test.ts',
+  'apps/testing/cluster.test.ts',
+  'apps/testing/other-systems.test.ts',
+  'base/native/deadlines.test.ts',
+  'growth/compacted.test.ts',
+  'growth/copies.test.ts',
+  'growth/operating.test.ts',
+  'multi-node/balance-commands.test.ts',
+  'multi-node/distant-broker.test.ts',
+  'multi-node/idle-replication.test.ts',
+  'multi-node/sole-controller.test.ts',
+  'multi-node/three-hosts.test.ts',
+  'multi-node/unattended.test.ts',
+  'outage/outages.test.ts',
+  'outage/rejected-nodes.test.ts',
+  'server/broker/runtime-limits.test.ts',
+  'services/mirror/cluster.test.ts',
+  'services/mirror/groups.test.ts',
+  'services/mirror/lifetime.test.ts',
+  'services/mirror/producer-ids.test.ts',
+  'services/mirror/rights.test.ts',
+  'services/mirror/schemas.test.ts',
+  'services/mirror/security.test.ts',
+  'services/registry/cluster.test.ts',
+  'services/registry/takeover.test.ts',
+  'services/registry/tools.test.ts',
+  'services/tier/cluster.test.ts',
+  'services/tier/damaged-restore.test.ts',
+  'services/tier/embedded.test.ts',
+  'services/tier/state.test.ts',
+]
+
+const LEFT_OUT = new Set([...QUICK_FILES, ...MANUAL_FILES, ...SLOW_FILES])
+
 /** Every other file is in the gate, except the benchmarks' own tests. */
-export const GATE_FILES = TEST_FILES.filter(
-  (path) => !QUICK_FILES.includes(path) && !MANUAL_FILES.includes(path) && !path.startsWith('bench/'),
-)
+export const GATE_FILES = TEST_FILES.filter((path) => !LEFT_OUT.has(path) && !path.startsWith('bench/'))
 
 /** The milliseconds that each file and each part took when it last passed. `npm run test:durations` writes them. */
 export const DURATIONS_MS: Readonly<Record<string, number>> = durations.ms

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { typescriptCommand } from '../verify/lib/verify.ts'
-import { MANUAL_FILES, TEST_FILES, TEST_FOLDER } from './files.ts'
+import { MANUAL_FILES, SLOW_FILES, TEST_FILES, TEST_FOLDER } from './files.ts'
 import { type Part, verifyCommand, vitestCommand } from './part.ts'
 
 export interface LongPart extends Part {
@@ -39,6 +39,15 @@ const HISTORIES_TIMES = '20'
 /** Runs every test of the files whose paths begin so. */
 function files(name: string, paths: readonly string[], ...folders: (readonly string[])[]): LongPart {
   return { name, command: vitestCommand(...paths.map((path) => `test/${path}`)), folders: folders.flat() }
+}
+
+function slowFiles(name: string, pattern: RegExp, ...folders: (readonly string[])[]): LongPart {
+  const paths = SLOW_FILES.filter((path) => pattern.test(path))
+  return files(`files/${name}`, paths, ...folders)
+}
+
+function oneAtATime(part: LongPart): LongPart {
+  return { ...part, command: [...part.command, '--no-file-parallelism'] }
 }
 
 function simulation(name: string, paths: readonly string[], ...folders: (readonly string[])[]): LongPart {
@@ -146,7 +155,7 @@ export const LONG_PARTS: readonly LongPart[] = [
   script('container-files', ['examples/container']),
   script('simulations', ['test/simulation']),
 
-  files('manual/one-host', MANUAL_FILES, ['README.md', 'docs', 'examples'], COMMAND, CLIENT, BALANCE, TIER),
+  oneAtATime(files('manual/one-host', MANUAL_FILES, ['README.md', 'docs', 'examples'], COMMAND, CLIENT, BALANCE, TIER)),
   play('clone', 'clone --small', ['README.md', 'docs/install.md'], PACKAGE),
   ...['tryOut', 'ranApart', 'growth', 'failures'].map((part) => hosts(part, ['docs/cluster.md'], COMMAND)),
   ...['backup', 'tiering'].map((part) => hosts(part, ['docs/cluster.md'], TIER)),
@@ -163,9 +172,14 @@ export const LONG_PARTS: readonly LongPart[] = [
   longTests('peers', /^import .*\bWITH_(KAFKA|MINIO)\b/m, BROKER, REPLICATION, CLIENT, TIER, MIRROR),
   longTests('scenarios', /^import .*\binEveryWorld\b/m, API, SHARD, NET),
   longTests('slow', /^import \{ LONG \}/m, COMMAND, CLIENT, ['src/apps/testing', 'src/services/registry']),
-  files('threads/growth', ['growth/'], GROWTH),
-  files('threads/mirror', ['services/mirror/'], MIRROR),
-  files('threads/tier', ['services/tier/'], TIER),
+  files('files/growth', ['growth/'], GROWTH),
+  files('files/mirror', ['services/mirror/'], MIRROR),
+  files('files/tier', ['services/tier/'], TIER),
+  slowFiles('registry', /^services\/registry\//, ['src/services/registry']),
+  slowFiles('command', /^apps\/(cli|console)\//, COMMAND, ['src/apps/console']),
+  slowFiles('libraries', /^apps\/(engine|node-api|testing)\//, CLIENT, ['src/apps/engine', 'src/apps/testing']),
+  slowFiles('cluster', /^(multi-node|outage)\//, BROKER, CONTROLLER, REPLICATION, BALANCE, COMMAND),
+  slowFiles('connections', /^(base|server)\//, NET),
   clients('plain', 'all', API, GROUPS),
   clients('secure', 'secure', SECURITY),
   clients('kafka-tools', 'kafka-tools', API, GROUPS),

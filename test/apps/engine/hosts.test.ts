@@ -29,7 +29,7 @@ function run(program: string, type: 'module' | 'commonjs' = 'module', flags: str
     execFile(
       process.execPath,
       words,
-      { cwd: root, timeout: 20_000 },
+      { cwd: root, timeout: 120_000 },
       (error: ExecFileException | null, stdout, stderr) => {
         resolve({ code: error === null ? 0 : (error.code ?? error.signal), stdout, stderr })
       },

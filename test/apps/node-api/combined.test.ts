@@ -5,7 +5,6 @@ import { millraceCommand, startBroker } from '../../kit/broker-process.ts'
 import { removeDirectory, temporaryDirectory } from '../../kit/directories.ts'
 import { killNodes } from '../../kit/node-process.ts'
 import { runToEnd } from '../../kit/run.ts'
-import { LONG } from '../../kit/tier.ts'
 import { startTokenIssuer } from '../../kit/token-issuer.ts'
 import { until } from '../../kit/until.ts'
 import { Cluster, connect, EARLIEST, Engine, fill, QUICK_GROUPS, upTo, valuesIn } from './package.ts'
@@ -75,7 +74,7 @@ test('after an unclean election a group resumes where the logs differ, not at th
   expect(notices.join()).toContain('truncated to offset 2')
 })
 
-test('two thousand partitions are written and consumed in order, with the least memory', LONG, async () => {
+test('two thousand partitions are written and consumed in order, with the least memory', async () => {
   const broker = await startBroker({ directory: `${directory}/wide`, shards: 2, settings: QUICK_GROUPS })
   const { log } = await open({ bootstrap: `127.0.0.1:${broker.port}`, memoryBytes: 8 << 20 })
   const topic = await log.topic('wide', { partitions: 2000 })

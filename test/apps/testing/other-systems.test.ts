@@ -5,7 +5,6 @@ import { afterAll, expect, test } from 'vitest'
 import { startBroker } from '../../kit/broker-process.ts'
 import { removeDirectory, temporaryDirectory } from '../../kit/directories.ts'
 import { run } from '../../kit/run.ts'
-import { LONG } from '../../kit/tier.ts'
 
 const directory = temporaryDirectory('other-systems')
 afterAll(() => removeDirectory(directory))
@@ -45,7 +44,6 @@ await cluster.close()
 
 test.each(['darwin', 'win32'])(
   'on %s a broker and a cluster run in memory, with one line that says how',
-  LONG,
   async (system) => {
     const { stdout, stderr } = await run([process.execPath, '--input-type=module', '-e', PROGRAM], on(system))
     expect(stderr).toBe(noticeOn(system))

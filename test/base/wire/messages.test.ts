@@ -99,10 +99,15 @@ test('null topics mean all from v1 on, and are an error before', () => {
 })
 
 function failureOf(decode: () => unknown): unknown {
+  // Stack traces would take most of this file's time.
+  const { stackTraceLimit } = Error
+  Error.stackTraceLimit = 0
   try {
     decode()
     return undefined
   } catch (error) {
     return error
+  } finally {
+    Error.stackTraceLimit = stackTraceLimit
   }
 }

@@ -7,7 +7,6 @@ import { deleteRecords, deleteTopic, produce } from '../../kit/client.ts'
 import { Cluster } from '../../kit/cluster.ts'
 import { removeDirectory, temporaryDirectory } from '../../kit/directories.ts'
 import { SmallCluster } from '../../kit/small-cluster.ts'
-import { LONG } from '../../kit/tier.ts'
 import { partitionsBy } from '../../verify/lib/cluster-admin.ts'
 import { startSites, stopSites } from './sites.ts'
 
@@ -68,29 +67,27 @@ test('followers begin at the start, follow a copy made anew, and take a mirrored
   ])
 })
 
-test(
-  'the dry run of a failover fails while too few replicas are in sync to end the copy',
-  LONG,
-  async ({ onTestFinished }) => {
-    const { east } = await startSites({ east: {} })
-    const west = await SmallCluster.start({
-      'millrace.mirror.source.east.bootstrap.servers': `127.0.0.1:${east.broker.port}`,
-      'min.insync.replicas': 3,
-    })
-    onTestFinished(() => west.close())
-    const run = async (line: string) => (await millrace(line, west.addressOf(1))).join()
-    await east.create('orders', {}, ['a'])
-    expect(await run('mirror start east --topics orders --replication-factor 3')).toMatch(/^exit 0/)
-    expect(await run('mirror failover east --dry-run')).toMatch(/^exit 0/)
+test('the dry run of a failover fails while too few replicas are in sync to end the copy', async ({
+  onTestFinished,
+}) => {
+  const { east } = await startSites({ east: {} })
+  const west = await SmallCluster.start({
+    'millrace.mirror.source.east.bootstrap.servers': `127.0.0.1:${east.broker.port}`,
+    'min.insync.replicas': 3,
+  })
+  onTestFinished(() => west.close())
+  const run = async (line: string) => (await millrace(line, west.addressOf(1))).join()
+  await east.create('orders', {}, ['a'])
+  expect(await run('mirror start east --topics orders --replication-factor 3')).toMatch(/^exit 0/)
+  expect(await run('mirror failover east --dry-run')).toMatch(/^exit 0/)
 
-    await west.kill(3)
-    await expect
-      .poll(() => run('mirror failover east --dry-run'))
-      .toMatch(/^exit 1.*would wait.*below min.insync.replicas/)
-  },
-)
+  await west.kill(3)
+  await expect
+    .poll(() => run('mirror failover east --dry-run'))
+    .toMatch(/^exit 1.*would wait.*below min.insync.replicas/)
+})
 
-test('the balancer gives a new broker nothing until its file has the source', LONG, async ({ onTestFinished }) => {
+test('the balancer gives a new broker nothing until its file has the source', async ({ onTestFinished }) => {
   const { east } = await startSites({ east: {} })
   const withSource = new Set([1])
   class West extends Cluster {

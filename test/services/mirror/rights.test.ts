@@ -6,7 +6,6 @@ import { millrace } from '../../apps/cli/millrace.ts'
 import { AUTHORIZER_SETTINGS, loginSettings, PASSWORDS, TestAuthority } from '../../kit/certificates.ts'
 import { propertiesOf } from '../../kit/settings.ts'
 import { PLACE_BY_TIER, TestBroker } from '../../kit/test-broker.ts'
-import { LONG } from '../../kit/tier.ts'
 
 /** The mirror logs in as bob, by a file that a config provider reads. The application is alice. */
 async function startSecuredSites() {
@@ -74,7 +73,7 @@ test('groups and configs that the mirror may not see make promote refuse, and fa
   expect(await west.run('group describe billing')).toMatch(/orders +0 +1 /)
 })
 
-test("a dry run gives the real run's verdict, and another topic's problem is in nobody's way", LONG, async () => {
+test("a dry run gives the real run's verdict, and another topic's problem is in nobody's way", async () => {
   const { east, west } = await startSecuredSites()
   await east.ok('acl add -p User:bob -o Describe --group * --cluster', 'topic create paused', 'produce orders')
   await west.ok('mirror start east --topics .*', 'mirror pause east --topics paused')
@@ -92,7 +91,7 @@ test("a dry run gives the real run's verdict, and another topic's problem is in 
   }
 })
 
-test('fencing and clearing up in the old cluster take no right from an application that moves', LONG, async () => {
+test('fencing and clearing up in the old cluster take no right from an application that moves', async () => {
   const { east, west } = await startSecuredSites()
   await east.ok(
     'acl add -p User:bob -o Describe --group * --cluster',
