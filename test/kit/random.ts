@@ -1,4 +1,4 @@
-// Seeded generators: a failure is replayed by its seed. The simulations name seeds, so no sequence may change.
+// Seeded generators: a failure is replayed by its seed.
 
 /** Generates unsigned 32-bit integers (mulberry32). */
 export function seededRandom(seed: number): () => number {

@@ -1,12 +1,11 @@
 // Members of the consumer protocol come and go between any two requests of classic ones. No message is lost, so nobody
 // may be fenced.
-import { expect, test } from 'vitest'
 import { errorName } from '../../src/base/model/error-codes.ts'
 import { benchWith } from '../groups/coordinator/consumer/members.ts'
 import { Random } from '../kit/random.ts'
 import { ClassicClient, type Client, NewClient } from './consumer-groups/clients.ts'
 import { Compactor } from './consumer-groups/kafka-replay.ts'
-import { seedsOf } from './seeds.ts'
+import { requireNone, testHistories } from './histories.ts'
 
 const SEEDS = 100
 const HARMLESS = ['NONE', 'REBALANCE_IN_PROGRESS', 'MEMBER_ID_REQUIRED']
@@ -60,9 +59,15 @@ function violationsOf(seed: number): string[] {
   }
   for (let round = 0; round < 60; round++) for (const client of clients.keys()) step(client)
   if (owned().length !== PARTITIONS) violations.add('the group does not settle')
-  return [...violations, ...new Compactor().compact(bench.log)].map((text) => `seed ${seed}: ${text}`)
+  return [...violations, ...new Compactor().compact(bench.log)]
 }
 
-test('a conversion at any moment of a rebalance fences nobody, and gives no partition twice', () => {
-  expect(seedsOf(SEEDS).flatMap(violationsOf).slice(0, 20)).toEqual([])
-})
+testHistories(
+  'a conversion at any moment of a rebalance fences nobody, and gives no partition twice',
+  SEEDS,
+  (seed) => {
+    requireNone(violationsOf(seed))
+    return {}
+  },
+  {},
+)

@@ -108,6 +108,9 @@ export class World {
       : new ClassicClient(this, 'successor', old.instanceId, this.#someTopics())
     this.#clients.set(successor, null)
     this.#settle()
+    // If the successor has made the group classic, only a member that knows that it leads notices new partitions.
+    this.#grow(successor.topics[0]!)
+    this.#settle()
   }
 
   #letLeave(client: Client): void {
