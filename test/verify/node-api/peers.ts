@@ -67,12 +67,14 @@ export async function peers({ directory, check }: Report): Promise<void> {
       kcat('-G', protocol, 't'),
       java('consumer.ConsoleConsumer', '--group', protocol, '--command-property', `group.protocol=${protocol}`),
     ]
-    const members = commands.map((command) => new NodeProcess(command, { stderrPath: `${directory}/members.stderr` }))
     const own = { output: '' }
     const consumer = log.consume(
       { group: protocol, topics: ['t'], protocol, from: 'end' },
       ({ value }) => (own.output += `${value}\n`),
     )
+    // A conversion of the group fails the joins that wait, and kcat exits at such an error.
+    await consumer.ready()
+    const members = commands.map((command) => new NodeProcess(command, { stderrPath: `${directory}/members.stderr` }))
     let round = 0
     const sharesOf = (value: string) => [own, ...members].map(({ output }) => output.split(value).length - 1).join()
     await until(async () => {
