@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { PAGES, parseBlocks, ROOT, runnerOf } from '../docs/manual.ts'
 import { DURATIONS_MS, GATE_FILES, QUICK_FILES, TEST_FILES, TEST_FOLDER } from './files.ts'
+import { GATE_SCRIPTS } from './gate-parts.ts'
 import { LONG_PARTS } from './long-parts.ts'
 import { chosenBy, stalestFirst } from './schedule.ts'
 
@@ -22,6 +23,12 @@ describe('the measured times', () => {
 
   test('keep `npm test` within three minutes', () => {
     expect(sumOf(QUICK_FILES)).toBeLessThan(QUICK_MS_MAX)
+  })
+
+  test('keep the gate within half an hour', () => {
+    // Four workers share the files, and two lanes the scripts. A run with 1,243 s by this sum took 1,471 s in all.
+    const scriptsMs = sumOf(GATE_SCRIPTS.map(({ name }) => name))
+    expect(sumOf(GATE_FILES) / 4 + scriptsMs / 2).toBeLessThan(1_450_000)
   })
 })
 
