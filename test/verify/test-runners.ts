@@ -98,7 +98,7 @@ await verify('test-runners', {}, async ({ small }, { directory, say, check }) =>
   for (const name of ['rss', 'heapUsed', 'threads', 'descriptors'])
     check(
       last[name] <= early[name] * (early[name] > 1e6 ? GROWTH_MAX : 1),
-      `${name}: ${early[name]} after a fifth of them, ${last[name]} after all`,
+      `${name}: ${early[name]} after five of them, ${last[name]} after all`,
     )
   // Some runners kill their workers, or keep the exit event from tests. The next broker then removes what was left.
   const left = memoryDirectories().filter(
