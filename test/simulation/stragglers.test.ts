@@ -15,7 +15,8 @@ const JOURNAL_BYTES = 4 * 256 * 1024
 const RUNS = 6
 /** With this many logs, a clean shutdown leaves either most of them in the journals, or none. */
 const STOPS = ['millrace.stop.drains.max=100', 'millrace.stop.drains.max=-1']
-const SEEDS = 1
+/** The seed chooses the shutdown, and the gate plays each. */
+const SEEDS = STOPS.length
 
 const METADATA = {
   offset: 10,
