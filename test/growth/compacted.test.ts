@@ -9,7 +9,7 @@ import { TRANSACTIONAL } from '../../src/base/wire/record-batch.ts'
 import { millrace } from '../apps/cli/millrace.ts'
 import { batchOf } from '../kit/batches.ts'
 import { type Client, produce } from '../kit/client.ts'
-import { PLACE_BY_TIER, TestBroker } from '../kit/test-broker.ts'
+import { TestBroker } from '../kit/test-broker.ts'
 import { addPartitions, endTransaction, initProducer, readCommitted } from '../kit/transaction-client.ts'
 import { retry, until } from '../kit/until.ts'
 import { startSites, stopSites } from '../services/mirror/sites.ts'
@@ -25,7 +25,7 @@ let broker: TestBroker
 
 // A growth may close the connections of any topic, so each test has a broker of its own.
 beforeEach(async () => {
-  broker = await TestBroker.start({ ...QUICK, 'millrace.shards': 2, 'log.cleaner.backoff.ms': 100 }, PLACE_BY_TIER)
+  broker = await TestBroker.start({ ...QUICK, 'millrace.shards': 2, 'log.cleaner.backoff.ms': 100 })
 })
 afterEach(() => broker.destroy())
 afterAll(stopSites)

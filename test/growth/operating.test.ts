@@ -4,7 +4,7 @@ import type { RemoteLog } from '../../src/apps/node-api/index.ts'
 import { millrace } from '../apps/cli/millrace.ts'
 import { connect, EARLIEST, gate, QUICK_GROUPS } from '../apps/node-api/package.ts'
 import { bearer, send } from '../kit/http.ts'
-import { PLACE_BY_TIER, TestBroker } from '../kit/test-broker.ts'
+import { TestBroker } from '../kit/test-broker.ts'
 import { until } from '../kit/until.ts'
 import { keyFor, numbered, ordersIn } from './keys.ts'
 
@@ -15,7 +15,7 @@ let log: RemoteLog
 // A growth may close the connections of any topic, so each test has a broker of its own.
 beforeEach(async () => {
   const http = { 'millrace.http.listener': '127.0.0.1:0', 'millrace.http.token': TOKEN }
-  broker = await TestBroker.start({ ...QUICK_GROUPS, ...http, 'millrace.shards': 2 }, PLACE_BY_TIER)
+  broker = await TestBroker.start({ ...QUICK_GROUPS, ...http, 'millrace.shards': 2 })
   log = await connect({ bootstrap: `127.0.0.1:${broker.port}`, onNotice() {} })
 })
 afterEach(() => log.close().finally(() => broker.destroy()))

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { millrace } from '../../apps/cli/millrace.ts'
 import { AUTHORIZER_SETTINGS, loginSettings, PASSWORDS, TestAuthority } from '../../kit/certificates.ts'
 import { propertiesOf } from '../../kit/settings.ts'
-import { PLACE_BY_TIER, TestBroker } from '../../kit/test-broker.ts'
+import { TestBroker } from '../../kit/test-broker.ts'
 
 /** The mirror logs in as bob, by a file that a config provider reads. The application is alice. */
 async function startSecuredSites() {
@@ -23,7 +23,7 @@ async function startSecuredSites() {
     writeFileSync(loginFile, propertiesOf(loginSettings('PLAIN', user, password)).join('\n'))
   logInAs('bob', PASSWORDS.bob)
 
-  const eastBroker = await TestBroker.start(secured, PLACE_BY_TIER)
+  const eastBroker = await TestBroker.start(secured)
   const source = {
     'bootstrap.servers': `127.0.0.1:${eastBroker.port}`,
     ...authority.clientSettings('SASL_SSL', 'bob'),
