@@ -26,8 +26,8 @@ export const MANUAL_FILES = [
 ]
 
 /**
- * Half an hour has no room for these files, which start many nodes. They test how a cluster is operated, or an optional
- * feature whose main path other files of the gate cover.
+ * Half an hour has no room for these files. Most start many nodes, and test how a cluster is operated or an optional
+ * feature. Some of those of growth, mirrors and tiering guard data, so run their parts after a change there.
  */
 export const SLOW_FILES = [
   'apps/cli/apply/apply.test.ts',

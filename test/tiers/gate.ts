@@ -9,7 +9,7 @@ import { remember } from './history.ts'
 import { type Part, runPart } from './part.ts'
 import { hasPassed, lineOf, type Result, readResults, summaryOf } from './results.ts'
 
-/** The scripts wait for timeouts and disks much of their time, and none of them bounds a latency. */
+/** This many keep two cores busy. */
 const SCRIPTS_AT_ONCE = 2
 
 // Node reads these authorities at each start, which takes 0.2 s for a system's bundle. The gate downloads nothing.

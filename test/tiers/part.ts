@@ -6,10 +6,7 @@ import { type Environment, run, TIMED_OUT } from '../kit/run.ts'
 import { ROOT, typescriptCommand } from '../verify/lib/verify.ts'
 import { hasPassed, type Result, readResults } from './results.ts'
 
-/**
- * A part may take any time while it prints, so a slow or busy machine fails none. The longest silent steps are the
- * installations of clients.
- */
+/** A part may take any time while it prints. A single test or step must print within this time. */
 const SILENCE_SECONDS_MAX = 600
 const OUTPUT_CHARACTERS_SHOWN = 3000
 /** This folder of the clone has the last output of each part. */
