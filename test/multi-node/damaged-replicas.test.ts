@@ -168,6 +168,28 @@ test('a follower passes records that no replica has only after the loss is accep
   await expectWhole(topic, [...offsetsFrom(0, 20), ...offsetsFrom(21, COUNT)], [1, 2])
 })
 
+test('the last replica in sync gives way to one that has committed records which it cannot verify', async () => {
+  const topic = await create({}, [1, 2])
+  const writeAlone = async (from: number, to: number) => {
+    const client = await RawClient.connect(cluster.portOf(1))
+    for (const offset of offsetsFrom(from, to))
+      await until(
+        async () => (await produce(client, topic, 0, batchOf([valueAt(offset)]), { acks: 1 })).errorCode === 0,
+      )
+    client.close()
+  }
+  await write(topic, 0, 10)
+  await cluster.stop(2)
+  await writeAlone(10, COUNT)
+  // No checkpoint knows the first segment, so its leader epochs are lost with it.
+  await cluster.kill(1)
+  rmSync(segmentsIn(directoryOf(1, topic))[0]!)
+  await cluster.start(1)
+  await writeAlone(COUNT, COUNT + 1)
+  await cluster.start(2)
+  await expectWhole(topic, offsetsFrom(0, 10), [1, 2])
+})
+
 /** Stops the node as a kill does, and takes its journals. The other topics of this cluster are written no more. */
 async function loseJournals(id: number): Promise<void> {
   await cluster.kill(id)

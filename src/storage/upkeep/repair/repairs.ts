@@ -254,6 +254,7 @@ export class Repairs {
     const holes = damage.holes.filter(({ from }) => from < refetchedFrom)
     const segment = damagedSegmentOf(log, damage) ?? (await fillableSegmentOf(log, holes, others))
     if (segment !== undefined) return this.#rewrite(log, segment, others, signal)
+    const mayLackCommitted = hasNoSuccessor && (await this.#mayLackCommitted(log, damage, peers))
     // The roles above were those of that epoch.
     if (partition.leaderEpoch !== leaderEpoch) return 'waiting'
 
@@ -264,7 +265,7 @@ export class Repairs {
       log.changeDamage().requiredEnd = NO_OFFSET
       return 'progress'
     }
-    if (hasNoSuccessor) return this.#continueWithoutSuccessor(log, damage, peers)
+    if (hasNoSuccessor) return this.#continueWithoutSuccessor(log, damage, peers, mayLackCommitted)
     if (isStranded) return this.#continueWithoutLeader(log, peers, repair, signal)
     return damage.holes.length > 0 && mayFill ? 'stuck' : 'waiting'
   }
@@ -374,8 +375,31 @@ export class Repairs {
     return { reason, longer }
   }
 
+  /**
+   * Whether an eligible replica has records in a hole whose leader epochs were lost with it. This log cannot tell them
+   * from divergent ones, so it takes none, but they may be committed.
+   */
+  async #mayLackCommitted(
+    log: PartitionLog,
+    { holes, refetchOffset }: Damage,
+    peers: readonly Peer[],
+  ): Promise<boolean> {
+    const hole = holes.find(({ to }) => to > refetchOffset)
+    if (hole === undefined || refetchOffset === NO_OFFSET) return false
+    for (const { brokerId } of peers.filter(({ canLead }) => canLead)) {
+      const endOffset = await this.#options.peers.endOffset(brokerId, log)
+      if (endOffset !== null && endOffset > Math.max(hole.from, refetchOffset)) return true
+    }
+    return false
+  }
+
   /** No follower is in sync and intact, and none has given the missing records. */
-  #continueWithoutSuccessor(log: PartitionLog, damage: Damage, peers: readonly Peer[]): Outcome {
+  #continueWithoutSuccessor(
+    log: PartitionLog,
+    damage: Damage,
+    peers: readonly Peer[],
+    mayLackCommitted: boolean,
+  ): Outcome {
     const isOnlyReplica = log.partition.isr === null
     // Recovery has skipped the offsets that it has lost, so only a truncation can have made such a log short.
     if (isOnlyReplica) log.changeDamage().requiredEnd = NO_OFFSET
@@ -384,9 +408,10 @@ export class Repairs {
       if (isOnlyReplica) log.changeDamage().refetchOffset = NO_OFFSET
       return 'waiting'
     }
-    // No follower can pass the hole to rejoin the ISR. But one in the ELR has every committed record, and can take over
-    // unless that takes acknowledged records with it.
-    if (peers.some(({ canLead }) => canLead) && log.partition.acknowledgedEnd <= damage.holes[0]!.from) {
+    // No follower can pass the hole to rejoin the ISR. But one in the ELR has every committed record, and can take over.
+    // If that takes records with it that were acknowledged with acks=1, it does so only to save committed ones.
+    const isHarmless = peers.some(({ canLead }) => canLead) && log.partition.acknowledgedEnd <= damage.holes[0]!.from
+    if (isHarmless || mayLackCommitted) {
       log.changeDamage().requireEnd(log.endOffset)
       return 'waiting'
     }
