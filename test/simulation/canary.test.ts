@@ -38,6 +38,11 @@ test('the search goes on from a seed that misses the bug, up to its limit', asyn
   await expect(new CanarySearch(play, 2, 3).find(losing)).rejects.toThrow('none of 3 seeds from 2 on')
 })
 
+test('a hint is tried first, and a stale one fails nothing', async () => {
+  expect(await new CanarySearch(play, 2, 4).find({ ...losing, hint: 9 })).toBe(9)
+  expect(await new CanarySearch(play, 2, 4).find({ ...losing, hint: 1 })).toBe(5)
+})
+
 test.each([
   ['does no harm', canaryOf((count) => count), /breaks \/lost\/$/],
   ['breaks another invariant', canaryOf((count) => count + 1), /instead: .* there twice/],

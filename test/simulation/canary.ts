@@ -1,13 +1,15 @@
 // A canary is a bug that is planted on purpose, to show that a simulation would find it. It counts as found only if a
 // history breaks the invariant that the canary names, and the same history is clean without the bug.
 //
-// A canary names no seed, because every change of the product changes the histories. It is searched for in each run.
+// A change of the product may change every history, so no canary depends on a seed. It is searched for within a budget.
 
 export interface Canary<Climate = never, Bug = never> {
   /** Matches the violation of the invariant that the bug must break. */
   readonly breaks: RegExp
   /** The bug shows soon in this climate. By default the seed chooses one. */
   readonly climate?: Partial<Climate>
+  /** The search tries this seed first, which saves minutes where histories are slow. A stale hint fails nothing. */
+  readonly hint?: number
   /** The simulation builds this bug into its own parts. */
   readonly bug?: Bug
   /** Patches classes, and returns the function that undoes it. */
@@ -44,10 +46,12 @@ export class CanarySearch<Climate, Bug> {
 
   /** Resolves to the first seed that finds the canary, and rejects if none does. `onMiss` counts the others. */
   async find(canary: Canary<Climate, Bug>, onMiss?: (count: number) => void): Promise<number> {
-    const { breaks, climate, bug } = canary
+    const { breaks, climate, bug, hint } = canary
     const first = this.#firstSeed
+    const seeds = Array.from({ length: this.#seedsMax }, (_, i) => first + i)
     const others: string[] = []
-    for (let seed = first; seed < first + this.#seedsMax; seed++) {
+    let missCount = 0
+    for (const seed of hint === undefined ? seeds : [hint, ...seeds]) {
       // A patch may keep state, which must not reach the next history.
       const undo = canary.install?.()
       const failures = await this.#failuresOf(seed, climate, bug).finally(undo)
@@ -57,7 +61,7 @@ export class CanarySearch<Climate, Bug> {
       }
       if (failures.length > 0 && others.length < OTHERS_SHOWN)
         others.push(`\n  seed ${seed} has instead: ${failures[0]}`)
-      onMiss?.(seed - first + 1)
+      onMiss?.(++missCount)
     }
     throw new Error(`none of ${this.#seedsMax} seeds from ${first} on breaks ${breaks}${others.join('')}`)
   }

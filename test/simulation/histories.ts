@@ -75,10 +75,12 @@ export function testCanaries<Climate, Bug>(
   const search = new CanarySearch(play, FIRST_SEED, seedsMax)
   for (const [name, canary] of Object.entries(canaries)) {
     test(`a canary is found: ${name}`, { ...LONG, timeout: 0 }, async () => {
+      let missCount = 0
       const seed = await search.find(canary, (count) => {
+        missCount = count
         if (count % Math.ceil(seedsMax / PROGRESS_LINES) === 0) process.stdout.write(`${count} seeds miss: ${name}\n`)
       })
-      process.stdout.write(`seed ${seed}, number ${seed - FIRST_SEED + 1} of ${seedsMax}, finds: ${name}\n`)
+      process.stdout.write(`seed ${seed}, number ${missCount + 1} of ${seedsMax}, finds: ${name}\n`)
     })
   }
 }

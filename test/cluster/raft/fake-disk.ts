@@ -235,6 +235,10 @@ export class FakeDisk implements Disk {
     return filesIn(this.#root, 'durable')
   }
 
+  hasFile(path: string): boolean {
+    return this.#find(path) instanceof Inode
+  }
+
   bytesOf(path: string): Uint8Array {
     return this.#inode(path).live
   }

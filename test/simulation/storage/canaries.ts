@@ -57,6 +57,7 @@ const syncOnly = (isSynced: (path: string) => boolean) =>
 export const CANARIES: Readonly<Record<string, Canary>> = {
   'acknowledged-before-fsync': {
     breaks: LOSES_SYNCED,
+    hint: 16,
     install: () =>
       around(FakeQueue.prototype, 'filesToSync', (original, _queue, group) =>
         (group[0].flags & DISK_ALIGNED) !== 0 ? [] : original(group),
@@ -68,6 +69,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'flush-without-fsync': {
     breaks: LOSES_SYNCED,
+    hint: 39,
     install: () => replaceMethod(SegmentSyncs.prototype, 'sync', asyncNothing),
   },
   'reference-before-earlier-segments-are-synced': {
@@ -98,6 +100,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'committed-before-its-intent': {
     breaks: LOSES_SYNCED,
+    hint: 20,
     install: () =>
       around(OnceWrite.prototype, 'onSegmentsSynced', (original, write) => {
         write.onIntentDurable()
@@ -121,6 +124,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'intent-trusted-across-a-checkpoint': {
     breaks: LOSES_SYNCED,
+    hint: 94,
     install: () => replaceMethod(RowChanges.prototype, 'snapshotCount', () => () => 0),
   },
   'written-once-before-its-row': {
@@ -129,6 +133,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'page-cache-trusted-after-failed-fsync': {
     breaks: NOT_DURABLE,
+    hint: 136,
     install: () => replaceMethod(FakeFile.prototype, 'evict', nothing),
   },
   'torn-journal-write-replayed': {
@@ -138,6 +143,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   // With sectors that reach the disk in order, an intact last batch would prove the ones before it.
   'sectors-taken-for-ordered': {
     breaks: TAKES_GARBAGE,
+    hint: 95,
     install: () => {
       let writeEnd = 0
       return together(
@@ -153,10 +159,12 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'journal-never-sealed': {
     breaks: UNREPORTED,
+    hint: 25,
     install: () => replaceMethod(JournalFiles.prototype, 'seal', asyncNothing),
   },
   'manifest-never-written': {
     breaks: UNREPORTED,
+    hint: 124,
     install: () =>
       around(FakeFile.prototype, 'writeNow', (original, file, bytes, position) => {
         if (!file.path.endsWith('.manifest')) original(bytes, position)
@@ -164,10 +172,12 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'direct-before-its-row': {
     breaks: /is not at \d+, but undefined/,
+    hint: 54,
     install: () => replaceMethod(CheckpointMarks.prototype, 'hasWalkedRow', () => () => true),
   },
   'round-fsyncs-only-its-last-file': {
     breaks: FOUND_DAMAGED,
+    hint: 26,
     install: () =>
       replaceMethod(
         FakeQueue.prototype,
@@ -208,6 +218,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'batches-left-for-readers-taken-for-new': {
     breaks: /is found damaged|ends at \d+, but was synced to/,
+    hint: 81,
     install: () =>
       replaceMethod(
         Drainer.prototype,
@@ -236,6 +247,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'journal-shrinks-before-its-checkpoint': {
     breaks: /is found damaged|before any crash: write the journal/,
+    hint: 68,
     install: () => {
       // A checkpoint that is asked for at the same time would usually be quicker than the removal.
       const hasShrunk = new WeakSet<FileRotation>()
@@ -255,6 +267,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'moved-log-left-in-the-old-journal': {
     breaks: LOSES_SYNCED,
+    hint: 123,
     install: () => replaceMethod(Storage.prototype, 'passJournal', asyncNothing),
   },
   'directory-not-synced': {
@@ -271,6 +284,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'stale-journal-writes-replayed': {
     breaks: LOSES_SYNCED,
+    hint: 25,
     install: () => replaceMethod(History.prototype, 'epochOnDisk', () => () => 1),
   },
   'journal-file-freed-early': {
@@ -287,6 +301,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'changed-row-not-written': {
     breaks: LOSES_SYNCED,
+    hint: 52,
     install: () => replaceMethod(RowChanges.prototype, 'changing', nothing),
   },
   'producers-forgotten': {
@@ -321,6 +336,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'cleaned-segment-not-synced': {
     breaks: TAKES_GARBAGE,
+    hint: 74,
     install: () => syncOnly((path) => !path.endsWith('.cleaned')),
   },
   'full-disk-ends-the-node': {
@@ -373,6 +389,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'truncated-marker-still-ends-its-transaction': {
     breaks: /was aborted, and/,
+    hint: 30,
     install: () => replaceMethod(Transactions.prototype, 'truncateFrom', nothing),
   },
   'epoch-without-records-not-noted': {
@@ -396,6 +413,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'snapshots-outlive-a-truncation': {
     breaks: FORGETS_PRODUCER,
+    hint: 51,
     install: () =>
       replaceMethod(
         FakeDisk.prototype,
@@ -408,6 +426,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'gap-written-before-its-row': {
     breaks: FOUND_DAMAGED,
+    hint: 18,
     install: () =>
       replaceMethod(
         DirectWrites.prototype,
@@ -420,6 +439,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'index-files-without-turns': {
     breaks: /index: another task is writing this file/,
+    hint: 69,
     install: () => {
       indexTurns.run = (_segment, task) => task()
       return () => void Reflect.deleteProperty(indexTurns, 'run')
@@ -427,6 +447,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'topic-recreated-elsewhere': {
     breaks: /another task is writing this file/,
+    hint: 241,
     install: () =>
       replaceMethod(
         Routes.prototype,

@@ -158,7 +158,7 @@ function checkFollowed(
 /** Checks what Apache Kafka would read after a clean shutdown. */
 export function checkStopped(disk: FakeDisk, history: History): void {
   const path = 'data/log-start-offset-checkpoint'
-  const text = disk.names.has(path) ? new TextDecoder().decode(disk.bytesOf(path)) : ''
+  const text = disk.hasFile(path) ? new TextDecoder().decode(disk.bytesOf(path)) : ''
   const stored = new Map(text.split('\n').map((line) => [line.slice(0, line.lastIndexOf(' ')), line]))
   for (const { name, partitions } of history.topics) {
     for (const { partition, start } of partitions) {
@@ -329,7 +329,7 @@ export function checkTransactions(
   const aborted = segments.flatMap((segment) => {
     const path = segment.indexPath('txnindex')
     if (segment.aborted !== null) return [...segment.aborted]
-    const stored = disk.names.has(path) ? readAbortedTransactions(disk.bytesOf(path), segment.baseOffset) : []
+    const stored = disk.hasFile(path) ? readAbortedTransactions(disk.bytesOf(path), segment.baseOffset) : []
     must(stored !== null, () => `${path} is corrupt`)
     return stored!
   })
@@ -360,7 +360,7 @@ export function checkTruncation(
 ): void {
   // The bytes are copied, because a file that is not fsynced may change.
   const inFiles = log.segments.flatMap(({ path }) => {
-    return disk.names.has(path) ? batchesIn(disk.bytesOf(path).slice(), path) : []
+    return disk.hasFile(path) ? batchesIn(disk.bytesOf(path).slice(), path) : []
   })
   const end = inFiles.at(-1)?.lastOffset ?? -1
   must(end < log.endOffset, () => `${name} is truncated to ${log.endOffset}, and its files go on to ${end}`)
