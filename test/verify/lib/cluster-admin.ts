@@ -3,7 +3,7 @@
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { EARLIEST, LATEST } from '../../../src/base/model/offset-marks.ts'
 import * as apis from '../../../src/client/apis.ts'
-import { type Client, throwIfError } from '../../../src/client/client.ts'
+import { type Client, hasCode, throwIfError } from '../../../src/client/client.ts'
 import { fetchRecords } from '../../../src/client/records.ts'
 import * as admin from '../../kit/admin.ts'
 import type { Cluster } from '../../kit/cluster.ts'
@@ -12,6 +12,11 @@ import { until } from '../../kit/until.ts'
 
 const TIMEOUT_MS = 60_000
 const FETCH_WAIT_MS = 5000
+/**
+ * Leaderships still move after a fault. A new leader responds with OFFSET_NOT_AVAILABLE until its high watermark has
+ * caught up (KIP-207).
+ */
+const LEADER_CHANGES = [ErrorCode.NotLeaderOrFollower, ErrorCode.OffsetNotAvailable]
 
 /** The offset and value of each record, by `TOPIC-PARTITION`, as `ClientHistory` takes them. */
 export type TopicRecords = Map<string, [offset: number, value: string][]>
@@ -90,25 +95,32 @@ export async function coordinatorOf(cluster: Cluster, id: number, group: string)
 /** Reads every partition from its leader. */
 export async function recordsOf(cluster: Cluster, id: number, topic: string): Promise<TopicRecords> {
   const all: TopicRecords = new Map()
-  for (const [partition, leader] of (await leadersBy(cluster, id, topic)).entries()) {
-    const records: [number, string][] = []
-    all.set(`${topic}-${partition}`, records)
-    await cluster.withClient(leader, async (client) => {
-      // A new leader responds with OFFSET_NOT_AVAILABLE until its high watermark has caught up (KIP-207).
-      let end = await listOffset(client, topic, partition, LATEST)
-      await waitFor(`the end offset of ${topic}-${partition}`, async () => {
-        if (end.errorCode === ErrorCode.OffsetNotAvailable) end = await listOffset(client, topic, partition, LATEST)
-        return end.errorCode !== ErrorCode.OffsetNotAvailable
-      })
-      throwIfError(end.errorCode, `ListOffsets for ${topic}-${partition}`)
-      for (let next = 0; next < end.offset; next = records.at(-1)![0] + 1) {
-        const fetched = await fetchRecords(client, topic, partition, next, FETCH_WAIT_MS)
-        if (fetched.length === 0) throw new Error(`${topic}-${partition}: nothing at ${next}, below ${end.offset}`)
-        for (const { offset, value } of fetched) records.push([offset, Buffer.from(value!).toString()])
+  for (const partition of (await leadersBy(cluster, id, topic)).keys()) {
+    const name = `${topic}-${partition}`
+    await waitFor(`a leader serves ${name}`, async () => {
+      const leader = (await leadersBy(cluster, id, topic))[partition]!
+      if (leader < 0) return false
+      try {
+        all.set(name, await cluster.withClient(leader, (client) => readPartition(client, topic, partition)))
+      } catch (error) {
+        if (!hasCode(error, ...LEADER_CHANGES)) throw error
       }
+      return all.has(name)
     })
   }
   return all
+}
+
+async function readPartition(client: Client, topic: string, partition: number): Promise<[number, string][]> {
+  const end = await listOffset(client, topic, partition, LATEST)
+  throwIfError(end.errorCode, `ListOffsets for ${topic}-${partition}`)
+  const records: [number, string][] = []
+  for (let next = 0; next < end.offset; next = records.at(-1)![0] + 1) {
+    const fetched = await fetchRecords(client, topic, partition, next, FETCH_WAIT_MS)
+    if (fetched.length === 0) throw new Error(`${topic}-${partition}: nothing at ${next}, below ${end.offset}`)
+    for (const { offset, value } of fetched) records.push([offset, Buffer.from(value!).toString()])
+  }
+  return records
 }
 
 export async function listOffset(client: Client, name: string, partitionIndex: number, timestamp: number) {

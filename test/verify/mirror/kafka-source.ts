@@ -110,7 +110,18 @@ export async function mirrorKafka(
   }
   // The source has compacted by then, so the mirror begins with gaps.
   await moreTransactions(isOld ? 1200 : 100)
-  say((await command('start', 'kafka', '--topics', '.*')).trim())
+  // On a slow machine the replicas take longer for the first thousands of batches than the command waits for them.
+  const hasStarted = async () => {
+    try {
+      say((await command('start', 'kafka', '--topics', '.*')).trim())
+      return true
+    } catch (error) {
+      if (!/it waits for its replicas in this cluster/.test((error as Error).message)) throw error
+      say('the replicas are behind, so the command is repeated')
+      return false
+    }
+  }
+  await until(hasStarted, TIMEOUT_MS)
   const random = new Random(seed)
   for (let round = 1; round <= kills; round++) {
     const victims = [source, mirror].map((side) => [side, random.oneOf(IDS)] as const)
