@@ -127,7 +127,7 @@ test('a cancelled move waits for resume, and a pause leaves a running one alone'
   await playBlock()
   expect(await millrace('cluster balance')).toContain('it is paused until')
   await playBlock()
-  await millrace('config set --broker= millrace.balance.bytes.per.second=50000000')
+  expect(await millrace('config set --broker= millrace.balance.bytes.per.second=50000000')).toMatch(/^0 /)
   expect(await millrace('cluster moves --wait')).toMatch(/^0 /)
 })
 

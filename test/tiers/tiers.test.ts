@@ -8,7 +8,9 @@ import { GATE_SCRIPTS } from './gate-parts.ts'
 import { LONG_PARTS } from './long-parts.ts'
 import { chosenBy, stalestFirst } from './schedule.ts'
 
-const sumOf = (names: readonly string[]) => names.reduce((sum, name) => sum + (DURATIONS_MS[name] ?? 0), 0)
+/** A file without a measured time counts as about the mean of the gate's files. */
+const UNMEASURED_MS = 18_000
+const sumOf = (names: readonly string[]) => names.reduce((sum, name) => sum + (DURATIONS_MS[name] ?? UNMEASURED_MS), 0)
 const isInPart = (path: string) =>
   LONG_PARTS.some(({ command }) => command.some((word) => word.startsWith('test/') && `test/${path}`.startsWith(word)))
 

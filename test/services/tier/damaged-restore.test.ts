@@ -12,6 +12,8 @@ import { numbers, offsetOf, RETAINING, untilEvicted } from './history.ts'
 import { scratch, start } from './node.ts'
 
 const SEEDS = seedsOf(4)
+/** Up to this many further seeds are played until one restore has had gaps and one has not. */
+const FURTHER_SEEDS = 40
 const QUICK = { ...RETAINING, 'millrace.tier.roll.ms': 30, 'transaction.state.log.num.partitions': 1 }
 
 type Node = Awaited<ReturnType<typeof start>>
@@ -48,15 +50,15 @@ function damage(path: string, random: Random): void {
 }
 
 test('a restore from a damaged store deletes no object, and names each gap', {
-  timeout: 180_000 + SEEDS.length * 10_000,
+  timeout: 180_000 + (SEEDS.length + FURTHER_SEEDS) * 10_000,
 }, async () => {
   const history = await writeHistory()
   const objects = history.keys.slice(0, -1)
   const manifest = history.keys.at(-1)!
   const baseOf = (key: string) => Number(/\/(\d{20})-/.exec(key)![1])
   const outcomes = new Set<boolean>()
-  // It goes on until one restore has had gaps and one has not.
   for (let seed = FIRST_SEED; SEEDS.includes(seed) || outcomes.size < 2; seed++) {
+    expect(seed, 'all restores have had gaps, or none has').toBeLessThan(FIRST_SEED + SEEDS.length + FURTHER_SEEDS)
     const random = new Random(seed)
     const directory = scratch()
     cpSync(history.directory, directory, { recursive: true })
@@ -101,5 +103,6 @@ test('a restore from a damaged store deletes no object, and names each gap', {
     expect(contents(), said).toEqual(before)
     expect(await node.offline('tier verify'), said).toMatch(/^exit 0/)
     await node.broker.stop()
+    process.stdout.write(`seed ${seed}: ${damaged.length} objects are damaged, and ${gaps.length} offsets lost\n`)
   }
 })
