@@ -15,6 +15,8 @@ export const QUICK_SETTINGS: NodeSettings = {
   'offsets.topic.replication.factor': 1,
   'share.coordinator.state.topic.replication.factor': 1,
   'share.coordinator.state.topic.min.isr': 1,
+  // Retention does not run. It would delete the records of `batchOf`, whose timestamps are old.
+  'log.initial.task.delay.ms': 86_400_000,
 }
 
 /**

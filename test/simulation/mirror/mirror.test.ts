@@ -102,6 +102,6 @@ testCanaries<never, Bug>(
     },
     'a failover aborts nothing': { breaks: /stays open/, bug: 'writes no markers' },
   },
-  500,
+  5000,
   play,
 )
