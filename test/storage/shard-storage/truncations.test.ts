@@ -102,6 +102,19 @@ test('a producer whose new epoch is truncated continues in its old one', async (
   expect(await world.sent('next', -1, { producerId: 7, producerEpoch: 0, baseSequence: 1 })).toBe(1)
 })
 
+test('a truncated segment is not taken for damaged when the next one begins at the truncation', async () => {
+  const large = 'v'.repeat(200)
+  const world = await new World({ 'segment.bytes': '300' }).start()
+  for (const value of ['a', 'gone', large]) await world.sent(value, -1)
+  // The checkpoint of this start has the size of the first segment.
+  await world.restart()
+  expect(await world.node.settle(world.node.truncate('t', 0, 1))).toBe(1)
+  await world.sent(large, -1)
+  await world.node.settle(world.node.shards[0]!.logs.storage.drainer.drainTo(world.log, 2))
+  await world.restart()
+  expect([world.log.damage, world.values()]).toEqual([null, ['a', large]])
+})
+
 describe('a log is truncated fully', () => {
   async function fourRecordsFrom2(): Promise<World> {
     const world = await new World({ 'segment.bytes': '160' }).start()

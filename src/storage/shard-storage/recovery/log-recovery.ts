@@ -19,7 +19,7 @@ import { NO_OFFSET } from '../../../base/model/ids.ts'
 import { localProducersFrom } from '../../../base/model/mirror.ts'
 import { LeaderEpochs } from '../../../cluster/replication/leader-epochs.ts'
 import { recoverSwaps } from '../../cleaner/segment-swap.ts'
-import type { PartitionCheckpoint } from '../../journal/checkpoint-row.ts'
+import { type PartitionCheckpoint, UNKNOWN_SIZE } from '../../journal/checkpoint-row.ts'
 import { Damage, UNKNOWN_END } from '../../log/damage.ts'
 import { emptyLogAt } from '../../log/empty-log.ts'
 import type { LogIdentity } from '../../log/identity.ts'
@@ -209,9 +209,17 @@ async function recoverTruncated(
 
   // The row's timestamps are those of the segment that was active then.
   const times = base === segmentBaseOffset ? {} : { segmentFirstTimestamp: -1, segmentLargestTimestamp: -1 }
+  // The truncation may have shortened the last segment before it, and a later segment may begin right there.
+  const keptSegments = sealedSegments
+    .map((segment, i) => {
+      const endOffset = sealedSegments[i + 1]?.baseOffset ?? segmentBaseOffset
+      return endOffset > truncationOffset && segment.bytes > 0 ? { ...segment, bytes: UNKNOWN_SIZE } : segment
+    })
+    .filter(({ baseOffset }) => baseOffset < truncationOffset)
   return recoverFromRow(options, bases, {
     ...checkpointRow,
     ...times,
+    sealedSegments: keptSegments,
     drainedOffset: truncationOffset,
     segmentBaseOffset: base ?? truncationOffset,
     // A size that the file cannot have makes it count as damaged. Its repair keeps the batches before the truncation.
