@@ -16,10 +16,10 @@ test('an empty replica that has missed a copy made anew begins at its start', as
   onTestFinished(() => west.close())
   const run = (line: string) => millrace(line, west.brokers.map(west.addressOf).join())
   const readAt = (id: number, topic: string) => fetchRecords(west.clients.get(id)!, topic, 0, 0, 0)
-  // The new topics end before and after the offset at which the old ones did.
-  const counts = Object.entries({ shorter: 2, longer: 8 })
+  // The new topics end before, at and after the offset at which the old ones did.
+  const counts = Object.entries({ shorter: 2, equal: 5, longer: 8 })
   for (const [topic] of counts) await east.create(topic, {}, Array(5).fill('old'))
-  expect(await run('mirror start east --topics .*er --replication-factor 3')).toContain('exit 0')
+  expect(await run('mirror start east --topics .* --replication-factor 3')).toContain('exit 0')
   for (const [topic] of counts) {
     await expect.poll(() => readAt(3, topic)).toHaveLength(5)
     await deleteRecords(east.client, topic, [[0, 5]])
@@ -32,9 +32,10 @@ test('an empty replica that has missed a copy made anew begins at its start', as
     await east.create(topic, {}, Array(count).fill('new'))
   }
   const findings = async () => (await run('mirror status')).join()
-  await expect.poll(findings).toMatch(/created again.*created again|and 1 more.*created again/)
+  await expect.poll(findings).toMatch(/(created again.*){3}|and 2 more.*created again/)
   expect(await run('mirror resume east --discard')).toContain('exit 0')
   for (const [topic, count] of counts) await expect.poll(() => readAt(1, topic)).toHaveLength(count)
   await west.start(3)
+  for (const [topic] of counts) await expect.poll(async () => (await west.stateOf(topic)).isr).toBe('1,2,3')
   for (const [topic, count] of counts) await expect.poll(() => readAt(3, topic)).toHaveLength(count)
 })

@@ -26,7 +26,7 @@ import { type LogReader, UnreadableOffsetError } from '../../../storage/log/read
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
 import { OFFSETS_ONLY } from '../../api/01-fetch.ts'
 import type { PartitionData, PartitionFetch } from '../cross-shard/partition-fetch.ts'
-import { countReplica, validateReplica } from '../replica/replica-fetches.ts'
+import { countReplica, missedNewCopy, validateReplica } from '../replica/replica-fetches.ts'
 import type { Replication } from '../replica/replication.ts'
 import type { ShardCore } from '../shard-core.ts'
 import type { ShardTier } from '../tier/shard-tier.ts'
@@ -62,7 +62,7 @@ export class PartitionReads {
       return true
     }
     const { fetchOffset, isolation } = fetch
-    const diverging = divergence(log, fetch.lastFetchedEpoch, fetchOffset)
+    const diverging = divergence(log, fetch.lastFetchedEpoch, fetchOffset) ?? missedNewCopy(route!, log, fetch)
     result.error = this.#validate(route!, log, fetch, diverging)
     if (result.error !== ErrorCode.None) return true
     if (!log.partition.isLeader) this.#options.replication?.followers?.onRead(log)

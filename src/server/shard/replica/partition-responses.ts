@@ -78,8 +78,7 @@ export class PartitionResponses {
       return
     }
     if (action.kind === 'truncate') {
-      // If nothing of this log is left, it begins where the leader's does, or it would lack the records before.
-      this.#truncate(partition, action.offset < log.logStartOffset ? startOffset : action.offset)
+      this.#truncate(partition, action.offset)
       return
     }
     const fields = {
@@ -124,10 +123,6 @@ export class PartitionResponses {
       this.#truncate(partition, truncationOffsetFor(log.leaderEpochs, log.endOffset, divergingEpoch))
       return
     }
-    if (this.#hasMissedNewCopy(partition, logStartOffset)) {
-      this.#truncate(partition, logStartOffset)
-      return
-    }
     this.#options.throttles.onReceived(log.identity, recordsLength)
     const hasRoom = !partition.isRequestedWithoutRoom && this.#options.hasRoom(partition)
     const isBehind = hasRoom && highWatermark > requestedOffset
@@ -155,18 +150,6 @@ export class PartitionResponses {
     else if (error !== ErrorCode.None) this.#onRejected(partition, error, data, block)
     else if (recordsLength > 0 && log.endOffset === requestedOffset)
       this.#onBadBatch(partition, ErrorCode.CorruptMessage)
-  }
-
-  /**
-   * Whether a mirror may have been copied anew, from an earlier offset, while this replica was away. An empty log has no
-   * leader epoch by which the leader could tell.
-   */
-  #hasMissedNewCopy({ route, log }: FollowedPartition, leaderStartOffset: number): boolean {
-    const { logStartOffset, endOffset, config } = log
-    if (logStartOffset < endOffset || config.mirror === null) return false
-    if (leaderStartOffset < 0 || leaderStartOffset >= logStartOffset) return false
-    const { isr, eligibleLeaderReplicas } = route.topic.image.partitions[route.partition]!
-    return ![...isr, ...eligibleLeaderReplicas].includes(this.#options.nodeId)
   }
 
   /**

@@ -6,7 +6,9 @@
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { ImageView } from '../../../cluster/metadata/image.ts'
 import type { PartitionImage } from '../../../cluster/metadata/topics.ts'
+import type { EpochEnd } from '../../../cluster/replication/leader-epochs.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
+import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
 import type { PartitionFetch } from '../cross-shard/partition-fetch.ts'
 import type { IsrChanges } from './isr-changes.ts'
 import type { LowWatermarkWaits } from './low-watermark-waits.ts'
@@ -31,6 +33,21 @@ export function validateReplica(partition: PartitionImage, fetch: PartitionFetch
 /** Whether the metadata has a later incarnation of the follower's broker than the one that has sent the fetch. */
 export function isFromEarlierBroker({ brokers }: ImageView, { replicaId, replicaEpoch }: PartitionFetch): boolean {
   return replicaEpoch >= 0 && brokers.isAlive(replicaId) && brokers.get(replicaId)!.epoch > replicaEpoch
+}
+
+/**
+ * A mirror may have been copied anew, from an earlier offset, while a replica was away. If that replica is empty, it has
+ * no leader epoch that could diverge, and would join the ISR without the records before its start. So this returns a
+ * divergence at the leader's start for it, and null for any other fetch.
+ */
+export function missedNewCopy(route: PartitionRoute, log: PartitionLog, fetch: PartitionFetch): EpochEnd | null {
+  const { replicaId, replicaLogStartOffset, fetchOffset, lastFetchedEpoch } = fetch
+  if (replicaId < 0 || lastFetchedEpoch >= 0 || log.config.mirror === null) return null
+  if (replicaLogStartOffset !== fetchOffset || fetchOffset <= log.logStartOffset) return null
+  // A replica that can be elected has missed nothing. It has only learned of a deletion before this leader has.
+  const { isr, eligibleLeaderReplicas } = route.topic.image.partitions[route.partition]!
+  if (isr.includes(replicaId) || eligibleLeaderReplicas.includes(replicaId)) return null
+  return { epoch: 0, endOffset: log.logStartOffset }
 }
 
 /**
