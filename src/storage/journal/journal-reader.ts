@@ -19,7 +19,7 @@ import {
   requireFiles,
 } from './manifest.ts'
 import { readNeededRun } from './needed-run.ts'
-import { checkHeadlessFiles, type ReplayOptions, replayJournal } from './replay.ts'
+import { checkHeadlessFiles, isBlank, type ReplayOptions, replayJournal } from './replay.ts'
 import { replaySalvage, type Salvage, type SalvageVisitor, salvageJournal } from './salvage.ts'
 import type { JournalEntry } from './write-format.ts'
 
@@ -82,8 +82,9 @@ export class JournalReader {
     this.hasManifest = !expected.isGuessed
     this.isClosed = this.hasManifest && neededRun === 0
     if (isNeeded && this.isManifestDamaged) {
-      const files = Math.max(expected.files, LIMITS.journalFiles)
-      expected = { ...expected, files, fileBytes: await longestFileBytes(place) }
+      const fileBytes = await longestFileBytes(place)
+      const files = (await this.#countUpToBlank(fileBytes)) ?? Math.max(expected.files, LIMITS.journalFiles)
+      expected = { ...expected, files, fileBytes }
     }
 
     const onEntry = (entry: JournalEntry) => {
@@ -106,6 +107,19 @@ export class JournalReader {
     const options = { ...this.#options, onLostBatch: () => undefined, ...visitor }
     if (this.#salvage === null) await replayJournal(options)
     else await replaySalvage(options, this.#salvage)
+  }
+
+  /**
+   * A journal takes its lowest free file, so it has reached none after a blank one. Those may not exist yet, if a power
+   * cut has torn the manifest during a first start. Resolves to null if no file is blank.
+   */
+  async #countUpToBlank(fileBytes: number): Promise<number | null> {
+    const { disk, directory, shard } = this.place
+    for (let number = 0; number < LIMITS.journalFiles; number++) {
+      const path = journalPath(directory, shard, number)
+      if ((await disk.sizeOf(path)) === fileBytes && (await isBlank(disk, path).catch(() => false))) return number + 1
+    }
+    return null
   }
 
   /** Resolves to null if the journal can be read from end to end. */

@@ -79,13 +79,17 @@ export async function replayJournal(options: ReplayOptions): Promise<number> {
  */
 export async function checkHeadlessFiles({ disk, directory, shard, checksum }: ReplayOptions): Promise<void> {
   for (const { path, header } of await fileHeads(disk, directory, shard, checksum)) {
-    if (header !== null) continue
-    const file = await disk.open(path, 'read')
-    const piece = Buffer.alloc(PIECE_BYTES)
-    await file.read(piece, 0).finally(() => file.close())
-    if (!piece.equals(Buffer.alloc(PIECE_BYTES)))
+    if (header === null && !(await isBlank(disk, path)))
       throw new CorruptJournalError(`${path}: its first write is not intact`)
   }
+}
+
+/** Whether the journal file still begins with the zeros that it was created with. */
+export async function isBlank(disk: Disk, path: string): Promise<boolean> {
+  const file = await disk.open(path, 'read')
+  const piece = Buffer.alloc(PIECE_BYTES)
+  await file.read(piece, 0).finally(() => file.close())
+  return piece.equals(Buffer.alloc(PIECE_BYTES))
 }
 
 /** The last run that wrote into the shard's journal; 0 if none did. */

@@ -71,6 +71,19 @@ test.each([
   expect(world.values()).toEqual(['zero', 'one', 'two'])
 })
 
+test('a torn manifest does not make a journal lack the files that a first start had yet to create', async () => {
+  const world = await new World({}).start()
+  // Records in the second half of a file say nothing of whether the next file was begun.
+  const large = 'v'.repeat(750_000)
+  for (let i = 0; i < 3; i++) await world.sent(large, -1)
+  await world.until(() => world.node.disk.hasFile('data/millrace-shard-0.journal-3'))
+  await world.restart((disk) => {
+    cut('data/millrace-shard-0.manifest', 10)(disk)
+    disk.drop('data/millrace-shard-0.journal-3')
+  })
+  expect([world.log.damage, world.log.endOffset]).toEqual([null, 3])
+})
+
 test('a removed journal loses no record that was drained since the checkpoint', async () => {
   const world = await worldWith()
   world.node.shards[0]!.relieve()
