@@ -168,26 +168,37 @@ test('a follower passes records that no replica has only after the loss is accep
   await expectWhole(topic, [...offsetsFrom(0, 20), ...offsetsFrom(21, COUNT)], [1, 2])
 })
 
-test('the last replica in sync gives way to one that has committed records which it cannot verify', async () => {
-  const topic = await create({}, [1, 2])
-  const writeAlone = async (from: number, to: number) => {
-    const client = await RawClient.connect(cluster.portOf(1))
-    for (const offset of offsetsFrom(from, to))
-      await until(
-        async () => (await produce(client, topic, 0, batchOf([valueAt(offset)]), { acks: 1 })).errorCode === 0,
-      )
-    client.close()
+async function writeAlone(topics: readonly string[], from: number, to: number): Promise<void> {
+  const client = await RawClient.connect(cluster.portOf(1))
+  for (const topic of topics) {
+    for (const offset of offsetsFrom(from, to)) {
+      const batch = batchOf([valueAt(offset)])
+      await until(async () => (await produce(client, topic, 0, batch, { acks: 1 })).errorCode === 0)
+    }
   }
-  await write(topic, 0, 10)
+  client.close()
+}
+
+test('the last replica in sync gives up no committed record that it cannot verify', async () => {
+  // The follower of one topic ends within the first segment, and that of the other after it.
+  const within = await create({}, [1, 2])
+  const past = await create({}, [1, 2])
+  await write(within, 0, 10)
+  await write(past, 0, 150)
   await cluster.stop(2)
-  await writeAlone(10, COUNT)
-  // No checkpoint knows the first segment, so its leader epochs are lost with it.
+  await writeAlone([within], 10, 150)
+  await writeAlone([within, past], 150, COUNT)
+  // No checkpoint knows the first segments, so their leader epochs are lost with them.
   await cluster.kill(1)
-  rmSync(segmentsIn(directoryOf(1, topic))[0]!)
+  for (const topic of [within, past]) rmSync(segmentsIn(directoryOf(1, topic))[0]!)
   await cluster.start(1)
-  await writeAlone(COUNT, COUNT + 1)
+  await writeAlone([within, past], COUNT, COUNT + 1)
+  await untilStatus(new RegExp(`${within}-0 on node 1 lacks`))
+
   await cluster.start(2)
-  await expectWhole(topic, offsetsFrom(0, 10), [1, 2])
+  expect(await command('topic accept-loss --all')).toMatch(/^exit 1/)
+  await expectWhole(within, offsetsFrom(0, 10), [1, 2])
+  await expectWhole(past, offsetsFrom(0, COUNT + 1), [1, 2])
 })
 
 /** Stops the node as a kill does, and takes its journals. The other topics of this cluster are written no more. */

@@ -11,7 +11,7 @@ const LOSSES_PER_CALL = 1000
 
 export interface AcceptLossOptions {
   readonly dryRun?: boolean
-  /** Accepts the loss although a replica is down that may have the records. */
+  /** Accepts the loss although a replica may have the records: one that is down, or whose copy cannot be verified. */
   readonly force?: boolean
 }
 
@@ -43,8 +43,12 @@ export async function acceptLosses(
       const down = replicaNodes.filter((node) => !responding.has(node) || isOffline(node))
       const loss = bestOf(replicas.filter(({ state }) => state === 'lost'))
       if (loss === undefined) refuse(replicas[0]!, 'its repair is still under way')
-      else if (down.length === 0 || force) lost.push(loss)
-      else refuse(loss, `node ${down.join(', ')} is down, and may have ${lossInWords(loss)}: start it, or add --force`)
+      else if (force) lost.push(loss)
+      else if (down.length > 0)
+        refuse(loss, `node ${down.join(', ')} is down, and may have ${lossInWords(loss)}: start it, or add --force`)
+      else if (loss.isLeader && loss.problem !== null)
+        refuse(loss, `it lacks ${lossInWords(loss)}, and ${loss.problem}. To give them up, add --force`)
+      else lost.push(loss)
     }
   }
 

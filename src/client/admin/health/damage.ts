@@ -36,6 +36,10 @@ function problemOf(replica: ReplicaDamage): string {
     const advice = 'See "A partition is offline" in docs/cluster.md'
     return `${nameOf(replica)} has no leader: node ${node} lacks ${lossInWords(replica)}, and ${problem}. ${advice}`
   }
+  if (problem !== null) {
+    const advice = 'See "Limits of repairs" in docs/operating.md'
+    return `${nameOf(replica)} on node ${node} lacks ${lossInWords(replica)}, and ${problem}. Consumers stop there. ${advice}`
+  }
   return (
     `${nameOf(replica)} on node ${node} lacks ${lossInWords(replica)}, no other replica gives those records, and ` +
     `consumers stop there. To go on without them: millrace topic accept-loss ${topic}:${partition}`

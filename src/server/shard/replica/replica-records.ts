@@ -39,6 +39,7 @@ export class ReplicaRecords implements PeerRequests {
     const partition = partitionOf(this.#image.topics.byId(identity.topicId), identity.partition)
     if (partition === undefined) return []
     const eligible = [...partition.isr, ...partition.eligibleLeaderReplicas]
+    const isDamaged = (brokerId: number) => isMarkedDamaged(partition.directories[partition.replicas.indexOf(brokerId)])
     const rankOf = ({ isLeader, isInSync }: Peer) => Number(isLeader) + Number(isInSync)
     return partition.replicas
       .filter((brokerId) => brokerId !== this.#nodeId && this.#image.brokers.isAlive(brokerId))
@@ -46,8 +47,8 @@ export class ReplicaRecords implements PeerRequests {
         brokerId,
         isLeader: brokerId === partition.leader,
         isInSync: partition.isr.includes(brokerId),
-        canLead:
-          eligible.includes(brokerId) && !isMarkedDamaged(partition.directories[partition.replicas.indexOf(brokerId)]),
+        isDamaged: isDamaged(brokerId),
+        canLead: eligible.includes(brokerId) && !isDamaged(brokerId),
       }))
       .sort((a, b) => rankOf(b) - rankOf(a))
   }

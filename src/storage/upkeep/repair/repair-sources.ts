@@ -24,6 +24,8 @@ export interface Peer {
   readonly brokerId: number
   readonly isLeader: boolean
   readonly isInSync: boolean
+  /** The metadata marks it as damaged. */
+  readonly isDamaged: boolean
   /** It is in the ISR or the ELR, and is not marked as damaged. */
   readonly canLead: boolean
 }

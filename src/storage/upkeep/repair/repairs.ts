@@ -22,6 +22,7 @@ import type { Damage } from '../../log/damage.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import type { Segment } from '../../log/segment/segment.ts'
 import { giveUpEnd } from '../../shard-storage/recovery/lost-ends.ts'
+import { findHolders, type Holders } from './holders.ts'
 import { type Peer, type PeerRequests, RepairSources } from './repair-sources.ts'
 import { SegmentRewrite, type SegmentRewriteOptions } from './segment-rewrite.ts'
 
@@ -69,6 +70,8 @@ interface Repair {
   problem: string | null
   /** Why a short log without a leader does not go on by itself; null if that is not its state. */
   obstacle: Obstacle | null
+  /** Why a leader's lost records may exist all the same: see `Holders`. */
+  doubt: string | null
   /** The leader's log end offset, as it was asked after the last truncation. */
   leaderEnd: { readonly leaderEpoch: number; readonly offset: number } | null
 }
@@ -123,7 +126,7 @@ export class Repairs {
 
   /** The log has new damage. */
   add(log: PartitionLog): void {
-    this.#repairs.set(log, { dueMs: 0, failures: 0, problem: null, obstacle: null, leaderEnd: null })
+    this.#repairs.set(log, { dueMs: 0, failures: 0, problem: null, obstacle: null, doubt: null, leaderEnd: null })
     this.#dueMs = 0
     this.#options.wake()
   }
@@ -134,6 +137,8 @@ export class Repairs {
    */
   async acceptLoss(log: PartitionLog, missingCount: number): Promise<void> {
     const { checkpoint, appendEmptyBatch, log: lines } = this.#options
+    this.#requireAcceptable(log, missingCount)
+    await this.#askAgain(log)
     this.#requireAcceptable(log, missingCount)
     // A log takes a batch without records only when its stored row allows gaps.
     log.markSparse()
@@ -154,6 +159,16 @@ export class Repairs {
     lines.warn(fields, `an operator has accepted the loss of ${missingCount} offsets`)
     this.#settle(log)
     await checkpoint()
+  }
+
+  /** Takes a step at once, because a replica may have returned during the backoff. */
+  async #askAgain(log: PartitionLog): Promise<void> {
+    const knownDoubt = this.#repairs.get(log)?.doubt ?? null
+    while (this.#step !== null) await this.#step.done
+    const repair = this.#repairs.get(log)
+    if (repair === undefined || !this.#isOpen) throw new Error('it is being changed: try again')
+    await this.#begin(log, repair)
+    if (repair.doubt !== null && repair.doubt !== knownDoubt) throw new Error(repair.doubt)
   }
 
   /** `isStranded` says that the log is short, and that its partition has no leader. */
@@ -181,13 +196,13 @@ export class Repairs {
       if (log.isClosed) this.#repairs.delete(log)
       else if (repair.dueMs > nowMs) this.#dueMs = Math.min(this.#dueMs, repair.dueMs)
       else {
-        this.#begin(log, repair)
+        void this.#begin(log, repair)
         return
       }
     }
   }
 
-  #begin(log: PartitionLog, repair: Repair): void {
+  #begin(log: PartitionLog, repair: Repair): Promise<void> {
     const { nowMs, wake } = this.#options
     // The log goes to the end of the map, so that the others get their turns.
     this.#repairs.delete(log)
@@ -213,6 +228,7 @@ export class Repairs {
         wake()
       })
     this.#step = { log, abort, done }
+    return done
   }
 
   #onError({ identity }: PartitionLog, repair: Repair, error: Error): void {
@@ -245,6 +261,7 @@ export class Repairs {
     const leader = peers.find(({ isLeader }) => isLeader)
     const isStranded = damage.isShort && noneCanLead(peers)
     if (!isStranded) repair.obstacle = null
+    if (!hasNoSuccessor) repair.doubt = null
     if (!hasNoSuccessor && !isStranded) damage.isLost = false
     const mayFill = hasNoSuccessor || !log.config.cleanupPolicy.compact
     const others = new RepairSources(requests, crc32c, log, mayFill ? peers : [], signal)
@@ -254,7 +271,7 @@ export class Repairs {
     const holes = damage.holes.filter(({ from }) => from < refetchedFrom)
     const segment = damagedSegmentOf(log, damage) ?? (await fillableSegmentOf(log, holes, others))
     if (segment !== undefined) return this.#rewrite(log, segment, others, signal)
-    const mayLackCommitted = hasNoSuccessor && (await this.#mayLackCommitted(log, damage, peers))
+    const holders = hasNoSuccessor ? await findHolders(requests, log, damage, peers) : null
     // The roles above were those of that epoch.
     if (partition.leaderEpoch !== leaderEpoch) return 'waiting'
 
@@ -265,7 +282,7 @@ export class Repairs {
       log.changeDamage().requiredEnd = NO_OFFSET
       return 'progress'
     }
-    if (hasNoSuccessor) return this.#continueWithoutSuccessor(log, damage, peers, mayLackCommitted)
+    if (holders !== null) return this.#continueWithoutSuccessor(log, damage, repair, peers, holders)
     if (isStranded) return this.#continueWithoutLeader(log, peers, repair, signal)
     return damage.holes.length > 0 && mayFill ? 'stuck' : 'waiting'
   }
@@ -375,31 +392,15 @@ export class Repairs {
     return { reason, longer }
   }
 
-  /**
-   * Whether an eligible replica has records in a hole whose leader epochs were lost with it. This log cannot tell them
-   * from divergent ones, so it takes none, but they may be committed.
-   */
-  async #mayLackCommitted(
-    log: PartitionLog,
-    { holes, refetchOffset }: Damage,
-    peers: readonly Peer[],
-  ): Promise<boolean> {
-    const hole = holes.find(({ to }) => to > refetchOffset)
-    if (hole === undefined || refetchOffset === NO_OFFSET) return false
-    for (const { brokerId } of peers.filter(({ canLead }) => canLead)) {
-      const endOffset = await this.#options.peers.endOffset(brokerId, log)
-      if (endOffset !== null && endOffset > Math.max(hole.from, refetchOffset)) return true
-    }
-    return false
-  }
-
   /** No follower is in sync and intact, and none has given the missing records. */
   #continueWithoutSuccessor(
     log: PartitionLog,
     damage: Damage,
+    repair: Repair,
     peers: readonly Peer[],
-    mayLackCommitted: boolean,
+    holders: Holders,
   ): Outcome {
+    const { topic, partition } = log.identity
     const isOnlyReplica = log.partition.isr === null
     // Recovery has skipped the offsets that it has lost, so only a truncation can have made such a log short.
     if (isOnlyReplica) log.changeDamage().requiredEnd = NO_OFFSET
@@ -408,13 +409,23 @@ export class Repairs {
       if (isOnlyReplica) log.changeDamage().refetchOffset = NO_OFFSET
       return 'waiting'
     }
+    if (holders.canCatchUp) {
+      damage.isLost = false
+      return 'waiting'
+    }
     // No follower can pass the hole to rejoin the ISR. But one in the ELR has every committed record, and can take over.
     // If that takes records with it that were acknowledged with acks=1, it does so only to save committed ones.
     const isHarmless = peers.some(({ canLead }) => canLead) && log.partition.acknowledgedEnd <= damage.holes[0]!.from
-    if (isHarmless || mayLackCommitted) {
+    if (isHarmless || holders.eligible !== null) {
+      const fields = { topic, partition, endOffset: log.endOffset, ...holders.eligible }
+      const loss =
+        'a damaged leader gives way to a replica that may have committed records which it lacks. What that one lacks is lost'
+      if (!isHarmless && !damage.isShort) this.#options.log.warn(fields, loss)
       log.changeDamage().requireEnd(log.endOffset)
+      damage.isLost = false
       return 'waiting'
     }
+    repair.doubt = holders.doubt
     const mayBeInTier = log.tier !== null && log.config.tiering.copies && log.tier.unservedHoles !== damage.holes
     const mayBeElsewhere = mayBeInTier || this.#options.peers.isDenied(log)
     if (mayBeElsewhere) damage.isLost = false
@@ -422,7 +433,6 @@ export class Repairs {
     if (damage.isLost || mayBeElsewhere) return 'stuck'
 
     damage.isLost = true
-    const { topic, partition } = log.identity
     const fields = { topic, partition, holes: damage.holes.slice(0, REPORTED_HOLES_MAX) }
     const advice = `consumers stop there until a replica returns, or until: millrace topic accept-loss ${topic}:${partition} (in an engine: acceptLoss)`
     this.#options.log.error(
@@ -489,18 +499,19 @@ function isAtRest(log: PartitionLog): boolean {
 
 function describe(
   { identity, damage, partition, endOffset }: PartitionLog,
-  { problem, obstacle }: Repair,
+  { problem, obstacle, doubt }: Repair,
   holesMax: number | undefined,
 ): DamagedReplica | [] {
   if (damage === null) return []
   return {
     topic: identity.topic,
     partition: identity.partition,
-    state: damage.isLost && (damage.holes.length > 0 || obstacle !== null) ? 'lost' : 'repairing',
+    state:
+      damage.isLost && ((partition.isLeader && damage.holes.length > 0) || obstacle !== null) ? 'lost' : 'repairing',
     isLeader: partition.isLeader,
     holes: damage.holes.slice(0, holesMax),
     missingCount: damage.missingCount,
     shortFrom: damage.requiredEnd > endOffset ? endOffset : null,
-    problem: obstacle?.reason ?? problem,
+    problem: obstacle?.reason ?? doubt ?? problem,
   }
 }
