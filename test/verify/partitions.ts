@@ -26,6 +26,7 @@ const BUSY_PARTITIONS = 16
 const BUSY_SECONDS = 12
 const DESCRIPTORS_MAX = 200
 const IDLE_CPU_SHARE_MAX = 0.02
+/** The partitions may add this much to the start of an empty broker, which is measured in the same run. */
 const RESTART_SECONDS_MAX = 3
 const STOP_SECONDS_MAX = 10
 
@@ -34,21 +35,23 @@ await verify('partitions', { topics: { type: 'string', default: '1000' } }, asyn
   const topics = Array.from({ length: small ? 100 : Number(flags.topics) }, (_, i) => `many-${i}`)
   const count = topics.length * PARTITIONS.length
   const options = { directory: join(directory, 'data'), shards: SHARDS }
+  const startedMs = performance.now()
   let broker = await startBroker(options)
+  const emptySeconds = Math.round(performance.now() - startedMs) / 1000
   const stop = async () => {
     const seconds = await timed(() => broker.stop())
     check(seconds <= STOP_SECONDS_MAX, `a clean stop takes ${seconds} s`)
   }
   const restart = async (after: string) => {
     const seconds = await timed(async () => (broker = await startBroker(options)))
-    check(seconds <= RESTART_SECONDS_MAX, `ready ${seconds} s after ${after}: ${usage(broker)}`)
+    check(seconds - emptySeconds <= RESTART_SECONDS_MAX, `ready ${seconds} s after ${after}: ${usage(broker)}`)
   }
   const checkRecords = async () => {
     const found = await countWithOneRecord(broker, topics)
     check(found === count, `${found} of ${count} partitions have their record`)
   }
 
-  say(`empty: ${usage(broker)}`)
+  say(`empty, and ready after ${emptySeconds} s: ${usage(broker)}`)
   const seconds = await timed(() =>
     withClient(broker, async (client) => {
       const all = topics.map((name) => ({ name, partitions: PARTITIONS.length }))

@@ -13,6 +13,7 @@ import { CONFLUENT_VERSION } from '../../scripts/clients/lib/librdkafka.ts'
 import { npmPackages } from '../../scripts/clients/lib/node-programs.ts'
 import { cached } from '../kit/cache.ts'
 import { run, runToEnd } from '../kit/run.ts'
+import { installRelease, RELEASES } from './lib/releases.ts'
 import { ROOT, verify } from './lib/verify.ts'
 
 const IMPORTS = `import * as millrace from 'millrace'
@@ -36,6 +37,8 @@ const CLUSTER_TEST = `for (const isConfluent of [false, true]) {
 const REQUIRE = `import { createRequire } from 'node:module'\nconst require = createRequire(import.meta.url)\n`
 const CLUSTER_RUNNERS = ['jest-require', 'vitest-forks']
 const READY_MS_MAX = 1500
+/** On a machine that is too slow for that, a start may take this many times as long as the last release's. */
+const SLOWDOWN_MAX = 1.25
 /** The allocator keeps some of what ended threads have freed. */
 const GROWTH_MAX = 1.25
 
@@ -82,17 +85,11 @@ await verify('test-runners', {}, async ({ small }, { directory, say, check }) =>
     if (code !== 0) say(output)
   }
   const count = small ? 10 : 50
-  const { startsMs, held } = JSON.parse(
-    await runToEnd([process.execPath, '--expose-gc', 'fifty-clusters.mjs', `${count}`], {
-      cwd: directory,
-      timeoutSeconds: 300,
-    }),
-  )
-  const median = startsMs.sort((a: number, b: number) => a - b)[count / 2]
-  const slowest = startsMs.at(-1)
+  const { medianMs, held } = await startClusters(directory, count)
+  const releaseMs = (await startClusters(createReleaseProject(directory), count)).medianMs
   check(
-    median < READY_MS_MAX,
-    `${count} clusters of three are ready in ${median} ms (median), and ${slowest} ms at most`,
+    medianMs < Math.max(READY_MS_MAX, releaseMs * SLOWDOWN_MAX),
+    `${count} clusters of three are ready in ${medianMs} ms (median), and those of the last release in ${releaseMs} ms`,
   )
   const [early, last] = held
   for (const name of ['rss', 'heapUsed', 'threads', 'descriptors'])
@@ -106,6 +103,21 @@ await verify('test-runners', {}, async ({ small }, { directory, say, check }) =>
   )
   check(left.length === 0, `nothing is left in memory ${left}`.trim())
 })
+
+async function startClusters(project: string, count: number) {
+  const command = [process.execPath, '--expose-gc', 'fifty-clusters.mjs', `${count}`]
+  const { startsMs, held } = JSON.parse(await runToEnd(command, { cwd: project, timeoutSeconds: 300 }))
+  return { medianMs: startsMs.sort((a: number, b: number) => a - b)[count / 2] as number, held }
+}
+
+/** Returns a project in which `millrace` is the last release. */
+function createReleaseProject(directory: string): string {
+  const project = join(directory, 'release')
+  mkdirSync(join(project, 'node_modules'), { recursive: true })
+  symlinkSync(installRelease(RELEASES.at(-1)!.commit), join(project, 'node_modules/millrace'))
+  cpSync(join(directory, 'fifty-clusters.mjs'), join(project, 'fifty-clusters.mjs'))
+  return project
+}
 
 /** The name of an in-memory broker's directory has its pid. */
 function memoryDirectories(): string[] {
