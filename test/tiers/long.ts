@@ -4,8 +4,9 @@
 //
 // With `--minutes` it stops before the first part that would not end in time, and the next run begins there.
 import { randomInt } from 'node:crypto'
+import { isAbsolute, relative } from 'node:path'
 import { parseArgs } from 'node:util'
-import { exitOnSignals } from '../verify/lib/verify.ts'
+import { exitOnSignals, ROOT } from '../verify/lib/verify.ts'
 import { DURATIONS_MS } from './files.ts'
 import { readHistory, remember } from './history.ts'
 import { LONG_PARTS, type LongPart } from './long-parts.ts'
@@ -16,22 +17,34 @@ import { chosenBy, stalestFirst } from './schedule.ts'
 /** The simulations count on from a seed, and keep it within 32 bits. */
 const SEED_MAX = 1e9
 
-const { values, positionals } = parseArgs({
-  allowPositionals: true,
-  options: { minutes: { type: 'string' }, seed: { type: 'string' }, list: { type: 'boolean' } },
-})
-const budgetMs = positive('minutes', values.minutes ?? 'Infinity') * 60_000
-const seed = Math.floor(positive('seed', values.seed ?? `${randomInt(1, SEED_MAX)}`))
+const USAGE = 'npm run test:long -- [NAME|FOLDER …] [--minutes N] [--seed N] [--list]'
+
 const history = readHistory()
-const parts = stalestFirst(chosenBy(positionals, LONG_PARTS), history)
+const { parts, budgetMs, seed, isList } = readArguments()
 
 exitOnSignals()
-if (values.list) list()
+if (isList) list()
 else await runAll()
 
-function positive(flag: string, text: string): number {
-  if (!(Number(text) > 0)) throw new Error(`--${flag} takes a number above 0, and not ${text}`)
-  return Number(text)
+/** Exits with 2 if they are wrong. */
+function readArguments() {
+  try {
+    const { values, positionals } = parseArgs({
+      allowPositionals: true,
+      options: { minutes: { type: 'string' }, seed: { type: 'string' }, list: { type: 'boolean' } },
+    })
+    const minutes = Number(values.minutes ?? 'Infinity')
+    const seed = Number(values.seed ?? randomInt(1, SEED_MAX))
+    if (!(minutes > 0)) throw new Error(`--minutes takes a number above 0, and not ${values.minutes}`)
+    if (!Number.isInteger(seed) || seed < 1 || seed > SEED_MAX)
+      throw new Error(`--seed takes a whole number from 1 to ${SEED_MAX}, and not ${values.seed}`)
+    const words = positionals.map((word) => (isAbsolute(word) ? relative(ROOT, word) : word))
+    const parts = stalestFirst(chosenBy(words, LONG_PARTS), history)
+    return { parts, budgetMs: minutes * 60_000, seed, isList: values.list === true }
+  } catch (error) {
+    console.error(`${(error as Error).message}\nusage: ${USAGE}`)
+    process.exit(2)
+  }
 }
 
 function expectedMs({ name }: LongPart): number {

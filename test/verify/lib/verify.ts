@@ -73,7 +73,7 @@ export async function verify<const Given extends Options>(
 
 /** The exit hooks end a program's children. A signal alone would not run them. */
 export function exitOnSignals(): void {
-  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => process.exit(1))
 }
 
 /** Throws unless all these programs are installed. A script that cannot run fails. */
