@@ -11,7 +11,7 @@ import { type DamageClimate, JOURNAL } from './damage.ts'
 import { DamagedWorld } from './world.ts'
 
 const SEEDS = 4
-const CANARY_SEEDS = 1000
+const CANARY_SEEDS = 3000
 const LOSES =
   /was acknowledged, and is lost|was acknowledged, and the last is|read beyond the end|is committed at broker|committed \d+, and gets/
 
@@ -20,6 +20,7 @@ const RETURNS_FIRST: DamageClimate = { returnsFirst: true, files: JOURNAL }
 
 const CANARIES: Readonly<Record<string, Canary<DamageClimate>>> = {
   'a damaged replica is not marked': {
+    hint: 298_092_840,
     climate: RETURNS_FIRST,
     breaks: LOSES,
     install: () => {
