@@ -36,9 +36,9 @@ export function isFromEarlierBroker({ brokers }: ImageView, { replicaId, replica
 }
 
 /**
- * A mirror may have been copied anew, from an earlier offset, while a replica was away. If that replica is empty, it has
- * no leader epoch that could diverge, and would join the ISR without the records before its start. So this returns a
- * divergence at the leader's start for it, and null for any other fetch.
+ * A mirror may have been copied anew, from an earlier offset, while a replica was away. If that replica is empty, it
+ * has no leader epoch that could diverge, and would join the ISR without the records before its start. So this returns
+ * a divergence at the leader's start for it, and null for any other fetch.
  */
 export function missedNewCopy(route: PartitionRoute, log: PartitionLog, fetch: PartitionFetch): EpochEnd | null {
   const { replicaId, replicaLogStartOffset, fetchOffset, lastFetchedEpoch } = fetch

@@ -413,8 +413,8 @@ export class Repairs {
       damage.isLost = false
       return 'waiting'
     }
-    // No follower can pass the hole to rejoin the ISR. But one in the ELR has every committed record, and can take over.
-    // If that takes records with it that were acknowledged with acks=1, it does so only to save committed ones.
+    // No follower can pass the hole to rejoin the ISR. But one in the ELR has every committed record, and can take
+    // over. If that takes records with it that were acknowledged with acks=1, it does so only to save committed ones.
     const isHarmless = peers.some(({ canLead }) => canLead) && log.partition.acknowledgedEnd <= damage.holes[0]!.from
     if (isHarmless || holders.eligible !== null) {
       const fields = { topic, partition, endOffset: log.endOffset, ...holders.eligible }
