@@ -113,7 +113,7 @@ export function addTopicCommands(parent: Command, terminal: Terminal): void {
   )
     .argument('[topic[:partition,...]]', 'a topic, or some of its partitions', parseTopicChoice)
     .option('--all', 'do so in every topic')
-    .option('--force', 'do so although a replica is down that may have them')
+    .option('--force', 'do so although a replica that is down or unverified may have them')
     .action(
       (choice: TopicChoice | undefined, options: RemoteOptions & AcceptLossOptions & { readonly all?: boolean }) => {
         if ((choice === undefined) !== (options.all === true))
