@@ -418,8 +418,7 @@ export class Repairs {
     const isHarmless = peers.some(({ canLead }) => canLead) && log.partition.acknowledgedEnd <= damage.holes[0]!.from
     if (isHarmless || holders.eligible !== null) {
       const fields = { topic, partition, endOffset: log.endOffset, ...holders.eligible }
-      const loss =
-        'a damaged leader gives way to a replica that may have committed records which it lacks. What that one lacks is lost'
+      const loss = 'a damaged leader steps down for an eligible replica, and will truncate later acks=1 records'
       if (!isHarmless && !damage.isShort) this.#options.log.warn(fields, loss)
       log.changeDamage().requireEnd(log.endOffset)
       damage.isLost = false
