@@ -180,6 +180,9 @@ async function writeAlone(topics: readonly string[], from: number, to: number): 
 }
 
 test('the last replica in sync gives up no committed record that it cannot verify', async () => {
+  // A checkpoint comes a minute after a node's first write. This restart keeps it away from the writes below.
+  await cluster.stop(1)
+  await cluster.start(1)
   // The follower of one topic ends within the first segment, and that of the other after it.
   const within = await create({}, [1, 2])
   const past = await create({}, [1, 2])
