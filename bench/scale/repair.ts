@@ -82,9 +82,6 @@ const { SnapshotThread }: typeof import('../../src/server/broker/control/snapsho
 const { LoadReporter }: typeof import('../../src/server/broker/lifecycle/load-reporter.ts') = await built(
   'server/broker/lifecycle/load-reporter',
 )
-const { PeerReach }: typeof import('../../src/server/broker/lifecycle/peer-reach.ts') = await built(
-  'server/broker/lifecycle/peer-reach',
-)
 
 const env = realEnv()
 const { clock } = env
@@ -142,7 +139,7 @@ const reporter = new LoadReporter({
   image,
   log,
   directories: modelDirectories(),
-  peers: new PeerReach({ nodeId: FILLING_ID, image, reach: async () => true }),
+  peers: { reachedIds: brokerIds.filter((id) => id !== FILLING_ID), unreachedIds: [] },
   missingSources: () => [],
   trafficBytes: () => ++trafficBytes,
   ledTraffic: modelShard(),

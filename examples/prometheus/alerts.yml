@@ -15,6 +15,11 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'Node {{ $labels.node }} does not fetch metadata: it is down, is unreachable, or has never joined.'
+      - alert: MillraceLinkBroken
+        expr: millrace_link_broken_seconds > 30
+        labels: {severity: critical}
+        annotations:
+          summary: 'Node {{ $labels.from }} cannot reach {{ $labels.role }} {{ $labels.to }}: {{ $labels.error }}.'
       - alert: MillraceControllerWithoutVote
         expr: millrace_quorum_voter == 0
         for: 5m

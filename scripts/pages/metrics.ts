@@ -6,6 +6,7 @@ import type { Family } from '../../src/base/observe/prometheus.ts'
 import { MetadataImage } from '../../src/cluster/metadata/image.ts'
 import type { BalanceDriver } from '../../src/server/broker/control/balance-driver.ts'
 import type { ControlPlane } from '../../src/server/broker/control/control-plane.ts'
+import { linkMetrics } from '../../src/server/broker/http/link-metrics.ts'
 import { quorumMetrics } from '../../src/server/broker/http/quorum-metrics.ts'
 import { securityMetrics } from '../../src/server/broker/http/security-metrics.ts'
 import { tierMetrics } from '../../src/server/broker/http/tier-metrics.ts'
@@ -15,7 +16,10 @@ import { code, sections } from './markdown.ts'
 
 const SECTIONS: readonly (readonly [title: string, names: RegExp])[] = [
   ['Requests and traffic', /^millrace_(request|connections|received|sent|sendfile|appended|misplaced|fetch|cold)/],
-  ['Partitions and replication', /^millrace_(topics|partition|moving|under|offline|replica|isr|throttled)/],
+  [
+    'Partitions and replication',
+    /^millrace_(topics|partition|moving|under|offline|replica|isr|dropped_records|link|throttled)/,
+  ],
   ['Consumer groups and transactions', /^millrace_(group|open_transaction|transaction)/],
   ['Share groups', /^millrace_share_/],
   ['From clients', /^millrace_client_metric/],
@@ -88,11 +92,12 @@ function stagedFamilies(): Promise<Family[]> {
     lastReport: { obstacles: [], runningCount: 0, waitingCount: 0, brokers: [{ id: 1 }] },
     begunCounts: [['', 1]],
   }
+  const links = linkMetrics(1, [{ to: 2, role: 'broker', address: '', error: '', failingMs: 0 }])
   const { metrics, histograms, errors } = stage({
     shards: [shard],
     // A help text quotes this value of a real node.
     stateTimeoutMs: 2000,
-    quorum: () => quorumMetrics(plane as unknown as ControlPlane, true, balancer as unknown as BalanceDriver),
+    quorum: () => quorumMetrics(plane as unknown as ControlPlane, true, balancer as unknown as BalanceDriver, links),
     mirrors: stagedMirror(),
     tier: async () => tierMetrics({ ...totalOf([]), uploaded: 0, downloaded: 0, cached: 0 }),
     security: () =>

@@ -6,6 +6,9 @@ import { DENIED } from '../../src/client/admin/health/transactions.ts'
 const LIVE = { node: 1, behind: 0, silentMs: 0, isHeard: true, isCaughtUp: true }
 const NEVER = { ...LIVE, silentMs: null, isHeard: false, isCaughtUp: false }
 const FACTS = { isController: true, openListeners: [], fullDirectories: [], failedDirectories: [] }
+const LINK = { to: 2, role: 'broker', address: 'node-2:9092', error: 'ETIMEDOUT', failingMs: 8000 }
+const STRANDED = { stranded: [{ topic: 't', partition: 0, successor: 2, lostCount: 7 }], strandedCount: 1 }
+const TIMEOUT = 'no response from node-1:9092 in 2000 ms'
 
 function statusOf({
   facts = {},
@@ -34,6 +37,9 @@ test.each([
   ['the disk of /a is full', { facts: { fullDirectories: ['/a'] } }],
   ['offline log directory: /a', { facts: { failedDirectories: ['/a'] } }],
   ['tiered storage fails on node 1: down (and 1 more)', { facts: { tier: { problem: 'down', failures: 2 } } }],
+  ['node 1 cannot reach broker 2 at node-2:9092, for 8 s now: ETIMEDOUT', { facts: { links: { failing: [LINK] } } }],
+  ['would lose acknowledged records: up to 7 of t-0 (to node 2)', { facts: { links: STRANDED } }],
+  ['out of time', { facts: { unknown: TIMEOUT }, controllers: { unknown: TIMEOUT }, excuse: 'out of time' }],
   ['no active controller responds', { controllers: { unknown: 'timeout' } }],
   ['has never fetched', { voters: [NEVER] }],
   ['has not fetched metadata for 9 s', { voters: [{ ...NEVER, silentMs: 9000 }] }],

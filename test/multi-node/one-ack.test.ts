@@ -26,6 +26,7 @@ const cluster = await new Cluster(temporaryDirectory('one-ack'), {
   rolesOf: (id) => (id === 1 ? 'broker,controller' : 'broker'),
   settings: { 'broker.heartbeat.interval.ms': 500, 'broker.session.timeout.ms': 4000, 'millrace.log.level': 'info' },
   launch: () => ({ shards: 2 }),
+  isGated: true,
 }).startAll()
 afterAll(() => cluster.close().then(() => removeDirectory(cluster.directory)))
 
@@ -126,6 +127,32 @@ test('a leader that was paused beyond its session acknowledges none', async () =
   await writers.ended
   expect(writers.acknowledged.length - before).toBeLessThanOrEqual(CONNECTIONS)
   expect(await lostOf('paused', writers, before + CONNECTIONS)).toEqual([])
+})
+
+test('a leader without a controller acknowledges only what its follower has, and then turns producers away', async () => {
+  const writers = await beginWriting('isolated', [3, 2])
+  cluster.isolate(3)
+  await writers.ended
+  expect(await leaderOf('isolated')).toBe(2)
+  expect(await leadersBy(cluster, 3, 'isolated'), 'it knows of no successor').toEqual([3])
+  cluster.reconnect(3)
+  await until(async () => (await leadersBy(cluster, 3, 'isolated'))[0] === 2, PATIENCE_MS)
+  expect(await lostOf('isolated', writers)).toEqual([])
+})
+
+test('a leader that has crashed warns of the records that it drops', async () => {
+  const writers = await beginWriting('crashed', [3, 2])
+  await cluster.processOf(2).suspend()
+  const pausedAt = writers.acknowledged.length
+  await until(() => writers.acknowledged.length > pausedAt + 100, PATIENCE_MS)
+  await cluster.kill(3)
+  cluster.processOf(2).signal('SIGCONT')
+  await until(async () => (await leaderOf('crashed')) === 2, PATIENCE_MS)
+  await cluster.start(3)
+  const lost = await lostOf('crashed', writers)
+
+  const warning = /"level":"warn".*"topic":"crashed".*"droppedCount":(\d+)/.exec(cluster.processOf(3).log)
+  expect(Number(warning?.[1] ?? 0)).toBeGreaterThanOrEqual(lost.length)
 })
 
 test('the move of the only replica loses none', async () => {

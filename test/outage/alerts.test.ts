@@ -8,6 +8,7 @@ import { COUNTER } from '../../src/base/observe/counters.ts'
 import { MetadataImage } from '../../src/cluster/metadata/image.ts'
 import type { BalanceDriver } from '../../src/server/broker/control/balance-driver.ts'
 import type { ControlPlane } from '../../src/server/broker/control/control-plane.ts'
+import { linkMetrics } from '../../src/server/broker/http/link-metrics.ts'
 import { quorumMetrics } from '../../src/server/broker/http/quorum-metrics.ts'
 import { securityMetrics } from '../../src/server/broker/http/security-metrics.ts'
 import { tierMetrics } from '../../src/server/broker/http/tier-metrics.ts'
@@ -39,11 +40,17 @@ function quorumOf(image: MetadataImage, described: object, uncleanCount = 0) {
     waitingCount: 1,
     brokers: [{ id: 1, state: isFaulty ? 'slow' : 'serves' }],
   }
+  const link = { to: 2, role: 'broker', address: 'node-2:9092', error: 'ETIMEDOUT', failingMs: 40_000 } as const
   return () =>
-    quorumMetrics({ ...plane, electionCount: 1 } as unknown as ControlPlane, true, {
-      lastReport,
-      begunCounts: new Map(),
-    } as unknown as BalanceDriver)
+    quorumMetrics(
+      { ...plane, electionCount: 1 } as unknown as ControlPlane,
+      true,
+      {
+        lastReport,
+        begunCounts: new Map(),
+      } as unknown as BalanceDriver,
+      linkMetrics(1, isFaulty ? [link] : []),
+    )
 }
 
 /** The clock of promtool begins in 1970. */

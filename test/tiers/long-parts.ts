@@ -102,6 +102,7 @@ export const LONG_PARTS: readonly LongPart[] = [
   script('damage --alone', REPAIR),
   script('large-repair', REPAIR),
   script('failover', REPLICATION, CONTROLLER, RAFT),
+  script('links', REPLICATION, BALANCE),
   script('churn', REPLICATION, CLEANER),
   script('replication', REPLICATION, NET),
   script('large-cluster', REPLICATION, RAFT),

@@ -1,17 +1,17 @@
 // `millrace status`: prints the health of the cluster, which client/admin/health/ determines.
 //
 // Exit code 0: nothing is wrong. 1: something is wrong or unknown, or the cluster is unreachable.
-import { type Command, InvalidArgumentError } from 'commander'
+import type { Command } from 'commander'
 import { statusOf } from '../../client/admin/health/health.ts'
 import type { Quorum, Status } from '../../client/admin/health/report.ts'
 import { summaryOf } from '../../client/admin/health/unhealthy-partitions.ts'
 import { topicsOf } from '../../client/admin/topics.ts'
-import { VIEW_TIMEOUT_MS } from '../../client/routing/connections.ts'
 import { balanceLine, moveLines } from './cluster/balance.ts'
 import { mirrorLine } from './mirror/status.ts'
 import { type RemoteOptions, remote, runRemote, usingCluster } from './remote.ts'
 import { type Cell, shownText, table } from './table.ts'
 import type { Terminal } from './terminal.ts'
+import { timeoutOption } from './timeout-option.ts'
 
 const MOVES_SHOWN = 10
 
@@ -19,12 +19,7 @@ export function addStatusCommand(parent: Command, terminal: Terminal): void {
   const command = parent
     .command('status')
     .description('Check the health of the cluster: quorum, nodes, partitions and hanging transactions.')
-    .option(
-      '--timeout <seconds>',
-      'report a node that does not respond within this time',
-      parseSeconds,
-      VIEW_TIMEOUT_MS / 1000,
-    )
+    .addOption(timeoutOption())
   remote(command).action((options: RemoteOptions & { readonly timeout: number }) => {
     const timeoutMs = Math.round(options.timeout * 1000)
     return runRemote({ ...options, timeoutMs }, terminal, async (client) => {
@@ -97,10 +92,4 @@ function unhealthyTable({ lackingTopics, lackingTopicCount }: Status): string[] 
     table(['TOPIC', 'PARTITIONS', 'WORST', 'LEADER', 'REPLICAS', 'ISR', 'REASON'], rows),
     ...(left > 0 ? [`${left} more topics are not shown: --json has all partitions`] : []),
   ]
-}
-
-function parseSeconds(text: string): number {
-  if (!/^\d{1,4}(\.\d+)?$/.test(text) || Number(text) < 1)
-    throw new InvalidArgumentError('It must be at least 1 second.')
-  return Number(text)
 }

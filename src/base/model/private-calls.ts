@@ -1,7 +1,9 @@
 // Defines the calls that millrace's tools make to one broker, beyond Kafka's protocol. Each travels as JSON in one
 // tagged field of a DescribeProducers request without topics, to which any other broker responds with no result.
+
 import type { DamageReport, LossAcceptance, LossRefusal } from './damage.ts'
 import type { RefusedProducer, TopicGrowth, TopicUser } from './growth.ts'
+import type { LinkReport } from './links.ts'
 
 export interface PrivateCalls {
   describeDamage: { argument: { readonly isComplete: boolean }; result: DamageReport }
@@ -9,6 +11,7 @@ export interface PrivateCalls {
   /** Without names it describes all grown topics. Those that the caller may not describe are left out. */
   describeGrowths: { argument: { readonly topics: readonly string[] }; result: readonly TopicGrowth[] }
   describeRefusedProducers: { argument: { readonly topic: string }; result: readonly RefusedProducer[] }
+  describeLinks: { argument: Record<string, never>; result: LinkReport }
   describeTopicUsers: { argument: { readonly topic: string }; result: readonly TopicUser[] }
 }
 

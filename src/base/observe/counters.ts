@@ -33,6 +33,8 @@ export const COUNTER_NAMES = [
   /** The changes of the ISRs of the partitions that this shard leads. */
   'isrShrinks',
   'isrExpansions',
+  /** The records that followers have truncated, and that may have been acknowledged. */
+  'droppedRecords',
   'sendfileBytes',
   /** The responses that waited for a disk read, and the bytes read for lagging consumers. */
   'coldReads',

@@ -28,7 +28,7 @@ const SILENT_MS = 30_000
 
 export type Heartbeat = Pick<
   BrokerHeartbeatRequest,
-  'brokerId' | 'slowBroker' | 'loads' | 'isLoadRepeated' | 'leaseClaims'
+  'brokerId' | 'slowBroker' | 'loads' | 'isLoadRepeated' | 'leaseClaims' | 'unreachedBrokers'
 >
 
 /** A broker is `unreachable` if its peers cannot connect to it, and `unconfigured` if it lacks a mirror's source. */

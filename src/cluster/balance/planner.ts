@@ -94,6 +94,7 @@ export class Planner {
 
   onHeartbeat(heartbeat: Heartbeat, nowMs: number): void {
     this.#brokerStates.onHeartbeat(heartbeat, nowMs)
+    this.slow.setCutOff(heartbeat.brokerId, heartbeat.unreachedBrokers !== undefined)
   }
 
   hasReportOf(brokerId: number): boolean {

@@ -3,8 +3,7 @@
 //
 // A broker with a wrong advertised address or a closed firewall registers, sends heartbeats and copies replicas like
 // any other, because it opens those connections itself. It fails only once it leads, so it must not get that far.
-// Therefore each broker connects to every peer that has started, and lists in its load report which of them it has
-// reached.
+// Therefore each broker watches its links to its peers, and lists in its load report which of them it reaches.
 import type { LoadReport } from '../../base/wire/generated/63-broker-heartbeat.ts'
 import type { Plan } from './plan.ts'
 

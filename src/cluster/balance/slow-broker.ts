@@ -73,6 +73,8 @@ export class SlowBroker {
   /** Both maps are keyed by broker id. */
   readonly #lastReportedMs = new Map<number, number>()
   readonly #lastRemovals = new Map<number, MarkRemoval>()
+  /** These brokers cannot reach some peer. That explains their lag, and only the leaders concerned do without them. */
+  readonly #cutOffIds = new Set<number>()
   /** This is the backoff of the marked broker. */
   #backoffMs = BACKOFF_MS_MIN
 
@@ -81,13 +83,18 @@ export class SlowBroker {
     this.#startedMs = nowMs
   }
 
+  setCutOff(brokerId: number, isCutOff: boolean): void {
+    if (isCutOff) this.#cutOffIds.add(brokerId)
+    else if (this.#cutOffIds.delete(brokerId)) this.#lastReportedMs.delete(brokerId)
+  }
+
   /**
    * Records that a leader has reported this broker, and returns whether it should be marked now, in place of any other.
    * It must be called for every heartbeat, with `NO_BROKER` if that has no report, to notice when a broker returns.
    */
   onReported(brokerId: number, nowMs: number): boolean {
     this.#recordReturns(nowMs)
-    if (!this.#image.brokers.isAlive(brokerId)) return false
+    if (!this.#image.brokers.isAlive(brokerId) || this.#cutOffIds.has(brokerId)) return false
     this.#lastReportedMs.set(brokerId, nowMs)
 
     const markedId = slowBrokerOf(this.#image)
@@ -119,6 +126,7 @@ export class SlowBroker {
   }
 
   #isAliveAndReportedWithin(brokerId: number, windowMs: number, nowMs: number): boolean {
+    if (this.#cutOffIds.has(brokerId)) return false
     // A broker that an earlier controller has marked counts as reported when this one took over.
     const reportedMs = this.#lastReportedMs.get(brokerId) ?? this.#startedMs
     return this.#image.brokers.isAlive(brokerId) && nowMs - reportedMs < windowMs

@@ -1,4 +1,4 @@
-// Decides AlterPartition, by which a leader changes its ISR (KIP-497). Pure.
+// Decides AlterPartition, by which a leader changes its ISR (KIP-497), or hands over to a member of it. Pure.
 //
 // NOT_CONTROLLER means that the leader knows a later epoch than this controller, which is therefore no longer active.
 // Only INELIGIBLE_REPLICA proves to the leader that an earlier attempt at the same change was not applied either.
@@ -52,6 +52,7 @@ function alter(
   if (before === undefined) return rejected(request, ErrorCode.UnknownTopicOrPartition)
   const error = errorOf(state, brokerId, before, request)
   if (error !== null) return rejected(request, error)
+  const { successor } = request
   const record = changePartition(
     topic.topicId,
     request.partitionIndex,
@@ -60,12 +61,14 @@ function alter(
       isr: request.newIsrWithEpochs.map((member) => member.brokerId),
       leaderRecoveryState: request.leaderRecoveryState,
       election: onlineElection(state, topic),
+      ...(successor !== undefined && { successor }),
     },
     circumstancesOf(state, topic, request.partitionIndex),
   )
+  if (successor !== undefined && record?.leader !== successor) return rejected(request, ErrorCode.IneligibleReplica)
   if (record !== null) records.push(record)
   const isElected = record !== null && record.leader >= 0
-  // The change completed a reassignment that moves the leadership to another broker.
+  // The change is a handover, or has completed a reassignment that moves the leadership to another broker.
   if (record !== null && record.leader > -2 && record.leader !== brokerId) {
     return rejected(request, ErrorCode.NewLeaderElected)
   }
@@ -85,7 +88,7 @@ function errorOf(
   state: ControllerState,
   brokerId: number,
   before: PartitionImage,
-  { leaderEpoch, partitionEpoch, newIsrWithEpochs, leaderRecoveryState }: RequestPartition,
+  { leaderEpoch, partitionEpoch, newIsrWithEpochs, leaderRecoveryState, successor }: RequestPartition,
 ): ErrorCode | null {
   if (leaderEpoch > before.leaderEpoch || partitionEpoch > before.partitionEpoch) return ErrorCode.NotController
   if (leaderEpoch < before.leaderEpoch) return ErrorCode.FencedLeaderEpoch
@@ -95,7 +98,7 @@ function errorOf(
   if (new Set(isr).size !== isr.length || !isr.every((id) => before.replicas.includes(id))) {
     return ErrorCode.InvalidRequest
   }
-  if (!isr.includes(brokerId)) return ErrorCode.InvalidRequest
+  if (!isr.includes(successor ?? brokerId)) return ErrorCode.InvalidRequest
   if (leaderRecoveryState !== RECOVERED && leaderRecoveryState !== RECOVERING) return ErrorCode.InvalidRequest
   // A leader that recovers from an unclean election is alone in the ISR until it has recovered (KIP-704).
   if (leaderRecoveryState === RECOVERING && (isr.length > 1 || before.leaderRecoveryState === RECOVERED)) {

@@ -1,5 +1,6 @@
 // Tracks each broker's last heartbeat, and how far it has applied the metadata. Pure. Sessions are not in the metadata
 // log, so each new active controller starts them afresh.
+import type { BrokenLink } from '../../base/wire/generated/63-broker-heartbeat.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 
 interface BrokerSession {
@@ -13,6 +14,8 @@ interface BrokerSession {
   readonly registeredOffset: number
   /** During a controlled shutdown, the offset at which the broker's last leadership moved away; otherwise null. */
   shutdownOffset: number | null
+  /** The brokers that this one cannot reach, as of its last heartbeat. */
+  unreachedIds: readonly number[]
 }
 
 export class BrokerSessions {
@@ -41,10 +44,20 @@ export class BrokerSessions {
     this.#sessions.delete(brokerId)
   }
 
-  onHeartbeat(brokerId: number, metadataOffset: number, nowMs: number): void {
+  onHeartbeat(brokerId: number, metadataOffset: number, nowMs: number, unreachedIds: readonly number[] = []): void {
     const session = this.#sessions.get(brokerId)!
     session.heartbeatMs = nowMs
     session.metadataOffset = metadataOffset
+    session.unreachedIds = [...new Set(unreachedIds)]
+  }
+
+  /** Returns the broken links between live brokers. */
+  brokenLinks({ brokers }: MetadataImage): BrokenLink[] {
+    const links: BrokenLink[] = []
+    for (const [from, { unreachedIds }] of this.#sessions) {
+      for (const to of unreachedIds) if (brokers.isAlive(from) && brokers.isAlive(to)) links.push({ from, to })
+    }
+    return links
   }
 
   /**
@@ -112,6 +125,7 @@ export class BrokerSessions {
       metadataOffset: -1,
       registeredOffset,
       shutdownOffset: null,
+      unreachedIds: [],
     })
   }
 }

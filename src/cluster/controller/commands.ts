@@ -11,7 +11,11 @@ import type { QuotaEntity } from '../../base/model/quota.ts'
 import type { Uuid } from '../../base/model/uuid.ts'
 import type { AlterClientQuotasRequest } from '../../base/wire/generated/49-alter-client-quotas.ts'
 import type { AlterPartitionRequest, ResponseTopic } from '../../base/wire/generated/56-alter-partition.ts'
-import type { BrokerHeartbeatRequest, LeaseResponse } from '../../base/wire/generated/63-broker-heartbeat.ts'
+import type {
+  BrokenLink,
+  BrokerHeartbeatRequest,
+  LeaseResponse,
+} from '../../base/wire/generated/63-broker-heartbeat.ts'
 import type { ControllerRegistrationRequest } from '../../base/wire/generated/70-controller-registration.ts'
 import type {
   AssignReplicasToDirsRequest,
@@ -168,6 +172,7 @@ export interface Commands {
       readonly isFenced: boolean
       readonly shouldShutDown: boolean
       readonly leaseResponses?: LeaseResponse[]
+      readonly brokenLinks?: BrokenLink[]
     }>
   }
   /** The broker's host has refused a connection, so the process is gone. Another incarnation may register at once. */

@@ -91,11 +91,12 @@ function electOne(
 export function balanceLeaders(state: ControllerState): PartitionChangeRecord[] {
   const { image, hints } = state
   const isLeftToBalancer = (leader: number) => hints.returnsLeaders && holdsLease(image, leader)
+  const unreached = new Set(state.sessions.brokenLinks(image).map(({ to }) => to))
+  const isUnready = (id: number) => hints.recovering.includes(id) || unreached.has(id)
   return electWhere(
     state,
     'preferred',
-    ({ leader, replicas }) =>
-      leader !== replicas[0] && !hints.recovering.includes(replicas[0]!) && !isLeftToBalancer(leader),
+    ({ leader, replicas }) => leader !== replicas[0] && !isUnready(replicas[0]!) && !isLeftToBalancer(leader),
   )
 }
 

@@ -28,7 +28,8 @@ export function heartbeat(state: ControllerState, request: Heartbeat, nowMs: num
   const lost = lostDirectories(state, request)
   // The partitions of a failed directory move first. The state that the broker wants waits for its next heartbeat.
   const after = lost.length > 0 ? before : nextPhase(state, request, before)
-  sessions.onHeartbeat(brokerId, currentMetadataOffset, nowMs)
+  sessions.onHeartbeat(brokerId, currentMetadataOffset, nowMs, request.unreachedBrokers)
+  const brokenLinks = sessions.brokenLinks(state.image)
   const claim = request.leaseClaims?.[0]
   const lease = claim === undefined ? null : decideLease(state, brokerId, claim)
   const result = {
@@ -37,6 +38,8 @@ export function heartbeat(state: ControllerState, request: Heartbeat, nowMs: num
     isFenced: after === 'fenced' || after === 'stopped',
     shouldShutDown: after === 'stopped',
     ...(lease !== null && { leaseResponses: [lease.response] }),
+    // Only a broker that some other cannot reach has a use for them.
+    ...(brokenLinks.some(({ to }) => to === brokerId) && { brokenLinks }),
   }
   function* changes(): Changes {
     if (lease !== null && lease.records.length > 0) yield lease.records

@@ -26,6 +26,8 @@ export interface RequestedChange {
   readonly emptiedBroker?: number
   readonly placed?: { readonly brokerId: number; readonly directory: Uuid }
   readonly election?: Election
+  /** The leader hands over to this member of the ISR. */
+  readonly successor?: number
 }
 
 /** The rules that the partition's topic and the cluster set. */
@@ -162,7 +164,7 @@ function elect(
   const hasAll = isIsrSpent ? eligible : isr
   const order = [...(election === 'preferred' ? replicas.slice(0, 1) : []), before.leader, ...replicas]
   const able = order.filter((id) => hasAll.includes(id) && canLead(id))
-  const clean = able.find((id) => !isAvoided(id)) ?? able[0]
+  const clean = able.find((id) => id === change.successor) ?? able.find((id) => !isAvoided(id)) ?? able[0]
   if (clean !== undefined) return { leader: clean, isUnclean: false }
 
   const [lastLeader, ...others] = before.lastKnownElr

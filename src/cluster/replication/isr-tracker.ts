@@ -7,7 +7,9 @@
 //   - Each partition epoch is applied once, whether an AlterPartition response or the metadata brings it first.
 //   - One proposal is in flight at a time. It stands until a newer partition epoch shows its outcome, because an
 //     earlier attempt may have succeeded. Only INELIGIBLE_REPLICA proves that none did.
+//   - A follower joins only with a fetch. What is known of a silent one may be of any age.
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { NO_BROKER } from '../../base/model/ids.ts'
 import type { ReplicaEnd } from './high-watermark.ts'
 import type { LeaderEpochs } from './leader-epochs.ts'
 
@@ -52,7 +54,7 @@ export interface ProposedMember {
   readonly brokerEpoch: number
 }
 
-/** One partition of an AlterPartition request. `members` is the whole ISR, the leader included. */
+/** One partition of an AlterPartition request. `members` is the whole ISR. */
 export interface IsrChange {
   readonly topicId: string
   readonly partition: number
@@ -60,6 +62,8 @@ export interface IsrChange {
   /** The epoch of the state that is to change. */
   readonly partitionEpoch: number
   readonly members: readonly ProposedMember[]
+  /** The leader hands the partition over to this member. Only then may it be no member itself. */
+  readonly successor?: number
 }
 
 /** One partition of an AlterPartition response. The state is valid only without an error. */
@@ -93,6 +97,8 @@ export interface IsrContext {
    * KIP-903).
    */
   mayJoin(replica: number, brokerEpoch: number): boolean
+  /** Whether the follower's broker has a broken link to this one, and no ISR that can spare it is to wait for it. */
+  isCutOff(replica: number): boolean
   /** Returns the rack of a follower's broker, or null if it has none. */
   rackOf(replica: number): string | null
   readonly leaderRack: string | null
@@ -105,6 +111,10 @@ interface Follower {
   end: number
   /** The last time at which it was caught up and fetched more. An in-sync replica that is caught up need not fetch. */
   caughtUpMs: number
+  /** The last time at which the log grew while it had all of it. */
+  overtakenMs: number
+  /** Its last fetch was at a higher offset than the one before. */
+  hasAdvanced: boolean
   /** The time since which it is known to lag; Infinity if it did not at the last check. */
   laggingSinceMs: number
   /** The time of its last fetch, and the leader's log end offset then. */
@@ -113,6 +123,8 @@ interface Follower {
 }
 
 const NEVER = Number.NEGATIVE_INFINITY
+/** A follower with a broken link leaves after this lag. One whose old connection still works never lags that long. */
+const CUT_OFF_LAG_MS = 1000
 
 /** The outcome of a proposal, by the error in the controller's response. */
 export type Verdict =
@@ -149,6 +161,7 @@ export class IsrTracker {
   #followers: readonly Follower[]
   /** The followers of the proposed ISR. Null while no proposal is in flight. */
   #proposed: readonly Follower[] | null = null
+  #hasSuccessor = false
 
   constructor(others: OtherReplicas) {
     this.#others = others
@@ -157,6 +170,11 @@ export class IsrTracker {
 
   get others(): OtherReplicas {
     return this.#others
+  }
+
+  /** The proposal in flight names another leader. */
+  get isHandingOver(): boolean {
+    return this.#proposed !== null && this.#hasSuccessor
   }
 
   /** Whether some follower, in sync or not, has yet to fetch the records before `offset`. */
@@ -204,6 +222,7 @@ export class IsrTracker {
     else if (offset >= follower.endWhenFetched) follower.caughtUpMs = Math.max(follower.caughtUpMs, follower.fetchedMs)
     if (offset >= Math.min(endOffset, follower.endWhenFetched)) follower.laggingSinceMs = Number.POSITIVE_INFINITY
     follower.brokerEpoch = brokerEpoch
+    follower.hasAdvanced = offset > follower.end
     follower.end = offset
     follower.fetchedMs = nowMs
     follower.endWhenFetched = endOffset
@@ -227,14 +246,24 @@ export class IsrTracker {
   }
 
   /**
-   * Lists the replicas that lag behind `endOffset`. `ms` is the time since they were caught up; null if that was never
-   * seen.
+   * Lists the replicas that lag behind `endOffset`. `ms` is the time since they began to lack records; null if they
+   * were never seen caught up.
    */
   lags(endOffset: number, nowMs: number): { replica: number; records: number; ms: number | null }[] {
-    return this.#followers.flatMap(({ id: replica, end, caughtUpMs }) => {
-      const ms = caughtUpMs === NEVER ? null : Math.max(0, nowMs - caughtUpMs)
+    return this.#followers.flatMap((follower) => {
+      const { id: replica, end, caughtUpMs } = follower
+      const ms = caughtUpMs === NEVER ? null : lagMsOf(follower, endOffset, nowMs)
       return end >= endOffset ? [] : { replica, records: endOffset - Math.max(0, end), ms }
     })
+  }
+
+  longestInSyncLagMs(endOffset: number, nowMs: number): number {
+    let longestMs = 0
+    for (const follower of this.#followers) {
+      if (this.#others.inSync.includes(follower.id))
+        longestMs = Math.max(longestMs, lagMsOf(follower, endOffset, nowMs))
+    }
+    return longestMs
   }
 
   /** Whether every replica in the ISR has everything before `endOffset`. */
@@ -242,34 +271,65 @@ export class IsrTracker {
     return this.#followers.every(({ id, end }) => end >= endOffset || !this.#others.inSync.includes(id))
   }
 
-  /** Records that every replica in the ISR was caught up until now. */
-  hadAllUntil(nowMs: number): void {
-    for (const follower of this.#followers) {
-      if (this.#others.inSync.includes(follower.id)) follower.laggingSinceMs = nowMs
+  /** The log has just grown beyond `endOffset`, so the lag of the followers that were there begins now. */
+  grownBeyond(endOffset: number, nowMs: number): void {
+    for (let i = 0; i < this.#followers.length; i++) {
+      const follower = this.#followers[i]!
+      if (follower.end < endOffset) continue
+      follower.overtakenMs = nowMs
+      follower.laggingSinceMs = nowMs
     }
   }
 
   /**
    * Returns the followers of a new ISR, which the caller proposes to the controller; null if there is nothing to
-   * propose. The ISR grows only once all its members have the records before `requiredEnd`, since any of them may be
-   * elected then.
+   * propose. Only `fetcher`, which has just fetched, may join. The ISR grows only once all its members have the records
+   * before `requiredEnd`, since any of them may be elected then.
    */
-  propose(log: LeaderLog, context: IsrContext, requiredEnd = 0): readonly ProposedMember[] | null {
+  propose(log: LeaderLog, context: IsrContext, fetcher = NO_BROKER, requiredEnd = 0): readonly ProposedMember[] | null {
     if (this.#proposed !== null) return null
     const { inSync } = this.#others
     const hasRequired = ({ end }: Follower) => Math.max(end, log.highWatermark) >= requiredEnd
     const mayGrow = this.#followers.every((each) => !inSync.includes(each.id) || hasRequired(each))
-    // A follower that waits at a hole in this log has reached the high watermark, and would join and leave again and
-    // again.
-    const isStuck = (each: Follower) => Boolean(log.damage) && isOutOfSync(each, log, context)
+    // A follower that waits at a hole in this log, or that the records do not reach, may be at the high watermark all
+    // the same. It would join and leave again and again.
+    const isStuck = (each: Follower) => (Boolean(log.damage) || !each.hasAdvanced) && isOutOfSync(each, log, context)
+    const joins = (each: Follower) =>
+      mayGrow && hasRequired(each) && !this.#isKeptOut(each, log) && canJoin(each, log, context) && !isStuck(each)
     const able = this.#followers.filter((each) =>
-      inSync.includes(each.id)
-        ? !isOutOfSync(each, log, context)
-        : mayGrow && hasRequired(each) && !this.#isKeptOut(each, log) && canJoin(each, log, context) && !isStuck(each),
+      inSync.includes(each.id) ? !isOutOfSync(each, log, context) : each.id === fetcher && joins(each),
     )
-    const members = this.#sparesSlow(able, log, context) ? able.filter(({ id }) => id !== context.slowId) : able
+    const linked = able.filter((each) => !isCutOff(each, log, context))
+    const kept = 1 + linked.length >= Math.max(2, log.config.minInSyncReplicas) ? linked : able
+    const members = this.#sparesSlow(kept, log, context) ? kept.filter(({ id }) => id !== context.slowId) : kept
     if (members.length === inSync.length && members.every(({ id }) => inSync.includes(id))) return null
+    return this.#begin(members, false)
+  }
+
+  /**
+   * Returns the followers that could lead now, and the offset up to which each is known to have the log. One that has
+   * restarted since its last fetch is left out.
+   */
+  candidates({ highWatermark }: LeaderLog, context: IsrContext): ReplicaEnd[] {
+    const { inSync, damaged } = this.#others
+    return this.#followers
+      .filter(({ id, brokerEpoch }) => context.mayJoin(id, brokerEpoch) && damaged?.includes(id) !== true)
+      .map(({ id, end }) => ({ id, end: Math.max(end, inSync.includes(id) ? highWatermark : 0) }))
+  }
+
+  /**
+   * Begins a proposal in which one of these followers leads; null if another is in flight. From now on no record is
+   * acknowledged that they lack.
+   */
+  proposeHandover(followerIds: readonly number[]): readonly ProposedMember[] | null {
+    if (this.#proposed !== null) return null
+    const members = this.#followers.filter(({ id }) => followerIds.includes(id))
+    return this.#begin(members, true)
+  }
+
+  #begin(members: readonly Follower[], hasSuccessor: boolean): readonly ProposedMember[] {
     this.#proposed = members
+    this.#hasSuccessor = hasSuccessor
     return members.map(({ id, brokerEpoch }) => ({ brokerId: id, brokerEpoch }))
   }
 
@@ -288,7 +348,7 @@ export class IsrTracker {
     return this.#followers.filter((each) => {
       if (inSync.includes(each.id)) return false
       if (this.#proposed?.includes(each)) return true
-      if (this.#isKeptOut(each, log)) return false
+      if (this.#isKeptOut(each, log) || isCutOff(each, log, context)) return false
       if (each.id === context.slowId && this.#sparesSlow(this.#followers, log, context)) return false
       return hasCaughtUp(each, log, context) && context.mayJoin(each.id, each.brokerEpoch)
     })
@@ -334,6 +394,8 @@ function newFollower(id: number): Follower {
     brokerEpoch: -1,
     end: -1,
     caughtUpMs: NEVER,
+    overtakenMs: NEVER,
+    hasAdvanced: false,
     laggingSinceMs: never,
     fetchedMs: NEVER,
     endWhenFetched: never,
@@ -354,6 +416,18 @@ function isOutOfSync(follower: Follower, { endOffset }: LeaderLog, { nowMs, lagM
   follower.laggingSinceMs =
     follower.end >= endOffset ? Number.POSITIVE_INFINITY : Math.min(follower.laggingSinceMs, nowMs)
   return nowMs - follower.laggingSinceMs >= lagMsMax
+}
+
+/** The lag of a follower that was never seen caught up counts from the first look at it. */
+function lagMsOf(follower: Follower, endOffset: number, nowMs: number): number {
+  if (follower.end >= endOffset) return 0
+  if (follower.caughtUpMs !== NEVER) return Math.max(0, nowMs - Math.max(follower.caughtUpMs, follower.overtakenMs))
+  follower.laggingSinceMs = Math.min(follower.laggingSinceMs, nowMs)
+  return nowMs - follower.laggingSinceMs
+}
+
+function isCutOff(follower: Follower, { endOffset }: LeaderLog, context: IsrContext): boolean {
+  return context.isCutOff(follower.id) && lagMsOf(follower, endOffset, context.nowMs) >= CUT_OFF_LAG_MS
 }
 
 function hasCaughtUp(

@@ -43,6 +43,11 @@ export class Partition extends HighWatermarkTracker {
   isr: IsrTracker | null = null
   /** While it leads, this replica has acknowledged no record from this offset on with acks=1. */
   acknowledgedEnd = 0
+  /**
+   * Records before this offset may have been acknowledged with acks=1, in an earlier leadership of this replica or before
+   * the log was opened. It is 0 once the log has matched a leader's.
+   */
+  formerAcknowledgedEnd = 0
   /** The in-sync followers as of the last count of the ISR's changes. Null until a leadership has been counted once. */
   countedInSync: readonly number[] | null = null
   readonly #log: LocalLog
@@ -53,9 +58,9 @@ export class Partition extends HighWatermarkTracker {
     this.leaderEpoch = leaderEpoch
   }
 
-  /** A reassignment removes this leader, at the moment at which a new replica joins the ISR. */
-  get isBeingRemoved(): boolean {
-    return this.isr?.others.removesLeader === true
+  /** This leader hands over, or a reassignment removes it at the moment at which a new replica joins the ISR. */
+  get isLeaving(): boolean {
+    return this.isr !== null && (this.isr.isHandingOver || this.isr.others.removesLeader === true)
   }
 
   /** Whether a replica that is not known to be damaged could succeed this leader. */
@@ -96,6 +101,7 @@ export class Partition extends HighWatermarkTracker {
     // Only a leader has an ISR.
     if (this.isr !== null) this.lostEpoch = this.leaderEpoch
     this.isLeader = false
+    this.formerAcknowledgedEnd = Math.max(this.formerAcknowledgedEnd, this.acknowledgedEnd)
     this.acknowledgedEnd = 0
     this.countedInSync = null
     this.isr = null
@@ -105,6 +111,7 @@ export class Partition extends HighWatermarkTracker {
 
   /** A follower's high watermark is the lower of its leader's and of what is durable here. */
   onLeaderHighWatermark(offset: number): void {
+    this.formerAcknowledgedEnd = 0
     this.onReplicaFetched(LEADER, offset)
   }
 

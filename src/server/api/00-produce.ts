@@ -68,6 +68,8 @@ export interface ProduceContext {
   readonly brokers: BrokersImage
   /** Whether this broker leads the partition, or may lead it soon. */
   isCandidate(partition: PartitionImage): boolean
+  /** No controller has responded for so long that other brokers may lead this one's partitions. */
+  isLeaseExpired(): boolean
   /** This shard's arena, which holds the records. */
   readonly arena: { readonly bytes: Uint8Array; readonly view: DataView }
   /** Looks up a topic's configs. It is too slow to call for every batch. */
@@ -101,6 +103,7 @@ export class ProduceCall extends Call {
   #context!: ProduceContext
   #pending = 0
   #recordErrors = 0
+  #notLedCount = 0
   /** A topic of the request has grown, and the client is to refresh its metadata before it sends any of this. */
   #isNudged = false
   /** The arena block that holds the frame, and so the records. */
@@ -139,6 +142,7 @@ export class ProduceCall extends Call {
     this.#response.reset()
     this.#rows.clear()
     this.#recordErrors = 0
+    this.#notLedCount = 0
     // The extra count is held until every append has started, because one may complete before the next starts.
     this.#pending = 1
     if (this.#quotas.isActive) this.#quotas.charge(this.caller!, QuotaKey.Produce, this.frameBytes)
@@ -155,6 +159,7 @@ export class ProduceCall extends Call {
       this.#addRecordErrors(rowIndex, error, appendTimeMs)
     if (error < ErrorCode.UnknownServerError && GROWTH_ERRORS.has(error)) this.#explainGrowth(rowIndex, error)
     if (error === ErrorCode.PolicyViolation) this.#nameMirror(rowIndex)
+    if (error === ErrorCode.NotLeaderOrFollower) this.#notLedCount++
     if (error === ErrorCode.NotLeaderOrFollower && this.apiVersion >= CURRENT_LEADER_FROM)
       this.#setCurrentLeader(rowIndex)
     row.baseOffset = error === ErrorCode.None || error === ErrorCode.OffsetOutOfRange ? baseOffset : -1
@@ -338,6 +343,16 @@ export class ProduceCall extends Call {
   }
 
   #onPartitionDone(): void {
-    if (--this.#pending === 0) this.ready()
+    if (--this.#pending > 0) return
+    if (this.#notLedCount > 0 && this.#mustSendElsewhere()) this.mustClose = true
+    this.ready()
+  }
+
+  /**
+   * Clients ask a broker that they are connected to for metadata, and this one would name itself as the leader again.
+   * After a hang-up they ask another. It waits for a moment at which it takes no acknowledgement with it.
+   */
+  #mustSendElsewhere(): boolean {
+    return this.#notLedCount === this.#rows.count && this.owner!.inFlight === 1 && this.#context.isLeaseExpired()
   }
 }

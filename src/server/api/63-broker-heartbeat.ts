@@ -5,9 +5,10 @@
 
 import { Operation } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
-import { brokerHeartbeatCodec } from '../../base/wire/generated/63-broker-heartbeat.ts'
+import { brokerHeartbeatCodec, type LeaseResponse } from '../../base/wire/generated/63-broker-heartbeat.ts'
 import type { ApiError } from '../../cluster/controller/commands.ts'
-import { defineControlApi } from './define-api.ts'
+import { majoritySilenceMs } from '../../cluster/raft/machine/quorum-description.ts'
+import { type ControlContext, defineControlApi } from './define-api.ts'
 
 export const brokerHeartbeat = defineControlApi(
   brokerHeartbeatCodec,
@@ -15,18 +16,28 @@ export const brokerHeartbeat = defineControlApi(
     const result = await context.submit('heartbeat', request)
     if (result.error !== null) return errorResponse(result.error)
     const hasLoad = context.balancer()?.onHeartbeat(request)
-    const { isCaughtUp, isFenced, shouldShutDown, leaseResponses } = result
+    const { isCaughtUp, isFenced, shouldShutDown, leaseResponses, brokenLinks } = result
     return {
       errorCode: ErrorCode.None,
       isCaughtUp,
       isFenced,
       shouldShutDown,
-      ...(leaseResponses && { leaseResponses }),
+      ...(leaseResponses && { leaseResponses: leaseResponses.map((each) => shortened(each, context)) }),
+      ...(brokenLinks && { brokenLinks }),
       ...(hasLoad && { hasLoad }),
     }
   },
   { clusterOperation: Operation.ClusterAction, errorResponse },
 )
+
+/**
+ * This node may have been replaced ever since it last heard of a majority of the voters. The next controller begins the
+ * broker's session no earlier than that.
+ */
+function shortened(lease: LeaseResponse, context: ControlContext): LeaseResponse {
+  const silentMs = Math.ceil(majoritySilenceMs(context.quorum(), context.wallMs()))
+  return { ...lease, durationMs: Math.max(0, (lease.durationMs ?? 0) - silentMs) }
+}
 
 function errorResponse({ code }: ApiError) {
   return { errorCode: code, isCaughtUp: false, isFenced: true, shouldShutDown: false }

@@ -15,6 +15,8 @@ export interface CallOwner {
   readonly id: number
   /** See `topicBitOf` in base/model/growth.ts. */
   topicBits: number
+  /** The number of requests without a response. */
+  readonly inFlight?: number
   /** The name and the version that the client has given, or empty. */
   readonly clientSoftware?: string
   /** This shard holds state that the next requests need, so the connection must not move to another shard. */

@@ -10,6 +10,7 @@ import type { Caller } from '../../base/model/caller.ts'
 import type { DamageReport, LossAcceptance, LossRefusal } from '../../base/model/damage.ts'
 import type { ErrorCode } from '../../base/model/error-codes.ts'
 import type { RefusedProducer, TopicUser } from '../../base/model/growth.ts'
+import type { LinkReport } from '../../base/model/links.ts'
 import type { MirrorQuery } from '../../base/model/mirror.ts'
 import type { Uuid } from '../../base/model/uuid.ts'
 import type { NodeLoad } from '../../base/observe/load.ts'
@@ -168,6 +169,7 @@ export interface ControlContext extends RequestContext {
     recallLeases(brokerIds: readonly number[], timeoutMs: number): Promise<void>
   } | null
   connections(): Promise<ConnectionList>
+  links(): Promise<LinkReport>
   isCordoned(path: string): boolean
   /** Returns why this node could not honour the value of `cordoned.log.dirs`, or null. */
   validateCordoned(text: string): string | null

@@ -37,6 +37,11 @@ const HANDLERS: { readonly [Method in PrivateMethod]: Handler<Method> } = {
     example: { topic: '' },
     serve: async ({ topic }, context) => (await context.refusedProducers()).filter((each) => each.topic === topic),
   },
+  describeLinks: {
+    needs: Operation.Describe,
+    example: {},
+    serve: (_, context) => context.links(),
+  },
   describeTopicUsers: {
     needs: Operation.Describe,
     example: { topic: '' },

@@ -18,6 +18,7 @@ import { ProcessHold } from '../../base/lib/process-hold.ts'
 import { realClock, realEnvInTurns } from '../../base/lib/real-env.ts'
 import { ENGINE_LISTENER } from '../../base/model/caller.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { NO_LINKS } from '../../base/model/links.ts'
 import { randomUuid } from '../../base/model/uuid.ts'
 import type { Native } from '../../base/native/contract.ts'
 import { loadNative } from '../../base/native/load.ts'
@@ -224,6 +225,7 @@ class LocalBroker implements EngineBroker {
       alterIsr: (changes, shard) => this.#membership.alterIsr(changes, shard),
       markDamaged: (marks) => this.#membership.markDamaged(marks),
       onSlowBroker: (brokerId) => this.#membership.onSlowBroker(brokerId),
+      onFetchFailure: (...failure) => this.#membership.links?.brokers.onFetchFailure(...failure),
       onDisk: (isFull) => this.#membership.onDisk(isFull),
       log,
     })
@@ -250,7 +252,11 @@ class LocalBroker implements EngineBroker {
             ledTraffic: () => this.#shards.ledTraffic(),
             trafficBytes: () => trafficBytesOf(new TotalCounters(this.shared.counters)),
             missingSources: () => this.#services.mirrors.missingSources(),
-            reach: (brokerId) => this.#shards.reach(brokerId, this.#directories!.metadata.clusterId),
+            shards: {
+              probe: (brokerId) => this.#shards.probe(brokerId, this.#directories!.metadata.clusterId),
+              onBrokenLinks: (links) => this.#shards.onBrokenLinks(links),
+              strandedPartitions: () => this.#shards.strandedPartitions(),
+            },
             isAllReplicated: () => this.#shards.isAllReplicated(),
             leaseMemory: new LeaseMemory(this.shared.lease),
             log,
@@ -540,6 +546,7 @@ class LocalBroker implements EngineBroker {
         shards: this.#shards,
         balancer: () => this.#controllers?.balancer ?? null,
         queueNotices: async () => (await shardStates()).flatMap((each) => each.queueNotices),
+        links: async () => (await this.#membership.links?.report()) ?? NO_LINKS,
         load: () => nodeLoadOf(this.shared),
         tier: () => tierReport(this.#services.tier, plane.image, shardStates),
         store: this.#services.tier?.duties ?? undefined,
@@ -560,6 +567,7 @@ class LocalBroker implements EngineBroker {
       directories,
       balancer: this.#controllers?.balancer ?? null,
       listeners: this.listeners,
+      failingLinks: () => this.#membership.links?.failing ?? [],
       ownRoute: this.#hasListeners ? route : null,
       shards: this.#shards.all,
       shared: this.shared,

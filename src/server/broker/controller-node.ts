@@ -2,10 +2,12 @@
 //
 // Thread: control. It starts its directory, its listeners and the metadata log in this order, and stops them in
 // reverse.
+
 import type { Settings } from '../../base/config/settings.ts'
 import type { Env } from '../../base/lib/env.ts'
 import { ProcessHold } from '../../base/lib/process-hold.ts'
 import { realEnv } from '../../base/lib/real-env.ts'
+import { NO_LINKS } from '../../base/model/links.ts'
 import { loadNative } from '../../base/native/load.ts'
 import { type CounterSnapshot, Counters, createCountersMemory } from '../../base/observe/counters.ts'
 import { warnOfDamagedFile } from '../../base/observe/damaged-file.ts'
@@ -150,6 +152,7 @@ class ControllerNode implements RunningNode {
       security,
       shards: null,
       balancer: () => listeners.balancer,
+      links: async () => NO_LINKS,
       load: () => null,
       tier: async () => null,
       queueNotices: async () => [],
@@ -166,6 +169,7 @@ class ControllerNode implements RunningNode {
       shards: [],
       shared: { counters: this.#countersMemory, histograms: createHistogramsMemory(0), errors: errorCounts },
       ownRoute: null,
+      failingLinks: () => [],
       counters: [counters],
       listeners: [],
       directories,

@@ -1,5 +1,6 @@
 // A service is what a node runs beside its shards. services.ts has the list.
 
+import type { FailingLink } from '../../base/model/links.ts'
 import type { Counters } from '../../base/observe/counters.ts'
 import type { NodeRoute } from '../../client/routing/node-link.ts'
 import type { SharedMemory } from '../shard/shared-memory.ts'
@@ -32,6 +33,7 @@ export interface ServingNode {
   readonly listeners: readonly BoundListener[]
   /** Returns how a service reaches the brokers as this node. It is null without listeners. */
   readonly ownRoute: (() => NodeRoute | null) | null
+  readonly failingLinks: () => readonly FailingLink[]
   readonly shards: readonly ShardHandle[]
   readonly shared: Pick<SharedMemory, 'counters' | 'histograms' | 'errors'>
   /** The counters of each shard, then those of the control thread. */

@@ -360,6 +360,7 @@ export class BrokerConnection implements BrokerLink {
     this.#backOff()
     this.#connections.onFailed(`${this.#host}:${this.#port}`, why, isRejected)
     this.#connections.wake()
+    this.#user.onFailed(why)
     if (isReady) this.#user.onLost()
   }
 

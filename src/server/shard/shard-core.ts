@@ -45,8 +45,9 @@ export function createShardCore(
   const holds = new DescriptorHolds(shared.descriptorHolds)
   const sleep = new SleepFlags(shared.sleep)
   const listenerName = settings['inter.broker.listener.name']
-  const newBrokerRequests = (limits: Pick<BrokerRequestsOptions, 'timeoutMs' | 'idleMsMax'>): BrokersPart =>
-    new BrokerRequests({ ...hooks, ...limits, nodeId, image, listenerName, local, links, clock })
+  const newBrokerRequests = (
+    limits: Pick<BrokerRequestsOptions, 'timeoutMs' | 'idleMsMax' | 'onFailed'>,
+  ): BrokersPart => new BrokerRequests({ ...hooks, ...limits, nodeId, image, listenerName, local, links, clock })
   return {
     shardIndex,
     nodeId,

@@ -63,7 +63,7 @@ export abstract class ShardParts {
     this.moving = new MovingPartition(() => clock.nowMs(), core.wakeAgain)
     this.produces = this.#createProduces()
     this.replication = core.hasFollowers
-      ? assembleReplication(core, logs.followed, options.alterIsr, options.onSlowBroker, options.markDamaged)
+      ? assembleReplication(core, logs.followed, () => logs.manager.logs, options)
       : null
     this.reading = assembleReading(core, logs, this.replication, options, () => this.grownTopics.get().parents)
     this.coordination = this.#createCoordination()
@@ -137,6 +137,7 @@ export abstract class ShardParts {
       this.grownTopics.built?.toParents,
       replication?.lowWatermarkWaits,
       reading.fetches,
+      replication?.handovers,
       replication?.isrChanges,
       replication?.fences,
       replication?.slowReplicas,

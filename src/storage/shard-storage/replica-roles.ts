@@ -39,6 +39,7 @@ export class ReplicaRoles {
     const { hasFollowers, nodeId, onLed } = this.#options
     log.partition.enterEpoch(image.leaderEpoch)
     if (!hasFollowers || image.replicas.length <= 1) return
+    log.partition.formerAcknowledgedEnd = log.endOffset
     // Deleted records were committed.
     const committedBefore = Math.max(highWatermark, log.localStartOffset)
     if (image.leader !== nodeId) log.partition.makeFollower(committedBefore)

@@ -90,8 +90,16 @@ test.each([
     const tracker = new IsrTracker({ all: [2, 3], inSync, partitionEpoch: 0 })
     for (const id of [3, ...inSync]) tracker.fetched(id, 1, 10, 10, 0)
     const log = { highWatermark: 10, endOffset: 10, leaderEpochs: { latestStartOffset: 0 }, config }
-    const context = { nowMs: 0, lagMsMax: 30_000, slowId: 3, mayJoin: () => true, rackOf: () => null, leaderRack: null }
-    expect(tracker.propose(log, context)?.map(({ brokerId }) => brokerId)).toEqual(proposed)
+    const context = {
+      nowMs: 0,
+      lagMsMax: 30_000,
+      slowId: 3,
+      mayJoin: () => true,
+      isCutOff: () => false,
+      rackOf: () => null,
+      leaderRack: null,
+    }
+    expect(tracker.propose(log, context, 3)?.map(({ brokerId }) => brokerId)).toEqual(proposed)
     expect(tracker.joining(log, context).length).toBe(Number(proposed?.includes(3) === true))
   },
 )
@@ -112,7 +120,15 @@ test.each([
     config: { minInSyncReplicas: 2 },
   }
   const rackOf = (id: number) => racks[id - 1]!
-  const context = { nowMs: 0, lagMsMax: 30_000, slowId: 3, mayJoin: () => true, rackOf, leaderRack: rackOf(1) }
+  const context = {
+    nowMs: 0,
+    lagMsMax: 30_000,
+    slowId: 3,
+    mayJoin: () => true,
+    isCutOff: () => false,
+    rackOf,
+    leaderRack: rackOf(1),
+  }
   expect(tracker.propose(log, context)?.map(({ brokerId }) => brokerId)).toEqual(proposed)
 })
 

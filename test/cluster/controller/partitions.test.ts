@@ -65,6 +65,15 @@ describe('a leader that sends AlterPartition', () => {
     expect(play.alterIsr([1, 2, 3])).toBe(ErrorCode.IneligibleReplica)
   })
 
+  test('hands the partition over to a successor in the new ISR, with or without the leader', () => {
+    const play = threeOf()
+    expect(play.alterIsr([1, 2], { successor: 3 })).toBe(ErrorCode.InvalidRequest)
+    expect(play.alterIsr([1, 2, 3], { successor: 3 })).toBe(ErrorCode.NewLeaderElected)
+    expect(play.state()).toBe('3@1 [1,2,3] []')
+    expect(play.alterIsr([1, 2], { successor: 2 })).toBe(ErrorCode.NewLeaderElected)
+    expect(play.state()).toBe('2@2 [1,2] []')
+  })
+
   test('with a stale broker epoch is rejected as a whole', () => {
     const play = threeOf()
     const { result } = play.do('alter-partition', { brokerId: 1, brokerEpoch: 0, topics: [] })

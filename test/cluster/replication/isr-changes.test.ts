@@ -364,3 +364,64 @@ test('shrinks and expansions of the ISR are counted', async () => {
   play.apply(partitionChange(1, 0, { leader: 1, replicas: [1, 2], isr: [1, 2] }))
   expect(counters.snapshot()).toMatchObject({ isrShrinks: 2, isrExpansions: 1 })
 })
+
+describe('a leader that its followers cannot reach', () => {
+  const TO_LEADER = [2, 3].map((from) => ({ from, to: 1 }))
+  const handovers = () => play.node.shards[0]!.replication!.handovers
+  const summaryOf = (changes: readonly IsrChange[]) =>
+    changes.map(({ successor, members }) => `${successor} of ${members.map(({ brokerId }) => brokerId)}`)
+
+  async function afterBreaking(links: typeof TO_LEADER, waitMs = 5000): Promise<IsrChange[]> {
+    handovers().onBrokenLinks(links)
+    expect(await play.proposals()).toEqual([])
+    await play.node.pass(waitMs)
+    return play.proposals()
+  }
+
+  test('hands over, and acknowledges nothing by itself until the controller has decided', async () => {
+    await Play.start({}, 2)
+    await play.write()
+    for (const id of [2, 3]) await play.fetch(id, 1)
+    const changes = await afterBreaking(TO_LEADER)
+    expect(summaryOf(changes)).toEqual(['2 of 1,2,3'])
+
+    const written = await play.write()
+    expect(written.error()).toBe(null)
+    play.respond(changes[0]!, ErrorCode.IneligibleReplica)
+    handovers().onBrokenLinks([])
+    await play.proposals()
+    expect(written.error()).toBe(ErrorCode.None)
+  })
+
+  test('chooses the follower that has its acknowledged records, and leaves the ISR if it cannot reach that', async () => {
+    await Play.start({}, 2)
+    await play.write()
+    await play.fetch(3, 1)
+    expect(summaryOf(await afterBreaking([...TO_LEADER, { from: 1, to: 3 }]))).toEqual(['3 of 3'])
+  })
+
+  test('stays if each follower lacks an acknowledged record, and says how many', async () => {
+    await Play.start({}, 2)
+    await play.write()
+    await play.fetch(3, 1)
+    await play.write()
+    expect(await afterBreaking(TO_LEADER)).toEqual([])
+    expect(handovers().stranded()).toEqual([{ topic: 't', partition: 0, successor: 3, lostCount: 1 }])
+  })
+
+  test('stays if no follower is reached better', async () => {
+    await Play.start({}, 2)
+    const everyLink = [1, 2, 3].flatMap((from) => [1, 2, 3].flatMap((to) => (from === to ? [] : { from, to })))
+    expect([await afterBreaking(everyLink), handovers().stranded()]).toEqual([[], []])
+  })
+
+  test('hands over to a follower that has left the ISR with all acknowledged records, after a longer wait', async () => {
+    await Play.start({}, 2)
+    await play.write()
+    await play.fetch(2, 1)
+    play.apply(partitionChange(1, 0, { isr: [1] }))
+    expect(await afterBreaking(TO_LEADER)).toEqual([])
+    await play.node.pass(25_000)
+    expect(summaryOf(await play.proposals())).toEqual(['2 of 1,2'])
+  })
+})

@@ -83,6 +83,7 @@ class History {
       lease: new LeaseMemory(createLeaseMemory()),
       counters: new Counters(createCountersMemory(1), 0),
       lagMsMax: LAG_MS,
+      isCutOff: () => false,
       alterIsr: (changes) => {
         this.#proposal = changes.at(-1)!
       },

@@ -19,7 +19,10 @@ class Play implements IsrContext, LeaderLog {
   damage: object | null = null
   /** Brokers that may join no ISR. */
   readonly barred = new Set<number>()
+  /** Brokers that cannot reach the leader. */
+  readonly cutOff = new Set<number>()
   readonly inSync: IsrTracker
+  #fetcher = -1
 
   constructor(all: number[], inSync: number[]) {
     this.inSync = new IsrTracker({ all, inSync, partitionEpoch: 7 })
@@ -29,13 +32,18 @@ class Play implements IsrContext, LeaderLog {
     return !this.barred.has(replica)
   }
 
+  isCutOff(replica: number): boolean {
+    return this.cutOff.has(replica)
+  }
+
   fetch(replica: number, offset: number, brokerEpoch = 100 + replica): boolean {
+    this.#fetcher = replica
     return this.inSync.fetched(replica, brokerEpoch, offset, this.endOffset, this.nowMs)
   }
 
-  /** Returns the followers of the proposed ISR; null if nothing is proposed. */
-  propose(): number[] | null {
-    return this.inSync.propose(this, this)?.map(({ brokerId }) => brokerId) ?? null
+  /** Returns the followers of the proposed ISR; null if nothing is proposed. By default it decides on the last fetch. */
+  propose(fetcher = this.#fetcher): number[] | null {
+    return this.inSync.propose(this, this, fetcher)?.map(({ brokerId }) => brokerId) ?? null
   }
 
   joining(): number[] {
@@ -61,9 +69,10 @@ describe('a replica stays in sync', () => {
     play.fetch(2, 5)
     play.nowMs += 100 * LAG_MS
     expect([play.propose(), play.inSync.haveAll(5)]).toEqual([null, true])
-    play.inSync.hadAllUntil(play.nowMs)
+    play.inSync.grownBeyond(5, play.nowMs)
     play.endOffset = 6
     play.nowMs += LAG_MS - 1
+    expect(play.inSync.lags(6, play.nowMs)).toEqual([{ replica: 2, records: 1, ms: LAG_MS - 1 }])
     expect([play.propose(), play.inSync.haveAll(6)]).toEqual([null, false])
     play.nowMs++
     expect(play.propose()).toEqual([])
@@ -84,7 +93,37 @@ describe('a replica leaves', () => {
     play.fetch(2, 5)
     expect(play.propose()).toBe(null)
     play.damage = null
+    play.fetch(2, 6)
     expect(play.propose()).toEqual([2])
+  })
+
+  test('if it is silent at a high watermark that stands still, and joins again only by a fetch that has advanced', () => {
+    const play = new Play([2], [2])
+    Object.assign(play, { highWatermark: 5, endOffset: 10 })
+    play.fetch(2, 5)
+    expect(play.propose(-1)).toBe(null)
+    play.nowMs += LAG_MS
+    expect(play.propose(-1)).toEqual([])
+    play.inSync.settle({ all: [2], inSync: [], partitionEpoch: 8 })
+    expect(play.propose(-1)).toBe(null)
+    // Its requests arrive, and the responses do not.
+    play.fetch(2, 5)
+    expect(play.propose()).toBe(null)
+    play.fetch(2, 6)
+    expect(play.propose()).toEqual([2])
+  })
+
+  test.each([
+    [[3], [2]],
+    [[2, 3], null],
+  ])('after a second if the links of %j are broken and the ISR can spare it', (cutOff, proposed) => {
+    const play = new Play([2, 3], [2, 3])
+    for (const id of [2, 3]) play.fetch(id, 0)
+    for (const id of cutOff) play.cutOff.add(id)
+    play.endOffset = 1
+    expect(play.propose(-1)).toBe(null)
+    play.nowMs += 1000
+    expect(play.propose(-1)).toEqual(proposed)
   })
 
   test('if it falls behind for replica.lag.time.max.ms', () => {
@@ -122,7 +161,7 @@ describe('a replica joins', () => {
       expect(play.propose(), `${offset}`).toBe(null)
     }
     play.fetch(2, 8)
-    expect(play.inSync.propose(play, play)).toEqual([
+    expect(play.inSync.propose(play, play, 2)).toEqual([
       { brokerId: 2, brokerEpoch: 102 },
       { brokerId: 3, brokerEpoch: 103 },
     ])

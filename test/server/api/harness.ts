@@ -2,6 +2,7 @@
 
 import { NO_DAMAGE } from '../../../src/base/model/damage.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import { NO_LINKS } from '../../../src/base/model/links.ts'
 import { randomUuid } from '../../../src/base/model/uuid.ts'
 import type { MetadataRecord } from '../../../src/base/wire/generated/metadata-records.ts'
 import { Reader } from '../../../src/base/wire/reader.ts'
@@ -199,6 +200,7 @@ export async function controlContext(
     load: () => null,
     tier: async () => null,
     queueNotices: async () => [],
+    links: async () => NO_LINKS,
     serveForwarded: async () => ErrorCode.UnsupportedVersion,
     ...change,
   }

@@ -45,6 +45,7 @@ interface Append {
 class World implements ProduceContext {
   readonly routes = new Routes(2)
   readonly brokers: BrokersImage
+  readonly isLeaseExpired = () => false
   readonly isCandidate = ({ leader }: PartitionImage) => leader === 1
   authorizer: Authorizer = allowAll
   throttleTimeMs = 0

@@ -4,7 +4,6 @@ import { loadSettings } from '../../../src/base/config/settings.ts'
 import { nextTurn } from '../../../src/base/lib/timers.ts'
 import { LedPartitions } from '../../../src/server/broker/lifecycle/led-partitions.ts'
 import { LoadReporter, type LoadReporterOptions } from '../../../src/server/broker/lifecycle/load-reporter.ts'
-import { PeerReach } from '../../../src/server/broker/lifecycle/peer-reach.ts'
 import { LedTraffic } from '../../../src/server/shard/reports/led-traffic.ts'
 import { ClusterModel } from '../../simulation/balance/model.ts'
 
@@ -27,7 +26,7 @@ function stage(logCount: number) {
     settings: loadSettings({ overrides: ['node.id=1'] }).settings,
     image,
     directories: { all: [directory], ofShard: () => directory },
-    peers: new PeerReach({ nodeId: 1, image, reach: async () => true }),
+    peers: { reachedIds: [], unreachedIds: [] },
     missingSources: () => [],
     trafficBytes: () => broker.trafficBytes,
     async ledTraffic() {

@@ -201,7 +201,9 @@ export class Shard {
       replicas: { read: notSimulated, verify: async (_brokerId, _log, offset) => offset },
       tier: notSimulated,
     }
-    const replication = assembleReplication(core, logs, (changes) => host.alterIsr(changes))
+    const replication = assembleReplication(core, logs, () => this.manager.logs, {
+      alterIsr: (changes) => host.alterIsr(changes),
+    })
     this.#replication = replication
     this.#isr = replication.isrChanges
     this.#followers = replication.followers!

@@ -41,7 +41,7 @@ export async function busy(report: Report): Promise<void> {
 
   const after = await site.partitions()
   const electionCount = after.reduce((sum, { leaderEpoch }, i) => sum + leaderEpoch - before[i]!.leaderEpoch, 0)
-  const lineCount = site.logCount(/ISR has changed|far slower|the balancer moves/)
+  const lineCount = site.logCount(/ISR has changed|keeps its peers waiting|the balancer moves/)
   report.check(
     electionCount + lineCount === 0,
     `in ten minutes there were ${electionCount} elections, and ${lineCount} marks, moves or changes of an ISR. ` +

@@ -50,7 +50,7 @@ export async function slowDisk(report: Report): Promise<void> {
   for (const disk of site.disks.values()) disk.disarm()
   await site.fill('burst', inTurn(3), 30e6)
   report.check(
-    site.logCount(/ISR has changed|far slower/) === 0,
+    site.logCount(/ISR has changed|keeps its peers waiting/) === 0,
     'slow disks on all nodes, and a burst of 360 MB, change no ISR',
   )
   await sleep(3000)

@@ -6,7 +6,8 @@ import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 
 const SUBNET = '10.77.0'
-const HUB_HOST = 254
+/** The clients' host. */
+export const HUB_HOST = 254
 /** This variable has the name of the network in the program that runs inside. */
 const INSIDE = 'MILLRACE_TEST_NETWORK'
 
@@ -97,6 +98,15 @@ export class TestNetwork {
       'add table ip faults',
       'add chain ip faults sent { type filter hook output priority 0; }',
       `add rule ip faults sent ip daddr { ${addresses} } meta l4proto tcp reject with tcp reset`,
+    ])
+  }
+
+  /** Lets no packet of the host reach one port of another. Connections that the other opens still work. */
+  cutPort(id: number, other: number, port: number, verdict: 'drop' | 'reject'): void {
+    this.#nft(id, [
+      'add table ip faults',
+      'add chain ip faults sent { type filter hook output priority 0; }',
+      `add rule ip faults sent ip daddr ${this.hostOf(other)} tcp dport ${port} ${verdict}`,
     ])
   }
 

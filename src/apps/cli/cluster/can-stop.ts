@@ -4,54 +4,85 @@
 
 import { Operation } from '../../../base/model/acl.ts'
 import type { Cluster } from '../../../client/admin/cluster.ts'
-import { surveyControllers } from '../../../client/admin/health/controllers.ts'
+import { surveyBrokers } from '../../../client/admin/health/brokers.ts'
+import { heardIdsOf, surveyControllers } from '../../../client/admin/health/controllers.ts'
+import { brokenLinksOf, linkProblems, strandedProblem } from '../../../client/admin/health/links.ts'
+import { isTimeout, type OwnDelay, withOwnDelay } from '../../../client/admin/health/own-delay.ts'
+import type { BrokenLink } from '../../../client/admin/health/report.ts'
 import { countHiddenTopics, requireClusterRights } from '../../../client/admin/health/rights.ts'
 import { type Objection, objectionsToStopping } from '../../../client/admin/health/stop-verdict.ts'
 import { inSyncMinimums } from '../../../client/admin/health/unhealthy-partitions.ts'
 import { topicsOf } from '../../../client/admin/topics.ts'
 import type { Client } from '../../../client/client.ts'
 import { describeBrokers } from '../../../client/routing/brokers.ts'
-import { VIEW_TIMEOUT_MS } from '../../../client/routing/connections.ts'
 import { pause } from '../../../client/routing/retries.ts'
 import { type Result, usingCluster } from '../remote.ts'
+import { shownText } from '../table.ts'
 import { InputError } from '../terminal.ts'
 
 const POLL_MS = 1000
 
+export interface StopOptions {
+  readonly waitMs: number
+  readonly timeoutMs: number
+}
+
+interface Findings {
+  readonly objections: readonly Objection[]
+  readonly brokenLinks: readonly BrokenLink[]
+}
+
 /** It waits only for as long as an objection may pass, so a topic with a single replica delays no restart. */
-export async function canStop(client: Client, node: number, waitMs: number): Promise<Result> {
+export async function canStop(client: Client, node: number, { waitMs, timeoutMs }: StopOptions): Promise<Result> {
   await requireClusterRights(client, [Operation.Describe, Operation.DescribeConfigs])
   const deadlineMs = performance.now() + waitMs
+  const look = () =>
+    withOwnDelay((delay) => usingCluster(client, timeoutMs, (cluster) => findObjections(client, cluster, node, delay)))
 
-  let objections = await findObjections(client, node)
-  while (objections.some(({ mayPass }) => mayPass) && performance.now() < deadlineMs) {
+  let findings = await look()
+  while (findings.objections.some(({ mayPass }) => mayPass) && performance.now() < deadlineMs) {
     await pause(POLL_MS)
-    objections = await findObjections(client, node)
+    findings = await look()
   }
 
+  const { objections, brokenLinks } = findings
   const reasons = objections.map(({ text }) => text)
   return {
-    json: { node, canStop: reasons.length === 0, reasons },
+    json: { node, canStop: reasons.length === 0, reasons, ...(brokenLinks.length > 0 && { brokenLinks }) },
     text: reasons.length === 0 ? `node ${node} can be stopped now` : '',
-    errors: reasons.map((reason) => `node ${node} cannot be stopped now: ${reason}`),
+    warnings: linkProblems(brokenLinks).map(shownText),
+    errors: reasons.map((reason) => `node ${node} cannot be stopped now: ${shownText(reason)}`),
   }
 }
 
-async function findObjections(client: Client, node: number): Promise<Objection[]> {
-  const { brokers } = await describeBrokers(client)
-  const unfenced = brokers.filter(({ isFenced }) => !isFenced).map(({ brokerId }) => brokerId)
-  const controllers = await usingCluster(client, VIEW_TIMEOUT_MS, (cluster) => surveyControllers(cluster, unfenced))
-  if ('unknown' in controllers)
-    return [{ text: `no active controller responds (${controllers.unknown})`, mayPass: true }]
+async function findObjections(client: Client, cluster: Cluster, node: number, delay: OwnDelay): Promise<Findings> {
+  const described = await delay.time(describeBrokers(client))
+  const unfenced = described.brokers.filter(({ isFenced }) => !isFenced)
+  const [controllers, brokers] = await Promise.all([
+    surveyControllers(
+      cluster,
+      unfenced.map(({ brokerId }) => brokerId),
+    ),
+    surveyBrokers(cluster, { ...described, brokers: unfenced }),
+  ])
+  const brokenLinks = brokenLinksOf(brokers, heardIdsOf(controllers))
+  const only = (text: string) => ({ objections: [{ text, mayPass: true }], brokenLinks })
+  const hasTimedOut = [controllers, ...brokers.map(({ facts }) => facts)].some(isTimeout)
+  const excuse = hasTimedOut ? delay.excuse(cluster.timeoutMs) : null
+  if (excuse !== null) return only(excuse)
+  if ('unknown' in controllers) return only(`no active controller responds (${controllers.unknown})`)
 
   const { voters, observers } = controllers.quorum
-  const nodes = [...brokers.map(({ brokerId }) => brokerId), ...[...voters, ...observers].map((each) => each.node)]
-  if (!nodes.includes(node)) throw new InputError(`the cluster has no node ${node}`)
+  const isKnown = [...voters, ...observers].some((each) => each.node === node)
+  if (!isKnown && !described.brokers.some(({ brokerId }) => brokerId === node))
+    throw new InputError(`the cluster has no node ${node}`)
 
-  const others = unfenced.filter((id) => id !== node)
-  const silent = await usingCluster(client, VIEW_TIMEOUT_MS, (cluster) => silentBrokers(cluster, others))
+  // The balancer needs many seconds to find a broker unreachable, and a rolling restart asks sooner. Its finding is
+  // left out where the links say more.
+  const silent = brokers.filter(({ facts }) => 'unknown' in facts)
   const shunned = controllers.balance?.brokers.filter(({ state }) => state === 'unreachable') ?? []
-  const unreachable = [...silent, ...shunned.map((each) => each.node)]
+  const unexplained = shunned.filter((each) => !brokenLinks.some(({ to }) => to === each.node))
+  const unreachable = [...new Set([...silent, ...unexplained].map((each) => each.node))]
 
   // The survey has taken a while, so the ISRs are read after it.
   const topics = await topicsOf(client, null)
@@ -63,6 +94,7 @@ async function findObjections(client: Client, node: number): Promise<Objection[]
   const objections = objectionsToStopping(node, {
     ...controllers,
     unreachable,
+    brokenLinks,
     topics: itsTopics,
     inSyncMinimums: minimums,
   })
@@ -73,11 +105,6 @@ async function findObjections(client: Client, node: number): Promise<Objection[]
       text: `this user may not describe ${unreadCount} of the topics, or their configs`,
       mayPass: false,
     })
-  return objections
-}
-
-/** The balancer needs many seconds to find a broker unreachable, and a rolling restart asks sooner. */
-async function silentBrokers(cluster: Cluster, brokerIds: readonly number[]): Promise<number[]> {
-  const attempts = await Promise.allSettled(brokerIds.map((id) => cluster.call(id, async () => undefined)))
-  return brokerIds.filter((_, i) => attempts[i]!.status === 'rejected')
+  const stranded = brokers.flatMap((broker) => (broker.node === node && strandedProblem(broker)) || [])
+  return { objections: [...objections, ...stranded.map((text) => ({ text, mayPass: true }))], brokenLinks }
 }

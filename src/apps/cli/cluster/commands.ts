@@ -3,6 +3,7 @@
 //
 // Exit code 0: the assignment is as requested, and all replicas are in sync. 1: something blocks it, and the cause is
 // on stderr. The commands can be run again at any time, and resume.
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Argument, type Command, InvalidArgumentError, Option } from 'commander'
 import type { SettingsError } from '../../../base/config/settings.ts'
@@ -11,6 +12,7 @@ import { Polling } from '../polling.ts'
 import { type Amount, showingProgress } from '../progress.ts'
 import { type RemoteOptions, type Result, remote, runInView, runRemote } from '../remote.ts'
 import type { Terminal } from '../terminal.ts'
+import { timeoutOption } from '../timeout-option.ts'
 import { drain, pauseBalancer, resumeBalancer, showBalance, undrain } from './balance.ts'
 import { canStop } from './can-stop.ts'
 import { listConnections } from './connections.ts'
@@ -50,9 +52,11 @@ export function addReplicaCommands(cluster: Command, terminal: Terminal): void {
       integerParser(0, 999_999),
       0,
     )
-    .action((node: number, options: RemoteOptions & { readonly wait: number }) =>
-      runRemote(options, terminal, (client) => canStop(client, node, 1000 * options.wait)),
-    )
+    .addOption(timeoutOption())
+    .action((node: number, options: RemoteOptions & { readonly wait: number; readonly timeout: number }) => {
+      const times = { waitMs: 1000 * options.wait, timeoutMs: Math.round(1000 * options.timeout) }
+      return runRemote(options, terminal, (client) => canStop(client, node, times))
+    })
   remote(
     cluster
       .command('drain')

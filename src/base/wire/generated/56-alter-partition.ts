@@ -2,6 +2,8 @@
 // AlterPartition: a partition's leader proposes a new ISR to the controller.
 //
 // v2 topic ids   v3 broker epochs
+//
+// The tag 10000 is millrace's own. It names the member of the new ISR to which the leader hands the partition over.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'
@@ -60,7 +62,7 @@ function readRequestTopic(reader: Reader, version: number): RequestTopic {
     partitions: [],
   }
   into.topicId = reader.readUuid()
-  into.partitions = readItems(reader, version, reader.readArrayCount(true, 15, 152), readRequestPartition)
+  into.partitions = readItems(reader, version, reader.readArrayCount(true, 15, 160), readRequestPartition)
   reader.skipTaggedFields()
   return into
 }
@@ -79,6 +81,7 @@ export interface RequestPartition {
   newIsrWithEpochs: BrokerState[]
   leaderRecoveryState: number
   partitionEpoch: number
+  successor?: number
 }
 
 function readRequestPartition(reader: Reader, version: number): RequestPartition {
@@ -101,7 +104,14 @@ function readRequestPartition(reader: Reader, version: number): RequestPartition
   const at2 = reader.take(5)
   into.leaderRecoveryState = view.getInt8(at2)
   into.partitionEpoch = view.getInt32(at2 + 1)
-  reader.skipTaggedFields()
+  for (let tags = reader.readTagCount(); tags > 0; tags--) {
+    const tag = reader.readUnsignedVarint()
+    const tagEnd = reader.readTagEnd()
+    if (tag === 10000) {
+      into.successor = reader.readInt32()
+    } else reader.position = tagEnd
+    reader.endTag(tagEnd)
+  }
   return into
 }
 
@@ -120,7 +130,15 @@ function writeRequestPartition(writer: Writer, version: number, value: RequestPa
   const at2 = writer.reserve(5)
   writer.view.setInt8(at2, value.leaderRecoveryState)
   writer.view.setInt32(at2 + 1, value.partitionEpoch)
-  writer.writeUnsignedVarint(0)
+  const tagsMark = writer.beginTags()
+  let tags = 0
+  if (value.successor !== undefined) {
+    const mark = writer.beginTag(10000)
+    writer.writeInt32(value.successor)
+    writer.endTag(mark)
+    tags++
+  }
+  writer.endTags(tagsMark, tags)
 }
 
 export interface BrokerState {

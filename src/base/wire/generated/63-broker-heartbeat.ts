@@ -36,6 +36,7 @@ export interface BrokerHeartbeatRequest {
   loads?: LoadReport[]
   leaseClaims?: LeaseClaim[]
   isLoadRepeated?: boolean
+  unreachedBrokers?: number[]
 }
 
 export function readBrokerHeartbeatRequest(reader: Reader, version: number): BrokerHeartbeatRequest {
@@ -71,6 +72,8 @@ export function readBrokerHeartbeatRequest(reader: Reader, version: number): Bro
       into.leaseClaims = readItems(reader, version, reader.readArrayCount(true, 11, 80), readLeaseClaim)
     } else if (tag === 10003) {
       into.isLoadRepeated = reader.readBool()
+    } else if (tag === 10004) {
+      into.unreachedBrokers = reader.readInt32s(reader.readArrayCount(true, 4, 16))
     } else reader.position = tagEnd
     reader.endTag(tagEnd)
   }
@@ -123,6 +126,13 @@ export function writeBrokerHeartbeatRequest(writer: Writer, version: number, val
   if (value.isLoadRepeated !== undefined) {
     const mark = writer.beginTag(10003)
     writer.writeBool(value.isLoadRepeated)
+    writer.endTag(mark)
+    tags++
+  }
+  if (value.unreachedBrokers !== undefined) {
+    const mark = writer.beginTag(10004)
+    writer.writeArrayCount(value.unreachedBrokers.length, true)
+    writer.writeInt32s(value.unreachedBrokers)
     writer.endTag(mark)
     tags++
   }
@@ -384,6 +394,7 @@ export interface BrokerHeartbeatResponse {
   shouldShutDown: boolean
   leaseResponses?: LeaseResponse[]
   hasLoad?: boolean
+  brokenLinks?: BrokenLink[]
 }
 
 export function readBrokerHeartbeatResponse(reader: Reader, version: number): BrokerHeartbeatResponse {
@@ -405,9 +416,11 @@ export function readBrokerHeartbeatResponse(reader: Reader, version: number): Br
     const tag = reader.readUnsignedVarint()
     const tagEnd = reader.readTagEnd()
     if (tag === 10000) {
-      into.leaseResponses = readItems(reader, version, reader.readArrayCount(true, 10, 72), readLeaseResponse)
+      into.leaseResponses = readItems(reader, version, reader.readArrayCount(true, 10, 80), readLeaseResponse)
     } else if (tag === 10001) {
       into.hasLoad = reader.readBool()
+    } else if (tag === 10002) {
+      into.brokenLinks = readItems(reader, version, reader.readArrayCount(true, 9, 56), readBrokenLink)
     } else reader.position = tagEnd
     reader.endTag(tagEnd)
   }
@@ -441,12 +454,20 @@ export function writeBrokerHeartbeatResponse(
     writer.endTag(mark)
     tags++
   }
+  if (value.brokenLinks !== undefined) {
+    const mark = writer.beginTag(10002)
+    writer.writeArrayCount(value.brokenLinks.length, true)
+    for (const item of value.brokenLinks) writeBrokenLink(writer, version, item)
+    writer.endTag(mark)
+    tags++
+  }
   writer.endTags(tagsMark, tags)
 }
 
 export interface LeaseResponse {
   grantedOffset: number
   isRecalled: boolean
+  durationMs?: number
 }
 
 function readLeaseResponse(reader: Reader, _version: number): LeaseResponse {
@@ -458,7 +479,14 @@ function readLeaseResponse(reader: Reader, _version: number): LeaseResponse {
   const at = reader.take(9)
   into.grantedOffset = getInt64(view, at)
   into.isRecalled = view.getInt8(at + 8) !== 0
-  reader.skipTaggedFields()
+  for (let tags = reader.readTagCount(); tags > 0; tags--) {
+    const tag = reader.readUnsignedVarint()
+    const tagEnd = reader.readTagEnd()
+    if (tag === 10000) {
+      into.durationMs = reader.readInt32()
+    } else reader.position = tagEnd
+    reader.endTag(tagEnd)
+  }
   return into
 }
 
@@ -466,5 +494,38 @@ function writeLeaseResponse(writer: Writer, _version: number, value: LeaseRespon
   const at = writer.reserve(9)
   setInt64(writer.view, at, value.grantedOffset)
   writer.view.setInt8(at + 8, value.isRecalled ? 1 : 0)
+  const tagsMark = writer.beginTags()
+  let tags = 0
+  if (value.durationMs !== undefined) {
+    const mark = writer.beginTag(10000)
+    writer.writeInt32(value.durationMs)
+    writer.endTag(mark)
+    tags++
+  }
+  writer.endTags(tagsMark, tags)
+}
+
+export interface BrokenLink {
+  from: number
+  to: number
+}
+
+function readBrokenLink(reader: Reader, _version: number): BrokenLink {
+  const into: BrokenLink = {
+    from: 0,
+    to: 0,
+  }
+  const { view } = reader
+  const at = reader.take(8)
+  into.from = view.getInt32(at)
+  into.to = view.getInt32(at + 4)
+  reader.skipTaggedFields()
+  return into
+}
+
+function writeBrokenLink(writer: Writer, _version: number, value: BrokenLink): void {
+  const at = writer.reserve(8)
+  writer.view.setInt32(at, value.from)
+  writer.view.setInt32(at + 4, value.to)
   writer.writeUnsignedVarint(0)
 }

@@ -6,6 +6,7 @@ import { OPEN_LISTENERS } from '../../../base/config/describe.ts'
 import { formatAddress } from '../../../base/config/listeners.ts'
 import type { DamageReport } from '../../../base/model/damage.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
+import type { LinkReport } from '../../../base/model/links.ts'
 import { type BrokerTier, describeLogDirsApi } from '../../../base/wire/generated/35-describe-log-dirs.ts'
 import type { DescribeClusterResponse } from '../../../base/wire/generated/60-describe-cluster.ts'
 import { type Client, throwIfError } from '../../client.ts'
@@ -35,6 +36,8 @@ interface BrokerFacts {
   readonly hasMirrors?: boolean | undefined
   /** Apache Kafka and earlier releases report none. */
   readonly damage?: DamageReport | undefined
+  /** Apache Kafka and earlier releases report none. */
+  readonly links?: LinkReport | undefined
   /** It is missing without tiered topics. */
   readonly tier?: BrokerTier | undefined
   readonly tierAdvice?: readonly string[] | undefined
@@ -55,11 +58,12 @@ export function surveyBrokers(cluster: Cluster, { brokers }: DescribeClusterResp
 }
 
 async function factsOf(broker: Client, node: number): Promise<BrokerFacts> {
-  const [directories, results, elr, damage] = await Promise.all([
+  const [directories, results, elr, damage, links] = await Promise.all([
     broker.request(describeLogDirsApi, { topics: [], onlyLoad: false }),
     configsOf(broker, [{ broker: `${node}` }], [ROLES, AUTHORIZER, OPEN_LISTENERS]),
     isElrOn(broker),
     callBroker(broker, 'describeDamage', { isComplete: false }),
+    callBroker(broker, 'describeLinks', {}),
   ])
   throwIfError(directories.errorCode)
   // Another node that has taken over this one's address rejects the id.
@@ -76,6 +80,7 @@ async function factsOf(broker: Client, node: number): Promise<BrokerFacts> {
     queueNotices: directories.queueNotices,
     isElrOn: elr,
     damage,
+    links,
     hasMirrors: directories.hasMirrors,
     metadataNotices: directories.metadataNotices,
     tier: directories.tiers?.[0],

@@ -1,9 +1,9 @@
 // Queries the active controller for the metadata quorum and for reassignments.
 //
 // A node counts as alive only if it fetches metadata after the first request. So a node that was stopped a moment ago
-// never passes, and no threshold has to be guessed. A live node fetches every half second at least.
+// never passes, and no threshold has to be guessed. A live node fetches every half second at least. The wait is
+// measured by the controller's clock, so the slowness of this command takes no time from a node.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { realClock } from '../../../base/lib/real-env.ts'
 import { METADATA_PARTITION, METADATA_TOPIC } from '../../../base/model/ids.ts'
 import {
   type ListPartitionReassignmentsResponse,
@@ -18,8 +18,10 @@ import type { Cluster } from '../cluster.ts'
 import type { Balance, Quorum, Replica } from './report.ts'
 
 const POLL_MS = 50
-/** Nodes get this share of the timeout to fetch. The rest is left for the last response. */
+/** Nodes get this share of the timeout to fetch. */
 const FETCH_SHARE = 0.75
+/** Each new leader begins the wait anew. */
+const ELECTIONS_MAX = 3
 
 export interface Controllers {
   readonly quorum: Quorum
@@ -30,33 +32,45 @@ export interface Controllers {
 
 /** Waits for a fetch of every voter, and of the observers among `brokerIds`. */
 export function surveyControllers(cluster: Cluster, brokerIds: readonly number[]): Promise<Controllers | Unknown> {
+  return survey(cluster, brokerIds).catch(unknownOf)
+}
+
+/** Returns the nodes that have fetched metadata since the survey began. */
+export function heardIdsOf(controllers: Pick<Controllers, 'quorum'> | Unknown): Set<number> {
+  const replicas = 'unknown' in controllers ? [] : [...controllers.quorum.voters, ...controllers.quorum.observers]
+  return new Set(replicas.filter(({ isHeard }) => isHeard).map(({ node }) => node))
+}
+
+async function survey(cluster: Cluster, brokerIds: readonly number[]): Promise<Controllers | Unknown> {
   const { timeoutMs } = cluster
-  const endMs = realClock.nowMs() + timeoutMs * FETCH_SHARE
   const isAwaited = (replica: Replica | undefined) => !replica?.isCaughtUp && (replica?.silentMs ?? 0) < timeoutMs
   const isSettled = ({ voters, observers }: Quorum) =>
     !voters.some(isAwaited) &&
     !brokerIds.some((id) => isAwaited([...voters, ...observers].find(({ node }) => node === id)))
 
-  const survey = async (broker: Client): Promise<Controllers> => {
-    let first = await quorumFrom(broker, true)
-    const { addressProblems } = first
-    const reassigning = await broker.request(listPartitionReassignmentsApi, {
-      timeoutMs,
-      topics: null,
-      withBalance: true,
-    })
-    throwIfError(reassigning.errorCode, reassigning.errorMessage)
-    let quorum = quorumOf(first, first)
-    while (!isSettled(quorum) && realClock.nowMs() < endMs) {
-      await sleep(POLL_MS)
-      const last = await quorumFrom(broker)
-      // A new leader has another clock.
-      if (last.leaderEpoch !== first.leaderEpoch) first = last
-      quorum = quorumOf(last, first)
-    }
-    return { quorum, reassignments: reassigning.topics, balance: balanceIn(reassigning.balances), addressProblems }
+  let first = await cluster.callController((broker) => quorumFrom(broker, true))
+  const { addressProblems } = first
+  const request = { timeoutMs, topics: null, withBalance: true }
+  const reassigning = await cluster.callController((broker) => broker.request(listPartitionReassignmentsApi, request))
+  throwIfError(reassigning.errorCode, reassigning.errorMessage)
+
+  let last = first
+  let electionCount = 0
+  // The controller's wall clock may step in either direction, so the pauses count too.
+  let pausedMs = 0
+  const waitedMs = () => Math.max(pausedMs, leaderTimeMs(last) - leaderTimeMs(first))
+  while (!isSettled(quorumOf(last, first)) && waitedMs() < timeoutMs * FETCH_SHARE) {
+    await sleep(POLL_MS)
+    pausedMs += POLL_MS
+    last = await cluster.callController((broker) => quorumFrom(broker))
+    if (last.leaderEpoch === first.leaderEpoch) continue
+    if (++electionCount === ELECTIONS_MAX) return { unknown: 'the controllers keep electing new leaders' }
+    // A new leader has another clock.
+    first = last
+    pausedMs = 0
   }
-  return cluster.callController(survey).catch(unknownOf)
+  const { topics: reassignments, balances } = reassigning
+  return { quorum: quorumOf(last, first), reassignments, balance: balanceIn(balances), addressProblems }
 }
 
 export async function quorumFrom(

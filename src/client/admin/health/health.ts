@@ -2,6 +2,7 @@
 //
 // Controllers, brokers and transactions are surveyed concurrently, and an unresponsive node is waited for once. So an
 // outage costs one timeout, however many nodes are down.
+
 import { Operation } from '../../../base/model/acl.ts'
 import type { MetadataResponseTopic } from '../../../base/wire/generated/03-metadata.ts'
 import type { Client } from '../../client.ts'
@@ -12,22 +13,25 @@ import { surveyControllers } from './controllers.ts'
 import { growthAdvice } from './growths.ts'
 import { judge } from './judgement.ts'
 import { surveyMirrors } from './mirrors.ts'
+import { isTimeout, type OwnDelay, withOwnDelay } from './own-delay.ts'
 import { surveyPartitions } from './partition-reasons.ts'
 import type { Status } from './report.ts'
 import { countHiddenTopics, requireClusterRights } from './rights.ts'
 import { surveyTransactions } from './transactions.ts'
 
+type ReadTopics = () => Promise<readonly MetadataResponseTopic[]>
+
 /**
  * `cluster` is a view around `client`. Rejects only if that broker itself does not respond, or the user may not
  * describe the cluster.
  */
-export async function statusOf(
-  client: Client,
-  cluster: Cluster,
-  readTopics: () => Promise<readonly MetadataResponseTopic[]>,
-): Promise<Status> {
-  await requireClusterRights(client, [Operation.Describe, Operation.DescribeConfigs])
-  const described = await describeBrokers(client)
+export function statusOf(client: Client, cluster: Cluster, readTopics: ReadTopics): Promise<Status> {
+  return withOwnDelay((delay) => survey(client, cluster, readTopics, delay))
+}
+
+async function survey(client: Client, cluster: Cluster, readTopics: ReadTopics, delay: OwnDelay): Promise<Status> {
+  await delay.time(requireClusterRights(client, [Operation.Describe, Operation.DescribeConfigs]))
+  const described = await delay.time(describeBrokers(client))
   const topics = await readTopics()
   const unfenced = described.brokers.filter(({ isFenced }) => !isFenced).map(({ brokerId }) => brokerId)
   const [controllers, brokers, transactions] = await Promise.all([
@@ -35,6 +39,8 @@ export async function statusOf(
     surveyBrokers(cluster, described),
     surveyTransactions(client, cluster, topics),
   ])
+  const hasTimedOut = [controllers, ...brokers.map(({ facts }) => facts)].some(isTimeout)
+  const excuse = hasTimedOut ? delay.excuse(cluster.timeoutMs) : null
   const reassignments = 'unknown' in controllers ? [] : controllers.reassignments
   const lacking = await surveyPartitions(client, cluster, topics, reassignments, brokers)
   const hasAcls = brokers.some(({ facts }) => 'hasAuthorizer' in facts && facts.hasAuthorizer)
@@ -52,6 +58,7 @@ export async function statusOf(
     lacking,
     transactions,
     mirrors,
+    excuse,
   })
   return { ...status, advice: [...status.advice, ...growths] }
 }

@@ -7,10 +7,12 @@ import type { MetadataResponseTopic } from '../../../base/wire/generated/03-meta
 import { nameOf } from '../../partitions.ts'
 import type { Unknown } from '../../routing/brokers.ts'
 import type { SurveyedBroker } from './brokers.ts'
-import type { Controllers } from './controllers.ts'
+import { type Controllers, heardIdsOf } from './controllers.ts'
 import { judgeDamage } from './damage.ts'
 import { ELR_ADVICE } from './elr-advice.ts'
+import { brokenLinksOf, linkDoubtOf, linkProblems, strandedProblem } from './links.ts'
 import { judgeMirrors } from './mirrors.ts'
+import { isTimeout } from './own-delay.ts'
 import { queueAdvice } from './queues.ts'
 import type {
   Balance,
@@ -45,21 +47,28 @@ export interface Survey {
   readonly lacking: readonly UnhealthyPartition[]
   readonly transactions: readonly StuckTransaction[] | Unknown | typeof DENIED
   readonly mirrors?: readonly MirrorStatus[] | Unknown
+  /** Why the command's own delays explain its timeouts. No node is blamed for those then. */
+  readonly excuse?: string | null
 }
 
 type Fault = readonly [state: NodeState, text: string]
 
 export function judge(survey: Survey): Status {
-  const { clusterId, controllers, brokers, topics, hiddenTopics, lacking, transactions } = survey
+  const { clusterId, controllers, brokers, topics, hiddenTopics, lacking, transactions, excuse = null } = survey
+  const isExcused = (found: object) => excuse !== null && isTimeout(found)
   const known = 'unknown' in controllers ? null : controllers
   const quorum = known?.quorum ?? null
-  const judged = nodeIdsOf(brokers, quorum).map((node) => judgeNode(node, brokers, quorum, topics))
+  const judged = nodeIdsOf(brokers, quorum).map((node) => judgeNode(node, brokers, quorum, topics, isExcused))
   const { tier, problems: tierProblems } = judgeTier(brokers)
   const { mirrors, ...ofMirrors } = judgeMirrors(survey.mirrors ?? [])
   const { damaged, problems: damageProblems } = judgeDamage(brokers)
+  const brokenLinks = brokenLinksOf(brokers, heardIdsOf(controllers))
   const problems = [
-    ...('unknown' in controllers ? [noControllerProblem(controllers)] : []),
+    ...(excuse === null ? [] : [excuse]),
+    ...('unknown' in controllers && !isExcused(controllers) ? [noControllerProblem(controllers)] : []),
     ...judged.flatMap(({ problem }) => problem ?? []),
+    ...linkProblems(brokenLinks),
+    ...brokers.flatMap((broker) => strandedProblem(broker) ?? []),
     ...(known?.addressProblems ?? []),
     ...(lacking.length > 0 ? [`partitions: ${summaryOf(lacking)}`] : []),
     ...(hiddenTopics > 0
@@ -72,7 +81,7 @@ export function judge(survey: Survey): Status {
   ]
   const advice = [
     ...metadataAdvice(brokers),
-    ...(known?.balance ? balanceAdvice(known.balance) : []),
+    ...(known?.balance ? balanceAdvice(known.balance, brokers) : []),
     ...queueAdvice(brokers),
     ...openListenerAdvice(brokers),
     ...tierAdvice(brokers),
@@ -95,6 +104,7 @@ export function judge(survey: Survey): Status {
     ...unhealthyTopics(lacking, topics),
     ...(known?.balance && { balance: known.balance }),
     ...(damaged.length > 0 && { damaged }),
+    ...(brokenLinks.length > 0 && { brokenLinks }),
     ...(tier && { tier }),
     ...(mirrors && { mirrors }),
   }
@@ -122,6 +132,7 @@ function judgeNode(
   brokers: readonly SurveyedBroker[],
   quorum: Quorum | null,
   topics: readonly MetadataResponseTopic[],
+  isExcused: (found: object) => boolean,
 ): { status: NodeStatus; problem: string | null } {
   const isIt = (each: { node: number }) => each.node === node
   const broker = brokers.find(isIt)
@@ -129,7 +140,8 @@ function judgeNode(
   const replica = voter ?? quorum?.observers.find(isIt)
   const isController =
     voter !== undefined || broker === undefined || (!('unknown' in broker.facts) && broker.facts.isController)
-  const faults = broker === undefined ? [] : brokerFaults(broker, topics)
+  const isUnknown = broker !== undefined && !broker.isFenced && isExcused(broker.facts)
+  const faults = broker === undefined || isUnknown ? [] : brokerFaults(broker, topics)
   if (quorum !== null) {
     if (voter?.silentMs === null && quorum.observers.some(isIt)) faults.push(['no vote', OLD_DISK_VOTES])
     else if (voter !== undefined || !broker?.isFenced) faults.push(...fetchFaults(replica, quorum))
@@ -138,7 +150,7 @@ function judgeNode(
   const roles = [...(broker === undefined ? [] : ['broker' as const]), ...(isController ? ['controller' as const] : [])]
   const behind = replica === undefined || replica.silentMs === null ? null : replica.behind
   return {
-    status: { node, roles, state: faults[0]?.[0] ?? 'serves', behind },
+    status: { node, roles, state: faults[0]?.[0] ?? (isUnknown ? 'unknown' : 'serves'), behind },
     problem:
       faults.length === 0 ? null : `node ${node} (${roles.join(', ')}) ${faults.map(([, text]) => text).join('; it ')}`,
   }
@@ -196,14 +208,17 @@ function transactionProblems(transactions: readonly StuckTransaction[] | Unknown
 }
 
 /** These are advice and no problems, because they must not stop a rolling restart. */
-function balanceAdvice({ obstacles, brokers, paused }: Balance): string[] {
+function balanceAdvice({ obstacles, brokers, paused }: Balance, surveyed: readonly SurveyedBroker[]): string[] {
   const effects: Record<string, string> = {
     slow: 'is far slower than its peers, and leads nothing until that ends',
     drained: 'is drained, and leads nothing until millrace cluster undrain',
     leaving: 'is leaving the cluster: see millrace cluster balance',
   }
+  const effectOf = (node: number, state: string) => (state === 'slow' && linkDoubtOf(node, surveyed)) || effects[state]
   return [
-    ...brokers.flatMap(({ node, state }) => (Object.hasOwn(effects, state) ? `node ${node} ${effects[state]}` : [])),
+    ...brokers.flatMap(({ node, state }) =>
+      Object.hasOwn(effects, state) ? `node ${node} ${effectOf(node, state)}` : [],
+    ),
     ...(paused === null ? [] : [pauseAdvice(paused)]),
     ...obstacles.map((text) => `the balancer is blocked: ${text}`),
   ]

@@ -2,6 +2,11 @@
 // is compiled without Node.
 
 import type { DamagedReplica } from '../../../base/model/damage.ts'
+import type { FailingLink } from '../../../base/model/links.ts'
+
+export interface BrokenLink extends FailingLink {
+  readonly from: number
+}
 
 export interface ReplicaDamage extends DamagedReplica {
   readonly node: number
@@ -37,6 +42,8 @@ export interface Status {
   readonly balance?: Balance
   /** It is missing unless a replica is damaged. A long list is truncated. */
   readonly damaged?: readonly ReplicaDamage[]
+  /** It is missing unless a link between nodes keeps failing. */
+  readonly brokenLinks?: readonly BrokenLink[]
   /** It is missing without mirrors. */
   readonly mirrors?: readonly MirrorStatus[]
   /** The sums over the brokers that responded. It is missing without tiered topics. */
@@ -136,6 +143,7 @@ export type NodeState =
   | 'silent'
   | 'catching up'
   | 'no vote'
+  | 'unknown'
 
 export interface NodeStatus {
   readonly node: number

@@ -1,11 +1,12 @@
 // Decides what stopping a node would cost now: a partition that goes offline or rejects acks=all, or the quorum. Pure.
 //
 // Invariant: another node counts only if it has fetched metadata since the check began. So a node that has just died or
-// frozen does not count, although it is still in its ISRs. Nor does a broker that nobody could reach as a leader.
+// frozen does not count, although it is still in its ISRs. Nor does a broker that nobody could reach as a leader,
+// or one that cannot reach the others that stay.
 import type { MetadataResponseTopic } from '../../../base/wire/generated/03-metadata.ts'
 import { nameOf } from '../../partitions.ts'
-import type { Controllers } from './controllers.ts'
-import type { Quorum } from './report.ts'
+import { type Controllers, heardIdsOf } from './controllers.ts'
+import type { BrokenLink, Quorum } from './report.ts'
 
 const NAMED_MAX = 5
 
@@ -13,6 +14,7 @@ export interface StopFacts extends Pick<Controllers, 'quorum' | 'reassignments'>
   readonly topics: readonly MetadataResponseTopic[]
   /** These brokers do not respond at their advertised address. They may still follow. */
   readonly unreachable: readonly number[]
+  readonly brokenLinks: readonly BrokenLink[]
   /** `min.insync.replicas` by topic. */
   readonly inSyncMinimums: ReadonlyMap<string, number>
 }
@@ -38,10 +40,8 @@ function quorumObjections(node: number, { voters }: Quorum): Objection[] {
 }
 
 function partitionObjections(node: number, facts: StopFacts): Objection[] {
-  const { quorum, reassignments, unreachable, topics, inSyncMinimums } = facts
-  const live = new Set(
-    [...quorum.voters, ...quorum.observers].filter(({ isHeard }) => isHeard).map((each) => each.node),
-  )
+  const { reassignments, unreachable, brokenLinks, topics, inSyncMinimums } = facts
+  const live = heardIdsOf(facts)
   const addingOf = new Map(
     reassignments.flatMap(({ name: topic, partitions }) =>
       partitions.map(({ partitionIndex: partition, addingReplicas }) => [nameOf({ topic, partition }), addingReplicas]),
@@ -61,12 +61,18 @@ function partitionObjections(node: number, facts: StopFacts): Objection[] {
       const neededCount = Math.min(inSyncMinimums.get(topic) ?? 1, counted.length)
       const left = isrNodes.filter((id) => id !== node && live.has(id))
       const unreached = left.filter((id) => unreachable.includes(id))
-      const leftCount = left.length - unreached.length
+      const links = brokenLinks.filter(
+        ({ from, to, role }) => role === 'broker' && left.includes(from) && left.includes(to),
+      )
+      const usable = left.filter((id) => !unreached.includes(id))
+      // Of two replicas that cannot reach each other, one still serves.
+      const linkedCount = usable.filter((id) => !links.some(({ from }) => from === id)).length
+      const leftCount = Math.max(linkedCount, Math.min(1, usable.length))
       if (leftCount >= neededCount) continue
 
       const mayPass = counted.length > neededCount
       const effect = leftCount === 0 ? 'would go offline' : 'would fall below min.insync.replicas'
-      const cause = causeOf(mayPass, unreached)
+      const cause = causeOf(mayPass, unreached, links)
       const entry = found.get(`${effect}, ${cause}`) ?? { mayPass, names: [] }
       found.set(`${effect}, ${cause}`, entry)
       entry.names.push(name)
@@ -79,8 +85,9 @@ function partitionObjections(node: number, facts: StopFacts): Objection[] {
   })
 }
 
-function causeOf(mayPass: boolean, unreachable: readonly number[]): string {
+function causeOf(mayPass: boolean, unreachable: readonly number[], [link]: readonly BrokenLink[]): string {
   if (!mayPass) return 'because they have no replica to spare'
+  if (link !== undefined) return `because node ${link.from} cannot reach broker ${link.to} (${link.error})`
   if (unreachable.length === 0) return 'because another replica is down or behind'
   return `because broker ${unreachable.join(' and ')} cannot be reached at its advertised address`
 }

@@ -20,6 +20,7 @@ export function decideLease(state: ControllerState, brokerId: number, claim: Lea
     response: {
       grantedOffset: claim.isWanted ? state.nextOffset : -1,
       isRecalled: state.hints.recalled.includes(brokerId),
+      durationMs: state.settings.cluster?.sessionTimeoutMs ?? 0,
     },
   }
 }

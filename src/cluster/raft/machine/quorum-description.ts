@@ -1,7 +1,7 @@
 // Describes the metadata quorum, as this node sees it, for DescribeQuorum. Pure.
 import type { Clock } from '../../../base/lib/env.ts'
 import type { QuorumMachine } from './quorum-machine.ts'
-import { isSameReplica, type ReplicaKey, type Voter } from './replicas.ts'
+import { isSameReplica, majorityEnd, type ReplicaKey, type Voter } from './replicas.ts'
 import type { ReplicaProgress } from './term.ts'
 
 /** An observer that has not fetched for this long is no longer listed. */
@@ -61,4 +61,9 @@ export function describeQuorum(machine: QuorumMachine, self: ReplicaKey, clock: 
       .filter((each) => isObserver(each) && nowMs - each.fetchedAtMs <= OBSERVER_MS_MAX)
       .map((each) => described(each)),
   }
+}
+
+/** Returns for how long the leader has not heard of a majority of the voters, itself included. */
+export function majoritySilenceMs({ voters }: QuorumDescription, wallMs: number): number {
+  return Math.max(0, wallMs - majorityEnd(voters.map(({ fetchedAtMs }) => fetchedAtMs)))
 }

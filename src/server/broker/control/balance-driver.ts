@@ -209,7 +209,7 @@ export class BalanceDriver {
     if (planner.slow.onReported(brokerId, clock.nowMs()) && planner.restraint(settings) === null) {
       log.warn(
         { brokerId, reportedBy: heartbeat.brokerId },
-        'a broker is far slower than its peers: it loses its leaderships, and leaves the ISRs that can spare it',
+        'a broker keeps its peers waiting: it loses its leaderships, and leaves the ISRs that can spare it',
       )
       this.#countBegun('slow', 1)
       void this.#changeSlowMark(term, brokerId)

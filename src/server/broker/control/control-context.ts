@@ -34,7 +34,7 @@ interface ShardQueries
 }
 
 export interface ControlContextOptions
-  extends Pick<ControlContext, 'load' | 'tier' | 'store' | 'mirrors' | 'queueNotices' | 'balancer'> {
+  extends Pick<ControlContext, 'load' | 'tier' | 'store' | 'mirrors' | 'queueNotices' | 'balancer' | 'links'> {
   readonly env: Env
   readonly settings: Settings
   readonly plane: ControlPlane
@@ -91,6 +91,7 @@ export function controlContext(options: ControlContextOptions): SharedContext {
     connections: async () => joinLists((await shards?.connections()) ?? []),
     isCordoned: (path) => isCordoned(dynamicSetting(plane.image.configs, settings, CORDONED), path),
     validateCordoned: (text) => validateCordoned(text, settings, plane.image.features.get('metadata.version')),
+    links: options.links,
     load: options.load,
     tier: options.tier,
     store: options.store,

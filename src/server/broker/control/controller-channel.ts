@@ -61,6 +61,11 @@ export class ControllerChannel {
     return unwrapResponse(responseData, request.apiKey, request.apiVersion)
   }
 
+  /** Sends the requests in flight again. After a network failure, TCP's backoff would hold them up for much longer. */
+  reconnect(): void {
+    this.#drop()
+  }
+
   /** Rejects the requests in flight. */
   close(): void {
     this.#isClosed = true

@@ -101,6 +101,11 @@ const COUNTED: readonly (readonly [CounterName, name: string, help: string])[] =
     'Times that a follower joined the ISR of a partition that this broker leads.',
   ],
   [
+    'droppedRecords',
+    'dropped_records_total',
+    'Records that this broker has truncated because a new leader lacks them, and that may have been acknowledged.',
+  ],
+  [
     'journalGroups',
     'journal_groups_total',
     'Journal writes. One write and its fsync cover the batches of all partitions of the shard.',
@@ -451,7 +456,7 @@ export class BrokerMetrics {
       ),
       gauge(
         'replica_lag_seconds',
-        'Time since a lagging follower was last caught up with its leader.',
+        'Time since a lagging follower began to lack records of its leader.',
         lags.flatMap((lag) => (lag.ms === null ? [] : { labels: labelled(lag), value: lag.ms / 1000 })),
       ),
     ]

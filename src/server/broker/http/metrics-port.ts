@@ -22,6 +22,7 @@ import { BrokerMetrics } from './broker-metrics.ts'
 import { consoleNode, consoleRoutes } from './console-node.ts'
 import { ConsoleThread } from './console-thread.ts'
 import { httpsOptions } from './http-users.ts'
+import { linkMetrics } from './link-metrics.ts'
 import { mirrorMetrics } from './mirror-metrics.ts'
 import { quorumMetrics } from './quorum-metrics.ts'
 import { unreadiness } from './readiness.ts'
@@ -103,6 +104,7 @@ function metricsOf(
   const { histograms, errors } = shared
   const { configs } = plane.image
   const defaults = serverPropertyOf(configs, settings['node.id'], (name) => settings.given[name])
+  const links = () => linkMetrics(settings['node.id'], node.failingLinks())
   return new BrokerMetrics({
     image: plane.image,
     shards: shards.map(({ shared }) => shared),
@@ -115,7 +117,7 @@ function metricsOf(
     minIsrOf: (topic) => topicSettings(configs.ofTopic(topic), defaults).minInSyncReplicas,
     failure,
     ...(settings.cluster !== null && {
-      quorum: () => quorumMetrics(plane, settings['process.roles'].includes('controller'), node.balancer),
+      quorum: () => quorumMetrics(plane, settings['process.roles'].includes('controller'), node.balancer, links()),
     }),
     security: () =>
       securityMetrics({ counters, expiries: certificates.expiries(), openListeners: settings.security.openListeners }),

@@ -20,6 +20,7 @@ export function quorumMetrics(
   plane: ControlPlane,
   isController: boolean,
   balancer: BalanceDriver | null,
+  links: Family,
 ): QuorumMetrics {
   const { quorum, image, isActive, electionCount, uncleanElections } = plane
   const description = quorum.describe()
@@ -77,6 +78,7 @@ export function quorumMetrics(
       brokers.filter((each) => each.fenced).length,
       isLeaderHeard,
     ),
+    links,
     ...balanceMetrics(balancer),
   ]
   return { isLeaderHeard, families }

@@ -148,7 +148,7 @@ function keyOf(topicId: string, partition: number): string {
 function topicsOf(pending: readonly Pending[]): RequestTopic[] {
   const topics = new Map<string, RequestTopic>()
   for (const { change } of pending) {
-    const { topicId, partition, leaderEpoch, partitionEpoch, members } = change
+    const { topicId, partition, leaderEpoch, partitionEpoch, members, successor } = change
     const topic = topics.get(topicId) ?? { topicId, partitions: [] }
     topics.set(topicId, topic)
     topic.partitions.push({
@@ -160,6 +160,7 @@ function topicsOf(pending: readonly Pending[]): RequestTopic[] {
       newIsrWithEpochs: [...members],
       // A leader serves at once, also after an unclean election.
       leaderRecoveryState: 0,
+      ...(successor !== undefined && { successor }),
     })
   }
   return [...topics.values()]

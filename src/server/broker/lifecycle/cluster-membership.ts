@@ -30,8 +30,8 @@ import { LeaseDriver, type LeaseDriverOptions } from './lease-driver.ts'
 import { LifecycleDriver } from './lifecycle-driver.ts'
 import { LoadReporter, type LoadReporterOptions } from './load-reporter.ts'
 import type { Membership } from './membership.ts'
+import { type LinkedShards, NodeLinks } from './node-links.ts'
 import { areOthersInSync } from './others-in-sync.ts'
-import { PeerReach, type PeerReachOptions } from './peer-reach.ts'
 import { ReplicaPlacement } from './replica-placement.ts'
 import { returnLeadershipsAfterRepairs } from './returning-leaders.ts'
 
@@ -47,7 +47,7 @@ export interface ClusterMembershipOptions {
   readonly ledTraffic: LoadReporterOptions['ledTraffic']
   readonly trafficBytes: LoadReporterOptions['trafficBytes']
   readonly missingSources: LoadReporterOptions['missingSources']
-  readonly reach: PeerReachOptions['reach']
+  readonly shards: LinkedShards
   readonly isAllReplicated: LeaseDriverOptions['isAllReplicated']
   readonly leaseMemory: LeaseMemory
   readonly log: Log
@@ -57,6 +57,7 @@ export interface ClusterMembershipOptions {
 
 export class ClusterMembership implements Membership {
   readonly forwarding: Forwarding
+  links: NodeLinks | null = null
   readonly #options: ClusterMembershipOptions
   readonly #controller: ActiveController
   readonly #channel: ControllerChannel
@@ -101,8 +102,11 @@ export class ClusterMembership implements Membership {
     // A node that rejects the metadata leaves no registration in it.
     const ready = plane.current.then(() => this.#readyRegistration(registration, image, directories))
     const controller = this.#controller
-    const peers = new PeerReach({ nodeId: registration.brokerId, image, reach: this.#options.reach })
-    this.#reporter = new LoadReporter({ ...this.#options, clock: env.clock, image, directories, peers })
+    const sendHeartbeat = () => this.#lifecycle?.onNews()
+    const voters = () => plane.quorum.describe().voters
+    const links = new NodeLinks({ ...this.#options, clock: env.clock, image, voters, sendHeartbeat })
+    this.links = links
+    this.#reporter = new LoadReporter({ ...this.#options, clock: env.clock, image, directories, peers: links.brokers })
     this.#lease = new LeaseDriver({
       clock: env.clock,
       memory: this.#options.leaseMemory,
@@ -110,11 +114,13 @@ export class ClusterMembership implements Membership {
       sessionMs: settings['broker.session.timeout.ms'],
       routesAroundSlowBrokers: () => balanceSettings(image, settings).mode === 'auto',
       isAllReplicated: this.#options.isAllReplicated,
-      sendHeartbeat: () => this.#lifecycle?.onNews(),
+      sendHeartbeat,
+      onExpired: () => this.#channel.reconnect(),
     })
     const lifecycle = new LifecycleDriver({
       reporter: this.#reporter,
       lease: this.#lease,
+      links,
       clock: env.clock,
       controller,
       connect,

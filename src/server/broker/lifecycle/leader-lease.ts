@@ -4,7 +4,7 @@
 //   wanted ─► granted ─► in use ─► being returned ─► returned
 //
 // A grant names an offset of the metadata log, and counts only once every shard has applied that offset. By then the
-// broker knows of each leadership that it lost before. So a broker that has been paused simply asks again.
+// broker knows of each leadership that it lost before. So a broker that has been paused or cut off simply asks again.
 //
 // Invariant: `isHeld` in a claim is false only if every acknowledged record is on all in-sync replicas, and stays so.
 import type { LeaseClaim, LeaseResponse } from '../../../base/wire/generated/63-broker-heartbeat.ts'
@@ -19,9 +19,9 @@ export class LeaderLease {
   #grantedOffset: number | null = null
   #appliedOffset = -1
   #sequence = 0
-  /** Claims up to this one were made before the last pause, so their responses prove nothing about it. */
+  /** Claims up to this one were made before the last lapse, so their responses prove nothing about it. */
   #voidSequence = 0
-  /** A controller without leases has responded since the last pause. */
+  /** A controller without leases has responded since the last lapse. */
   #hasHeardForeignController = false
   #grantCount = 0
 
@@ -30,7 +30,7 @@ export class LeaderLease {
     return this.#isInUse
   }
 
-  /** The process has been paused, and its metadata may name it as the leader of partitions that it has lost. */
+  /** After a lapse, the metadata may name this broker as the leader of partitions that it has lost. */
   get isInDoubt(): boolean {
     return this.#isInDoubt
   }
@@ -56,7 +56,8 @@ export class LeaderLease {
     if (!isNeeded) this.#isInUse = false
   }
 
-  onPaused(): void {
+  /** The process has been paused, or has lost touch with the controller. */
+  onLapsed(): void {
     this.#isInDoubt = true
     this.#isInUse = false
     this.#grantedOffset = null

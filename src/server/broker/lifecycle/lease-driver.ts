@@ -1,6 +1,8 @@
-// Runs the broker's `LeaderLease`: it notices pauses, publishes the lease to the shards, and asks them before a return.
+// Runs the broker's `LeaderLease`: it notices lapses, publishes the lease to the shards, and asks them before a return.
 //
 // Owner: the control thread.
+// Invariant: the shards' trust ends before the broker's session can. It counts from when a heartbeat was sent, and the
+// session counts from when that arrived.
 import type { Clock } from '../../../base/lib/env.ts'
 import { clearTimeout, setTimeout } from '../../../base/lib/timers.ts'
 import type { Log } from '../../../base/observe/log.ts'
@@ -14,6 +16,13 @@ import { LeaderLease } from './leader-lease.ts'
  */
 const TRUST_MS = 1000
 const RENEWAL_MS = TRUST_MS / 4
+/** The rest of a lease's time is a margin for clocks that drift, and for a tick that has begun before its end. */
+const DURATION_SHARE = 0.9
+/**
+ * Apache Kafka and earlier releases name no duration. At the default timeouts, such a controller may respond for a third
+ * of a session after it was replaced.
+ */
+const ASSUMED_SESSION_SHARE = 2 / 3
 /** A producer with acks=1 that pauses for less than this causes no write to the metadata log. */
 const UNUSED_MS_MAX = 60_000
 /**
@@ -37,12 +46,16 @@ export interface LeaseDriverOptions {
   readonly isAllReplicated: () => Promise<boolean>
   /** Sends a heartbeat without waiting for its interval. */
   readonly sendHeartbeat: () => void
+  /** Called once when no controller has responded for the time of a lease. */
+  readonly onExpired: () => void
 }
 
 export class LeaseDriver {
   readonly #options: LeaseDriverOptions
   readonly #lease = new LeaderLease()
   #ranWallMs = 0
+  #claimedMs = 0
+  #expiresMs = 0
   #usedMs = Number.NEGATIVE_INFINITY
   #isAskingShards = false
   #isStarted = false
@@ -57,6 +70,8 @@ export class LeaseDriver {
   start(): void {
     this.#isStarted = true
     this.#ranWallMs = this.#options.clock.wallMs()
+    // The broker leads nothing before the response to a heartbeat, so this wait is no failure yet.
+    this.#expiresMs = this.#options.clock.nowMs() + ASSUMED_SESSION_SHARE * this.#options.sessionMs
     this.#renew()
   }
 
@@ -90,12 +105,26 @@ export class LeaseDriver {
   }
 
   claim(): LeaseClaim {
-    this.#noticePause()
+    this.#noticeLapse()
+    this.#claimedMs = this.#options.clock.nowMs()
     return this.#lease.claim()
   }
 
+  /** One heartbeat is in flight at a time, so `claim` is the last one. */
   onResponse(claim: LeaseClaim, response: LeaseResponse | undefined): void {
-    this.#change(() => this.#lease.onResponse(claim, response))
+    const durationMs = response?.durationMs ?? ASSUMED_SESSION_SHARE * this.#options.sessionMs
+    this.#change(() => {
+      this.#expiresMs = this.#claimedMs + DURATION_SHARE * durationMs
+      this.#lease.onResponse(claim, response)
+    })
+  }
+
+  /**
+   * The lease does not wait for its end, because the controller fences a broker early if a firewall makes it look dead:
+   * see control/dead-brokers.ts.
+   */
+  onHeartbeatFailed(): void {
+    if (this.#isStarted) this.#change(() => this.#lease.onLapsed())
   }
 
   onApplied(offset: number): void {
@@ -114,20 +143,34 @@ export class LeaseDriver {
 
   /** A pause between the check and the publication is harmless, because the trust counts from the check. */
   #change(change: () => void): void {
-    this.#noticePause()
+    this.#noticeLapse()
     change()
     if (!this.#isStarted) return
 
+    const { clock, memory } = this.#options
     const { isInDoubt, isInUse } = this.#lease
-    this.#options.memory.publish(isInDoubt ? 0 : this.#ranWallMs + TRUST_MS, isInUse)
+    const leftMs = this.#expiresMs - clock.nowMs()
+    memory.publish(isInDoubt ? 0 : this.#ranWallMs + Math.min(TRUST_MS, leftMs), isInUse)
+    const isExpired = leftMs <= 0
+    if (isExpired !== memory.isExpired) this.#setExpired(isExpired)
     this.#tryToReturn()
   }
 
-  #noticePause(): void {
+  #noticeLapse(): void {
     if (!this.#isStarted) return
-    const wallMs = this.#options.clock.wallMs()
-    if (wallMs - this.#ranWallMs > TRUST_MS) this.#lease.onPaused()
+    const { clock } = this.#options
+    const wallMs = clock.wallMs()
+    if (wallMs - this.#ranWallMs > TRUST_MS || clock.nowMs() >= this.#expiresMs) this.#lease.onLapsed()
     this.#ranWallMs = wallMs
+  }
+
+  #setExpired(isExpired: boolean): void {
+    const { memory, log, onExpired } = this.#options
+    memory.setExpired(isExpired)
+    if (isExpired) {
+      log.warn('no controller responds to the heartbeats: this broker acknowledges only what its followers have')
+      onExpired()
+    } else log.info('a controller responds to the heartbeats')
   }
 
   async #tryToReturn(): Promise<void> {

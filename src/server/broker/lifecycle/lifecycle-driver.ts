@@ -23,6 +23,7 @@ import {
 } from './broker-lifecycle.ts'
 import type { LeaseDriver } from './lease-driver.ts'
 import type { LoadReporter } from './load-reporter.ts'
+import type { NodeLinks } from './node-links.ts'
 
 export interface LifecycleDriverOptions {
   readonly clock: Clock
@@ -34,7 +35,8 @@ export interface LifecycleDriverOptions {
   /** Whether every partition would still have a leader without this broker. */
   readonly areOthersInSync: () => boolean
   readonly reporter: Pick<LoadReporter, 'slowBroker' | 'cordonedLogDirs' | 'loads'>
-  readonly lease: Pick<LeaseDriver, 'claim' | 'onResponse'>
+  readonly lease: Pick<LeaseDriver, 'claim' | 'onResponse' | 'onHeartbeatFailed'>
+  readonly links: Pick<NodeLinks, 'survey' | 'onHeartbeatEnded'>
   readonly log: Log
   /** Called if the cluster does not accept this broker. */
   readonly onFatal: (error: Error) => void
@@ -167,6 +169,10 @@ export class LifecycleDriver {
     response
       .catch((error): LifecycleEvent => {
         this.#options.log.debug({ err: error }, 'the active controller did not respond')
+        if (!this.#isClosed) {
+          this.#options.lease.onHeartbeatFailed()
+          this.#options.links.onHeartbeatEnded(null)
+        }
         return { type: 'no-response' }
       })
       .then((event) => this.#step(event))
@@ -180,9 +186,10 @@ export class LifecycleDriver {
 
   async #heartbeat(heartbeat: Heartbeat): Promise<LifecycleEvent> {
     const brokerId = this.#options.settings['node.id']
-    const { reporter, lease } = this.#options
+    const { reporter, lease, links } = this.#options
     const { offlineLogDirs, isReady, wantShutDown, currentMetadataOffset } = heartbeat
     const claim = lease.claim()
+    const unreachedBrokers = isReady && !wantShutDown ? links.survey() : []
     const loads = isReady && !wantShutDown ? reporter.loads(currentMetadataOffset) : []
     const isLoadRepeated = loads.length > 0 && loads[0] === this.#confirmedReport
     // A request that fails may have arrived all the same.
@@ -195,11 +202,14 @@ export class LifecycleDriver {
       slowBroker: reporter.slowBroker,
       ...(isLoadRepeated ? { isLoadRepeated } : { loads }),
       leaseClaims: [claim],
+      ...(unreachedBrokers.length > 0 && { unreachedBrokers }),
     })
 
-    const { errorCode, isFenced, shouldShutDown, leaseResponses, hasLoad } = response
+    const { errorCode, isFenced, shouldShutDown, leaseResponses, hasLoad, brokenLinks = [] } = response
     if (hasLoad) this.#confirmedReport = loads[0]
     if (errorCode === ErrorCode.None) lease.onResponse(claim, leaseResponses?.[0])
+    else lease.onHeartbeatFailed()
+    links.onHeartbeatEnded(brokenLinks)
     return { type: 'heartbeat-response', error: errorCode as ErrorCode, isFenced, shouldShutDown }
   }
 }

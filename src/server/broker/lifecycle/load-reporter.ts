@@ -22,7 +22,7 @@ import { joinTraffic, type LedTraffic } from '../../shard/reports/led-traffic.ts
 import type { DataDirectories } from '../directories/data-directories.ts'
 import { DiskUsage } from './disk-usage.ts'
 import { LedPartitions } from './led-partitions.ts'
-import type { PeerReach } from './peer-reach.ts'
+import type { LinkWatch } from './link-watch.ts'
 
 // The times below were chosen, not measured.
 
@@ -40,7 +40,7 @@ export interface LoadReporterOptions {
   readonly settings: Settings
   readonly image: MetadataImage
   readonly directories: DataDirectories
-  readonly peers: PeerReach
+  readonly peers: Pick<LinkWatch, 'reachedIds' | 'unreachedIds'>
   readonly log: Log
   /** Resolves to a report for each shard. */
   readonly ledTraffic: () => Promise<LedTraffic[]>
@@ -127,7 +127,11 @@ export class LoadReporter {
     const last = this.#last
     const atMs = clock.nowMs()
     const trafficBytes = this.#options.trafficBytes()
-    const surroundings = { ...peers.survey(), missingSources: missingSources() }
+    const surroundings = {
+      reachedBrokers: peers.reachedIds,
+      unreachedBrokers: peers.unreachedIds,
+      missingSources: missingSources(),
+    }
     const isIdle = last?.offset === offset && last.trafficBytes === trafficBytes
     const next = { atMs, offset, trafficBytes, surroundings: JSON.stringify(surroundings), wasIdle: isIdle }
 

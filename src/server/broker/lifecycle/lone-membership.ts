@@ -8,6 +8,7 @@ import type { Membership } from './membership.ts'
 
 export class LoneMembership implements Membership {
   readonly forwarding = null
+  readonly links = null
   readonly #submit: ControlPlane['submit']
   readonly #registration: () => Registration
   /**

@@ -8,11 +8,14 @@ import type { ControlPlane } from '../control/control-plane.ts'
 import type { Forwarding } from '../control/forwarding.ts'
 import type { DataDirectories } from '../directories/data-directories.ts'
 import type { IsrRequester } from './alter-partition-manager.ts'
+import type { NodeLinks } from './node-links.ts'
 
 /** `join`, `prepare`, `serve` and `leave` are called in this order. */
 export interface Membership {
   /** Null on a single node, which handles the controller's requests itself. */
   readonly forwarding: Forwarding | null
+  /** Null on a single node, and before `join`. */
+  readonly links: NodeLinks | null
   /**
    * Resolves when the broker is registered, and the image has everything that was committed before the registration.
    */

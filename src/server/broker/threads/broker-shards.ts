@@ -14,8 +14,10 @@ import {
   type LossRefusal,
 } from '../../../base/model/damage.ts'
 import type { RefusedProducer, TopicUser } from '../../../base/model/growth.ts'
+import type { StrandedPartition } from '../../../base/model/links.ts'
 import { warnOfDamagedFile } from '../../../base/observe/damaged-file.ts'
 import type { Log } from '../../../base/observe/log.ts'
+import type { BrokenLink } from '../../../base/wire/generated/63-broker-heartbeat.ts'
 import { followCleanerSettings } from '../../../cluster/metadata/cleaner-settings.ts'
 import type { ImageCopy, MetadataBatch } from '../../../cluster/metadata/image.ts'
 import { ShardFeed } from '../../../cluster/metadata/shard-feed.ts'
@@ -75,6 +77,7 @@ export interface BrokerShardsOptions {
   /** Called with true while any log directory has no space for records, and with false when all have space again. */
   onDisk: (isFull: boolean) => void
   onSlowBroker: (brokerId: number) => void
+  onFetchFailure: (shardIndex: number, leaderId: number, error: string | null) => void
   markDamaged: (marks: readonly DamageMark[]) => void
   log: Log
 }
@@ -245,9 +248,17 @@ export class BrokerShards {
     return Promise.all(this.all.map((shard) => shard.call.ledTraffic()))
   }
 
-  /** Resolves to whether that broker responds to this one. All shards connect alike, so the first stands for them. */
-  reach(brokerId: number, clusterId: string): Promise<boolean> {
-    return this.all[0]!.call.reach(brokerId, clusterId)
+  /** Resolves to why that broker does not respond, or to null. All shards connect alike, so one stands for them. */
+  probe(brokerId: number, clusterId: string): Promise<string | null> {
+    return this.all[0]!.call.probe(brokerId, clusterId)
+  }
+
+  onBrokenLinks(links: readonly BrokenLink[]): void {
+    for (const shard of this.all) shard.notify.onBrokenLinks(links)
+  }
+
+  async strandedPartitions(): Promise<StrandedPartition[]> {
+    return (await Promise.all(this.all.map((shard) => shard.call.strandedPartitions()))).flat()
   }
 
   /** Resolves to whether the in-sync followers have every record that this broker has acknowledged. */
@@ -385,6 +396,7 @@ export class BrokerShards {
         onApplied: (offset) => applied.advance(shardIndex, offset),
         alterIsr: (changes) => alterIsr(changes, shard.notify),
         onSlowBroker: this.#options.onSlowBroker,
+        onFetchFailure: (leaderId, error) => this.#options.onFetchFailure(shardIndex, leaderId, error),
         markDamaged: this.#options.markDamaged,
         onDisk: (isFull) => {
           if (isFull) fullShards.add(shardIndex)

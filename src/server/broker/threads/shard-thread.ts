@@ -174,6 +174,7 @@ export function runShard(given: ShardData, port: MessagePort, ownsThread = false
     createDeadLetterTopic: control.call.createDeadLetterTopic,
     onDisk: control.notify.onDisk,
     onSlowBroker: control.notify.onSlowBroker,
+    onFetchFailure: control.notify.onFetchFailure,
     alterIsr: control.notify.alterIsr,
     markDamaged: control.notify.markDamaged,
     confirmMetadata: control.call.confirmMetadata,
@@ -231,6 +232,7 @@ export function runShard(given: ShardData, port: MessagePort, ownsThread = false
         })
       },
       onIsrAltered: (responses) => turns.run(0, () => shard.replication?.onIsrAltered(responses)),
+      onBrokenLinks: (links) => shard.replication?.handovers.onBrokenLinks(links),
       renewCertificates({ listeners, toBrokers }) {
         if (native.kind !== 'addon') tlsAccepts.configure(listeners)
         if (toBrokers !== null) outboundTls?.renew(toBrokers)
@@ -245,7 +247,8 @@ export function runShard(given: ShardData, port: MessagePort, ownsThread = false
       partitionOffsets: () => shard.reports.partitionOffsets(LIMITS.partitionOffsetsMax),
       connections: () => loop.connections.list(),
       ledTraffic: () => ledTraffic(shard.logs.manager.logs, shard.image, settings['node.id']),
-      reach: async (brokerId, clusterId) => (await shard.replication?.peers.reach(brokerId, clusterId)) ?? false,
+      probe: (brokerId, clusterId) => shard.replication!.peers.probe(brokerId, clusterId),
+      strandedPartitions: () => shard.replication?.handovers.stranded() ?? [],
       isAllReplicated: () => shard.reports.isAllReplicated(),
       logSizes: () => shard.reports.logSizes(),
       damage: (isComplete) => shard.reports.damage(isComplete),

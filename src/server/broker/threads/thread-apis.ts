@@ -12,8 +12,10 @@ import type { DiskError } from '../../../base/lib/env.ts'
 import type { DamageMark, DamageReport, LossAcceptance, LossRefusal } from '../../../base/model/damage.ts'
 import type { CutReport, RefusedProducer, TopicUser } from '../../../base/model/growth.ts'
 import type { MoveReport } from '../../../base/model/key-moves.ts'
+import type { StrandedPartition } from '../../../base/model/links.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { JwtVerdict } from '../../../base/sasl/server/exchange.ts'
+import type { BrokenLink } from '../../../base/wire/generated/63-broker-heartbeat.ts'
 import type { ImageCopy } from '../../../cluster/metadata/image.ts'
 import type { PackedMetadata } from '../../../cluster/raft/packed-metadata.ts'
 import type { IsrChange, IsrChangeResponse } from '../../../cluster/replication/isr-tracker.ts'
@@ -93,6 +95,7 @@ export interface ShardApi {
   useMirrorSources(sources: readonly MirrorSource[], changed: string): void
   /** Another thread found that the shard's log directory has failed. */
   loseDirectory(): void
+  onBrokenLinks(links: readonly BrokenLink[]): void
 
   // Reports.
   /** A result also proves that the thread is not stuck. */
@@ -105,8 +108,9 @@ export interface ShardApi {
   connections(): ConnectionList
   /** It has the traffic since the last call. */
   ledTraffic(): Promise<LedTraffic>
-  /** Whether the broker responds at its inter-broker address, and is the one of that id and cluster. */
-  reach(brokerId: number, clusterId: string): Promise<boolean>
+  /** Resolves to null if the broker of that id and cluster responds at its inter-broker address, and else to why not. */
+  probe(brokerId: number, clusterId: string): Promise<string | null>
+  strandedPartitions(): readonly StrandedPartition[]
   /** Whether the in-sync followers have every record that this shard has acknowledged. */
   isAllReplicated(): boolean
   /** For DescribeLogDirs. */
@@ -185,6 +189,8 @@ export interface ControlApi extends ControlThreadRequests {
    * That broker's replicas, or this one's own, are far slower than the others of the partitions that the shard leads.
    */
   onSlowBroker(brokerId: number): void
+  /** See `ShardOptions`. */
+  onFetchFailure(leaderId: number, error: string | null): void
   /** The shard's log directory has failed, and the shard goes on without it. */
   onDirectoryLost(error: Error): void
   /** The broker cannot go on. `disk` carries the members of a `DiskError`, which a structured clone drops. */

@@ -19,6 +19,8 @@ export interface LinkUser {
    * The connection has closed, and its requests in flight get no response. The link reconnects, and `onReady` follows.
    */
   onLost(): void
+  /** A connection has closed, or could not be opened. */
+  onFailed(why: string): void
 }
 
 export interface ApiVersionRange {

@@ -46,6 +46,8 @@ export interface BrokerRequestsOptions {
   timeoutMs?: number
   /** How long an idle connection stays open. By default it is closed at once. */
   idleMsMax?: number
+  /** Called when a connection to the broker has closed, or could not be opened. */
+  onFailed?: (brokerId: number, why: string) => void
   /** Schedules a tick. */
   wake: () => void
 }
@@ -127,10 +129,10 @@ export class BrokerRequests {
   #brokerOf(id: number): RemoteBroker | null {
     const known = this.#brokers.get(id)
     if (known !== undefined) return known
-    const { image, listenerName, links, idleMsMax = 0, wake } = this.#options
+    const { image, listenerName, links, idleMsMax = 0, onFailed, wake } = this.#options
     const endPoint = image.brokers.endPoint(id, listenerName)
     if (endPoint === undefined || links === undefined || this.#isClosed) return null
-    const broker = new RemoteBroker(image.brokers.get(id)!.epoch, idleMsMax, wake)
+    const broker = new RemoteBroker(image.brokers.get(id)!.epoch, idleMsMax, wake, (why) => onFailed?.(id, why))
     broker.connect(links, endPoint.host, endPoint.port)
     this.#brokers.set(id, broker)
     return broker
@@ -149,8 +151,10 @@ class RemoteBroker implements LinkUser {
   #busyMs = 0
   readonly #idleMsMax: number
   readonly #wake: () => void
+  readonly onFailed: (why: string) => void
 
-  constructor(epoch: number, idleMsMax: number, wake: () => void) {
+  constructor(epoch: number, idleMsMax: number, wake: () => void, onFailed: (why: string) => void) {
+    this.onFailed = onFailed
     this.epoch = epoch
     this.#idleMsMax = idleMsMax
     this.#wake = wake

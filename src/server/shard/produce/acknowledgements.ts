@@ -4,9 +4,12 @@
 // others:
 //
 //   - A record with acks=1 waits for the in-sync followers unless the broker holds its lease, and whenever a
-//     reassignment is removing this replica. So the leadership can move without a loss.
-//   - After a pause of the process, another broker may be the leader. An in-sync follower that fetches the record
-//     proves that it is safe. Without one, the record waits until the controller has confirmed the metadata.
+//     reassignment is removing this replica or it is handing over. So the leadership can move without a loss.
+//   - After a pause of the process, or without a controller, another broker may be the leader. An in-sync follower that
+//     fetches the record proves that it is safe. Without one, the record waits until the controller has confirmed the
+//     metadata.
+//   - A leader that has lost both the controller and a follower can acknowledge nothing. It rejects its producers, so
+//     that they look for its successor.
 //   - During a controlled shutdown, a record with acks=1 is not acknowledged while the ISR is below
 //     min.insync.replicas.
 
@@ -20,6 +23,8 @@ import type { LeaseMemory } from './lease-memory.ts'
  * A change of the lease wakes no shard, so one with waiting producers looks this often. Fetches wake it by themselves.
  */
 const POLL_MS = 10
+/** A follower that lacks a record for this long is taken to be gone. It was chosen to be above any healthy fsync. */
+const GONE_MS = 2000
 
 export class Acknowledgements implements ShardPart {
   readonly #lease: LeaseMemory
@@ -48,6 +53,13 @@ export class Acknowledgements implements ShardPart {
     else earlier.push(append)
   }
 
+  /** Whether producers should look for another leader of the log. */
+  isCutOff({ partition, endOffset }: PartitionLog): boolean {
+    const lease = this.#lease
+    if (partition.isr === null || this.wallMs <= lease.trustedUntilWallMs || !lease.isExpired) return false
+    return !partition.hasInSyncFollower || partition.isr.longestInSyncLagMs(endOffset, this.nowMs) >= GONE_MS
+  }
+
   run(): void {
     if (this.#waiting.size === 0) return
     for (const [log, appends] of this.#waiting) {
@@ -72,6 +84,7 @@ export class Acknowledgements implements ShardPart {
   #tryToEnd(append: Append, log: PartitionLog): boolean {
     if (log.isClosed) this.#complete(append, log.closedError)
     else if (this.#tryToComplete(append, log)) return true
+    else if (!append.isInternal && this.isCutOff(log)) this.#complete(append, ErrorCode.NotLeaderOrFollower)
     else if (this.nowMs >= append.deadlineMs) this.#complete(append, ErrorCode.RequestTimedOut)
     else return false
     return true
@@ -95,7 +108,7 @@ export class Acknowledgements implements ShardPart {
     if (!isTrusted && !partition.hasInSyncFollower) return false
     if (append.isCommitted) return true
     // A damaged leader is about to resign.
-    if (isTrusted && this.#lease.isHeld && !partition.isBeingRemoved && damage === null) return true
+    if (isTrusted && this.#lease.isHeld && !partition.isLeaving && damage === null) return true
     // Below min.insync.replicas, a replica outside the ISR may succeed this leader, and it would lack the record.
     if (this.#lease.isStopping && !partition.hasEnoughInSync) return false
     return partition.isReplicatedTo(append.requiredOffset)

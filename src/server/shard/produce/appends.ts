@@ -115,7 +115,7 @@ export class Appends {
   readonly #rows = new Int32Array(RUNS_PER_CALL * BATCH_WORDS)
   readonly #queued: Append[] = []
   #queuedCount = 0
-  readonly timeouts = new CommitTimeouts()
+  readonly timeouts = new CommitTimeouts((log) => this.acknowledgements.isCutOff(log))
   readonly acknowledgements: Acknowledgements
   /** The wall-clock time of the current tick. */
   wallMs = 0
@@ -234,6 +234,7 @@ export class Appends {
     if (log.isClosed) return log.closedError
     // A partition moves to another shard only while nothing is appended, but a marker may arrive late.
     if (!log.partition.isLeader || log.isMoving) return ErrorCode.NotLeaderOrFollower
+    if (!append.isInternal && this.acknowledgements.isCutOff(log)) return ErrorCode.NotLeaderOrFollower
     const { mirror } = log.config
     if (mirror !== null) {
       // A fence may still be lifted, so transactions end as their coordinators have decided.

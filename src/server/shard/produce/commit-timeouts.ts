@@ -4,6 +4,8 @@
 // Owner: the shard. Nearly all waits end within milliseconds, so they have no timers. A log with waits is scanned
 // periodically instead.
 import { List } from '../../../base/lib/list.ts'
+import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { isInternalTopic } from '../../../base/model/internal-topics.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 
 /** The interval between scans. A wait may exceed its timeout by this much. */
@@ -14,7 +16,13 @@ export class CommitTimeouts {
   #logs = new List<PartitionLog>()
   #scanning = new List<PartitionLog>()
   #scanAtMs = Number.POSITIVE_INFINITY
+  readonly #isCutOff: (log: PartitionLog) => boolean
   nowMs = 0
+
+  /** The producers of a log that `isCutOff` do not wait for their timeouts. A coordinator's own writes still do. */
+  constructor(isCutOff: (log: PartitionLog) => boolean) {
+    this.#isCutOff = isCutOff
+  }
 
   /** Notes that the log has a new wait. */
   add(log: PartitionLog): void {
@@ -34,6 +42,8 @@ export class CommitTimeouts {
       const log = logs.at(i)
       log.waits.commits.stopTiming()
       log.expireProducers(this.nowMs)
+      if (this.#isCutOff(log) && !isInternalTopic(log.identity.topic))
+        log.waits.commits.dismiss(ErrorCode.NotLeaderOrFollower)
       if (!log.waits.commits.isEmpty) this.add(log)
     }
     logs.clear()

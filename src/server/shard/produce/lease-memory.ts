@@ -6,12 +6,14 @@
 //   byte 12  int32     1 if a shard has had a use for the lease                    set by shards, cleared by the
 //                      control thread
 //   byte 16  int32     1 once a controlled shutdown has begun                      written by the control thread
+//   byte 20  int32     1 while no controller has responded for a lease's time      written by the control thread
 //
 // The time is the wall clock's, because a monotonic clock may stand still while a virtual machine is suspended. A step
 // of the wall clock only makes the broker ask the controller once more.
 const HELD = 0
 const USED = 1
 const STOPPING = 2
+const EXPIRED = 3
 
 /** A broker without a controller to ask, such as a single node, trusts its metadata and holds its lease for ever. */
 export function createLeaseMemory(): SharedArrayBuffer {
@@ -26,7 +28,7 @@ export class LeaseMemory {
 
   constructor(memory: SharedArrayBuffer) {
     this.#trustedUntil = new Float64Array(memory, 0, 1)
-    this.#flags = new Int32Array(memory, 8, 3)
+    this.#flags = new Int32Array(memory, 8, 4)
   }
 
   get isHeld(): boolean {
@@ -39,6 +41,15 @@ export class LeaseMemory {
 
   setStopping(isStopping: boolean): void {
     Atomics.store(this.#flags, STOPPING, Number(isStopping))
+  }
+
+  /** Other brokers may lead this one's partitions by now. */
+  get isExpired(): boolean {
+    return Atomics.load(this.#flags, EXPIRED) === 1
+  }
+
+  setExpired(isExpired: boolean): void {
+    Atomics.store(this.#flags, EXPIRED, Number(isExpired))
   }
 
   /** An aligned store of eight bytes is never torn, so this needs no atomic load. */

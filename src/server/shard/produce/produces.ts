@@ -149,6 +149,10 @@ export class Produces implements ProduceContext {
     this.#elections.nowMs = nowMs
   }
 
+  isLeaseExpired(): boolean {
+    return this.#options.lease.isExpired
+  }
+
   isCandidate({ leader, isr }: PartitionImage): boolean {
     const { nodeId, hasFollowers } = this.#options
     return leader === nodeId || (hasFollowers && isr.includes(nodeId))

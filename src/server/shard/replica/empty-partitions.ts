@@ -158,7 +158,7 @@ export class EmptyPartitions implements ImageListener {
     const tracker = new IsrTracker(otherReplicasOf(state, nodeId))
     tracker.fetched(replicaId, replicaEpoch, 0, 0, isrChanges.nowMs)
     const emptyLog = { highWatermark: 0, endOffset: 0, config: settingsOf(name), leaderEpochs: NO_EPOCHS }
-    const members = tracker.propose(emptyLog, isrChanges)
+    const members = tracker.propose(emptyLog, isrChanges, replicaId)
     if (members === null) return null
 
     const { leaderEpoch, partitionEpoch } = state

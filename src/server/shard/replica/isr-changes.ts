@@ -4,9 +4,11 @@
 // inside it lags. The control thread sends the AlterPartition requests:
 // server/broker/lifecycle/alter-partition-manager.ts.
 
+import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { NO_BROKER } from '../../../base/model/ids.ts'
 import { COUNTER } from '../../../base/observe/counters.ts'
 import { slowBrokerOf } from '../../../cluster/metadata/balance-state.ts'
+import type { Handover } from '../../../cluster/replication/handover.ts'
 import {
   type IsrChange,
   type IsrChangeResponse,
@@ -30,6 +32,7 @@ export interface IsrChangesOptions
   extends Pick<ShardCore, 'nodeId' | 'clock' | 'image' | 'routes' | 'lease' | 'counters' | 'wake'> {
   /** replica.lag.time.max.ms */
   lagMsMax: number
+  isCutOff: IsrContext['isCutOff']
   /** Sends the changes to the controller. `onResponses` gets the responses, unless newer metadata comes first. */
   alterIsr: (changes: readonly IsrChange[]) => void
 }
@@ -37,15 +40,12 @@ export interface IsrChangesOptions
 export class IsrChanges implements IsrContext {
   readonly #options: IsrChangesOptions
   readonly lagMsMax: number
+  readonly isCutOff: IsrContext['isCutOff']
   /** The logs in which a replica of the ISR lagged at the last check. */
   readonly #behind = new Set<PartitionLog>()
   /** Logs whose high watermark waits for a replica outside the ISR. */
   readonly #joining = new Set<PartitionLog>()
-  /**
-   * The logs whose ISR may lack the slow broker. It fetches an idle one no more, so nothing else would let it join
-   * again.
-   */
-  readonly #spared = new Set<PartitionLog>()
+  readonly #watchers = new WeakMap<PartitionLog, EndWatcher>()
   /**
    * The epoch of each broker that may join an ISR, as of the last metadata; -1 if it may not. Empty while no replica is
    * joining.
@@ -65,6 +65,7 @@ export class IsrChanges implements IsrContext {
   constructor(options: IsrChangesOptions) {
     this.#options = options
     this.lagMsMax = options.lagMsMax
+    this.isCutOff = options.isCutOff
     this.#checkMs = Math.max(CHECK_MS_MIN, options.lagMsMax / 2)
     this.nowMs = options.clock.nowMs()
   }
@@ -82,14 +83,31 @@ export class IsrChanges implements IsrContext {
   onFetched(log: PartitionLog, { replicaId, replicaEpoch, fetchOffset }: PartitionFetch): void {
     const { endOffset } = log
     const tracker = log.partition.isr
-    if (tracker?.fetched(replicaId, replicaEpoch, fetchOffset, endOffset, this.nowMs)) this.#decide(log, tracker)
+    if (tracker === null) return
+    if (fetchOffset >= endOffset) this.#watch(log)
+    if (tracker.fetched(replicaId, replicaEpoch, fetchOffset, endOffset, this.nowMs))
+      this.#decide(log, tracker, replicaId)
+  }
+
+  /** Checks the log's followers now, without waiting for the next round. */
+  review(log: PartitionLog): void {
+    if (log.partition.isr !== null) this.#decide(log, log.partition.isr)
+  }
+
+  /** Proposes that another replica leads. Returns false while another proposal is in flight. */
+  handOver(log: PartitionLog, { successor, isr }: Extract<Handover, { type: 'move' }>): boolean {
+    const tracker = log.partition.isr!
+    const members = tracker.proposeHandover(isr)
+    if (members === null) return false
+    this.submit({ ...changeOf(log, tracker), members, successor }, isr.includes(this.#options.nodeId))
+    this.#countJoining(log, tracker)
+    return true
   }
 
   /** A replica that the high watermark waits for may be on a broker that is down. */
   onMetadataApplied(): void {
     const slowId = slowBrokerOf(this.#options.image)
-    if (slowId !== this.slowId) this.#slowed = [...this.#behind, ...this.#joining, ...this.#spared]
-    if (slowId !== this.slowId) this.#spared.clear()
+    if (slowId !== this.slowId) this.#slowed = [...this.#behind, ...this.#joining]
     this.slowId = slowId
     if (this.#joining.size === 0) this.#eligibleEpochs.clear()
     else if (this.#haveBrokersChanged()) this.#decideAll()
@@ -106,11 +124,11 @@ export class IsrChanges implements IsrContext {
     this.#options.wake()
   }
 
-  /** Proposes an ISR of this broker and the followers in `change`. */
-  submit(change: IsrChange): void {
+  /** Proposes an ISR of the followers in `change`, and of this broker if it stays. */
+  submit(change: IsrChange, staysInSync = true): void {
     const { nodeId, image, wake } = this.#options
     const self = { brokerId: nodeId, brokerEpoch: image.brokers.get(nodeId)?.epoch ?? -1 }
-    this.#proposals.push({ ...change, members: [self, ...change.members] })
+    this.#proposals.push(staysInSync ? { ...change, members: [self, ...change.members] } : change)
     wake()
   }
 
@@ -123,9 +141,7 @@ export class IsrChanges implements IsrContext {
   /** Runs once a tick. */
   run(nowMs: number): void {
     if (nowMs >= this.#checkAtMs) this.#check()
-    if (this.#slowed.length > 0)
-      for (const log of this.#slowed.splice(-CHECKS_PER_TICK))
-        if (log.partition.isr !== null) this.#decide(log, log.partition.isr)
+    if (this.#slowed.length > 0) for (const log of this.#slowed.splice(-CHECKS_PER_TICK)) this.review(log)
     if (this.#proposals.length === 0) return
     const proposals = this.#proposals
     this.#proposals = []
@@ -151,10 +167,10 @@ export class IsrChanges implements IsrContext {
     return this.rackOf(this.#options.nodeId)
   }
 
-  /** A log has grown with which the whole ISR was caught up. */
-  onGrown(log: PartitionLog): void {
-    log.partition.isr?.hadAllUntil(this.nowMs)
-    this.#checkLater(log)
+  /** The log has grown beyond `endOffset`, at which a follower was waiting. */
+  onGrown(log: PartitionLog, endOffset: number): void {
+    log.partition.isr?.grownBeyond(endOffset, this.nowMs)
+    if (!this.#behind.has(log)) this.#checkLater(log)
   }
 
   /** A replica that a reassignment has taken away has not fallen behind, so it counts as no shrink. */
@@ -187,7 +203,9 @@ export class IsrChanges implements IsrContext {
     tracker: IsrTracker,
     { error, leaderEpoch, partitionEpoch, isr }: IsrChangeResponse,
   ): void {
-    const verdict = verdictOf(error)
+    // A controller that knows no handover finds an ISR without the leader invalid. It has compared the epochs first, so
+    // no earlier attempt has succeeded.
+    const verdict = tracker.isHandingOver && error === ErrorCode.InvalidRequest ? 'unaltered' : verdictOf(error)
     // Metadata will soon bring a new leader epoch, or the state that has overtaken the proposal.
     if (verdict === 'unknown' || (verdict === 'altered' && leaderEpoch !== log.partition.leaderEpoch)) return
     if (verdict === 'altered') {
@@ -199,21 +217,16 @@ export class IsrChanges implements IsrContext {
     this.#countJoining(log, tracker)
   }
 
-  #decide(log: PartitionLog, tracker: IsrTracker): void {
+  #decide(log: PartitionLog, tracker: IsrTracker, fetcher = NO_BROKER): void {
     // The log's next shard would not know of the proposal, and so not wait for a replica that joins.
     if (log.isMoving || log.isClosed) return
-    if (tracker.others.all.includes(this.slowId)) this.#spared.add(log)
 
     // While acknowledgements run ahead of the followers, the leadership does not move, and no follower could keep up
     // with them.
-    const { acknowledgedEnd, isBeingRemoved } = log.partition
-    const runsAhead = acknowledgedEnd > 0 && !isBeingRemoved && this.#options.lease.isHeld
-    const members = tracker.propose(log, this, runsAhead ? 0 : acknowledgedEnd)
-    if (members !== null) {
-      const { topicId, partition } = log.identity
-      const { leaderEpoch } = log.partition
-      this.submit({ topicId, partition, leaderEpoch, partitionEpoch: tracker.others.partitionEpoch, members })
-    }
+    const { acknowledgedEnd, isLeaving } = log.partition
+    const runsAhead = acknowledgedEnd > 0 && !isLeaving && this.#options.lease.isHeld
+    const members = tracker.propose(log, this, fetcher, runsAhead ? 0 : acknowledgedEnd)
+    if (members !== null) this.submit({ ...changeOf(log, tracker), members })
     this.#countJoining(log, tracker)
   }
 
@@ -238,20 +251,36 @@ export class IsrChanges implements IsrContext {
       const tracker = log.partition.isr
       if (tracker !== null && !log.isClosed) {
         this.#decide(log, tracker)
-        if (!tracker.haveAll(endOffset)) continue
-        log.waits.followers.add(new CaughtUpLog(this, log))
+        // A replica outside the ISR may fall silent while the high watermark waits for it.
+        if (!tracker.haveAll(endOffset) || (log.highWatermark < endOffset && this.#joining.has(log))) continue
+        this.#watch(log)
       }
       this.#behind.delete(log)
     }
     if (this.#due.length > 0) return
     this.#checkAtMs = this.#behind.size === 0 ? Number.POSITIVE_INFINITY : this.nowMs + this.#checkMs
   }
+
+  #watch(log: PartitionLog): void {
+    let watcher = this.#watchers.get(log)
+    if (watcher === undefined) {
+      watcher = new EndWatcher(this, log)
+      this.#watchers.set(log, watcher)
+    }
+    watcher.begin()
+  }
 }
 
-/** Waits for the log's next record. */
-class CaughtUpLog extends GrowthWatcher {
+function changeOf({ identity, partition: { leaderEpoch } }: PartitionLog, tracker: IsrTracker) {
+  const { topicId, partition } = identity
+  return { topicId, partition, leaderEpoch, partitionEpoch: tracker.others.partitionEpoch }
+}
+
+/** Waits for the log's next record, from which on the followers lag. So no append has to note its time. */
+class EndWatcher extends GrowthWatcher {
   readonly #owner: IsrChanges
   readonly #log: PartitionLog
+  #endOffset = 0
 
   constructor(owner: IsrChanges, log: PartitionLog) {
     super()
@@ -259,8 +288,14 @@ class CaughtUpLog extends GrowthWatcher {
     this.#log = log
   }
 
+  begin(): void {
+    this.#endOffset = this.#log.endOffset
+    if (this.list === null) this.#log.waits.followers.add(this)
+  }
+
   override onGrown(): void {
+    if (this.#log.endOffset === this.#endOffset) return
     this.leave()
-    this.#owner.onGrown(this.#log)
+    this.#owner.onGrown(this.#log, this.#endOffset)
   }
 }

@@ -7,6 +7,7 @@
 //
 // Invariant: a response is applied to a partition only if it was requested in the partition's current leader epoch.
 import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
+import { COUNTER, type Counters } from '../../../base/observe/counters.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import type { PartitionData } from '../../../base/wire/generated/01-fetch.ts'
 import { isStaleMetadataError, outOfRangeAction, truncationOffsetFor } from '../../../cluster/replication/follower.ts'
@@ -31,6 +32,7 @@ export interface PartitionResponsesOptions {
   readonly changes: FollowerChanges
   readonly throttles: ReplicationThrottles
   readonly copies: CopyThrottle
+  readonly counters: Counters
   readonly log: Log
   /** The time of this tick. */
   readonly nowMs: () => number
@@ -260,9 +262,14 @@ export class PartitionResponses {
     // A mirror that is copied anew starts earlier than before.
     partition.leaderStartOffset = Math.min(partition.leaderStartOffset, offset)
     const { endOffset, highWatermark } = log
-    const fields = { ...nameOf(partition), leader: this.#options.leaderId, offset, endOffset, highWatermark }
-    if (offset >= highWatermark) this.#options.log.info(fields, 'truncating records that the leader does not have')
-    else this.#options.log.warn(fields, 'truncating committed records that the leader does not have')
+    const { leaderId: leader, counters, log: lines } = this.#options
+    const acknowledgedEnd = Math.max(highWatermark, Math.min(endOffset, log.partition.formerAcknowledgedEnd))
+    const droppedCount = Math.max(0, acknowledgedEnd - offset)
+    counters.add(COUNTER.droppedRecords, droppedCount)
+    const fields = { ...nameOf(partition), leader, offset, endOffset, highWatermark, droppedCount }
+    if (droppedCount === 0) lines.info(fields, 'truncating records that the leader does not have')
+    else if (offset < highWatermark) lines.warn(fields, 'truncating committed records that the leader does not have')
+    else lines.warn(fields, 'truncating records that the leader does not have: those that had acks=1 are lost')
     this.#partitions.suspendDuring(partition, this.#options.changes.truncate(log, offset))
   }
 

@@ -2,7 +2,7 @@
 //
 // Owner: the shard. That request touches no disk, so its time is the network's and the event loop's.
 import type { Clock } from '../../../base/lib/env.ts'
-import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
 import { apiVersionsCodec } from '../../../base/wire/generated/18-api-versions.ts'
 import type { Brokers } from '../inter-broker/broker-requests.ts'
 
@@ -22,16 +22,27 @@ export class PeerProbes {
   readonly #brokers: Brokers
   readonly #clock: Pick<Clock, 'nowMs'>
   readonly #distances = new Map<number, Distance>()
+  readonly #lastErrors = new Map<number, string>()
 
   constructor(brokers: Brokers, clock: Pick<Clock, 'nowMs'>) {
     this.#brokers = brokers
     this.#clock = clock
   }
 
-  /** A broker that knows KIP-1242 also confirms that the address is its own, and not that of another. */
-  async reach(brokerId: number, clusterId: string): Promise<boolean> {
+  /**
+   * Resolves to why the broker is not reached, or to null. One that knows KIP-1242 also confirms that the address is its
+   * own, and not that of another.
+   */
+  async probe(brokerId: number, clusterId: string): Promise<string | null> {
     const response = await this.#ask(brokerId, clusterId)
-    return response?.errorCode === ErrorCode.None
+    if (response === null) return this.#lastErrors.get(brokerId) ?? 'it does not respond'
+    this.#lastErrors.delete(brokerId)
+    if (response.errorCode === ErrorCode.None) return null
+    return `the node at that address responds with ${errorName(response.errorCode)}`
+  }
+
+  onConnectionFailed(brokerId: number, why: string): void {
+    this.#lastErrors.set(brokerId, why)
   }
 
   /** Returns null until the round trip has been measured. */

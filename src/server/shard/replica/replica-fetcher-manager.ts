@@ -29,6 +29,7 @@ export interface ReplicaFetcherManagerOptions extends ShardCore, FollowerChanges
   links: BrokerLinks
   throttles: ReplicationThrottles
   copies: CopyThrottle
+  onFetchFailure: (leaderId: number, error: string | null) => void
 }
 
 export class ReplicaFetcherManager implements ImageListener {
@@ -252,6 +253,8 @@ export class ReplicaFetcherManager implements ImageListener {
       changes: this.#changes,
       throttles,
       copies,
+      onFailure: (error) => this.#options.onFetchFailure(leaderId, error),
+      counters: this.#options.counters,
       log,
       nowMs,
       wake,

@@ -60,6 +60,8 @@ export interface ReplicaFetcherOptions extends PartitionResponsesOptions {
   /** Looks up a followed partition, whichever broker leads it now. */
   readonly find: (topicId: string, partition: number) => FollowedPartition | undefined
   readonly topicIdOf: (name: string) => string | undefined
+  /** Called for each failure of the whole fetcher, and with null when they have ended. */
+  readonly onFailure: (error: string | null) => void
 }
 
 type RequestKind = 'none' | 'records' | 'ends' | 'starts'
@@ -93,6 +95,7 @@ export class ReplicaFetcher implements LinkUser {
   #resumeAtMs = Number.POSITIVE_INFINITY
   /** An error that affects all fetches was logged already. */
   #hasWarned = false
+  #isFailing = false
 
   constructor(options: ReplicaFetcherOptions) {
     this.#options = options
@@ -133,6 +136,7 @@ export class ReplicaFetcher implements LinkUser {
     this.#link = null
     this.#address = ''
     this.onLost()
+    this.#endFailures()
   }
 
   add(partition: FollowedPartition): void {
@@ -217,6 +221,17 @@ export class ReplicaFetcher implements LinkUser {
     this.#leaderEndOffsets = []
   }
 
+  onFailed(why: string): void {
+    this.#isFailing = true
+    this.#options.onFailure(why)
+  }
+
+  #endFailures(): void {
+    if (!this.#isFailing) return
+    this.#isFailing = false
+    this.#options.onFailure(null)
+  }
+
   onResponse(reader: Reader, block: number): void {
     const kind = this.#inFlight
     this.#inFlight = 'none'
@@ -276,6 +291,7 @@ export class ReplicaFetcher implements LinkUser {
       return
     }
     this.#hasWarned = false
+    this.#endFailures()
     if (this.#session.isFull) this.#isSessionRefused = sessionId === NO_SESSION
     this.#session.onResponse(sessionId)
     for (let i = 0; i < responses.count; i++) {
@@ -334,6 +350,7 @@ export class ReplicaFetcher implements LinkUser {
   #backOff(why: string): void {
     if (!this.#hasWarned) this.#options.log.warn({ leader: this.#options.leaderId }, why)
     this.#hasWarned = true
+    this.onFailed(why)
     this.#resumeAtMs = this.#nowMs() + this.#options.settings.backoffMsMax
   }
 }

@@ -1,4 +1,6 @@
 // Assembles a shard's parts for replication, as a leader and as a follower. A single node has none of them.
+import { balanceSettings } from '../../../cluster/metadata/balance-state.ts'
+import { BrokenLinks } from '../../../cluster/replication/broken-links.ts'
 import type { IsrChangeResponse } from '../../../cluster/replication/isr-tracker.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { ShardCore } from '../shard-core.ts'
@@ -7,6 +9,7 @@ import { CopyThrottle } from './copy-throttle.ts'
 import { DamageFences } from './damage-fences.ts'
 import { EmptyPartitions } from './empty-partitions.ts'
 import type { FollowedLogs } from './follower-changes.ts'
+import { Handovers } from './handovers.ts'
 import { IsrChanges } from './isr-changes.ts'
 import { LowWatermarkWaits } from './low-watermark-waits.ts'
 import { PeerProbes } from './peer-probes.ts'
@@ -20,42 +23,61 @@ import { SlowReplicas } from './slow-replicas.ts'
  */
 const PROBE_LIMITS = { timeoutMs: 5000, idleMsMax: 1000 }
 
+type ReplicationHooks = Pick<ShardOptions, 'alterIsr' | 'onSlowBroker' | 'markDamaged' | 'onFetchFailure'>
+
+const ignore = () => undefined
+
 export type Replication = Readonly<ReturnType<typeof assembleReplication>>
 
 export function assembleReplication(
   core: ShardCore,
   logs: FollowedLogs,
-  alterIsr: ShardOptions['alterIsr'] = () => undefined,
-  onSlowBroker: ShardOptions['onSlowBroker'] = () => undefined,
-  markDamaged: ShardOptions['markDamaged'] = () => undefined,
+  openLogs: () => Iterable<PartitionLog>,
+  { alterIsr = ignore, onSlowBroker = ignore, markDamaged = ignore, onFetchFailure = ignore }: ReplicationHooks,
 ) {
-  const { links, settings } = core
+  const { nodeId, image, links, settings } = core
+  const brokenLinks = new BrokenLinks()
+  // Like a slow follower, one with a broken link leaves an ISR early only if the balancer may act.
+  const isCutOff = (replica: number) => {
+    if (!brokenLinks.has(replica, nodeId)) return false
+    const { mode, paused } = balanceSettings(image, settings)
+    return mode === 'auto' && paused !== 'all'
+  }
   const throttles = new ReplicationThrottles(core)
   const copies = new CopyThrottle(core, throttles)
-  const peerRequests = core.newBrokerRequests(PROBE_LIMITS)
-  const peers = new PeerProbes(peerRequests, core.clock)
-  const isrChanges = new IsrChanges({ ...core, lagMsMax: settings['replica.lag.time.max.ms'], alterIsr })
+  const peerRequests = core.newBrokerRequests({
+    ...PROBE_LIMITS,
+    onFailed: (id, why) => peers.onConnectionFailed(id, why),
+  })
+  const peers: PeerProbes = new PeerProbes(peerRequests, core.clock)
+  const isrChanges = new IsrChanges({ ...core, lagMsMax: settings['replica.lag.time.max.ms'], isCutOff, alterIsr })
+  const handovers = new Handovers({ ...core, brokenLinks, isrChanges, openLogs })
   const emptyPartitions = new EmptyPartitions({ ...core, ...logs, isrChanges })
   return {
     /** This broker has become the leader of the log, or its ISR was updated. */
     onLed(log: PartitionLog): void {
       emptyPartitions.onLed(log)
       isrChanges.onLed(log)
+      handovers.onLed(log)
     },
     onIsrAltered(responses: readonly IsrChangeResponse[]): void {
       emptyPartitions.onResponses(responses)
       isrChanges.onResponses(responses)
     },
     isrChanges,
+    handovers,
     emptyPartitions,
     throttles,
     copies,
     peerRequests,
     peers,
-    slowReplicas: new SlowReplicas({ ...core, peers, throttles, onSlowBroker }),
+    slowReplicas: new SlowReplicas({ ...core, peers, throttles, brokenLinks, onSlowBroker }),
     fences: new DamageFences({ ...core, markDamaged }),
     lowWatermarkWaits: new LowWatermarkWaits({ ...core, wake: core.wakeAgain }),
     /** Null without connections to other brokers. */
-    followers: links === undefined ? null : new ReplicaFetcherManager({ ...core, ...logs, links, throttles, copies }),
+    followers:
+      links === undefined
+        ? null
+        : new ReplicaFetcherManager({ ...core, ...logs, links, throttles, copies, onFetchFailure }),
   }
 }

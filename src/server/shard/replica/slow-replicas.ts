@@ -5,6 +5,7 @@
 import { NO_BROKER } from '../../../base/model/ids.ts'
 import { balanceSettings, slowBrokerOf } from '../../../cluster/metadata/balance-state.ts'
 import type { ImageListener } from '../../../cluster/metadata/listener.ts'
+import type { BrokenLinks } from '../../../cluster/replication/broken-links.ts'
 import type { ReplicaEnd } from '../../../cluster/replication/high-watermark.ts'
 import { LagSampler, type Probe, SCORE_MIN } from '../../../cluster/replication/lag-sampler.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
@@ -20,6 +21,7 @@ const STALL_SHARE = 0.25
 export interface SlowReplicasOptions extends Pick<ShardCore, 'nodeId' | 'image' | 'settings' | 'nowMs'> {
   readonly peers: PeerProbes
   readonly throttles: ReplicationThrottles
+  readonly brokenLinks: BrokenLinks
   onSlowBroker(brokerId: number): void
 }
 
@@ -94,7 +96,7 @@ export class SlowReplicas implements ImageListener {
 
   /** The marked broker is watched outside the ISR too, except in a replica that is behind because it is throttled. */
   #replicasOf(log: PartitionLog): ReplicaEnd[] {
-    const { nodeId, throttles } = this.#options
+    const { nodeId, throttles, brokenLinks } = this.#options
     const { isr } = log.partition
     if (this.#isOff || log.isClosed || isr === null) return []
 
@@ -102,6 +104,8 @@ export class SlowReplicas implements ImageListener {
     const isThrottled =
       markedId !== NO_BROKER &&
       (isr.others.copying?.includes(markedId) || throttles.mayThrottle(log.identity, markedId))
-    return [{ id: nodeId, end: log.promisedOffset }, ...isr.inSyncEnds(isThrottled ? NO_BROKER : markedId)]
+    const followers = isr.inSyncEnds(isThrottled ? NO_BROKER : markedId)
+    // A follower that cannot reach this broker is not slow.
+    return [{ id: nodeId, end: log.promisedOffset }, ...followers.filter(({ id }) => !brokenLinks.has(id, nodeId))]
   }
 }

@@ -19,7 +19,7 @@ export interface ReplicaLag {
   readonly partition: number
   readonly replica: number
   readonly records: number
-  /** The time since it was last caught up, or null if this leader has never seen it caught up. */
+  /** The time since it began to lack records, or null if this leader has never seen it caught up. */
   readonly ms: number | null
 }
 

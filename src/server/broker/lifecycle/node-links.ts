@@ -1,0 +1,127 @@
+// This broker's links: to the other live brokers, and to the controllers while its heartbeats fail. It also passes on to
+// the shards what the controller knows of the links of other brokers.
+//
+// Owner: the control thread. The heartbeats drive it, so it has no timer.
+import { formatAddress } from '../../../base/config/listeners.ts'
+import type { Settings } from '../../../base/config/settings.ts'
+import type { Clock } from '../../../base/lib/env.ts'
+import { isSameValue } from '../../../base/lib/same-value.ts'
+import type { FailingLink, LinkReport, StrandedPartition } from '../../../base/model/links.ts'
+import type { Log } from '../../../base/observe/log.ts'
+import type { BrokenLink } from '../../../base/wire/generated/63-broker-heartbeat.ts'
+import { slowBrokerOf } from '../../../cluster/metadata/balance-state.ts'
+import type { MetadataImage } from '../../../cluster/metadata/image.ts'
+import { type Voter, withListenerFirst } from '../../../cluster/raft/machine/replicas.ts'
+import type { NodeConnector } from '../node-connector.ts'
+import { type LinkTarget, LinkWatch } from './link-watch.ts'
+
+/** A controller counts a connection with a node's id as a sign of life, so a probe has another client id. */
+const PROBE_CLIENT_ID = 'link-probe'
+/** A login across the globe takes about 2 s. */
+const CONTROLLER_PROBE_MS = 4000
+const STRANDED_MAX = 100
+
+export interface LinkedShards {
+  /** Resolves to why that broker is not reached, or to null. */
+  probe(brokerId: number): Promise<string | null>
+  onBrokenLinks(links: readonly BrokenLink[]): void
+  strandedPartitions(): Promise<StrandedPartition[]>
+}
+
+export interface NodeLinksOptions {
+  readonly clock: Clock
+  readonly log: Log
+  readonly settings: Settings
+  readonly image: MetadataImage
+  readonly shards: LinkedShards
+  readonly voters: () => readonly Pick<Voter, 'id' | 'endpoints'>[]
+  readonly connect: NodeConnector['connect']
+  readonly sendHeartbeat: () => void
+}
+
+export class NodeLinks {
+  readonly brokers: LinkWatch
+  readonly #options: NodeLinksOptions
+  readonly #controllers: LinkWatch
+  /** A broker that starts may wait for the controllers to start, and that is no broken link. */
+  #isServing = false
+  #hasController = true
+  #isMarkedSlow = false
+  #heardLinks: readonly BrokenLink[] = []
+
+  constructor(options: NodeLinksOptions) {
+    const { clock, log, settings, image, shards, sendHeartbeat } = options
+    const common = { clock, log, nodeId: settings['node.id'], onChange: sendHeartbeat }
+    this.#options = options
+    this.brokers = new LinkWatch({ ...common, role: 'broker', targets: () => this.#peers(), probe: shards.probe })
+    this.#controllers = new LinkWatch({
+      ...common,
+      role: 'controller',
+      targets: () => (this.#hasController ? [] : this.#otherVoters()),
+      probe: (id) => this.#probeController(id),
+    })
+    image.listen({ batchApplied: () => this.#probeIfMarkedSlow() })
+  }
+
+  get failing(): FailingLink[] {
+    return [...this.#controllers.failing, ...this.brokers.failing]
+  }
+
+  async report(): Promise<LinkReport> {
+    const all = this.#heardLinks.length === 0 ? [] : await this.#options.shards.strandedPartitions()
+    const stranded = all.sort((a, b) => b.lostCount - a.lostCount).slice(0, STRANDED_MAX)
+    return { failing: this.failing, doubted: this.brokers.doubtedIds, stranded, strandedCount: all.length }
+  }
+
+  /** A heartbeat is being sent, and the shards are open. Returns the brokers that this one cannot reach. */
+  survey(): number[] {
+    this.#isServing = true
+    this.brokers.run()
+    return this.brokers.unreachedIds
+  }
+
+  /** `links` come from the response, and are null if the heartbeat has failed. */
+  onHeartbeatEnded(links: readonly BrokenLink[] | null): void {
+    const hadController = this.#hasController
+    this.#hasController = links !== null || !this.#isServing
+    if (!this.#hasController || !hadController) this.#controllers.run(CONTROLLER_PROBE_MS)
+
+    if (isSameValue(links ?? [], this.#heardLinks)) return
+    this.#heardLinks = links ?? []
+    this.#options.shards.onBrokenLinks(this.#heardLinks)
+  }
+
+  /** To a leader, a follower with a broken link looks slow. Only the follower can find out which it is. */
+  #probeIfMarkedSlow(): void {
+    const { image, settings } = this.#options
+    const isMarked = slowBrokerOf(image) === settings['node.id']
+    if (isMarked && !this.#isMarkedSlow && this.#isServing) this.brokers.run(0)
+    this.#isMarkedSlow = isMarked
+  }
+
+  #peers(): LinkTarget[] {
+    const { image, settings } = this.#options
+    return [...image.brokers.all()].flatMap(({ id, epoch, fenced }) => {
+      if (fenced || id === settings['node.id']) return []
+      const endPoint = image.brokers.endPoint(id, settings['inter.broker.listener.name'])
+      return { id, epoch, address: endPoint === undefined ? 'no inter-broker listener' : formatAddress(endPoint) }
+    })
+  }
+
+  #otherVoters() {
+    const { voters, settings } = this.#options
+    return voters().flatMap(({ id, endpoints }) => {
+      const [endpoint] = withListenerFirst(endpoints, settings['controller.listener.names'][0]!)
+      if (id === settings['node.id'] || endpoint === undefined) return []
+      return { id, epoch: 0, address: formatAddress(endpoint), endpoint }
+    })
+  }
+
+  /** Rejects with the reason if the controller is not reached. */
+  async #probeController(id: number): Promise<null> {
+    const { endpoint } = this.#otherVoters().find((each) => each.id === id)!
+    const client = await this.#options.connect(endpoint, PROBE_CLIENT_ID, CONTROLLER_PROBE_MS)
+    client.close()
+    return null
+  }
+}
