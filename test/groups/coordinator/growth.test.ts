@@ -278,6 +278,44 @@ test('a group that reads a topic begins each added partition at 0, and no other 
   expect([1, 2].map((partition) => bench.committed(partition))).toEqual([4, 0])
 })
 
+function addedBeforeAnyCommit(): Play {
+  const play = new Play()
+  play.rejoin()
+  play.add(2)
+  return play
+}
+
+test('a group that commits nothing begins an added partition at 0 only once', () => {
+  const play = addedBeforeAnyCommit()
+  // A monitor asks before the member does, and the member asks twice.
+  expect(play.bench.committed(1)).toBe(0)
+  play.rejoin()
+  expect([0, 1, 1].map((partition) => play.bench.committed(partition))).toEqual([-1, 0, 0])
+  play.leave()
+  play.rejoin()
+  expect(play.bench.committed(1)).toBe(-1)
+})
+
+test('a new coordinator offers the start only to the member that has the added partition', () => {
+  const play = addedBeforeAnyCommit()
+  play.rejoin()
+  play.bench.restart()
+  expect(play.bench.committed(1)).toBe(0)
+  play.rejoin()
+  expect(play.bench.committed(1)).toBe(-1)
+})
+
+test("a group's first commit stores its starts, and replaces those of its own partitions", () => {
+  const play = addedBeforeAnyCommit()
+  play.add(3)
+  play.rejoin()
+  play.commit({ 2: 7 })
+  play.leave()
+  play.bench.pass(600_000)
+  play.bench.restart()
+  expect([0, 1, 2].map((partition) => play.bench.committed(partition))).toEqual([-1, 0, 7])
+})
+
 test('a coordinator that has missed an addition makes up for it when it loads', () => {
   const play = new Play()
   play.bench.commit({ 0: 10 })

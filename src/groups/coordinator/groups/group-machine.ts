@@ -83,8 +83,8 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
     const historian = new Historian(turn, options)
     const rebalances = new Rebalances(turn, groups, writes, historian, options)
     const conversions = new Conversions(groups, rebalances, options)
-    const commits = new OffsetCommits(turn, groups, rebalances, options)
-    const growth = new GroupGrowth({
+    const commits = new OffsetCommits(turn, groups, rebalances, options, (group) => growth.added.beforeCommit(group))
+    const growth: GroupGrowth = new GroupGrowth({
       turn,
       groups,
       commits,
@@ -105,7 +105,7 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
     const syncs = new Syncs(turn, groups, rebalances, growth.assignments)
     const heartbeats = new Heartbeats(turn, groups, rebalances, growth.assignments)
     const transactionalCommits = new TransactionalCommits(turn, groups, commits, memory)
-    const fetches = new OffsetFetches(turn, groups, topics, growth.starts)
+    const fetches = new OffsetFetches(turn, groups, topics, growth.starts, growth.added.offered)
     const removals = new Removals(turn, groups, rebalances, commits, writes, share, options)
     const descriptions = new Descriptions(turn, groups, fetches, options)
     this.#options = options

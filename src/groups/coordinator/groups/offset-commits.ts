@@ -26,12 +26,21 @@ const GROUP_ID_NOT_FOUND_FROM = 9
 type RequestedOffsets = Pick<OffsetCommitRequest, 'topics' | 'retentionTimeMs'>
 
 export class OffsetCommits {
+  /** It is called when a client's offsets have been accepted, before they are written. */
+  readonly beforeCommit: (group: Group) => void
   readonly #turn: Turn
   readonly #groups: Groups
   readonly #rebalances: Rebalances
   readonly #options: GroupMachineOptions
 
-  constructor(turn: Turn, groups: Groups, rebalances: Rebalances, options: GroupMachineOptions) {
+  constructor(
+    turn: Turn,
+    groups: Groups,
+    rebalances: Rebalances,
+    options: GroupMachineOptions,
+    beforeCommit: (group: Group) => void,
+  ) {
+    this.beforeCommit = beforeCommit
     this.#turn = turn
     this.#groups = groups
     this.#rebalances = rebalances
@@ -66,7 +75,10 @@ export class OffsetCommits {
     }
     this.#renewSession(group, request.memberId)
     if (writes.length === 0) respond(ErrorCode.None)
-    else this.write(group, writes, (error) => respond(appendError(error)))
+    else {
+      this.beforeCommit(group)
+      this.write(group, writes, (error) => respond(appendError(error)))
+    }
     this.#groups.forgetIfBlank(group)
   }
 

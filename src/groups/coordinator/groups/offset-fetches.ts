@@ -15,6 +15,7 @@ import type { Turn } from '../turn.ts'
 import type { CommittedPosition, GroupTopics } from './contract.ts'
 import type { Group } from './group.ts'
 import type { Groups } from './groups.ts'
+import type { OfferedStarts } from './growth/offered-starts.ts'
 import type { StartOffsets } from './growth/start-offsets.ts'
 import type { CommittedOffset } from './offsets.ts'
 
@@ -38,9 +39,11 @@ export class OffsetFetches {
   readonly #groups: Groups
   readonly #topics: GroupTopics
   readonly #starts: StartOffsets
+  readonly #offered: OfferedStarts
 
-  constructor(turn: Turn, groups: Groups, topics: GroupTopics, starts: StartOffsets) {
+  constructor(turn: Turn, groups: Groups, topics: GroupTopics, starts: StartOffsets, offered: OfferedStarts) {
     this.#starts = starts
+    this.#offered = offered
     this.#turn = turn
     this.#groups = groups
     this.#topics = topics
@@ -105,9 +108,11 @@ export class OffsetFetches {
       const known = byId ? this.#topics.nameOf(topicId!) : name
       const errorCode = known === undefined ? ErrorCode.UnknownTopicId : ErrorCode.None
       const currentId = byId ? topicId : this.#topics.idOf(name)
+      const offered = group && currentId ? this.#offered.fetch(group, currentId, partitionIndexes) : null
       const partitions = partitionIndexes.map((index) => {
         if (isStable && known !== undefined && group?.offsets.isPending(known, index)) return unstable(index)
-        const value = known === undefined || group === undefined ? null : this.#starts.offsetOf(group, known, index)
+        const stored = known === undefined || group === undefined ? null : this.#starts.offsetOf(group, known, index)
+        const value = stored ?? offered?.get(index)
         return partitionResult(index, value && belongs(value, currentId) ? value : null, errorCode)
       })
       return { name, topicId: topicId ?? ZERO_UUID, partitions }

@@ -99,6 +99,7 @@ export class TransactionalCommits {
     { producerId, producerEpoch }: TxnOffsetCommitRequest,
     settled: (error: number) => void,
   ): void {
+    this.#commits.beforeCommit(group)
     for (const write of writes) group.offsets.beginPending(write)
     const records = writes.map((write) => offsetRecord(group.id, write))
     const onSettled = (error: number): void => {

@@ -31,11 +31,11 @@ export interface GroupGrowthParts extends Pick<HeldAssignmentsParts, 'rebalance'
 
 export class GroupGrowth {
   readonly starts: StartOffsets
+  readonly added: AddedPartitions
   readonly assignments: HeldAssignments
   readonly #options: GroupMachineOptions
   readonly #growths: GroupGrowths
   readonly #holds: Holds
-  readonly #added: AddedPartitions
   readonly #skips: CopySkips
 
   constructor({ turn, groups, commits, options, rebalance }: GroupGrowthParts) {
@@ -45,20 +45,20 @@ export class GroupGrowth {
     this.#growths = growths
     this.starts = new StartOffsets(turn, groups, commits, options)
     this.#holds = new Holds({ turn, growths, starts: this.starts, lookUp })
-    this.#added = new AddedPartitions(turn, groups, topics, growths, this.starts)
+    this.added = new AddedPartitions(turn, groups, topics, growths, this.starts)
     const parts = { turn, groups, topics, growths, holds: this.#holds, metadata: new CurrentMetadata(turn) }
     this.#skips = new CopySkips({ ...parts, starts: this.starts })
     this.assignments = new HeldAssignments({ ...parts, rebalance })
   }
 
   onLoaded(): void {
-    this.#added.onLoaded()
+    this.added.onLoaded()
     this.#watch(this.#growths.extendedTopics())
   }
 
   onMetadata({ grownTopicIds, deletedTopicIds }: MetadataEvent): void {
     for (const topicId of deletedTopicIds) this.#holds.onTopicDeleted(topicId)
-    this.#added.onMetadata(grownTopicIds, deletedTopicIds)
+    this.added.onMetadata(grownTopicIds, deletedTopicIds)
     this.#watch(grownTopicIds.flatMap((topicId) => this.#options.topics.nameOf(topicId) ?? []))
   }
 

@@ -25,11 +25,30 @@ export function ownersOf(group: Group, topic: string, topicId: Uuid): Map<number
     for (const { target, subscription } of group.members.values())
       for (const partition of target.get(topicId)?.keys() ?? []) owners.set(partition, subscription)
   } else if (group instanceof ClassicGroup) {
-    for (const member of group.members.values()) {
-      const assigned = readAssignment(member.assignment)?.assignedPartitions ?? []
-      for (const each of assigned)
-        if (each.topic === topic) for (const partition of each.partitions) owners.set(partition, member)
-    }
+    for (const member of group.members.values())
+      for (const partition of partitionsIn(member.assignment, topic)) owners.set(partition, member)
   }
   return owners
+}
+
+/**
+ * Names the present assignment of each partition that a member has. The name changes whenever a member may have to
+ * find its position anew: a classic member in each generation, and a static member when it restarts.
+ */
+export function assignmentsOf(group: Group, topic: string, topicId: Uuid): Map<number, string> {
+  const assignments = new Map<number, string>()
+  if (group instanceof ConsumerGroup) {
+    for (const { id, current } of group.members.values())
+      for (const [partition, epoch] of current.assigned.get(topicId) ?? []) assignments.set(partition, `${epoch} ${id}`)
+  } else if (group instanceof ClassicGroup) {
+    for (const member of group.members.values())
+      for (const partition of partitionsIn(member.assignment, topic))
+        assignments.set(partition, `${group.epoch} ${member.id}`)
+  }
+  return assignments
+}
+
+function partitionsIn(assignment: Uint8Array, topic: string): number[] {
+  const assigned = readAssignment(assignment)?.assignedPartitions ?? []
+  return assigned.filter((each) => each.topic === topic).flatMap(({ partitions }) => partitions)
 }

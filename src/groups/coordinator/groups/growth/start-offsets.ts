@@ -103,7 +103,7 @@ function hasRoomFor({ memory, offsets }: Group, writes: readonly OffsetWrite[]):
   return memory.hasRoomToGrow(writes.reduce((sum, write) => sum + offsets.growthOf(write), 0))
 }
 
-function startOf(starts: Starts, partition: number): CommittedOffset | null {
+export function startOf(starts: Starts, partition: number): CommittedOffset | null {
   const { from, to, topicId, commitTimestampMs } = starts
   const offset = partition >= from && partition < to ? starts.offsetOf(partition) : undefined
   if (offset === undefined) return null
