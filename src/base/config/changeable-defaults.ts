@@ -1,6 +1,7 @@
 // Lists the dynamic settings: those that Kafka's tools may change while brokers run. Pure.
 import { BALANCE_DEFINITIONS, brokerStates } from './balance-definitions.ts'
 import { CONNECTION_LIMITS, parseOverrides } from './connection-limits.ts'
+import { PROTECTED_DEFAULT } from './deletion-protection.ts'
 import { KAFKA_KEYS } from './kafka-keys.ts'
 import { MILLRACE_DEFINITIONS } from './millrace-definitions.ts'
 import { replicationRates } from './replication-rates.ts'
@@ -34,6 +35,7 @@ export const changeableDefaults: ReadonlyMap<string, KeyFacts> = new Map<string,
   ['cordoned.log.dirs', KAFKA_KEYS['cordoned.log.dirs']],
   ['errors.deadletterqueue.auto.create.topics.enable', KAFKA_KEYS['errors.deadletterqueue.auto.create.topics.enable']],
   ['errors.deadletterqueue.topic.name.prefix', KAFKA_KEYS['errors.deadletterqueue.topic.name.prefix']],
+  [PROTECTED_DEFAULT, MILLRACE_DEFINITIONS[PROTECTED_DEFAULT]],
   ['millrace.log.level', MILLRACE_DEFINITIONS['millrace.log.level']],
   ['producer.id.expiration.ms', KAFKA_KEYS['producer.id.expiration.ms']],
 ])

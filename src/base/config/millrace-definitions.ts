@@ -233,6 +233,12 @@ export const MILLRACE_DEFINITIONS = {
     documentation:
       'The cache per shard for indexes of sealed segments, which take 1.5 MB per GB of 16 KB batches. Evicted indexes are read from disk again.',
   },
+  'millrace.deletion.protected.default': {
+    type: 'BOOLEAN',
+    default: 'false',
+    documentation:
+      'Whether a new topic gets `millrace.deletion.protected=true`, unless it names that config or is internal. The active controller applies it.',
+  },
   'millrace.metadata.ignore': {
     type: 'LIST',
     default: '',

@@ -17,6 +17,7 @@ import {
   type Rule,
   validateConfigValue,
 } from './config-value.ts'
+import { PROTECTED_CONFIG } from './deletion-protection.ts'
 import { validateDeadLetterTopic } from './groups/dead-letter-topics.ts'
 import {
   AS_TOTAL,
@@ -225,6 +226,7 @@ const definitions: readonly TopicConfig[] = [
     oneOf('CreateTime', 'LogAppendTime'),
     'log.message.timestamp.type',
   )('Whether records keep the timestamp of the producer or get the time of the append.'),
+  PROTECTED_CONFIG,
   define(
     'millrace.durability',
     'STRING',

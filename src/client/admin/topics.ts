@@ -1,4 +1,5 @@
 // Describes, creates and deletes topics.
+import { PROTECTED, protectedMessage } from '../../base/config/deletion-protection.ts'
 import { Operation } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { BROKER_DEFAULT } from '../../base/model/protocol-values.ts'
@@ -8,7 +9,7 @@ import { createPartitions, createTopics, deleteTopics, metadata } from '../apis.
 import type { Client } from '../client.ts'
 import { metadataOf, metadataRequest } from '../routing/metadata.ts'
 import { mutateWithinQuota } from '../within-quota.ts'
-import type { NamedValue } from './configs.ts'
+import { configsOf, type NamedValue } from './configs.ts'
 import { errorLines } from './errors.ts'
 
 export const TIMEOUT_MS = 30_000
@@ -67,10 +68,23 @@ async function expectedDeletions(client: Client, names: readonly string[]) {
     ...metadataRequest(names),
     includeTopicAuthorizedOperations: true,
   })
+  const spared = await protectedAmong(client, names)
   return topics.map(({ name, errorCode, topicAuthorizedOperations }) => {
     const isAllowed = (topicAuthorizedOperations & (1 << Operation.Delete)) !== 0
-    return { name, errorCode: errorCode || (isAllowed ? 0 : ErrorCode.TopicAuthorizationFailed), errorMessage: null }
+    const refusal = errorCode || (isAllowed ? 0 : ErrorCode.TopicAuthorizationFailed)
+    if (refusal !== 0 || !spared.has(name!)) return { name, errorCode: refusal, errorMessage: null }
+    return { name, errorCode: ErrorCode.PolicyViolation, errorMessage: protectedMessage(name!) }
   })
+}
+
+/** A user who may not describe a topic's configs learns of its protection only from the deletion itself. */
+async function protectedAmong(client: Client, names: readonly string[]): Promise<Set<string>> {
+  const resources = names.map((topic) => ({ topic }))
+  const results = await configsOf(client, resources, [PROTECTED])
+  const found = results.filter(({ configs }) =>
+    configs.some(({ name, value }) => name === PROTECTED && value === 'true'),
+  )
+  return new Set(found.map(({ resourceName }) => resourceName))
 }
 
 export async function deleteTopicsNamed(client: Client, names: readonly string[], isDryRun = false) {

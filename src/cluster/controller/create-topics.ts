@@ -14,6 +14,7 @@ import {
   validateManualAssignment,
 } from './assignment.ts'
 import type { ApiError, CommandOf, CreatedTopic, NewTopic, ResultOf } from './commands.ts'
+import { protectionByDefault, validateProtecting } from './deletion-protection.ts'
 import { DirectoryChoice } from './directory-choice.ts'
 import { clearedBy } from './eligible-replicas.ts'
 import type { ControllerState, Outcome } from './state.ts'
@@ -61,8 +62,11 @@ interface Plan {
 
 function createTopic(state: ControllerState, topic: NewTopic, plan: Plan): CreatedTopic {
   const { name, topicId } = topic
-  const configs = new Map(topic.configs.map((each) => [each.name, each.value]))
-  const error = validateName(state, name, plan) ?? validateConfigs(configs)
+  const configs = new Map(
+    [...protectionByDefault(state, name), ...topic.configs].map((each) => [each.name, each.value]),
+  )
+  const stored = Array.from(configs, ([key, value]) => ({ name: key, value }))
+  const error = validateName(state, name, plan) ?? validateConfigs(configs) ?? validateProtecting(state, stored)
   if (error !== null) return { name, error }
   const assignment = assignmentOf(state, topic, plan)
   if (isApiError(assignment)) return { name, error: assignment }

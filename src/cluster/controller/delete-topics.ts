@@ -5,6 +5,7 @@ import type { MetadataRecord } from '../../base/wire/generated/metadata-records.
 import { growthDeletionRecords } from '../metadata/growths.ts'
 import type { TopicImage } from '../metadata/topics.ts'
 import type { ApiError, CommandOf, DeletedTopic, ResultOf, TopicReference } from './commands.ts'
+import { validateDeletion } from './deletion-protection.ts'
 import { mirrorDeletionRecords } from './mirrors.ts'
 import type { ControllerState, Outcome } from './state.ts'
 
@@ -33,6 +34,8 @@ export function deleteTopics(
     if (references.get(topic)! > 1) {
       return { name, topicId, error: invalid('The provided topic name maps to an ID that was already supplied.') }
     }
+    const refusal = validateDeletion(state.image, name)
+    if (refusal !== null) return { name, topicId, error: refusal }
     records.push({ type: 'RemoveTopicRecord', topicId }, ...mirrorDeletionRecords(state.image, topic))
     for (const record of growthDeletionRecords(state.image, topicId)) records.push(record)
     return { name, topicId, error: null }

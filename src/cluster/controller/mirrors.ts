@@ -36,6 +36,7 @@ import type { ApiError, CommandOf, ResultOf } from './commands.ts'
 import { configRecords } from './configs/config-changes.ts'
 import { addedPartitions } from './create-partitions.ts'
 import { createTopics } from './create-topics.ts'
+import { validateProtecting } from './deletion-protection.ts'
 import { mirroredGrowthRecords } from './growth/mirrored-growth.ts'
 import { noChange } from './partition-change.ts'
 import { type ControllerState, type Outcome, PAUSE, type Parts } from './state.ts'
@@ -122,6 +123,8 @@ function alterTopic(state: ControllerState, change: Change): Decided {
   const configs = new Map(change.configs.map((each) => [each.name, each.value]))
   const message = validateTopicConfigs(configs)
   if (message !== null) return { code: ErrorCode.InvalidConfig, message }
+  const refusal = validateProtecting(state, change.configs)
+  if (refusal !== null) return refusal
   const added = partitionCount === topic.partitions.length ? [] : addedPartitions(state, name, partitionCount)
   if ('code' in added) return added
   const growth = mirroredGrowthRecords(image, change, topic.partitions.length)

@@ -13,6 +13,7 @@ import { allMirrors } from '../metadata/mirrors.ts'
 import type { PartitionImage, TopicImage } from '../metadata/topics.ts'
 import { forgetState, restoreState } from './balance/removed-brokers.ts'
 import type { ApiError, CommandOf, Registration, ResultOf } from './commands.ts'
+import { validateUnprotectingBroker } from './deletion-protection.ts'
 import { isElrEnabled } from './eligible-replicas.ts'
 import { UNREGISTER_CONTROLLER_VERSION, VERSION_FEATURE } from './features.ts'
 import { validateUnawareBroker } from './growth/obstacles.ts'
@@ -126,6 +127,7 @@ function validateRegistration(
   }
   return (
     validateUnawareBroker(state.image, registration.features) ??
+    validateUnprotectingBroker(state.image, registration.features) ??
     validateDirectories(state, registration) ??
     validateFeatures(state, registration)
   )

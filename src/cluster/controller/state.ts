@@ -10,10 +10,14 @@ export interface ControllerSettings {
   readonly partitionCountDefault: number
   readonly replicationFactorDefault: number
   readonly deleteTopicEnable: boolean
+  /** This applies unless the metadata has a value for all brokers. */
+  readonly protectsNewTopics?: boolean
   /** A command with more partitions is rejected before any memory is allocated for them. */
   readonly partitionsPerCommandMax: number
   /** The level of kraft.version: 1 for a dynamic quorum (KIP-853), and otherwise 0 or left out. */
   readonly kraftVersion?: number
+  /** Returns the quorum's present voters. If it is left out, every registered controller counts as one. */
+  readonly voterIds?: () => readonly number[]
   /** On a lone node this is null or left out. No other broker registers there, and no timer is needed. */
   readonly cluster?: ClusterSettings | null
 }

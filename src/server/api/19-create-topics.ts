@@ -19,15 +19,18 @@ import { type ControlContext, defineControlApi, type ForwardingContext } from '.
 import { errorFields, noTimeLeft } from './errors.ts'
 import { withinMutationQuota } from './mutation-quota.ts'
 import { divide, hasClusterWide, isTopicAllowed, silently, topicDenied } from './permissions.ts'
-import { authorizeReserved } from './reserved-configs.ts'
+import { authorizeReserved, validateForwardedProtection } from './reserved-configs.ts'
 import { topicConfigEntries } from './topic-config-entries.ts'
 
 const STRICT_QUOTA_VERSION = 6
 
-export const createTopics = defineControlApi(createTopicsCodec, create, { rejectForwarding: rejectReserved })
+export const createTopics = defineControlApi(createTopicsCodec, create, {
+  rejectForwarding: (request, context) =>
+    rejectAll(request, context, authorizeReserved) ?? rejectAll(request, context, validateForwardedProtection),
+})
 
 async function create(request: CreateTopicsRequest, context: ControlContext) {
-  const rejection = rejectReserved(request, context)
+  const rejection = rejectAll(request, context, authorizeReserved)
   if (rejection !== null) return rejection
   const { validateOnly, timeoutMs } = request
   const mayCreateAll = hasClusterWide(context, Operation.Create)
@@ -51,10 +54,10 @@ async function create(request: CreateTopicsRequest, context: ControlContext) {
   return { topics: results.map((topic) => result(topic, validateOnly, brokerConfigs, context)) }
 }
 
-/** A request is forwarded whole or not at all, so one reserved config rejects all its topics. */
-function rejectReserved({ topics }: CreateTopicsRequest, context: ForwardingContext) {
+/** A request is forwarded whole or not at all, so one refused config rejects all its topics. */
+function rejectAll({ topics }: CreateTopicsRequest, context: ForwardingContext, validate: typeof authorizeReserved) {
   for (const { configs } of topics) {
-    const error = authorizeReserved(configs, context)
+    const error = validate(configs, context)
     if (error !== null) return { topics: topics.map(({ name }) => result({ name, error }, false, new Map(), context)) }
   }
   return null

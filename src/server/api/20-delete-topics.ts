@@ -13,6 +13,7 @@ import { withinMutationQuota } from './mutation-quota.ts'
 import { hasClusterWide, isTopicAllowed, topicDenied } from './permissions.ts'
 
 const STRICT_QUOTA_VERSION = 5
+const MESSAGE_VERSION = 5
 const TOPIC_ID_VERSION = 6
 /** Before this version clients don't know TOPIC_DELETION_DISABLED. */
 const DELETION_DISABLED_VERSION = 3
@@ -32,6 +33,9 @@ export const deleteTopics = defineControlApi(deleteTopicsCodec, async (request, 
           submit: (topics) => context.submit('delete-topics', { topics }),
         })
       : topics.map((topic) => ({ ...topic, error: noTimeLeft }))
+  // The response has no room for the reason, so the log is the only place where the client's owner can find it.
+  for (const { error } of context.apiVersion < MESSAGE_VERSION ? deleted : [])
+    if (error?.code === ErrorCode.PolicyViolation) context.warn(error.message)
   const results = [...deleted, ...denials.filter((denial) => denial !== null)]
   const responses = results.map(({ name, topicId, error }) => ({
     name,

@@ -30,7 +30,7 @@ import type { ControlContext, ForwardingContext } from './define-api.ts'
 import { errorFields } from './errors.ts'
 import { lockOutBy, stoppedNodeBy } from './lock-out.ts'
 import { authorizeConfigs, clusterDenied, isClusterAllowed, isTopicAllowed, silently } from './permissions.ts'
-import { authorizeReserved } from './reserved-configs.ts'
+import { authorizeReserved, validateForwardedProtection } from './reserved-configs.ts'
 
 /** Kafka's numbers for operations. */
 const OPERATIONS: readonly ConfigChange['operation'][] = ['set', 'delete', 'append', 'subtract']
@@ -125,7 +125,10 @@ export async function rejectProtective(
   for (const { resourceType, resourceName, configs } of resources) {
     if (resourceType !== RESOURCE_TOPIC || !isTopicAllowed(silently(context), Operation.AlterConfigs, resourceName))
       continue
-    const error = authorizeReserved(configs.filter(isSet), context, context.image.configs.ofTopic(resourceName))
+    const given = configs.filter(isSet)
+    const error =
+      authorizeReserved(given, context, context.image.configs.ofTopic(resourceName)) ??
+      validateForwardedProtection(given, context)
     if (error !== null) return rejected(error)
   }
   const seen = new Set<string>()
@@ -157,7 +160,8 @@ function validateProtective({ resourceName, configs }: NamedConfigs, context: Fo
         resourceName === `${nodeId}` ? context.validateCordoned(value!) : 'must be sent to the broker that it is for'
     if (reason !== null) return authorizeBroker(resourceName, context) ?? invalid(`${name} ${reason}`)
   }
-  return null
+  const refusal = validateForwardedProtection(configs.filter(isSet), context)
+  return refusal && (authorizeBroker(resourceName, context) ?? refusal)
 }
 
 function validateLimits(

@@ -185,6 +185,8 @@ export interface ControlContext extends RequestContext {
   /** It is missing without millrace.state.secret. */
   readonly sealer?: Sealer | undefined
   queueNotices(): Promise<readonly QueueNotice[]>
+  /** Logs a warning, within the limit on lines that clients cause. */
+  warn(message: string): void
   /**
    * Serves a client's request that another broker has forwarded. Resolves to the response body, or to the error of the
    * envelope.

@@ -24,7 +24,7 @@ export function stoppedNodeBy(broker: string, changes: SettingChanges, context: 
   const { image } = context
   const voters = context.quorum().voters.map(({ id }) => ({ id, features: image.controllers.get(id)?.features ?? [] }))
   const earlier = [...image.brokers.all(), ...voters].find(
-    ({ id, features }) => (broker === '' || broker === `${id}`) && isEarlierRelease(features),
+    ({ id, features }) => (broker === '' || broker === `${id}`) && isEarlierRelease(features, '0.4.0'),
   )
   if (earlier === undefined) return null
   return `A limit of 0 would stop node ${earlier.id}, which runs an earlier release: upgrade it first`

@@ -6,6 +6,7 @@ import { isTrue, TIERED } from '../../base/config/tier/topic-tiering.ts'
 import { topicConfigs } from '../../base/config/topic-configs.ts'
 import { Operation } from '../../base/model/acl.ts'
 import type { ApiError } from '../../cluster/controller/commands.ts'
+import { validateAwareNodes } from '../../cluster/controller/deletion-protection.ts'
 import type { ForwardingContext } from './define-api.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
 
@@ -34,4 +35,9 @@ function reasonOf(configs: Configs, { brokerConfigs }: ForwardingContext): strin
   const setting = (key: string) => brokerConfigs.find(({ name }) => name === key)?.value
   const lacksStore = setting('process.roles') !== 'controller' && !setting('millrace.tier.url')
   return lacksStore ? `${TIERED}=true cannot work without millrace.tier.url` : null
+}
+
+/** A broker checks this before it forwards, because a controller of an earlier release would not say what is wrong. */
+export function validateForwardedProtection(configs: Configs, { image, quorum }: ForwardingContext): ApiError | null {
+  return validateAwareNodes(image, () => quorum().voters.map(({ id }) => id), configs)
 }

@@ -4,6 +4,7 @@
 //
 // Owner: the control thread.
 import { changeableDefaults } from '../../base/config/changeable-defaults.ts'
+import { PROTECTED_DEFAULT } from '../../base/config/deletion-protection.ts'
 import { listenerOfStoreSetting } from '../../base/config/security/stored-stores.ts'
 import type { Settings } from '../../base/config/settings.ts'
 import type { Log } from '../../base/observe/log.ts'
@@ -14,6 +15,8 @@ import { metadataNotices } from '../../cluster/metadata/notices.ts'
 import { type JudgedSettings, storedSettingsOf, tieredTopics } from '../../cluster/metadata/protections.ts'
 import { storedTopicDefault } from '../../cluster/metadata/topic-defaults.ts'
 
+type WarnedSettings = JudgedSettings & Pick<Settings, 'process.roles' | typeof PROTECTED_DEFAULT>
+
 /** `path` is the directory in which the metadata log was found. */
 export function warnOfMetadataElsewhere({ 'metadata.log.dir': configured }: Settings, path: string, log: Log): void {
   if (configured === null || configured === path) return
@@ -21,7 +24,7 @@ export function warnOfMetadataElsewhere({ 'metadata.log.dir': configured }: Sett
 }
 
 /** Returns a function that logs the warnings which have become true since its last call. */
-export function storedSettingsWarner(settings: JudgedSettings, image: MetadataImage, log: Log): () => void {
+export function storedSettingsWarner(settings: WarnedSettings, image: MetadataImage, log: Log): () => void {
   let logged: readonly string[] = []
   return () => {
     const warnings = [...warningsOf(settings, image)]
@@ -30,10 +33,11 @@ export function storedSettingsWarner(settings: JudgedSettings, image: MetadataIm
   }
 }
 
-function* warningsOf(
-  { given, security, tier, 'node.id': nodeId }: JudgedSettings,
-  image: MetadataImage,
-): Generator<string> {
+function* warningsOf(settings: WarnedSettings, image: MetadataImage): Generator<string> {
+  const { given, security, tier, 'node.id': nodeId } = settings
+  const isBrokerOnly = settings.cluster !== null && !settings['process.roles'].includes('controller')
+  if (isBrokerOnly && settings[PROTECTED_DEFAULT] && !image.configs.of(RESOURCE_BROKER, '')?.has(PROTECTED_DEFAULT))
+    yield `${PROTECTED_DEFAULT}=true has no effect on a node that is no controller: set it there, or for all brokers`
   const kinds = new Set(image.kept.map(kindOfKept))
   if (kinds.size > 0) yield `the metadata has ${[...kinds].join(', ')}: they are kept, but have no effect`
   if (security.authorizer === null && image.security.acls.count > 0) {

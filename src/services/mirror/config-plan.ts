@@ -1,13 +1,15 @@
 // Decides which configs to set on a mirror topic, from the configs of its topic in the source.
 //
 // A mirror copies effective values, and not only the topic's overrides. A default of the source's brokers, such as
-// endless retention, must still apply after a promotion. There are three exceptions:
+// endless retention, must still apply after a promotion. There are four exceptions:
 // - Replication, durability, tiering and `millrace.*` configs stay each cluster's own (`isLocalConfig`).
 // - Retention holds are merged with this cluster's (holds.ts).
+// - The protection from deletion is copied, and never removed: the mirror matters most once the source is deleted.
 // - A config that is unknown or invalid in this cluster is skipped, and gets a remark.
 //
 // Pure. topics.ts reads the configs of both clusters, calls this, and sends the result to the controller.
 
+import { PROTECTED } from '../../base/config/deletion-protection.ts'
 import { TIER_PAUSED, TIERED } from '../../base/config/tier/topic-tiering.ts'
 import { topicConfigs, validateTopicConfigs } from '../../base/config/topic-configs.ts'
 import { canonicalText } from '../../base/config/values.ts'
@@ -43,7 +45,7 @@ export function initialConfigs(sourceConfigs: TopicConfigs): ConfigUpdate[] {
   // A mirror topic is compacted from the start, so it needs its holds from the start too.
   const holds = missingHolds(sourceConfigs, []).filter(({ name, value }) => value !== topicConfigs.get(name)!.default)
 
-  return [...copied.map(toUpdate), ...holds.filter(isValidHere)]
+  return [...copied.map(toUpdate), ...holds.filter(isValidHere), ...missingProtection(sourceConfigs, [])]
 }
 
 /** Returns the configs to set on an existing mirror topic, and adds remarks about those that cannot be copied. */
@@ -74,7 +76,12 @@ export function changedConfigs(
   }
 
   const outdated = copyable.filter((config) => needsUpdate(config, localConfigs))
-  return [...outdated.map(toUpdate), ...holds.filter(isValidHere)]
+  return [...outdated.map(toUpdate), ...holds.filter(isValidHere), ...missingProtection(sourceConfigs, localConfigs)]
+}
+
+function missingProtection(sourceConfigs: TopicConfigs, localConfigs: TopicConfigs): ConfigUpdate[] {
+  const isMissing = isEnabled(sourceConfigs, PROTECTED) && !isEnabled(localConfigs, PROTECTED)
+  return isMissing ? [{ name: PROTECTED, value: 'true' }] : []
 }
 
 /** Returns whether the topic's brokers check produced records against the schema registry. */

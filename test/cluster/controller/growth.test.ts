@@ -194,6 +194,33 @@ test('a broker that keeps no order cannot join until the cuts are spent', () => 
   expect(play.register(4, EARLIER).error).toBeNull()
 })
 
+test('release 0.4.0 allows a growth, but shares no cluster with a protection from deletion', () => {
+  const previous = { features: rangesOf([...registeredFeatures, { ...GENERATION, maxVersion: 1 }]) }
+  const play = new GrowthPlay()
+  const protect = (value: string) => {
+    const topics = [
+      { name: 't1', changes: [{ name: 'millrace.deletion.protected', operation: 'set' as const, value }] },
+    ]
+    return play.do('alter-topic-configs', { topics, isWhole: false, validateOnly: false }).result[0]!.error?.message
+  }
+  expect(protect('true')).toBeUndefined()
+  expect(play.register(4, previous).error?.message).toMatch(
+    /would ignore millrace.deletion.protected=true of the topic t1/,
+  )
+  expect(protect('false')).toBeUndefined()
+  expect(play.register(4, previous).error).toBeNull()
+  expect(protect('true')).toMatch(/^Node 4 runs a release of millrace before 0.5.0/)
+  expect(play.grow(1, 2, { validateOnly: true })).toBeNull()
+
+  play.do('unregister-broker', { brokerId: 4 })
+  play.register(5)
+  expect(protect('true')).toMatch(/^Node 5 runs Apache Kafka/)
+  play.do('unregister-broker', { brokerId: 5 })
+  const controller = { controllerId: 6, incarnationId: uuid(6), listeners: [], zkMigrationReady: false }
+  play.do('register-controller', { ...controller, ...previous })
+  expect(protect('true')).toMatch(/^Node 6 runs/)
+})
+
 test('a release lasts until it is taken back, and a deletion leaves nothing of a growth', () => {
   const play = new GrowthPlay().growToCut(7)
   const alter = (type: 'release' | 'hold') => play.do('alter-growth', { topic: 't1', change: { type, group: 'g' } })

@@ -57,6 +57,21 @@ test.each(versionsOf(incrementalAlterConfigsApi))('v%i: single configs of a topi
   expect(own()).toEqual({ 'segment.ms': '7', 'cleanup.policy': 'delete,compact' })
 })
 
+test('the old request ends a protection from deletion only if it names it', async () => {
+  const { context, own } = await contextWithTopic()
+  const replace = (config: AlterableConfig) =>
+    alterWhole(
+      2,
+      { resources: [{ resourceType: TOPIC, resourceName: 't', configs: [config] }], validateOnly: false },
+      context,
+    )
+  await replace(change('millrace.deletion.protected', 'true'))
+  await replace(change('segment.ms', '7'))
+  expect(own()).toEqual({ 'millrace.deletion.protected': 'true', 'segment.ms': '7' })
+  await replace(change('millrace.deletion.protected', 'false'))
+  expect(own()).toEqual({ 'millrace.deletion.protected': 'false' })
+})
+
 test.each(versionsOf(alterConfigsApi))('v%i: the whole configuration of a topic', async (version) => {
   const { context, own } = await contextWithTopic()
   const resources = [{ resourceType: TOPIC!, resourceName: 't', configs: [change('segment.ms', '7')] }]

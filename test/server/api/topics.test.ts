@@ -83,6 +83,48 @@ test.each(versionsOf(deleteTopicsApi))('delete topics v%i', async (version) => {
   expect(context.image.topics.count).toBe(0)
 })
 
+const PROTECTED = 'millrace.deletion.protected'
+const protectedIf = (value: string) => ({ configs: [{ name: PROTECTED, value }] })
+
+test.each(versionsOf(deleteTopicsApi))('v%i spares only the protected topics, and says why', async (version) => {
+  const warnings: string[] = []
+  const context = await controlContext({ warn: (message) => warnings.push(message) })
+  const names = ['a', 'b', 'c']
+  await create(7, request(topic('a', protectedIf('true')), topic('b', protectedIf(' TRUE')), topic('c')), context)
+  const topics = [
+    { name: 'a', topicId: ZERO_UUID },
+    { name: null, topicId: context.image.topics.byName('b')!.topicId },
+    { name: 'c', topicId: ZERO_UUID },
+  ]
+  const { responses } = await remove(version, { topics, topicNames: names, timeoutMs: 1000 }, context)
+  expect(responses.map(({ errorCode }) => errorCode)).toEqual([ErrorCode.PolicyViolation, ErrorCode.PolicyViolation, 0])
+  expect(version < 5 ? warnings[1] : responses[1]!.errorMessage).toContain(`b has ${PROTECTED}=true`)
+  expect(names.filter((name) => context.image.topics.byName(name))).toEqual(['a', 'b'])
+})
+
+test('the default protects new topics for good, except internal ones and those that decline it', async () => {
+  const context = await controlContext()
+  const replaceDefaults = (...values: string[]) => {
+    const changes = values.map((value) => ({ name: `${PROTECTED}.default`, operation: 'set' as const, value }))
+    return context.submit('alter-broker-configs', {
+      brokers: [{ name: '', changes }],
+      isWhole: true,
+      validateOnly: false,
+    })
+  }
+  await create(7, request(topic('old')), context)
+  await replaceDefaults('true')
+  await replaceDefaults()
+  await create(7, request(topic('new'), topic('scratch', protectedIf('false'))), context)
+  await autoCreateTopics(context, ['auto', '__consumer_offsets'])
+  await replaceDefaults('false')
+  const names = ['old', 'new', 'scratch', 'auto', '__consumer_offsets']
+  expect(names.filter((name) => context.image.configs.ofTopic(name)?.get(PROTECTED) === 'true')).toEqual([
+    'new',
+    'auto',
+  ])
+})
+
 test('disabled deletion returns an error that the version knows', async () => {
   const context = await controlContext({}, false)
   const error = async (version: number) =>

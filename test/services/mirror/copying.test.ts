@@ -61,6 +61,17 @@ test("new topics, partitions and configs follow, with the source's defaults and 
   await expect.poll(() => configs('orders-2')).toMatch(/^segment\.ms +604800000 /m)
 })
 
+test('a protection from deletion is copied, and stays when the source ends it', async () => {
+  const deletion = async () => (await west.run('topic delete orders-2 --dry-run')).join()
+  await east.ok('config set --topic orders-2 millrace.deletion.protected=true')
+  await expect.poll(deletion).toMatch(/^exit 1.*millrace.deletion.protected=true/)
+  await east.ok('config set --topic orders-2 millrace.deletion.protected=false segment.ms=8888')
+  await expect.poll(async () => (await west.ok('config describe --topic orders-2')).join()).toContain('8888')
+  expect(await deletion()).toMatch(/^exit 1/)
+  await west.ok('config delete --topic orders-2 millrace.deletion.protected')
+  expect(await deletion()).toMatch(/^exit 0/)
+})
+
 test('DeleteRecords on an idle source reaches the mirror', async () => {
   await deleteRecords(east.client, 'orders', [[0, 1]])
   await west.untilRange('orders', 1, 4)

@@ -1,5 +1,6 @@
 // Plans the configs of a topic that exists.
 
+import { PROTECTED } from '../../../base/config/deletion-protection.ts'
 import { topicConfigs } from '../../../base/config/topic-configs.ts'
 import { canonicalText } from '../../../base/config/values.ts'
 import { CONFIG_DELETE, CONFIG_SET } from '../../../base/model/protocol-values.ts'
@@ -48,7 +49,7 @@ export function configStep(
     return changeOf(isOwn ? 'change' : 'add', key, old?.value ?? undefined, to)
   })
   const deleted = present
-    .filter((old) => prunes && old.configSource === OWN && !configs.has(old.name) && !THROTTLES.test(old.name))
+    .filter((old) => prunes && old.configSource === OWN && !configs.has(old.name) && isPrunable(old.name))
     .map((old) => changeOf('delete', old.name, old.value ?? undefined, inheritedOf(old)))
   const operations = [
     ...set.map(({ key, to }) => ({ name: key!, value: to!, configOperation: CONFIG_SET })),
@@ -63,6 +64,11 @@ export function configStep(
       return responses.flatMap(({ errorCode, errorMessage }) => errorLines(name, errorCode, errorMessage))
     },
   }
+}
+
+/** The brokers may have added the protection by default, so only a file that says `false` ends it. */
+function isPrunable(key: string): boolean {
+  return key !== PROTECTED && !THROTTLES.test(key)
 }
 
 function canonical(key: string, text: string): string {

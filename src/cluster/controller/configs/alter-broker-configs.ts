@@ -3,11 +3,13 @@
 // one can only be deleted. Pure.
 import { BALANCE_PAUSED, brokerStates, validateBalanceScope } from '../../../base/config/balance-definitions.ts'
 import { changeableDefaults, problemOfDynamicValue } from '../../../base/config/changeable-defaults.ts'
+import { PROTECTED_DEFAULT } from '../../../base/config/deletion-protection.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { MIN_INSYNC_REPLICAS } from '../../../base/model/protocol-values.ts'
 import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
 import { RESOURCE_BROKER, type ResourceConfigs } from '../../metadata/configs.ts'
 import type { ApiError, CommandOf, ConfigChanges, ResultOf } from '../commands.ts'
+import { validateProtecting } from '../deletion-protection.ts'
 import { clearedBy, isElrEnabled } from '../eligible-replicas.ts'
 import type { ControllerState, Outcome } from '../state.ts'
 import { applyChange, configRecords } from './config-changes.ts'
@@ -29,8 +31,8 @@ function alter(
   records: MetadataRecord[],
 ): ApiError | null {
   const before: ResourceConfigs = state.image.configs.of(RESOURCE_BROKER, resourceName) ?? new Map()
-  // A client that replaces all configs to change one does not mean to end a drain, a removal or a pause.
-  const isState = (name: string) => brokerStates.has(name) || name === BALANCE_PAUSED
+  // A client that replaces all configs to change one does not mean to end a drain, a removal, a pause or a protection.
+  const isState = (name: string) => brokerStates.has(name) || name === BALANCE_PAUSED || name === PROTECTED_DEFAULT
   const after = new Map(isWhole ? [...before].filter(([name]) => isState(name)) : before)
   for (const change of changes) {
     const error = applyChange(change, after, changeableDefaults.get(change.name))
@@ -38,13 +40,19 @@ function alter(
   }
   const changed = [...configRecords(RESOURCE_BROKER, resourceName, before, after)]
   for (const { name, value } of changed) {
-    const message = value === null ? null : validateBalanceScope(name, resourceName)
+    const message = value === null ? null : validateScope(name, resourceName)
     if (message !== null) return { code: ErrorCode.InvalidConfig, message }
     const error = validateValue(name, value) ?? validateMinIsr(state, resourceName, name, value)
     if (error !== null) return error
   }
-  records.push(...changed)
-  return null
+  const refusal = validateProtecting(state, changed)
+  if (refusal === null) records.push(...changed)
+  return refusal
+}
+
+function validateScope(name: string, broker: string): string | null {
+  if (name === PROTECTED_DEFAULT && broker !== '') return `${name} can only be set for all brokers`
+  return validateBalanceScope(name, broker)
 }
 
 /** The caller has already rejected values for all other settings. */

@@ -1,5 +1,6 @@
 // Decides AlterConfigs and IncrementalAlterConfigs for topics. A topic's resulting configs are validated as a whole. An
 // error leaves that topic unchanged, and does not affect the others. Pure.
+import { PROTECTED } from '../../../base/config/deletion-protection.ts'
 import { isTrue, RESTORE_CONFIGS, TIERED, validateTieringChange } from '../../../base/config/tier/topic-tiering.ts'
 import { topicConfigs, validateTopicConfigs } from '../../../base/config/topic-configs.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
@@ -9,6 +10,7 @@ import type { MetadataRecord } from '../../../base/wire/generated/metadata-recor
 import { RESOURCE_TOPIC, type ResourceConfigs } from '../../metadata/configs.ts'
 import { mirrorStateOf } from '../../metadata/mirrors.ts'
 import type { ApiError, CommandOf, ConfigChanges, ResultOf } from '../commands.ts'
+import { validateProtecting } from '../deletion-protection.ts'
 import { clearedBy } from '../eligible-replicas.ts'
 import { validateGrownConfigs } from '../growth/obstacles.ts'
 import type { ControllerState, Outcome } from '../state.ts'
@@ -32,10 +34,7 @@ function alter(
   records: MetadataRecord[],
 ): ApiError | null {
   const before: ResourceConfigs = state.image.configs.ofTopic(name) ?? new Map()
-  // An unknown config is not described, so only a request that names it removes it.
-  const after = new Map(
-    isWhole ? [...before].filter(([key]) => RESTORE_CONFIGS.includes(key) || !topicConfigs.has(key)) : before,
-  )
+  const after = new Map(isWhole ? [...before].filter(([key]) => isKeptUnlessNamed(key)) : before)
   for (const change of changes) {
     const error = applyChange(change, after, topicConfigs.get(change.name))
     if (error !== null) return error
@@ -55,8 +54,17 @@ function alter(
       code: ErrorCode.PolicyViolation,
       message: `${copied.name} follows the source. ${readOnlyMessage(name, mirror)}`,
     }
-  records.push(...changed)
-  return null
+  const refusal = validateProtecting(state, changed)
+  if (refusal === null) records.push(...changed)
+  return refusal
+}
+
+/**
+ * A client that replaces all configs to change one does not mean to end a protection. It cannot know of the others,
+ * which are not described as the topic's own.
+ */
+function isKeptUnlessNamed(name: string): boolean {
+  return name === PROTECTED || RESTORE_CONFIGS.includes(name) || !topicConfigs.has(name)
 }
 
 function validateName(name: string): ApiError | null {

@@ -10,7 +10,7 @@ import type { ResourceConfigs } from '../../metadata/configs.ts'
 import { grownTopicIds, storedGrowthOf } from '../../metadata/growths.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import type { ApiError } from '../commands.ts'
-import { isApacheKafka, isEarlierRelease } from '../features.ts'
+import { softwareBefore } from '../features.ts'
 
 const REVIVED_KEYS = 'With compaction, a key that is deleted in its new partition would come back from the old one.'
 
@@ -37,7 +37,7 @@ export function obstacleInNodes({ brokers, controllers }: MetadataImage): ApiErr
     ...Array.from(controllers, ([id, { features }]) => ({ name: `Controller ${id}`, features })),
   ]
   for (const { name, features } of nodes) {
-    const software = unawareSoftware(features)
+    const software = softwareBefore(features, '0.4.0')
     if (software !== null) return refused(`${name} runs ${software}, which does not keep keys in order.`)
   }
   const hasEngine = [...brokers.all()].some(({ endPoints }) =>
@@ -48,7 +48,7 @@ export function obstacleInNodes({ brokers, controllers }: MetadataImage): ApiErr
 
 /** Returns why a broker with these features must not join the cluster, or null. */
 export function validateUnawareBroker(image: MetadataImage, features: readonly BrokerFeature[]): ApiError | null {
-  const software = unawareSoftware(features)
+  const software = softwareBefore(features, '0.4.0')
   if (software === null) return null
   for (const topicId of grownTopicIds(image)) {
     const growth = storedGrowthOf(image, topicId)
@@ -85,9 +85,4 @@ export function validatePlainAddition(image: MetadataImage, name: string): ApiEr
 
 function howToForget(name: string): string {
   return `\`millrace topic grow ${name} --forget\` gives the order up.`
-}
-
-function unawareSoftware(features: readonly BrokerFeature[]): string | null {
-  if (isApacheKafka(features)) return 'Apache Kafka'
-  return isEarlierRelease(features) ? 'a release of millrace before 0.4.0' : null
 }

@@ -46,7 +46,7 @@ export interface ControlContextOptions
 }
 
 /** The context that all requests share, and the gate that they pass. */
-export type SharedContext = Omit<ControlContext, 'apiVersion' | 'caller' | 'authorizer' | 'serveForwarded'> & {
+export type SharedContext = Omit<ControlContext, 'apiVersion' | 'caller' | 'authorizer' | 'serveForwarded' | 'warn'> & {
   readonly gate: Gate
   readonly audit: AuditLog
 }

@@ -349,6 +349,7 @@ export class ControlPlane {
     const { quorum } = this
     return {
       ...this.#options.settings,
+      voterIds: () => quorum.describe().voters.map(({ id }) => id),
       // kraft.version may rise within a term.
       get kraftVersion() {
         return quorum.kraftVersion

@@ -139,7 +139,7 @@ export class ControlRequests {
   }
 
   async #bodyOf(apis: ApiTable, request: BareRequest): Promise<Uint8Array> {
-    const { shared, forwarding, errors } = this.#options
+    const { shared, forwarding, errors, log } = this.#options
     const { apiKey, apiVersion, caller, body } = request
     const api = apis.cold.get(apiKey) as Extract<ColdApi, { runsOn: 'control' }>
     const reader = new Reader()
@@ -148,7 +148,8 @@ export class ControlRequests {
     // A request that will be forwarded is decoded too, so that a malformed one stops here.
     const decoded = api.readRequest(reader, apiVersion)
     const isForController = apis.kind === 'broker' && forwarding !== null && isForwarded(apiKey)
-    const context = { ...shared, apiVersion, caller, authorizer: shared.gate.authorizerOf(apiKey) }
+    const warn = (message: string) => log.write('warn', () => ({ clientId: shown(caller.clientId ?? '') }), message)
+    const context = { ...shared, apiVersion, caller, warn, authorizer: shared.gate.authorizerOf(apiKey) }
     const rejection = isForController ? ((await api.rejectForwarding?.(decoded, context)) ?? null) : null
     if (isForController && rejection === null) {
       const responseBody = await forwarding.forward(request)

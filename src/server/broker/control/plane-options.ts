@@ -77,6 +77,7 @@ function controllerSettings(
     partitionCountDefault: settings['num.partitions'],
     replicationFactorDefault: settings['default.replication.factor'],
     deleteTopicEnable: settings['delete.topic.enable'],
+    protectsNewTopics: settings['millrace.deletion.protected.default'],
     partitionsPerCommandMax: PARTITIONS_PER_COMMAND_MAX,
     cluster:
       cluster === null

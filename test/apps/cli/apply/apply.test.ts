@@ -39,6 +39,18 @@ test('a user who may create the topics but not the ACLs changes nothing', async 
   )
 })
 
+test('pruning neither deletes a protected topic nor ends its protection', async () => {
+  await millrace(`topic create ledger --config millrace.deletion.protected=true ${admin()}`)
+  writeFileSync(file, 'topics: {ledger: }')
+  expect((await millrace(`apply ${file} --yes --prune configs ${admin()}`))[0]).toBe('exit 0')
+  writeFileSync(file, 'topics: {fresh: }')
+  expect(await millrace(`apply ${file} --yes --prune topics ${admin()}`)).toEqual([
+    'exit 1',
+    expect.stringContaining('ledger has millrace.deletion.protected=true'),
+    '! millrace: nothing was changed',
+  ])
+})
+
 test("more ACLs than one request takes are pruned: denies late, and the user's own right last", async () => {
   const apply = (acls: string, flags: string) => {
     writeFileSync(file, `acls: [${acls}]`)

@@ -1,0 +1,71 @@
+// Decides which topics are protected from deletion, and when they may become so. Pure.
+//
+// Invariant: no broker that would ignore the protection is registered while a topic has it. Only the active controller
+// deletes topics, but a broker may be a controller too, and Apache Kafka drops configs that it does not know.
+
+import { PROTECTED, PROTECTED_DEFAULT, protectedMessage } from '../../base/config/deletion-protection.ts'
+import { isTrue } from '../../base/config/tier/topic-tiering.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
+import { isInternalTopic } from '../../base/model/internal-topics.ts'
+import { RESOURCE_BROKER, RESOURCE_TOPIC } from '../metadata/configs.ts'
+import type { MetadataImage } from '../metadata/image.ts'
+import type { ApiError } from './commands.ts'
+import { type RegisteredRanges, softwareBefore } from './features.ts'
+import type { ControllerState } from './state.ts'
+
+const SINCE_RELEASE = '0.5.0'
+
+type Changes = readonly { readonly name: string; readonly value: string | null }[]
+
+export function validateDeletion({ configs }: MetadataImage, topic: string): ApiError | null {
+  if (!isTrue(configs.ofTopic(topic), PROTECTED)) return null
+  return { code: ErrorCode.PolicyViolation, message: protectedMessage(topic) }
+}
+
+/** Returns the configs that a new topic gets unless it names them. */
+export function protectionByDefault({ image, settings }: ControllerState, topic: string): Changes {
+  const stored = image.configs.of(RESOURCE_BROKER, '')
+  const isOn = stored?.has(PROTECTED_DEFAULT) ? isTrue(stored, PROTECTED_DEFAULT) : settings.protectsNewTopics
+  // Groups and transactions need their topics even while an upgrade does not allow the protection.
+  return isOn && !isInternalTopic(topic) ? [{ name: PROTECTED, value: 'true' }] : []
+}
+
+/** Returns why the controller must not store these configs of a topic or of the brokers, or null. */
+export function validateProtecting({ image, settings }: ControllerState, changes: Changes): ApiError | null {
+  if ((settings.cluster ?? null) === null) return null
+  return validateAwareNodes(image, () => settings.voterIds?.() ?? [...image.controllers.keys()], changes)
+}
+
+/**
+ * A node that is down counts too, since it would return without the rule. Of the controllers only the voters count,
+ * because a registration outlasts the removal from the quorum.
+ */
+export function validateAwareNodes(
+  { brokers, controllers }: MetadataImage,
+  voterIds: () => readonly number[],
+  changes: Changes,
+): ApiError | null {
+  const protecting = changes.find(
+    ({ name, value }) => (name === PROTECTED || name === PROTECTED_DEFAULT) && value?.trim().toLowerCase() === 'true',
+  )
+  if (protecting === undefined) return null
+
+  const voters = voterIds().map((id) => ({ id, features: controllers.get(id)?.features ?? [] }))
+  for (const { id, features } of [...brokers.all(), ...voters]) {
+    const software = softwareBefore(features, SINCE_RELEASE)
+    if (software === null) continue
+    const message = `Node ${id} runs ${software}, which would ignore ${protecting.name}=true. Upgrade or remove it first.`
+    return { code: ErrorCode.PolicyViolation, message }
+  }
+  return null
+}
+
+/** Returns why a broker with these features must not join the cluster, or null. */
+export function validateUnprotectingBroker({ configs }: MetadataImage, features: RegisteredRanges): ApiError | null {
+  const software = softwareBefore(features, SINCE_RELEASE)
+  if (software === null) return null
+  const topic = [...configs.all()].find((each) => each.type === RESOURCE_TOPIC && isTrue(each.configs, PROTECTED))
+  if (topic === undefined) return null
+  const message = `The broker runs ${software}, which would ignore ${PROTECTED}=true of the topic ${topic.name}.`
+  return { code: ErrorCode.UnsupportedVersion, message }
+}
