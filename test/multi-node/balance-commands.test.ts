@@ -5,6 +5,7 @@ import { readFileSync } from 'node:fs'
 import { afterAll, expect, test } from 'vitest'
 import { alterPartitionReassignmentsApi } from '../../src/base/wire/generated/45-alter-partition-reassignments.ts'
 import type { Balance } from '../../src/client/admin/health/report.ts'
+import { describeConfigs, incrementalAlterConfigs } from '../../src/client/apis.ts'
 import { connect, upTo, valuesIn } from '../apps/node-api/package.ts'
 import { partitionsOf } from '../kit/admin.ts'
 import { millraceCommand } from '../kit/broker-process.ts'
@@ -86,6 +87,31 @@ test('the log level changes at runtime, on the shards too', async () => {
   expect(await isLogged('unheard')).toBe(false)
   await millrace('config delete --broker 2 millrace.log.level')
   await expect.poll(() => isLogged('audible')).toBe(true)
+
+  // The broker keeps the change of its logger, and forwards the other.
+  const logger = { resourceType: 8, resourceName: '2' }
+  const resources = [
+    { ...logger, configs: [{ name: 'root', value: 'ERROR', configOperation: 0 }] },
+    {
+      resourceType: 2,
+      resourceName: 'orders',
+      configs: [{ name: 'segment.ms', value: '7777777', configOperation: 0 }],
+    },
+  ]
+  await cluster.withClient(2, async (client) => {
+    const { responses } = await client.request(incrementalAlterConfigs, { resources, validateOnly: false })
+    expect(responses).toMatchObject([{ errorCode: 0 }, { errorCode: 0 }])
+    const options = { includeSynonyms: false, includeDocumentation: false }
+    const { results } = await client.request(describeConfigs, {
+      resources: [{ ...logger, configurationKeys: null }],
+      ...options,
+    })
+    expect(results[0]!.configs).toMatchObject([{ name: 'root', value: 'ERROR', configSource: 6 }])
+  })
+  expect(await millrace('config describe --topic orders')).toContain('7777777')
+  expect(await isLogged('silenced')).toBe(false)
+  await millrace('config set --broker 2 millrace.log.level=info')
+  await expect.poll(() => isLogged('restored')).toBe(true)
 })
 
 test("an operator's throttle takes the place of the default one, and stays", async () => {

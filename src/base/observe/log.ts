@@ -8,7 +8,9 @@ import type { DestinationStream, Logger } from 'pino'
 import { requireLibrary } from '../lib/libraries.ts'
 import { prettyStream } from './pretty.ts'
 
-export type LogLevel = 'trace' | 'debug' | 'info' | 'warn' | 'error' | 'fatal'
+export const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error', 'fatal'] as const
+
+export type LogLevel = (typeof LOG_LEVELS)[number]
 
 /** `log.warn({ partition }, 'what happened')`; an error goes into `err`. */
 export type Log = Pick<Logger, LogLevel | 'isLevelEnabled'> & {

@@ -6,6 +6,8 @@ import { HIDDEN_BROKER } from '../../base/wire/metadata-record.ts'
 /** These are Kafka's numbers for the types of config resource. */
 export const RESOURCE_TOPIC = 2
 export const RESOURCE_BROKER = 4
+/** No record has this type, because a node keeps the level of its logger only in memory. */
+export const RESOURCE_BROKER_LOGGER = 8
 export const RESOURCE_CLIENT_METRICS = 16
 export const RESOURCE_GROUP = 32
 

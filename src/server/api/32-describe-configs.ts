@@ -1,5 +1,5 @@
-// DescribeConfigs (key 32), versions 1-4: the configs of topics, groups, client metrics subscriptions and this broker,
-// with the source of each value. Runs on the control thread.
+// DescribeConfigs (key 32), versions 1-4: the configs of topics, groups, client metrics subscriptions, this broker
+// and its logger, with the source of each value. Runs on the control thread.
 //
 //   v1  source and synonyms       v3  type and documentation       v4  flexible encoding
 import { changeableDefaults } from '../../base/config/changeable-defaults.ts'
@@ -22,11 +22,13 @@ import type { ApiError } from '../../cluster/controller/commands.ts'
 import { validateTopicName } from '../../cluster/controller/topic-names.ts'
 import {
   RESOURCE_BROKER,
+  RESOURCE_BROKER_LOGGER,
   RESOURCE_CLIENT_METRICS,
   RESOURCE_GROUP,
   RESOURCE_TOPIC,
 } from '../../cluster/metadata/configs.ts'
 import { type BrokerConfig, effectiveConfigs, groupSettingsOf } from './broker-config.ts'
+import { ROOT_LOGGER, validateLoggerNode } from './broker-loggers.ts'
 import { type ControlContext, defineControlApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
 import { authorizeConfigs } from './permissions.ts'
@@ -82,6 +84,8 @@ function describe(
       return describeTopic(resourceName, context, brokerConfigs)
     case RESOURCE_BROKER:
       return describeBroker(resourceName, context, brokerConfigs)
+    case RESOURCE_BROKER_LOGGER:
+      return validateLoggerNode(resourceName, context) ?? [describeLogger(context)]
     case RESOURCE_CLIENT_METRICS:
       return resourceName === '' ? unnamed('Client metrics subscription') : describeSubscription(resourceName, context)
     case RESOURCE_GROUP:
@@ -113,6 +117,10 @@ function describeTopic(
     configType: typeNumbers[definition.type],
     documentation: definition.documentation,
   }))
+}
+
+function describeLogger({ logLevel }: ControlContext): DescribeConfigsResourceResult {
+  return { ...storedConfig([ROOT_LOGGER, logLevel.current.toUpperCase()], ConfigSource.logger, 'STRING'), synonyms: [] }
 }
 
 function describeSubscription(subscription: string, { image }: ControlContext): DescribeConfigsResourceResult[] {

@@ -1,17 +1,37 @@
 // IncrementalAlterConfigs (key 44), versions 0-1: changes single configs of a resource (KIP-339). Runs on the control
 // thread, and responds when the change is committed.
-import { incrementalAlterConfigsCodec } from '../../base/wire/generated/44-incremental-alter-configs.ts'
+import { requestBody, responseOf } from '../../base/wire/bodies.ts'
+import {
+  type IncrementalAlterConfigsRequest,
+  incrementalAlterConfigsCodec,
+} from '../../base/wire/generated/44-incremental-alter-configs.ts'
 import { alterConfigs, rejectProtective } from './alter-configs.ts'
+import { alterLoggers, isLogger } from './broker-loggers.ts'
 import { serveControllerCall } from './controller-calls.ts'
-import { defineControlApi } from './define-api.ts'
+import { type ControlContext, defineControlApi } from './define-api.ts'
 import { serveMirrorChanges } from './mirrors.ts'
 
 export const incrementalAlterConfigs = defineControlApi(
   incrementalAlterConfigsCodec,
-  async ({ resources, validateOnly, mirrorChanges, call }, context) => {
+  async (request, context) => {
+    const { resources, validateOnly, mirrorChanges, call } = request
     if (call) return { responses: [], callResult: await serveControllerCall(call, context) }
     if (mirrorChanges) return { responses: await serveMirrorChanges(mirrorChanges, validateOnly, context) }
-    return { responses: await alterConfigs(resources, false, validateOnly, context) }
+    const ofLoggers = alterLoggers(resources.filter(isLogger), validateOnly, context)
+    const others = resources.filter((each) => !isLogger(each))
+    return { responses: [...ofLoggers, ...(await alterStored({ ...request, resources: others }, context))] }
   },
-  { rejectForwarding: (request, context) => rejectProtective(request, false, context) },
+  {
+    isServedHere: ({ resources, mirrorChanges, call }) => !call && !mirrorChanges && resources.some(isLogger),
+    rejectForwarding: (request, context) => rejectProtective(request, false, context),
+  },
 )
+
+/** Java's client sends the changes of a broker's logger and of its configs in one request. */
+async function alterStored(request: IncrementalAlterConfigsRequest, context: ControlContext) {
+  const { resources, validateOnly } = request
+  if (resources.length === 0) return []
+  if (context.forwardRest === undefined) return alterConfigs(resources, false, validateOnly, context)
+  const body = await context.forwardRest(requestBody(incrementalAlterConfigsCodec, request))
+  return responseOf(incrementalAlterConfigsCodec, body).responses
+}

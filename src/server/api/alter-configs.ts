@@ -52,7 +52,7 @@ interface NamedConfigs extends Omit<AlteredResource, 'configs'> {
   readonly configs: readonly (Omit<AlteredConfig, 'configOperation'> & Partial<AlteredConfig>)[]
 }
 
-interface AlteredResourceResult {
+export interface AlteredResourceResult {
   errorCode: ErrorCode
   errorMessage: string | null
   resourceType: number
@@ -244,7 +244,7 @@ function validateResource(
       if (given.some(({ name }) => brokerStates.has(name)) && !isClusterAllowed(context, Operation.Alter))
         return clusterDenied
       return (
-        validateBrokerId(resourceName, context) ??
+        validateNodeId(resourceName, configs, context) ??
         validateDynamic(given) ??
         validateCordoning(resourceName, given, context)
       )
@@ -259,11 +259,19 @@ function validateResource(
   }
 }
 
-/** The empty name stands for all brokers. A controller accepts the id of any registered broker. */
-function validateBrokerId(name: string, { nodeId, image }: ControlContext): ApiError | null {
+/**
+ * The empty name stands for all brokers. A controller accepts the id of any registered broker, and for the log level
+ * also that of another controller.
+ */
+function validateNodeId(
+  name: string,
+  configs: readonly AlteredConfig[],
+  { nodeId, image }: ControlContext,
+): ApiError | null {
   if (name === '') return null
   if (!/^-?\d{1,10}$/.test(name)) return invalid(`Node id must be an integer, but it is: ${name}`)
   if (Number(name) === nodeId || image.brokers.get(Number(name)) !== undefined) return null
+  if (image.controllers.has(Number(name)) && configs.every((each) => each.name === 'millrace.log.level')) return null
   return invalid(`Unexpected broker id, expected ${nodeId}, but received ${name}`)
 }
 

@@ -14,6 +14,7 @@ import type { LinkReport } from '../../base/model/links.ts'
 import type { MirrorQuery } from '../../base/model/mirror.ts'
 import type { Uuid } from '../../base/model/uuid.ts'
 import type { NodeLoad } from '../../base/observe/load.ts'
+import type { LogLevel } from '../../base/observe/log.ts'
 import type { Login } from '../../base/sasl/server/login.ts'
 import type { Codec, Unthrottled } from '../../base/wire/codec.ts'
 import type { BalanceReport } from '../../base/wire/generated/46-list-partition-reassignments.ts'
@@ -185,6 +186,12 @@ export interface ControlContext extends RequestContext {
   /** It is missing without millrace.state.secret. */
   readonly sealer?: Sealer | undefined
   queueNotices(): Promise<readonly QueueNotice[]>
+  readonly logLevel: { readonly current: LogLevel; set(level: LogLevel): void }
+  /**
+   * Sends the controller's part of a request that `isServedHere`, and resolves to the response body. It is missing
+   * where this node decides that part itself.
+   */
+  readonly forwardRest?: ((rest: Omit<BareRequest, 'caller'>) => Promise<Uint8Array>) | undefined
   /** Logs a warning, within the limit on lines that clients cause. */
   warn(message: string): void
   /**
@@ -259,6 +266,8 @@ export interface ShardApi<Request, Response> extends HandledApi<Request, Respons
 
 export interface ControlApi<Request, Response> extends HandledApi<Request, Response, ControlContext> {
   readonly runsOn: 'control'
+  /** Returns whether a broker serves this request itself, although it forwards others of the API. */
+  isServedHere?(request: Request): boolean
   /**
    * Runs on a broker before it forwards the request to the active controller, which may be Apache Kafka's. Null lets it
    * pass.
@@ -293,7 +302,8 @@ export function defineControlApi<Request, Response>(
   codec: Codec<Request, Response>,
   handle: NoInfer<ControlApi<Request, Response>['handle']>,
   options?: NoInfer<
-    (Guard<Request, Response> | { clusterOperation?: never }) & Pick<ControlApi<Request, Response>, 'rejectForwarding'>
+    (Guard<Request, Response> | { clusterOperation?: never }) &
+      Pick<ControlApi<Request, Response>, 'isServedHere' | 'rejectForwarding'>
   >,
 ): ControlApi<Request, Response> {
   return { ...codec, ...options, runsOn: 'control', handle }

@@ -6,6 +6,7 @@ import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { ApiError } from '../../cluster/controller/commands.ts'
 import {
   RESOURCE_BROKER,
+  RESOURCE_BROKER_LOGGER,
   RESOURCE_CLIENT_METRICS,
   RESOURCE_GROUP,
   RESOURCE_TOPIC,
@@ -108,6 +109,7 @@ export function authorizeConfigs(
     case RESOURCE_GROUP:
       return isGroupAllowed(context, operation, resourceName) ? null : groupDenied
     case RESOURCE_BROKER:
+    case RESOURCE_BROKER_LOGGER:
     case RESOURCE_CLIENT_METRICS:
       return isClusterAllowed(context, operation) ? null : clusterDenied
     default:

@@ -13,6 +13,7 @@ export const ConfigSource = {
   brokersDefault: 3,
   server: 4,
   default: 5,
+  logger: 6,
   subscription: 7,
   group: 8,
 } as const

@@ -55,7 +55,7 @@ import { LoneMembership } from './lifecycle/lone-membership.ts'
 import type { Membership } from './lifecycle/membership.ts'
 import { listenAddress } from './listen-address.ts'
 import { type BoundListener, Listeners } from './listeners.ts'
-import { followLogLevel } from './log-level.ts'
+import { NodeLogLevel } from './log-level.ts'
 import { needsValidation } from './metadata-guard.ts'
 import { NodeConnector } from './node-connector.ts'
 import { lastRunOf, registrationOf } from './registration.ts'
@@ -136,6 +136,7 @@ async function start(broker: LocalBroker, topics: readonly WantedTopic[] = []): 
 class LocalBroker implements EngineBroker {
   readonly #settings: Settings
   readonly #log: Log
+  readonly #logLevel: NodeLogLevel
   readonly #engine: CallingThread | null
   /** The rate-limited log for events that clients cause. */
   readonly #clientLog: LimitedLog
@@ -171,6 +172,7 @@ class LocalBroker implements EngineBroker {
   constructor(settings: Settings, log: Log, where: ShardsPlace, engine: CallingThread | null, faults?: RequestFaults) {
     this.#settings = settings
     this.#log = log
+    this.#logLevel = new NodeLogLevel(log, settings)
     this.#engine = engine
     const linesMax = settings['millrace.log.client.lines.max']
     this.#clientLog = new LimitedLog(log, linesMax, () => this.#env.clock.nowMs())
@@ -328,6 +330,7 @@ class LocalBroker implements EngineBroker {
       directories,
       requests: this.#controlRequests(plane, directories),
       security: this.#security,
+      logLevel: this.#logLevel,
       chargeMirror: this.#services.mirrors.charge,
       areRegistered: (subject, ids) => registry!.areRegistered(subject, ids),
       runEpoch,
@@ -508,7 +511,7 @@ class LocalBroker implements EngineBroker {
       onUncleanElection: (what) => this.#log.warn(what),
     })
     this.#plane = plane
-    followLogLevel(this.#log, plane.image, settings)
+    this.#logLevel.follow(plane.image)
     await this.#security.follow(plane)
     plane.failed.then((error) => this.#fail(error))
     await this.#controllers?.serve(plane, this.#controlRequests(plane, directories))
@@ -544,6 +547,7 @@ class LocalBroker implements EngineBroker {
         directories,
         security: this.#security,
         shards: this.#shards,
+        logLevel: this.#logLevel,
         balancer: () => this.#controllers?.balancer ?? null,
         queueNotices: async () => (await shardStates()).flatMap((each) => each.queueNotices),
         links: async () => (await this.#membership.links?.report()) ?? NO_LINKS,

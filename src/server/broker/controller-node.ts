@@ -27,7 +27,7 @@ import { SnapshotThread } from './control/snapshot-thread.ts'
 import { DataDirectories } from './directories/data-directories.ts'
 import { MetricsPort } from './http/metrics-port.ts'
 import type { BoundListener } from './listeners.ts'
-import { followLogLevel } from './log-level.ts'
+import { NodeLogLevel } from './log-level.ts'
 import { NodeConnector } from './node-connector.ts'
 import type { RunningNode } from './running-node.ts'
 import { NodeSecurity } from './security/node-security.ts'
@@ -139,7 +139,8 @@ class ControllerNode implements RunningNode {
     })
     this.#plane = plane
     await copyIdentity(env.disk, path)
-    followLogLevel(this.#log, plane.image, settings)
+    const logLevel = new NodeLogLevel(this.#log, settings)
+    logLevel.follow(plane.image)
     await security.follow(plane)
     plane.forgetDeletions()
     plane.failed.then((error) => this.#fail(error))
@@ -151,6 +152,7 @@ class ControllerNode implements RunningNode {
       directories,
       security,
       shards: null,
+      logLevel,
       balancer: () => listeners.balancer,
       links: async () => NO_LINKS,
       load: () => null,

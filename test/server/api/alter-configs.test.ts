@@ -102,7 +102,10 @@ test.each([
   ['all brokers', BROKER, '', [change('num.io.threads', '9')], rejected, /^Cannot update these configs dynamically/],
   ['another broker', BROKER, '2', [], rejected, 'Unexpected broker id, expected 1, but received 2'],
   ['no broker', BROKER, 'one', [], rejected, 'Node id must be an integer, but it is: one'],
-  ['a logger', BROKER_LOGGER, '1', [change('root', 'DEBUG')], rejected, 'Unknown resource type 8'],
+  ['a logger', BROKER_LOGGER, '1', [change('kafka', 'DEBUG')], ErrorCode.InvalidConfig, 'no logger kafka'],
+  ['a log level', BROKER_LOGGER, '1', [change('root', 'LOUD')], ErrorCode.InvalidConfig, 'none of TRACE, DEBUG'],
+  ['no log level', BROKER_LOGGER, '1', [change('root', null, DELETE)], rejected, 'can only be set'],
+  ["another node's logger", BROKER_LOGGER, '2', [change('root', 'DEBUG')], rejected, 'This is node 1'],
   ['client metrics', CLIENT_METRICS, 'm', [change('metric', '*')], rejected, /^Unknown client metrics configuration/],
   ['nameless client metrics', CLIENT_METRICS, '', [], rejected, "Subscription name can't be empty"],
   ['a group', GROUP, 'g', [change('a', '1')], ErrorCode.InvalidConfig, 'Unknown group config name: a'],
@@ -114,6 +117,19 @@ test.each([
   const { responses } = await alterSingle(1, { resources, validateOnly: false }, context)
   expect(responses).toEqual([{ errorCode, errorMessage: expect.stringMatching(words), resourceType, resourceName }])
   expect(own()).toEqual({ 'retention.ms': '5' })
+})
+
+test('a logger changes only with AlterConfigs on the cluster, and not in a trial', async () => {
+  const levels: string[] = []
+  const context = await controlContext({ logLevel: { current: 'info', set: (level) => levels.push(level) } })
+  const resources = [{ resourceType: BROKER_LOGGER, resourceName: '1', configs: [change('root', 'DEBUG')] }]
+  const authorizer = { ...context.authorizer, allows: () => false }
+  const denied = await alterSingle(1, { resources, validateOnly: false }, { ...context, authorizer })
+  expect(denied.responses).toMatchObject([{ errorCode: ErrorCode.ClusterAuthorizationFailed }])
+  await alterSingle(1, { resources, validateOnly: true }, context)
+  expect(levels).toEqual([])
+  await alterSingle(1, { resources, validateOnly: false }, context)
+  expect(levels).toEqual(['debug'])
 })
 
 test('a config that is not set may be deleted from any resource', async () => {

@@ -201,6 +201,7 @@ export async function controlContext(
     tier: async () => null,
     queueNotices: async () => [],
     links: async () => NO_LINKS,
+    logLevel: { current: 'info', set() {} },
     warn() {},
     serveForwarded: async () => ErrorCode.UnsupportedVersion,
     ...change,

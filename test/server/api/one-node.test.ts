@@ -215,8 +215,8 @@ test('topics and brokers have configs; v0 lists only client metrics', async () =
     return [errorCode, ...configResources.map(({ resourceType, resourceName }) => `${resourceType} ${resourceName}`)]
   }
   expect(await found(0)).toEqual([0])
-  expect(await found(1)).toEqual([0, '4 1', '2 a'])
+  expect(await found(1)).toEqual([0, '4 1', '8 1', '2 a'])
   expect(await found(1, 2)).toEqual([0, '2 a'])
-  expect(await found(1, 8, 16, 32)).toEqual([0])
+  expect(await found(1, 8, 16, 32)).toEqual([0, '8 1'])
   expect(await found(1, 2, 99)).toEqual([ErrorCode.UnsupportedVersion])
 })

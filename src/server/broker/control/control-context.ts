@@ -34,7 +34,10 @@ interface ShardQueries
 }
 
 export interface ControlContextOptions
-  extends Pick<ControlContext, 'load' | 'tier' | 'store' | 'mirrors' | 'queueNotices' | 'balancer' | 'links'> {
+  extends Pick<
+    ControlContext,
+    'load' | 'tier' | 'store' | 'mirrors' | 'queueNotices' | 'balancer' | 'links' | 'logLevel'
+  > {
   readonly env: Env
   readonly settings: Settings
   readonly plane: ControlPlane
@@ -92,6 +95,7 @@ export function controlContext(options: ControlContextOptions): SharedContext {
     isCordoned: (path) => isCordoned(dynamicSetting(plane.image.configs, settings, CORDONED), path),
     validateCordoned: (text) => validateCordoned(text, settings, plane.image.features.get('metadata.version')),
     links: options.links,
+    logLevel: options.logLevel,
     load: options.load,
     tier: options.tier,
     store: options.store,

@@ -22,7 +22,7 @@ import { NotLeaderError } from '../../../cluster/raft/proposals.ts'
 import { shown } from '../../../cluster/security/audit-log.ts'
 import { autoCreateTopics } from '../../api/auto-create-topics.ts'
 import { summarizeChange } from '../../api/change-summaries.ts'
-import type { ColdApi } from '../../api/define-api.ts'
+import type { ColdApi, ControlContext } from '../../api/define-api.ts'
 import { type BareRequest, type BareResponse, isForwarded } from '../../api/envelope.ts'
 import type { ApiTable } from '../../api/table.ts'
 import { ResponseWriter } from '../../net/response-writer.ts'
@@ -147,7 +147,8 @@ export class ControlRequests {
     reader.reset(body, view, 0, body.length, LIMITS.requestDecodeBytesMax)
     // A request that will be forwarded is decoded too, so that a malformed one stops here.
     const decoded = api.readRequest(reader, apiVersion)
-    const isForController = apis.kind === 'broker' && forwarding !== null && isForwarded(apiKey)
+    const forwards = apis.kind === 'broker' && forwarding !== null && isForwarded(apiKey)
+    const isForController = forwards && api.isServedHere?.(decoded) !== true
     const warn = (message: string) => log.write('warn', () => ({ clientId: shown(caller.clientId ?? '') }), message)
     const context = { ...shared, apiVersion, caller, warn, authorizer: shared.gate.authorizerOf(apiKey) }
     const rejection = isForController ? ((await api.rejectForwarding?.(decoded, context)) ?? null) : null
@@ -158,8 +159,12 @@ export class ControlRequests {
       return responseBody
     }
     const serveForwarded = (inner: BareRequest) => this.#serveForwarded(apis, inner)
+    const forwardRest: ControlContext['forwardRest'] = forwards
+      ? (rest) => this.#bodyOf(apis, { ...rest, caller })
+      : undefined
     const submit = apis.kind === 'controller' ? notControllerSubmit(shared.submit) : shared.submit
-    const response = rejection ?? (await shared.gate.serve(api, decoded, { ...context, submit, serveForwarded }))
+    const response =
+      rejection ?? (await shared.gate.serve(api, decoded, { ...context, submit, serveForwarded, forwardRest }))
     const writer = new ResponseWriter(errors, apiKey)
     api.writeResponse(writer, apiVersion, response)
     if (shared.audit.logsChanges) this.#audit(api.name, request, decoded, response, writer.errorCodes)

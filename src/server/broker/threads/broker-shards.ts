@@ -42,6 +42,7 @@ import type { SharedMemory } from '../../shard/shared-memory.ts'
 import type { ControlPlane } from '../control/control-plane.ts'
 import type { ControlRequests } from '../control/control-requests.ts'
 import type { DataDirectories } from '../directories/data-directories.ts'
+import type { NodeLogLevel } from '../log-level.ts'
 import type { NodeSecurity } from '../security/node-security.ts'
 import { AppliedMetadata } from './applied-metadata.ts'
 import { movePartition } from './partition-mover.ts'
@@ -88,6 +89,7 @@ export interface RunStart {
   readonly directories: DataDirectories
   readonly requests: ControlRequests
   readonly security: NodeSecurity
+  readonly logLevel: NodeLogLevel
   readonly areRegistered: AreRegistered
   readonly connectTier: ConnectTier
   readonly chargeMirror: ChargeMirror
@@ -444,5 +446,9 @@ export class BrokerShards {
         cleanOffsets: directory.cleanOffsets?.offsets ?? [],
       })
     }
+    // A shard's first message must be its data.
+    run.logLevel.watch((level) => {
+      for (const shard of this.all) shard.notify.setLogLevel(level)
+    })
   }
 }

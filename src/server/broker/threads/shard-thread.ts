@@ -40,7 +40,6 @@ import { INTERNAL_CALLER } from '../../shard/inter-broker/local-broker.ts'
 import { activeProducers } from '../../shard/reports/active-producers.ts'
 import { ledTraffic } from '../../shard/reports/led-traffic.ts'
 import { Shard } from '../../shard/shard.ts'
-import { followLogLevel } from '../log-level.ts'
 import { threadSecurity } from '../security/thread-security.ts'
 import { cleanOnOtherThread } from './cleaning-port.ts'
 import { MetadataTurns } from './metadata-turns.ts'
@@ -212,7 +211,6 @@ export function runShard(given: ShardData, port: MessagePort, ownsThread = false
 
   shard.image.begin(image)
   control.notify.onApplied(image.offset)
-  followLogLevel(log, shard.image, settings)
 
   function shardApi(): ShardApi {
     return {
@@ -238,6 +236,9 @@ export function runShard(given: ShardData, port: MessagePort, ownsThread = false
         if (toBrokers !== null) outboundTls?.renew(toBrokers)
       },
       useMirrorSources: (sources, changed) => turns.run(0, () => shard.mirrors.useSources(sources, changed)),
+      setLogLevel(level) {
+        log.level = level
+      },
       loseDirectory: () => shard.loseDirectory(),
 
       state: () => loop.state(),

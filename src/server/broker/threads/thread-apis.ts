@@ -14,6 +14,7 @@ import type { CutReport, RefusedProducer, TopicUser } from '../../../base/model/
 import type { MoveReport } from '../../../base/model/key-moves.ts'
 import type { StrandedPartition } from '../../../base/model/links.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
+import type { LogLevel } from '../../../base/observe/log.ts'
 import type { JwtVerdict } from '../../../base/sasl/server/exchange.ts'
 import type { BrokenLink } from '../../../base/wire/generated/63-broker-heartbeat.ts'
 import type { ImageCopy } from '../../../cluster/metadata/image.ts'
@@ -93,6 +94,7 @@ export interface ShardApi {
   renewCertificates(tls: NodeTls): void
   /** The settings of the source `changed` have been read again. */
   useMirrorSources(sources: readonly MirrorSource[], changed: string): void
+  setLogLevel(level: LogLevel): void
   /** Another thread found that the shard's log directory has failed. */
   loseDirectory(): void
   onBrokenLinks(links: readonly BrokenLink[]): void
