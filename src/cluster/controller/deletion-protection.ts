@@ -1,7 +1,7 @@
 // Decides which topics are protected from deletion, and when they may become so. Pure.
 //
-// Invariant: no broker that would ignore the protection is registered while a topic has it. Only the active controller
-// deletes topics, but a broker may be a controller too, and Apache Kafka drops configs that it does not know.
+// Invariant: this controller lets no topic be protected while a broker that does not know the config is registered.
+// Only the active controller deletes topics, but the refusal of a broker also stops a downgrade at its first node.
 
 import { PROTECTED, PROTECTED_DEFAULT, protectedMessage } from '../../base/config/deletion-protection.ts'
 import { isTrue } from '../../base/config/tier/topic-tiering.ts'
