@@ -6,11 +6,7 @@ import { Following } from '../../../src/cluster/raft/machine/following.ts'
 import { Leading } from '../../../src/cluster/raft/machine/leading.ts'
 import { LogOutline } from '../../../src/cluster/raft/machine/log-outline.ts'
 import type { ElectionState } from '../../../src/cluster/raft/machine/quorum-border.ts'
-import type {
-  ChangeVotersRequest,
-  FetchResponse,
-  VoteRequest,
-} from '../../../src/cluster/raft/machine/quorum-messages.ts'
+import type { FetchResponse, VoteRequest } from '../../../src/cluster/raft/machine/quorum-messages.ts'
 import { QuorumNode } from '../../../src/cluster/raft/machine/quorum-node.ts'
 import { majorityEnd, type Voter } from '../../../src/cluster/raft/machine/replicas.ts'
 import type { Follower, Role } from '../../../src/cluster/raft/machine/roles.ts'
@@ -296,10 +292,10 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
     install: () =>
       replaceMethod(
         VoterChanges.prototype,
-        'onRequest',
-        (original: VoterChanges['onRequest']) =>
-          function (this: VoterChanges, term: Term, ticket: number, request: ChangeVotersRequest) {
-            withoutProof(term, () => original.call(this, term, ticket, request))
+        'decide',
+        (original: VoterChanges['decide']) =>
+          function (this: VoterChanges, term: Term) {
+            withoutProof(term, () => original.call(this, term))
           },
       ),
   },

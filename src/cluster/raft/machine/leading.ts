@@ -44,6 +44,7 @@ export class Leading {
 
   /** Returns false if the leader must resign: a majority has stopped fetching, or this node is no longer a voter. */
   run({ term }: Leader): boolean {
+    this.#changes.decide(term)
     const node = this.#node
     const { self, epoch, nowMs, log, otherVoters, ownEndpoints: leaderEndpoints } = node
     const isRemoved = !node.isVoter && log.votersOffset < node.committedTo
@@ -53,6 +54,10 @@ export class Leading {
     }
     this.completeFetches(term)
     return true
+  }
+
+  nextDeadlineMs({ term }: Leader): number {
+    return Math.min(term.nextDeadlineMs(this.#node.log.voters), this.#changes.nextDeadlineMs)
   }
 
   propose({ term }: Leader, recordCount: number, content: unknown): void {
@@ -78,6 +83,8 @@ export class Leading {
       return
     }
     term.fetched(replica, offset, log.endOffset, nowMs)
+    // A removal that has waited for this fetch comes first, so that a step commits by the voters with which it ends.
+    this.#changes.decide(term)
     this.advance(term)
     const hasNews = offset < log.endOffset || request.highWatermark < this.#highWatermark(term)
     if (hasNews || request.waitMs <= 0) this.#respond(term, ticket, request)
@@ -91,8 +98,10 @@ export class Leading {
   }
 
   onChangeVoters({ term }: Leader, ticket: number, request: ChangeVotersRequest): void {
-    this.#changes.onRequest(term, ticket, request)
-    this.completeFetches(term)
+    this.#changes.onRequest(ticket, request)
+    this.#changes.decide(term)
+    // A removal waits for new fetches, which a live voter sends as soon as it has a response.
+    if (request.change === 'remove') for (const each of term.takeAll()) this.#respond(term, each.ticket, each.request)
   }
 
   onNameVoters({ term }: Leader, ticket: number, isTrial: boolean): void {

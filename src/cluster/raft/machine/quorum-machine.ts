@@ -160,9 +160,9 @@ export class QuorumMachine {
 
   /** Returns when the next `time` event is due. That event may find nothing to do. */
   nextDeadlineMs(): number {
-    const { isStopping, requests, log, nowMs } = this.#node
+    const { isStopping, requests, nowMs } = this.#node
     const role = this.#role
-    const deadlineMs = role.type === 'leader' ? role.term.nextDeadlineMs(log.voters) : role.deadlineMs
+    const deadlineMs = role.type === 'leader' ? this.#leading.nextDeadlineMs(role) : role.deadlineMs
     return Math.min(isStopping ? Number.POSITIVE_INFINITY : deadlineMs, requests.nextDeadlineMs(nowMs))
   }
 

@@ -86,6 +86,15 @@ export class Term {
     return progress !== undefined && isSameReplica(progress, replica) && progress.caughtUpAtMs > Math.max(0, sinceMs)
   }
 
+  /** Returns the voters, other than the leader, that have not fetched at or after `sinceMs`. */
+  silentSince(voters: readonly Voter[], sinceMs: number): Voter[] {
+    return voters.filter((voter) => {
+      const progress = this.#replicas.get(voter.id)
+      const hasFetched = progress !== undefined && isSameReplica(progress, voter) && progress.fetchedAtMs >= sinceMs
+      return !hasFetched && !isSameReplica(voter, this.#self)
+    })
+  }
+
   /**
    * Only a record of this term makes the earlier ones safe, which might still be replaced although a majority has them.
    */

@@ -6,10 +6,21 @@
 // Two consecutive voter sets differ in one voter, so each majority of one overlaps each majority of the other. That
 // holds only if a change is committed before the next begins, and if this leader has first committed a record of its
 // own epoch.
+//
+// A new voter set applies before it is committed. Without a live majority it would stop the quorum, which could not
+// even undo the change. So a removal waits until a majority of the remaining voters has fetched since its request. An
+// earlier fetch would prove nothing of a voter that has just died.
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { ChangeVotersRequest } from './quorum-messages.ts'
 import type { QuorumNode } from './quorum-node.ts'
-import { DYNAMIC_VOTERS, isSameReplica, STATIC_VOTERS, supportsKraftVersion, type Voter } from './replicas.ts'
+import {
+  DYNAMIC_VOTERS,
+  isSameReplica,
+  majorityOf,
+  STATIC_VOTERS,
+  supportsKraftVersion,
+  type Voter,
+} from './replicas.ts'
 import type { Term } from './term.ts'
 
 interface VoterError {
@@ -17,6 +28,15 @@ interface VoterError {
   readonly message: string
 }
 
+interface Undecided {
+  readonly ticket: number
+  readonly request: ChangeVotersRequest
+  readonly receivedMs: number
+  readonly deadlineMs: number
+}
+
+/** A removal waits for this fraction of the fetch timeout, so that its refusal comes before a requester gives up. */
+const ROLL_CALL_FETCH_TIMEOUTS = 0.5
 /** The upgrade writes two records: kraft.version, and the voters. */
 export const FIRST_VOTERS_RECORDS = 2
 /** A new voter must have been caught up within this time, or the next commit would wait for it. */
@@ -26,6 +46,8 @@ export class VoterChanges {
   readonly #node: QuorumNode
   /** This request gets its response when the voter set at `offset` is committed. */
   #pending: { readonly ticket: number; readonly offset: number } | null = null
+  /** Only removals stay here beyond their step. They hold up no other change, so one cannot starve another. */
+  #undecided: Undecided[] = []
   /** The static voters, by id, as they have described themselves in this term. */
   readonly #introduced = new Map<number, Voter>()
 
@@ -33,19 +55,23 @@ export class VoterChanges {
     this.#node = node
   }
 
-  onRequest(term: Term, ticket: number, request: ChangeVotersRequest): void {
+  get nextDeadlineMs(): number {
+    return this.#undecided[0]?.deadlineMs ?? Number.POSITIVE_INFINITY
+  }
+
+  onRequest(ticket: number, request: ChangeVotersRequest): void {
     if (request.change === 'update' && !this.#node.log.hasDynamicVoters) {
       this.#introduce(ticket, request.voter)
       return
     }
-    const voters = this.#validateState(term) ?? this.#changed(term, request)
-    if ('error' in voters) {
-      this.#respond(ticket, voters.error, voters.message)
-      return
-    }
-    const offset = this.#append(voters, false)
-    if (request.respondsAtOnce) this.#respond(ticket, ErrorCode.None, null)
-    else this.#pending = { ticket, offset }
+    const { nowMs, options } = this.#node
+    const deadlineMs = nowMs + options.times.fetchTimeoutMs * ROLL_CALL_FETCH_TIMEOUTS
+    this.#undecided.push({ ticket, request, receivedMs: nowMs, deadlineMs })
+  }
+
+  /** Appends or refuses each requested change that need not wait any longer. */
+  decide(term: Term): void {
+    if (this.#undecided.length > 0) this.#undecided = this.#undecided.filter((each) => !this.#tryToDecide(term, each))
   }
 
   /** Upgrades to a dynamic quorum, unless it is one already. The upgrade cannot be undone. */
@@ -75,6 +101,9 @@ export class VoterChanges {
   /** The pending change may or may not be committed later. The requester must describe the quorum to find out. */
   onTermEnded(): void {
     this.#introduced.clear()
+    for (const { ticket } of this.#undecided.splice(0)) {
+      this.#respond(ticket, ErrorCode.NotLeaderOrFollower, 'The leader resigned before it began the change.')
+    }
     if (this.#pending === null) return
     this.#respond(
       this.#pending.ticket,
@@ -82,6 +111,26 @@ export class VoterChanges {
       'The leader resigned before the change was committed.',
     )
     this.#pending = null
+  }
+
+  #tryToDecide(term: Term, { ticket, request, receivedMs, deadlineMs }: Undecided): boolean {
+    const voters = this.#validateState(term) ?? this.#changed(term, request)
+    if ('error' in voters) {
+      this.#respond(ticket, voters.error, voters.message)
+      return true
+    }
+
+    const silent = request.change === 'remove' ? term.silentSince(voters, receivedMs) : []
+    if (voters.length - silent.length < majorityOf(voters.length)) {
+      if (this.#node.nowMs < deadlineMs) return false
+      this.#respond(ticket, ErrorCode.RequestTimedOut, noLiveMajority(request.voter, silent))
+      return true
+    }
+
+    const offset = this.#append(voters, false)
+    if (request.respondsAtOnce) this.#respond(ticket, ErrorCode.None, null)
+    else this.#pending = { ticket, offset }
+    return true
   }
 
   /** Returns the offset of the new voter set. */
@@ -143,6 +192,11 @@ export class VoterChanges {
   #respond(ticket: number, error: ErrorCode, message: string | null): void {
     this.#node.reply(ticket, { type: 'change-voters', ...this.#node.responseBase(error), message })
   }
+}
+
+function noLiveMajority({ id }: Voter, silent: readonly Voter[]): string {
+  const silentIds = silent.map((voter) => voter.id).join(', ')
+  return `Without node ${id} the voters would have no live majority. First start or remove the silent ones: ${silentIds}.`
 }
 
 function unsupported({ id, kraftVersions }: Voter, level: number): string {

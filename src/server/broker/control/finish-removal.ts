@@ -8,9 +8,6 @@ import type { BalanceReport } from '../../../base/wire/generated/46-list-partiti
 import type { ChangeVotersResponse } from '../../../cluster/raft/machine/quorum-messages.ts'
 import type { ControlPlane } from './control-plane.ts'
 
-/** A live voter fetches at least every half second. */
-const SILENT_MS_MAX = 2000
-
 /** Takes the next step, or adds to the report what it waits for. */
 export async function finishRemoval(
   plane: ControlPlane,
@@ -26,14 +23,9 @@ export async function finishRemoval(
       log.info({ brokerId }, 'a leaving broker is unregistered')
     return
   }
-  const block = (why: string) => void obstacles.push(`broker ${brokerId} is leaving, but keeps its vote: ${why}`)
-  // The leader reports the current time as its own last fetch.
-  const nowMs = Math.max(...voters.map(({ fetchedAtMs }) => fetchedAtMs))
-  const live = voters.filter((each) => each !== voter && nowMs - each.fetchedAtMs < SILENT_MS_MAX)
-  if (live.length * 2 <= voters.length - 1) return block('the other voters would have no majority')
   const removed = { id: brokerId, directoryId: voter.directoryId, endpoints: [] }
   const request = { type: 'change-voters', change: 'remove', voter: removed, epoch, respondsAtOnce: false } as const
   const { error, message } = (await plane.quorum.handle(request)) as ChangeVotersResponse
   if (error === ErrorCode.None) log.info({ brokerId }, 'a leaving node is no longer a voter')
-  else block(message ?? errorName(error))
+  else obstacles.push(`broker ${brokerId} is leaving, but keeps its vote: ${message ?? errorName(error)}`)
 }
