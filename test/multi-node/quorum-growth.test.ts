@@ -80,6 +80,16 @@ test('a controller with a replaced disk replaces itself as a voter, and one that
   // The previous change may not be committed yet.
   while ((await first.driver!.handle(request)).error !== ErrorCode.None) await first.append('x')
   await untilVotersAre(quorum, first, [1, 3])
+
+  // A snapshot drops the voter sets that had the node, and the next start knows only that snapshot.
+  await second.stop()
+  await second.start({ ...among(quorum, second), snapshotLogBytes: 1 })
+  const files = () => readdirSync(join(second.directory, '__cluster_metadata-0'))
+  while (!files().includes('was-voter')) await first.append('x')
+  await second.stop()
+  await second.start(among(quorum, second))
+  for (const name of 'abcde') await Promise.all([first.append(name), quorum.until(() => second.names.includes(name))])
+  expect(votersOf(first)).toEqual([1, 3])
 })
 
 test('a node that ran alone does not start in a static quorum, which could begin without its metadata', async () => {

@@ -48,6 +48,7 @@ import { bootstrapServers, controllerListener, machineAt, QUORUM_TIMES } from '.
 import { MetadataCopies } from './store/copies/metadata-copies.ts'
 import { LocalSnapshots } from './store/local-snapshots.ts'
 import { makeSnapshot } from './store/make-snapshot.ts'
+import { storePastVote } from './store/past-vote.ts'
 import { QuorumStore } from './store/quorum-store.ts'
 import type { BatchContent } from './store/record-batches.ts'
 import { MetadataEncoder } from './store/record-codec.ts'
@@ -142,7 +143,10 @@ export class QuorumDriver {
       lastEnd: this.#store.handedEnd,
       isAlone: cluster === null,
       logBytesMax: options.snapshotLogBytes,
-      make: options.makeSnapshot ?? ((task) => makeSnapshot(env.disk, crc32c, task)),
+      make: async (task) => {
+        await this.#storePastVote()
+        return options.makeSnapshot?.(task) ?? makeSnapshot(env.disk, crc32c, task)
+      },
     })
     const patientUntilMs = env.clock.nowMs() + START_MS
     this.#alarm = new Alarm(env.clock, () => this.#push({ type: 'time' }))
@@ -167,7 +171,7 @@ export class QuorumDriver {
     const copies = new MetadataCopies(given)
     const options = { ...given, env: { ...given.env, disk: copies.disk } }
     await copies.mend()
-    const { env, logDirectory, crc32c, self, cluster, segmentBytesMax, times = QUORUM_TIMES } = options
+    const { env, logDirectory, crc32c, cluster, segmentBytesMax } = options
     const recovered = await recoverMetadata({
       disk: env.disk,
       logDirectory,
@@ -179,7 +183,7 @@ export class QuorumDriver {
     let driver: QuorumDriver | null = null
     try {
       await options.onRecovered?.(recovered)
-      driver = new QuorumDriver(options, recovered, machineAt(self, cluster, recovered, times, env), copies)
+      driver = new QuorumDriver(options, recovered, machineAt(options, recovered), copies)
       await copies.renew()
       if (cluster !== null && cluster.staticVoters !== null && namesVoters(recovered))
         options.onProblem?.(OBSOLETE_VOTERS)
@@ -502,7 +506,13 @@ export class QuorumDriver {
 
   // ---- Snapshots
 
+  async #storePastVote(): Promise<void> {
+    const { env, cluster } = this.#options
+    if (cluster?.isVoter) await storePastVote(env.disk, this.#store.log.directory, this.#machine.hadVote)
+  }
+
   async #takeSnapshot(id: SnapshotId): Promise<void> {
+    await this.#storePastVote()
     const { failure, voters } = await this.#store.takeSnapshot(id)
     if (failure !== null) {
       this.#options.onProblem?.(`the leader's snapshot cannot be loaded: ${failure}`)

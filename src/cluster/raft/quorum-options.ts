@@ -44,6 +44,8 @@ export interface QuorumDriverOptions {
    * fails.
    */
   onCurrent?(): void
+  /** See `QuorumOptions`. It must know of all that has been handed over. */
+  readonly leavingUntil?: () => number
   /** Reports a line for the node's log, and may be called often. */
   onProblem?(what: string): void
   /** A file was missing or damaged, and is mended from its copy. */

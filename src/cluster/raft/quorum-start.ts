@@ -1,12 +1,12 @@
 // Builds the quorum's machine at a node's start, from its settings and its disk. Control thread.
 
-import type { Env } from '../../base/lib/env.ts'
 import type { ClusterPlace } from './cluster-place.ts'
 import { becomesFirstVoter } from './first-controller.ts'
 import { LogOutline } from './machine/log-outline.ts'
 import { QuorumMachine } from './machine/quorum-machine.ts'
 import type { QuorumTimes } from './machine/quorum-node.ts'
 import { type Destination, type Endpoint, isSameReplica, type ReplicaKey } from './machine/replicas.ts'
+import type { QuorumDriverOptions } from './quorum-options.ts'
 import { LogDirectoryError } from './store/log-directory.ts'
 import { namesVoters, type RecoveredMetadata } from './store/recovery.ts'
 
@@ -35,11 +35,8 @@ export function bootstrapServers(servers: readonly Endpoint[]): Destination[] {
 }
 
 export function machineAt(
-  self: ReplicaKey,
-  cluster: ClusterPlace | null,
+  { self, cluster, env, times = QUORUM_TIMES, leavingUntil }: QuorumDriverOptions,
   recovered: RecoveredMetadata,
-  times: QuorumTimes,
-  env: Env,
 ): QuorumMachine {
   const { log, persisted, snapshot, firstVoters, voterSets } = recovered
   if (cluster === null) requireAlone(recovered, self)
@@ -60,7 +57,8 @@ export function machineAt(
     self,
     endpoints,
     joinsByItself: (cluster?.isVoter && cluster.joinsByItself) ?? false,
-    rejoinsAtRestart: cluster?.isBroker ?? false,
+    hadVote: recovered.hadVote,
+    ...(cluster?.isBroker && leavingUntil && { leavingUntil }),
     log: new LogOutline(firstVoters ?? cluster?.staticVoters ?? (isAlone ? [{ ...self, endpoints }] : []), {
       startOffset: log.startOffset,
       endOffset: log.endOffset,

@@ -6,6 +6,7 @@ import { LogOutline } from '../../../src/cluster/raft/machine/log-outline.ts'
 import type { QuorumEffect, QuorumEvent } from '../../../src/cluster/raft/machine/quorum-border.ts'
 import { QuorumMachine } from '../../../src/cluster/raft/machine/quorum-machine.ts'
 import type { LogBatch, QuorumResponse } from '../../../src/cluster/raft/machine/quorum-messages.ts'
+import type { QuorumOptions } from '../../../src/cluster/raft/machine/quorum-node.ts'
 import type { Voter } from '../../../src/cluster/raft/machine/replicas.ts'
 import { QUORUM_TIMES } from '../../../src/cluster/raft/quorum-start.ts'
 import { uuid } from '../metadata/records.ts'
@@ -16,11 +17,14 @@ const voter = (id: number, directory = id, host = `node-${id}`): Voter => {
 const self = voter(1)
 const leader = voter(2)
 
+/** `earlier` are the voters of a run before this one. */
+type Past = Pick<QuorumOptions, 'hadVote' | 'leavingUntil'> & { readonly earlier?: readonly Voter[] }
+
 /** Node 1 follows node 2, whose log names `voters`. It says what node 1 asks for itself at each fetch. */
-function follower(voters: readonly Voter[], joinsByItself = true, earlier?: { voters: Voter[]; isBroker: boolean }) {
+function follower(voters: readonly Voter[], joinsByItself = true, past: Past = {}) {
   const empty = { startOffset: 0, endOffset: 0, epochs: [], snapshot: null, voterSets: [], hasDynamicVoters: true }
   const stored = { ...empty, endOffset: 1, epochs: [[1, 0] as const], voterSets: [{ offset: 0, voters }] }
-  const log = earlier === undefined ? new LogOutline(voters, empty) : new LogOutline(earlier.voters, stored)
+  const log = past.earlier === undefined ? new LogOutline(voters, empty) : new LogOutline(past.earlier, stored)
   const machine = new QuorumMachine({
     self,
     endpoints: self.endpoints,
@@ -29,7 +33,7 @@ function follower(voters: readonly Voter[], joinsByItself = true, earlier?: { vo
     bootstrap: [leader],
     times: QUORUM_TIMES,
     joinsByItself,
-    rejoinsAtRestart: earlier?.isBroker ?? false,
+    ...past,
     chance: () => 0.5,
   })
   let nowMs = 0
@@ -109,9 +113,19 @@ test('nor does it if it learns of its removal before it has had a reason to look
   expect(follower([leader, self]).fetch([leader], 0)).toBe('')
 })
 
-test('after a restart it joins again only if it is a broker, whose removal the balancer remembers', () => {
-  expect(follower([leader], true, { voters: [leader, self], isBroker: false }).fetch()).toBe('')
-  expect(follower([leader], true, { voters: [leader, self], isBroker: true }).fetch()).toMatch(/^add true/)
+test('nor after a restart, whether its log or only its disk shows the vote', () => {
+  expect(follower([leader], true, { earlier: [leader, self] }).fetch()).toBe('')
+  expect(follower([leader], true, { hadVote: true }).fetch()).toBe('')
+})
+
+test('a node whose broker is leaving joins again once that is taken back, and can then be removed again', () => {
+  let offset = Number.POSITIVE_INFINITY
+  const node = follower([leader], true, { earlier: [leader, self], hadVote: true, leavingUntil: () => offset })
+  expect(node.fetch()).toBe('')
+  offset = 1
+  expect(node.fetch()).toMatch(/^add true/)
+  node.fetch([leader, self])
+  expect(node.fetch([leader])).toBe('')
 })
 
 test('a new disk takes the place of the one before it only if that one had the same address', () => {

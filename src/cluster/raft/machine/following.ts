@@ -18,14 +18,25 @@ export class Following {
   readonly #node: QuorumNode
   /** The driver is replacing the log with a snapshot. */
   #isLoadingSnapshot = false
-  /** A voter that an operator has removed does not join again by itself. */
-  #hadVote = false
-  /** A vote counts for that if a voter set from this offset on shows it. */
-  readonly #votesFromOffset: number
+  /** This node had a vote at this offset, by a voter set that a snapshot has dropped; -1 if it had none. */
+  #droppedVoteOffset: number
 
   constructor(node: QuorumNode) {
     this.#node = node
-    this.#votesFromOffset = node.options.rejoinsAtRestart ? node.log.votersOffset : -1
+    this.#droppedVoteOffset = node.options.hadVote ? 0 : -1
+  }
+
+  /**
+   * A node that has had a vote does not join again by itself, because an operator has taken that vote. An operator who
+   * takes back the removal of its broker wants it back, so only the votes since then count.
+   */
+  get hadVote(): boolean {
+    const { log, self } = this.#node
+    return this.#droppedVoteOffset > this.#leavingUntil || log.hasHadVoter(self, this.#leavingUntil)
+  }
+
+  get #leavingUntil(): number {
+    return this.#node.options.leavingUntil?.() ?? -1
   }
 
   begin(hadGivenUp: boolean): Follower {
@@ -140,6 +151,7 @@ export class Following {
   onSnapshotLoaded(id: SnapshotId, voters: readonly Voter[] | null): void {
     const node = this.#node
     this.#isLoadingSnapshot = false
+    if (this.hadVote) this.#droppedVoteOffset = node.log.endOffset
     node.log.truncateFully(id, voters)
     node.syncedEnd = id.endOffset
     node.committedTo = Math.max(node.committedTo, id.endOffset)
@@ -166,13 +178,13 @@ export class Following {
     const { endpoints } = options
     const voter = { ...self, endpoints }
     const local = log.voters.find((each) => isSameReplica(each, self))
-    this.#hadVote ||= local !== undefined || log.hasHadVoter(self, this.#votesFromOffset)
     if (local !== undefined) {
       // Another version of millrace may have registered this voter.
       const isOutdated = local.kraftVersions !== undefined || !isSameEndpoints(local.endpoints, endpoints)
       return (log.hasDynamicVoters ? isOutdated : !isIntroduced) ? { change: 'update', voter } : null
     }
-    if (!options.joinsByItself || !log.hasDynamicVoters || this.#hadVote || !hasAll) return null
+    if (!options.joinsByItself || !log.hasDynamicVoters || !hasAll) return null
+    if (this.hadVote || this.#leavingUntil === Number.POSITIVE_INFINITY) return null
     const before = log.voters.find(({ id }) => id === self.id)
     if (before === undefined) return { change: 'add', voter }
     // The old voter had this node's address, so it no longer runs: its disk was replaced.

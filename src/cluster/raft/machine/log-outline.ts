@@ -84,12 +84,13 @@ export class LogOutline {
   }
 
   /**
-   * Returns whether a voter set from `offset` on has the replica. A snapshot keeps only the last set that it covers.
+   * Returns whether the replica was a voter at `offset` or later. A snapshot keeps only the last set that it covers.
    */
   hasHadVoter({ id, directoryId }: ReplicaKey, offset: number): boolean {
     // A static voter has no directory id, and so says nothing of this disk.
     const isReplica = (voter: Voter) => voter.id === id && voter.directoryId === directoryId
-    return this.#voterSets.some((set) => set.offset >= offset && set.voters.some(isReplica))
+    const first = this.#voterSets.findLastIndex((set) => set.offset <= offset)
+    return this.#voterSets.slice(first).some((set) => set.voters.some(isReplica))
   }
 
   append({ epoch, baseOffset, endOffset, voters }: LogBatch): void {

@@ -100,6 +100,11 @@ export class QuorumMachine {
     return this.#node.log.voters
   }
 
+  /** The driver stores this before a snapshot drops the voter sets that show it. */
+  get hadVote(): boolean {
+    return this.#following.hadVote
+  }
+
   /** The driver calls this once, before the first event. */
   start(nowMs: number, effects: QuorumEffect[]): void {
     this.#begin(nowMs, effects)

@@ -40,10 +40,13 @@ export interface QuorumOptions {
   readonly times: QuorumTimes
   /** A node that is no voter asks the leader to add it (`controller.quorum.auto.join.enable`). */
   readonly joinsByItself?: boolean
+  /** The node was a voter in a set that a snapshot may have dropped. */
+  readonly hadVote?: boolean
   /**
-   * It asks again after a removal and a restart. The balancer takes that vote away while the node's broker is leaving.
+   * Returns the offset at which this node's broker last stopped leaving the cluster. It is infinite while the broker is
+   * leaving, and -1 if it is not known to have been.
    */
-  readonly rejoinsAtRestart?: boolean
+  readonly leavingUntil?: () => number
   /** Returns a new random number from 0 to 1. */
   readonly chance: () => number
 }

@@ -13,6 +13,7 @@ import type { Voter } from '../machine/replicas.ts'
 import { BOOTSTRAP_CHECKPOINT, readFormatSnapshot } from './bootstrap-checkpoint.ts'
 import { finishTaking } from './fetched-snapshot.ts'
 import { MetadataLog, metadataDirectory } from './metadata-log.ts'
+import { hasPastVote } from './past-vote.ts'
 import { readQuorumState, type StoredElection } from './quorum-state.ts'
 import { MetadataDecoder } from './record-codec.ts'
 import { readLatestSnapshot } from './snapshot.ts'
@@ -56,6 +57,8 @@ export interface RecoveredMetadata {
   readonly isFormatted: boolean
   /** A formatted directory has the file `SINGLE_NODE`. */
   readonly isMarkedSingle: boolean
+  /** The node was a voter in a set that a snapshot may have dropped. */
+  readonly hadVote: boolean
 }
 
 /** Says whether the log or a snapshot names the voters. The settings are then ignored. */
@@ -111,5 +114,6 @@ export async function recoverMetadata(options: MetadataRecoveryOptions): Promise
     voterSets,
     isFormatted,
     isMarkedSingle,
+    hadVote: snapshot !== null && (await hasPastVote(disk, directory)),
   }
 }

@@ -23,6 +23,7 @@ import type { AnyMetadataRecord } from '../../../base/wire/metadata-record.ts'
 import type { CommandOf, CommandType, ResultOf } from '../../../cluster/controller/commands.ts'
 import { Controller } from '../../../cluster/controller/controller.ts'
 import type { ControllerSettings } from '../../../cluster/controller/state.ts'
+import { avoidanceOf } from '../../../cluster/metadata/balance-state.ts'
 import { type MetadataBatch, MetadataImage } from '../../../cluster/metadata/image.ts'
 import { hasMirrorState } from '../../../cluster/metadata/mirrors.ts'
 import type { JudgedSettings } from '../../../cluster/metadata/protections.ts'
@@ -113,6 +114,8 @@ export class ControlPlane {
   #producerIds: ProducerIdMark | null = null
   #isRescued = false
   #hasStarted = false
+  /** The offset at which this node's broker last stopped leaving. See `QuorumOptions`. */
+  #leavingUntil = -1
   /**
    * Resolves when the image first has all that the quorum has committed, and this node may run on it. Never rejects.
    */
@@ -144,6 +147,7 @@ export class ControlPlane {
       cluster,
       onRecovered: (recovered) => plane.#onRecovered(recovered),
       onCurrent: () => plane.#onCurrent(),
+      leavingUntil: () => plane.#leavingUntil,
       onCommitted: (batch) => {
         plane.image.apply(batch)
         if (needsValidation(batch)) plane.#validate()
@@ -288,6 +292,8 @@ export class ControlPlane {
     if (this.#deleted !== null) {
       for (const record of batch.records) if (record.type === 'RemoveTopicRecord') this.#deleted.add(record.topicId)
     }
+    if (avoidanceOf(this.image, this.#options.nodeId) === 'leaving') this.#leavingUntil = Number.POSITIVE_INFINITY
+    else this.#leavingUntil = Math.min(this.#leavingUntil, this.image.offset)
     if (!this.#hasStarted) return
     if (this.image.nextProducerId > (this.#producerIds?.value ?? Number.POSITIVE_INFINITY)) this.#markProducerIds()
     this.uncleanElections.onBatch(batch, this.image, this.isActive)
