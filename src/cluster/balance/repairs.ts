@@ -58,7 +58,8 @@ export function detectWideOutage(plan: Plan): boolean {
   const fenced = members.filter(
     ({ id, isServing, disks }) => !isServing && avoidanceOf(image, id) === null && !disks.some(isDiskFull),
   )
-  if (fenced.length * 3 <= members.length) return false
+  // One broker of two is fenced in every restart.
+  if (fenced.length <= 1 || fenced.length * 3 <= members.length) return false
 
   plan.addObstacle(
     `${fenced.length} of ${members.length} brokers are fenced, so no replica is rebuilt: start them, or use millrace cluster remove`,

@@ -5,11 +5,13 @@
 
 import { formatAddress } from '../../base/config/listeners.ts'
 import type { Crc32c } from '../../base/lib/crc32c.ts'
+import type { Clock } from '../../base/lib/env.ts'
 import { ErrorCode, errorName } from '../../base/model/error-codes.ts'
 import { NO_BROKER } from '../../base/model/ids.ts'
 import type { ClientApi } from '../../client/apis.ts'
 import type { Client } from '../../client/client.ts'
 import { type Address, ConnectionError } from '../../client/connection.ts'
+import { Absences } from './absences.ts'
 import type { QuorumRequest, QuorumResponse } from './machine/quorum-messages.ts'
 import { type Destination, type Endpoint, type KraftVersions, STATIC_VOTERS, type Voter } from './machine/replicas.ts'
 import type { FetchedRecords } from './messages/fetch.ts'
@@ -41,11 +43,10 @@ export interface QuorumConnectionsOptions {
   readonly timeoutMs: number
   readonly crc32c: Crc32c
   readonly connect: ConnectToNode
-  /**
-   * Reports a line for the node's log, and may be called often. `isMissing` means that the other node is unreachable or
-   * too slow.
-   */
-  onProblem(problem: string, isMissing: boolean): void
+  readonly clock: Pick<Clock, 'nowMs'>
+  isLeaderHeard(): boolean
+  /** Reports a line for the node's log, and may be called often. */
+  onProblem(problem: string): void
 }
 
 interface Link {
@@ -67,6 +68,7 @@ export class QuorumConnections {
   readonly #decoder = new MetadataDecoder()
   /** By node id, why the last request failed, if it did. */
   readonly #problems = new Map<number, string>()
+  readonly #absences = new Absences()
   #inFlightCount = 0
   #isClosed = false
   #onIdle: (() => void)[] = []
@@ -80,35 +82,41 @@ export class QuorumConnections {
     return [...new Set(this.#problems.values())]
   }
 
+  /** A voter that is back fetches by itself, and so may never be asked for a response. */
+  onFetchOf(id: number): void {
+    this.#absences.onHeard(id)
+  }
+
   /** The promise never rejects. */
   async send(destination: Destination, request: QuorumRequest): Promise<SendResult> {
+    const { clock, isLeaderHeard, onProblem } = this.#options
+    const { id } = destination
+    const sentMs = clock.nowMs()
     this.#inFlightCount++
     const link = this.#linkTo(destination)
     try {
       if (link === null) throw new ConnectionError(`the address of node ${destination.id} is unknown`)
       const response = await this.#request(await link.client, request)
+      this.#absences.onHeard(id)
       // A voter that is searched for at a bootstrap server is usually not there.
-      const isSearched = destination.id < 0 && response.error === ErrorCode.InvalidVoterKey
-      if (ORDINARY_ERRORS.has(response.error) || isSearched) this.#problems.delete(destination.id)
-      else
-        this.#onProblem(
-          destination,
-          `${nameOf(destination, link)} rejects a quorum request: ${this.#errorText(response)}`,
-          false,
-        )
+      const isSearched = id < 0 && response.error === ErrorCode.InvalidVoterKey
+      if (ORDINARY_ERRORS.has(response.error) || isSearched) this.#problems.delete(id)
+      else {
+        const problem = `${nameOf(destination, link)} rejects a quorum request: ${this.#errorText(response)}`
+        this.#problems.set(id, problem)
+        onProblem(problem)
+      }
       return {
         response: response.type === 'fetch' ? this.#withBatches(response as FetchedRecords) : response,
         isDead: false,
       }
     } catch (error) {
-      if (link !== null) this.#drop(destination.id, link)
+      if (link !== null) this.#drop(id, link)
       if (!this.#isClosed) {
-        const why = (error as Error).message
-        this.#onProblem(
-          destination,
-          `${nameOf(destination, link)} does not respond to quorum requests: ${why}`,
-          error instanceof ConnectionError,
-        )
+        const problem = `${nameOf(destination, link)} does not respond to quorum requests: ${(error as Error).message}`
+        this.#problems.set(id, problem)
+        const isAbsent = error instanceof ConnectionError
+        if (!isAbsent || this.#absences.onFailure(id, sentMs, clock.nowMs(), isLeaderHeard())) onProblem(problem)
       }
       return { response: null, isDead: error instanceof ConnectionError && error.isRefused }
     } finally {
@@ -129,7 +137,7 @@ export class QuorumConnections {
       client.close()
       return client.levelsOf('kraft.version') ?? { min: STATIC_VOTERS, max: STATIC_VOTERS }
     } catch (error) {
-      this.#options.onProblem(`node ${id} cannot become a voter: ${(error as Error).message}`, false)
+      this.#options.onProblem(`node ${id} cannot become a voter: ${(error as Error).message}`)
       return null
     }
   }
@@ -160,11 +168,6 @@ export class QuorumConnections {
   close(): void {
     this.#isClosed = true
     for (const [id, link] of this.#links) this.#drop(id, link)
-  }
-
-  #onProblem({ id }: Destination, problem: string, isMissing: boolean): void {
-    this.#problems.set(id, problem)
-    this.#options.onProblem(problem, isMissing)
   }
 
   #errorText(response: QuorumResponse): string {

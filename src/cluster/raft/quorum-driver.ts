@@ -55,8 +55,6 @@ import { MetadataEncoder } from './store/record-codec.ts'
 import { namesVoters, type RecoveredMetadata, recoverMetadata } from './store/recovery.ts'
 import { VoterAddresses } from './voter-addresses-driver.ts'
 
-/** The nodes of a cluster start one after the other, so an unreachable node is not logged for this long. */
-const START_MS = 10_000
 const OBSOLETE_VOTERS =
   'the metadata log names the controllers, so controller.quorum.voters has no effect any more: ' +
   'name some of them in controller.quorum.bootstrap.servers instead'
@@ -148,7 +146,6 @@ export class QuorumDriver {
         return options.makeSnapshot?.(task) ?? makeSnapshot(env.disk, crc32c, task)
       },
     })
-    const patientUntilMs = env.clock.nowMs() + START_MS
     this.#alarm = new Alarm(env.clock, () => this.#push({ type: 'time' }))
     this.#search = new VoterSearch(self, cluster?.endpoints ?? [], bootstrapServers(cluster?.bootstrap ?? []))
     this.#connections = new QuorumConnections({
@@ -157,9 +154,9 @@ export class QuorumDriver {
       timeoutMs: times.requestTimeoutMs,
       crc32c,
       connect: options.connect ?? connectTo,
-      onProblem: (what, isMissing) => {
-        if (!isMissing || env.clock.nowMs() >= patientUntilMs) options.onProblem?.(what)
-      },
+      clock: env.clock,
+      isLeaderHeard: () => machine.isLeaderHeard,
+      onProblem: (what) => options.onProblem?.(what),
     })
   }
 
@@ -230,6 +227,7 @@ export class QuorumDriver {
   /** Handles another node's request. Rejects if this node stops before it has a response. */
   handle(request: QuorumRequest): Promise<QuorumResponse> {
     const { role, hasDynamicVoters } = this.#machine
+    if (request.type === 'fetch') this.#connections.onFetchOf(request.replica.id)
     // A static quorum takes no new voters or addresses, so it does not connect to them.
     const isChange =
       request.type === 'change-voters' && role === 'leader' && hasDynamicVoters && this.#options.cluster !== null

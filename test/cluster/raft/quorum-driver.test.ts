@@ -6,6 +6,7 @@ import { ControlType } from '../../../src/base/wire/record-batch.ts'
 import { RecordBatchBuilder } from '../../../src/base/wire/record-batch-builder.ts'
 import { Writer } from '../../../src/base/wire/writer.ts'
 import type { MetadataBatch } from '../../../src/cluster/metadata/image.ts'
+import { Absences } from '../../../src/cluster/raft/absences.ts'
 import { QuorumDriver } from '../../../src/cluster/raft/quorum-driver.ts'
 import { ControlEncoder } from '../../../src/cluster/raft/store/control-batches.ts'
 import { LogDirectoryError } from '../../../src/cluster/raft/store/log-directory.ts'
@@ -449,4 +450,14 @@ describe('a directory of a quorum of several', () => {
     await store(disk, 'quorum-state', new TextEncoder().encode(JSON.stringify(state)))
     await expect(start(disk)).rejects.toThrow('the nodes 1, 2:')
   })
+})
+
+test('an absent node is worth a warning only when it stays away for longer than a restart', () => {
+  const absences = new Absences()
+  const failAt = (seconds: number, isLeaderHeard = true) =>
+    absences.onFailure(2, 1000 * seconds, 1000 * seconds, isLeaderHeard)
+  expect([0, 9, 18, 27, 30].map((seconds) => failAt(seconds))).toEqual([false, false, false, false, true])
+  absences.onHeard(2)
+  expect([failAt(31, false), failAt(40, false), failAt(41, false)]).toEqual([false, false, true])
+  expect(failAt(100), 'it has not been asked meanwhile').toBe(false)
 })
