@@ -2,10 +2,11 @@
 // none has to keep running.
 
 import { BALANCE_PAUSED } from '../../../base/config/balance-definitions.ts'
+import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { balanceOf, setBrokerState, setPause } from '../../../client/admin/balance.ts'
 import { pauseAdvice } from '../../../client/admin/health/judgement.ts'
 import type { Balance, MoveProgress } from '../../../client/admin/health/report.ts'
-import type { Client } from '../../../client/client.ts'
+import { type Client, hasCode } from '../../../client/client.ts'
 import { pause } from '../../../client/routing/retries.ts'
 import type { Result } from '../remote.ts'
 import { type Cell, shownText, table } from '../table.ts'
@@ -15,6 +16,8 @@ import { electPreferredLeaders, type RunOptions } from './reassignment-run.ts'
 const POLL_MS = 300
 /** A round of a very large cluster takes some seconds. */
 const PAUSE_POLLS_MAX = 100
+/** Every release with a balancer follows the mode. */
+const INSTEAD = "To keep the balancer still, run: millrace config set --broker '' millrace.balance.mode=plan"
 
 export async function showBalance(client: Client): Promise<Result> {
   const balance = await requireBalancer(client)
@@ -48,14 +51,20 @@ export async function resumeBalancer(client: Client): Promise<Result> {
 
 async function changePause(client: Client, wanted: 'all' | null): Promise<Balance> {
   await requireBalancer(client)
-  await setPause(client, wanted)
+  await setPause(client, wanted).catch((error) => {
+    // A node that does not know the setting takes it for one that is read at the start, and says so.
+    if (!hasCode(error, ErrorCode.InvalidRequest)) throw error
+    throw new InputError(
+      `the active controller or this broker is of an earlier release, which has no pause. ${INSTEAD}`,
+    )
+  })
   for (let polls = 0; polls < PAUSE_POLLS_MAX; polls++) {
     const balance = await requireBalancer(client)
     if (balance.paused === wanted) return balance
     await pause(POLL_MS)
   }
   throw new InputError(
-    `the active controller does not follow ${BALANCE_PAUSED}: it may be of an earlier release, or have that setting in its file`,
+    `the active controller does not follow ${BALANCE_PAUSED}: it may be of an earlier release, or have that setting in its file. ${INSTEAD}`,
   )
 }
 
