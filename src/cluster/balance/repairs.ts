@@ -123,7 +123,9 @@ export function* emptyLeaving(plan: Plan): Steps {
     const requestedFactor = storedTopicDefault(plan.image.configs, broker.id, LEAVING_FACTOR)?.value
 
     yield* plan.forEachPartition((partition) => {
-      const { replicas, isMoving } = partition
+      const { replicas, isMoving, state } = partition
+      const awaitsBroker = state.leader < 0 && !broker.isServing && state.replicas.includes(broker.id)
+      if (awaitsBroker) plan.notices.add(offlineAdvice(broker.id))
       if (isMoving || !replicas.includes(broker)) return
 
       const replicationFactor = Number(requestedFactor ?? replicas.length)
@@ -133,10 +135,17 @@ export function* emptyLeaving(plan: Plan): Steps {
       } else if (replicationFactor === replicas.length) {
         planNewReplica(plan, partition, broker, 'leaving', reason)
       } else {
-        planFewerReplicas(plan, partition, partition.keeping(replicationFactor, broker), reason)
+        planFewerReplicas(plan, partition, broker, replicationFactor, reason)
       }
     })
   }
+}
+
+function offlineAdvice(id: number): string {
+  return (
+    `the removal of node ${id} waits for offline partitions: start a node that has their records, or give those up ` +
+    `with millrace cluster remove ${id} --accept-loss`
+  )
 }
 
 /**
@@ -168,9 +177,22 @@ function planNewReplica(
   plan.reassign(partition, replicas, goal, reason)
 }
 
-/** Nothing is copied here, so the replicas that are `kept` must be in sync already. */
-function planFewerReplicas(plan: Plan, partition: TrackedPartition, kept: readonly Broker[], reason: string): void {
-  const areKeptInSync = kept.every(({ id, isServing }) => isServing && partition.state.isr.includes(id))
-  if (areKeptInSync) plan.reassign(partition, kept, 'leaving', reason)
-  else plan.addObstacle(`${reason}, but the replicas that stay are not in sync`, partition)
+/** Nothing is copied here, so the replicas that are kept must be in sync already. */
+function planFewerReplicas(
+  plan: Plan,
+  partition: TrackedPartition,
+  source: Broker,
+  count: number,
+  reason: string,
+): void {
+  const kept = partition.keeping(count, source)
+  const lagging = kept.filter(({ id, isServing }) => !isServing || !partition.state.isr.includes(id))
+  if (lagging.length === 0) {
+    plan.reassign(partition, kept, 'leaving', reason)
+  } else if (lagging.some(({ id }) => avoidanceOf(plan.image, id) === 'leaving')) {
+    // Two dead brokers would wait for each other. So one is replaced, and the other lowers the replication factor.
+    planNewReplica(plan, partition, source, 'leaving', reason)
+  } else {
+    plan.addObstacle(`${reason}, but the replicas that stay are not in sync`, partition)
+  }
 }

@@ -12,6 +12,8 @@ import { dynamicSetting, storedTopicDefault } from './topic-defaults.ts'
 export const DEFAULT_MODE = 'millrace.balance.default'
 /** The id and epoch of the one slow broker. So the mark ends with its process, whichever release the controller has. */
 export const SLOW_BROKER = 'millrace.balance.slow'
+/** A leaving broker has been unregistered. The value has the ids of its log directories. */
+export const REMOVED_PREFIX = 'millrace.balance.removed.'
 
 export type BalanceSettings = Readonly<ReturnType<typeof balanceSettings>>
 
@@ -46,5 +48,7 @@ export function slowBrokerOf(image: ImageView): number {
 export function avoidanceOf(image: ImageView, id: number): 'drained' | 'leaving' | 'slow' | null {
   const state = storedTopicDefault(image.configs, id, BROKER_STATE)
   if (state?.isForThisBroker) return state.value as 'drained' | 'leaving'
+  // Kafka's tools may unregister a broker before its removal has ended.
+  if (image.brokers.get(id) === undefined && hiddenConfigs(image).has(`${REMOVED_PREFIX}${id}`)) return 'leaving'
   return id !== NO_BROKER && id === slowBrokerOf(image) ? 'slow' : null
 }

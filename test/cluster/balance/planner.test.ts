@@ -151,10 +151,24 @@ test('a removal lowers the replication factor only if asked, and names a partiti
     'broker 3 is leaving, but no other broker can take a replica: t1-0, t1-1',
     'broker 3 is leaving, but there is no leader to copy from: t2-0',
   ])
+  expect(model.report.notices.join()).toContain('millrace cluster remove 3 --accept-loss')
   model.lowersFactor = true
   model.setState(3, '2', LEAVING_FACTOR)
   model.run(MINUTE)
   expect(model.replicaCounts()).toEqual([2, 2, 1])
+})
+
+test('two dead brokers that leave with a lower replication factor do not wait for each other', () => {
+  const model = new ClusterModel(4)
+  model.addTopic(1, () => [1, 3, 4])
+  model.lowersFactor = true
+  for (const id of [3, 4]) {
+    model.setUp(id, false)
+    model.setState(id, 'leaving')
+    model.setState(id, '2', LEAVING_FACTOR)
+  }
+  model.run(MINUTE)
+  expect(model.replicaCounts()).toEqual([1, 1, 0, 0])
 })
 
 test('lowering the replication factor copies nothing, so it does not wait for the limits on copies', () => {

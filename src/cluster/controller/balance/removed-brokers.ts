@@ -4,14 +4,11 @@
 import { BROKER_STATE, brokerStates } from '../../../base/config/balance-definitions.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
-import { avoidanceOf, hiddenConfigs } from '../../metadata/balance-state.ts'
+import { avoidanceOf, hiddenConfigs, REMOVED_PREFIX } from '../../metadata/balance-state.ts'
 import type { BrokerImage } from '../../metadata/brokers.ts'
 import { hiddenRecord, RESOURCE_BROKER } from '../../metadata/configs.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { configRecords } from '../configs/config-changes.ts'
-
-/** The value has the ids of the removed broker's log directories. */
-export const REMOVED_PREFIX = 'millrace.balance.removed.'
 
 /** Returns the records that go with the broker's unregistration. */
 export function forgetState(image: MetadataImage, { id, logDirs }: BrokerImage): MetadataRecord[] {

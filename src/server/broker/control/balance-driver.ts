@@ -326,10 +326,10 @@ export class BalanceDriver {
     this.#logAndCountMoves(begun.filter((_, i) => wasApplied[i]))
 
     // A removal may add an obstacle or a notice to the report, so it comes before the report is published.
-    for (const [brokerId, emptyMs] of emptyForMs) {
-      if (emptyMs >= REMOVAL_GRACE_MS && avoidanceOf(plane.image, brokerId) === 'leaving') {
-        await finishRemoval(plane, brokerId, report, log)
-      }
+    for (const { id: brokerId } of report.brokers) {
+      if (avoidanceOf(plane.image, brokerId) !== 'leaving') continue
+      const isEmpty = (emptyForMs.get(brokerId) ?? 0) >= REMOVAL_GRACE_MS
+      await finishRemoval(plane, { brokerId, isEmpty }, report, log)
     }
     this.#publishReport(term, report)
   }
