@@ -1,12 +1,13 @@
-// An operator means to remove the dead one of three voters, and names a live one.
+// An operator means to remove the dead one of three voters, and names a live one. The dead one had a last replica.
 import { expect, onTestFinished, test } from 'vitest'
 import { updateFeaturesApi } from '../../src/base/wire/generated/57-update-features.ts'
+import { unregisterBrokerApi } from '../../src/base/wire/generated/64-unregister-broker.ts'
 import { millrace } from '../apps/cli/millrace.ts'
 import { millraceCommand } from '../kit/broker-process.ts'
 import { NodeProcess } from '../kit/node-process.ts'
 import { SmallCluster } from '../kit/small-cluster.ts'
 
-test('a voter keeps its vote while the others have no live majority', async () => {
+test('a voter keeps its vote while the others have no live majority, and a dead one loses it first', async () => {
   const cluster = await SmallCluster.start()
   onTestFinished(() => cluster.close())
   const bootstrap = cluster.addressOf(1)
@@ -15,6 +16,8 @@ test('a voter keeps its vote while the others have no live majority', async () =
   const upgrade = { timeoutMs: 30_000, featureUpdates, validateOnly: false }
   await expect.poll(() => cluster.anyClient.request(updateFeaturesApi, upgrade)).toMatchObject({ errorCode: 0 })
 
+  await cluster.create('last', [3])
+  await cluster.write('last', 'lost')
   await cluster.kill(3)
   await expect.poll(() => command('status')).toMatch(/node [12] is active/)
 
@@ -22,10 +25,19 @@ test('a voter keeps its vote while the others have no live majority', async () =
     stderrPath: `${cluster.directory}/remove`,
   })
   onTestFinished(async () => void (await removal.kill()))
-  await removal.waitForOutput(/node 2 keeps its vote/)
+  await removal.waitForOutput(/node 2 keeps its vote.*millrace cluster remove 3/)
   expect(await command('status')).toMatch(/is active.*voters are 1, 2, 3/)
 
-  await cluster.start(3)
+  // The controller goes on without a command, and gives up no record.
+  await command('config set --broker 3 millrace.balance.state=leaving')
   await removal.waitForOutput(/stop node 2 now/)
-  await expect.poll(() => command('status')).toMatch(/is active.*voters are 1, 3/)
+  await expect.poll(() => command('status')).toMatch(/is active.*voters are 1$/m)
+  await cluster.anyClient.request(unregisterBrokerApi, { brokerId: 3 })
+  await expect.poll(() => command('cluster balance')).toContain('millrace cluster remove 3 --accept-loss')
+  expect(await cluster.stateOf('last')).toMatchObject({ leader: -1, replicas: '3' })
+
+  expect(await command('cluster remove 2 --accept-loss')).toMatch(/^exit 1.*node 2 is running/s)
+  expect(await command('cluster remove 3 --accept-loss')).toMatch(/last-0 goes on without.*out of the cluster/s)
+  await cluster.write('last', 'new')
+  expect(await cluster.valuesIn('last', 1)).toEqual(['new'])
 })

@@ -25,6 +25,7 @@ const AT_ONCE = 20
 export interface ReassignOptions extends RemoteOptions {
   readonly atOnce: number
   readonly replicationFactor?: number
+  readonly acceptLoss?: boolean
 }
 
 export function addReplicaCommands(cluster: Command, terminal: Terminal): void {
@@ -91,6 +92,10 @@ export function addReplicaCommands(cluster: Command, terminal: Terminal): void {
       ),
   )
     .argument('<node>', 'its node.id', parseNode)
+    .option(
+      '--accept-loss',
+      'give up the records that only this dead node has, so that its offline partitions can move',
+    )
     .action((node: number, options: ReassignOptions) =>
       runRemote(options, terminal, () => showingReassignments(options, terminal, node, (run) => removeNode(node, run))),
     )
@@ -166,6 +171,7 @@ function showingReassignments<Found>(
     bootstrap,
     atOnce,
     replicationFactor,
+    acceptLoss = false,
     json,
   }: Partial<ReassignOptions> & Pick<ReassignOptions, 'bootstrap' | 'atOnce'>,
   terminal: Terminal,
@@ -178,6 +184,8 @@ function showingReassignments<Found>(
     withBroker: failingOver(bootstrap, leaving, terminal),
     goal: { replicationFactor: replicationFactor ?? null, leaving },
     atOnce,
+    acceptsLoss: acceptLoss,
+    prompt: (line: string) => (json ? terminal.writeError(`millrace: ${line}`) : terminal.writeOut(line)),
     print: json ? () => undefined : (line: string) => terminal.writeOut(line),
     onProgress: (now) => {
       amount = now

@@ -22,6 +22,10 @@ export interface FoundPartition extends PlacedPartition {
 
 export const isReassigning = ({ adding, removing }: FoundPartition) => adding.length + removing.length > 0
 
+export function hasReplicaOn({ replicas, removing }: FoundPartition, id: number): boolean {
+  return replicas.includes(id) || removing.includes(id)
+}
+
 export interface FoundBroker extends PlannedBroker, Address {}
 
 export interface Placement {
@@ -29,6 +33,11 @@ export interface Placement {
   readonly brokers: readonly FoundBroker[]
   /** Internal topics come first, because groups depend on them. */
   readonly partitions: readonly FoundPartition[]
+}
+
+/** Returns undefined for a broker that is not registered. */
+export function brokerOf({ brokers }: Placement, brokerId: number): FoundBroker | undefined {
+  return brokers.find(({ id }) => id === brokerId)
 }
 
 export async function findPlacement(client: Pick<Client, 'request'>): Promise<Placement> {

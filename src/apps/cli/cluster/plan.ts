@@ -64,6 +64,7 @@ export function planReassignments(
 ): Reassignment[] {
   const layout = new Layout(brokers.map((each) => brokerOf(each, goal)))
   const reluctant = new Set(brokers.flatMap(({ id, refusal }) => (refusal ? id : [])))
+  const registered = new Set(brokers.map(({ id }) => id))
   const all = partitions.map(({ topic, partition, replicas }) => {
     const each = new Partition(topic, partition)
     each.mayReorder = goal.leaving === null || replicas.includes(goal.leaving)
@@ -72,7 +73,7 @@ export function planReassignments(
   })
   for (const ofTopic of groupBy(all, ({ topic }) => topic).values()) layout.topics.push(ofTopic)
   for (const [i, each] of all.entries())
-    if (each.mayReorder) complete(layout, each, partitions[i]!.adding, goal, reluctant)
+    if (each.mayReorder) complete(layout, each, partitions[i]!.adding, goal, { reluctant, registered })
 
   const move = layout.assign.bind(layout)
   if (goal.leaving === null)
@@ -104,15 +105,15 @@ function complete(
   partition: Partition,
   adding: readonly number[],
   { replicationFactor, leaving }: Goal,
-  reluctant: ReadonlySet<number>,
+  { reluctant, registered }: Readonly<Record<'reluctant' | 'registered', ReadonlySet<number>>>,
 ): void {
   const before = partition.replicas
   const count = replicationFactor ?? before.length
   const rankOf = ({ id, replicaCount }: Broker) => replicaCount + (reluctant.has(id) ? 2 ** 32 : 0)
-  layout.assign(
-    partition,
-    before.filter(({ id, isServing }) => id !== leaving && (isServing || !adding.includes(id))),
-  )
+  // The controller refuses a target with a broker that is not registered.
+  const mayStay = ({ id, isServing }: Broker) =>
+    id !== leaving && registered.has(id) && (isServing || !adding.includes(id))
+  layout.assign(partition, before.filter(mayStay))
   layout.assign(partition, partition.keeping(count, null))
   while (partition.replicas.length < count) {
     const added = layout.targetFor(partition, null, rankOf)

@@ -1,127 +1,171 @@
 // Decommissions a node: reassigns its replicas, removes it from the voters, and unregisters it. A running node must be
-// stopped before the last step, because it would register again. The command waits for that. A controller with a
-// balancer goes on if the command ends.
+// stopped before the last step, because it would register again. The command waits for that. A dead node loses its vote
+// first. A controller with a balancer goes on if the command ends.
+//
+// Each step looks at the cluster anew, so the controller, a second command or Kafka's tools may have taken it already.
 
 import { LEAVING_AT_ONCE, LEAVING_FACTOR } from '../../../base/config/balance-definitions.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { unregisterBrokerApi } from '../../../base/wire/generated/64-unregister-broker.ts'
-import { removeRaftVoterApi } from '../../../base/wire/generated/81-remove-raft-voter.ts'
 import { balanceOf, setBrokerState } from '../../../client/admin/balance.ts'
-import { quorumFrom, quorumOf } from '../../../client/admin/health/controllers.ts'
 import { type Client, hasCode, throwIfError } from '../../../client/client.ts'
 import type { Result } from '../remote.ts'
 import { InputError } from '../terminal.ts'
-import { findPlacement, type Placement } from './placement.ts'
+import { electWithLoss, offlineOn } from './last-replicas.ts'
+import { brokerOf, findPlacement, hasReplicaOn, type Placement } from './placement.ts'
 import { type RunOptions, runReassignments } from './reassignment-run.ts'
+import { type KeptVote, removeVoter, voterOf } from './remove-voter.ts'
 
 const POLL_MS = 500
-/** A live voter fetches at least every half second, so it shows within twice that time. */
-const VOTER_WATCH_MS = 1000
+/** The balancer's report shows a leaving broker within this time, even in a very large cluster. */
+const REPORT_MS_MAX = 30_000
 
 /** The goal in `run` names the node as leaving. */
-export async function removeNode(node: number, run: RunOptions): Promise<Result> {
-  const { placement, voter } = await run.withBroker(async (client) => {
-    return { placement: await findPlacement(client), voter: await voterOf(client, node) }
-  })
-  if (brokerOf(placement, node) === undefined && voter === null) {
-    return { json: null, text: '', errors: [`the cluster has no node ${node}`] }
-  }
-  const delegate = delegation(node, run)
-  let isVoter = voter !== null
-  let lastPrompt = ''
-  for (;;) {
-    const { partitions, hindrances } = await runReassignments({ ...run, delegate })
-    if (hindrances.length > 0) return { json: { node, isRemoved: false, hindrances }, text: '', errors: hindrances }
-    if (partitions > 0) run.print(`node ${node} has no replicas any more`)
-    const prompt = await run.withBroker(async (client) => {
-      if (await isVoteNeeded(client, node, run.clock)) {
-        return `node ${node} keeps its vote until a majority of the other voters is up: see millrace status`
-      }
-
-      await removeVoter(client, node)
-      if (isVoter) run.print(`node ${node} is no longer a voter`)
-      isVoter = false
-
-      const placement = await findPlacement(client)
-      const broker = brokerOf(placement, node)
-      if (broker?.isServing) return `stop node ${node} now: nothing depends on it any more`
-      if (broker !== undefined) {
-        const { errorCode, errorMessage } = await client.request(unregisterBrokerApi, { brokerId: node })
-        if (errorCode !== ErrorCode.BrokerIdNotRegistered) throwIfError(errorCode, errorMessage)
-      }
-      return null
-    })
-    if (prompt === null) return { json: { node, isRemoved: true }, text: `node ${node} is out of the cluster` }
-    if (prompt !== lastPrompt) run.print(prompt)
-    lastPrompt = prompt
-    await run.clock.sleep(POLL_MS)
-  }
+export function removeNode(node: number, run: RunOptions): Promise<Result> {
+  return new Removal(node, run).run()
 }
 
-function delegation(node: number, { goal, atOnce, print }: RunOptions) {
-  let step: 'new' | 'marked' | 'seen' | 'denied' = 'new'
-  return async (client: Client): Promise<readonly string[] | null> => {
-    const balance = step === 'denied' ? null : await balanceOf(client)
+class Removal {
+  readonly #node: number
+  readonly #run: RunOptions
+  readonly #lostPartitions: string[] = []
+  #isVoter = false
+  /** This says how far the controller has taken over. */
+  #handover: 'new' | 'marked' | 'seen' | 'denied' = 'new'
+  #markedMs = 0
+  #lastPrompt = ''
+
+  constructor(node: number, run: RunOptions) {
+    this.#node = node
+    this.#run = run
+  }
+
+  async run(): Promise<Result> {
+    const node = this.#node
+    const { withBroker, print, clock } = this.#run
+    const refusal = await withBroker((client) => this.#validate(client))
+    if (refusal !== null) return { json: null, text: '', errors: [refusal] }
+
+    const steps = { ...this.#run, delegate: this.#delegate.bind(this), prepare: this.#prepare.bind(this) }
+    for (;;) {
+      const { partitions, hindrances } = await runReassignments(steps)
+      if (hindrances.length > 0) return this.#result(hindrances)
+      if (partitions > 0) print(`node ${node} has no replicas any more`)
+
+      const kept = await withBroker((client) => this.#takeVote(client))
+      if (kept?.mayPass === false) return this.#result([kept.text])
+      if (kept === null && (await withBroker((client) => this.#unregisterIfStopped(client)))) return this.#result([])
+      this.#prompt(kept?.text ?? `stop node ${node} now: nothing depends on it any more`)
+      await clock.sleep(POLL_MS)
+    }
+  }
+
+  #result(hindrances: readonly string[]): Result {
+    const node = this.#node
+    const lost = this.#run.acceptsLoss ? { lostPartitions: this.#lostPartitions } : {}
+    if (hindrances.length > 0)
+      return { json: { node, isRemoved: false, hindrances, ...lost }, text: '', errors: hindrances }
+    return { json: { node, isRemoved: true, ...lost }, text: `node ${node} is out of the cluster` }
+  }
+
+  #prompt(line: string): void {
+    if (line !== this.#lastPrompt) this.#run.prompt(line)
+    this.#lastPrompt = line
+  }
+
+  async #validate(client: Client): Promise<string | null> {
+    const node = this.#node
+    const placement = await findPlacement(client)
+    const broker = brokerOf(placement, node)
+    this.#isVoter = (await voterOf(client, node)) !== null
+    if (broker === undefined && !this.#isVoter && !hasAnyReplica(placement, node))
+      return `the cluster has no node ${node}`
+
+    // A mere restart during its removal would otherwise cost the records.
+    if (broker?.isServing && this.#run.acceptsLoss) return `node ${node} is running: remove it without --accept-loss`
+    return null
+  }
+
+  /** Takes the steps that a dead node need not wait with. Resolves to what hinders them. */
+  async #prepare(client: Client, placement: Placement): Promise<readonly string[]> {
+    const node = this.#node
+    if (brokerOf(placement, node)?.isServing) return []
+    const kept = await this.#takeVote(client)
+    const hindrances = kept === null ? [] : [kept.text]
+    if (!this.#run.acceptsLoss || offlineOn(placement, node).length === 0) return hindrances
+
+    // The controller waits for the records of a broker for as long as that is registered.
+    await this.#unregisterIfStopped(client)
+    const { elected, errors } = await electWithLoss(client, placement, node)
+    for (const name of elected) this.#run.print(`${name} goes on without the records that only node ${node} had`)
+    this.#lostPartitions.push(...elected)
+    return [...hindrances, ...errors]
+  }
+
+  async #takeVote(client: Client): Promise<KeptVote | null> {
+    const kept = await removeVoter(client, this.#node, this.#run.clock)
+    if (kept === null && this.#isVoter) this.#run.print(`node ${this.#node} is no longer a voter`)
+    this.#isVoter = kept !== null
+    return kept
+  }
+
+  /** Resolves to false if the broker still serves. */
+  async #unregisterIfStopped(client: Client): Promise<boolean> {
+    const broker = brokerOf(await findPlacement(client), this.#node)
+    if (broker === undefined) return true
+    if (broker.isServing) return false
+
+    const { errorCode, errorMessage } = await client.request(unregisterBrokerApi, { brokerId: this.#node })
+    if (errorCode !== ErrorCode.BrokerIdNotRegistered) throwIfError(errorCode, errorMessage)
+    return true
+  }
+
+  async #delegate(client: Client, placement: Placement): Promise<readonly string[] | null> {
+    const node = this.#node
+    const balance = this.#handover === 'denied' ? null : await balanceOf(client)
     const state = balance?.brokers.find((each) => each.node === node)?.state
     if (balance === null || state === undefined) return null
-    if (step === 'new') {
-      try {
-        await setBrokerState(client, node, 'leaving', {
-          [LEAVING_FACTOR]: goal.replicationFactor,
-          [LEAVING_AT_ONCE]: atOnce,
-        })
-      } catch (error) {
-        if (!hasCode(error, ErrorCode.ClusterAuthorizationFailed)) throw error
-        print(
-          'keep this command running: the controller takes over only from a user with Alter and AlterConfigs on the cluster',
-        )
-        step = 'denied'
-        return null
-      }
-      print(`node ${node} is leaving, also if this command ends. To keep it: millrace cluster undrain ${node}`)
-      step = 'marked'
-    } else if (state === 'leaving') step = 'seen'
-    else if (step === 'seen') throw new InputError(`somebody else has ended the removal of node ${node}`)
+
+    // A broker without a registration cannot be marked, and has lost the details of an earlier mark.
+    if (brokerOf(placement, node) === undefined) {
+      if (state !== 'leaving') this.#prompt(`keep this command running: node ${node} is not registered`)
+      this.#handover = 'new'
+      return null
+    }
+
+    if (this.#handover === 'new') {
+      if (!(await this.#mark(client))) return null
+    } else if (state === 'leaving') this.#handover = 'seen'
+    else if (this.#handover === 'seen' || this.#run.clock.nowMs() - this.#markedMs > REPORT_MS_MAX) {
+      throw new InputError(`somebody else has ended the removal of node ${node}`)
+    }
     return balance.obstacles.filter((text) => text.startsWith(`broker ${node} is leaving`))
+  }
+
+  /** Resolves to whether the controller takes over. */
+  async #mark(client: Client): Promise<boolean> {
+    const node = this.#node
+    const { goal, atOnce, print, clock } = this.#run
+    const details = { [LEAVING_FACTOR]: goal.replicationFactor, [LEAVING_AT_ONCE]: atOnce }
+    try {
+      await setBrokerState(client, node, 'leaving', details)
+    } catch (error) {
+      // The broker has been unregistered since the poll began.
+      if (hasCode(error, ErrorCode.InvalidRequest)) return false
+      if (!hasCode(error, ErrorCode.ClusterAuthorizationFailed)) throw error
+      print(
+        'keep this command running: the controller takes over only from a user with Alter and AlterConfigs on the cluster',
+      )
+      this.#handover = 'denied'
+      return false
+    }
+    print(`node ${node} is leaving, also if this command ends. To keep it: millrace cluster undrain ${node}`)
+    this.#handover = 'marked'
+    this.#markedMs = clock.nowMs()
+    return true
   }
 }
 
-/**
- * A new set of voters applies before it is committed. If it had no live majority, the quorum would stop, and could not
- * even undo the change. RemoveRaftVoter does not check that.
- */
-async function isVoteNeeded(client: Client, node: number, clock: RunOptions['clock']): Promise<boolean> {
-  const first = await quorumFrom(client)
-  const isVoter = first.currentVoters.some(({ replicaId }) => replicaId === node)
-  // The controller refuses to remove the only voter, and says so.
-  if (!isVoter || first.currentVoters.length === 1) return false
-
-  await clock.sleep(VOTER_WATCH_MS)
-  const last = await quorumFrom(client)
-  // A new leader has another clock, so the times of the two responses cannot be compared.
-  if (last.leaderEpoch !== first.leaderEpoch) return isVoteNeeded(client, node, clock)
-
-  const others = quorumOf(last, first).voters.filter((voter) => voter.node !== node)
-  const liveCount = others.filter(({ isHeard }) => isHeard).length
-  return liveCount * 2 <= others.length
-}
-
-async function removeVoter(client: Client, node: number): Promise<void> {
-  const voter = await voterOf(client, node)
-  if (voter === null) return
-  const { errorCode, errorMessage } = await client.request(removeRaftVoterApi, {
-    clusterId: null,
-    voterId: node,
-    voterDirectoryId: voter.replicaDirectoryId,
-  })
-  // The controller may have been first.
-  if (errorCode !== ErrorCode.None && (await voterOf(client, node)) !== null) throwIfError(errorCode, errorMessage)
-}
-
-async function voterOf(client: Client, node: number) {
-  return (await quorumFrom(client)).currentVoters.find(({ replicaId }) => replicaId === node) ?? null
-}
-
-function brokerOf({ brokers }: Placement, node: number) {
-  return brokers.find(({ id }) => id === node)
+function hasAnyReplica({ partitions }: Placement, node: number): boolean {
+  return partitions.some((each) => hasReplicaOn(each, node))
 }
