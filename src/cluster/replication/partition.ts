@@ -44,8 +44,8 @@ export class Partition extends HighWatermarkTracker {
   /** While it leads, this replica has acknowledged no record from this offset on with acks=1. */
   acknowledgedEnd = 0
   /**
-   * Records before this offset may have been acknowledged with acks=1, in an earlier leadership of this replica or before
-   * the log was opened. It is 0 once the log has matched a leader's.
+   * Records before this offset may have been acknowledged with acks=1, in an earlier leadership of this replica or
+   * before the log was opened. It is 0 once the log has matched a leader's.
    */
   formerAcknowledgedEnd = 0
   /** The in-sync followers as of the last count of the ISR's changes. Null until a leadership has been counted once. */

@@ -41,7 +41,7 @@ class Play implements IsrContext, LeaderLog {
     return this.inSync.fetched(replica, brokerEpoch, offset, this.endOffset, this.nowMs)
   }
 
-  /** Returns the followers of the proposed ISR; null if nothing is proposed. By default it decides on the last fetch. */
+  /** Returns the followers of the proposed ISR, or null. By default it decides on the last fetch. */
   propose(fetcher = this.#fetcher): number[] | null {
     return this.inSync.propose(this, this, fetcher)?.map(({ brokerId }) => brokerId) ?? null
   }

@@ -1,5 +1,5 @@
-// This broker's links: to the other live brokers, and to the controllers while its heartbeats fail. It also passes on to
-// the shards what the controller knows of the links of other brokers.
+// This broker's links: to the other live brokers, and to the controllers while its heartbeats fail. It also passes on
+// to the shards what the controller knows of the links of other brokers.
 //
 // Owner: the control thread. The heartbeats drive it, so it has no timer.
 import { formatAddress } from '../../../base/config/listeners.ts'

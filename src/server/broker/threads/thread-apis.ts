@@ -110,7 +110,7 @@ export interface ShardApi {
   connections(): ConnectionList
   /** It has the traffic since the last call. */
   ledTraffic(): Promise<LedTraffic>
-  /** Resolves to null if the broker of that id and cluster responds at its inter-broker address, and else to why not. */
+  /** Resolves to why the broker of that id and cluster does not respond at its inter-broker address, or to null. */
   probe(brokerId: number, clusterId: string): Promise<string | null>
   strandedPartitions(): readonly StrandedPartition[]
   /** Whether the in-sync followers have every record that this shard has acknowledged. */

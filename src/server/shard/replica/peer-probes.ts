@@ -30,8 +30,8 @@ export class PeerProbes {
   }
 
   /**
-   * Resolves to why the broker is not reached, or to null. One that knows KIP-1242 also confirms that the address is its
-   * own, and not that of another.
+   * Resolves to why the broker is not reached, or to null. One that knows KIP-1242 also confirms that the address is
+   * its own, and not that of another.
    */
   async probe(brokerId: number, clusterId: string): Promise<string | null> {
     const response = await this.#ask(brokerId, clusterId)
