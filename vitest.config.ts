@@ -11,9 +11,9 @@ const REPORTS = process.env.TEST_REPORTS
 
 /**
  * Loading the sources takes longer than most tests, so files share their processes. These measure what they allocate,
- * or change the process for good.
+ * change the process for good, or mock a module that another file may have loaded.
  */
-const ALONE = /^(base\/native|base\/compression|bench)\/|\/allocation\.test\.ts$/
+const ALONE = /^(base\/native|base\/compression|bench)\/|\/(allocation|load-reporter|directory-lock)\.test\.ts$/
 const isTogether = (path: string) => !ALONE.test(path)
 
 // Node reads these authorities at each start, which takes 0.2 s for a system's bundle. No test needs them.

@@ -1,4 +1,5 @@
 // `millrace config`: describes, sets and deletes the configs of topics, brokers and groups.
+
 import { type Command, Option } from 'commander'
 import { CORDONED } from '../../base/config/cordoned-directories.ts'
 import {
@@ -12,8 +13,18 @@ import {
 } from '../../client/admin/configs.ts'
 import { errorLines } from '../../client/admin/errors.ts'
 import type { Client } from '../../client/client.ts'
+import { NO_TIMEOUT } from '../../client/routing/brokers.ts'
 import { collectConfig } from './arguments.ts'
-import { changing, type RemoteOptions, type Result, remote, resultOf, runInCluster, runRemote } from './remote.ts'
+import {
+  changing,
+  type RemoteOptions,
+  type Result,
+  remote,
+  resultOf,
+  runInCluster,
+  runRemote,
+  usingCluster,
+} from './remote.ts'
 import { table } from './table.ts'
 import type { Terminal } from './terminal.ts'
 
@@ -34,7 +45,7 @@ export function addConfigCommands(parent: Command, terminal: Terminal): void {
     .option('-a, --all', 'include default values')
     .action((options: DescribeOptions) => {
       checkResource(describe, options)
-      return runRemote(options, terminal, (client) => describeConfig(client, options))
+      return runRemote(options, terminal, (client) => describeWhereKnown(client, options))
     })
   const set = ofResource(
     changing(config.command('set')).description('Set configs. They take effect without a restart.'),
@@ -101,6 +112,16 @@ function checkResource(command: Command, { topic, broker, group }: ResourceOptio
   if (topic === undefined && broker === undefined && group === undefined) {
     command.error("error: one of '--topic <name>', '--broker <id>' and '--group <group>' must be given")
   }
+}
+
+/** Only a broker itself describes its configs. */
+function describeWhereKnown(client: Client, options: DescribeOptions): Promise<Result> {
+  const describe = (broker: Client) => describeConfig(broker, options)
+  if (!options.broker) return describe(client)
+  const id = Number(options.broker)
+  return usingCluster(client, NO_TIMEOUT, (cluster) =>
+    cluster.brokerIds.includes(id) ? cluster.call(id, describe) : describe(client),
+  )
 }
 
 async function describeConfig(client: Client, options: DescribeOptions): Promise<Result> {

@@ -87,11 +87,12 @@ export class ShardRequests implements ColdRequests {
     return (writer) => api.writeResponse(writer, apiVersion, response)
   }
 
-  async #forward({ apiKey, apiVersion, caller }: ColdRequest, reader: Reader): Promise<WriteBody> {
+  async #forward({ apiKey, apiVersion, caller, call }: ColdRequest, reader: Reader): Promise<WriteBody> {
     const request = { apiKey, apiVersion, caller, body: reader.bytes.slice(reader.position, reader.end) }
     const { body, decodeError } = await this.#control.handleRequest(request)
     if (decodeError !== null) throw new MalformedRequestError(decodeError)
-    if (body.length === 0) throw new Error('the control thread could not handle the request')
+    // The control thread has logged why there is no response.
+    if (body.length === 0) call.mustClose = true
     return (writer) => writer.writeRaw(body)
   }
 

@@ -79,6 +79,8 @@ export interface ShardOptions extends CoreOptions, Omit<UpkeepSetup, 'native'> {
   /** Has the controller mark replicas as damaged, or remove their marks. If omitted, no replica is fenced. */
   markDamaged?: (marks: readonly DamageMark[]) => void
   onSlowBroker?: (brokerId: number) => void
+  /** That follower takes long to get this shard's records. */
+  onLateFollower?: (brokerId: number) => void
   /** A fetch from that leader has failed. `error` is null when the failures have ended. */
   onFetchFailure?: (leaderId: number, error: string | null) => void
   /** Takes a producer id from the control thread's pool, or resolves to -1 if none is available now. Never rejects. */

@@ -85,6 +85,7 @@ export class TwoShards {
         new ShardHandle(thread, {
           verifyJwt: unused,
           onSlowBroker: () => undefined,
+          onLateFollower: () => undefined,
           onFetchFailure: () => undefined,
           markDamaged: () => undefined,
           reportCuts: async () => undefined,

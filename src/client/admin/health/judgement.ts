@@ -189,7 +189,7 @@ function fetchFaults(replica: Replica | undefined, { leader }: Quorum): Fault[] 
 
 function notVoterText(broker: SurveyedBroker | undefined): string {
   const other = broker === undefined ? ', or is a broker that is not registered' : ''
-  return `has not joined the voters${other}: see controller.quorum.auto.join.enable, or stop it if it was removed`
+  return `has not joined the voters${other}: see controller.quorum.auto.join.enable, or if it was removed, stop it or see "Use a removed node again" in docs/cluster.md`
 }
 
 function transactionProblems(transactions: readonly StuckTransaction[] | Unknown): string[] {

@@ -27,6 +27,7 @@ import { type BareRequest, type BareResponse, isForwarded } from '../../api/enve
 import type { ApiTable } from '../../api/table.ts'
 import { ResponseWriter } from '../../net/response-writer.ts'
 import type { SharedContext } from './control-context.ts'
+import { NoControllerError } from './controller-channel.ts'
 import type { Forwarding } from './forwarding.ts'
 import { MetadataBarrier } from './metadata-barrier.ts'
 import { notControllerSubmit } from './not-controller-submit.ts'
@@ -71,7 +72,9 @@ export class ControlRequests {
       return { body: await this.#bodyOf(apis, request), decodeError: null }
     } catch (error) {
       if (error instanceof DecodeError) return { body: NO_RESPONSE, decodeError: error.message }
-      log.write('error', () => ({ err: error, apiKey, apiVersion }), 'a request could not be handled')
+      if (error instanceof NoControllerError)
+        log.write('info', () => ({ apiKey, apiVersion }), `a request could not be forwarded: ${error.message}`)
+      else log.write('error', () => ({ err: error, apiKey, apiVersion }), 'a request could not be handled')
       return { body: NO_RESPONSE, decodeError: null }
     }
   }

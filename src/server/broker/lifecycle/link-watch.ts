@@ -1,7 +1,7 @@
 // Follows the links from this broker to a set of nodes, and logs those that break and those that recover.
 //
-// Owner: the control thread. A link is probed when its node is new, from any failure on until a probe succeeds, and
-// otherwise only so often that no result is trusted for ever.
+// Owner: the control thread. A link is probed when its node is new, when it is suspected, and from any failure on
+// until a probe succeeds. Otherwise it is probed only so often that no result is trusted for ever.
 import type { Clock } from '../../../base/lib/env.ts'
 import type { FailingLink } from '../../../base/model/links.ts'
 import type { Log } from '../../../base/observe/log.ts'
@@ -13,6 +13,8 @@ const BROKEN_MS = 3000
  * known of the others, and was chosen to keep an idle cluster cheap.
  */
 const PROBE_INTERVAL_MS = 60_000
+/** This bounds the probes of a follower that is merely late. */
+const SUSPECTED_INTERVAL_MS = 2000
 /** Between healthy nodes, a probe takes less than this. */
 const LATE_MS = 500
 const PROBE = -1
@@ -94,6 +96,13 @@ export class LinkWatch {
       const isDue = link.failure?.witnesses.has(PROBE) || clock.nowMs() - link.probedMs >= ageMsMax
       if (isDue && !link.isBeingProbed) void this.#probe(link)
     }
+  }
+
+  /** Something hints at a fault of the link, so it is probed unless that has just been done. */
+  suspect(id: number): void {
+    const link = this.#links.get(id)
+    if (link === undefined || link.isBeingProbed) return
+    if (this.#options.clock.nowMs() - link.probedMs >= SUSPECTED_INTERVAL_MS) void this.#probe(link)
   }
 
   /** A shard's fetch has failed, or with null its failures have ended. */

@@ -86,6 +86,9 @@ export class NodeLinks {
     this.#hasController = links !== null || !this.#isServing
     if (!this.#hasController || !hadController) this.#controllers.run(CONTROLLER_PROBE_MS)
 
+    // Most faults of a network break both directions, and the follower may not notice for as long as a fetch may take.
+    for (const { from, to } of links ?? []) if (to === this.#options.settings['node.id']) this.brokers.suspect(from)
+
     if (isSameValue(links ?? [], this.#heardLinks)) return
     this.#heardLinks = links ?? []
     this.#options.shards.onBrokenLinks(this.#heardLinks)

@@ -78,6 +78,7 @@ export interface BrokerShardsOptions {
   /** Called with true while any log directory has no space for records, and with false when all have space again. */
   onDisk: (isFull: boolean) => void
   onSlowBroker: (brokerId: number) => void
+  onLateFollower: (brokerId: number) => void
   onFetchFailure: (shardIndex: number, leaderId: number, error: string | null) => void
   markDamaged: (marks: readonly DamageMark[]) => void
   log: Log
@@ -398,6 +399,7 @@ export class BrokerShards {
         onApplied: (offset) => applied.advance(shardIndex, offset),
         alterIsr: (changes) => alterIsr(changes, shard.notify),
         onSlowBroker: this.#options.onSlowBroker,
+        onLateFollower: this.#options.onLateFollower,
         onFetchFailure: (leaderId, error) => this.#options.onFetchFailure(shardIndex, leaderId, error),
         markDamaged: this.#options.markDamaged,
         onDisk: (isFull) => {

@@ -173,6 +173,7 @@ export function runShard(given: ShardData, port: MessagePort, ownsThread = false
     createDeadLetterTopic: control.call.createDeadLetterTopic,
     onDisk: control.notify.onDisk,
     onSlowBroker: control.notify.onSlowBroker,
+    onLateFollower: control.notify.onLateFollower,
     onFetchFailure: control.notify.onFetchFailure,
     alterIsr: control.notify.alterIsr,
     markDamaged: control.notify.markDamaged,

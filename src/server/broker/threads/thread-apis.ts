@@ -191,7 +191,8 @@ export interface ControlApi extends ControlThreadRequests {
    * That broker's replicas, or this one's own, are far slower than the others of the partitions that the shard leads.
    */
   onSlowBroker(brokerId: number): void
-  /** See `ShardOptions`. */
+  /** See `ShardOptions` for these two. */
+  onLateFollower(brokerId: number): void
   onFetchFailure(leaderId: number, error: string | null): void
   /** The shard's log directory has failed, and the shard goes on without it. */
   onDirectoryLost(error: Error): void

@@ -1,9 +1,11 @@
 // Asks other brokers for their API versions, to learn whether they can be reached, and how far away they are.
 //
 // Owner: the shard. That request touches no disk, so its time is the network's and the event loop's.
+
 import type { Clock } from '../../../base/lib/env.ts'
 import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
 import { apiVersionsCodec } from '../../../base/wire/generated/18-api-versions.ts'
+import { offsetForLeaderEpochCodec } from '../../../base/wire/generated/23-offset-for-leader-epoch.ts'
 import type { Brokers } from '../inter-broker/broker-requests.ts'
 
 /** A measurement takes the quickest of this many requests. The first also opens the connection. */
@@ -11,6 +13,11 @@ const REQUESTS_PER_MEASUREMENT = 4
 /** A round trip is measured again after this long, and sooner while its broker is late: the route may have changed. */
 const MEASURED_MS_MAX = 60_000
 const MEASURED_WHILE_LATE_MS_MAX = 500
+/**
+ * A path may lose only its large packets, and with them all records. This request and its response, which repeats the
+ * name, each exceed a jumbo frame. Without a partition it needs no right and causes no error.
+ */
+const LARGE_ECHO = { replicaId: -1, topics: [{ topic: 'x'.repeat(10_000), partitions: [] }] }
 
 interface Distance {
   roundTripMs: number | null
@@ -21,10 +28,13 @@ interface Distance {
 export class PeerProbes {
   readonly #brokers: Brokers
   readonly #clock: Pick<Clock, 'nowMs'>
+  readonly #onLate: (brokerId: number) => void
   readonly #distances = new Map<number, Distance>()
   readonly #lastErrors = new Map<number, string>()
 
-  constructor(brokers: Brokers, clock: Pick<Clock, 'nowMs'>) {
+  /** `onLate` is called now and then while a follower is late. */
+  constructor(brokers: Brokers, clock: Pick<Clock, 'nowMs'>, onLate: (brokerId: number) => void) {
+    this.#onLate = onLate
     this.#brokers = brokers
     this.#clock = clock
   }
@@ -36,9 +46,12 @@ export class PeerProbes {
   async probe(brokerId: number, clusterId: string): Promise<string | null> {
     const response = await this.#ask(brokerId, clusterId)
     if (response === null) return this.#lastErrors.get(brokerId) ?? 'it does not respond'
+    if (response.errorCode !== ErrorCode.None)
+      return `the node at that address responds with ${errorName(response.errorCode)}`
+    const echo = await this.#brokers.send(brokerId, offsetForLeaderEpochCodec, LARGE_ECHO)
+    if (echo === null) return 'small requests get a response and large ones do not: check the MTU'
     this.#lastErrors.delete(brokerId)
-    if (response.errorCode === ErrorCode.None) return null
-    return `the node at that address responds with ${errorName(response.errorCode)}`
+    return null
   }
 
   onConnectionFailed(brokerId: number, why: string): void {
@@ -62,7 +75,9 @@ export class PeerProbes {
 
     const ageMs = this.#clock.nowMs() - distance.measuredAtMs
     const isDue = ageMs >= (isLate ? MEASURED_WHILE_LATE_MS_MAX : MEASURED_MS_MAX)
-    if (isDue && !distance.isBeingMeasured) void this.#measure(brokerId, distance)
+    if (!isDue || distance.isBeingMeasured) return
+    if (isLate) this.#onLate(brokerId)
+    void this.#measure(brokerId, distance)
   }
 
   /** A broker that does not respond keeps its last distance. */

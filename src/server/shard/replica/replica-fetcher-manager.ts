@@ -66,7 +66,11 @@ export class ReplicaFetcherManager implements ImageListener {
   /** Starts to fetch, once the logs are recovered and the journal is open. */
   open(routes: Iterable<PartitionRoute>): void {
     this.#isOpen = true
-    for (const { topic, partition } of routes) this.#reconcile(topic.image, partition)
+    for (const { topic, partition, log } of routes) {
+      // The replay of the journal has extended the logs since they were opened.
+      if (log !== null) log.partition.formerAcknowledgedEnd = log.endOffset
+      this.#reconcile(topic.image, partition)
+    }
     this.#connect()
   }
 

@@ -23,7 +23,10 @@ import { SlowReplicas } from './slow-replicas.ts'
  */
 const PROBE_LIMITS = { timeoutMs: 5000, idleMsMax: 1000 }
 
-type ReplicationHooks = Pick<ShardOptions, 'alterIsr' | 'onSlowBroker' | 'markDamaged' | 'onFetchFailure'>
+type ReplicationHooks = Pick<
+  ShardOptions,
+  'alterIsr' | 'onSlowBroker' | 'markDamaged' | 'onLateFollower' | 'onFetchFailure'
+>
 
 const ignore = () => undefined
 
@@ -33,8 +36,10 @@ export function assembleReplication(
   core: ShardCore,
   logs: FollowedLogs,
   openLogs: () => Iterable<PartitionLog>,
-  { alterIsr = ignore, onSlowBroker = ignore, markDamaged = ignore, onFetchFailure = ignore }: ReplicationHooks,
+  hooks: ReplicationHooks,
 ) {
+  const { alterIsr = ignore, markDamaged = ignore } = hooks
+  const { onSlowBroker = ignore, onLateFollower = ignore, onFetchFailure = ignore } = hooks
   const { nodeId, image, links, settings } = core
   const brokenLinks = new BrokenLinks()
   // Like a slow follower, one with a broken link leaves an ISR early only if the balancer may act.
@@ -49,7 +54,7 @@ export function assembleReplication(
     ...PROBE_LIMITS,
     onFailed: (id, why) => peers.onConnectionFailed(id, why),
   })
-  const peers: PeerProbes = new PeerProbes(peerRequests, core.clock)
+  const peers: PeerProbes = new PeerProbes(peerRequests, core.clock, onLateFollower)
   const isrChanges = new IsrChanges({ ...core, lagMsMax: settings['replica.lag.time.max.ms'], isCutOff, alterIsr })
   const handovers = new Handovers({ ...core, brokenLinks, isrChanges, openLogs })
   const emptyPartitions = new EmptyPartitions({ ...core, ...logs, isrChanges })
