@@ -1,6 +1,6 @@
 // Tracks each broker's last heartbeat, and how far it has applied the metadata. Pure. Sessions are not in the metadata
 // log, so each new active controller starts them afresh.
-import type { BrokenLink } from '../../base/wire/generated/63-broker-heartbeat.ts'
+import type { BrokenLink, BrokerHeartbeatRequest } from '../../base/wire/generated/63-broker-heartbeat.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 
 interface BrokerSession {
@@ -14,8 +14,9 @@ interface BrokerSession {
   readonly registeredOffset: number
   /** During a controlled shutdown, the offset at which the broker's last leadership moved away; otherwise null. */
   shutdownOffset: number | null
-  /** The brokers that this one cannot reach, as of its last heartbeat. */
+  /** The brokers that this one cannot reach, and those that are late in following it, as of its last heartbeat. */
   unreachedIds: readonly number[]
+  lateIds: readonly number[]
 }
 
 export class BrokerSessions {
@@ -44,11 +45,24 @@ export class BrokerSessions {
     this.#sessions.delete(brokerId)
   }
 
-  onHeartbeat(brokerId: number, metadataOffset: number, nowMs: number, unreachedIds: readonly number[] = []): void {
+  onHeartbeat(brokerId: number, metadataOffset: number, nowMs: number): void {
     const session = this.#sessions.get(brokerId)!
     session.heartbeatMs = nowMs
     session.metadataOffset = metadataOffset
-    session.unreachedIds = [...new Set(unreachedIds)]
+  }
+
+  onLinks({ brokerId, unreachedBrokers = [], lateFollowers = [] }: BrokerHeartbeatRequest): void {
+    const session = this.#sessions.get(brokerId)!
+    session.unreachedIds = [...new Set(unreachedBrokers)]
+    session.lateIds = lateFollowers
+  }
+
+  /** Returns the live brokers that find this one late as a follower. */
+  leadersWaitingFor(brokerId: number, { brokers }: MetadataImage): number[] {
+    const leaderIds: number[] = []
+    for (const [id, { lateIds }] of this.#sessions)
+      if (lateIds.includes(brokerId) && brokers.isAlive(id)) leaderIds.push(id)
+    return leaderIds
   }
 
   /** Returns the broken links between live brokers. */
@@ -126,6 +140,7 @@ export class BrokerSessions {
       registeredOffset,
       shutdownOffset: null,
       unreachedIds: [],
+      lateIds: [],
     })
   }
 }

@@ -173,6 +173,7 @@ export interface Commands {
       readonly shouldShutDown: boolean
       readonly leaseResponses?: LeaseResponse[]
       readonly brokenLinks?: BrokenLink[]
+      readonly waitingLeaders?: number[]
     }>
   }
   /** The broker's host has refused a connection, so the process is gone. Another incarnation may register at once. */

@@ -28,7 +28,9 @@ export function heartbeat(state: ControllerState, request: Heartbeat, nowMs: num
   const lost = lostDirectories(state, request)
   // The partitions of a failed directory move first. The state that the broker wants waits for its next heartbeat.
   const after = lost.length > 0 ? before : nextPhase(state, request, before)
-  sessions.onHeartbeat(brokerId, currentMetadataOffset, nowMs, request.unreachedBrokers)
+  sessions.onHeartbeat(brokerId, currentMetadataOffset, nowMs)
+  sessions.onLinks(request)
+  const waitingLeaders = sessions.leadersWaitingFor(brokerId, state.image)
   const brokenLinks = sessions.brokenLinks(state.image)
   const claim = request.leaseClaims?.[0]
   const lease = claim === undefined ? null : decideLease(state, brokerId, claim)
@@ -40,6 +42,7 @@ export function heartbeat(state: ControllerState, request: Heartbeat, nowMs: num
     ...(lease !== null && { leaseResponses: [lease.response] }),
     // Only a broker that some other cannot reach has a use for them.
     ...(brokenLinks.some(({ to }) => to === brokerId) && { brokenLinks }),
+    ...(waitingLeaders.length > 0 && { waitingLeaders }),
   }
   function* changes(): Changes {
     if (lease !== null && lease.records.length > 0) yield lease.records

@@ -16,7 +16,7 @@ export const brokerHeartbeat = defineControlApi(
     const result = await context.submit('heartbeat', request)
     if (result.error !== null) return errorResponse(result.error)
     const hasLoad = context.balancer()?.onHeartbeat(request)
-    const { isCaughtUp, isFenced, shouldShutDown, leaseResponses, brokenLinks } = result
+    const { isCaughtUp, isFenced, shouldShutDown, leaseResponses, brokenLinks, waitingLeaders } = result
     return {
       errorCode: ErrorCode.None,
       isCaughtUp,
@@ -24,6 +24,7 @@ export const brokerHeartbeat = defineControlApi(
       shouldShutDown,
       ...(leaseResponses && { leaseResponses: leaseResponses.map((each) => shortened(each, context)) }),
       ...(brokenLinks && { brokenLinks }),
+      ...(waitingLeaders && { waitingLeaders }),
       ...(hasLoad && { hasLoad }),
     }
   },

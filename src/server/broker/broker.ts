@@ -227,7 +227,7 @@ class LocalBroker implements EngineBroker {
       alterIsr: (changes, shard) => this.#membership.alterIsr(changes, shard),
       markDamaged: (marks) => this.#membership.markDamaged(marks),
       onSlowBroker: (brokerId) => this.#membership.onSlowBroker(brokerId),
-      onLateFollower: (brokerId) => this.#membership.links?.brokers.suspect(brokerId),
+      onLateFollower: (brokerId) => this.#membership.links?.onLateFollower(brokerId),
       onFetchFailure: (...failure) => this.#membership.links?.brokers.onFetchFailure(...failure),
       onDisk: (isFull) => this.#membership.onDisk(isFull),
       log,

@@ -81,6 +81,17 @@ describe('a leader that sends AlterPartition', () => {
   })
 })
 
+test('heartbeats carry a broken link to the broker that is not reached, and a late follower is told to probe', () => {
+  const play = threeOf()
+  const beat = (id: number, fields = {}) => play.do('heartbeat', { ...play.heartbeatOf(id), ...fields }).result
+  beat(1, { lateFollowers: [3] })
+  expect(beat(3, { unreachedBrokers: [1] })).toMatchObject({ waitingLeaders: [1] })
+  expect(beat(1)).toMatchObject({ brokenLinks: [{ from: 3, to: 1 }] })
+  expect(beat(2)).not.toHaveProperty('brokenLinks')
+  stop(play, 3)
+  expect(beat(1)).not.toHaveProperty('brokenLinks')
+})
+
 describe('without eligible leader replicas', () => {
   test('the last member stays in the ISR, and only it can lead again', () => {
     const play = threeOf()

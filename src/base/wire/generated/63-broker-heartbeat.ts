@@ -37,6 +37,7 @@ export interface BrokerHeartbeatRequest {
   leaseClaims?: LeaseClaim[]
   isLoadRepeated?: boolean
   unreachedBrokers?: number[]
+  lateFollowers?: number[]
 }
 
 export function readBrokerHeartbeatRequest(reader: Reader, version: number): BrokerHeartbeatRequest {
@@ -74,6 +75,8 @@ export function readBrokerHeartbeatRequest(reader: Reader, version: number): Bro
       into.isLoadRepeated = reader.readBool()
     } else if (tag === 10004) {
       into.unreachedBrokers = reader.readInt32s(reader.readArrayCount(true, 4, 16))
+    } else if (tag === 10005) {
+      into.lateFollowers = reader.readInt32s(reader.readArrayCount(true, 4, 16))
     } else reader.position = tagEnd
     reader.endTag(tagEnd)
   }
@@ -133,6 +136,13 @@ export function writeBrokerHeartbeatRequest(writer: Writer, version: number, val
     const mark = writer.beginTag(10004)
     writer.writeArrayCount(value.unreachedBrokers.length, true)
     writer.writeInt32s(value.unreachedBrokers)
+    writer.endTag(mark)
+    tags++
+  }
+  if (value.lateFollowers !== undefined) {
+    const mark = writer.beginTag(10005)
+    writer.writeArrayCount(value.lateFollowers.length, true)
+    writer.writeInt32s(value.lateFollowers)
     writer.endTag(mark)
     tags++
   }
@@ -395,6 +405,7 @@ export interface BrokerHeartbeatResponse {
   leaseResponses?: LeaseResponse[]
   hasLoad?: boolean
   brokenLinks?: BrokenLink[]
+  waitingLeaders?: number[]
 }
 
 export function readBrokerHeartbeatResponse(reader: Reader, version: number): BrokerHeartbeatResponse {
@@ -421,6 +432,8 @@ export function readBrokerHeartbeatResponse(reader: Reader, version: number): Br
       into.hasLoad = reader.readBool()
     } else if (tag === 10002) {
       into.brokenLinks = readItems(reader, version, reader.readArrayCount(true, 9, 56), readBrokenLink)
+    } else if (tag === 10003) {
+      into.waitingLeaders = reader.readInt32s(reader.readArrayCount(true, 4, 16))
     } else reader.position = tagEnd
     reader.endTag(tagEnd)
   }
@@ -458,6 +471,13 @@ export function writeBrokerHeartbeatResponse(
     const mark = writer.beginTag(10002)
     writer.writeArrayCount(value.brokenLinks.length, true)
     for (const item of value.brokenLinks) writeBrokenLink(writer, version, item)
+    writer.endTag(mark)
+    tags++
+  }
+  if (value.waitingLeaders !== undefined) {
+    const mark = writer.beginTag(10003)
+    writer.writeArrayCount(value.waitingLeaders.length, true)
+    writer.writeInt32s(value.waitingLeaders)
     writer.endTag(mark)
     tags++
   }

@@ -189,7 +189,7 @@ export class LifecycleDriver {
     const { reporter, lease, links } = this.#options
     const { offlineLogDirs, isReady, wantShutDown, currentMetadataOffset } = heartbeat
     const claim = lease.claim()
-    const unreachedBrokers = isReady && !wantShutDown ? links.survey() : []
+    const ofLinks = isReady && !wantShutDown ? links.survey() : {}
     const loads = isReady && !wantShutDown ? reporter.loads(currentMetadataOffset) : []
     const isLoadRepeated = loads.length > 0 && loads[0] === this.#confirmedReport
     // A request that fails may have arrived all the same.
@@ -202,14 +202,14 @@ export class LifecycleDriver {
       slowBroker: reporter.slowBroker,
       ...(isLoadRepeated ? { isLoadRepeated } : { loads }),
       leaseClaims: [claim],
-      ...(unreachedBrokers.length > 0 && { unreachedBrokers }),
+      ...ofLinks,
     })
 
-    const { errorCode, isFenced, shouldShutDown, leaseResponses, hasLoad, brokenLinks = [] } = response
+    const { errorCode, isFenced, shouldShutDown, leaseResponses, hasLoad } = response
     if (hasLoad) this.#confirmedReport = loads[0]
     if (errorCode === ErrorCode.None) lease.onResponse(claim, leaseResponses?.[0])
     else lease.onHeartbeatFailed()
-    links.onHeartbeatEnded(brokenLinks)
+    links.onHeartbeatEnded(response)
     return { type: 'heartbeat-response', error: errorCode as ErrorCode, isFenced, shouldShutDown }
   }
 }

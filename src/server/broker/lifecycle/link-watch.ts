@@ -14,7 +14,7 @@ const BROKEN_MS = 3000
  */
 const PROBE_INTERVAL_MS = 60_000
 /** This bounds the probes of a follower that is merely late. */
-const SUSPECTED_INTERVAL_MS = 2000
+const SUSPECTED_INTERVAL_MS = 5000
 /** Between healthy nodes, a probe takes less than this. */
 const LATE_MS = 500
 const PROBE = -1

@@ -8,7 +8,11 @@ import type { Clock } from '../../../base/lib/env.ts'
 import { isSameValue } from '../../../base/lib/same-value.ts'
 import type { FailingLink, LinkReport, StrandedPartition } from '../../../base/model/links.ts'
 import type { Log } from '../../../base/observe/log.ts'
-import type { BrokenLink } from '../../../base/wire/generated/63-broker-heartbeat.ts'
+import type {
+  BrokenLink,
+  BrokerHeartbeatRequest,
+  BrokerHeartbeatResponse,
+} from '../../../base/wire/generated/63-broker-heartbeat.ts'
 import { slowBrokerOf } from '../../../cluster/metadata/balance-state.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
 import { type Voter, withListenerFirst } from '../../../cluster/raft/machine/replicas.ts'
@@ -47,6 +51,7 @@ export class NodeLinks {
   #isServing = false
   #hasController = true
   #isMarkedSlow = false
+  readonly #lateIds = new Set<number>()
   #heardLinks: readonly BrokenLink[] = []
 
   constructor(options: NodeLinksOptions) {
@@ -73,25 +78,39 @@ export class NodeLinks {
     return { failing: this.failing, doubted: this.brokers.doubtedIds, stranded, strandedCount: all.length }
   }
 
-  /** A heartbeat is being sent, and the shards are open. Returns the brokers that this one cannot reach. */
-  survey(): number[] {
-    this.#isServing = true
-    this.brokers.run()
-    return this.brokers.unreachedIds
+  /** A follower cannot tell a link that loses the records from an idle one, so it is told to probe. */
+  onLateFollower(brokerId: number): void {
+    this.#lateIds.add(brokerId)
   }
 
-  /** `links` come from the response, and are null if the heartbeat has failed. */
-  onHeartbeatEnded(links: readonly BrokenLink[] | null): void {
+  /** A heartbeat is being sent, and the shards are open. Returns its fields. */
+  survey(): Pick<BrokerHeartbeatRequest, 'unreachedBrokers' | 'lateFollowers'> {
+    this.#isServing = true
+    this.brokers.run()
+    const unreachedBrokers = this.brokers.unreachedIds
+    const lateFollowers = [...this.#lateIds]
+    this.#lateIds.clear()
+    return {
+      ...(unreachedBrokers.length > 0 && { unreachedBrokers }),
+      ...(lateFollowers.length > 0 && { lateFollowers }),
+    }
+  }
+
+  /** The response is null if the heartbeat has failed. */
+  onHeartbeatEnded(response: BrokerHeartbeatResponse | null): void {
+    const { settings, shards } = this.#options
     const hadController = this.#hasController
-    this.#hasController = links !== null || !this.#isServing
+    this.#hasController = response !== null || !this.#isServing
     if (!this.#hasController || !hadController) this.#controllers.run(CONTROLLER_PROBE_MS)
 
-    // Most faults of a network break both directions, and the follower may not notice for as long as a fetch may take.
-    for (const { from, to } of links ?? []) if (to === this.#options.settings['node.id']) this.brokers.suspect(from)
+    const { brokenLinks = [], waitingLeaders = [] } = response ?? {}
+    for (const id of waitingLeaders) this.brokers.suspect(id)
+    // Most faults break both directions, and a handover should know that.
+    for (const { from, to } of brokenLinks) if (to === settings['node.id']) this.brokers.suspect(from)
 
-    if (isSameValue(links ?? [], this.#heardLinks)) return
-    this.#heardLinks = links ?? []
-    this.#options.shards.onBrokenLinks(this.#heardLinks)
+    if (isSameValue(brokenLinks, this.#heardLinks)) return
+    this.#heardLinks = brokenLinks
+    shards.onBrokenLinks(brokenLinks)
   }
 
   /** To a leader, a follower with a broken link looks slow. Only the follower can find out which it is. */
