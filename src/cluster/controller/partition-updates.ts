@@ -116,8 +116,10 @@ export function circumstancesOf(
     inSyncMin: inSyncMinOf(state, topic),
     canLead: (id) => isActive(id) && brokers.hasDirectory(id, partition.directories[partition.replicas.indexOf(id)]),
     isDamaged: (id) => isMarkedDamaged(partition.directories[partition.replicas.indexOf(id)]),
-    // A leader with a lease stays until it has given that back, or it could take acknowledged records with it.
-    isAvoided: (id) => isAvoided(state, id) && !(id === partition.leader && holdsLease(image, id)),
+    // A leader with a lease stays until it has given that back, or it could take acknowledged records with it. One that
+    // some peer cannot reach decides by itself whether to hand over.
+    isAvoided: (id) =>
+      id === partition.leader ? avoidanceOf(image, id) !== null && !holdsLease(image, id) : isAvoided(state, id),
     isRegistered: (id) => brokers.get(id) !== undefined,
     inSyncToComplete: (assignment) => moveNoteOf(image, topic.topicId, partitionId, assignment)?.inSyncCount ?? 0,
     directoryFor: (id) => directories.next(id),

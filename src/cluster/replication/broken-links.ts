@@ -5,29 +5,32 @@
 import type { BrokenLink } from '../../base/wire/generated/63-broker-heartbeat.ts'
 
 export class BrokenLinks {
-  /** By target and then by source, this is the time at which the link was first heard of. */
-  #heardMs = new Map<number, Map<number, number>>()
+  /** By target, these are the brokers that cannot reach it. */
+  #sources = new Map<number, Set<number>>()
+  /** By target, this is the last time at which a link to it has broken or recovered. */
+  readonly #changedMs = new Map<number, number>()
 
   get isEmpty(): boolean {
-    return this.#heardMs.size === 0
+    return this.#sources.size === 0
   }
 
   /** Replaces all links. */
   update(links: readonly BrokenLink[], nowMs: number): void {
-    const heardMs = new Map<number, Map<number, number>>()
+    const sources = new Map<number, Set<number>>()
     for (const { from, to } of links) {
-      const sources = heardMs.get(to) ?? new Map<number, number>()
-      heardMs.set(to, sources.set(from, this.#heardMs.get(to)?.get(from) ?? nowMs))
+      if (!this.has(from, to)) this.#changedMs.set(to, nowMs)
+      sources.set(to, (sources.get(to) ?? new Set()).add(from))
     }
-    this.#heardMs = heardMs
+    for (const [to, before] of this.#sources) if (before.size !== sources.get(to)?.size) this.#changedMs.set(to, nowMs)
+    this.#sources = sources
   }
 
   has(from: number, to: number): boolean {
-    return this.#heardMs.get(to)?.has(from) === true
+    return this.#sources.get(to)?.has(from) === true
   }
 
-  /** Returns for how long the link has been known to be broken, or 0 if it is not. */
-  ageMs(from: number, to: number, nowMs: number): number {
-    return nowMs - (this.#heardMs.get(to)?.get(from) ?? nowMs)
+  /** Returns for how long no link to any of these brokers has broken or recovered. */
+  steadyMs(targets: readonly number[], nowMs: number): number {
+    return nowMs - Math.max(...targets.map((to) => this.#changedMs.get(to) ?? Number.NEGATIVE_INFINITY))
   }
 }

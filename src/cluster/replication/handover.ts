@@ -8,10 +8,10 @@ import type { BrokenLinks } from './broken-links.ts'
 import type { ReplicaEnd } from './high-watermark.ts'
 
 /**
- * The links of one failure are reported within a probe's timeout of each other, and the choice needs all of them. With
- * default timeouts the followers are still in the ISR after this wait.
+ * The links of one failure break, and later recover, within a probe's timeout of each other. The choice needs all of
+ * them. With default timeouts the followers are still in the ISR after this wait.
  */
-const WAIT_MS = 5000
+const STEADY_MS = 5000
 /**
  * A successor from outside the ISR may be its only member at first. So the link gets as long to recover as a follower
  * does by default.
@@ -50,9 +50,8 @@ export function handoverOf(partition: LedPartition, links: BrokenLinks, nowMs: n
   const successor = best.id
   if (lostCountOf(best) > 0) return { type: 'loss', successor, lostCount: lostCountOf(best) }
 
-  const cutOff = followers.filter((id) => links.has(id, leader))
-  const waitMs = inSync.includes(successor) ? WAIT_MS : OUTSIDE_ISR_WAIT_MS
-  if (cutOff.some((id) => links.ageMs(id, leader, nowMs) < waitMs)) return null
+  if (links.steadyMs([leader, ...followers], nowMs) < STEADY_MS) return null
+  if (!inSync.includes(successor) && links.steadyMs([leader], nowMs) < OUTSIDE_ISR_WAIT_MS) return null
 
   const complete = partition.candidates.filter((each) => inSync.includes(each.id) && lostCountOf(each) === 0)
   const members = new Set([successor, leader, ...complete.map(({ id }) => id)])

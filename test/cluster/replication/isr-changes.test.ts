@@ -415,6 +415,14 @@ describe('a leader that its followers cannot reach', () => {
     expect([await afterBreaking(everyLink), handovers().stranded()]).toEqual([[], []])
   })
 
+  test('stays if the links recover one after the other', async () => {
+    await Play.start({}, 2)
+    const everyLink = [1, 2, 3].flatMap((from) => [1, 2, 3].flatMap((to) => (from === to ? [] : { from, to })))
+    await afterBreaking(everyLink)
+    expect(await afterBreaking(TO_LEADER, 4000)).toEqual([])
+    expect(await afterBreaking([])).toEqual([])
+  })
+
   test('hands over to a follower that has left the ISR with all acknowledged records, after a longer wait', async () => {
     await Play.start({}, 2)
     await play.write()

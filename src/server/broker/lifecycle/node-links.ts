@@ -105,12 +105,16 @@ export class NodeLinks {
 
     const { brokenLinks = [], waitingLeaders = [] } = response ?? {}
     for (const id of waitingLeaders) this.brokers.suspect(id)
-    // Most faults break both directions, and a handover should know that.
-    for (const { from, to } of brokenLinks) if (to === settings['node.id']) this.brokers.suspect(from)
+    // Most faults break both directions. So a handover does not count on this broker's way back while that is in doubt.
+    const nodeId = settings['node.id']
+    const cutOffIds = brokenLinks.flatMap(({ from, to }) => (to === nodeId ? from : []))
+    const doubtedIds = this.brokers.doubtedIds.filter((id) => cutOffIds.includes(id))
+    for (const id of cutOffIds) this.brokers.suspect(id)
 
-    if (isSameValue(brokenLinks, this.#heardLinks)) return
-    this.#heardLinks = brokenLinks
-    shards.onBrokenLinks(brokenLinks)
+    const links = [...brokenLinks, ...doubtedIds.map((to) => ({ from: nodeId, to }))]
+    if (isSameValue(links, this.#heardLinks)) return
+    this.#heardLinks = links
+    shards.onBrokenLinks(links)
   }
 
   /** To a leader, a follower with a broken link looks slow. Only the follower can find out which it is. */
