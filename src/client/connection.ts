@@ -162,6 +162,11 @@ export class Connection {
     socket.on('close', () => this.#end(new ConnectionError(`the broker closed the connection${this.#likelyCause()}`)))
   }
 
+  /** @internal Calls `listener` when the other end closes the connection in order, which a reset does not. */
+  onHangUp(listener: () => void): void {
+    this.#socket.once('end', listener)
+  }
+
   readonly request: Send = (apiKey, apiVersion, writeBody) => this.#send(apiKey, apiVersion, writeBody, true)
 
   /**

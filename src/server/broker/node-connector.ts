@@ -27,6 +27,7 @@ export class NodeConnector {
   readonly #reached = new Set<string>()
   /** The bound addresses of this node's listeners, by their advertised addresses. */
   readonly #local = new Map<string, Address>()
+  readonly #hungUpMs = new Map<string, number>()
 
   /** `security` returns the identity with which `connect` reaches controllers now. Probes only open a socket. */
   constructor(resolveName: ResolveName, clock: Clock, security: () => ClientSecurity | undefined = () => undefined) {
@@ -48,7 +49,13 @@ export class NodeConnector {
   connect = async (address: Address, clientId: string, timeoutMs: number): Promise<Client> => {
     const security = this.#security()
     const { connection } = await this.#open(address, clientId, timeoutMs, security)
+    connection.onHangUp(() => this.#hungUpMs.set(formatAddress(address), this.#clock.nowMs()))
     return Client.over(address, connection, security)
+  }
+
+  /** Returns when the controller at this address has last closed a connection of `connect` in order. */
+  hungUpMs(address: Address): number {
+    return this.#hungUpMs.get(formatAddress(address)) ?? Number.NEGATIVE_INFINITY
   }
 
   /** Resolves to the IP address that accepted a connection, or to null. */

@@ -7,6 +7,7 @@
 import type { LimitedLog } from '../../base/observe/limited-log.ts'
 import { metadataApi } from '../../base/wire/generated/03-metadata.ts'
 import { apiVersionsApi } from '../../base/wire/generated/18-api-versions.ts'
+import { offsetForLeaderEpochApi } from '../../base/wire/generated/23-offset-for-leader-epoch.ts'
 import { apis } from '../../base/wire/generated/apis.ts'
 import type { Connection } from './connection.ts'
 
@@ -15,6 +16,13 @@ const VERSIONS_MAX = 4
 const NAME_LENGTH_MAX = 128
 
 const names: ReadonlyMap<number, string> = new Map(apis.map(({ key, name }) => [key, name]))
+
+/** A connection is not logged for these alone. A broker's probes of its links send nothing else. */
+const PRELIMINARY_KEYS: ReadonlySet<number> = new Set([
+  apiVersionsApi.key,
+  metadataApi.key,
+  offsetForLeaderEpochApi.key,
+])
 
 export class Introductions {
   readonly #log: LimitedLog
@@ -27,7 +35,7 @@ export class Introductions {
   onRequest(connection: Connection, apiKey: number, apiVersion: number, clientId: string | null): void {
     const name = names.get(apiKey)
     if (name === undefined) return
-    const isWork = apiKey !== apiVersionsApi.key && apiKey !== metadataApi.key
+    const isWork = !PRELIMINARY_KEYS.has(apiKey)
     if (isWork || connection.versions.length < VERSIONS_MAX) connection.versions.push(`${name} ${apiVersion}`)
     if (!isWork) return
     connection.isIntroduced = true

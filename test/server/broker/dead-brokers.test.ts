@@ -14,6 +14,8 @@ class Watched {
   /** No connection to these ports has ever been accepted. */
   readonly firewalled = new Set<number>()
   isActive = true
+  /** The connections end in order, and not by a reset. */
+  hangsUp = true
   /** Ends the pending sleeps. */
   wake = (): void => undefined
   readonly deadBrokers: DeadBrokers
@@ -44,6 +46,7 @@ class Watched {
       }),
       reachedAt: ({ endPoints }) => endPoints.filter(({ port }) => !this.firewalled.has(port)),
       isRefused: async ({ port }) => this.refusing.has(port),
+      listenerHungUpMs: () => Number.NEGATIVE_INFINITY,
       log: { warn: () => undefined } as unknown as Log,
     })
     for (const id of [1, 2]) this.connect(id)
@@ -55,7 +58,7 @@ class Watched {
 
   async disconnect(id: number, ...clientIds: string[]): Promise<void> {
     for (const clientId of clientIds.length > 0 ? clientIds : [`${id}`, `raft-client-${id}`]) {
-      this.deadBrokers.closed(clientId)
+      this.deadBrokers.closed(clientId, this.hangsUp)
     }
     await settled()
   }
@@ -166,4 +169,18 @@ test('a new controller probes its predecessor at once', async () => {
   await settled()
   await settled()
   expect(watched.leaders).toEqual([2, 2])
+})
+
+test.each([
+  { hasLease: true, hangsUp: true, fenced: true },
+  { hasLease: true, hangsUp: false, fenced: false },
+  { hasLease: false, hangsUp: false, fenced: true },
+])('behind a firewall that resets, a broker keeps its session if it has a lease: %o', async (each) => {
+  const watched = new Watched()
+  const { play } = watched
+  if (each.hasLease) play.beat(1, { leaseClaims: [{ sequence: 1, isHeld: false, isWanted: true }] })
+  watched.hangsUp = each.hangsUp
+  for (const port of [10, 11]) watched.refusing.add(port)
+  await watched.disconnect(1)
+  expect(play.committed.brokers.get(1)!.fenced).toBe(each.fenced)
 })

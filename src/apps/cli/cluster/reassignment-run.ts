@@ -12,6 +12,7 @@ import { byTopic, nameOf, topicRows } from '../../../client/partitions.ts'
 import { NO_TIMEOUT } from '../../../client/routing/brokers.ts'
 import type { Amount } from '../progress.ts'
 import { usingCluster } from '../remote.ts'
+import { findBlockedCopies } from './blocked-copies.ts'
 import { abandonedOn } from './last-replicas.ts'
 import {
   brokerOf,
@@ -144,16 +145,20 @@ async function poll(client: Client, options: RunOptions, isFirst: boolean): Prom
   const errors = await begin(client, begun)
   // An unclean election can put the whole target in sync, but only the next change of the partition completes it.
   if (goal.leaving !== null && obstacles === null && !isRefused) await begin(client, reassigning.filter(isTargetInSync))
+  const [copied, blockedCopies] = await usingCluster(client, NO_TIMEOUT, (cluster) =>
+    Promise.all([findCopied(cluster, reassigning), findBlockedCopies(cluster, reassigning, goal.leaving)]),
+  )
   return {
     partitions: partitions.length,
     pending,
     reassigning: reassigning.length + begun.length - errors.length,
-    copied: await usingCluster(client, NO_TIMEOUT, (cluster) => findCopied(cluster, reassigning)),
+    copied,
     hindrances: [
       ...errors,
       ...shortage,
       ...(obstacles ?? []),
       ...unprepared,
+      ...blockedCopies,
       ...hindrancesOf(placement, pending, options),
     ],
     hasTooFewBrokers: shortage.length > 0,

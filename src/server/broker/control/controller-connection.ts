@@ -29,7 +29,8 @@ const UNSENT_BYTES_MAX = 16 << 20
 /** Hears when a node connects and disconnects. The client id is that of its first request. */
 export interface ClientWatch {
   opened(clientId: string): void
-  closed(clientId: string): void
+  /** `hasHungUp` says that the node has closed the connection in order. */
+  closed(clientId: string, hasHungUp: boolean): void
 }
 
 export interface ControllerConnectionOptions extends ControllerServices {
@@ -87,7 +88,7 @@ export class ControllerConnection {
     this.#socket.destroy()
     for (const { byteLength } of this.#slots.splice(0)) this.#port.countInFlight(-byteLength)
     this.#port.forget(this)
-    if (this.#clientId !== null) this.#port.options.clients?.closed(this.#clientId)
+    if (this.#clientId !== null) this.#port.options.clients?.closed(this.#clientId, this.#socket.readableEnded)
   }
 
   /** Resumes reading if there is room for more requests. */

@@ -103,6 +103,10 @@ export class ControllerListeners {
       plane: () => this.#served?.plane ?? null,
       reachedAt: (broker) => this.#reached?.addressesOf(broker) ?? [],
       isRefused: connector.isRefused,
+      listenerHungUpMs: (nodeId) => {
+        const voter = this.#served?.plane.quorum.describe().voters.find(({ id }) => id === nodeId)
+        return Math.max(...(voter?.endpoints ?? []).map((endpoint) => connector.hungUpMs(endpoint)))
+      },
       log,
     })
     this.#active = new ActiveController(settings['controller.listener.names'][0]!)

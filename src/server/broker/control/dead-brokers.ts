@@ -7,6 +7,9 @@
 // no process listens there. In every other case the session timeout decides: an accepted connection, which may belong
 // to another process on that port; a reset; a timeout; a broker that was never reached.
 //
+// A firewall can reset connections and refuse new ones too, and a broker behind it would go on acknowledging under its
+// lease. But only the broker's own host closes a connection in order. So a broker with a lease must also have hung up.
+//
 // A busy host closes a dead process's connections some time before its listeners, so the probe is retried a few times.
 //
 // A starting broker may not listen yet, and a proxy in front of a broker may be down. In both cases the broker keeps
@@ -19,11 +22,14 @@ import { nextTurn } from '../../../base/lib/timers.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import type { Address } from '../../../client/connection.ts'
 import type { BrokerImage } from '../../../cluster/metadata/brokers.ts'
+import { holdsLease } from '../../../cluster/metadata/leader-leases.ts'
 import { NotLeaderError } from '../../../cluster/raft/proposals.ts'
 import type { ControlPlane } from './control-plane.ts'
 
 /** The time within which brokers connect to a new active controller. */
 const RECONNECT_MS = 300
+/** A hang-up counts for this long, which covers the election of a new active controller. */
+const HANG_UP_MS = 5000
 const ATTEMPTS_MAX = 5
 const RETRY_BACKOFF_MS = 100
 
@@ -37,6 +43,8 @@ export interface DeadBrokersOptions {
   readonly reachedAt: (broker: BrokerImage) => readonly Address[]
   /** Whether the host refuses connections to the address, so that no process listens there. */
   readonly isRefused: (address: Address) => Promise<boolean>
+  /** When that node's controller listener has last closed a connection of this node in order. */
+  readonly listenerHungUpMs: (nodeId: number) => number
   readonly log: Log
 }
 
@@ -44,6 +52,8 @@ export class DeadBrokers {
   readonly #options: DeadBrokersOptions
   /** The number of open connections of each node. */
   readonly #connections = new Map<number, number>()
+  /** When each node has last closed one of those in order. */
+  readonly #hungUpMs = new Map<number, number>()
 
   constructor(options: DeadBrokersOptions) {
     this.#options = options
@@ -58,9 +68,11 @@ export class DeadBrokers {
     if (nodeId !== null) this.#connections.set(nodeId, (this.#connections.get(nodeId) ?? 0) + 1)
   }
 
-  closed(clientId: string): void {
+  closed(clientId: string, hasHungUp: boolean): void {
     const nodeId = nodeOf(clientId)
     if (nodeId === null) return
+    const { clock, plane } = this.#options
+    if (hasHungUp && plane()?.image.brokers.get(nodeId) !== undefined) this.#hungUpMs.set(nodeId, clock.nowMs())
     const left = this.#connections.get(nodeId)! - 1
     if (left > 0) this.#connections.set(nodeId, left)
     else {
@@ -104,10 +116,16 @@ export class DeadBrokers {
       await clock.sleep(RETRY_BACKOFF_MS)
     }
     // The broker may have reconnected during the probe.
-    if (!isGone()) return
+    if (!isGone() || (holdsLease(plane.image, brokerId) && !broker.fenced && !this.#hasHungUp(brokerId))) return
     if (!broker.fenced)
       log.warn({ brokerId }, 'the process of a broker has ended: it is fenced, and its partitions get new leaders')
     await plane.submit('broker-died', { brokerId, brokerEpoch: broker.epoch })
+  }
+
+  #hasHungUp(nodeId: number): boolean {
+    const { clock, listenerHungUpMs } = this.#options
+    const lastMs = Math.max(this.#hungUpMs.get(nodeId) ?? Number.NEGATIVE_INFINITY, listenerHungUpMs(nodeId))
+    return clock.nowMs() - lastMs < HANG_UP_MS
   }
 }
 

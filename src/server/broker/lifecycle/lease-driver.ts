@@ -120,8 +120,8 @@ export class LeaseDriver {
   }
 
   /**
-   * The lease does not wait for its end, because the controller fences a broker early if a firewall makes it look dead:
-   * see control/dead-brokers.ts.
+   * The lease does not wait for its end, because the broker has hung up. Behind a firewall that refuses connections it
+   * then looks dead, and is fenced early: see control/dead-brokers.ts.
    */
   onHeartbeatFailed(): void {
     if (this.#isStarted) this.#change(() => this.#lease.onLapsed())
