@@ -1,6 +1,7 @@
 // Each fault alone makes `millrace status` fail, and is named.
 import { expect, test } from 'vitest'
 import { judge } from '../../src/client/admin/health/judgement.ts'
+import { objectionsToStopping } from '../../src/client/admin/health/stop-verdict.ts'
 import { DENIED } from '../../src/client/admin/health/transactions.ts'
 
 const LIVE = { node: 1, behind: 0, silentMs: 0, isHeard: true, isCaughtUp: true }
@@ -37,7 +38,10 @@ test.each([
   ['the disk of /a is full', { facts: { fullDirectories: ['/a'] } }],
   ['offline log directory: /a', { facts: { failedDirectories: ['/a'] } }],
   ['tiered storage fails on node 1: down (and 1 more)', { facts: { tier: { problem: 'down', failures: 2 } } }],
-  ['node 1 cannot reach broker 2 at node-2:9092, for 8 s now: ETIMEDOUT', { facts: { links: { failing: [LINK] } } }],
+  [
+    'node 1 cannot reach broker 2 at node-2:9092, for 8 s now: ETIMEDOUT',
+    { facts: { links: { failing: [LINK] } }, voters: [LIVE, { ...LIVE, node: 2 }] },
+  ],
   ['would lose acknowledged records: up to 7 of t-0 (to node 2)', { facts: { links: STRANDED } }],
   ['out of time', { facts: { unknown: TIMEOUT }, controllers: { unknown: TIMEOUT }, excuse: 'out of time' }],
   ['no active controller responds', { controllers: { unknown: 'timeout' } }],
@@ -63,4 +67,13 @@ test.each([
 
 test('a controller that was removed and has stopped is forgotten', () => {
   expect(statusOf({ observers: [{ ...NEVER, node: 2, silentMs: 2000 }] }).isWell).toBe(true)
+})
+
+test.each([
+  [1, ['the other voters might elect no leader, because node 2 cannot reach controller 3']],
+  [2, []],
+])('while voter 2 cannot reach voter 3, can-stop says of node %i: %j', (node, texts) => {
+  const quorum = { leader: 1, voters: [1, 2, 3].map((id) => ({ ...LIVE, node: id })), observers: [] }
+  const facts = { quorum, reassignments: [], topics: [], unreachedVoters: [{ from: 2, to: 3 }] }
+  expect(objectionsToStopping(node, facts as never).map(({ text }) => text)).toEqual(texts)
 })

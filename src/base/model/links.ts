@@ -22,11 +22,12 @@ export interface StrandedPartition {
 
 export interface LinkReport {
   readonly failing: readonly FailingLink[]
-  /** These brokers have failed or are late in responding, but not for long enough to tell. */
+  /** These brokers and voters have failed or are late in responding, but not for long enough to tell. */
   readonly doubted: readonly number[]
+  readonly doubtedVoters: readonly number[]
   /** These are the first of `strandedCount` partitions, with the largest loss first. */
   readonly stranded: readonly StrandedPartition[]
   readonly strandedCount: number
 }
 
-export const NO_LINKS: LinkReport = { failing: [], doubted: [], stranded: [], strandedCount: 0 }
+export const NO_LINKS: LinkReport = { failing: [], doubted: [], doubtedVoters: [], stranded: [], strandedCount: 0 }

@@ -225,7 +225,8 @@ export class BrokerConnection implements BrokerLink {
   /** The socket has closed, and its number will be reused. */
   onClosed(why: string): void {
     this.#socket = NO_SOCKET
-    this.#fail(why)
+    // A broker hangs up right after it has rejected a login, possibly before that response is decoded.
+    this.#fail(this.#isLoggingIn ? `the login has failed: ${why}` : why)
   }
 
   #takeLong(): boolean {

@@ -14,6 +14,7 @@ class Play {
     log: { info: () => undefined, warn: (_: object, line: string) => this.warnings.push(line) },
     nodeId: 1,
     role: 'broker',
+    brokenMs: () => 3000,
     targets: () => this.targets,
     probe: async () => {
       this.probeCount++

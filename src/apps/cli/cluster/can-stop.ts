@@ -6,7 +6,7 @@ import { Operation } from '../../../base/model/acl.ts'
 import type { Cluster } from '../../../client/admin/cluster.ts'
 import { surveyBrokers } from '../../../client/admin/health/brokers.ts'
 import { heardIdsOf, surveyControllers } from '../../../client/admin/health/controllers.ts'
-import { brokenLinksOf, linkProblems, strandedProblem } from '../../../client/admin/health/links.ts'
+import { brokenLinksOf, linkProblems, strandedProblem, unreachedVoters } from '../../../client/admin/health/links.ts'
 import { isTimeout, type OwnDelay, withOwnDelay } from '../../../client/admin/health/own-delay.ts'
 import type { BrokenLink } from '../../../client/admin/health/report.ts'
 import { countHiddenTopics, requireClusterRights } from '../../../client/admin/health/rights.ts'
@@ -63,7 +63,7 @@ async function findObjections(client: Client, cluster: Cluster, node: number, de
       cluster,
       unfenced.map(({ brokerId }) => brokerId),
     ),
-    surveyBrokers(cluster, { ...described, brokers: unfenced }),
+    surveyBrokers(cluster, described),
   ])
   const brokenLinks = brokenLinksOf(brokers, heardIdsOf(controllers))
   const only = (text: string) => ({ objections: [{ text, mayPass: true }], brokenLinks })
@@ -95,6 +95,7 @@ async function findObjections(client: Client, cluster: Cluster, node: number, de
     ...controllers,
     unreachable,
     brokenLinks,
+    unreachedVoters: unreachedVoters(brokers),
     topics: itsTopics,
     inSyncMinimums: minimums,
   })

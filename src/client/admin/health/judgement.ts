@@ -74,7 +74,9 @@ export function judge(survey: Survey): Status {
     ...(hiddenTopics > 0
       ? [`this user may not describe ${hiddenTopics} of the topics, so their state is unknown`]
       : []),
-    ...(transactions === DENIED ? [] : transactionProblems(transactions)),
+    ...(transactions === DENIED || (excuse !== null && 'unknown' in transactions)
+      ? []
+      : transactionProblems(transactions)),
     ...damageProblems,
     ...tierProblems,
     ...ofMirrors.problems,
@@ -179,7 +181,7 @@ function fetchFaults(replica: Replica | undefined, { leader }: Quorum): Fault[] 
     return [
       [
         'silent',
-        `has never fetched metadata from the active controller, node ${leader}: it is down, or has not joined`,
+        `has never fetched metadata from the active controller, node ${leader}: it is down or cut off, or has not joined`,
       ],
     ]
   }

@@ -6,13 +6,22 @@ import type { BrokenLink } from './report.ts'
 const LINKS_NAMED_MAX = 20
 const PARTITIONS_NAMED_MAX = 5
 
-/** A node that does not respond to this command either is down, unless the controller still hears of it. */
+/** A node that neither this command nor the controller hears of is down, and no link to it is at fault. */
 export function brokenLinksOf(brokers: readonly SurveyedBroker[], heardIds: ReadonlySet<number>): BrokenLink[] {
   const isDown = (id: number) =>
-    !heardIds.has(id) && brokers.some(({ node, facts }) => node === id && 'unknown' in facts)
+    !heardIds.has(id) && !brokers.some(({ node, facts }) => node === id && !('unknown' in facts))
   return brokers.flatMap(({ node: from, facts }) => {
     const failing = 'unknown' in facts ? [] : (facts.links?.failing ?? [])
     return failing.filter(({ to }) => !isDown(to)).map((link) => ({ from, ...link }))
+  })
+}
+
+/** Returns the pairs of nodes in which the first has just failed to reach the controller listener of the second. */
+export function unreachedVoters(brokers: readonly SurveyedBroker[]): { from: number; to: number }[] {
+  return brokers.flatMap(({ node: from, facts }) => {
+    const { failing = [], doubtedVoters = [] } = ('unknown' in facts ? undefined : facts.links) ?? {}
+    const ids = [...failing.flatMap(({ to, role }) => (role === 'controller' ? to : [])), ...doubtedVoters]
+    return ids.map((to) => ({ from, to }))
   })
 }
 

@@ -15,6 +15,7 @@ export interface StopFacts extends Pick<Controllers, 'quorum' | 'reassignments'>
   /** These brokers do not respond at their advertised address. They may still follow. */
   readonly unreachable: readonly number[]
   readonly brokenLinks: readonly BrokenLink[]
+  readonly unreachedVoters: readonly Pick<BrokenLink, 'from' | 'to'>[]
   /** `min.insync.replicas` by topic. */
   readonly inSyncMinimums: ReadonlyMap<string, number>
 }
@@ -26,7 +27,11 @@ export interface Objection {
 }
 
 export function objectionsToStopping(node: number, facts: StopFacts): Objection[] {
-  return [...quorumObjections(node, facts.quorum), ...partitionObjections(node, facts)]
+  return [
+    ...quorumObjections(node, facts.quorum),
+    ...electionObjections(node, facts),
+    ...partitionObjections(node, facts),
+  ]
 }
 
 function quorumObjections(node: number, { voters }: Quorum): Objection[] {
@@ -37,6 +42,20 @@ function quorumObjections(node: number, { voters }: Quorum): Objection[] {
 
   const text = `the controller quorum needs ${majority} of its ${voters.length} voters, and ${liveCount} others are caught up`
   return [{ text, mayPass: others.length >= majority }]
+}
+
+/** A new leader asks the others for their votes, and they fetch from it. So it needs links in both directions. */
+function electionObjections(node: number, { quorum: { voters }, unreachedVoters }: StopFacts): Objection[] {
+  const liveIds = voters.flatMap((each) => (each.node !== node && each.isCaughtUp ? each.node : []))
+  const links = unreachedVoters.filter(({ from, to }) => liveIds.includes(from) && liveIds.includes(to))
+  const [link] = links
+  if (link === undefined || !voters.some((each) => each.node === node)) return []
+
+  const areLinked = (a: number, b: number) =>
+    !links.some(({ from, to }) => (from === a && to === b) || (from === b && to === a))
+  if (liveIds.some((leader) => liveIds.filter((id) => areLinked(id, leader)).length * 2 > voters.length)) return []
+  const text = `the other voters might elect no leader, because node ${link.from} cannot reach controller ${link.to}`
+  return [{ text, mayPass: true }]
 }
 
 function partitionObjections(node: number, facts: StopFacts): Objection[] {

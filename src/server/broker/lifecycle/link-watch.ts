@@ -6,8 +6,6 @@ import type { Clock } from '../../../base/lib/env.ts'
 import type { FailingLink } from '../../../base/model/links.ts'
 import type { Log } from '../../../base/observe/log.ts'
 
-/** A link is broken when its failures span this long. A node that has died or restarts is fenced sooner. */
-const BROKEN_MS = 3000
 /**
  * A link that a follower uses fails within seconds, by its keepalives. This interval only bounds the age of what is
  * known of the others, and was chosen to keep an idle cluster cheap.
@@ -16,7 +14,7 @@ const PROBE_INTERVAL_MS = 60_000
 /** This bounds the probes of a follower that is merely late. */
 const SUSPECTED_INTERVAL_MS = 5000
 /** Between healthy nodes, a probe takes less than this. */
-const LATE_MS = 500
+export const LATE_MS = 500
 const PROBE = -1
 
 export interface LinkTarget {
@@ -31,6 +29,8 @@ export interface LinkWatchOptions {
   readonly log: Log
   readonly nodeId: number
   readonly role: FailingLink['role']
+  /** A link is broken when its failures span this long. */
+  readonly brokenMs: () => number
   readonly targets: () => readonly LinkTarget[]
   /** Resolves to why the node is not reached, or to null. */
   readonly probe: (id: number) => Promise<string | null>
@@ -72,7 +72,9 @@ export class LinkWatch {
 
   get doubtedIds(): number[] {
     const lateMs = this.#options.clock.nowMs() - LATE_MS
-    return this.#idsOf((link) => (link.failure ? !link.failure.isBroken : link.isBeingProbed && link.probedMs < lateMs))
+    return this.#idsOf((link) =>
+      link.failure ? !link.failure.isBroken : link.isBeingProbed && link.probedMs <= lateMs,
+    )
   }
 
   get failing(): FailingLink[] {
@@ -83,9 +85,13 @@ export class LinkWatch {
     })
   }
 
-  /** Takes the current targets, and probes those that are due or whose last probe is older than `ageMsMax`. */
-  run(ageMsMax = PROBE_INTERVAL_MS): void {
+  /**
+   * Takes the current targets, and probes those that are due or whose last probe is older than `ageMsMax`. Resolves
+   * when these probes have ended, and never rejects.
+   */
+  run(ageMsMax = PROBE_INTERVAL_MS): Promise<unknown> {
     const { clock, targets } = this.#options
+    const probes: Promise<void>[] = []
     const known = new Map(this.#links)
     this.#links.clear()
     for (const target of targets()) {
@@ -94,8 +100,9 @@ export class LinkWatch {
       const link = isSame ? last : newLink(target)
       this.#links.set(target.id, link)
       const isDue = link.failure?.witnesses.has(PROBE) || clock.nowMs() - link.probedMs >= ageMsMax
-      if (isDue && !link.isBeingProbed) void this.#probe(link)
+      if (isDue && !link.isBeingProbed) probes.push(this.#probe(link))
     }
+    return Promise.all(probes)
   }
 
   /** Something hints at a fault of the link, so it is probed unless that has just been done. */
@@ -128,12 +135,12 @@ export class LinkWatch {
   }
 
   #accuse(link: Link, witnesses: readonly number[], error: string): void {
-    const { clock, log, nodeId, role, targets, onChange } = this.#options
+    const { clock, log, nodeId, role, targets, brokenMs, onChange } = this.#options
     link.failure ??= { sinceMs: clock.nowMs(), witnesses: new Set(), error, isBroken: false }
     const { failure, id, epoch, address } = link
     failure.error = error
     for (const witness of witnesses) failure.witnesses.add(witness)
-    if (failure.isBroken || clock.nowMs() - failure.sinceMs < BROKEN_MS) return
+    if (failure.isBroken || clock.nowMs() - failure.sinceMs < brokenMs()) return
     // The node may have been fenced since the last run.
     if (!targets().some((each) => each.id === id && each.epoch === epoch)) return
 

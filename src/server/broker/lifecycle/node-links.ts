@@ -1,5 +1,5 @@
-// This broker's links: to the other live brokers, and to the controllers while its heartbeats fail. It also passes on
-// to the shards what the controller knows of the links of other brokers.
+// This broker's links: to the other live brokers, and to the voters. It also passes on to the shards
+// what the controller knows of the links of other brokers.
 //
 // Owner: the control thread. The heartbeats drive it, so it has no timer.
 import { formatAddress } from '../../../base/config/listeners.ts'
@@ -17,12 +17,18 @@ import { slowBrokerOf } from '../../../cluster/metadata/balance-state.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
 import { type Voter, withListenerFirst } from '../../../cluster/raft/machine/replicas.ts'
 import type { NodeConnector } from '../node-connector.ts'
-import { type LinkTarget, LinkWatch } from './link-watch.ts'
+import { LATE_MS, type LinkTarget, LinkWatch } from './link-watch.ts'
 
 /** A controller counts a connection with a node's id as a sign of life, so a probe has another client id. */
 const PROBE_CLIENT_ID = 'link-probe'
 /** A login across the globe takes about 2 s. */
 const CONTROLLER_PROBE_MS = 4000
+/** A broker that has died or restarts is fenced sooner than this, and a new active controller is found. */
+const BROKEN_MS = 3000
+/** Nothing tells of a voter's restart. Nothing waits for its link either, while the heartbeats get responses. */
+const SPARE_BROKEN_MS = 30_000
+/** A report has the links to the voters as of no longer ago than this. */
+const REPORT_AGE_MS_MAX = 1000
 const STRANDED_MAX = 100
 
 export interface LinkedShards {
@@ -58,11 +64,18 @@ export class NodeLinks {
     const { clock, log, settings, image, shards, sendHeartbeat } = options
     const common = { clock, log, nodeId: settings['node.id'], onChange: sendHeartbeat }
     this.#options = options
-    this.brokers = new LinkWatch({ ...common, role: 'broker', targets: () => this.#peers(), probe: shards.probe })
+    this.brokers = new LinkWatch({
+      ...common,
+      role: 'broker',
+      brokenMs: () => BROKEN_MS,
+      targets: () => this.#peers(),
+      probe: shards.probe,
+    })
     this.#controllers = new LinkWatch({
       ...common,
       role: 'controller',
-      targets: () => (this.#hasController ? [] : this.#otherVoters()),
+      brokenMs: () => (this.#hasController ? SPARE_BROKEN_MS : BROKEN_MS),
+      targets: () => this.#otherVoters(),
       probe: (id) => this.#probeController(id),
     })
     image.listen({ batchApplied: () => this.#probeIfMarkedSlow() })
@@ -73,9 +86,18 @@ export class NodeLinks {
   }
 
   async report(): Promise<LinkReport> {
-    const all = this.#heardLinks.length === 0 ? [] : await this.#options.shards.strandedPartitions()
+    const { clock, shards } = this.#options
+    // Standby controllers do not talk to each other, so only a probe shows whether they could hold an election.
+    if (this.#isServing) await Promise.race([this.#controllers.run(REPORT_AGE_MS_MAX), clock.sleep(LATE_MS + 1)])
+    const all = this.#heardLinks.length === 0 ? [] : await shards.strandedPartitions()
     const stranded = all.sort((a, b) => b.lostCount - a.lostCount).slice(0, STRANDED_MAX)
-    return { failing: this.failing, doubted: this.brokers.doubtedIds, stranded, strandedCount: all.length }
+    return {
+      failing: this.failing,
+      doubted: this.brokers.doubtedIds,
+      doubtedVoters: this.#controllers.doubtedIds,
+      stranded,
+      strandedCount: all.length,
+    }
   }
 
   /** A follower cannot tell a link that loses the records from an idle one, so it is told to probe. */
@@ -86,7 +108,7 @@ export class NodeLinks {
   /** A heartbeat is being sent, and the shards are open. Returns its fields. */
   survey(): Pick<BrokerHeartbeatRequest, 'unreachedBrokers' | 'lateFollowers'> {
     this.#isServing = true
-    this.brokers.run()
+    void this.brokers.run()
     const unreachedBrokers = this.brokers.unreachedIds
     const lateFollowers = [...this.#lateIds]
     this.#lateIds.clear()
@@ -99,9 +121,8 @@ export class NodeLinks {
   /** The response is null if the heartbeat has failed. */
   onHeartbeatEnded(response: BrokerHeartbeatResponse | null): void {
     const { settings, shards } = this.#options
-    const hadController = this.#hasController
-    this.#hasController = response !== null || !this.#isServing
-    if (!this.#hasController || !hadController) this.#controllers.run(CONTROLLER_PROBE_MS)
+    this.#hasController = response !== null
+    if (this.#isServing) void this.#controllers.run(this.#hasController ? undefined : CONTROLLER_PROBE_MS)
 
     const { brokenLinks = [], waitingLeaders = [] } = response ?? {}
     for (const id of waitingLeaders) this.brokers.suspect(id)
@@ -121,7 +142,7 @@ export class NodeLinks {
   #probeIfMarkedSlow(): void {
     const { image, settings } = this.#options
     const isMarked = slowBrokerOf(image) === settings['node.id']
-    if (isMarked && !this.#isMarkedSlow && this.#isServing) this.brokers.run(0)
+    if (isMarked && !this.#isMarkedSlow && this.#isServing) void this.brokers.run(0)
     this.#isMarkedSlow = isMarked
   }
 
@@ -135,11 +156,14 @@ export class NodeLinks {
   }
 
   #otherVoters() {
-    const { voters, settings } = this.#options
+    const { voters, settings, image } = this.#options
     return voters().flatMap(({ id, endpoints }) => {
       const [endpoint] = withListenerFirst(endpoints, settings['controller.listener.names'][0]!)
-      if (id === settings['node.id'] || endpoint === undefined) return []
-      return { id, epoch: 0, address: formatAddress(endpoint), endpoint }
+      const broker = image.brokers.get(id)
+      // A voter whose broker is fenced is probably down. It is tried all the same if it may be the last hope.
+      const isDown = broker?.fenced === true && this.#hasController
+      if (id === settings['node.id'] || endpoint === undefined || isDown) return []
+      return { id, epoch: broker?.epoch ?? 0, address: formatAddress(endpoint), endpoint }
     })
   }
 
