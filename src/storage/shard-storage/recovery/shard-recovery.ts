@@ -28,12 +28,13 @@ import type { LogManager } from '../log-manager.ts'
 import type { PartitionRoute } from '../routes.ts'
 import type { UnknownPartition } from '../unknown-partition.ts'
 import type { Drainer } from '../write/drainer.ts'
-import { concernsFiles, type JournalEntries, NO_ENTRIES } from '../write/journal-entries.ts'
+import { type JournalEntries, NO_ENTRIES } from '../write/journal-entries.ts'
 import { type Evidence, knownOf, startOffsetOf } from './evidence.ts'
 import { recoverLog } from './log-recovery.ts'
 import { exposeLog, LostWrites, settleEnd } from './lost-ends.ts'
 import type { RecoveryNotices } from './recovery-notices.ts'
 import { Replay, type ReplayOptions } from './replay.ts'
+import { routesOnDisk } from './routes-on-disk.ts'
 import type { SleepingLogs } from './sleeping-logs.ts'
 
 const LOGS_AT_ONCE = 64
@@ -295,36 +296,6 @@ function addRow(checkpoint: Checkpoint, rows: PartitionMap<PartitionCheckpoint>,
   if (rows.get(row.topicId, row.partition) !== undefined) return
   rows.set(row.topicId, row.partition, row)
   checkpoint.partitions.push(row)
-}
-
-/** The partitions that have something on disk beside the journals, each with whether it has a directory. */
-async function routesOnDisk(
-  { disk, directory }: ShardRecoveryOptions,
-  routes: readonly PartitionRoute[],
-  { rows, starts, journalEntries, lostWrites }: Evidence,
-): Promise<Map<PartitionRoute, boolean>> {
-  const present = new Set(await disk.list(directory))
-  const topicsPresent = new Set(Array.from(present, (name) => name.slice(0, name.lastIndexOf('-'))))
-  const found = new Map<PartitionRoute, boolean>()
-  for (const route of routes) {
-    const { topic, partition } = route
-    const { name, topicId } = topic.image
-    const hasDirectory = topicsPresent.has(name) && present.has(`${name}-${partition}`)
-    const hasStart = starts.size > 0 && starts.has(`${name} ${partition}`)
-    const row = rows.get(topicId, partition)
-    const hasState = row !== undefined && (row.drainedOffset > 0 || row.damage !== undefined)
-    const isExposed = lostWrites !== null && lostWrites.exposureOf(topicId, partition) !== 'none'
-    if (
-      hasDirectory ||
-      hasStart ||
-      hasState ||
-      isExposed ||
-      concernsFiles(journalEntries.get(topicId, partition) ?? NO_ENTRIES)
-    ) {
-      found.set(route, hasDirectory)
-    }
-  }
-  return found
 }
 
 async function openLogs(
