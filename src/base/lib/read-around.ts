@@ -1,5 +1,6 @@
 // Reads a file past its bad blocks, so that one EIO costs only what those blocks had. The caller validates the bytes.
-import { DiskError, type DiskFile } from './env.ts'
+import type { DiskFile } from './env.ts'
+import { isUnreadable } from './unreadable.ts'
 
 /** After EIO the file is read again in blocks of the usual file system. */
 const BLOCK_BYTES = 4096
@@ -8,11 +9,7 @@ const UNREADABLE = 0xa5
 
 export type Readable = Pick<DiskFile, 'read'>
 
-export function isBadBlock(error: unknown): error is DiskError {
-  return error instanceof DiskError && error.code === 'EIO'
-}
-
-/** Reads like `DiskFile.read`, but fills the blocks that return EIO with bytes that no checksum accepts. */
+/** Reads like `DiskFile.read`, but fills the unreadable blocks with bytes that no checksum accepts. */
 export async function readAround(file: Readable, into: Uint8Array, position: number): Promise<number> {
   const whole = await tryToRead(file, into, position)
   if (whole !== null) return whole
@@ -32,7 +29,7 @@ async function tryToRead(file: Readable, into: Uint8Array, position: number): Pr
   try {
     return await file.read(into, position)
   } catch (error) {
-    if (isBadBlock(error)) return null
+    if (isUnreadable(error)) return null
     throw error
   }
 }

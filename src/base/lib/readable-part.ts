@@ -1,7 +1,7 @@
 // Reads a file as if it ended before its first unreadable block. After a failed write, ext4 answers EIO for those
 // blocks until it is mounted again, and recovery may need only what comes before them.
 import type { DiskError, DiskFile } from './env.ts'
-import { isBadBlock } from './read-around.ts'
+import { isUnreadable } from './unreadable.ts'
 
 const BLOCK_BYTES = 4096
 
@@ -33,7 +33,7 @@ export class ReadablePart implements Pick<DiskFile, 'read'> {
     try {
       return await this.#file.read(into, position)
     } catch (error) {
-      if (!isBadBlock(error)) throw error
+      if (!isUnreadable(error)) throw error
       this.error = error
       return null
     }

@@ -3,7 +3,7 @@
 //
 // Owner: a shard during recovery. Every shard reads every journal of its directory, and comes to the same result.
 import { LIMITS } from '../../base/config/limits.ts'
-import { isBadBlock } from '../../base/lib/read-around.ts'
+import { isUnreadable } from '../../base/lib/unreadable.ts'
 import type { Arena } from '../../base/memory/arena.ts'
 import { isBatchEntry } from '../log/entry-kinds.ts'
 import type { BatchCheck } from './batch-check.ts'
@@ -132,7 +132,7 @@ export class JournalReader {
       if (next >= this.checkpoint.unsyncedSequence && next > expected.sealedSequence) return null
       return `${directory}/millrace-shard-${shard}.journal-*: write ${next} was fsynced, but is missing or damaged`
     } catch (error) {
-      if (error instanceof CorruptJournalError || isBadBlock(error)) return error.message
+      if (error instanceof CorruptJournalError || isUnreadable(error)) return error.message
       throw error
     }
   }

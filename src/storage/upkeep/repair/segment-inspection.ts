@@ -3,7 +3,8 @@
 import { crc32 } from 'node:zlib'
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
 import { type Disk, DiskError, type DiskFile } from '../../../base/lib/env.ts'
-import { isBadBlock, type Readable, readAround } from '../../../base/lib/read-around.ts'
+import { type Readable, readAround } from '../../../base/lib/read-around.ts'
+import { ifUnreadable } from '../../../base/lib/unreadable.ts'
 import {
   BATCH_MAGIC,
   BATCH_OVERHEAD_BYTES,
@@ -139,16 +140,9 @@ interface Sidecars {
 const NO_SIDECARS: Sidecars = { checksums: null, indexes: null }
 
 async function sidecarsOf(disk: Disk, segment: Segment, file: SegmentFile, crc32c: Crc32c): Promise<Sidecars> {
-  const checksums = await readChecksums(disk, segment, await file.modifiedMs(), crc32c).catch(unlessBadBlock(null))
-  const indexes = await checkerOfIndexFiles(disk, segment).catch(unlessBadBlock('an index cannot be read'))
+  const checksums = await readChecksums(disk, segment, await file.modifiedMs(), crc32c).catch(ifUnreadable(null))
+  const indexes = await checkerOfIndexFiles(disk, segment).catch(ifUnreadable('an index cannot be read'))
   return { checksums, indexes }
-}
-
-function unlessBadBlock<Result>(result: Result): (error: unknown) => Result {
-  return (error) => {
-    if (isBadBlock(error)) return result
-    throw error
-  }
 }
 
 async function isOldMessageAt(file: Readable, { from, to }: CorruptRange): Promise<boolean> {
