@@ -144,6 +144,7 @@ test('the page, or that of a feature, has an example of every command', () => {
     'mirroring',
     'balancing',
     'operating',
+    'bad-disk',
     'growth',
   ]
     .flatMap((page) => parseBlocks(`docs/${page}.md`))

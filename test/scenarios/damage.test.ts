@@ -54,7 +54,7 @@ async function consume(client: Client, from: number) {
 
 /** Runs a command of the manual, and compares its output with the page's. */
 async function expectAsOnPage(nth: number, exit: string): Promise<void> {
-  const blocks = parseBlocks('docs/operating.md').filter(({ heading }) => heading === 'Records that no replica has')
+  const blocks = parseBlocks('docs/bad-disk.md').filter(({ heading }) => heading === 'Records that no replica has')
   const { lines, output } = blocks[nth]!
   expect(await command(lines[0]!.replace('millrace ', ''))).toMatch(patternOf(`${exit}\n${output}`))
 }

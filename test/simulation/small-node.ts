@@ -44,6 +44,7 @@ import { findRecord } from '../../src/storage/log/read/record-search.ts'
 import type { LogStartCheckpoint } from '../../src/storage/shard-storage/disk/log-start-checkpoint.ts'
 import type { PartitionOffset } from '../../src/storage/shard-storage/disk/offset-checkpoint.ts'
 import type { ShardDirectories } from '../../src/storage/shard-storage/disk/shard-directory.ts'
+import { holdEvidence, releaseEvidence } from '../../src/storage/shard-storage/recovery/held-evidence.ts'
 import { FakeDisk, fakeEnv } from '../cluster/raft/fake-disk.ts'
 import type { End, Wire } from './cluster/network.ts'
 import { SimulatedReactor } from './cluster/reactor.ts'
@@ -335,11 +336,18 @@ export class SmallNode {
     if (damaged !== undefined && !mayBeDamaged) {
       throw new Error(`${damaged.identity.directory} is found damaged: ${JSON.stringify(damaged.damage!.stored)}`)
     }
+    const offline = reports.flatMap(({ offlinePartitions }) => offlinePartitions)
+    if (offline.length > 0 && !mayBeDamaged) {
+      throw new Error(this.shards.flatMap(({ reports }) => reports.damage().replicas)[0]!.problem!)
+    }
     for (const { batchesAhead } of reports) this.#batchesAhead += batchesAhead
+    const held = [this.disk, 'data', this.shards[0]!.options.runEpoch, offline] as const
+    await holdEvidence(...held)
     await this.settle(Promise.all(this.shards.map((shard) => shard.checkpoint())))
     await this.disk.syncDirectory('data')
     await storeNeededRun(this.disk, 'data', this.shards[0]!.options.runEpoch)
     await removeOldJournals(this.disk, 'data', (shard) => shard >= this.shards.length)
+    await releaseEvidence(...held)
     await fence(reports.flatMap(({ shortReplicas }) => shortReplicas))
     await this.settle(Promise.all(this.shards.map((shard) => shard.open())))
   }

@@ -6,6 +6,9 @@
 // stopped or is killed. Afterwards that node must serve every acknowledged record, and the group must have its offset.
 // In the end every node must serve everything, and `log check` must find nothing.
 //
+// Some rounds only take a file or a directory away for a while, give it another owner, or make it fail with EIO or
+// EBADMSG. The node must start, and either mend that or name the file. It has all records once the file is back.
+//
 // With --alone there is a single node. It may lack the records that `topic accept-loss` names, and uses no offset
 // twice.
 import { mkdirSync } from 'node:fs'
@@ -16,7 +19,9 @@ import { Random } from '../kit/random.ts'
 import { run } from '../kit/run.ts'
 import { type NodeSettings, QUICK_SETTINGS } from '../kit/settings.ts'
 import { retry } from '../kit/until.ts'
+import { BadInode } from './damage/bad-inode.ts'
 import { harmOne } from './damage/harms.ts'
+import { WITHOUT_PRIVILEGES } from './damage/mishaps.ts'
 import { INTERNAL_TOPICS, TOPICS, Traffic } from './damage/traffic.ts'
 import { SEED_OPTION, verify } from './lib/verify.ts'
 
@@ -63,16 +68,20 @@ await verify('damage', OPTIONS, async ({ small, alone: isAlone, ...flags }, { di
     'millrace.scrub.bytes.per.second.max': 200 << 20,
     'millrace.journal.bytes': 16 << 20,
   }
-  const options = { settings, launch: () => ({ shards: 2 }) }
+  const inodes = new BadInode(directory)
+  const options = {
+    settings,
+    launch: () => ({ shards: 2, tracer: WITHOUT_PRIVILEGES, environment: inodes.environment }),
+  }
   const cluster = await (isAlone
     ? new SingleNode(directory, { ...options, ids: [1] })
     : new Cluster(directory, options)
   ).startAll()
   const traffic = await Traffic.start(cluster)
   const command = (...words: string[]) => run(millraceCommand([...words, '-b', cluster.addressOf(1)]))
-  const requireWell = async (id: number, topics: readonly string[]) => {
+  const requireWell = async (id: number, topics: readonly string[], mayLose = isAlone) => {
     const { code, stdout } = await command('status')
-    if (isAlone && stdout.includes('accept-loss')) {
+    if (mayLose && stdout.includes('accept-loss')) {
       const losses = JSON.parse((await command('topic', 'accept-loss', '--all', '--json')).stdout)
       for (const { topic, holes } of losses) say(`   ${topic} has lost ${JSON.stringify(holes)}`)
       await traffic.onLoss(losses)
@@ -81,6 +90,14 @@ await verify('damage', OPTIONS, async ({ small, alone: isAlone, ...flags }, { di
     for (const topic of topics) await traffic.requireWhole(id, topic)
   }
   const untilWell = (id: number, topics: readonly string[] = []) => retry(() => requireWell(id, topics), HEALING_MS_MAX)
+  /** Resolves to whether the node has named a file that it needs. */
+  const needsFile = async (id: number, topics: readonly string[]) => {
+    const { stdout } = await command('status')
+    const named = /^.*(is offline on node|its repair fails|no other replica gives).*$/m.exec(stdout)?.[0]
+    if (named?.includes(cluster.dataOf(id))) say(`   ${named.trim().replaceAll(`${directory}/`, '')}`)
+    else await requireWell(id, topics, false)
+    return named !== undefined
+  }
 
   for (let round = 1; round <= rounds; round++) {
     const id = random.oneOf(cluster.ids)
@@ -89,7 +106,12 @@ await verify('damage', OPTIONS, async ({ small, alone: isAlone, ...flags }, { di
     const writing = isAlone ? await traffic.write().then(() => untilWell(id)) : traffic.write()
     if (state === 'stopped') await cluster.stop(id)
     if (state === 'killed') await cluster.kill(id)
-    const { topics, isLatent, description } = harmOne(cluster.dataOf(id), { state, isAlone }, random)
+    const { topics, isLatent, description, undo, losesNothing } = harmOne(
+      cluster.dataOf(id),
+      { state, isAlone },
+      inodes,
+      random,
+    )
     say(`${round}: node ${id}, ${state}: ${description}`)
     // The next round may damage this file's copy, and two faults at once are not the question here.
     if (state === 'running' && isLatent) {
@@ -99,7 +121,17 @@ await verify('damage', OPTIONS, async ({ small, alone: isAlone, ...flags }, { di
     }
     if (!cluster.running.includes(id)) await cluster.start(id)
     await writing
-    await untilWell(id, topics)
+    if (losesNothing) {
+      const isNeeded = await retry(() => needsFile(id, topics), HEALING_MS_MAX)
+      await (random.chance(2) ? cluster.stop(id) : cluster.kill(id))
+      if (!isNeeded) say('   the node has done without it')
+      undo!()
+      await cluster.start(id)
+      await retry(() => requireWell(id, topics, false), HEALING_MS_MAX)
+    } else {
+      await untilWell(id, topics)
+      undo?.()
+    }
   }
 
   for (const id of cluster.ids) await untilWell(id, [...TOPICS, ...INTERNAL_TOPICS])

@@ -6,31 +6,17 @@
 import { type Disk, DiskError, type DiskFile, type OpenMode } from './env.ts'
 import { dirname } from './paths.ts'
 
-/** A truncation of a file. */
-export interface Truncation {
-  readonly path: string
-  /** The file's size before. */
-  readonly from: number
-  readonly to: number
-}
-
 export class DryRunDisk implements Disk {
+  /** A user who may only read the directory cannot find out what its owner may write. */
+  checksRights = false
   readonly #disk: Disk
-  readonly #truncations = new Map<string, Truncation>()
+  /** The size of each file that was truncated. */
+  readonly #truncations = new Map<string, number>()
   readonly #made = new Set<string>()
   readonly #removed = new Set<string>()
 
   constructor(disk: Disk) {
     this.#disk = disk
-  }
-
-  /** Returns the latest truncation of each file in the directory. */
-  truncationsIn(directory: string): Truncation[] {
-    return [...this.#truncations.values()].filter(({ path }) => dirname(path) === directory)
-  }
-
-  removedIn(directory: string): string[] {
-    return [...this.#removed].filter((path) => dirname(path) === directory)
   }
 
   /** Forgets all changes so far. */
@@ -44,6 +30,7 @@ export class DryRunDisk implements Disk {
     if (mode === 'read' && !(await this.exists(path))) throw new DiskError('open', path, 'ENOENT')
     const isThere = !this.#made.has(path) && (await this.exists(path))
     if (!isThere) this.#made.add(path)
+    else if (mode !== 'read') await this.requireWritable(path)
     return new DryRunFile(path, isThere ? await this.#disk.open(path, 'read') : null, this.#truncations)
   }
 
@@ -59,7 +46,11 @@ export class DryRunDisk implements Disk {
 
   async sizeOf(path: string): Promise<number> {
     if (this.#made.has(path)) return 0
-    return this.#removed.has(path) ? -1 : (this.#truncations.get(path)?.to ?? this.#disk.sizeOf(path))
+    return this.#removed.has(path) ? -1 : (this.#truncations.get(path) ?? this.#disk.sizeOf(path))
+  }
+
+  async requireWritable(path: string): Promise<void> {
+    if (this.checksRights && !this.#made.has(path)) await this.#disk.requireWritable(path)
   }
 
   freeBytes(path: string): Promise<number> {
@@ -89,9 +80,9 @@ class DryRunFile implements DiskFile {
   readonly path: string
   /** This is null for a file that exists only in the dry run. */
   readonly #file: DiskFile | null
-  readonly #truncations: Map<string, Truncation>
+  readonly #truncations: Map<string, number>
 
-  constructor(path: string, file: DiskFile | null, truncations: Map<string, Truncation>) {
+  constructor(path: string, file: DiskFile | null, truncations: Map<string, number>) {
     this.path = path
     this.#file = file
     this.#truncations = truncations
@@ -102,7 +93,7 @@ class DryRunFile implements DiskFile {
   }
 
   async size(): Promise<number> {
-    return this.#truncations.get(this.path)?.to ?? (await this.#file?.size()) ?? 0
+    return this.#truncations.get(this.path) ?? (await this.#file?.size()) ?? 0
   }
 
   async modifiedMs(): Promise<number> {
@@ -124,8 +115,7 @@ class DryRunFile implements DiskFile {
 
   async truncate(to: number): Promise<void> {
     if (this.#file === null) return
-    const from = this.#truncations.get(this.path)?.from ?? (await this.#file.size())
-    if (to < from) this.#truncations.set(this.path, { path: this.path, from, to })
+    if (to < (await this.size())) this.#truncations.set(this.path, to)
   }
 
   async close(): Promise<void> {

@@ -36,6 +36,8 @@ export interface Disk {
   exists(path: string): Promise<boolean>
   /** Returns a file's size in bytes, or -1 if it does not exist. */
   sizeOf(path: string): Promise<number>
+  /** Rejects as `open` would, if this process may not change the file, or the names in the directory. */
+  requireWritable(path: string): Promise<void>
   /** Returns the free space of the file system that `path` is on. */
   freeBytes(path: string): Promise<number>
   /** Creates the directory with its parents. It may exist already. */

@@ -22,12 +22,12 @@ export async function readSmallFile(disk: Disk, path: string, bytesMax = SMALL_F
 }
 
 /** The name and the content are durable when the promise resolves. */
-export async function replaceSmallFile(disk: Disk, path: string, content: string): Promise<void> {
+export async function replaceSmallFile(disk: Disk, path: string, content: string | Uint8Array): Promise<void> {
   const next = `${path}.tmp`
   const file = await disk.open(next, 'write')
   try {
     await file.truncate(0)
-    await file.write(new TextEncoder().encode(content), 0)
+    await file.write(typeof content === 'string' ? new TextEncoder().encode(content) : content, 0)
     await file.sync()
   } finally {
     await file.close()

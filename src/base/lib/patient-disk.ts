@@ -57,6 +57,10 @@ export class PatientDisk implements Disk {
     return this.#disk.exists(path)
   }
 
+  requireWritable(path: string): Promise<void> {
+    return this.#disk.requireWritable(path)
+  }
+
   sizeOf(path: string): Promise<number> {
     return this.#disk.sizeOf(path)
   }

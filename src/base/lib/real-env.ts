@@ -3,7 +3,7 @@ import { randomBytes, randomFillSync } from 'node:crypto'
 import { constants } from 'node:fs'
 import type { DirectoryTurns } from './directory-turns.ts'
 import type { Clock, Disk, Env, OpenMode, Random } from './env.ts'
-import { close, fsync, mkdir, open, readdir, rename, rm, stat, statfs } from './node-files.ts'
+import { access, close, fsync, mkdir, open, readdir, rename, rm, stat, statfs } from './node-files.ts'
 import { isWindows } from './platform.ts'
 import { attempt, codeOf, diskError, RealFile } from './real-file.ts'
 import { setTimeout } from './timers.ts'
@@ -75,6 +75,9 @@ export const realDisk: Disk = {
       if (code === 'ENOENT' || code === 'ENOTDIR') return -1
       throw diskError('stat', path, error)
     }
+  },
+  async requireWritable(path) {
+    await attempt('open', path, () => access(path, constants.W_OK))
   },
   async freeBytes(path) {
     const { bavail, bsize } = await attempt('statfs', path, () => statfs(path))

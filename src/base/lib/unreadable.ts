@@ -7,7 +7,7 @@ import { DiskError } from './env.ts'
 /** The process or the machine lacks something, and the same call may succeed a moment later. */
 const LACK_OF_RESOURCES = new Set(['EMFILE', 'ENFILE', 'ENOMEM', 'ENOBUFS', 'EAGAIN', 'EINTR', 'ENOSPC', 'EDQUOT'])
 /** A failed write or fsync is another matter: it takes the whole log directory offline. */
-const READING = new Set(['stat', 'fstat', 'list', 'open', 'read'])
+const READING = new Set(['stat', 'list', 'open', 'read'])
 
 /** Whether the error says that this file or directory cannot be used, although its neighbours may be intact. */
 export function isUnreadable(error: unknown): error is DiskError {

@@ -34,6 +34,16 @@ export function withRange(ranges: readonly OffsetRange[], added: OffsetRange): r
   return [...before, { from, to }, ...after]
 }
 
+/** Returns ordered ranges without the offsets of `removed`. */
+export function withoutRange(ranges: readonly OffsetRange[], removed: OffsetRange): readonly OffsetRange[] {
+  if (removed.from >= removed.to) return ranges
+  const rests = ranges.flatMap(({ from, to }) => [
+    { from, to: Math.min(to, removed.from) },
+    { from: Math.max(from, removed.to), to },
+  ])
+  return rests.filter(({ from, to }) => from < to)
+}
+
 export interface DamagedReplica {
   readonly topic: string
   readonly partition: number
@@ -48,6 +58,12 @@ export interface DamagedReplica {
   readonly shortFrom: number | null
   /** Why the last attempt at a repair has failed, if more is to be said than the state does. */
   readonly problem: string | null
+  /** The path of its first bad file, and what is wrong with it. */
+  readonly fault?: string
+  /** Some of its segment files are missing or unusable, and are served again if they come back. */
+  readonly hasAbsentFiles?: true
+  /** The start could not open it, and has left its files as they are. Only the next start tries again. */
+  readonly isOffline?: true
 }
 
 /**

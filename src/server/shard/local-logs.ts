@@ -258,6 +258,7 @@ export class LocalLogs {
         wallMs: env.clock.wallMs(),
         log: this.#options.shard.log,
         onDamaged: (log) => this.upkeep.onDamaged(log),
+        onOffline: (log, fault) => this.upkeep.repairs.addOffline(log, fault),
       }),
     }
   }

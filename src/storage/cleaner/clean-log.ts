@@ -261,6 +261,7 @@ class CleaningPass {
       endOffset: next?.baseOffset ?? this.#job.endOffset,
       replaced,
       bytes: appendedBytes,
+      fingerprint: segment.fingerprint,
       firstTimestamp,
       largestTimestamp,
       largestTimestampOffset,

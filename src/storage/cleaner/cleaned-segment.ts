@@ -2,7 +2,7 @@
 // indexes. Nothing is written as long as the output equals the single segment that it would replace.
 import { LIMITS } from '../../base/config/limits.ts'
 import type { Disk, DiskFile } from '../../base/lib/env.ts'
-import { batchBaseOffset, batchLastOffset, batchMaxTimestamp } from '../../base/wire/record-batch.ts'
+import { batchBaseOffset, batchCrc, batchLastOffset, batchMaxTimestamp } from '../../base/wire/record-batch.ts'
 import { Writer } from '../../base/wire/writer.ts'
 import type { LogIdentity } from '../log/identity.ts'
 import { Segment } from '../log/segment/segment.ts'
@@ -63,6 +63,7 @@ export class CleanedSegment {
       baseOffset: batchBaseOffset(view, 0),
       length: batch.length,
       maxTimestamp: batchMaxTimestamp(view, 0),
+      crc: batchCrc(view, 0) | 0,
     }
     this.segment.append(batchLastOffset(view, 0), measures, this.#intervalBytes)
     if (!this.isSame) this.#buffer.writeRaw(batch)

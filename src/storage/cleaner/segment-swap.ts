@@ -27,6 +27,7 @@ export interface SegmentChange extends SegmentSwap {
   /** The base offsets of the segments that it replaces. */
   readonly replaced: readonly number[]
   readonly bytes: number
+  readonly fingerprint: number | null
   readonly firstTimestamp: number
   readonly largestTimestamp: number
   readonly largestTimestampOffset: number
@@ -35,6 +36,8 @@ export interface SegmentChange extends SegmentSwap {
 /** Creates the log's `Segment` for the cleaned file. */
 export function replacementOf(identity: LogIdentity, change: SegmentChange): Segment {
   const segment = new Segment(identity, change.baseOffset, change.bytes)
+  segment.isReadOnly = true
+  segment.fingerprint = change.fingerprint
   segment.firstTimestamp = change.firstTimestamp
   segment.largestTimestamp = change.largestTimestamp
   segment.largestTimestampOffset = change.largestTimestampOffset

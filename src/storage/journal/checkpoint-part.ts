@@ -27,6 +27,7 @@
 //           32  records before the log start may be in the tier
 //           64  the transaction state must be rebuilt from the segments
 //          128  the row has damage, after any transaction state: see checkpoint-damage.ts
+//          256  compaction may have removed offsets
 //
 // A part has version 1, version 2 if one of its rows has flag 8, version 3 with flag 32, or version 4 with flag 128. A
 // release that does not know these flags would take a gap for the log end, evicted records for deleted ones, or a
@@ -34,7 +35,8 @@
 //
 // The list of leader epochs begins with the sealed segments: the complement of a segment's size stands in place of the
 // epoch, and its base offset in place of the start offset. Releases before format 5 skip such negative epochs, so a
-// downgrade stays possible.
+// downgrade stays possible. Before them come the fingerprints, with -1 as the epoch and a negative offset: -1 for an
+// unknown one, and else -2 minus the unsigned CRC. Release 0.4.0 takes those for empty segments, and ignores them.
 //
 //   transactions: u32 producers, u32 segments that have a .txnindex, then for each producer i64 id, i32 epoch, i32
 //   coordinator epoch, i64 first offset of its open transaction, i64 timestamp, and for each segment i64 base offset
@@ -65,6 +67,7 @@ const FLAG_FOLLOWS_TRANSACTIONS = 16
 const FLAG_TIERED = 32
 const FLAG_STALE_TRANSACTIONS = 64
 const FLAG_DAMAGE = 128
+const FLAG_COMPACTED = 256
 const KEPT_LENGTH_BYTES = 4
 /** The offset of the batches in a row that has nothing else. */
 const BARE_BYTES = ROW_BYTES + KEPT_LENGTH_BYTES
@@ -156,8 +159,8 @@ export function rowBytes(row: PartitionCheckpoint): number {
   return bytes
 }
 
-function epochEntriesOf({ sealedSegments, leaderEpochs }: PartitionCheckpoint): number {
-  return (sealedSegments?.length ?? 0) + leaderEpochs.length
+function epochEntriesOf({ fingerprints, sealedSegments, leaderEpochs }: PartitionCheckpoint): number {
+  return (fingerprints?.length ?? 0) + (sealedSegments?.length ?? 0) + leaderEpochs.length
 }
 
 /** `view` has room for `rowBytes(row)` from `start` on. Returns where the row ends. */
@@ -181,11 +184,17 @@ export function encodeRow(view: DataView, start: number, row: PartitionCheckpoin
     (row.isWalked ? FLAG_WALKED : 0) |
     contentFlags |
     (row.isSparse ? FLAG_SPARSE : 0) |
+    (row.wasCompacted ? FLAG_COMPACTED : 0) |
     (row.isTiered ? FLAG_TIERED : 0) |
     (row.hasStaleTransactions ? FLAG_STALE_TRANSACTIONS : 0) |
     (row.damage === undefined ? 0 : FLAG_DAMAGE)
   view.setUint32(start + 88, flags, true)
   let at = start + ROW_BYTES
+  for (const fingerprint of row.fingerprints ?? []) {
+    view.setInt32(at, -1, true)
+    setInt64Little(view, at + 4, fingerprint === null ? -1 : -2 - (fingerprint >>> 0))
+    at += EPOCH_BYTES
+  }
   for (const { baseOffset, bytes } of row.sealedSegments ?? []) {
     view.setInt32(at, ~bytes, true)
     setInt64Little(view, at + 4, baseOffset)
@@ -376,6 +385,7 @@ function decodeRow(view: DataView, start: number, topicId: string, partition: nu
   }
   if ((flags & FLAG_WALKED) !== 0) row.isWalked = true
   if ((flags & FLAG_SPARSE) !== 0) row.isSparse = true
+  if ((flags & FLAG_COMPACTED) !== 0) row.wasCompacted = true
   if ((flags & FLAG_TIERED) !== 0) row.isTiered = true
   if ((flags & FLAG_STALE_TRANSACTIONS) !== 0) row.hasStaleTransactions = true
   if ((flags & FLAG_FOLLOWS_TRANSACTIONS) !== 0) row.followsTransactions = true
@@ -383,7 +393,10 @@ function decodeRow(view: DataView, start: number, topicId: string, partition: nu
     const epoch = view.getInt32(at, true)
     const offset = getInt64Little(view, at + 4)
     if (epoch >= 0) row.leaderEpochs.push([epoch, offset])
-    else {
+    else if (offset < 0) {
+      row.fingerprints ??= []
+      row.fingerprints.push(offset === -1 ? null : (-2 - offset) | 0)
+    } else {
       row.sealedSegments ??= []
       row.sealedSegments.push({ baseOffset: offset, bytes: ~epoch })
     }

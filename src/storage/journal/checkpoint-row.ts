@@ -21,6 +21,8 @@ export interface PartitionCheckpoint {
   isWalked?: true
   /** Offsets may be missing between and within its batches. */
   isSparse?: true
+  /** Compaction may have removed offsets from its sealed segments. */
+  wasCompacted?: true
   /** Its log start may be only the local one: see storage/log/tier-state.ts. */
   isTiered?: true
   logStartOffset: number
@@ -37,6 +39,8 @@ export interface PartitionCheckpoint {
   leaderEpochs: [number, number][]
   /** The segments before the one at `segmentBaseOffset`, by which recovery notices a file that is missing or short. */
   sealedSegments?: SealedSegment[]
+  /** The fingerprints of the sealed segments, and then that of the one at `segmentBaseOffset`: see `Segment`. */
+  fingerprints?: (number | null)[]
   damage?: StoredDamage
   producers: { producerId: number; epoch: number; lastTimestamp: number; batches: ProducerBatch[] }[]
   /** The release that wrote the row tracks transactions. Earlier ones did not, so their rows say nothing about them. */

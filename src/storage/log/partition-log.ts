@@ -21,7 +21,7 @@ import type { LeaderEpochs } from '../../cluster/replication/leader-epochs.ts'
 import type { AppendedBatch } from './appended-batch.ts'
 import { type Arrivals, forgetArrivals, newArrivals, noteArrival } from './arrivals.ts'
 import { CheckpointMarks } from './checkpoint-marks.ts'
-import { Damage } from './damage.ts'
+import { Damage, type DamageEvent, type ReadonlyDamage } from './damage.ts'
 import { ENTRY_APPEND_SPARSE } from './entry-kinds.ts'
 import type { LogIdentity } from './identity.ts'
 import type { KeyDrop } from './key-drop.ts'
@@ -71,6 +71,8 @@ export class PartitionLog extends LogProgress {
   readonly #rows: RowWatcher | null
   /** A leader has sent batches with offsets missing between or within them. The log's checkpoint row records this. */
   isSparse: boolean
+  /** Compaction may have removed offsets from its sealed segments. The row records this too. */
+  wasCompacted: boolean
   /** The bytes that were appended, and that consumers have read. The balancer's report resets them. */
   inBytes = 0
   outBytes = 0
@@ -82,8 +84,8 @@ export class PartitionLog extends LogProgress {
   keyDrop: KeyDrop | null = null
   /** It is null unless the topic is tiered, or has been. */
   tier: TierState | null
-  /** It is null while the replica is healthy. */
-  damage: Damage | null
+  /** It is null while the replica is healthy. Only `noteDamage` and `endDamage` change it. */
+  #damage: Damage | null
   /** The log has lost its end, in this run or with a loss that was not accepted at its start. */
   hasLostEnd: boolean
   /** The callers that wait for a truncation or a move to end. */
@@ -109,9 +111,10 @@ export class PartitionLog extends LogProgress {
     this.#firstBatches = state.endOffset === 0 ? new FirstBatches() : null
     this.transactions = state.transactions
     this.isSparse = state.isSparse === true
+    this.wasCompacted = state.wasCompacted === true
     this.#rows = rows
     this.tier = state.tier ? new TierState(state.tier, state.lacksTierFile) : null
-    this.damage = state.damage ?? null
+    this.#damage = state.damage ?? null
     this.hasLostEnd = (this.damage?.missingCount ?? 0) >= SKIPPED_OFFSETS
   }
 
@@ -161,7 +164,7 @@ export class PartitionLog extends LogProgress {
 
   /** Offsets may be missing. Compaction removes some, and they stay missing when `cleanup.policy` changes. */
   get hasGaps(): boolean {
-    return this.config.cleanupPolicy.compact || this.cleanOffset > 0 || this.isSparse
+    return this.config.cleanupPolicy.compact || this.wasCompacted || this.isSparse
   }
 
   /** Switches the retention hold for slow groups on or off. */
@@ -173,6 +176,14 @@ export class PartitionLog extends LogProgress {
   /** Compaction has kept only the last record of each key before `offset`. */
   markClean(offset: number): void {
     this.cleanOffset = offset
+    if (offset > 0) this.markCompacted()
+  }
+
+  /** A row must record this before compaction replaces a segment. */
+  markCompacted(): void {
+    if (this.wasCompacted) return
+    this.beforeRowChange()
+    this.wasCompacted = true
   }
 
   /** Call this before changing what the log's checkpoint row records. A checkpoint in flight needs the old row. */
@@ -182,17 +193,27 @@ export class PartitionLog extends LogProgress {
 
   // --- damage -------------------------------------------------------------------------------------------------------
 
-  /** Returns the log's damage for the caller to change. The log counts as damaged from now on. */
-  changeDamage(): Damage {
+  get damage(): ReadonlyDamage | null {
+    return this.#damage
+  }
+
+  /** The log counts as damaged from now on, until its repair has found that it lacks nothing. */
+  noteDamage(event: DamageEvent): void {
     this.beforeRowChange()
-    this.damage ??= new Damage()
-    return this.damage
+    this.#damage ??= new Damage()
+    this.#damage.apply(event)
+  }
+
+  endDamage(): void {
+    assert(this.#damage?.isEmpty === true, 'only a log that lacks nothing is healthy again')
+    this.beforeRowChange()
+    this.#damage = null
   }
 
   /** The batches from the log's end up to `offset` are lost, and the log goes on there. No append may be in flight. */
   skipHole(offset: number): void {
     this.hasLostEnd = true
-    this.changeDamage().addHole({ from: this.endOffset, to: offset })
+    this.noteDamage({ type: 'records-missing', offsets: { from: this.endOffset, to: offset } })
     this.#beginSegmentAt(offset)
     this.advanceEnd(offset)
     this.advanceDurable(offset)
@@ -433,7 +454,7 @@ export class PartitionLog extends LogProgress {
     const { baseOffset } = this.segmentOf(offset)
     // The first segment keeps its gap, although the offsets are deleted.
     if (this.damage?.hasHoleBetween(baseOffset, offset)) this.markSparse()
-    this.damage?.forgetBefore(offset, baseOffset)
+    if (this.damage !== null) this.noteDamage({ type: 'deleted', offset, firstBaseOffset: baseOffset })
     this.waits.wakeReaders()
   }
 
@@ -583,9 +604,9 @@ export class PartitionLog extends LogProgress {
   #truncateDamage(offset: number): void {
     const { damage, highWatermark } = this
     if (damage === null) return
-    damage.forgetFrom(offset)
+    this.noteDamage({ type: 'truncated', offset })
     const isWanted = this.config.mirror?.phase === 'truncating'
-    if (offset < highWatermark && !isWanted) damage.requireEnd(highWatermark)
+    if (offset < highWatermark && !isWanted) this.noteDamage({ type: 'end-in-doubt', requiredEnd: highWatermark })
   }
 
   /** Ends all appends and reads, because the partition has left this shard or its log directory has failed. */

@@ -19,6 +19,7 @@ export interface RecoveredLog {
   transactions: Transactions | null
   /** See `PartitionLog`. */
   isSparse?: boolean
+  wasCompacted?: boolean
   /** Only a log from another shard has them. */
   arrivals?: Arrivals
   tier?: StoredTier

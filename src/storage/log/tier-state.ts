@@ -6,6 +6,7 @@
 import { checkedJson, parseCheckedJson } from '../../base/lib/checked-json.ts'
 import type { Disk } from '../../base/lib/env.ts'
 import { readSmallFile, replaceSmallFile } from '../../base/lib/files.ts'
+import { ifUnreadable } from '../../base/lib/unreadable.ts'
 import type { OffsetRange } from '../../base/model/damage.ts'
 import type { SnapshotProducer } from './producers/producer-state.ts'
 import type { Segment } from './segment/segment.ts'
@@ -89,7 +90,7 @@ export function dateOfRun({ largestTimestamp, writtenMs }: TieredRun): number {
 
 /** Resolves to null if the file is missing or damaged. */
 export async function loadTier(disk: Disk, directory: string): Promise<StoredTier | null> {
-  const text = await readSmallFile(disk, `${directory}/${TIER_FILE}`, FILE_BYTES_MAX)
+  const text = await readSmallFile(disk, `${directory}/${TIER_FILE}`, FILE_BYTES_MAX).catch(ifUnreadable(null))
   const {
     version,
     startOffset = -1,

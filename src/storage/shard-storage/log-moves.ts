@@ -172,7 +172,7 @@ export class LogMoves {
       intendedOffset: 0,
       evictFile: native.evictFile,
       crc32c,
-      mayHaveGrown: false,
+      lastStop: 'clean',
       nowMs: wallMs(),
     })
     manager.take(route, { ...state, arrivals }, checkpointRow.highWatermark).markClean(cleanOffset)

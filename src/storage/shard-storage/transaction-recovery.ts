@@ -5,21 +5,26 @@
 
 import type { Crc32c } from '../../base/lib/crc32c.ts'
 import type { Disk } from '../../base/lib/env.ts'
-import { TRANSACTIONS_TOPIC } from '../../base/model/ids.ts'
+import { isUnreadable } from '../../base/lib/unreadable.ts'
+import { withFile } from '../../base/lib/with-file.ts'
+import { NO_OFFSET, TRANSACTIONS_TOPIC } from '../../base/model/ids.ts'
 import { batchBaseOffset, batchIsTransactional } from '../../base/wire/record-batch.ts'
 import type { PartitionCheckpoint } from '../journal/checkpoint-row.ts'
 import type { Damage } from '../log/damage.ts'
 import { type AbortedTransaction, NONE_ABORTED } from '../log/producers/aborted-transactions.ts'
 import { Transactions } from '../log/producers/transactions.ts'
-import { scanSegment } from '../log/read/segment-scan.ts'
+import { type ScanVisitor, scanSegment } from '../log/read/segment-scan.ts'
 import { dropAborted, reopenAborted, replaceAborted } from '../log/segment/aborted-index.ts'
 import type { Segment } from '../log/segment/segment.ts'
+
+/** Takes the damage that a scan finds. It may be a log's, or one of its own. */
+export type DamageNotes = Pick<Damage, 'apply' | 'firstOffset' | 'segments'>
 
 export interface TransactionRecoveryOptions {
   disk: Disk
   crc32c: Crc32c
   /** It gets the damage that a rebuild finds. */
-  damage: Damage
+  damage: DamageNotes
   /** The files of the log's directory. */
   names: readonly string[]
   /** All segments; the last ends at `endOffset`. */
@@ -43,7 +48,10 @@ export async function recoverTransactions(options: TransactionRecoveryOptions): 
   const known = checkpointRow.transactions
   if (known === undefined && stored.size === 0 && !(await mayHaveUnrecorded(options))) return null
   const isMissing = known?.abortedSegments.some((base) => !stored.has(base) && segments.some(isAt(base))) ?? true
-  if (isMissing || wasTruncated || checkpointRow.hasStaleTransactions) return rebuildTransactions(disk, options)
+  // The row's transactions were found without some batches, whose files may be back.
+  const isIncomplete = (checkpointRow.damage?.refetchOffset ?? NO_OFFSET) !== NO_OFFSET
+  if (isMissing || isIncomplete || wasTruncated || checkpointRow.hasStaleTransactions)
+    return rebuildTransactions(disk, options)
   const listed = new Set(known!.abortedSegments)
   for (const segment of segments) {
     const { baseOffset } = segment
@@ -92,11 +100,12 @@ export async function rebuildTransactions(disk: Disk, options: RebuildOptions): 
   const { segments, endOffset, damage } = options
   const scan = new TransactionScan(disk, options)
   for (const segment of segments) {
+    if (damage.segments.get(segment.baseOffset)?.state === 'absent') continue
     await replaceAborted(disk, segment, await scan.abortedIn(segment))
     if (segment !== segments.at(-1)) unload(segment)
   }
   scan.transactions.settle(endOffset)
-  if (damage.firstOffset < endOffset) damage.refetchFrom(damage.firstOffset)
+  if (damage.firstOffset < endOffset) damage.apply({ type: 'state-in-doubt', offset: damage.firstOffset })
   return scan.transactions
 }
 
@@ -117,31 +126,28 @@ export class TransactionScan {
     const { crc32c, damage, localProducersFrom } = this.#options
     const found: AbortedTransaction[] = []
     if (segment.drainedBytes === 0) return found
-    if (!(await this.#disk.exists(segment.path))) {
-      damage.segments.add(segment.baseOffset)
-      return found
-    }
 
-    const offsets = { from: segment.baseOffset, to: Number.POSITIVE_INFINITY }
-    const rules = { crc32c, position: 0, size: segment.drainedBytes, offsets, mayLack: () => true }
-    const file = await this.#disk.open(segment.path, 'read')
-    try {
-      await scanSegment(file, rules, {
-        onBatch: (batch, view, at) => {
-          if (!batchIsTransactional(view, at)) return
-          const aborted = this.transactions.add(batch, new DataView(batch.buffer, batch.byteOffset, batch.length), 0)
-          if (aborted !== null) found.push(aborted)
-          // A mirrored producer's epochs would fence the local one with its id.
-          if (batchBaseOffset(view, at) < localProducersFrom) this.transactions.forgetEnded()
-        },
-        onDamage: () => {
-          damage.segments.add(segment.baseOffset)
-        },
-      })
-      return found
-    } finally {
-      await file.close()
+    const { baseOffset } = segment
+    const onFault = (fault: string): undefined => {
+      if (!damage.segments.has(baseOffset)) damage.apply({ type: 'segment-corrupt', baseOffset, fault })
     }
+    const offsets = { from: baseOffset, to: Number.POSITIVE_INFINITY }
+    const rules = { crc32c, position: 0, size: segment.drainedBytes, offsets, mayLack: () => true }
+    const visitor: ScanVisitor = {
+      onBatch: (batch, view, at) => {
+        if (!batchIsTransactional(view, at)) return
+        const aborted = this.transactions.add(batch, new DataView(batch.buffer, batch.byteOffset, batch.length), 0)
+        if (aborted !== null) found.push(aborted)
+        // A mirrored producer's epochs would fence the local one with its id.
+        if (batchBaseOffset(view, at) < localProducersFrom) this.transactions.forgetEnded()
+      },
+      onDamage: ({ bytes }) => onFault(`its bytes from ${bytes.from} on are corrupt or missing`),
+    }
+    await withFile(this.#disk, segment.path, (file) => scanSegment(file, rules, visitor)).catch((error) => {
+      if (!isUnreadable(error)) throw error
+      onFault(`its file cannot be opened: ${error.code}`)
+    })
+    return found
   }
 }
 

@@ -295,6 +295,7 @@ export class Cleaning {
     if (log.damage !== null) return
     log.beforeRowChange()
     log.checkpoint.listedFrom = found.endOffset
+    log.markCompacted()
     try {
       // If the topic is deleted and recreated, the checkpoint waits for the new directory, which waits for this pass to
       // end.

@@ -230,14 +230,19 @@ export class Retention {
     while (!log.isClosed) {
       const segment = undatedSegment(log, expiredCount(log, timeMs))
       // The same segment comes again if it has grown meanwhile.
-      if (segment === null || segment === dated || !(await this.#date(log, segment))) return
+      if (segment === null || segment === dated || !(await this.#date(log, segment, timeMs))) return
       dated = segment
     }
   }
 
   /** Returns false if the timestamps cannot be loaded now. The segment then stays until the next check. */
-  async #date(log: PartitionLog, segment: Segment): Promise<boolean> {
+  async #date(log: PartitionLog, segment: Segment, timeMs: number): Promise<boolean> {
     const { disk, files, holds, drainer } = this.#options
+    // Its age counts from this start, because a file that does not come back must not hold up retention for ever.
+    if (log.damage?.segments.get(segment.baseOffset)?.state === 'absent') {
+      segment.fileDate = { ms: timeMs, bytes: segment.appendedBytes }
+      return true
+    }
     // More batches were appended since the last drain.
     if (segment.drainedBytes < segment.appendedBytes) await drainer.drainTo(log, log.highWatermark)
     try {

@@ -9,10 +9,11 @@ import { COUNTER, type Counters } from '../../base/observe/counters.ts'
 import type { Log } from '../../base/observe/log.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import type { Segment } from '../log/segment/segment.ts'
-import { checksumsBytes, checksumsPath, encodeChecksums, readChecksums } from '../log/segment/segment-checksums.ts'
+import { checksumsPath, encodeChecksums, readChecksums } from '../log/segment/segment-checksums.ts'
+import { writeSpareFile } from '../log/segment/spare-file.ts'
 import type { FileChanges } from '../shard-storage/disk/file-changes.ts'
 import type { Inspector } from './repair/inspector.ts'
-import { inspectSegment, isFinal, openIfThere, type SegmentFile } from './repair/segment-inspection.ts'
+import { faultOfFile, inspectSegment, isFinal, openIfThere, type SegmentFile } from './repair/segment-inspection.ts'
 
 const LOGS_PER_TICK = 2048
 /** The longest interval between two searches for segments that are due. */
@@ -29,6 +30,7 @@ export interface ScrubberOptions {
   inspector: Pick<Inspector, 'inspect'>
   logs: () => ReadonlySet<PartitionLog>
   crc32c: Native['crc32c']
+  evictFile: Native['evictFile']
   intervalMs: number
   bytesPerSecondMax: number
   /** The wall-clock time. */
@@ -132,7 +134,8 @@ export class Scrubber {
     await segment.arrival
     if (segment.isGone || log.damage?.segments.has(segment.baseOffset)) return
 
-    const file = await openIfThere(disk, segment)
+    const isUsable = (await faultOfFile(disk, log, segment, this.#options.crc32c)) === null
+    const file = isUsable ? await openIfThere(disk, segment) : null
     const looksIntact = file !== null && (await this.#read(log, segment, file).finally(() => file.close()))
     if (looksIntact) return
     segment.checkedMs = wallMs()
@@ -152,6 +155,8 @@ export class Scrubber {
       return true
     }
 
+    // The disk is tested, and not the page cache. A segment that has just been sealed keeps its pages for its readers.
+    if (known !== null || !wasFinal) this.#options.evictFile(file.descriptor)
     const isDone = () => this.#isClosed || segment.isGone
     const findings = await inspectSegment(log, segment, this.#throttled(file), { disk, crc32c, isDone })
     if (isDone()) return true
@@ -197,12 +202,10 @@ export class Scrubber {
     if (segment.isGone) return
     const { disk, crc32c } = this.#options
     const { appendedBytes: segmentBytes, checkedMs } = segment
-    const file = await disk.open(checksumsPath(segment), 'write')
-    try {
-      await file.write(encodeChecksums({ segmentBytes, modifiedMs, checkedMs, blocks }, crc32c), 0)
-      await file.truncate(checksumsBytes(segmentBytes))
-    } finally {
-      await file.close()
-    }
+    await writeSpareFile(
+      disk,
+      checksumsPath(segment),
+      encodeChecksums({ segmentBytes, modifiedMs, checkedMs, blocks }, crc32c),
+    )
   }
 }

@@ -21,7 +21,8 @@ import type { LogStarts } from './log-starts.ts'
 import { AbortedIndexes } from './repair/aborted-indexes.ts'
 import { Inspector } from './repair/inspector.ts'
 import type { PeerRequests } from './repair/repair-sources.ts'
-import { Repairs, type RepairsOptions, type ReplicationHooks } from './repair/repairs.ts'
+import type { ReplicationHooks } from './repair/repair-step.ts'
+import { Repairs, type RepairsOptions } from './repair/repairs.ts'
 import { SetAsideExpiry } from './repair/set-aside-expiry.ts'
 import { Retention } from './retention.ts'
 import { type HeldState, RetentionHolds, type ShareStartOf } from './retention-holds.ts'
@@ -151,6 +152,7 @@ export class Upkeep {
       endCleaning: (damaged) => this.#cleaning.leave(damaged),
       onSetAside: () => this.#setAside.onSetAside(),
       onRepaired: options.onDamageChanged,
+      isHere: (offline) => manager.logs.has(offline),
     })
     this.#scrubber = new Scrubber({
       disk: impatient,
@@ -158,6 +160,7 @@ export class Upkeep {
       inspector: this.inspector,
       logs: () => manager.logs,
       crc32c,
+      evictFile: native.evictFile,
       intervalMs: settings['millrace.scrub.interval.ms'],
       bytesPerSecondMax: settings['millrace.scrub.bytes.per.second.max'],
       wallMs: () => env.clock.wallMs(),

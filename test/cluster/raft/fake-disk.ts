@@ -68,6 +68,8 @@ export class FakeDisk implements Disk {
   fault: ((operation: DiskOperation, path: string) => string | null) | null = null
   /** Says whether a read of this range of a file fails. */
   isUnreadable: ((path: string, from: number, to: number) => boolean) | null = null
+  /** Says with which error a path cannot be used in that way, as after a change of its owner. */
+  denial: ((path: string, use: 'read' | 'write') => string | null) | null = null
   /** Called before each operation: the power could go now. */
   watch: (() => void) | null = null
   /** By descriptor, for a fake disk queue. */
@@ -102,6 +104,7 @@ export class FakeDisk implements Disk {
 
   async open(path: string, mode: OpenMode): Promise<DiskFile> {
     this.begin(mode === 'read' ? 'read' : 'open', path)
+    this.#requireAllowed(path, mode === 'read' ? 'read' : 'write')
     let inode = this.#find(path)
     if (inode instanceof Folder) throw new DiskError('open', path, 'EISDIR')
     if (mode === 'new' && inode !== undefined) throw new DiskError('open', path, 'EEXIST')
@@ -135,6 +138,16 @@ export class FakeDisk implements Disk {
     const node = this.#find(path)
     if (node === undefined) return -1
     return node instanceof Folder ? 0 : node.live.length
+  }
+
+  async requireWritable(path: string): Promise<void> {
+    this.#requireAllowed(path, 'write')
+    if (this.#find(path) === undefined) throw new DiskError('open', path, 'ENOENT')
+  }
+
+  #requireAllowed(path: string, use: 'read' | 'write'): void {
+    const code = this.denial?.(path, use) ?? null
+    if (code !== null) throw new DiskError('open', path, code)
   }
 
   async freeBytes(): Promise<number> {

@@ -70,9 +70,9 @@ test('an upload begins where the tier ends, and takes neither the active segment
 
 test('an upload ends before a damaged segment, and before one with a hole that the tier lacks', () => {
   const damage = new Damage()
-  damage.addHole({ from: 12, to: 14 })
+  damage.apply({ type: 'records-missing', offsets: { from: 12, to: 14 } })
   expect([0, 20].map((from) => spans(uploadableRanges(logOf({ damage }), from)))).toEqual(['0-10', '20-30 30-40'])
-  damage.segments.add(30)
+  damage.apply({ type: 'segment-corrupt', baseOffset: 30, fault: '' })
   expect(spans(uploadableRanges(logOf({ damage }), 20))).toBe('20-30')
 })
 

@@ -1,5 +1,5 @@
 // Names the damage that leaves no trace on a replica's disk, so that the simulation does not cause it. Each kind is one
-// of the "Limits of repairs" in docs/operating.md.
+// of the "Limits" in docs/bad-disk.md.
 import { dirname } from 'node:path'
 import { BATCH_HEADER_BYTES } from '../../../src/base/wire/record-batch.ts'
 import { decodeWriteHeader, paddedLength, WRITE_ALIGNMENT } from '../../../src/storage/journal/write-format.ts'

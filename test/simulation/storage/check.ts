@@ -54,7 +54,7 @@ export async function check(node: SmallNode, history: History, isThorough: boole
     for (const promised of topic.partitions) {
       const log = node.logOf(topic.name, promised.partition)
       const name = `${topic.name}-${promised.partition} (${topic.kind})`
-      // An only replica cannot learn of a truncation that a lost journal write had: see docs/operating.md.
+      // An only replica cannot learn of a truncation that a lost journal write had: see docs/bad-disk.md.
       if (isRotten && log.damage === null && topic.isTruncatedIn(0) && !topic.isFollowing) continue
       if (log.damage !== null) {
         checkDamaged(node, topic, promised, log, history.isPowerCut, name)

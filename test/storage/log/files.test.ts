@@ -183,7 +183,7 @@ describe('directories', () => {
     const disk = new FakeDisk()
     const directories = new LogDirectories(disk, 'data')
     await Promise.all([directories.ensure(identityOf(0)), directories.ensure(identityOf(0))])
-    expect(metadataOf(disk)).toBe(`version: 0\ntopic_id: ${idOf(0)}`)
+    expect(metadataOf(disk)).toBe(`version: 0\ntopic_id: ${idOf(0)}\ncrc32: 0c81bbc0\n`)
     expect([...disk.durableNames.keys()]).toEqual(['data/t-0/partition.metadata'])
     expect(disk.files).toHaveLength(1)
   })

@@ -1,6 +1,7 @@
 // Replaying a log's records (transactions, compression, corruption), and scanning the log for that.
 import { describe, expect, test } from 'vitest'
 import { compress } from '../../../src/base/compression/codecs.ts'
+import { withFile } from '../../../src/base/lib/with-file.ts'
 import { createDescriptorHoldsMemory, DescriptorHolds } from '../../../src/base/memory/descriptor-holds.ts'
 import {
   BATCH_CRC_FROM,
@@ -143,7 +144,7 @@ describe('a scan of a log', () => {
       const bytes = Buffer.concat(batches)
       return { bytes, segment: new Segment(IDENTITY, i * 100, bytes.length) }
     })
-    for (const { segment, bytes } of made) await (await files.open(segment))!.write(bytes, 0)
+    for (const { segment, bytes } of made) await withFile(disk, segment.path, (file) => file.write(bytes, 0), 'write')
     const log = { segments: made.map(({ segment }) => segment), durableOffset: 1, drainedOffset: 1, isClosed: false }
     const scan = new BatchScan(
       { drainTo: async () => undefined } as unknown as Drainer,

@@ -1,4 +1,4 @@
-// Opens a log as recovery does. The defaults are those after a clean shutdown.
+// Opens a log as recovery does. The defaults are those of an `os` topic without a row, after a power cut.
 import type { TopicSettings } from '../../../src/base/config/topic-configs.ts'
 import { segmentPath } from '../../../src/storage/log/segment/segment.ts'
 import { type RecoveryOptions, recoverLog } from '../../../src/storage/shard-storage/recovery/log-recovery.ts'
@@ -23,6 +23,7 @@ export function recover(disk: FakeDisk, some: Partial<RecoveryOptions> = {}) {
     mayHaveGaps: false,
     syncedOffset: 0,
     intendedOffset: 0,
+    lastStop: 'power cut',
     evictFile: disk.evictFile,
     crc32c,
     nowMs: 0,

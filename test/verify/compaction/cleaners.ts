@@ -84,6 +84,7 @@ export async function cleanWithMillrace(job: Job): Promise<Cleaned> {
     mayHaveGaps: false,
     syncedOffset: 0,
     intendedOffset: 0,
+    lastStop: 'power cut',
     nowMs: Date.now(),
   })
   const log = new PartitionLog(identity, new Int32Array(4), config, state, { wallMs: 0, chance: () => 0 })

@@ -5,16 +5,15 @@
 // start would do. It also reads in full the fsynced segments, which recovery trusts.
 
 import { LIMITS } from '../../../base/config/limits.ts'
-import { topicSettings } from '../../../base/config/topic-configs.ts'
 import { bootId } from '../../../base/lib/boot-id.ts'
 import { DryRunDisk } from '../../../base/lib/dry-run-disk.ts'
 import type { Disk } from '../../../base/lib/env.ts'
-import { withFile } from '../../../base/lib/with-file.ts'
+import { ifUnreadable } from '../../../base/lib/unreadable.ts'
 import { Arena, createArenaMemory } from '../../../base/memory/arena.ts'
 import { indexOfDirectory, isUnplaced } from '../../../base/model/directory-ids.ts'
 import { METADATA_TOPIC } from '../../../base/model/ids.ts'
 import { PartitionMap } from '../../../base/model/partition-map.ts'
-import { type Uuid, uuidToWords, ZERO_UUID } from '../../../base/model/uuid.ts'
+import { type Uuid, ZERO_UUID } from '../../../base/model/uuid.ts'
 import type { Native } from '../../../base/native/contract.ts'
 import { MetadataImage } from '../../../cluster/metadata/image.ts'
 import type { TopicImage } from '../../../cluster/metadata/topics.ts'
@@ -24,22 +23,26 @@ import { readLogDirectory } from '../../../cluster/raft/store/log-directory.ts'
 import { metadataDirectory } from '../../../cluster/raft/store/metadata-log.ts'
 import { recoverMetadata } from '../../../cluster/raft/store/recovery.ts'
 import { type Checkpoint, SHARD_FILE } from '../../../storage/journal/checkpoint.ts'
+import type { PartitionKey } from '../../../storage/journal/checkpoint-part.ts'
 import { Incarnations, incarnationFilesIn } from '../../../storage/journal/incarnations.ts'
 import type { LogIdentity } from '../../../storage/log/identity.ts'
-import { PartitionLog } from '../../../storage/log/partition-log.ts'
 import { readRecoveryPoints } from '../../../storage/shard-storage/checkpoint/clean-shutdown.ts'
 import { requireKnownFormat } from '../../../storage/shard-storage/disk/format-version.ts'
 import { LogStartCheckpoint } from '../../../storage/shard-storage/disk/log-start-checkpoint.ts'
 import { CLEAN_OFFSETS_FILE, OffsetCheckpoint } from '../../../storage/shard-storage/disk/offset-checkpoint.ts'
-import { isOtherTopicId, METADATA_FILE, topicIdIn } from '../../../storage/shard-storage/disk/renamed-directories.ts'
+import { isOtherTopicId, METADATA_FILE, readTopicId } from '../../../storage/shard-storage/disk/renamed-directories.ts'
 import { listStrays, STRAYS_KEPT_MS } from '../../../storage/shard-storage/disk/stray-directories.ts'
-import { type Evidence, knownOf } from '../../../storage/shard-storage/recovery/evidence.ts'
+import {
+  byPartition,
+  NO_SURROUNDINGS,
+  rowsOf,
+  type Surroundings,
+} from '../../../storage/shard-storage/recovery/evidence.ts'
+import { neededEvidence } from '../../../storage/shard-storage/recovery/held-evidence.ts'
 import { readLastRun, untornTopicsOf } from '../../../storage/shard-storage/recovery/last-run.ts'
-import { recoverLog } from '../../../storage/shard-storage/recovery/log-recovery.ts'
 import { trustedCheckpoints } from '../../../storage/shard-storage/recovery/shard-recovery.ts'
 import type { Finding } from './finding.ts'
-import { JournalCheck } from './journal-check.ts'
-import { checkSegments, faultsOf } from './segment-check.ts'
+import { LogsCheck } from './logs-check.ts'
 
 /** A longer file cannot be a journal, so no memory is allocated for it. */
 const JOURNAL_FILE_BYTES_MAX = 1 << 30
@@ -66,6 +69,7 @@ export async function checkDirectory(options: CheckOptions): Promise<void> {
 }
 
 class DirectoryCheck {
+  readonly #realDisk: Disk
   readonly #disk: DryRunDisk
   readonly #directory: string
   readonly #firstDirectory: string
@@ -77,29 +81,19 @@ class DirectoryCheck {
   readonly #written = new Set<string>()
   #directoryId: Uuid = ZERO_UUID
   #nodeId = -1
-  #untornTopics: readonly Uuid[] = []
-  /** The journals cannot be read, so the next start truncates nothing. */
-  #isStartRefused = false
+  #surroundings = NO_SURROUNDINGS
   readonly #native: Native
-  readonly #print: (finding: Finding) => void
-  /** With a damaged journal, a log counts as whole only after the replay. Its finding waits here until then. */
-  #wholeSoFar: Map<string, Finding> | null = null
+  readonly #report: (finding: Finding) => void
   readonly #image = new MetadataImage()
-  readonly #logs = new PartitionMap<PartitionLog>()
-  /** The recovery points by topic and partition, if another broker implementation used the directory last. */
-  #recoveryPoints: ReadonlyMap<string, number> = new Map()
-  /** The log start offsets that DeleteRecords has set, by topic and partition. */
-  #starts: ReadonlyMap<string, number> = new Map()
-  /** The offsets up to which logs are compacted, by topic and partition. */
-  #cleanOffsets: ReadonlyMap<string, number> = new Map()
 
   constructor({ disk, directory, firstDirectory, metadataLogDir, native, report }: CheckOptions) {
+    this.#realDisk = disk
     this.#disk = new DryRunDisk(disk)
     this.#directory = directory
     this.#firstDirectory = firstDirectory
     this.#metadataLogDir = metadataLogDir
     this.#native = native
-    this.#print = report
+    this.#report = report
   }
 
   async run(): Promise<void> {
@@ -107,53 +101,73 @@ class DirectoryCheck {
     if (identity !== undefined) return this.#onDamagedFile(identity)
     // Without the metadata it is unknown which logs should exist.
     if (!(await this.#attempt(METADATA_TOPIC, () => this.#readMetadata()))) return
-    const arena = await this.#arena()
-    const starts = this.#starts
-    let evidence: Evidence = {
-      journals: [],
-      rows: new PartitionMap(),
-      journalEntries: new PartitionMap(),
-      lostWrites: null,
-      starts,
+    this.#disk.checksRights = await this.#realDisk.requireWritable(this.#directory).then(
+      () => true,
+      () => false,
+    )
+    const checkpoints = await this.#readOrReport(() => this.#readCheckpoints())
+    const isHeld = new PartitionMap<true>()
+    const held = await neededEvidence(this.#disk, this.#directory, rowsOf(checkpoints ?? []))
+    for (const { partitions } of held)
+      for (const { topicId, partition } of partitions) isHeld.set(topicId, partition, true)
+    const identities = [...this.#identities()]
+    const others = identities.filter(({ topicId, partition }) => !isHeld.get(topicId, partition))
+    await this.#checkLogs(this.#directory, checkpoints, others, this.#surroundings)
+
+    for (const { path, partitions } of held) {
+      const isIn = (one: PartitionKey) =>
+        partitions.some((each) => each.topicId === one.topicId && each.partition === one.partition)
+      const { starts, cleanOffsets } = this.#surroundings
+      const heldCheckpoints = await this.#readOrReport(() => trustedCheckpoints(this.#disk, path, this.#native))
+      await this.#checkLogs(path, heldCheckpoints, identities.filter(isIn), {
+        ...NO_SURROUNDINGS,
+        starts,
+        cleanOffsets,
+      })
     }
-    let journal: JournalCheck | null = null
-    const isJournalReadable = await this.#attempt('journal', async () => {
-      const checkpoints = await this.#readCheckpoints()
-      const options = {
-        arena,
-        native: this.#native,
-        disk: this.#disk,
-        directory: this.#directory,
-        report: (finding: Finding) => this.#report(finding),
-      }
-      journal = new JournalCheck({ ...options, logs: this.#logs }, checkpoints)
-      evidence = await journal.open(starts)
-      return null
-    })
-    this.#isStartRefused = !isJournalReadable
-    if (evidence.journals.some(({ damage }) => damage !== null)) this.#wholeSoFar = new Map()
-    for (const topic of this.#image.topics.all()) {
-      for (const partition of topic.partitions.keys()) {
-        if (!this.#isHere(topic, partition)) continue
-        await this.#attempt(`${topic.name}-${partition}`, () => this.#checkLog(topic, partition, evidence))
-      }
-    }
-    if (isJournalReadable) {
-      await this.#attempt('journal', () =>
-        journal!.run(evidence, (topicId, partition) => this.#noteUnknown(topicId, partition)),
-      )
-    }
-    for (const finding of this.#wholeSoFar?.values() ?? []) this.#print(finding)
-    this.#wholeSoFar = null
     await this.#reportStrays()
   }
 
-  #report(finding: Finding): void {
-    if (this.#wholeSoFar !== null && finding.verdict === 'whole') this.#wholeSoFar.set(finding.log, finding)
-    else {
-      this.#wholeSoFar?.delete(finding.log)
-      this.#print(finding)
+  *#identities(): Generator<LogIdentity> {
+    for (const topic of this.#image.topics.all()) {
+      const { name, topicId } = topic
+      for (const partition of topic.partitions.keys()) {
+        if (this.#isHere(topic, partition))
+          yield { topic: name, topicId, partition, directory: `${this.#directory}/${name}-${partition}` }
+      }
     }
+  }
+
+  /** `directory` has the checkpoints and journals. Those that are held for offline partitions are reported if damaged. */
+  async #checkLogs(
+    directory: string,
+    checkpoints: readonly Checkpoint[] | null,
+    identities: readonly LogIdentity[],
+    surroundings: Surroundings,
+  ): Promise<void> {
+    const isLast = directory === this.#directory
+    const check = new LogsCheck({
+      disk: this.#disk,
+      native: this.#native,
+      arena: await this.#arena(directory),
+      image: this.#image,
+      surroundings,
+      directory,
+      report: (finding) => {
+        if (isLast || finding.log !== 'journal' || finding.verdict === 'damaged') this.#report(finding)
+      },
+      onDamagedFile: (path) => this.#onDamagedFile(path),
+      onOther: (topicId, partition) => isLast && this.#noteUnknown(topicId, partition),
+    })
+    await check.run(checkpoints, identities)
+    for (const name of check.written) this.#written.add(name)
+  }
+
+  #readOrReport(read: () => Promise<Checkpoint[]>): Promise<Checkpoint[] | null> {
+    return read().catch(({ message }: Error) => {
+      this.#report({ log: 'journal', verdict: 'damaged', detail: message })
+      return null
+    })
   }
 
   /** After another broker implementation, a start ignores the journals and checkpoints, and uses only the segments. */
@@ -162,7 +176,8 @@ class DirectoryCheck {
     const files = incarnationFilesIn(this.#disk, [this.#firstDirectory, this.#directory])
     const { isForeign } = await Incarnations.open(files, broker?.incarnationId ?? null)
     if (isForeign) {
-      this.#recoveryPoints = await readRecoveryPoints(this.#disk, this.#directory)
+      const recoveryPoints = await readRecoveryPoints(this.#disk, this.#directory)
+      this.#surroundings = { ...this.#surroundings, recoveryPoints }
       return []
     }
     const checkpoints = await trustedCheckpoints(this.#disk, this.#directory, this.#native)
@@ -209,7 +224,7 @@ class DirectoryCheck {
     }
     const { nodeId, directoryId } = (await readLogDirectory(this.#disk, this.#directory))!
     this.#nodeId = nodeId
-    this.#untornTopics = untornTopicsOf(await readLastRun(this.#disk, this.#directory, bootId(), 0))
+    const untornTopics = untornTopicsOf(await readLastRun(this.#disk, this.#directory, bootId(), 0))
     this.#directoryId = directoryId
     const onMalformed = (path: string) => this.#onDamagedFile(path)
     const topicIdOf = (topic: string) => this.#image.topics.byName(topic)?.topicId
@@ -220,10 +235,12 @@ class DirectoryCheck {
       topicIdOf,
       onMalformed,
     )
-    this.#cleanOffsets = new Map(
-      cleaned.offsets.map(({ topic, partition, offset }) => [`${topic} ${partition}`, offset]),
-    )
-    this.#starts = new Map(starts.starts.map(({ topic, partition, offset }) => [`${topic} ${partition}`, offset]))
+    this.#surroundings = {
+      ...NO_SURROUNDINGS,
+      starts: byPartition(starts.starts),
+      cleanOffsets: byPartition(cleaned.offsets),
+      untornTopics: new Set(untornTopics),
+    }
     this.#disk.reset()
     const { discarded } = metadata.log
     if (discarded !== null) {
@@ -244,74 +261,9 @@ class DirectoryCheck {
     return isUnplaced(id) ? this.#directory === this.#firstDirectory : indexOfDirectory([this.#directoryId], id!) === 0
   }
 
-  async #checkLog(topic: TopicImage, partition: number, evidence: Evidence): Promise<string | null> {
-    const { name, topicId } = topic
-    const { leaderEpoch, replicas } = topic.partitions[partition]!
-    const config = topicSettings(this.#image.configs.ofTopic(name), () => undefined)
-    const identity: LogIdentity = {
-      topic: name,
-      topicId,
-      partition,
-      directory: `${this.#directory}/${name}-${partition}`,
-    }
-    const known = knownOf(identity, evidence)
-    const { syncedOffset, checkpointRow } = known
-    const hasGaps = config.cleanupPolicy.compact || (this.#cleanOffsets.get(`${name} ${partition}`) ?? 0) > 0
-    if ((checkpointRow?.drainedOffset ?? 0) > 0 || syncedOffset > 0) this.#written.add(`${name}-${partition}`)
-    this.#disk.reset()
-    const recovered = await recoverLog({
-      ...known,
-      disk: this.#disk,
-      identity,
-      config,
-      mayHaveGaps: known.isForeign && hasGaps,
-      leaderEpoch,
-      leaderEpochMax: leaderEpoch,
-      isReplicated: replicas.length > 1,
-      syncedOffset: Math.max(syncedOffset, this.#recoveryPoints.get(`${name} ${partition}`) ?? 0),
-      isRestJournaled: checkpointRow === undefined && !known.isForeign && config.durable && !known.mayLackEntries,
-      isUntorn: this.#untornTopics.includes(topicId) && !config.durable && !known.isForeign,
-      onDamagedFile: (path) => this.#onDamagedFile(path),
-      evictFile: this.#native.evictFile,
-      crc32c: this.#native.crc32c,
-      nowMs: 0,
-    })
-    const holes = recovered.damage?.holes ?? []
-    const faults = await checkSegments(
-      {
-        disk: this.#disk,
-        native: this.#native,
-        hasGaps: hasGaps || recovered.isSparse === true || holes.length > 0,
-        leaderEpochMax: leaderEpoch,
-      },
-      recovered,
-    )
-    const rolls = { wallMs: 0, chance: () => 0 }
-    this.#logs.set(topicId, partition, new PartitionLog(identity, uuidToWords(topicId), config, recovered, rolls))
-    if (recovered.damage !== undefined) faults.push(...faultsOf(recovered.damage))
-    if (faults.length > 0) throw new Error(faults.join('; '))
-    const torn = this.#isStartRefused ? null : this.#tornIn(identity.directory)
-    if (torn === null) return detailOf(recovered.segments, recovered)
-    this.#report({ log: `${name}-${partition}`, verdict: 'torn', detail: torn })
-    return null
-  }
-
   #onDamagedFile(path: string): void {
     const detail = 'it is missing or damaged: the next start makes it anew, and no record is lost by that'
     this.#report({ log: path.replace(`${this.#directory}/`, ''), verdict: 'damaged', detail })
-  }
-
-  /** Describes what recovery would truncate. Those bytes are in the journal, or were never acknowledged. */
-  #tornIn(directory: string): string | null {
-    const isSegment = (path: string) => path.endsWith('.log')
-    const name = (path: string) => path.slice(directory.length + 1)
-    const truncations = this.#disk
-      .truncationsIn(directory)
-      .filter(({ path }) => isSegment(path))
-      .map(({ path, from, to }) => `${name(path)}: the next start truncates ${from - to} bytes from byte ${to} on`)
-    const removed = this.#disk.removedIn(directory).filter(isSegment)
-    const all = [...truncations, ...removed.map((path) => `${name(path)}: the next start removes it`)]
-    return all.length === 0 ? null : all.join('; ')
   }
 
   /** Notes a partition that has records in the journal but was not among the checked logs. */
@@ -335,11 +287,17 @@ class DirectoryCheck {
     for (const name of await this.#disk.list(this.#directory)) {
       const [, topic, partition] = /^(.+)-(\d+)$/.exec(name) ?? []
       if (topic === undefined || topic === METADATA_TOPIC || name.startsWith('millrace')) continue
-      const topicId = await topicIdIn(this.#disk, `${this.#directory}/${name}`)
+      const { topicId, isDamaged } = await readTopicId(this.#disk, `${this.#directory}/${name}`)
       const known = this.#image.topics.byName(topic)
       const isKnown = known?.partitions[Number(partition)] !== undefined
       const isItsTopic = isKnown && (topicId === null || topicId === known.topicId)
-      if (isItsTopic && this.#isHere(known, Number(partition))) continue
+      if (isItsTopic && this.#isHere(known, Number(partition))) {
+        const detail = "it names no intact topic id: the partition's next segment corrects that"
+        // A power cut may have torn the file of a directory that has no records yet.
+        if (isDamaged && this.#written.has(name))
+          this.#report({ log: `${name}/${METADATA_FILE}`, verdict: 'damaged', detail })
+        continue
+      }
       const hasDamagedId = isKnown && topicId !== null && !isItsTopic && !isOtherTopicId(topicId, known.topicId)
       if (this.#written.has(name) || hasDamagedId) {
         const detail = `it has the id ${topicId} instead of ${known?.topicId}: the partition's next segment corrects that`
@@ -355,19 +313,14 @@ class DirectoryCheck {
   }
 
   /** The arena has room for the longest journal file, and for the log states of a checkpoint. */
-  async #arena(): Promise<Arena> {
+  async #arena(directory: string): Promise<Arena> {
     let bytes = 0
-    for (const name of await this.#disk.list(this.#directory)) {
+    for (const name of await this.#disk.list(directory)) {
       if (!SHARD_FILE.test(name)) continue
-      bytes = Math.max(bytes, await withFile(this.#disk, `${this.#directory}/${name}`, (file) => file.size()))
+      bytes = Math.max(bytes, await this.#disk.sizeOf(`${directory}/${name}`).catch(ifUnreadable(0)))
     }
     const { arenaBlockBytes } = LIMITS
     const blocks = Math.ceil(Math.min(bytes, JOURNAL_FILE_BYTES_MAX) / arenaBlockBytes)
     return new Arena(createArenaMemory(Math.max(1, blocks) * arenaBlockBytes, arenaBlockBytes))
   }
-}
-
-function detailOf(segments: readonly { drainedBytes: number }[], log: { logStartOffset: number; endOffset: number }) {
-  const bytes = segments.reduce((sum, { drainedBytes }) => sum + drainedBytes, 0)
-  return `offsets ${log.logStartOffset} to ${log.endOffset}, ${bytes} bytes in ${segments.length} ${segments.length === 1 ? 'segment' : 'segments'}`
 }

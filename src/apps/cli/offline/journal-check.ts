@@ -10,10 +10,9 @@ import type { Checkpoint } from '../../../storage/journal/checkpoint.ts'
 import { manifestPath } from '../../../storage/journal/manifest.ts'
 import { Batch } from '../../../storage/log/batch.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
-import type { Evidence } from '../../../storage/shard-storage/recovery/evidence.ts'
-import { LostWrites } from '../../../storage/shard-storage/recovery/lost-ends.ts'
+import { type Evidence, gatherEvidence, type Surroundings } from '../../../storage/shard-storage/recovery/evidence.ts'
 import { Replay } from '../../../storage/shard-storage/recovery/replay.ts'
-import { restoreLogStart, rowsOf } from '../../../storage/shard-storage/recovery/shard-recovery.ts'
+import { restoreLogStart } from '../../../storage/shard-storage/recovery/shard-recovery.ts'
 import type { Finding, Verdict } from './finding.ts'
 import { faultsOf } from './segment-check.ts'
 
@@ -55,10 +54,9 @@ export class JournalCheck {
     )
   }
 
-  async open(starts: Evidence['starts']): Promise<Evidence> {
-    const { journals } = this.#replay
-    const journalEntries = await this.#replay.collectEntries()
-    for (const { place, isManifestDamaged, damage } of journals) {
+  async open(surroundings: Surroundings): Promise<Evidence> {
+    const evidence = await gatherEvidence(this.#replay, surroundings)
+    for (const { place, isManifestDamaged, damage } of evidence.journals) {
       if (isManifestDamaged) {
         const detail = 'its checksum is wrong, so the next start cannot tell whether the journal is complete'
         this.#reportFile(manifestPath(place), 'damaged', detail)
@@ -69,8 +67,7 @@ export class JournalCheck {
       const verdict = damage.hasLoss ? 'damaged' : 'torn'
       this.#options.report({ log: 'journal', verdict, detail: `${damage.fault}; ${outcome}` })
     }
-    const rows = rowsOf(journals.map(({ checkpoint }) => checkpoint))
-    return { journals, rows, journalEntries, lostWrites: await LostWrites.of(journals), starts }
+    return evidence
   }
 
   /** Resolves to the detail of intact journals, or to null. `onUnknown` gets the partitions that have no log. */

@@ -1,6 +1,7 @@
 // Reads the segments of one log in full, up to where recovery trusts them without reading.
 
 import type { Disk, DiskFile } from '../../../base/lib/env.ts'
+import { ifUnreadable } from '../../../base/lib/unreadable.ts'
 import { withFile } from '../../../base/lib/with-file.ts'
 import { holesInWords } from '../../../base/model/damage.ts'
 import { NO_OFFSET } from '../../../base/model/ids.ts'
@@ -14,7 +15,7 @@ import {
   isBatchIntact,
 } from '../../../base/wire/record-batch.ts'
 import { BatchOrder } from '../../../storage/log/batch-order.ts'
-import type { Damage } from '../../../storage/log/damage.ts'
+import type { ReadonlyDamage } from '../../../storage/log/damage.ts'
 import { type BatchVisitor, forEachBatch } from '../../../storage/log/read/batch-iteration.ts'
 import type { RecoveredLog } from '../../../storage/log/recovered-log.ts'
 import { EpochCheck } from '../../../storage/log/segment/epoch-check.ts'
@@ -40,10 +41,14 @@ export async function checkSegments(options: SegmentCheckOptions, log: Recovered
   for (const [i, segment] of log.segments.entries()) {
     if (segment.drainedBytes === 0) continue
     const name = segment.path.slice(segment.identity.directory.length + 1)
-    if (!(await options.disk.exists(segment.path))) return [...faults, `${name}: the file is missing`]
+    const bad = log.damage?.segments.get(segment.baseOffset)
+    if (bad?.state === 'absent') return faults
     const isSealed = i < log.segments.length - 1
     // A start rewrites the files of indexes that recovery has loaded, so a power cut may have left anything there.
-    const indexes = isSealed && segment.offsetIndex === null ? await checkerOfIndexFiles(options.disk, segment) : null
+    const indexes =
+      isSealed && segment.offsetIndex === null
+        ? await checkerOfIndexFiles(options.disk, segment).catch(ifUnreadable('an index cannot be read'))
+        : null
     const fault = await withFile(options.disk, segment.path, (file) => batches.check(file, segment, indexes))
     // After a corrupt batch the expected offsets are unknown, so the check stops.
     if (fault !== null) return [...faults, `${name}: ${fault}`]
@@ -57,8 +62,11 @@ export async function checkSegments(options: SegmentCheckOptions, log: Recovered
 }
 
 /** Describes the damage that the broker knows of, or finds at its next start. */
-export function faultsOf({ holes, missingCount, segments, refetchOffset, isShort }: Damage): string[] {
-  const faults = Array.from(segments, (baseOffset) => `the segment at offset ${baseOffset} awaits its repair`)
+export function faultsOf({ holes, missingCount, segments, refetchOffset, isShort }: ReadonlyDamage): string[] {
+  const faults = Array.from(segments, ([baseOffset, { state, fault }]) => {
+    const outcome = state === 'absent' ? 'is served again when its file is back' : 'awaits its repair'
+    return `the segment at offset ${baseOffset} ${outcome}: ${fault}`
+  })
   if (holes.length > 0) faults.push(`it lacks ${holesInWords({ holes, missingCount })}`)
   if (faults.length === 0 && isShort) faults.push('it may lack records at its end')
   if (faults.length === 0 && refetchOffset !== NO_OFFSET) faults.push('it is being copied anew from its leader')
@@ -85,7 +93,9 @@ class Batches {
   async check(file: DiskFile, segment: Segment, indexes: IndexCheck | string | null): Promise<string | null> {
     const { drainedBytes } = segment
     const { disk, native } = this.#options
-    const checksums = await readChecksums(disk, segment, await file.modifiedMs(), native.crc32c)
+    const checksums = await readChecksums(disk, segment, await file.modifiedMs(), native.crc32c).catch(
+      ifUnreadable(null),
+    )
     const sums = new BlockSums(drainedBytes, native.crc32c)
     let fault = 'no batch begins there'
     let position = 0

@@ -27,21 +27,26 @@ export function judgeDamage(brokers: readonly SurveyedBroker[]): { damaged: Repl
 }
 
 function problemOf(replica: ReplicaDamage): string {
-  const { node, topic, partition, state, problem } = replica
+  const { node, topic, partition, state, problem, fault } = replica
+  const name = nameOf(replica)
+  if (replica.isOffline) {
+    return `${name} is offline on node ${node}, which cannot open it (${fault}). Its files are unchanged: mend that, and restart the node`
+  }
+  const cause = fault === undefined ? '' : ` (${fault})`
   if (state === 'repairing') {
     const repair = problem === null ? 'is being repaired' : `its repair fails: ${problem}`
-    return `${nameOf(replica)} is damaged on node ${node}, and ${repair}`
+    return `${name} is damaged on node ${node}${cause}, and ${repair}`
   }
+  const loss = `lacks ${lossInWords(replica)}${cause}`
   if (!replica.isLeader) {
-    const advice = 'See "A partition is offline" in docs/cluster.md'
-    return `${nameOf(replica)} has no leader: node ${node} lacks ${lossInWords(replica)}, and ${problem}. ${advice}`
+    return `${name} has no leader: node ${node} ${loss}, and ${problem}. See "A partition is offline" in docs/cluster.md`
   }
   if (problem !== null) {
-    const advice = 'See "Limits of repairs" in docs/operating.md'
-    return `${nameOf(replica)} on node ${node} lacks ${lossInWords(replica)}, and ${problem}. Consumers stop there. ${advice}`
+    return `${name} on node ${node} ${loss}, and ${problem}. Consumers stop there. See "Limits" in docs/bad-disk.md`
   }
+  const putBack = replica.hasAbsentFiles ? 'If you have the files, put them back and restart the node. ' : ''
   return (
-    `${nameOf(replica)} on node ${node} lacks ${lossInWords(replica)}, no other replica gives those records, and ` +
-    `consumers stop there. To go on without them: millrace topic accept-loss ${topic}:${partition}`
+    `${name} on node ${node} ${loss}, no other replica gives those records, and consumers stop there. ` +
+    `${putBack}To go on without them: millrace topic accept-loss ${topic}:${partition}`
   )
 }

@@ -26,6 +26,7 @@ import type { IsrChange } from '../../../cluster/replication/isr-tracker.ts'
 import type { ConnectTier } from '../../../services/tier/tier-port.ts'
 import { CleanerPool } from '../../../storage/cleaner/cleaner-pool.ts'
 import type { PartitionOffset } from '../../../storage/shard-storage/disk/offset-checkpoint.ts'
+import { holdEvidence, releaseEvidence } from '../../../storage/shard-storage/recovery/held-evidence.ts'
 import type { RecoveryReport } from '../../../storage/shard-storage/recovery/shard-recovery.ts'
 import type { UnknownPartition } from '../../../storage/shard-storage/unknown-partition.ts'
 import { TrustedTime } from '../../../storage/upkeep/trusted-time.ts'
@@ -157,15 +158,30 @@ export class BrokerShards {
     this.#beginsTogether = this.#mayMove && !(await hasSpreadNote(this.#options.env.disk, directories.firstPath))
     await this.#startThreads(run)
     const reports = await this.#each((shard) => shard.call.recover())
-    for (const [shard, { unknownPartitions: _, shortReplicas, ...report }] of reports.entries()) {
-      log.info({ shard, ...report, shortReplicas: shortReplicas.length }, 'recovered')
+    for (const [shard, { unknownPartitions: _, shortReplicas, offlinePartitions, ...report }] of reports.entries()) {
+      log.info(
+        { shard, ...report, shortReplicas: shortReplicas.length, offline: offlinePartitions.length },
+        'recovered',
+      )
     }
     for (const path of new Set(reports.flatMap(({ corruptPaths }) => corruptPaths))) {
       log.warn({ path }, 'a checkpoint was corrupt on disk: its copy was intact, and nothing is lost')
     }
     await this.#recoverStrays(run, reports)
+    const withOffline = (step: typeof holdEvidence) =>
+      directories.each((directory) => {
+        const here = reports.filter((_, shard) => directories.ofShard(shard) === directory)
+        return step(
+          this.#options.env.disk,
+          directory.path,
+          run.runEpoch,
+          here.flatMap(({ offlinePartitions }) => offlinePartitions),
+        )
+      })
+    await withOffline(holdEvidence)
     await this.#each((shard) => shard.call.checkpoint())
     await directories.onRecovered(shared.shards, run.runEpoch)
+    await withOffline(releaseEvidence)
     await run.fence(reports.flatMap(({ shortReplicas }) => shortReplicas))
     await this.#each((shard) => shard.open())
     this.#applyHeld()

@@ -24,4 +24,5 @@ export function stampTimestamp({ view, bytes }: ArenaView, batch: Batch, attribu
   const crc = crc32c(bytes, batch.offset + BATCH_CRC_FROM, batch.length - BATCH_CRC_FROM, 0)
   setBatchCrc(view, batch.offset, crc)
   batch.crc = crc | 0
+  if (batch.position === 0) batch.segment.takeFirstBatch(batch)
 }

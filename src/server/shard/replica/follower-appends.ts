@@ -52,7 +52,7 @@ export interface FollowerAppendsOptions extends Pick<ShardCore, 'shardIndex' | '
   drainer: Pick<Drainer, 'onAppended'>
   directWrites: Pick<DirectWrites, 'onAppended' | 'onSparse'>
   batches: Pool<Batch>
-  /** Called when a log whose batches bypass the journal has got the first batch of a leader epoch. */
+  /** Called when a log's latest leader epoch has changed. Its batch may bypass the journal, and no CRC covers it. */
   onEpoch: (log: PartitionLog) => void
   /** The wall-clock time of this tick. */
   wallMs: () => number
@@ -185,9 +185,9 @@ export class FollowerAppends {
     batch.maxTimestamp = fromWords(rows[at + BATCH_MAX_TIMESTAMP]!, rows[at + BATCH_MAX_TIMESTAMP + 1]!)
     batch.baseOffset = baseOffset
     batch.nextOffset = baseOffset + offsets
-    const beginsEpoch = leaderEpoch > log.leaderEpochs.latest()
+    const changesEpoch = leaderEpoch !== log.leaderEpochs.latest()
     log.appendAsIs(batch, recordCount, leaderEpoch)
-    if (beginsEpoch && log.isDirect) this.#options.onEpoch(log)
+    if (changesEpoch) this.#options.onEpoch(log)
     if (batchIsTransactional(arena.view, batch.offset)) log.trackTransaction(arena.bytes, arena.view, batch.offset)
     if (batchProducerId(arena.view, batch.offset) >= 0) {
       countProducer(log.trackProducers(), arena.view, batch.offset, wallMs())

@@ -66,6 +66,7 @@ async function readHeader(log: PartitionLog, offset: number, options: LocalReadO
   if (log.isClosed || offset < log.localStartOffset) return null
 
   const segment = log.segmentOf(offset)
+  if (log.damage?.segments.get(segment.baseOffset)?.state === 'absent') return null
   const file = await disk.open(segment.path, 'read')
   try {
     let { offsetIndex } = segment

@@ -1,12 +1,14 @@
 // Rebuilds a log's producer state at an offset as Apache Kafka does: from the newest snapshot at or below it, and the
 // batches since. A truncation needs this, because it may remove all the batches that memory has of a producer.
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
-import { type Disk, DiskError } from '../../../base/lib/env.ts'
+import { type Disk, DiskError, type DiskFile } from '../../../base/lib/env.ts'
+import { ifUnreadable, isUnreadable } from '../../../base/lib/unreadable.ts'
+import { withFile } from '../../../base/lib/with-file.ts'
 import { batchBaseOffset } from '../../../base/wire/record-batch.ts'
 import { ProducerState } from '../producers/producer-state.ts'
 import { decodeProducerSnapshot, snapshotOffsets, stateOf } from '../segment/producer-snapshot.ts'
 import { segmentPath } from '../segment/segment.ts'
-import { forEachBatch } from './batch-iteration.ts'
+import { type BatchVisitor, forEachBatch } from './batch-iteration.ts'
 import { countProducer } from './segment-walk.ts'
 
 const SNAPSHOT_BYTES_MAX = 2 ** 29
@@ -29,7 +31,7 @@ export async function producersAt(
   known: ProducerState | null,
 ): Promise<ProducerState | null> {
   const { disk, directory, nowMs } = options
-  const names = await disk.list(directory)
+  const names = await disk.list(directory).catch(ifUnreadable([]))
   const { producers, endOffset } = await newestSnapshot(options, names, offset)
   const bases = names.filter((name) => /^\d{20}\.log$/.test(name)).map((name) => Number(name.slice(0, 20)))
   bases.sort((a, b) => a - b)
@@ -39,18 +41,16 @@ export async function producersAt(
   )
   for (const base of bases.slice(first)) {
     if (base >= offset) break
-    const file = await disk.open(segmentPath(directory, base, 'log'), 'read')
-    try {
-      await forEachBatch(file, 0, await file.size(), {
-        mayFollow: (view, at) => batchBaseOffset(view, at) < offset,
-        onBatch: (_bytes, view, at) => {
-          if (batchBaseOffset(view, at) >= endOffset) countProducer(producers, view, at, nowMs)
-          return true
-        },
-      })
-    } finally {
-      await file.close()
+    const visitor: BatchVisitor = {
+      mayFollow: (view, at) => batchBaseOffset(view, at) < offset,
+      onBatch: (_bytes, view, at) => {
+        if (batchBaseOffset(view, at) >= endOffset) countProducer(producers, view, at, nowMs)
+        return true
+      },
     }
+    const count = async (file: DiskFile) => forEachBatch(file, 0, await file.size(), visitor)
+    // A file that cannot be read ends here as one with a corrupt batch does. Whoever needs its records reports it.
+    await withFile(disk, segmentPath(directory, base, 'log'), count).catch(ifUnreadable(0))
   }
   if (known !== null) producers.recall(known, offset)
   return producers.size > 0 ? producers : null
@@ -66,16 +66,13 @@ async function newestSnapshot(
   const offsets = snapshotOffsets(names).filter((each) => each <= offset && each > from)
   for (const endOffset of offsets.sort((a, b) => b - a)) {
     const path = segmentPath(directory, endOffset, 'snapshot')
-    const file = await disk.open(path, 'read')
     try {
-      const bytes = new Uint8Array(Math.min(await file.size(), SNAPSHOT_BYTES_MAX))
-      await file.read(bytes, 0)
+      const bytes = new Uint8Array(Math.min(await disk.sizeOf(path), SNAPSHOT_BYTES_MAX))
+      await withFile(disk, path, (file) => file.read(bytes, 0))
       return { producers: stateOf(decodeProducerSnapshot(bytes, path, crc32c), nowMs), endOffset }
     } catch (error) {
-      if (error instanceof DiskError) throw error
+      if (error instanceof DiskError && !isUnreadable(error)) throw error
       // A power cut may have torn this snapshot. An older one gives the same state, with more batches to read.
-    } finally {
-      await file.close()
     }
   }
   return { producers: new ProducerState(), endOffset: from }

@@ -195,7 +195,7 @@ export async function hasRightCrc(
   expected: number,
   crc32c: Crc32c,
 ): Promise<boolean> {
-  const buffer = new Uint8Array(WINDOW_BYTES)
+  const buffer = new Uint8Array(Math.min(WINDOW_BYTES, Math.max(0, bytes.to - bytes.from)))
   let crc = 0
   for (let from = bytes.from + CRC_FROM; from < bytes.to; from += WINDOW_BYTES) {
     const piece = buffer.subarray(0, Math.min(WINDOW_BYTES, bytes.to - from))

@@ -62,8 +62,8 @@ export interface WalkOptions {
   isSparse?: boolean
   /** Everything before this offset is known to be fsynced, so a bad batch there is corrupt, not torn. 0 if unknown. */
   syncedOffset: number
-  /** The kernel has kept running since the segments were written, so only their very last batch can be incomplete. */
-  isUntorn?: boolean
+  /** What a bad batch from `syncedOffset` on means: see `LogPlan` in shard-storage/recovery/decisions.ts. */
+  badBatch: 'replayed' | 'torn' | 'damage'
   /**
    * It gets the damage that the walk finds. Without it the walk fails instead, as it must in another broker's files.
    */
@@ -72,10 +72,6 @@ export interface WalkOptions {
    * No batch from this offset on was committed by being in the segments, whatever they have. Absent if that is unknown.
    */
   committedEndMax?: number
-  /**
-   * The journal has every committed batch from `syncedOffset` on, so nothing is lost wherever the walk ends after that.
-   */
-  isRestJournaled?: boolean
   /** The partition's leader epoch in metadata that is as new as the segments. Absent if that is unknown. */
   leaderEpochMax?: number
   /** Another replica can give a batch again. */
@@ -160,7 +156,7 @@ function isDamaged({ damage }: WalkOptions, baseOffset: number): boolean {
 /** The log has been written without a tear up to this offset, so whatever is bad or missing before it is damage. */
 function untornEndOf(options: WalkOptions): number {
   if (options.damage === undefined) return 0
-  return options.isUntorn ? limitOf(options) : options.syncedOffset
+  return options.badBatch === 'damage' ? limitOf(options) : options.syncedOffset
 }
 
 /**
@@ -173,9 +169,9 @@ async function followsLoss(options: WalkOptions, walked: Walked, base: number): 
 }
 
 function skipHole({ damage }: WalkOptions, walked: Walked, offset: number): void {
-  const hole = { from: walked.endOffset, to: offset }
-  damage!.addHole(hole)
-  damage!.passOver(hole)
+  const offsets = { from: walked.endOffset, to: offset }
+  damage!.apply({ type: 'records-missing', offsets })
+  damage!.apply({ type: 'batches-missed', offsets })
   walked.endOffset = offset
 }
 
@@ -223,9 +219,14 @@ function limitOf({ committedEndMax, truncationOffset }: WalkOptions): number {
   return Math.min(committedEndMax ?? truncationOffset, truncationOffset)
 }
 
+/** Whether batches from this offset on may belong to the log, and be nowhere else. */
+function mayLoseFrom(options: WalkOptions, offset: number): boolean {
+  return options.badBatch !== 'replayed' && offset < limitOf(options)
+}
+
 /** Reports the file's bytes from `position` on, unless they are known not to belong to the log. */
 async function reportDiscarded(options: WalkOptions, walked: Walked, path: string, position: number): Promise<void> {
-  if (options.onDiscarded === undefined || options.isRestJournaled || walked.endOffset >= limitOf(options)) return
+  if (options.onDiscarded === undefined || !mayLoseFrom(options, walked.endOffset)) return
   const file = await options.disk.open(path, 'read')
   try {
     const size = await file.size()
@@ -290,7 +291,7 @@ async function walkSegment(options: WalkOptions, walked: Walked, nextBase: numbe
     if (isAtDamage && (await salvageRest(options, walked, file, nextBase))) return true
 
     // An unreadable block may be readable again later, so it ends only a log that needs nothing beyond it.
-    if (readable.error !== null && !isAtDamage && walked.endOffset < limitOf(options) && !options.isRestJournaled) {
+    if (readable.error !== null && !isAtDamage && mayLoseFrom(options, walked.endOffset)) {
       // ext4 refuses to read the blocks of a failed write until it is mounted again.
       readable.error.message += '. If a write to this disk has failed before, unmount and mount it, and start again'
       throw readable.error
@@ -343,12 +344,17 @@ async function salvageRest(
     },
   )
 
-  const hasBadEnd = options.isUntorn && nextBase === undefined && walked.endOffset < limitOf(options)
-  if (hasBadEnd && !(await isUnfinished(options, file, intactBytes, walked.endOffset))) damage.requireEnd(UNKNOWN_END)
+  const hasBadEnd = options.badBatch === 'damage' && nextBase === undefined && walked.endOffset < limitOf(options)
+  if (hasBadEnd && !(await isUnfinished(options, file, intactBytes, walked.endOffset)))
+    damage.apply({ type: 'end-in-doubt', requiredEnd: UNKNOWN_END })
   if (walked.endOffset === from) return false
 
-  damage.segments.add(segment.baseOffset)
-  damage.passOver({ from, to: walked.endOffset })
+  damage.apply({
+    type: 'segment-corrupt',
+    baseOffset: segment.baseOffset,
+    fault: `the batch at offset ${from} is corrupt`,
+  })
+  damage.apply({ type: 'batches-missed', offsets: { from, to: walked.endOffset } })
   // The indexes that `take` has built have wrong positions.
   const damaged = new Segment(segment.identity, segment.baseOffset, size)
   damaged.aborted = segment.aborted
@@ -371,7 +377,11 @@ function take(
   const lastOffset = batchLastOffset(view, at)
   const maxTimestamp = batchMaxTimestamp(view, at)
   const length = batchBytes(view, at)
-  segment.append(lastOffset, { baseOffset, length, maxTimestamp }, config.indexIntervalBytes)
+  segment.append(
+    lastOffset,
+    { baseOffset, length, maxTimestamp, crc: batchCrc(view, at) | 0 },
+    config.indexIntervalBytes,
+  )
   const localFrom = localProducersFrom(config.mirror, segment.identity.partition)
   if (walked.endOffset <= localFrom && baseOffset >= localFrom) {
     walked.producers.expire(Number.POSITIVE_INFINITY)
@@ -403,7 +413,7 @@ function forgetFutureEpoch(options: WalkOptions, { leaderEpochs, loneEpochOffset
   if (loneEpochOffset === undefined || leaderEpochs.latest() <= leaderEpochMax) return
   leaderEpochs.truncateFrom(loneEpochOffset)
   // The batch may have been the first of its true epoch, so the cache cannot correct it.
-  if (isReplicated) damage?.refetchFrom(loneEpochOffset)
+  if (isReplicated) damage?.apply({ type: 'state-in-doubt', offset: loneEpochOffset })
 }
 
 /** Applies a batch to the producer state, so that a retry of it is still recognised. */

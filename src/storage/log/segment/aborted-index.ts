@@ -7,9 +7,10 @@
 // fsynced. It needs no fsync: without it the index goes unchecked, and a stale one costs a rebuild at worst.
 import { crc32 } from 'node:zlib'
 import { checkedJson, parseCheckedJson } from '../../../base/lib/checked-json.ts'
-import type { Disk } from '../../../base/lib/env.ts'
+import type { Disk, DiskFile } from '../../../base/lib/env.ts'
 import { readSmallFile } from '../../../base/lib/files.ts'
 import { readAround } from '../../../base/lib/read-around.ts'
+import { ifUnreadable } from '../../../base/lib/unreadable.ts'
 import {
   ABORTED_TRANSACTION_BYTES,
   type AbortedTransaction,
@@ -19,6 +20,7 @@ import {
 } from '../producers/aborted-transactions.ts'
 import { indexTurns } from './index-turns.ts'
 import { type Segment, segmentPath } from './segment.ts'
+import { changeSpareFile } from './spare-file.ts'
 
 /** The sum is overwritten in place, so it is padded to one length. */
 const SUM_BYTES = 64
@@ -51,13 +53,11 @@ async function appendAborted(disk: Disk, segment: Segment): Promise<void> {
   // The segment may get more entries meanwhile.
   const entries = [...aborted]
   segment.storedAbortedEntries = entries.length
-  const file = await disk.open(segment.indexPath('txnindex'), 'write')
-  try {
+  const append = async (file: DiskFile) => {
     await file.write(encodeAbortedTransactions(entries.slice(first)), first * ABORTED_TRANSACTION_BYTES)
     await file.sync()
-  } finally {
-    await file.close()
   }
+  await changeSpareFile(disk, segment.indexPath('txnindex'), append, () => encodeAbortedTransactions(entries))
   if (first === 0) await disk.syncDirectory(segment.identity.directory)
   await storeSum(disk, segment, encodeAbortedTransactions(entries))
 }
@@ -68,8 +68,12 @@ function sumPathOf({ identity, baseOffset }: Segment): string {
 
 async function storeSum(disk: Disk, segment: Segment, entries: Uint8Array): Promise<void> {
   const sum = Buffer.from(checkedJson({ bytes: entries.length, sum: crc32(entries) }).padEnd(SUM_BYTES))
-  const file = await disk.open(sumPathOf(segment), 'write')
-  await file.write(sum, 0).finally(() => file.close())
+  await changeSpareFile(
+    disk,
+    sumPathOf(segment),
+    (file) => file.write(sum, 0),
+    () => sum,
+  )
 }
 
 async function contradictsSum(disk: Disk, segment: Segment, entries: Uint8Array): Promise<boolean> {
@@ -82,7 +86,7 @@ async function contradictsSum(disk: Disk, segment: Segment, entries: Uint8Array)
 
 /** Reads a segment's aborted transactions. Resolves to null if the file is missing or corrupt. */
 export function loadAborted(disk: Disk, segment: Segment): Promise<readonly AbortedTransaction[] | null> {
-  return indexTurns.run(segment, () => readAborted(disk, segment))
+  return indexTurns.run(segment, () => readAborted(disk, segment).catch(ifUnreadable(null)))
 }
 
 async function readAborted(disk: Disk, segment: Segment): Promise<readonly AbortedTransaction[] | null> {
@@ -106,7 +110,7 @@ async function readAborted(disk: Disk, segment: Segment): Promise<readonly Abort
 export function reopenAborted(disk: Disk, segment: Segment, endOffset: number): Promise<boolean> {
   return indexTurns.run(segment, async () => {
     if (segment.isGone) return true
-    const stored = await readAborted(disk, segment)
+    const stored = await readAborted(disk, segment).catch(ifUnreadable(null))
     if (stored === null) return false
     const aborted = stored.filter(({ lastOffset }) => lastOffset < endOffset)
     segment.aborted = aborted.length === 0 ? NONE_ABORTED : aborted
@@ -131,13 +135,12 @@ export function dropAborted(disk: Disk, segment: Segment): Promise<void> {
 async function truncateAborted(disk: Disk, segment: Segment): Promise<void> {
   const path = segment.indexPath('txnindex')
   await disk.remove(sumPathOf(segment))
-  const file = await disk.open(path, 'write')
-  try {
-    await file.truncate(segment.storedAbortedEntries * ABORTED_TRANSACTION_BYTES)
+  const kept = encodeAbortedTransactions(segment.aborted!.slice(0, segment.storedAbortedEntries))
+  const truncate = async (file: DiskFile) => {
+    await file.truncate(kept.length)
     await file.sync()
-  } finally {
-    await file.close()
   }
-  if (segment.storedAbortedEntries === 0) await disk.remove(path)
-  else await storeSum(disk, segment, encodeAbortedTransactions(segment.aborted!.slice(0, segment.storedAbortedEntries)))
+  await changeSpareFile(disk, path, truncate, () => kept)
+  if (kept.length === 0) await disk.remove(path)
+  else await storeSum(disk, segment, kept)
 }

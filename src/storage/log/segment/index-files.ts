@@ -4,16 +4,21 @@
 // A loaded index is trusted only if it ascends, stays inside the log, and its last entry agrees with the batch that it
 // points to. Otherwise it is rebuilt from the batch headers, so a power cut may leave any part of it. But stale entries
 // that were once valid pass this check. So their removal is made durable before others replace them.
-import type { Disk, DiskFile } from '../../../base/lib/env.ts'
+import { type Disk, DiskError, type DiskFile } from '../../../base/lib/env.ts'
 import { fromWords } from '../../../base/lib/int64.ts'
+import type { Readable } from '../../../base/lib/read-around.ts'
 import { BATCH_HEADER_BYTES } from '../../../base/wire/record-batch.ts'
 import { storeAborted } from './aborted-index.ts'
 import { indexTurns } from './index-turns.ts'
 import { OffsetIndex } from './offset-index.ts'
 import { Segment } from './segment.ts'
+import { changeSpareFile, readSpareBytes } from './spare-file.ts'
 import { TimeIndex } from './time-index.ts'
 
 const NOTHING = new Uint8Array(0)
+const ENTRY_BYTES = { index: 8, timeindex: 12 }
+
+type IndexKind = keyof typeof ENTRY_BYTES
 
 /**
  * Appends the missing entries of drained batches to the files. Recovery would have to remove entries of later batches
@@ -27,8 +32,6 @@ export async function storeIndexes(disk: Disk, segment: Segment): Promise<void> 
 async function appendEntries(disk: Disk, segment: Segment): Promise<void> {
   if (segment.isGone) return
   const { offsetIndex: offsets, timeIndex: times, storedOffsetEntries, storedTimeEntries, hasIndexFiles } = segment
-  let offsetBytes: Uint8Array = NOTHING
-  let timeBytes: Uint8Array = NOTHING
   if (offsets !== null && times !== null) {
     const offsetsEnd = offsets.countBefore(segment.drainedBytes)
     let timesEnd = times.count
@@ -38,15 +41,25 @@ async function appendEntries(disk: Disk, segment: Segment): Promise<void> {
     }
     segment.storedOffsetEntries = Math.max(storedOffsetEntries, offsetsEnd)
     segment.storedTimeEntries = Math.max(storedTimeEntries, timesEnd)
-    offsetBytes = offsets.encode(storedOffsetEntries, segment.storedOffsetEntries)
-    timeBytes = times.encode(storedTimeEntries, segment.storedTimeEntries)
   }
   segment.hasIndexFiles = true
   const isFinal = segment.isSealed && segment.drainedBytes === segment.appendedBytes
-  if (!hasIndexFiles || isFinal || offsetBytes.length > 0)
-    await writeAt(disk, segment.indexPath('index'), offsetBytes, storedOffsetEntries * 8, isFinal)
-  if (!hasIndexFiles || isFinal || timeBytes.length > 0)
-    await writeAt(disk, segment.indexPath('timeindex'), timeBytes, storedTimeEntries * 12, isFinal)
+  const appendTo = (kind: IndexKind, index: OffsetIndex | TimeIndex | null, from: number, to: number) => {
+    const bytes = index?.encode(from, to) ?? NOTHING
+    const append = async (file: DiskFile) => {
+      await file.write(bytes, from * ENTRY_BYTES[kind])
+      if (isFinal) await file.sync()
+    }
+    const content = () => index?.encode(0, Math.min(to, index.count)) ?? NOTHING
+    const isDue = !hasIndexFiles || isFinal || bytes.length > 0
+    return async () => (isDue ? changeSpareFile(disk, segment.indexPath(kind), append, content) : undefined)
+  }
+  // Both are encoded before the first wait, during which the segment may change.
+  const appends = [
+    appendTo('index', offsets, storedOffsetEntries, segment.storedOffsetEntries),
+    appendTo('timeindex', times, storedTimeEntries, segment.storedTimeEntries),
+  ]
+  for (const append of appends) await append()
 }
 
 export interface Indexes {
@@ -69,7 +82,7 @@ export interface FoundIndexes extends Indexes {
 export function loadIndexes(
   disk: Disk,
   segment: Segment,
-  file: DiskFile,
+  file: Readable,
   intervalBytes: number,
   endOffset: number | null = null,
 ): Promise<Indexes> {
@@ -84,7 +97,7 @@ export function loadTruncatedIndexes(
   disk: Disk,
   whole: Segment,
   rest: Segment,
-  file: DiskFile,
+  file: Readable,
   intervalBytes: number,
   endOffset: number,
 ): Promise<FoundIndexes> {
@@ -103,13 +116,17 @@ export function storeTruncatedIndexes(disk: Disk, rest: Segment, found: FoundInd
 async function loadInTurn(
   disk: Disk,
   segment: Segment,
-  file: DiskFile,
+  file: Readable,
   intervalBytes: number,
   endOffset: number | null,
 ): Promise<Indexes> {
   if (segment.isGone) return rebuildIndexes(segment, file, intervalBytes)
   const found = await findIndexes(disk, segment, file, intervalBytes, endOffset)
-  if (!segment.isHandedOver) await rewriteIndexes(disk, segment, found)
+  if (segment.isHandedOver) return found
+  await rewriteIndexes(disk, segment, found).catch((error) => {
+    // Nothing is appended to such a segment, so a reader needs its indexes in memory only.
+    if (!segment.isReadOnly || !(error instanceof DiskError) || error.operation.endsWith('sync')) throw error
+  })
   return found
 }
 
@@ -117,14 +134,14 @@ async function loadInTurn(
 async function findIndexes(
   disk: Disk,
   segment: Segment,
-  file: DiskFile,
+  file: Readable,
   intervalBytes: number,
   endOffset: number | null,
 ): Promise<FoundIndexes> {
-  const offsetBytes = await readAll(disk, segment.indexPath('index'))
-  const timeBytes = await readAll(disk, segment.indexPath('timeindex'))
-  const offsets = OffsetIndex.decode(offsetBytes)
-  const times = TimeIndex.decode(timeBytes)
+  const offsetBytes = await readSpareBytes(disk, segment.indexPath('index'))
+  const timeBytes = await readSpareBytes(disk, segment.indexPath('timeindex'))
+  const offsets = OffsetIndex.decode(offsetBytes ?? NOTHING)
+  const times = TimeIndex.decode(timeBytes ?? NOTHING)
   offsets.truncateTo(segment.drainedBytes)
   if (endOffset !== null) times.truncateTo(endOffset - segment.baseOffset)
   const isSane =
@@ -150,19 +167,20 @@ function give(segment: Segment, indexes: Indexes): Indexes {
 export async function loadLargestTimestamp(
   disk: Disk,
   segment: Segment,
-  file: DiskFile,
+  file: Readable,
   intervalBytes: number,
 ): Promise<void> {
   const copy = new Segment(segment.identity, segment.baseOffset, segment.drainedBytes)
   await indexTurns.run(segment, () => {
     copy.isGone = segment.isGone
+    copy.isReadOnly = segment.isReadOnly
     copy.isHandedOver = segment.isHandedOver
     return loadInTurn(disk, copy, file, intervalBytes, null)
   })
   takeTimestamps(segment, copy)
 }
 
-async function isLastRight(segment: Segment, file: DiskFile, offsets: OffsetIndex): Promise<boolean> {
+async function isLastRight(segment: Segment, file: Readable, offsets: OffsetIndex): Promise<boolean> {
   const last = offsets.count - 1
   const headers = batchHeaders(file, offsets.positionAt(last), segment.drainedBytes, BATCH_HEADER_BYTES)
   const { value: header } = await headers.next()
@@ -170,7 +188,7 @@ async function isLastRight(segment: Segment, file: DiskFile, offsets: OffsetInde
 }
 
 /** Loads the first batch's timestamp if the segment does not know it yet. It stays unknown if the batch has none. */
-export async function loadFirstTimestamp(segment: Segment, file: DiskFile): Promise<void> {
+export async function loadFirstTimestamp(segment: Segment, file: Readable): Promise<void> {
   if (segment.firstTimestamp >= 0) return
   for await (const { maxTimestamp } of batchHeaders(file, 0, segment.drainedBytes, BATCH_HEADER_BYTES)) {
     segment.firstTimestamp = maxTimestamp
@@ -184,7 +202,7 @@ export async function loadFirstTimestamp(segment: Segment, file: DiskFile): Prom
  */
 async function completeTimestamps(
   segment: Segment,
-  file: DiskFile,
+  file: Readable,
   offsets: OffsetIndex,
   times: TimeIndex,
 ): Promise<boolean> {
@@ -207,7 +225,7 @@ async function completeTimestamps(
 }
 
 /** Rebuilds the indexes from the batch headers of the drained part, unless it is too short for an entry. */
-async function rebuildIndexes(segment: Segment, file: DiskFile, intervalBytes: number): Promise<Indexes> {
+async function rebuildIndexes(segment: Segment, file: Readable, intervalBytes: number): Promise<Indexes> {
   if (segment.drainedBytes <= intervalBytes && segment.largestTimestamp >= 0) {
     segment.bytesSinceIndexEntry = segment.drainedBytes
     return give(segment, { offsets: new OffsetIndex(), times: new TimeIndex() })
@@ -237,8 +255,8 @@ async function rewriteIndexes(disk: Disk, segment: Segment, found: FoundIndexes)
   if (!found.areTimesStored) await replaceBytes(disk, segment.indexPath('timeindex'), found.times.encode(0))
 }
 
-function isSame(one: Uint8Array, other: Uint8Array): boolean {
-  return Buffer.compare(one, other) === 0
+function isSame(one: Uint8Array | null, other: Uint8Array): boolean {
+  return one !== null && Buffer.compare(one, other) === 0
 }
 
 export interface BatchHeader {
@@ -261,7 +279,7 @@ const READ_BYTES = 64 << 10
  * or two headers, larger for a scan.
  */
 export async function* batchHeaders(
-  file: Pick<DiskFile, 'read'>,
+  file: Readable,
   start: number,
   end: number,
   readBytes = READ_BYTES,
@@ -293,37 +311,12 @@ export async function* batchHeaders(
   }
 }
 
-async function writeAt(disk: Disk, path: string, bytes: Uint8Array, position: number, isFinal: boolean): Promise<void> {
-  const file = await disk.open(path, 'write')
-  try {
-    await file.write(bytes, position)
-    if (isFinal) await file.sync()
-  } finally {
-    await file.close()
-  }
-}
-
 /** Replaces the file's content durably, so that no old entry comes back. */
-async function replaceBytes(disk: Disk, path: string, bytes: Uint8Array): Promise<void> {
-  const file = await disk.open(path, 'write')
-  try {
+function replaceBytes(disk: Disk, path: string, bytes: Uint8Array): Promise<void> {
+  const overwrite = async (file: DiskFile) => {
     await file.truncate(0)
     await file.write(bytes, 0)
     await file.sync()
-  } finally {
-    await file.close()
   }
-}
-
-async function readAll(disk: Disk, path: string): Promise<Uint8Array> {
-  const size = await disk.sizeOf(path)
-  if (size <= 0) return NOTHING
-  const file = await disk.open(path, 'read')
-  try {
-    const bytes = new Uint8Array(size)
-    const read = await file.read(bytes, 0)
-    return bytes.subarray(0, read)
-  } finally {
-    await file.close()
-  }
+  return changeSpareFile(disk, path, overwrite, () => bytes)
 }

@@ -13,6 +13,7 @@ import type { LogIdentity } from '../identity.ts'
 import { ProducerState, type SnapshotProducer } from '../producers/producer-state.ts'
 import type { Transactions } from '../producers/transactions.ts'
 import { type Segment, segmentPath } from './segment.ts'
+import { writeSpareFile } from './spare-file.ts'
 
 const VERSION = 1
 const CRC_FROM = 6
@@ -28,6 +29,7 @@ interface SnapshotSource {
   readonly producers: ProducerState | null
   readonly transactions: Transactions | null
   readonly localProducersFrom?: number
+  readonly damage?: object | null
 }
 
 /** Throws if the snapshot is torn or corrupt, or has an unknown version. */
@@ -149,6 +151,8 @@ export async function storeProducerSnapshot(disk: Disk, log: SnapshotSource, crc
   // the copied ones in the batches, and one from before the promotion lists them.
   const endsAtPromotion = endOffset === log.localProducersFrom
   if ((producers === null && transactions === null && !endsAtPromotion) || endOffset === 0) return
+  // An operator may be about to put an absent directory back.
+  if (log.damage && !(await disk.exists(identity.directory))) return
   const path = segmentPath(identity.directory, endOffset, 'snapshot')
   if (!endsAtPromotion && (await disk.exists(path))) return
   const bases = new Set(segments.map(({ baseOffset }) => baseOffset))
@@ -179,17 +183,11 @@ export function snapshotOffsets(names: readonly string[]): number[] {
   return names.filter((name) => SNAPSHOT.test(name)).map((name) => Number(name.slice(0, 20)))
 }
 
-async function writeSnapshot(
+function writeSnapshot(
   disk: Disk,
   path: string,
   producers: readonly SnapshotProducer[],
   crc32c: Crc32c,
 ): Promise<void> {
-  const file = await disk.open(path, 'write')
-  try {
-    await file.truncate(0)
-    await file.write(encodeProducerSnapshot(producers, crc32c), 0)
-  } finally {
-    await file.close()
-  }
+  return writeSpareFile(disk, path, encodeProducerSnapshot(producers, crc32c))
 }

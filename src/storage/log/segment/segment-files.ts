@@ -3,7 +3,7 @@
 // base/memory/descriptor-holds.ts).
 //
 // Owner: the shard.
-import type { Disk, DiskFile } from '../../../base/lib/env.ts'
+import type { Disk, DiskFile, OpenMode } from '../../../base/lib/env.ts'
 import { Limited } from '../../../base/lib/limited.ts'
 import type { DescriptorHolds } from '../../../base/memory/descriptor-holds.ts'
 import { type Segment, segmentPath } from './segment.ts'
@@ -173,7 +173,7 @@ export class SegmentFiles {
 
   async #openPrepared(segment: Segment): Promise<DiskFile | null> {
     if (segment.isGone) return null
-    const file = await this.#options.disk.open(segment.path, 'write')
+    const file = await this.#options.disk.open(segment.path, await this.#modeOf(segment))
     // Responses leave half of the slots free, and no write or fsync holds one for long.
     for (let waitedMs = 0; !segment.isGone; waitedMs += SLOT_RETRY_MS) {
       const index = this.#freeSlot()
@@ -197,6 +197,15 @@ export class SegmentFiles {
     await file.close()
     if (segment.isGone) return null
     throw new Error(`all ${this.#slots.length} segment files of the shard have been in use for a minute`)
+  }
+
+  /** Opening a file for writing creates it. A reader must not put an empty file in the place of a missing one. */
+  async #modeOf({ path, isReadOnly, isSealed, syncedBytes, appendedBytes }: Segment): Promise<OpenMode> {
+    if (isReadOnly) return 'read'
+    if (syncedBytes < appendedBytes || appendedBytes === 0) return 'write'
+    if (isSealed) return 'read'
+    await this.#options.disk.requireWritable(path)
+    return 'write'
   }
 
   /**

@@ -22,6 +22,8 @@ export interface BatchMeasures {
   readonly baseOffset: number
   readonly length: number
   readonly maxTimestamp: number
+  /** Its CRC as a signed number, if the caller has it. */
+  readonly crc?: number
 }
 
 /** A corrupt range of a segment file. */
@@ -53,6 +55,13 @@ export class Segment {
   isUnread = false
   /** No batch will be appended. */
   isSealed = false
+  /** Its file was final when this object was made. */
+  isReadOnly = false
+  /**
+   * The CRC of the batch at its base offset, by which a start tells its file from one of another topic. It is null if
+   * that is unknown, or if the segment begins with a gap, which a file that is put back may fill.
+   */
+  fingerprint: number | null = null
   bytesSinceIndexEntry = 0
   largestTimestamp = -1
   /** The relative offset of the batch that has `largestTimestamp`. */
@@ -129,7 +138,7 @@ export class Segment {
     const { baseOffset, length, maxTimestamp } = batch
     const position = this.appendedBytes
     const relativeOffset = lastOffset - this.baseOffset
-    if (position === 0) this.firstTimestamp = maxTimestamp
+    if (position === 0) this.takeFirstBatch(batch)
     // V8 may allocate memory to pass a timestamp. This check spares most batches the call.
     if (maxTimestamp > this.largestTimestamp) this.countTimestamp(maxTimestamp, relativeOffset)
     if (this.bytesSinceIndexEntry > indexIntervalBytes) {
@@ -140,6 +149,12 @@ export class Segment {
     this.bytesSinceIndexEntry += length
     this.appendedBytes = position + length
     return position
+  }
+
+  /** It is called again if the batch's CRC changes after the append. */
+  takeFirstBatch({ baseOffset, maxTimestamp, crc }: BatchMeasures): void {
+    this.firstTimestamp = maxTimestamp
+    this.fingerprint = baseOffset === this.baseOffset ? (crc ?? null) : null
   }
 
   /** Whether the index files have an entry for the batch at `offset` and `position`, or for a later one. */

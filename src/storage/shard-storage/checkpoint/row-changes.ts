@@ -147,7 +147,10 @@ export function rowOf(log: PartitionLog, arenas: readonly ArenaView[]): Partitio
     followsTransactions: true,
   }
   if (segment !== log.segments[0]) checkpointRow.sealedSegments = listSegmentsBefore(log, segment)
+  if (segment !== log.segments[0] || checkpointRow.segmentBytes > 0)
+    checkpointRow.fingerprints = fingerprintsOf(log, segment, checkpointRow.segmentBytes)
   if (log.damage !== null && !log.damage.isEmpty) checkpointRow.damage = log.damage.stored
+  if (log.wasCompacted) checkpointRow.wasCompacted = true
   if (isWalked(log)) checkpointRow.isWalked = true
   if (log.isSparse) checkpointRow.isSparse = true
   if (log.tier?.stored) checkpointRow.isTiered = true
@@ -166,6 +169,12 @@ function listSegmentsBefore({ segments, checkpoint }: PartitionLog, last: Segmen
       baseOffset,
       bytes: baseOffset < checkpoint.listedFrom ? Math.min(appendedBytes, UNKNOWN_SIZE) : appendedBytes,
     }))
+}
+
+function fingerprintsOf({ segments, checkpoint }: PartitionLog, last: Segment, lastBytes: number): (number | null)[] {
+  const sealed = segments.filter(({ baseOffset }) => baseOffset < last.baseOffset)
+  const known = sealed.map(({ baseOffset, fingerprint }) => (baseOffset < checkpoint.listedFrom ? null : fingerprint))
+  return [...known, lastBytes > 0 ? last.fingerprint : null]
 }
 
 function keptEndOf({ tail, drainedOffset }: PartitionLog): number {

@@ -4,13 +4,19 @@
 // Owner: the shard.
 
 import { assert } from '../../../base/lib/assert.ts'
-import type { Disk } from '../../../base/lib/env.ts'
+import type { Disk, DiskFile } from '../../../base/lib/env.ts'
 import { replaceSmallFile } from '../../../base/lib/files.ts'
 import type { LogIdentity } from '../../log/identity.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
-import { isOtherTopicId, METADATA_FILE, removeDirectory, setAside, topicIdIn } from './renamed-directories.ts'
-
-const encoder = new TextEncoder()
+import { changeSpareFile } from '../../log/segment/spare-file.ts'
+import {
+  isOtherTopicId,
+  METADATA_FILE,
+  metadataFileOf,
+  removeDirectory,
+  setAside,
+  topicIdIn,
+} from './renamed-directories.ts'
 
 /**
  * Sets the directory aside if it belongs to another topic of the same name, which metadata may not know. Returns
@@ -146,13 +152,9 @@ export class LogDirectories {
     if (hasCleared || tenant.before !== null) await this.#disk.syncDirectory(this.#root)
     tenant.before = null
     await this.#disk.makeDirectory(directory)
-    const file = await this.#disk.open(`${directory}/${METADATA_FILE}`, 'write')
-    try {
-      await file.write(encoder.encode(`version: 0\ntopic_id: ${topicId}`), 0)
-      await file.sync()
-    } finally {
-      await file.close()
-    }
+    const content = metadataFileOf(topicId)
+    const write = (file: DiskFile) => file.write(content, 0).then(() => file.sync())
+    await changeSpareFile(this.#disk, `${directory}/${METADATA_FILE}`, write, () => content)
     await this.#disk.syncDirectory(directory)
     await this.#disk.syncDirectory(this.#root)
   }

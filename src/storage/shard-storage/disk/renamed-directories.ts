@@ -1,9 +1,11 @@
 // A directory that no longer belongs to its partition is renamed first, as Apache Kafka does it, so that either broker
 // knows at startup what to do: `topic-0.id-delete` is removed, and `topic-0.id-stray` is kept for a while
 // (stray-directories.ts).
+import { crc32 } from 'node:zlib'
 import type { Disk } from '../../../base/lib/env.ts'
 import { readSmallFile } from '../../../base/lib/files.ts'
 import { dirname } from '../../../base/lib/paths.ts'
+import { ifUnreadable } from '../../../base/lib/unreadable.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 
 export const METADATA_FILE = 'partition.metadata'
@@ -11,22 +13,41 @@ export const DELETE_SUFFIX = '-delete'
 export const STRAY = '-stray'
 const NAME_BYTES_MAX = 255
 
-/** Removes the directories that an earlier run renamed for deletion. Runs at startup, before any log is opened. */
+/**
+ * Removes the directories that an earlier run renamed for deletion. Runs at startup, before any log is opened. One that
+ * cannot be removed is in nobody's way.
+ */
 export async function removeDeletedDirectories(disk: Disk, root: string): Promise<void> {
   for (const name of await disk.list(root)) {
-    if (/-\d+\.[0-9A-Za-z]+-delete$/.test(name)) await disk.remove(`${root}/${name}`)
+    if (/-\d+\.[0-9A-Za-z]+-delete$/.test(name)) await disk.remove(`${root}/${name}`).catch(() => undefined)
   }
 }
 
-/** Reads the topic id from `partition.metadata`. Returns null if the directory or the id is missing. */
+/** Apache Kafka reads only the first two lines, and writes no checksum. */
+export function metadataFileOf(topicId: string): Uint8Array {
+  return Buffer.from(`version: 0\ntopic_id: ${topicId}\ncrc32: ${crc32(topicId).toString(16).padStart(8, '0')}\n`)
+}
+
+/** Reads `partition.metadata`. `topicId` is null if the directory or the file is missing, or if the file is damaged. */
+export async function readTopicId(
+  disk: Disk,
+  directory: string,
+): Promise<{ topicId: string | null; isDamaged: boolean }> {
+  const text = await readSmallFile(disk, `${directory}/${METADATA_FILE}`).catch(ifUnreadable(''))
+  if (text === null) return { topicId: null, isDamaged: false }
+  const topicId = /^topic_id: (\S+)$/m.exec(text)?.[1] ?? null
+  const sum = /^crc32: (\S+)$/m.exec(text)?.[1]
+  const isDamaged = topicId === null || (sum !== undefined && Number.parseInt(sum, 16) !== crc32(topicId))
+  return { topicId: isDamaged ? null : topicId, isDamaged }
+}
+
 export async function topicIdIn(disk: Disk, directory: string): Promise<string | null> {
-  const written = await readSmallFile(disk, `${directory}/${METADATA_FILE}`)
-  return (written !== null && /^topic_id: (\S+)$/m.exec(written)?.[1]) || null
+  return (await readTopicId(disk, directory)).topicId
 }
 
 /**
- * Whether the id that a directory names is that of another topic. The file has no checksum, but random ids are equally
- * long, and never differ in a single bit.
+ * Whether the id that a directory names is that of another topic. Apache Kafka and releases before 0.5.0 write no
+ * checksum, but random ids are equally long, and never differ in a single bit.
  */
 export function isOtherTopicId(written: string, topicId: Uuid): boolean {
   if (written.length !== topicId.length) return false

@@ -21,6 +21,7 @@ export class SetAside {
   readonly #name: string
   #file: DiskFile | null = null
   #bytes = 0
+  #hasWholeFile = false
 
   /** `origin` says in the file's name where the bytes are from. */
   constructor(disk: Disk, logDirectory: string, origin: string, wallMs: number) {
@@ -31,7 +32,7 @@ export class SetAside {
 
   /** It is null while nothing is set aside. */
   get path(): string | null {
-    return this.#bytes > 0 ? this.#name : null
+    return this.#bytes > 0 || this.#hasWholeFile ? this.#name : null
   }
 
   async add(source: Readable, { from, to }: CorruptRange): Promise<void> {
@@ -46,6 +47,12 @@ export class SetAside {
     }
   }
 
+  /** Takes a whole file that cannot be read, or is not the segment's. No bytes may have been added. */
+  async takeFile(path: string): Promise<void> {
+    await this.#disk.rename(path, this.#name)
+    this.#hasWholeFile = true
+  }
+
   /** Resolves when the bytes are durable. */
   async finish(): Promise<void> {
     if (this.#file === null) return
@@ -57,7 +64,7 @@ export class SetAside {
   /** The repair was given up, so the segment still has the bytes. */
   async discard(): Promise<void> {
     await this.#close()
-    await this.#disk.remove(this.#name)
+    if (!this.#hasWholeFile) await this.#disk.remove(this.#name)
   }
 
   async #close(): Promise<void> {

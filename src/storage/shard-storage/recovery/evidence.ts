@@ -1,31 +1,84 @@
 // Gathers what the checkpoints, the journals and Kafka's offset files say about one log, before its segments are read.
 // A start, its recovery of strays, and `millrace log check` all go by this.
 
-import type { ReadonlyPartitionMap } from '../../../base/model/partition-map.ts'
+import type { TopicSettings } from '../../../base/config/topic-configs.ts'
+import { PartitionMap } from '../../../base/model/partition-map.ts'
+import type { Uuid } from '../../../base/model/uuid.ts'
+import type { Checkpoint } from '../../journal/checkpoint.ts'
 import type { PartitionCheckpoint } from '../../journal/checkpoint-row.ts'
 import type { JournalReader } from '../../journal/journal-reader.ts'
 import type { LogIdentity } from '../../log/identity.ts'
+import type { PartitionOffset } from '../disk/offset-checkpoint.ts'
 import { type EntriesByPartition, NO_ENTRIES } from '../write/journal-entries.ts'
-import type { LostWrites } from './lost-ends.ts'
+import { LostWrites } from './lost-ends.ts'
+import type { Replay } from './replay.ts'
 
-export interface Evidence {
-  /** There is one for each checkpoint of the last run. Without any, the files are another broker's. */
+/** What is known of a log directory besides its checkpoints and journals. The maps are keyed by `topic partition`. */
+export interface Surroundings {
+  /** The lines of Kafka's `log-start-offset-checkpoint`. */
+  readonly starts: ReadonlyMap<string, number>
+  /** How far each log is compacted. */
+  readonly cleanOffsets: ReadonlyMap<string, number>
+  /** How far another broker had fsynced each log. */
+  readonly recoveryPoints: ReadonlyMap<string, number>
+  /** The `os` topics of a killed run, if the kernel has lost none of their writes. */
+  readonly untornTopics: ReadonlySet<Uuid>
+}
+
+export function byPartition(offsets: readonly PartitionOffset[]): Map<string, number> {
+  return new Map(offsets.map(({ topic, partition, offset }) => [`${topic} ${partition}`, offset]))
+}
+
+export const NO_SURROUNDINGS: Surroundings = {
+  starts: new Map(),
+  cleanOffsets: new Map(),
+  recoveryPoints: new Map(),
+  untornTopics: new Set(),
+}
+
+export interface Evidence extends Surroundings {
+  /** There is one for each checkpoint of the run. Without any, the files are another broker's. */
   readonly journals: readonly JournalReader[]
-  readonly rows: ReadonlyPartitionMap<PartitionCheckpoint>
+  readonly rows: PartitionMap<PartitionCheckpoint>
   readonly journalEntries: EntriesByPartition
   readonly lostWrites: LostWrites | null
-  /** The lines of Kafka's `log-start-offset-checkpoint`, by topic and partition. */
-  readonly starts: ReadonlyMap<string, number>
+}
+
+/** Reads the journals in full, and changes nothing. */
+export async function gatherEvidence(replay: Replay, surroundings: Surroundings): Promise<Evidence> {
+  const { journals } = replay
+  const journalEntries = await replay.collectEntries()
+  const rows = rowsOf(journals.map(({ checkpoint }) => checkpoint))
+  return { ...surroundings, journals, rows, journalEntries, lostWrites: await LostWrites.of(journals) }
+}
+
+export function rowsOf(checkpoints: readonly Checkpoint[]): PartitionMap<PartitionCheckpoint> {
+  const rows = new PartitionMap<PartitionCheckpoint>()
+  for (const { partitions } of checkpoints) {
+    for (const checkpointRow of partitions) rows.set(checkpointRow.topicId, checkpointRow.partition, checkpointRow)
+  }
+  return rows
+}
+
+/** Whether a clean shutdown has left nothing in the journals. */
+export function isDrained({ journals }: Evidence): boolean {
+  return journals.every(({ isClosed }) => isClosed)
 }
 
 /** Returns the options of `recoverLog` that follow from the evidence. */
-export function knownOf(identity: LogIdentity, evidence: Evidence) {
-  const { topicId, partition } = identity
-  const { journals, rows, journalEntries, lostWrites } = evidence
+export function knownOf(identity: LogIdentity, config: TopicSettings, evidence: Evidence) {
+  const { topic, topicId, partition } = identity
+  const { journals, rows, journalEntries, lostWrites, cleanOffsets, recoveryPoints, untornTopics } = evidence
   const { syncedOffset, intendedOffset, truncationOffset, fullTruncationOffset, isTiered, hasFirstBatch } =
     journalEntries.get(topicId, partition) ?? NO_ENTRIES
+  const isForeign = journals.length === 0
+  const key = `${topic} ${partition}`
+  // A log that has become durable may have drained batches, which a truncation in the journal makes void.
+  const wasKilled = untornTopics.has(topicId) && !config.durable
   return {
-    syncedOffset,
+    identity,
+    config,
+    syncedOffset: Math.max(syncedOffset, recoveryPoints.get(key) ?? 0),
     intendedOffset,
     truncationOffset,
     fullTruncationOffset,
@@ -33,10 +86,11 @@ export function knownOf(identity: LogIdentity, evidence: Evidence) {
     hasFirstBatch,
     checkpointRow: rows.get(topicId, partition),
     logStartOffset: startOffsetOf(identity, evidence),
-    isForeign: journals.length === 0,
-    mayHaveGrown: !journals.every(({ isClosed }) => isClosed),
-    mayLackEntries: lostWrites !== null && lostWrites.exposureOf(topicId, partition) !== 'none',
-  }
+    isForeign,
+    mayHaveGaps: isForeign && (config.cleanupPolicy.compact || (cleanOffsets.get(key) ?? 0) > 0),
+    lastStop: isDrained(evidence) ? 'clean' : wasKilled ? 'kill' : 'power cut',
+    hasLostWrites: lostWrites !== null && lostWrites.exposureOf(topicId, partition) !== 'none',
+  } as const
 }
 
 /**

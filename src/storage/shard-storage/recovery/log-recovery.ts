@@ -1,42 +1,34 @@
-// Opens a partition's log during recovery: from its checkpoint row if there is one, else by walking its segments.
+// Opens a partition's segments at a start, as decisions.ts says for its case. The journal is replayed on top afterwards.
+// Its batches begin at or before the end of the fsynced part of the segments.
 //
-// With a row, the files are trusted up to `drainedOffset`, because everything before it was fsynced. The bytes beyond
-// are
-//
-// - walked for a journaled log up to its last intent or reference, and truncated there, since the journal has the later
-//   batches;
-// - walked for a direct log, and kept as far as the batches are intact;
-// - truncated to where the log was, if the journal has a truncation that is newer than the row. It has the later
-//   batches too.
-//
-// Without a row (a partition newer than the last checkpoint, or another broker's files) all segments are walked. The
-// journal is replayed on top afterwards. Its batches begin at or before the end of the fsynced part of the segments.
+// Invariant: every change of a file can be repeated by the next start, which has the same evidence until this one has
+//            written its first checkpoint.
 
-import type { TopicSettings } from '../../../base/config/topic-configs.ts'
+import { assert } from '../../../base/lib/assert.ts'
 import type { Disk } from '../../../base/lib/env.ts'
 import { dirname } from '../../../base/lib/paths.ts'
-import { NO_OFFSET } from '../../../base/model/ids.ts'
 import { localProducersFrom } from '../../../base/model/mirror.ts'
 import { LeaderEpochs } from '../../../cluster/replication/leader-epochs.ts'
 import { recoverSwaps } from '../../cleaner/segment-swap.ts'
 import { type PartitionCheckpoint, UNKNOWN_SIZE } from '../../journal/checkpoint-row.ts'
 import { Damage, UNKNOWN_END } from '../../log/damage.ts'
 import { emptyLogAt } from '../../log/empty-log.ts'
-import type { LogIdentity } from '../../log/identity.ts'
 import { ProducerState } from '../../log/producers/producer-state.ts'
 import { producersAt } from '../../log/read/producers-at.ts'
 import { checkEnd, type Walked, type WalkOptions, walkSegments } from '../../log/read/segment-walk.ts'
 import type { RecoveredLog } from '../../log/recovered-log.ts'
-import { loadIndexes } from '../../log/segment/index-files.ts'
 import { removeLaterSnapshots, stateOf } from '../../log/segment/producer-snapshot.ts'
 import { Segment, segmentPath } from '../../log/segment/segment.ts'
 import { removeAllSegments, removeSegmentFiles } from '../../log/segment/segment-files.ts'
 import { loadTier, type StoredTier, seedAt, storeTier, TIER_FILE, unknownTier } from '../../log/tier-state.ts'
 import { endBefore } from '../removal/truncations.ts'
 import { recoverTransactions } from '../transaction-recovery.ts'
-import { openSealedSegments } from './sealed-segments.ts'
+import { caseOf, type FactsOf, LOG_CASES, type LOG_FACTS, type LogCase, type LogPlan } from './decisions.ts'
+import { fingerprintOf, openRowSegment, openSealedSegments } from './row-segments.ts'
 
-export interface RecoveryOptions extends Omit<WalkOptions, 'damage'> {
+const SEGMENT_FILE = /^\d{20}\.log$/
+
+export interface RecoveryOptions extends Omit<WalkOptions, 'damage' | 'badBatch' | 'committedEndMax'> {
   leaderEpoch: number
   checkpointRow: PartitionCheckpoint | undefined
   /** Earlier records are deleted, and segments that had only those may be gone. */
@@ -44,37 +36,116 @@ export interface RecoveryOptions extends Omit<WalkOptions, 'damage'> {
   /** See `JournalEntries`. */
   fullTruncationOffset: number | null
   intendedOffset: number
-  /** The caller knows that the log has no directory, which saves the lookup. */
-  hasNoDirectory?: boolean
-  /** See `JournalEntries`. */
   isTiered?: boolean
   hasFirstBatch?: boolean
-  /** It is false if the row is from a clean shutdown or a move, so that even a direct log has no batch after it. */
-  mayHaveGrown?: boolean
-  /**
-   * Another broker has written the files. They may have formats that only look like damage, so recovery fails at any.
-   */
+  /** See `LOG_FACTS`. */
+  lastStop: LogFacts['lastStop']
   isForeign?: boolean
-  /**
-   * A lost journal write may have had a reference, or batches that were drained since. So all intact batches are kept.
-   */
-  mayLackEntries?: boolean
+  hasLostWrites?: boolean
+  /** The caller knows that the log has no directory, which saves the lookup. */
+  hasNoDirectory?: boolean
   /** Called for a file that is missing or damaged, and that recovery can do without. */
   onDamagedFile?: (path: string) => void
 }
 
-/** The options of one recovery, with the damage that it has found so far. */
-type Recovery = RecoveryOptions & { readonly damage: Damage }
+export interface OpenedLog extends RecoveredLog {
+  readonly found: LogCase
+  /** The batches from here on were walked, so only their headers have given their leader epochs. */
+  readonly walkedFrom: number
+  /** See `Walked`. */
+  readonly loneEpochOffset?: number | undefined
+}
 
-export async function recoverLog(options: RecoveryOptions): Promise<RecoveredLog> {
+type LogFacts = FactsOf<typeof LOG_FACTS>
+/** The options of one recovery, with its plan and the damage that it has found so far. */
+type Recovery = RecoveryOptions & LogPlan & Pick<WalkOptions, 'committedEndMax'> & { readonly damage: Damage }
+type Found = RecoveredLog & Pick<Walked, 'loneEpochOffset'>
+
+/** Rejects with an error for which `isUnreadable` holds, if the log cannot be opened without risking its records. */
+export async function recoverLog(options: RecoveryOptions): Promise<OpenedLog> {
+  const { disk, identity, checkpointRow } = options
+  const names = await namesInDirectory(options)
+  const bases = names.filter((name) => SEGMENT_FILE.test(name)).map((name) => Number(name.slice(0, 20)))
+  bases.sort((a, b) => a - b)
+  const found = caseOf(LOG_CASES, await factsOf(options, bases))
   const damage = storedDamageOf(options)
-  const recovered = await recoverDirectory({ ...options, damage })
-  const logStartOffset = Math.max(options.logStartOffset, recovered.logStartOffset)
-  const first = recovered.segments.findLast(({ baseOffset }) => baseOffset <= logStartOffset)
+  const recovery: Recovery = { ...options, ...found.plan, damage, ...(checkpointRow?.isSparse && { isSparse: true }) }
+
+  const tier = await recoverTier(options, names)
+  const log = await followPlan(recovery, names, bases, tier)
+  assert(log.segments.length > 0 && log.segments.at(-1)!.baseOffset <= log.endOffset, 'a log ends in its last segment')
+  if (tier !== undefined) log.tier = tier
+  if (found.plan.trust !== 'empty') {
+    await removeLaterSnapshots(disk, identity.directory, names, log.endOffset)
+    if (tier !== undefined && names.length === 0) log.lacksTierFile = true
+    if (checkpointRow?.isSparse) log.isSparse = true
+    if (checkpointRow?.wasCompacted) log.wasCompacted = true
+  }
+
+  forgetDeleted(recovery, log)
+  const walkedFrom = found.plan.walk === 'no further' ? log.endOffset : (checkpointRow?.drainedOffset ?? 0)
+  return { ...log, found, walkedFrom, ...(!damage.isEmpty && { damage }) }
+}
+
+/** Completes what a compaction has left, and resolves to the files that remain. */
+async function namesInDirectory({ disk, identity, hasNoDirectory }: RecoveryOptions): Promise<readonly string[]> {
+  const { directory } = identity
+  if (hasNoDirectory || !(await disk.exists(directory))) return []
+  // Otherwise the first new file in it would take the whole log directory offline.
+  await disk.requireWritable(directory)
+  return recoverSwaps(disk, directory, await disk.list(directory))
+}
+
+async function factsOf(options: RecoveryOptions, bases: readonly number[]): Promise<LogFacts> {
+  const { checkpointRow: row, config, lastStop, syncedOffset, intendedOffset } = options
+  const hasIntents = Math.max(syncedOffset, intendedOffset) > (row?.drainedOffset ?? 0)
+  return {
+    lastBroker: options.isForeign ? 'another' : 'millrace',
+    row: row === undefined ? 'none' : row.isWalked ? 'direct' : 'journaled',
+    durability: config.durable ? 'durable' : 'os',
+    truncation: await truncationOf(options, bases),
+    journal: options.hasLostWrites ? 'lost writes' : hasIntents ? 'has intents' : 'has all batches',
+    lastStop,
+  }
+}
+
+async function truncationOf(options: RecoveryOptions, bases: readonly number[]): Promise<LogFacts['truncation']> {
+  const { checkpointRow: row, truncationOffset, fullTruncationOffset } = options
+  if (fullTruncationOffset !== null) return 'full'
+  if (truncationOffset < (row?.drainedOffset ?? Number.POSITIVE_INFINITY)) return 'partial'
+  return row !== undefined && (await hasLeftRowSegment(options, bases, row)) ? 'partial' : 'none'
+}
+
+async function followPlan(
+  recovery: Recovery,
+  names: readonly string[],
+  bases: number[],
+  tier: StoredTier | undefined,
+): Promise<Found> {
+  const { trust, walk, checkpointRow, syncedOffset, intendedOffset } = recovery
+  if (trust === 'empty') return recoverFullyTruncated(recovery, names, recovery.fullTruncationOffset!, tier)
+  if (trust === 'nothing') return recoverByWalking(recovery, bases)
+  assert(checkpointRow !== undefined, 'only a row is trusted')
+  if (walk === 'to the end') return recoverOnward(recovery, names, bases, checkpointRow)
+  if (walk === 'to the last intent') {
+    const committedEndMax = Math.max(syncedOffset, intendedOffset)
+    return recoverOnward({ ...recovery, committedEndMax }, names, bases, checkpointRow)
+  }
+
+  const wasTruncated = trust === 'truncation'
+  const log = await (wasTruncated ? recoverTruncated : recoverFromRow)(recovery, bases, checkpointRow)
+  const { disk, damage, crc32c } = recovery
+  const known = { disk, names, checkpointRow, wasTruncated, damage, crc32c, ...promotionOf(recovery) }
+  return { ...log, transactions: await recoverTransactions({ ...known, ...log }) }
+}
+
+/** Deleted records are not missed. */
+function forgetDeleted({ damage, logStartOffset }: Recovery, log: RecoveredLog): void {
+  const offset = Math.max(logStartOffset, log.logStartOffset)
+  const first = log.segments.findLast(({ baseOffset }) => baseOffset <= offset)
   // The first segment keeps its gap, although the offsets are deleted.
-  if (first !== undefined && damage.hasHoleBetween(first.baseOffset, logStartOffset)) recovered.isSparse = true
-  damage.forgetBefore(logStartOffset, first?.baseOffset ?? 0)
-  return damage.isEmpty ? recovered : { ...recovered, damage }
+  if (first !== undefined && damage.hasHoleBetween(first.baseOffset, offset)) log.isSparse = true
+  damage.apply({ type: 'deleted', offset, firstBaseOffset: first?.baseOffset ?? 0 })
 }
 
 /** Returns the row's damage, as far as no later truncation has removed it. */
@@ -82,24 +153,10 @@ function storedDamageOf({ checkpointRow, truncationOffset, fullTruncationOffset 
   if (checkpointRow?.damage === undefined) return new Damage()
   const damage = Damage.of(checkpointRow.damage)
   const keptOffset = fullTruncationOffset === null ? truncationOffset : 0
-  damage.forgetFrom(keptOffset)
+  damage.apply({ type: 'truncated', offset: keptOffset })
   const { highWatermark } = checkpointRow
-  if (keptOffset < highWatermark) damage.requireEnd(highWatermark)
+  if (keptOffset < highWatermark) damage.apply({ type: 'end-in-doubt', requiredEnd: highWatermark })
   return damage
-}
-
-async function recoverDirectory(options: Recovery): Promise<RecoveredLog> {
-  const { disk, checkpointRow, fullTruncationOffset } = options
-  const { directory } = options.identity
-  const isThere = !options.hasNoDirectory && (await disk.exists(directory))
-  const names = isThere ? await recoverSwaps(disk, directory, await disk.list(directory)) : []
-  const tier = await recoverTier(options, names)
-  if (fullTruncationOffset !== null) return recoverFullyTruncated(options, names, fullTruncationOffset, tier)
-  const recovered = await recoverFiles(checkpointRow?.isSparse ? { ...options, isSparse: true } : options, names)
-  await removeLaterSnapshots(disk, directory, names, recovered.endOffset)
-  if (tier !== undefined) recovered.tier = tier
-  if (tier !== undefined && names.length === 0) recovered.lacksTierFile = true
-  return checkpointRow?.isSparse ? { ...recovered, isSparse: true } : recovered
 }
 
 /**
@@ -131,43 +188,11 @@ async function recoverFullyTruncated(
   tier: StoredTier | undefined,
 ): Promise<RecoveredLog> {
   await removeAllSegments(disk, identity.directory, names)
-  const empty = { ...emptyLogAt(identity, offset, leaderEpoch), ...(tier && { tier }) }
+  const empty = emptyLogAt(identity, offset, leaderEpoch)
   const seed = seedAt(tier, offset)
   if (seed === null) return empty
   empty.segments[0]!.producers = [...seed.producers]
   return { ...empty, leaderEpochs: LeaderEpochs.of(seed.epochs), producers: stateOf(seed.producers, nowMs) }
-}
-
-async function recoverFiles(options: Recovery, names: readonly string[]): Promise<RecoveredLog> {
-  const { disk, checkpointRow } = options
-  const bases = names
-    .filter((name) => /^\d{20}\.log$/.test(name))
-    .map((name) => Number(name.slice(0, 20)))
-    .sort((a, b) => a - b)
-  if (checkpointRow === undefined) return recoverByWalking(options, bases)
-  const wasTruncated =
-    options.truncationOffset < checkpointRow.drainedOffset || (await hasLeftRowSegment(options, bases, checkpointRow))
-  if (checkpointRow.isWalked && !wasTruncated) return recoverOnward(options, names, bases, checkpointRow)
-  // A drain may have left batches in the segments of a journaled log that a truncation in the journal makes void.
-  const journaled = { ...options, isUntorn: false }
-  if (options.mayLackEntries && !wasTruncated) return recoverOnward(journaled, names, bases, checkpointRow)
-  const committedEndMax = Math.max(options.syncedOffset, options.intendedOffset)
-  if (committedEndMax > checkpointRow.drainedOffset && !wasTruncated)
-    return recoverOnward({ ...journaled, committedEndMax }, names, bases, checkpointRow)
-  const found = wasTruncated
-    ? await recoverTruncated(options, bases, checkpointRow)
-    : await recoverFromRow(options, bases, checkpointRow)
-  found.transactions = await recoverTransactions({
-    disk,
-    names,
-    checkpointRow,
-    wasTruncated,
-    damage: options.damage,
-    crc32c: options.crc32c,
-    ...promotionOf(options),
-    ...found,
-  })
-  return found
 }
 
 /**
@@ -204,8 +229,14 @@ async function recoverTruncated(
   const damagedBase = knownBases.reduce((last, each) => (each < truncationOffset ? Math.max(last, each) : last), -1)
   const base = isIntact || damagedBase < 0 ? foundBase : damagedBase
   const hasDamagedEnd = !isIntact && damagedBase >= 0
-  if (!isIntact && !hasDamagedEnd) options.damage.addHole({ from: checkpointRow.logStartOffset, to: truncationOffset })
-  if (!isIntact) options.damage.passOver({ from: base ?? 0, to: truncationOffset })
+  const { damage } = options
+  if (hasDamagedEnd) {
+    const fault = `its batches do not reach offset ${truncationOffset}`
+    damage.apply({ type: 'segment-corrupt', baseOffset: damagedBase, fault })
+  } else if (!isIntact) {
+    damage.apply({ type: 'records-missing', offsets: { from: checkpointRow.logStartOffset, to: truncationOffset } })
+  }
+  if (!isIntact) damage.apply({ type: 'batches-missed', offsets: { from: base ?? 0, to: truncationOffset } })
 
   // The row's timestamps are those of the segment that was active then.
   const times = base === segmentBaseOffset ? {} : { segmentFirstTimestamp: -1, segmentLargestTimestamp: -1 }
@@ -216,14 +247,20 @@ async function recoverTruncated(
       return endOffset > truncationOffset && segment.bytes > 0 ? { ...segment, bytes: UNKNOWN_SIZE } : segment
     })
     .filter(({ baseOffset }) => baseOffset < truncationOffset)
+  // A segment keeps its first batch if the truncation came after its base offset.
+  const fingerprintAt = (each = truncationOffset) =>
+    each < truncationOffset ? fingerprintOf(checkpointRow, each) : null
   return recoverFromRow(options, bases, {
     ...checkpointRow,
     ...times,
     sealedSegments: keptSegments,
+    fingerprints: [...keptSegments.map(({ baseOffset }) => baseOffset), base].map(fingerprintAt),
     drainedOffset: truncationOffset,
     segmentBaseOffset: base ?? truncationOffset,
-    // A size that the file cannot have makes it count as damaged. Its repair keeps the batches before the truncation.
-    segmentBytes: hasDamagedEnd ? Math.max(0, await sizeOfSegment(options, damagedBase)) + 1 : (end?.position ?? 0),
+    // The repair of a damaged segment reads all of its file, and keeps the batches before the truncation.
+    segmentBytes: hasDamagedEnd
+      ? Math.max(UNKNOWN_SIZE, await sizeOfSegment(options, damagedBase))
+      : (end?.position ?? 0),
     leaderEpochs: checkpointRow.leaderEpochs.filter(([, startOffset]) => startOffset < truncationOffset),
   })
 }
@@ -253,12 +290,18 @@ async function recoverFromRow(
   for (const base of beyond) await removeSegmentFiles(disk, directory, base)
   // A power cut must not bring the removed files back among later segments.
   if (beyond.length > 0) await disk.syncDirectory(directory)
-  const segments = await openSealedSegments(options, bases, checkpointRow, checkpointRow.segmentBaseOffset)
-  if (await lacksRowBytes(options, checkpointRow)) {
+  const { segmentBaseOffset, drainedOffset } = checkpointRow
+  const segments = await openSealedSegments(options, bases, checkpointRow, segmentBaseOffset)
+  // The segment was deleted later, with all its records.
+  const isDeleted = !bases.includes(segmentBaseOffset) && options.logStartOffset >= drainedOffset
+  if (isDeleted) segments.push(new Segment(identity, drainedOffset, 0))
+  else {
+    const { segment, isClosed, noteFault } = await openRowSegment(options, checkpointRow, bases)
+    segments.push(segment)
     // The row has all state up to its end, and the journal has what follows. So only this segment needs a repair.
-    options.damage.segments.add(checkpointRow.segmentBaseOffset)
-    segments.push(segmentOf(identity, checkpointRow), new Segment(identity, checkpointRow.drainedOffset, 0))
-  } else segments.push(await recoverActive(options, bases, checkpointRow))
+    if (isClosed) segments.push(new Segment(identity, drainedOffset, 0))
+    noteFault()
+  }
   return {
     leaderEpoch,
     logStartOffset: checkpointRow.logStartOffset,
@@ -270,77 +313,14 @@ async function recoverFromRow(
   }
 }
 
-/** Whether the segment in which the row ends is short, or is missing although its records are not deleted. */
-async function lacksRowBytes(
-  options: RecoveryOptions,
-  { segmentBaseOffset, segmentBytes, drainedOffset }: PartitionCheckpoint,
-): Promise<boolean> {
-  if (segmentBytes === 0) return false
-  const size = await sizeOfSegment(options, segmentBaseOffset)
-  return size < 0 ? options.logStartOffset < drainedOffset : size < segmentBytes
-}
-
-/** Recovers the segment that contains `checkpointRow.drainedOffset`, as it was at the checkpoint. */
-async function recoverActive(
-  options: RecoveryOptions,
-  bases: number[],
-  checkpointRow: PartitionCheckpoint,
-): Promise<Segment> {
-  const { disk, identity, config, logStartOffset } = options
-  const isThere = bases.includes(checkpointRow.segmentBaseOffset)
-  // The segment was deleted later, with all its records.
-  if (!isThere && logStartOffset >= checkpointRow.drainedOffset)
-    return new Segment(identity, checkpointRow.drainedOffset, 0)
-  const active = segmentOf(identity, checkpointRow)
-  if (checkpointRow.segmentBytes > 0 || isThere)
-    await openActive(disk, active, checkpointRow.drainedOffset, config, true)
-  return active
-}
-
-function segmentOf(identity: LogIdentity, checkpointRow: PartitionCheckpoint): Segment {
-  const segment = new Segment(identity, checkpointRow.segmentBaseOffset, checkpointRow.segmentBytes)
-  segment.firstTimestamp = checkpointRow.segmentFirstTimestamp
-  // The largest timestamp may belong to a batch that was not drained yet, and may be lost.
-  if (checkpointRow.segmentBaseOffset + checkpointRow.segmentLargestTimestampOffset < checkpointRow.drainedOffset) {
-    segment.largestTimestamp = checkpointRow.segmentLargestTimestamp
-    segment.largestTimestampOffset = checkpointRow.segmentLargestTimestampOffset
-  }
-  return segment
-}
-
-async function openActive(
-  disk: Disk,
-  segment: Segment,
-  endOffset: number,
-  config: TopicSettings,
-  mustTruncate: boolean,
-): Promise<void> {
-  const file = await disk.open(segment.path, 'write')
-  try {
-    const size = await file.size()
-    if (size < segment.drainedBytes) {
-      throw new Error(`${segment.path}: ${size} bytes, but ${segment.drainedBytes} were fsynced`)
-    }
-    if (mustTruncate) {
-      if (size > segment.drainedBytes) await file.truncate(segment.drainedBytes)
-      // A sealed segment ends where its file does. An earlier recovery may have truncated the file, and been killed
-      // before the fsync.
-      await file.sync()
-    }
-    await loadIndexes(disk, segment, file, config.indexIntervalBytes, endOffset)
-  } finally {
-    await file.close()
-  }
-}
-
 /** Recovers the part of a log that its row says is fsynced, and walks the batches after it. */
 async function recoverOnward(
   options: Recovery,
   names: readonly string[],
   bases: number[],
   checkpointRow: PartitionCheckpoint,
-): Promise<RecoveredLog> {
-  const { disk, identity, config, leaderEpoch, logStartOffset } = options
+): Promise<Found> {
+  const { disk, identity, leaderEpoch, logStartOffset } = options
   const { segmentBaseOffset, segmentBytes, drainedOffset } = checkpointRow
   const isThere = bases.includes(segmentBaseOffset)
   const producers = (await producersOf(options, bases, checkpointRow)) ?? new ProducerState()
@@ -357,12 +337,10 @@ async function recoverOnward(
   }
   for (const segment of await openSealedSegments(options, bases, checkpointRow, from)) walked.segments.push(segment)
   const sealedCount = walked.segments.length
-  if (segmentBytes > 0 && from === segmentBaseOffset) {
-    const active = segmentOf(identity, checkpointRow)
-    if (await lacksRowBytes(options, checkpointRow)) loseRowSegment(options, bases, checkpointRow)
-    else await openActive(disk, active, drainedOffset, config, false)
-    walked.segments.push(active)
-  }
+  const last =
+    segmentBytes > 0 && from === segmentBaseOffset ? await openRowSegment(options, checkpointRow, bases) : null
+  if (last !== null) walked.segments.push(last.segment)
+  if (last?.isClosed) doubtEnd(options, bases, segmentBaseOffset)
   walked.transactions = await recoverTransactions({
     disk,
     names,
@@ -375,22 +353,20 @@ async function recoverOnward(
   })
   const onward = bases.filter((base) => base >= from)
   await walkSegments(options, walked, onward)
+  last?.noteFault()
   await leaveLostSegment(options, walked)
   checkEnd(options, walked, identity.directory)
   if (walked.segments.length === sealedCount) walked.segments.push(new Segment(identity, walked.endOffset, 0))
   return recovered(leaderEpoch, checkpointRow.logStartOffset, walked)
 }
 
-/** The file may have had batches after the row, and only a later segment or a reference can tell how many. */
-function loseRowSegment(
-  options: Recovery,
-  bases: readonly number[],
-  { segmentBaseOffset, isWalked }: PartitionCheckpoint,
-): void {
-  const { damage, intendedOffset, mayHaveGrown = true } = options
-  damage.segments.add(segmentBaseOffset)
-  if (!isWalked) damage.requireEnd(intendedOffset > 0 ? intendedOffset : NO_OFFSET)
-  else if (mayHaveGrown && bases.every((base) => base <= segmentBaseOffset)) damage.requireEnd(UNKNOWN_END)
+/** The file of the row's segment may have had later batches, and only a later segment or an intent tells how many. */
+function doubtEnd({ damage, endWithoutFile, intendedOffset }: Recovery, bases: readonly number[], base: number): void {
+  if (endWithoutFile === 'last intent' && intendedOffset > 0) {
+    damage.apply({ type: 'end-in-doubt', requiredEnd: intendedOffset })
+  } else if (endWithoutFile === 'unknown' && bases.every((each) => each <= base)) {
+    damage.apply({ type: 'end-in-doubt', requiredEnd: UNKNOWN_END })
+  }
 }
 
 /**
@@ -407,12 +383,12 @@ async function leaveLostSegment({ disk, identity }: RecoveryOptions, { segments,
   segments.push(new Segment(identity, endOffset, 0))
 }
 
-async function recoverByWalking(recovery: Recovery, bases: number[]): Promise<RecoveredLog> {
+async function recoverByWalking(recovery: Recovery, bases: number[]): Promise<Found> {
   const { damage: _, ...withoutDamage } = recovery
-  const options = recovery.isForeign ? withoutDamage : recovery
+  const options = recovery.onDamage === 'refuse to start' ? withoutDamage : recovery
   const { identity, leaderEpoch, truncationOffset } = options
   // If the log's start is known, the walk notices that its first segment is missing.
-  const isStartKnown = options.isUntorn || (options.isRestJournaled && options.hasFirstBatch)
+  const isStartKnown = options.badBatch === 'damage' || (options.badBatch === 'replayed' && options.hasFirstBatch)
   const firstOffset = Math.min(bases[0] ?? 0, isStartKnown ? options.logStartOffset : Number.POSITIVE_INFINITY)
   // An earlier recovery may have removed only some of the truncated segments.
   const logStartOffset = Math.min(firstOffset, truncationOffset)
@@ -438,9 +414,10 @@ async function keepName(disk: Disk, directory: string, baseOffset: number): Prom
   await disk.syncDirectory(dirname(directory))
 }
 
-function recovered(leaderEpoch: number, logStartOffset: number, walked: Walked): RecoveredLog {
-  const { endOffset, segments, leaderEpochs, producers, transactions } = walked
+function recovered(leaderEpoch: number, logStartOffset: number, walked: Walked): Found {
+  const { endOffset, segments, leaderEpochs, producers, transactions, loneEpochOffset } = walked
   return {
+    loneEpochOffset,
     leaderEpoch,
     logStartOffset,
     endOffset,

@@ -5,7 +5,6 @@
 // only replica keeps all that it has. If its end is unknown, it skips so many offsets that it uses none twice.
 
 import { SKIPPED_OFFSETS } from '../../../base/model/damage.ts'
-import { NO_OFFSET } from '../../../base/model/ids.ts'
 import { PartitionMap } from '../../../base/model/partition-map.ts'
 import { type Uuid, uuidFromWords } from '../../../base/model/uuid.ts'
 import type { PartitionCheckpoint } from '../../journal/checkpoint-row.ts'
@@ -68,27 +67,25 @@ export function exposeLog(
   if (exposure === 'none') return
   if (isOnlyReplica) {
     const isJournaled = log.config.durable || (row !== undefined && !row.isWalked)
-    if (exposure === 'end' && isJournaled) log.changeDamage().requireEnd(UNKNOWN_END)
+    if (exposure === 'end' && isJournaled) log.noteDamage({ type: 'end-in-doubt', requiredEnd: UNKNOWN_END })
     return
   }
-  const damage = log.changeDamage()
-  damage.requireEnd(exposure === 'end' ? UNKNOWN_END : log.endOffset)
-  damage.refetchFrom(row?.highWatermark ?? 0)
+  log.noteDamage({ type: 'end-in-doubt', requiredEnd: exposure === 'end' ? UNKNOWN_END : log.endOffset })
+  log.noteDamage({ type: 'state-in-doubt', offset: row?.highWatermark ?? 0 })
 }
 
 /** Follows the replay, for a log that is damaged. */
 export function settleEnd(log: PartitionLog, isOnlyReplica: boolean): void {
-  const damage = log.changeDamage()
-  if (damage.refetchOffset >= log.endOffset) damage.refetchOffset = NO_OFFSET
-  if (damage.isShort) damage.requireEnd(log.endOffset)
+  const { refetchOffset, isShort } = log.damage!
+  if (refetchOffset >= log.endOffset) log.noteDamage({ type: 'state-settled' })
+  if (isShort) log.noteDamage({ type: 'end-in-doubt', requiredEnd: log.endOffset })
   if (isOnlyReplica) giveUpEnd(log)
 }
 
 /** No other replica has the end of this log. The offsets that it may have used become a hole, and it can lead again. */
 export function giveUpEnd(log: PartitionLog): void {
-  const damage = log.changeDamage()
-  const { requiredEnd } = damage
-  damage.requiredEnd = NO_OFFSET
+  const { requiredEnd } = log.damage!
+  log.noteDamage({ type: 'end-settled' })
   // A mirror gets the same offsets from its source again.
   const { mirror } = log.config
   if (requiredEnd <= log.endOffset || (mirror !== null && mirror.phase !== 'writable' && mirror.phase !== 'fenced'))

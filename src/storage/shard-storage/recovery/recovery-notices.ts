@@ -8,6 +8,7 @@ import { warnOfDamagedFile } from '../../../base/observe/damaged-file.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import type { JournalReader } from '../../journal/journal-reader.ts'
 import { manifestPath } from '../../journal/manifest.ts'
+import { firstFaultOf } from '../../log/damage.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { SET_ASIDE_BYTES_MAX, setRangeAside } from '../disk/set-aside.ts'
 
@@ -19,6 +20,8 @@ export interface RecoveryNoticesOptions {
   readonly counters: Counters
   /** Has the log repaired. */
   readonly onDamaged: (log: PartitionLog) => void
+  /** Has the log reported as offline. */
+  readonly onOffline: (log: PartitionLog, fault: string) => void
 }
 
 export class RecoveryNotices {
@@ -67,8 +70,17 @@ export class RecoveryNotices {
     const { topic, partition } = damaged.identity
     // A repair may be over before the next scrape, so only the counter can raise an alert.
     if (isNew && !isEmpty) counters.add(COUNTER.damagedSegments, Math.max(1, segments.size))
-    if (!isEmpty) log.warn({ topic, partition }, 'a replica starts damaged, and may lack records')
+    if (!isEmpty)
+      log.warn({ topic, partition, fault: firstFaultOf(damaged) }, 'a replica starts damaged, and may lack records')
     onDamaged(damaged)
+  }
+
+  onOfflineLog(offline: PartitionLog, error: Error): void {
+    const { log, counters, onOffline } = this.#options
+    const { topic, partition } = offline.identity
+    counters.add(COUNTER.damagedSegments, 1)
+    log.error({ topic, partition, err: error }, 'a replica cannot be opened, and stays offline until the next start')
+    onOffline(offline, error.message)
   }
 
   #setAside(path: string, position: number, bytes: number): Promise<string | null> {

@@ -129,7 +129,7 @@ export class Replay {
       if (this.batches === batchesBefore) break
     }
     this.#requiredEnds.forEach((end, topicId, partition) => {
-      logBefore(end, topicId, partition)?.changeDamage().requireEnd(end)
+      logBefore(end, topicId, partition)?.noteDamage({ type: 'end-in-doubt', requiredEnd: end })
     })
   }
 
@@ -170,7 +170,7 @@ export class Replay {
       hasMore = true
       const next = ranges.find(({ to }) => to > log.endOffset)!
       if (next.from <= log.endOffset) return
-      log.changeDamage().passOver({ from: log.endOffset, to: next.from })
+      log.noteDamage({ type: 'batches-missed', offsets: { from: log.endOffset, to: next.from } })
       log.skipHole(next.from)
     })
     return hasMore

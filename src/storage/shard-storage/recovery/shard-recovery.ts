@@ -7,7 +7,6 @@
 
 import { LIMITS } from '../../../base/config/limits.ts'
 import type { Disk } from '../../../base/lib/env.ts'
-import { forEachLimited } from '../../../base/lib/limited.ts'
 import type { Pool } from '../../../base/lib/pool.ts'
 import type { Arena } from '../../../base/memory/arena.ts'
 import type { DamageMark } from '../../../base/model/damage.ts'
@@ -22,22 +21,21 @@ import { requireNeededRun } from '../../journal/needed-run.ts'
 import { lastJournalRun } from '../../journal/replay.ts'
 import type { Batch } from '../../log/batch.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
-import { clearOtherTopic } from '../disk/log-directories.ts'
 import type { PartitionOffset } from '../disk/offset-checkpoint.ts'
 import type { LogManager } from '../log-manager.ts'
 import type { PartitionRoute } from '../routes.ts'
 import type { UnknownPartition } from '../unknown-partition.ts'
 import type { Drainer } from '../write/drainer.ts'
-import { type JournalEntries, NO_ENTRIES } from '../write/journal-entries.ts'
-import { type Evidence, knownOf, startOffsetOf } from './evidence.ts'
-import { recoverLog } from './log-recovery.ts'
-import { exposeLog, LostWrites, settleEnd } from './lost-ends.ts'
+import { NO_ENTRIES } from '../write/journal-entries.ts'
+import { correctEpochStarts, doubtLoneEpochs, takeLastEpoch } from './epoch-starts.ts'
+import { byPartition, type Evidence, gatherEvidence, NO_SURROUNDINGS, startOffsetOf } from './evidence.ts'
+import { neededEvidence, type OfflinePartition } from './held-evidence.ts'
+import { LogOpener } from './log-opener.ts'
+import { settleEnd } from './lost-ends.ts'
 import type { RecoveryNotices } from './recovery-notices.ts'
 import { Replay, type ReplayOptions } from './replay.ts'
 import { routesOnDisk } from './routes-on-disk.ts'
 import type { SleepingLogs } from './sleeping-logs.ts'
-
-const LOGS_AT_ONCE = 64
 
 export interface ShardRecoveryOptions {
   shardIndex: number
@@ -85,6 +83,8 @@ export interface RecoveryReport {
   unknownPartitions: readonly UnknownPartition[]
   /** The replicas that may lack committed records. The broker must not be unfenced before they are marked. */
   shortReplicas: readonly DamageMark[]
+  /** The partitions that could not be opened. Their evidence must be held before any checkpoint is written. */
+  offlinePartitions: readonly OfflinePartition[]
 }
 
 export const NOTHING_RECOVERED: RecoveryReport = {
@@ -98,6 +98,7 @@ export const NOTHING_RECOVERED: RecoveryReport = {
   corruptPaths: [],
   unknownPartitions: [],
   shortReplicas: [],
+  offlinePartitions: [],
 }
 
 export async function recoverShard(options: ShardRecoveryOptions): Promise<RecoveryReport> {
@@ -108,42 +109,47 @@ export async function recoverShard(options: ShardRecoveryOptions): Promise<Recov
     return route !== null && sleeping.add(route, batches)
   }
   const checkpoints = await trustedCheckpoints(disk, directory, native, isLocal, sleepOn)
-  const makeRoom = () => drainReplayed(options)
   // Every shard reads every journal, and one is enough to report on it.
   const isInCharge = ({ checkpoint }: JournalReader) => checkpoint.shard % options.shards === options.shardIndex
   const onTorn: ReplayOptions['onTorn'] = async (journal, ...torn) => {
     if (isInCharge(journal)) await notices.onDiscarded(...torn)
   }
-  const replay = new Replay({ ...options, makeRoom, onTorn }, checkpoints)
-  const journalEntries = await replay.collectEntries()
+  const replay = new Replay({ ...options, makeRoom: () => drainReplayed(options), onTorn }, checkpoints)
+  const evidence = await gatherEvidence(replay, {
+    starts: byPartition(options.logStarts),
+    cleanOffsets: byPartition(options.cleanOffsets),
+    recoveryPoints: byPartition(options.recoveryPoints),
+    untornTopics: options.untornTopics,
+  })
   for (const journal of replay.journals.filter(isInCharge)) await notices.onJournal(journal)
-  const lostWrites = await LostWrites.of(replay.journals)
 
-  const rows = rowsOf(checkpoints)
-  const starts = byPartition(options.logStarts)
   const localRoutes = manager.localRoutes()
-  const evidence = { rows, starts, journalEntries, lostWrites, journals: replay.journals }
-  const onDisk = await routesOnDisk(options, localRoutes, evidence)
-  for (const route of onDisk.keys()) if (sleeping.has(route)) addRow(checkpoints[0]!, rows, sleeping.giveUp(route))
-  await openLogs(options, onDisk, evidence)
-  await replay.run(
-    (topicId, partition) => manager.openForReplay(topicId, partition, rows.get(topicId, partition)?.highWatermark ?? 0),
-    {
-      logs: sleeping,
-      routeOf: (topicId, partition) => (areFew(options) ? null : manager.sleeperOf(topicId, partition)),
-    },
-  )
-  sleeping.endReplay()
-  await makeRoom()
-  await options.drainer.syncAll()
-  for (const log of manager.logs) {
-    const { topicId, partition } = log.identity
-    const entries = journalEntries.get(topicId, partition) ?? NO_ENTRIES
-    if (starts.size > 0 || entries.logStartOffset > 0) await restoreLogStart(options, log, evidence)
-    takeLastEpoch(log, rows.get(topicId, partition), entries)
-    correctEpochStarts(log, entries)
+  const opener = new LogOpener(options)
+  await recoverHeld(options, opener, localRoutes, evidence)
+  const others = localRoutes.filter((route) => route.log === null)
+  const onDisk = await routesOnDisk(options, others, evidence)
+  for (const route of onDisk.keys()) {
+    if (sleeping.has(route)) addRow(checkpoints[0]!, evidence.rows, sleeping.giveUp(route))
   }
-  const shortReplicas = await settleDamage(options, rows)
+  const held = new Set(manager.logs)
+  await opener.openAll(onDisk, evidence, null)
+  const logOf = (topicId: Uuid, partition: number) => {
+    const log = manager.openForReplay(topicId, partition, evidence.rows.get(topicId, partition)?.highWatermark ?? 0)
+    return log === null || log.isClosed || held.has(log) ? null : log
+  }
+  await replay.run(logOf, {
+    logs: sleeping,
+    routeOf: (topicId, partition) => (areFew(options) ? null : manager.sleeperOf(topicId, partition)),
+  })
+  sleeping.endReplay()
+  await finishLogs(
+    options,
+    opener,
+    [...manager.logs].filter((log) => !held.has(log)),
+    evidence,
+  )
+
+  const shortReplicas = await settleDamage(options, evidence.rows)
   manager.beginEpochs()
   const local = checkpoints.find(({ shard }) => shard === options.shardIndex)
   return {
@@ -156,7 +162,57 @@ export async function recoverShard(options: ShardRecoveryOptions): Promise<Recov
     lastSlot: local?.slot ?? -1,
     corruptPaths: checkpoints.flatMap(({ corruptPath }) => corruptPath ?? []),
     unknownPartitions: manager.takeUnknown(),
-    shortReplicas,
+    shortReplicas: [...shortReplicas, ...opener.offlineReplicas],
+    offlinePartitions: opener.offlinePartitions,
+  }
+}
+
+/** Recovers the logs that an earlier start could not open, by the evidence that it has held for them. */
+async function recoverHeld(
+  options: ShardRecoveryOptions,
+  opener: LogOpener,
+  localRoutes: readonly PartitionRoute[],
+  { rows, starts, cleanOffsets }: Evidence,
+): Promise<void> {
+  const { disk, native } = options
+  for (const { path, partitions } of await neededEvidence(disk, options.directory, rows)) {
+    const keys = new Set(partitions.map(({ topicId, partition }) => `${topicId} ${partition}`))
+    const isHeld: IsWanted = (topicId, partition) => keys.has(`${topicId} ${partition}`)
+    const routes = localRoutes.filter(({ topic, partition }) => isHeld(topic.image.topicId, partition))
+    if (routes.length === 0) continue
+
+    const makeRoom = () => drainReplayed(options)
+    const checkpoints = await trustedCheckpoints(disk, path, native, isHeld)
+    const replay = new Replay({ ...options, directory: path, makeRoom, onTorn: async () => undefined }, checkpoints)
+    const evidence = await gatherEvidence(replay, { ...NO_SURROUNDINGS, starts, cleanOffsets })
+    await opener.openAll(new Map(routes.map((route) => [route, true])), evidence, path)
+
+    const logs = new PartitionMap<PartitionLog>()
+    for (const { topic, partition, log } of routes) if (!log!.isClosed) logs.set(topic.image.topicId, partition, log!)
+    await replay.run((topicId, partition) => logs.get(topicId, partition) ?? null)
+    await finishLogs(options, opener, logs.values(), evidence)
+  }
+}
+
+/** Follows the replay. */
+async function finishLogs(
+  options: ShardRecoveryOptions,
+  opener: LogOpener,
+  logs: readonly PartitionLog[],
+  evidence: Evidence,
+): Promise<void> {
+  await drainReplayed(options)
+  await options.drainer.syncAll()
+  for (const log of logs) {
+    if (log.isClosed) continue
+    const { topicId, partition } = log.identity
+    const row = evidence.rows.get(topicId, partition)
+    const entries = evidence.journalEntries.get(topicId, partition) ?? NO_ENTRIES
+    if (evidence.starts.size > 0 || entries.logStartOffset > 0) await restoreLogStart(options, log, evidence)
+    takeLastEpoch(log, row, entries)
+    correctEpochStarts(log, entries)
+    const walked = opener.walkedParts.get(log)
+    if (walked !== undefined && !options.manager.isOnlyReplica(log)) doubtLoneEpochs(log, walked, row, entries)
   }
 }
 
@@ -245,49 +301,6 @@ export async function restoreLogStart(
   log.advanceLocalStart(start)
 }
 
-/** Takes the last leader epoch from the log's row or the journal, since an epoch without records is in no batch. */
-function takeLastEpoch(
-  log: PartitionLog,
-  checkpointRow: PartitionCheckpoint | undefined,
-  journalEntries: JournalEntries,
-): void {
-  const { endOffset, leaderEpochs } = log
-  const isInRow =
-    checkpointRow !== undefined &&
-    journalEntries.fullTruncationOffset === null &&
-    endOffset <= journalEntries.truncationOffset
-  for (const last of [isInRow ? checkpointRow.leaderEpochs.at(-1) : undefined, journalEntries.leaderEpochs.at(-1)]) {
-    if (last?.[1] === endOffset && last[0] > leaderEpochs.latest()) leaderEpochs.assign(last[0], endOffset)
-  }
-}
-
-/**
- * No checksum covers a batch's leader epoch. If one at the boundary of two epochs is damaged, the segments say that an
- * epoch began elsewhere, and a follower of this replica would truncate too little. The journal knows better.
- */
-function correctEpochStarts(log: PartitionLog, { leaderEpochs }: JournalEntries): void {
-  for (const [epoch, startOffset] of leaderEpochs) {
-    const offset = startOffset > log.endOffset ? -1 : log.leaderEpochs.correctStart(epoch, startOffset)
-    // In a log with gaps or holes there may be no batch at that offset. The scrubber finds one that there is.
-    if (offset < log.localStartOffset || log.hasGaps || log.damage?.isShort) continue
-    // The repair corrects the batch, before a follower can copy it.
-    log.changeDamage().segments.add(log.segmentOf(offset).baseOffset)
-  }
-}
-
-/** Keys the offsets by `topic partition`. */
-function byPartition(offsets: readonly PartitionOffset[]): Map<string, number> {
-  return new Map(offsets.map(({ topic, partition, offset }) => [`${topic} ${partition}`, offset]))
-}
-
-export function rowsOf(checkpoints: Checkpoint[]): PartitionMap<PartitionCheckpoint> {
-  const rows = new PartitionMap<PartitionCheckpoint>()
-  for (const { partitions } of checkpoints) {
-    for (const checkpointRow of partitions) rows.set(checkpointRow.topicId, checkpointRow.partition, checkpointRow)
-  }
-  return rows
-}
-
 /**
  * The log may already have a later row, if it woke while the base was written or moved to another shard. That row
  * includes this one.
@@ -296,61 +309,4 @@ function addRow(checkpoint: Checkpoint, rows: PartitionMap<PartitionCheckpoint>,
   if (rows.get(row.topicId, row.partition) !== undefined) return
   rows.set(row.topicId, row.partition, row)
   checkpoint.partitions.push(row)
-}
-
-async function openLogs(
-  options: ShardRecoveryOptions,
-  onDisk: ReadonlyMap<PartitionRoute, boolean>,
-  evidence: Evidence,
-): Promise<void> {
-  const { disk, manager, native, nowMs, notices } = options
-  const { rows, starts, lostWrites } = evidence
-  const cleanOffsets = byPartition(options.cleanOffsets)
-  const recoveryPoints = byPartition(options.recoveryPoints)
-  await forEachLimited(onDisk, LOGS_AT_ONCE, async ([route, hasDirectory]) => {
-    const identity = manager.identityOf(route)
-    const { topic, topicId, partition } = identity
-    const known = knownOf(identity, evidence)
-    const { isForeign, syncedOffset, truncationOffset, fullTruncationOffset } = known
-    const checkpointRow = rows.get(topicId, partition)
-    // If the row or a reference says that the log has written to a segment, the directory is certainly this topic's.
-    const mayBeOther = hasDirectory && (checkpointRow?.drainedOffset ?? 0) === 0 && syncedOffset === 0
-    const isNew = mayBeOther && (await clearOtherTopic(disk, identity))
-    const recoveryPoint = isNew ? 0 : (recoveryPoints.get(`${topic} ${partition}`) ?? 0)
-    const config = manager.configOf(topic)
-    const cleanOffset = cleanOffsets.get(`${topic} ${partition}`) ?? 0
-    const { leaderEpoch, replicas } = route.topic.image.partitions[partition]!
-    const state = await recoverLog({
-      ...known,
-      disk,
-      identity,
-      config,
-      mayHaveGaps: isForeign && (config.cleanupPolicy.compact || cleanOffset > 0),
-      leaderEpoch: 0,
-      leaderEpochMax: leaderEpoch,
-      isReplicated: replicas.length > 1,
-      hasNoDirectory: !hasDirectory,
-      syncedOffset: Math.max(syncedOffset, recoveryPoint),
-      evictFile: native.evictFile,
-      // Such a log is newer than the last checkpoint, and is written once only when it has a row.
-      isRestJournaled: checkpointRow === undefined && !isForeign && config.durable && !known.mayLackEntries,
-      isUntorn: options.untornTopics.has(topicId) && !config.durable && !isForeign,
-      onDiscarded: (...discarded) => notices.onDiscarded(...discarded),
-      onDamagedFile: (path) => notices.onDamagedFile(path),
-      crc32c: native.crc32c,
-      nowMs,
-    })
-    const isForeignTier = isForeign && config.tiering.isOn && state.tier === undefined && !options.ignoresForeignTier
-    if (isForeignTier && state.logStartOffset > (starts.get(`${identity.topic} ${identity.partition}`) ?? 0)) {
-      throw new Error(
-        `${identity.topic}-${identity.partition}: the records before offset ${state.logStartOffset} are only in the remote tier of Apache Kafka, ` +
-          'which millrace cannot read. Reassign the replicas to a new node, or give those records up with millrace.metadata.ignore=tiering',
-      )
-    }
-    const highWatermark = fullTruncationOffset ?? Math.min(checkpointRow?.highWatermark ?? 0, truncationOffset)
-    const log = manager.open(route, state, highWatermark)
-    log.markClean(cleanOffset)
-    if (lostWrites !== null)
-      exposeLog(log, lostWrites.exposureOf(topicId, partition), checkpointRow, manager.isOnlyReplica(log))
-  })
 }

@@ -14,11 +14,10 @@ import type { SegmentFiles } from '../../log/segment/segment-files.ts'
 import { strayPath } from '../disk/renamed-directories.ts'
 import { listStrays } from '../disk/stray-directories.ts'
 import type { UnknownPartition } from '../unknown-partition.ts'
-import { type Evidence, knownOf } from './evidence.ts'
+import { type Evidence, gatherEvidence, knownOf, NO_SURROUNDINGS } from './evidence.ts'
 import { recoverLog } from './log-recovery.ts'
-import { LostWrites } from './lost-ends.ts'
 import { Replay } from './replay.ts'
-import { rowsOf, type ShardRecoveryOptions, trustedCheckpoints } from './shard-recovery.ts'
+import { type ShardRecoveryOptions, trustedCheckpoints } from './shard-recovery.ts'
 
 export interface StrayRecoveryOptions extends ShardRecoveryOptions {
   readonly files: SegmentFiles
@@ -39,17 +38,8 @@ export async function recoverStrays(
   )
   // The recovery of the known partitions has reported the state of these journals already.
   const replay = new Replay({ ...options, makeRoom, onTorn: async () => undefined }, checkpoints)
-  const journalEntries = await replay.collectEntries()
+  const opener = new StrayOpener(options, await gatherEvidence(replay, NO_SURROUNDINGS))
   const firstOffsets = await replay.firstOffsets()
-  const { journals } = replay
-  const lostWrites = await LostWrites.of(journals)
-  const opener = new StrayOpener(options, {
-    journals,
-    rows: rowsOf(checkpoints),
-    journalEntries,
-    lostWrites,
-    starts: new Map(),
-  })
   await opener.findDirectories()
   for (const each of partitions) {
     const firstOffset = firstOffsets.get(each.topicId, each.partition)
@@ -112,12 +102,11 @@ class StrayOpener {
 
   #recover(identity: LogIdentity, config: PartitionLog['config']): Promise<RecoveredLog> {
     const { disk, native, nowMs } = this.#options
-    const known = knownOf(identity, this.#evidence)
+    // The topic may not have been durable, so the journal is not trusted to have its records.
+    const known = knownOf(identity, { ...config, durable: false }, this.#evidence)
     return recoverLog({
       ...known,
       disk,
-      identity,
-      config,
       // The topic may have been compacted, but never between its row and an intent or a reference.
       mayHaveGaps: known.syncedOffset === 0 && known.intendedOffset === 0,
       leaderEpoch: 0,

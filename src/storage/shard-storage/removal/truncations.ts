@@ -16,10 +16,9 @@
 
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
 import type { Disk, DiskFile } from '../../../base/lib/env.ts'
+import { isUnreadable } from '../../../base/lib/unreadable.ts'
 import type { DescriptorHolds } from '../../../base/memory/descriptor-holds.ts'
-import { NO_OFFSET } from '../../../base/model/ids.ts'
 import { isBatchIntact } from '../../../base/wire/record-batch.ts'
-import { Damage } from '../../log/damage.ts'
 import { ENTRY_LOG_START, ENTRY_TRUNCATE, ENTRY_TRUNCATE_FULLY } from '../../log/entry-kinds.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { NONE_ABORTED } from '../../log/producers/aborted-transactions.ts'
@@ -38,7 +37,7 @@ import { Segment } from '../../log/segment/segment.ts'
 import { removeAllSegments, removeSegmentFiles, type SegmentFiles } from '../../log/segment/segment-files.ts'
 import { storeTier } from '../../log/tier-state.ts'
 import type { FileChanges } from '../disk/file-changes.ts'
-import { rebuildTransactions } from '../transaction-recovery.ts'
+import { type DamageNotes, rebuildTransactions } from '../transaction-recovery.ts'
 import type { Drainer } from '../write/drainer.ts'
 import type { JournalEntryWriter } from '../write/journal-entry-writer.ts'
 import { type TailTruncationsOptions, truncateTail } from './tail-truncations.ts'
@@ -66,9 +65,8 @@ export interface TruncationsOptions {
 interface TruncatedSegment {
   readonly segment: Segment
   readonly endOffset: number
-  readonly indexes: FoundIndexes
-  /** It ends before the offset that was asked for, and a damaged header may be the reason. */
-  readonly isCutInDoubt: boolean
+  /** It is null for a damaged segment, whose files are removed. */
+  readonly indexes: FoundIndexes | null
 }
 
 export class Truncations {
@@ -101,15 +99,8 @@ export class Truncations {
 
   async #truncate(log: PartitionLog, offset: number): Promise<void> {
     const segment = log.segmentOf(offset)
-    // The headers of a damaged segment cannot tell where to cut it.
-    const isDamaged = log.damage?.segments.has(segment.baseOffset) === true
-    const truncated = await this.#truncateSegment(log, segment, isDamaged ? segment.baseOffset : offset)
+    const truncated = await this.#truncateSegment(log, segment, offset)
     if (truncated === null) return
-    if (!isDamaged && truncated.isCutInDoubt) {
-      log.changeDamage().segments.add(segment.baseOffset)
-      this.#options.onDamaged(log)
-      return this.#truncate(log, offset)
-    }
     // The log start is within the truncated batch, so nothing is left.
     if (truncated.endOffset < log.localStartOffset) return this.#truncateFully(log, truncated.endOffset)
     // The log begins with a gap, and every batch after it is truncated. The log then ends at its start, as after a
@@ -199,26 +190,52 @@ export class Truncations {
       return truncated
     const earlier = await this.#truncateSegment(log, before, offset)
     const endsEarlier = earlier !== null && earlier.endOffset >= log.localStartOffset
-    return endsEarlier ? { ...earlier, isCutInDoubt: truncated.isCutInDoubt } : truncated
+    return endsEarlier ? earlier : truncated
   }
 
+  /** The headers of a damaged segment cannot tell where to cut it, so all of it goes. */
   async #truncateWithin(log: PartitionLog, old: Segment, offset: number): Promise<TruncatedSegment | null> {
+    const { baseOffset } = old
+    if (!log.damage?.segments.has(baseOffset)) {
+      const truncated = await this.#cut(log, old, offset).catch((error) => {
+        if (!isUnreadable(error)) throw error
+        return `its file cannot be truncated: ${error.code}`
+      })
+      if (typeof truncated !== 'string') return truncated
+      log.noteDamage({ type: 'segment-corrupt', baseOffset, fault: truncated })
+      this.#options.onDamaged(log)
+    }
+    if (old.isGone) return null
+    const segment = new Segment(old.identity, baseOffset, 0)
+    segment.producers = old.producers
+    return { segment, endOffset: baseOffset, indexes: null }
+  }
+
+  /** Resolves to a fault if the cut comes before `offset`, and a damaged header may be the reason. */
+  async #cut(log: PartitionLog, old: Segment, offset: number): Promise<TruncatedSegment | string | null> {
     const { disk } = this.#options
+    if (old.drainedBytes > 0) await disk.requireWritable(old.path)
     await storeIndexes(disk, old)
     return this.#withFile(old, async (file) => {
-      await file.sync()
+      if (!old.isReadOnly) await file.sync()
       // Nothing else will fsync the old segment any more.
       if (!old.isNameDurable) await disk.syncDirectory(log.identity.directory)
       const end = await endBefore(file, old.baseOffset, old.drainedBytes, offset)
+      if (end.offset < offset && !(await this.#isCutIntact(log, old, file, end))) {
+        return `the batch at offset ${end.offset} is corrupt`
+      }
+
       const segment = new Segment(old.identity, old.baseOffset, end.position)
       segment.isNameDurable = true
       segment.producers = old.producers
-      if (end.position > 0) segment.firstTimestamp = old.firstTimestamp
+      if (end.position > 0) {
+        segment.firstTimestamp = old.firstTimestamp
+        segment.fingerprint = old.fingerprint
+      }
       const indexes = await loadTruncatedIndexes(disk, old, segment, file, log.config.indexIntervalBytes, end.offset)
       const aborted = old.aborted ?? (await loadAborted(disk, old)) ?? NONE_ABORTED
       if (aborted !== NONE_ABORTED) segment.aborted = aborted.filter(({ lastOffset }) => lastOffset < end.offset)
-      const isCutInDoubt = end.offset < offset && !(await this.#isCutIntact(log, old, file, end))
-      return { segment, endOffset: end.offset, indexes, isCutInDoubt }
+      return { segment, endOffset: end.offset, indexes }
     })
   }
 
@@ -238,16 +255,19 @@ export class Truncations {
   /** Truncates the file of the first segment, and removes the files of the others. */
   async #truncateFiles(log: PartitionLog, gone: readonly Segment[], truncated: TruncatedSegment): Promise<void> {
     const { disk, files, drainer } = this.#options
+    const { indexes } = truncated
+    const removed = indexes === null ? gone : gone.slice(1)
     for (const segment of gone.toReversed()) {
       await drainer.forgetSegment(segment)
       await files.forget(segment)
-      if (segment !== gone[0]) await removeSegmentFiles(disk, log.identity.directory, segment.baseOffset)
+      if (removed.includes(segment)) await removeSegmentFiles(disk, log.identity.directory, segment.baseOffset)
     }
-    // A power cut must not bring the removed files back among later segments.
     const { directory } = log.identity
-    if (gone.length > 1) await disk.syncDirectory(directory)
+    if (indexes === null && !(await disk.exists(directory))) return
+    // A power cut must not bring the removed files back among later segments.
+    if (removed.length > 0) await disk.syncDirectory(directory)
     await removeLaterSnapshots(disk, directory, await disk.list(directory), log.endOffset)
-    await storeTruncatedIndexes(disk, truncated.segment, truncated.indexes)
+    if (indexes !== null) await storeTruncatedIndexes(disk, truncated.segment, indexes)
     await this.#withFile(log.active, async (file) => {
       await file.truncate(log.active.drainedBytes)
       await file.sync()
@@ -269,14 +289,20 @@ export class Truncations {
     if (isKnown) return
 
     const { segments, localProducersFrom } = log
-    const damage = log.damage === null ? new Damage() : Damage.of(log.damage.stored)
+    let isIncomplete = false
+    const damage: DamageNotes = {
+      apply: (event) => {
+        isIncomplete = true
+        log.noteDamage(event)
+      },
+      get firstOffset() {
+        return log.damage?.firstOffset ?? Number.POSITIVE_INFINITY
+      },
+      segments: log.damage?.segments ?? new Map(),
+    }
     const options = { segments, endOffset, localProducersFrom, crc32c: this.#options.crc32c, damage }
     log.restoreTransactions(await rebuildTransactions(disk, options))
-    if (damage.refetchOffset === NO_OFFSET) return
-    const known = log.changeDamage()
-    for (const baseOffset of damage.segments) known.segments.add(baseOffset)
-    known.refetchFrom(damage.refetchOffset)
-    this.#options.onDamaged(log)
+    if (isIncomplete) this.#options.onDamaged(log)
   }
 
   /** Resolves to null if the segment is gone. */

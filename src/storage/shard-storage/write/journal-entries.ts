@@ -117,6 +117,8 @@ export class EntryCollector {
         entries.intendedOffset = Math.max(entries.intendedOffset, offset)
         break
       case ENTRY_LEADER_EPOCH:
+        // A log goes back to an earlier epoch if it has led in a later one, and has written nothing.
+        entries.leaderEpochs = entries.leaderEpochs.filter(([epoch, start]) => epoch < leaderEpoch && start < offset)
         entries.leaderEpochs.push([leaderEpoch, offset])
         break
       case ENTRY_TRUNCATE_FULLY:

@@ -17,7 +17,15 @@ import { indexTurns } from '../../log/segment/index-turns.ts'
 import type { LoadedIndexes } from '../../log/segment/loaded-indexes.ts'
 import type { Segment } from '../../log/segment/segment.ts'
 import type { FileChanges } from '../../shard-storage/disk/file-changes.ts'
-import { type Findings, inspectSegment, isFinal, MISSING_FILE, openIfThere, scanRulesOf } from './segment-inspection.ts'
+import {
+  type Findings,
+  faultOfFile,
+  inspectSegment,
+  isFinal,
+  MISSING_FILE,
+  openIfThere,
+  scanRulesOf,
+} from './segment-inspection.ts'
 
 const READS_AT_ONCE = 4
 const INSPECTIONS_AT_ONCE = 2
@@ -102,6 +110,7 @@ export class Inspector {
     const { disk, native, indexes } = this.#options
     await segment.arrival
     const rules = scanRulesOf(log, segment, native.crc32c)
+    if ((await faultOfFile(disk, log, segment, native.crc32c)) !== null) return false
     const file = await disk.open(segment.path, 'read')
     try {
       const index =
@@ -149,10 +158,11 @@ export class Inspector {
     } finally {
       await file?.close()
     }
+    const fileFault = await faultOfFile(disk, log, segment, native.crc32c)
     if (this.#isOver(segment)) return false
 
     const { fault, indexFault, hasOldFormat } = findings
-    if (fault !== null && !hasOldFormat) this.#mark(log, segment, file === null ? 'its file is missing' : fault)
+    if ((fileFault ?? fault) !== null && !hasOldFormat) this.#mark(log, segment, (fileFault ?? fault)!)
     else if (hasOldFormat)
       lines.warn({ path: segment.path }, 'a segment has messages of format 0 or 1: it is not checked')
     else if (indexFault !== null) await this.#dropIndexes(log, segment, indexFault)
@@ -162,7 +172,7 @@ export class Inspector {
 
   #mark(log: PartitionLog, segment: Segment, fault: string): void {
     const { counters, onDamaged, log: lines } = this.#options
-    log.changeDamage().segments.add(segment.baseOffset)
+    log.noteDamage({ type: 'segment-corrupt', baseOffset: segment.baseOffset, fault })
     counters.add(COUNTER.damagedSegments, 1)
     const { topic, partition } = log.identity
     lines.error({ topic, partition, path: segment.path }, `a segment is corrupt on disk: ${fault}`)

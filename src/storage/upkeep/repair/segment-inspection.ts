@@ -2,9 +2,9 @@
 // leader epochs, its block checksums and its indexes. It changes nothing.
 import { crc32 } from 'node:zlib'
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
-import { type Disk, DiskError, type DiskFile } from '../../../base/lib/env.ts'
+import type { Disk, DiskFile } from '../../../base/lib/env.ts'
 import { type Readable, readAround } from '../../../base/lib/read-around.ts'
-import { ifUnreadable } from '../../../base/lib/unreadable.ts'
+import { ifUnreadable, isUnreadable } from '../../../base/lib/unreadable.ts'
 import {
   BATCH_MAGIC,
   BATCH_OVERHEAD_BYTES,
@@ -21,6 +21,7 @@ import { EpochCheck } from '../../log/segment/epoch-check.ts'
 import { checkerOfIndexFiles, IndexCheck } from '../../log/segment/index-check.ts'
 import type { CorruptRange, Segment } from '../../log/segment/segment.ts'
 import { BlockSums, differences, readChecksums, type SegmentChecksums } from '../../log/segment/segment-checksums.ts'
+import { probeSegment } from '../../log/segment/segment-probe.ts'
 
 /** A message of format 0 or 1 has its CRC-32 after its offset and length, and the CRC covers all that follows. */
 const OLD_CRC_FROM = BATCH_OVERHEAD_BYTES + 4
@@ -54,14 +55,27 @@ export interface Findings {
   readonly hasOldFormat: boolean
 }
 
-/** Resolves to null if the file is missing, or the disk cannot read its inode. */
-export async function openIfThere(disk: Disk, { path }: Segment): Promise<DiskFile | null> {
-  try {
-    return await disk.open(path, 'read')
-  } catch (error) {
-    if (error instanceof DiskError && (error.code === 'ENOENT' || error.code === 'EIO')) return null
-    throw error
-  }
+/** Resolves to null if the file is missing, or cannot be opened. */
+export function openIfThere(disk: Disk, { path }: Segment): Promise<DiskFile | null> {
+  return disk.open(path, 'read').catch(ifUnreadable(null))
+}
+
+/** Resolves to what is wrong with the segment's file as a whole, or to null. The active one must take writes too. */
+export async function faultOfFile(
+  disk: Disk,
+  log: PartitionLog,
+  segment: Segment,
+  crc32c: Crc32c,
+): Promise<string | null> {
+  const { fault } = await probeSegment(disk, segment, crc32c)
+  if (fault !== '' || segment !== log.active) return fault || null
+  return disk.requireWritable(segment.path).then(
+    () => null,
+    (error) => {
+      if (!isUnreadable(error)) throw error
+      return `its file cannot be written: ${error.code}`
+    },
+  )
 }
 
 /** Returns what the segment's file must hold at this moment. */

@@ -8,13 +8,17 @@
 //   4. The copy gets the segment's name.
 //
 // After a crash at any step the log is still known to be damaged, and has either the old file or the copy.
+//
+// A copy without a single batch would gain nothing, and would stand in the way of a file that is put back. So the
+// segment of a file that is missing or cannot be read becomes absent instead, until its loss is accepted.
 
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
 import type { Disk } from '../../../base/lib/env.ts'
 import { dirname } from '../../../base/lib/paths.ts'
+import { isUnreadable } from '../../../base/lib/unreadable.ts'
 import { untilAborted } from '../../../base/lib/until-aborted.ts'
 import type { DescriptorHolds } from '../../../base/memory/descriptor-holds.ts'
-import type { OffsetRange } from '../../../base/model/damage.ts'
+import { type OffsetRange, withoutRange } from '../../../base/model/damage.ts'
 import { batchBaseOffset, batchLastOffset, setBatchLeaderEpoch } from '../../../base/wire/record-batch.ts'
 import { CleanedSegment } from '../../cleaner/cleaned-segment.ts'
 import { cleanedPath, removeCleaned, replacementOf } from '../../cleaner/segment-swap.ts'
@@ -23,6 +27,7 @@ import type { PartitionLog } from '../../log/partition-log.ts'
 import { scanSegment } from '../../log/read/segment-scan.ts'
 import { type Segment, segmentPath } from '../../log/segment/segment.ts'
 import type { SegmentFiles } from '../../log/segment/segment-files.ts'
+import { isUnusable, probeSegment } from '../../log/segment/segment-probe.ts'
 import type { FileChanges } from '../../shard-storage/disk/file-changes.ts'
 import { SetAside } from '../../shard-storage/disk/set-aside.ts'
 import type { Drainer } from '../../shard-storage/write/drainer.ts'
@@ -31,6 +36,8 @@ import type { RepairSources } from './repair-sources.ts'
 import { inspectSegment, MISSING_FILE, openIfThere, type SegmentFile, scanRulesOf } from './segment-inspection.ts'
 
 const BUFFER_BYTES = 1 << 20
+/** These files describe the old bytes. */
+const SIDECARS = ['index', 'timeindex', 'checksums']
 
 export interface SegmentRewriteOptions {
   readonly disk: Disk
@@ -52,12 +59,12 @@ export interface SegmentRewriteOptions {
   readonly onFailure: (error: Error) => void
 }
 
-export interface Rewritten {
-  /** The offsets of the segment that are still missing. */
-  readonly holes: readonly OffsetRange[]
-  /** The file that has the bad bytes; null if there were none. */
-  readonly setAsidePath: string | null
-}
+export type Rewritten =
+  /** `holes` are the offsets that are still missing. `setAsidePath` has the bad bytes, and is null if there were none. */
+  | { readonly type: 'replaced'; readonly holes: readonly OffsetRange[]; readonly setAsidePath: string | null }
+  | { readonly type: 'absent' }
+  /** The segment is gone, or cannot be replaced at the moment. */
+  | { readonly type: 'later' }
 
 export class SegmentRewrite {
   readonly #options: SegmentRewriteOptions
@@ -71,6 +78,9 @@ export class SegmentRewrite {
   readonly #holes: OffsetRange[] = []
   /** The segment's name may be either file's then, so the bytes that are set aside must stay. */
   #hasSwapFailed = false
+  /** The code of a read of the old file that has failed. */
+  #readError: string | null = null
+  #hasOwnBatch = false
 
   constructor(
     options: SegmentRewriteOptions,
@@ -92,21 +102,35 @@ export class SegmentRewrite {
     this.#setAside = new SetAside(disk, dirname(identity.directory), origin, wallMs())
   }
 
-  /**
-   * Resolves to null if the segment is gone, or cannot be replaced at the moment. Rejects once the signal is aborted.
-   */
-  async run(): Promise<Rewritten | null> {
-    const { disk, hasRoom, ensureDirectory } = this.#options
-    const { identity, baseOffset, appendedBytes } = this.#segment
-    if (!(await hasRoom(appendedBytes))) throw new Error(`the disk has no room for a copy of ${appendedBytes} bytes`)
+  /** With `isGivenUp`, even an empty copy replaces the file. Rejects once the signal is aborted. */
+  async run(isGivenUp = false): Promise<Rewritten> {
+    const { disk, crc32c, files, hasRoom, ensureDirectory } = this.#options
+    const segment = this.#segment
+    const { identity, baseOffset } = segment
+    if (!(await this.#seal())) return { type: 'later' }
+
+    const probed = await probeSegment(disk, segment, crc32c)
+    const offsets = { from: baseOffset, to: this.#log.endOffsetOf(segment) }
+    // A file that was removed while it was open still has all its records there.
+    const isOpen = files.fileOf(segment) !== null && probed.state !== 'foreign'
+    const hasFile = isOpen || !isUnusable(probed)
+    const mayGetBatches = hasFile || (await this.#others.haveSomeOf(offsets))
+    if (!mayGetBatches && !isGivenUp) return this.#leaveAbsent(offsets, probed.fault)
+    const bytes = segment.appendedBytes
+    if (mayGetBatches && !isGivenUp && !(await hasRoom(bytes)))
+      throw new Error(`the disk has no room for a copy of ${bytes} bytes`)
     await this.#unlessAborted(ensureDirectory(identity))
-    if (!(await this.#seal())) return null
 
     let isReplaced = false
     try {
-      await this.#withFile((file) => this.#write(file))
-      isReplaced = await this.#commit()
-      return isReplaced && !this.#hasSwapFailed ? { holes: this.#holes, setAsidePath: this.#setAside.path } : null
+      await (hasFile ? this.#withFile((file) => this.#write(file)) : this.#write(MISSING_FILE))
+      const isUnread = this.#readError !== null && !this.#hasOwnBatch
+      if (isUnread && this.#others.used.size === 0 && !isGivenUp) {
+        return await this.#leaveAbsent(offsets, `its file cannot be read: ${this.#readError}`)
+      }
+      isReplaced = await this.#commit(probed.state !== 'missing' && !hasFile)
+      if (!isReplaced || this.#hasSwapFailed) return { type: 'later' }
+      return { type: 'replaced', holes: this.#holes, setAsidePath: this.#setAside.path }
     } finally {
       if (!isReplaced) {
         await this.#copy.close()
@@ -114,6 +138,13 @@ export class SegmentRewrite {
         await this.#setAside.discard()
       }
     }
+  }
+
+  async #leaveAbsent(offsets: OffsetRange, fault: string): Promise<Rewritten> {
+    if (this.#segment.isGone) return { type: 'later' }
+    this.#log.noteDamage({ type: 'segment-absent', offsets, fault })
+    await this.#options.files.forget(this.#segment)
+    return { type: 'absent' }
   }
 
   /** Resolves to false if the segment's last batches are not durable yet. */
@@ -132,7 +163,6 @@ export class SegmentRewrite {
     return !this.#segment.isGone && this.#segment.syncedBytes === this.#segment.appendedBytes
   }
 
-  /** A file that was removed while it was open still has all its records there. */
   async #withFile(use: (file: SegmentFile) => Promise<void>): Promise<void> {
     const { disk, files, holds } = this.#options
     const open = files.fileOf(this.#segment)
@@ -145,8 +175,14 @@ export class SegmentRewrite {
     return use(file ?? MISSING_FILE).finally(() => file?.close())
   }
 
-  async #write(file: SegmentFile): Promise<void> {
+  async #write(old: SegmentFile): Promise<void> {
     const { disk, crc32c } = this.#options
+    const read: SegmentFile['read'] = (into, position) =>
+      old.read(into, position).catch((error) => {
+        if (isUnreadable(error)) this.#readError = error.code
+        throw error
+      })
+    const file = { read, modifiedMs: () => old.modifiedMs() }
     const log = this.#log
     const isDone = () => this.#signal.aborted || this.#segment.isGone
     const findings = await inspectSegment(log, this.#segment, file, { disk, crc32c, isDone })
@@ -161,6 +197,7 @@ export class SegmentRewrite {
         if (baseOffset > nextOffset) await this.#fillHoles({ from: nextOffset, to: baseOffset })
         if (findings.wrongEpochs.has(position)) setBatchLeaderEpoch(view, at, log.leaderEpochs.at(baseOffset))
         nextOffset = batchLastOffset(view, at) + 1
+        this.#hasOwnBatch = true
         await this.#append(batch)
       },
       onDamage: async ({ bytes, offsets }) => {
@@ -210,14 +247,18 @@ export class SegmentRewrite {
     return this.#copy.flush()
   }
 
-  async #commit(): Promise<boolean> {
-    const { checkpoint, fileChanges, onFailure } = this.#options
+  /** `hasUnusedFile` says that a file has the segment's name, and that the copy has nothing from it. */
+  async #commit(hasUnusedFile: boolean): Promise<boolean> {
+    const { disk, checkpoint, fileChanges, onFailure } = this.#options
     const log = this.#log
     const segment = this.#segment
     if (segment.isGone) return false
     const endOffset = log.endOffsetOf(segment)
-    const damage = log.changeDamage()
-    for (const hole of this.#holes) damage.addHole(hole)
+    const { baseOffset, identity } = segment
+    const { fault } = log.damage?.segments.get(baseOffset) ?? { fault: 'it lacks records' }
+    // Whichever file a crash leaves, the next start rewrites it.
+    log.noteDamage({ type: 'segment-corrupt', baseOffset, fault })
+    for (const offsets of this.#holes) log.noteDamage({ type: 'records-missing', offsets })
     if (this.#others.hasNewGaps) log.markSparse()
     log.checkpoint.listedFrom = endOffset
     try {
@@ -225,6 +266,9 @@ export class SegmentRewrite {
       return await fileChanges.run(log, async () => {
         // Recovery trusts a row for the bytes of the segment in which it ends.
         if (segment.isGone || log.checkpoint.durableOffset < endOffset) return false
+        // If one of these names cannot be changed, only the repair fails. A failure of the swap costs the directory.
+        for (const kind of SIDECARS) await disk.remove(segmentPath(identity.directory, baseOffset, kind))
+        if (hasUnusedFile) await this.#setAside.takeFile(segment.path)
         await this.#swap(endOffset).catch((error: Error) => {
           this.#hasSwapFailed = true
           onFailure(error)
@@ -244,9 +288,22 @@ export class SegmentRewrite {
     const old = this.#segment
     const { baseOffset, identity } = old
     const { directory } = identity
-    const { appendedBytes: bytes, firstTimestamp, largestTimestamp, largestTimestampOffset } = this.#copy.segment
+    const {
+      appendedBytes: bytes,
+      fingerprint,
+      firstTimestamp,
+      largestTimestamp,
+      largestTimestampOffset,
+    } = this.#copy.segment
     const times = { firstTimestamp, largestTimestamp, largestTimestampOffset }
-    const segment = replacementOf(identity, { baseOffset, endOffset, replaced: [baseOffset], bytes, ...times })
+    const segment = replacementOf(identity, {
+      baseOffset,
+      endOffset,
+      replaced: [baseOffset],
+      bytes,
+      fingerprint,
+      ...times,
+    })
     segment.aborted = old.aborted
     segment.storedAbortedEntries = old.storedAbortedEntries
     let arrived = (): void => undefined
@@ -257,7 +314,7 @@ export class SegmentRewrite {
     await drainer.forgetSegment(old)
     await files.forget(old)
 
-    for (const kind of ['index', 'timeindex', 'checksums']) await disk.remove(segmentPath(directory, baseOffset, kind))
+    for (const kind of SIDECARS) await disk.remove(segmentPath(directory, baseOffset, kind))
     await disk.syncDirectory(directory)
     await disk.rename(cleanedPath(directory, baseOffset, 'log'), segment.path)
     await disk.syncDirectory(directory)
@@ -265,11 +322,8 @@ export class SegmentRewrite {
       await disk.rename(cleanedPath(directory, baseOffset, kind), segment.indexPath(kind))
     }
 
-    const damage = log.changeDamage()
-    damage.segments.delete(baseOffset)
-    damage.removeHole({ from: baseOffset, to: endOffset })
-    for (const hole of this.#holes) damage.addHole(hole)
-    damage.removeHole({ from: 0, to: log.localStartOffset })
+    const holes = withoutRange(this.#holes, { from: 0, to: log.localStartOffset })
+    log.noteDamage({ type: 'segment-rewritten', offsets: { from: baseOffset, to: endOffset }, holes })
     segment.arrival = null
     arrived()
   }
