@@ -106,6 +106,6 @@ test('a node of a cluster is formatted, started and rescued with it, and no empt
   const other = { ...options, 'metadata.log.dir': `${apart}-new` }
   await write(other)
   expect((await millrace(`${format} --ignore-formatted`))[0]).toBe('exit 0')
-  await expect(broker.start(other)).rejects.toThrow('holds partitions, such as kept-0')
+  await expect(broker.start(other)).rejects.toThrow('has run before')
   await expectRecord(broker, options)
 })

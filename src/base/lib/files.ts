@@ -4,6 +4,7 @@
 import { type Disk, DiskError } from './env.ts'
 import { dirname } from './paths.ts'
 import { readAround } from './read-around.ts'
+import { isUnreadable } from './unreadable.ts'
 
 const SMALL_FILE_BYTES_MAX = 16 * 1024 * 1024
 
@@ -18,6 +19,16 @@ export async function readSmallFile(disk: Disk, path: string, bytesMax = SMALL_F
     return new TextDecoder().decode(bytes.subarray(0, await readAround(file, bytes, 0)))
   } finally {
     await file.close()
+  }
+}
+
+/** Whether the file exists, for a file that says something by that alone. If its inode is damaged, its name counts. */
+export async function isPresent(disk: Disk, path: string): Promise<boolean> {
+  try {
+    return await disk.exists(path)
+  } catch (error) {
+    if (!isUnreadable(error)) throw error
+    return (await disk.list(dirname(path))).includes(path.slice(path.lastIndexOf('/') + 1))
   }
 }
 

@@ -44,9 +44,10 @@ import { VoterSearch } from './machine/voter-search.ts'
 import type { FetchedRecords } from './messages/fetch.ts'
 import { BATCH_RECORDS_MAX, NotLeaderError, Proposals } from './proposals.ts'
 import type { QuorumDriverOptions, QuorumLeader } from './quorum-options.ts'
-import { bootstrapServers, controllerListener, machineAt, QUORUM_TIMES } from './quorum-start.ts'
+import { bootstrapServers, controllerListener, LOST_LOG, machineAt, noteLostLog, QUORUM_TIMES } from './quorum-start.ts'
 import { MetadataCopies } from './store/copies/metadata-copies.ts'
 import { LocalSnapshots } from './store/local-snapshots.ts'
+import { unmarkLostLog } from './store/lost-log.ts'
 import { makeSnapshot } from './store/make-snapshot.ts'
 import { storePastVote } from './store/past-vote.ts'
 import { QuorumStore } from './store/quorum-store.ts'
@@ -168,6 +169,7 @@ export class QuorumDriver {
     const copies = new MetadataCopies(given)
     const options = { ...given, env: { ...given.env, disk: copies.disk } }
     await copies.mend()
+    const isLogLost = await noteLostLog(options)
     const { env, logDirectory, crc32c, cluster, segmentBytesMax } = options
     const recovered = await recoverMetadata({
       disk: env.disk,
@@ -180,8 +182,9 @@ export class QuorumDriver {
     let driver: QuorumDriver | null = null
     try {
       await options.onRecovered?.(recovered)
-      driver = new QuorumDriver(options, recovered, machineAt(options, recovered), copies)
+      driver = new QuorumDriver(options, recovered, machineAt(options, recovered, isLogLost), copies)
       await copies.renew()
+      if (isLogLost && cluster?.isVoter) options.onProblem?.(LOST_LOG)
       if (cluster !== null && cluster.staticVoters !== null && namesVoters(recovered))
         options.onProblem?.(OBSOLETE_VOTERS)
       await markSingleNode(env.disk, recovered, cluster)
@@ -257,7 +260,10 @@ export class QuorumDriver {
 
   /** Appends to `message` why this node hears no leader, if it hears none and knows why. */
   explain(message: string): string {
-    return [message, ...(this.#machine.isLeaderHeard ? [] : this.#connections.problems)].join('; ')
+    const { isLeaderHeard, hasLostLog } = this.#machine
+    if (isLeaderHeard) return message
+    const own = hasLostLog && this.#options.cluster?.isVoter ? [LOST_LOG] : []
+    return [message, ...own, ...this.#connections.problems].join('; ')
   }
 
   describe(): QuorumDescription {
@@ -452,6 +458,8 @@ export class QuorumDriver {
         return this.#takeSnapshot(effect.id)
       case 'commit':
         return this.#commit(effect.to)
+      case 'caught-up':
+        return unmarkLostLog(this.#options.env.disk, store.log.directory)
       case 'leader':
         this.#onLeader(effect)
         return undefined

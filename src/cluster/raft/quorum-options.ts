@@ -25,6 +25,8 @@ export interface QuorumDriverOptions {
   readonly crc32c: Crc32c
   /** This is null on a lone node, which is a quorum of its own. */
   readonly cluster: ClusterPlace | null
+  /** The node's other files show an earlier run, so a missing log is a lost one. */
+  readonly hasRunBefore?: boolean
   /** Gets each batch once, in offset order. If it throws, the node fails. */
   onCommitted(batch: MetadataBatch): void
   /**

@@ -7,7 +7,10 @@ import { QuorumMachine } from './machine/quorum-machine.ts'
 import type { QuorumTimes } from './machine/quorum-node.ts'
 import { type Destination, type Endpoint, isSameReplica, type ReplicaKey } from './machine/replicas.ts'
 import type { QuorumDriverOptions } from './quorum-options.ts'
+import { readFormatSnapshot } from './store/bootstrap-checkpoint.ts'
 import { LogDirectoryError } from './store/log-directory.ts'
+import { hasLostLog, markLostLog } from './store/lost-log.ts'
+import { metadataDirectory } from './store/metadata-log.ts'
 import { namesVoters, type RecoveredMetadata } from './store/recovery.ts'
 
 /** These are Kafka's defaults, except for `deadLeaderMs`, which Kafka lacks. */
@@ -34,9 +37,37 @@ export function bootstrapServers(servers: readonly Endpoint[]): Destination[] {
   return servers.map((endpoint, i) => ({ id: BOOTSTRAP_ID - i, endpoints: [endpoint] }))
 }
 
+/** This is what an operator reads while a controller waits for the log that it has lost. */
+export const LOST_LOG =
+  'this controller has lost its metadata log, and does not vote until it has fetched it from a leader. Start the other ' +
+  'controllers. If no majority of them has a log, run `millrace cluster rescue` on the one that has the latest ' +
+  '(docs/cluster.md, "The quorum is lost")'
+
+/**
+ * Resolves to whether the node has to catch up before it votes. It comes before recovery, which would begin a new log.
+ * Rejects, without a change on disk, if the node knows no other controller to fetch the log from.
+ */
+export async function noteLostLog(options: QuorumDriverOptions): Promise<boolean> {
+  const { env, logDirectory, crc32c, self, cluster, hasRunBefore = false } = options
+  const directory = metadataDirectory(logDirectory)
+  if (!(await hasLostLog(env.disk, directory, hasRunBefore))) return false
+  const { voters } = await readFormatSnapshot(env.disk, logDirectory, crc32c)
+  if (cluster === null || cluster.isSoleController || voters?.every(({ id }) => id === self.id)) {
+    throw new LogDirectoryError(
+      `node ${self.id} has run before, but ${directory} lacks its metadata log, and the node knows no other controller. ` +
+        'Nothing was changed. Put that directory back, from its disk or from a backup. If other controllers have the log, ' +
+        'remove the directory and name them in controller.quorum.bootstrap.servers. To begin a new cluster, move all ' +
+        'log directories away',
+    )
+  }
+  await markLostLog(env.disk, directory)
+  return true
+}
+
 export function machineAt(
   { self, cluster, env, times = QUORUM_TIMES, leavingUntil }: QuorumDriverOptions,
   recovered: RecoveredMetadata,
+  isLogLost: boolean,
 ): QuorumMachine {
   const { log, persisted, snapshot, firstVoters, voterSets } = recovered
   if (cluster === null) requireAlone(recovered, self)
@@ -58,6 +89,7 @@ export function machineAt(
     endpoints,
     joinsByItself: (cluster?.isVoter && cluster.joinsByItself) ?? false,
     hadVote: recovered.hadVote,
+    hasLostLog: isLogLost,
     ...(cluster?.isBroker && leavingUntil && { leavingUntil }),
     log: new LogOutline(firstVoters ?? cluster?.staticVoters ?? (isAlone ? [{ ...self, endpoints }] : []), {
       startOffset: log.startOffset,

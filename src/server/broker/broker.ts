@@ -500,6 +500,7 @@ class LocalBroker implements EngineBroker {
       ...planeOptions(settings, metadata, this.#controllers?.bound ?? [], this.#run!.incarnationId),
       env: this.#env,
       crc32c: this.#native.crc32c,
+      hasRunBefore: await directories.hasRunBefore(),
       connect: this.#connector.connect,
       ...(settings.cluster !== null && { makeSnapshot: this.#snapshots.make }),
       onBatch: (batch, image) => this.#onBatch(batch, image),

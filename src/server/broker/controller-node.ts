@@ -130,6 +130,7 @@ class ControllerNode implements RunningNode {
       ...planeOptions(settings, directories.metadata, listeners.bound),
       env: this.#env,
       crc32c: native.crc32c,
+      hasRunBefore: await directories.hasRunBefore(),
       connect: connector.connect,
       makeSnapshot: this.#snapshots.make,
       onBatch: (_, image) => security.certificates.follow(image),

@@ -33,12 +33,18 @@ const voters = [1, 2, 3].map((id) => ({
 }))
 
 /** Node 1 of so many voters. A step returns its effects as short lines. */
-function node(voterCount: number, log: Partial<LogState> = {}, persisted: ElectionState | null = null) {
+function node(
+  voterCount: number,
+  log: Partial<LogState> = {},
+  persisted: ElectionState | null = null,
+  hasLostLog = false,
+) {
   const machine = new QuorumMachine({
     self: voters[0]!,
     endpoints: voters[0]!.endpoints,
     log: new LogOutline(voters.slice(0, voterCount), { ...EMPTY, ...log }),
     persisted,
+    hasLostLog,
     bootstrap: [],
     times: TIMES,
     chance: () => 0.5,
@@ -151,6 +157,31 @@ test('the epoch goes on from the vote or from the log, whichever is later', () =
     start()
     expect(machine.epoch).toBe(expected)
   }
+})
+
+test('a node that has lost its log does not stand, even if its part of the log names no other voter', () => {
+  for (const voterCount of [1, 3]) {
+    const { machine, start, step } = node(voterCount, {}, null, true)
+    const lines = [...start(), ...step({ type: 'time' }, 5000), ...step({ type: 'time' }, 10_000)]
+    expect([machine.role, lines.filter((line) => line.includes('vote'))]).toEqual(['unattached', []])
+  }
+})
+
+test('it has caught up when its disk has the high watermark of a leader that knows one', () => {
+  const { start, step } = node(3, {}, null, true)
+  const base = { error: ErrorCode.None, epoch: 1, leaderId: 3, leaderEndpoints: [] }
+  const introduced = { type: 'change-voters', ...base, message: null } as const
+  const fetched = (ticket: number, highWatermark: number, baseOffset: number) => {
+    const batches = [{ epoch: 1, baseOffset, endOffset: baseOffset + 1, voters: null, content: null }]
+    const records = { highWatermark, batches, diverging: null, snapshot: null, recordsFrom: -1 }
+    return step({ type: 'response', from: 3, ticket, isDead: false, response: { type: 'fetch', ...base, ...records } })
+  }
+  expect(start()).toEqual(['ask 3: fetch'])
+  expect(fetched(1, -1, 0)).toContain('append')
+  expect(step({ type: 'synced', endOffset: 1 })).toEqual(['ask 3: change-voters'])
+  expect(step({ type: 'response', from: 3, ticket: 2, isDead: false, response: introduced })).toEqual(['ask 3: fetch'])
+  expect(fetched(3, 2, 1)).toEqual(['append', 'commit to 1'])
+  expect(step({ type: 'synced', endOffset: 2 })).toEqual(['commit to 2', 'caught-up', 'ask 3: fetch'])
 })
 
 test('one of three holds a pre-vote, then a vote, then leads', () => {

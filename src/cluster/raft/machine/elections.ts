@@ -3,6 +3,7 @@
 // A voter that hears no leader first holds a pre-vote (KIP-996). That changes nothing at the other nodes, so a node
 // that returns from a network partition disturbs nobody. Once a majority grants the pre-vote, it bumps the epoch and
 // requests real votes.
+import { assert } from '../../../base/lib/assert.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { NO_BROKER } from '../../../base/model/ids.ts'
 import type { VoteRequest, VoteResponse } from './quorum-messages.ts'
@@ -60,9 +61,9 @@ export class Elections {
 
   /** Decides a vote. The request has this node's epoch. */
   grants(role: Role, { candidate, lastEpoch, endOffset, isPreVote }: VoteRequest): boolean {
-    const { log, election } = this.#node
+    const { log, election, hasLostLog } = this.#node
     const isUpToDate = lastEpoch > log.lastEpoch || (lastEpoch === log.lastEpoch && endOffset >= log.endOffset)
-    if (role.type === 'leader') return false
+    if (role.type === 'leader' || hasLostLog) return false
     if (isPreVote) return isUpToDate && !(role.type === 'follower' && role.hasFetched)
     if (role.type !== 'unattached' && role.type !== 'prospective') return false
     const { votedId: id, votedDirectoryId: directoryId, leaderId } = election
@@ -72,6 +73,7 @@ export class Elections {
 
   #stand(type: Candidacy['type']): Candidacy {
     const node = this.#node
+    assert(!node.hasLostLog, 'a node stands only with a whole log')
     // Responses to earlier requests say nothing about this election.
     node.requests.forget()
     return { type, deadlineMs: node.electionDeadlineMs(), granting: new Set([node.self.id]), rejecting: new Set() }

@@ -163,7 +163,13 @@ export class Following {
 
   /** Commits the records that a majority has, once they are on this disk too. */
   advance({ highWatermark }: Follower): void {
-    this.#node.commit(Math.min(highWatermark, this.#node.syncedEnd))
+    const node = this.#node
+    node.commit(Math.min(highWatermark, node.syncedEnd))
+    // A leader names a high watermark only once it covers all that earlier leaders have committed.
+    if (node.hasLostLog && highWatermark > 0 && node.syncedEnd >= highWatermark) {
+      node.hasLostLog = false
+      node.effects.push({ type: 'caught-up' })
+    }
   }
 
   /** The leader has accepted this node's UpdateRaftVoter, or is too old to know that API. */

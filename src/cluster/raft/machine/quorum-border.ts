@@ -83,6 +83,8 @@ export type QuorumEffect =
   | { readonly type: 'load-snapshot'; readonly id: SnapshotId }
   /** Everything before `to` is committed. */
   | { readonly type: 'commit'; readonly to: number }
+  /** A node that had lost its log has all that is committed on its disk again, and votes from now on. */
+  | { readonly type: 'caught-up' }
   /** The leader has changed, or is unknown. If this node led before, its uncommitted records may be lost. */
   | {
       readonly type: 'leader'

@@ -13,6 +13,7 @@
 // - The high watermark never goes back. It moves only when a majority has a record of the leader's own epoch, since an
 // older record may be replaced although a majority has it (Raft §5.4.2).
 // - A node that led in an epoch and was restarted never leads in that epoch again, since it may have lost records.
+// - A node that has lost its log takes no part in elections until it has all that a leader has committed.
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { NO_BROKER } from '../../../base/model/ids.ts'
 import { Elections } from './elections.ts'
@@ -105,6 +106,10 @@ export class QuorumMachine {
     return this.#following.hadVote
   }
 
+  get hasLostLog(): boolean {
+    return this.#node.hasLostLog
+  }
+
   /** The driver calls this once, before the first event. */
   start(nowMs: number, effects: QuorumEffect[]): void {
     this.#begin(nowMs, effects)
@@ -187,12 +192,12 @@ export class QuorumMachine {
   }
 
   #run(role: Role): void {
-    const { isVoter, isOnlyVoter, isStopping, nowMs } = this.#node
+    const { mayStand, isOnlyVoter, isStopping, nowMs } = this.#node
     switch (role.type) {
       case 'unattached':
         if (isOnlyVoter) this.#role = this.#elections.candidate()
         else if (nowMs < role.deadlineMs || isStopping) this.#following.fetchFromAny()
-        else this.#role = isVoter ? this.#elections.prospect() : this.#unattached()
+        else this.#role = mayStand ? this.#elections.prospect() : this.#unattached()
         break
       case 'prospective':
       case 'candidate': {
@@ -208,7 +213,7 @@ export class QuorumMachine {
       }
       case 'follower':
         if (nowMs < role.deadlineMs || isStopping) this.#following.run(role)
-        else this.#role = isVoter ? this.#elections.prospect() : this.#unattached()
+        else this.#role = mayStand ? this.#elections.prospect() : this.#unattached()
         break
       case 'leader':
         if (!this.#leading.run(role)) this.#resign()

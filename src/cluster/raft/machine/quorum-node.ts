@@ -42,6 +42,8 @@ export interface QuorumOptions {
   readonly joinsByItself?: boolean
   /** The node was a voter in a set that a snapshot may have dropped. */
   readonly hadVote?: boolean
+  /** See `QuorumNode`. */
+  readonly hasLostLog?: boolean
   /**
    * Returns the offset at which this node's broker last stopped leaving the cluster. It is infinite while the broker is
    * leaving, and -1 if it is not known to have been.
@@ -64,6 +66,8 @@ export class QuorumNode {
   committedTo: number
   /** A leader has reached this node at its address in the log, and not at the one that it advertises. */
   isAddressRefused = false
+  /** The log may lack records that this node has acknowledged. So it neither votes nor stands until it has caught up. */
+  hasLostLog: boolean
   /** A stopping node starts no election. */
   isStopping = false
   nowMs = 0
@@ -74,6 +78,7 @@ export class QuorumNode {
     this.options = options
     this.self = options.self
     this.log = log
+    this.hasLostLog = options.hasLostLog ?? false
     this.requests = new InFlightRequests(options.times, () => this.isVoter)
     this.syncedEnd = log.endOffset
     this.committedTo = log.snapshot?.endOffset ?? 0
@@ -93,8 +98,13 @@ export class QuorumNode {
     return this.log.voters.some((voter) => isSameReplica(voter, this.self))
   }
 
+  get mayStand(): boolean {
+    return this.isVoter && !this.hasLostLog
+  }
+
+  /** A log that is being fetched anew may end at a time when this node was the only voter. That does not count. */
   get isOnlyVoter(): boolean {
-    return this.log.voters.length === 1 && this.isVoter
+    return this.log.voters.length === 1 && this.mayStand
   }
 
   get otherVoters(): readonly Voter[] {

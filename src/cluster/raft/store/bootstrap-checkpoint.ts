@@ -32,7 +32,7 @@ export async function readFormatSnapshot(disk: Disk, logDirectory: string, crc32
   const decoder = new MetadataDecoder()
   const records: AnyMetadataRecord[] = []
   if (await disk.exists(path)) await readSnapshot(disk, path, 0, crc32c, decoder, (batch) => records.push(...batch))
-  return { records, hasVoters: decoder.voterSets.length > 0 }
+  return { records, voters: decoder.voterSets.at(-1)?.voters ?? null }
 }
 
 /** The file is durable when the promise resolves. */

@@ -15,7 +15,7 @@ import type { MetadataDecoder } from './record-codec.ts'
 import { loadSnapshot, removeSnapshotsBefore, snapshotName } from './snapshot.ts'
 
 const FETCHED = '.fetched'
-const TAKING = '.taking'
+export const TAKING = '.taking'
 
 export class FetchedSnapshot {
   readonly #disk: Disk

@@ -46,7 +46,7 @@ export async function requireNoPartitions(disk: Disk, paths: readonly string[], 
     if (partition === undefined || !(await disk.exists(`${path}/${partition}/partition.metadata`))) continue
     throw new LogDirectoryError(
       `${path} holds partitions, such as ${partition}, but ${metadataPath} has no metadata of any topic. ` +
-        'Is metadata.log.dir not set, or is its disk missing? To begin without these partitions, move them away',
+        'Is metadata.log.dir not set, or is its disk missing? To begin a new cluster, move all log directories away',
     )
   }
 }

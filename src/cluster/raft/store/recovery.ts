@@ -88,7 +88,7 @@ export async function recoverMetadata(options: MetadataRecoveryOptions): Promise
   const decoder = new MetadataDecoder()
   const snapshot = await readLatestSnapshot(disk, directory, crc32c, decoder)
   const firstVoters = decoder.voterSets.splice(0).at(-1)?.voters ?? null
-  const { records, hasVoters: isFormattedWithVoters } = await readFormatSnapshot(disk, logDirectory, crc32c)
+  const { records, voters: formattedVoters } = await readFormatSnapshot(disk, logDirectory, crc32c)
   const isFormatted = records.length > 0 || (await disk.exists(join(logDirectory, BOOTSTRAP_CHECKPOINT)))
   const isMarkedSingle = isFormatted && (await disk.exists(join(directory, SINGLE_NODE)))
   const batches: FoundBatch[] = []
@@ -110,7 +110,7 @@ export async function recoverMetadata(options: MetadataRecoveryOptions): Promise
     batches,
     voterIds,
     firstVoters,
-    isFormattedWithVoters,
+    isFormattedWithVoters: formattedVoters !== null,
     voterSets,
     isFormatted,
     isMarkedSingle,

@@ -10,6 +10,7 @@ import type { Voter } from '../machine/replicas.ts'
 import { ControlEncoder } from './control-batches.ts'
 import { MetadataCopies } from './copies/metadata-copies.ts'
 import { LogDirectoryError } from './log-directory.ts'
+import { unmarkLostLog } from './lost-log.ts'
 import { writeQuorumState } from './quorum-state.ts'
 import { namesVoters, recoverMetadata } from './recovery.ts'
 
@@ -37,6 +38,7 @@ export async function nameSoleVoter(
     const recordCount = log.endOffset
     await log.write(new ControlEncoder(crc32c).voters(start, [self], !namesVoters(recovered)))
     await log.sync()
+    await unmarkLostLog(disk, log.directory)
     return recordCount
   } finally {
     await log.close()

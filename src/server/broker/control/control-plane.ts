@@ -62,6 +62,8 @@ export interface ControlPlaneOptions {
   readonly guardedSettings?: JudgedSettings
   /** Null for a single node, which is its own quorum. */
   readonly cluster?: ClusterPlace | null
+  /** See `QuorumDriverOptions`. */
+  readonly hasRunBefore?: boolean
   /** If omitted, the quorum connects over sockets. */
   readonly connect?: ConnectToNode
   readonly times?: QuorumTimes

@@ -52,6 +52,7 @@ import {
 } from '../../../storage/shard-storage/recovery/last-run.ts'
 import { directoryOfPartition, directoryOfShard, shardsOfDirectory } from '../../../storage/shard-storage/routes.ts'
 import type { LogDirDescription, LogSize } from '../../api/define-api.ts'
+import { hasRunIn } from './earlier-runs.ts'
 import { KnownDirectories, MissingDiskError } from './known-directories.ts'
 
 export interface DataDirectory {
@@ -191,6 +192,11 @@ export class DataDirectories {
       isNeeded: number === 0,
       isLost: this.all[number]!.failure !== null,
     }
+  }
+
+  /** It must be asked before `claim`, which leaves the traces of this run. */
+  hasRunBefore(): Promise<boolean> {
+    return hasRunIn(this.#disk, [this.metadata.path, ...this.all.map(({ path }) => path)])
   }
 
   /**
