@@ -16,6 +16,7 @@ import { dirname } from '../../../base/lib/paths.ts'
 import { DAY_MS } from '../../../base/lib/units.ts'
 import { METADATA_TOPIC } from '../../../base/model/ids.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
+import { SHARD_FILE } from '../../journal/checkpoint.ts'
 import { removeDirectory, renamedDirectory, STRAY, setAside, topicIdIn } from './renamed-directories.ts'
 
 const NAME = /^.+-(\d+)\.([0-9A-Za-z]+)-stray$/
@@ -79,6 +80,7 @@ export async function settleStrays(disk: Disk, root: string, known: KnownPartiti
     }
     const [, topic, partition] = /^(.+)-(\d+)$/.exec(name) ?? []
     if (topic === undefined || topic === METADATA_TOPIC || known.has(topic, Number(partition))) continue
+    if (SHARD_FILE.test(name)) continue
     const directory = `${root}/${name}`
     const topicId = await topicIdIn(disk, directory)
     // A directory without a topic id belongs to no partition.
