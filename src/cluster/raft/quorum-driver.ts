@@ -78,7 +78,6 @@ export class QuorumDriver {
   readonly #options: QuorumDriverOptions
   readonly #machine: QuorumMachine
   readonly #store: QuorumStore
-  readonly #copies: MetadataCopies
   readonly #snapshots: LocalSnapshots
   readonly #connections: QuorumConnections
   readonly #addresses: VoterAddresses
@@ -114,7 +113,6 @@ export class QuorumDriver {
     const { env, crc32c, self, clusterId, cluster, times = QUORUM_TIMES } = options
     this.#options = options
     this.#machine = machine
-    this.#copies = copies
     this.#addresses = new VoterAddresses(env.clock, (voter) => this.#probe(voter))
     this.#encoder = new MetadataEncoder(crc32c)
     this.failed = new Promise((resolve) => {
@@ -176,7 +174,6 @@ export class QuorumDriver {
       logDirectory,
       crc32c,
       isFolded: cluster === null,
-      mend: () => copies.mend(),
       ...(segmentBytesMax === undefined ? {} : { segmentBytesMax }),
     })
     let driver: QuorumDriver | null = null
@@ -536,7 +533,7 @@ export class QuorumDriver {
       if (id !== null) this.#push(() => this.#adoptSnapshot(id))
     } catch (error) {
       this.#options.onProblem?.(`no snapshot of the metadata could be made: ${(error as Error).message}`)
-      this.#push(() => this.#copies.mend().then(() => null))
+      this.#push(() => this.#store.mend().then(() => null))
     }
   }
 

@@ -7,6 +7,7 @@
 import { LIMITS } from '../../base/config/limits.ts'
 import type { Crc32c } from '../../base/lib/crc32c.ts'
 import type { Disk, DiskFile } from '../../base/lib/env.ts'
+import { openToOverwrite } from '../../base/lib/files.ts'
 import { CHECKPOINT_COPIES, CHECKPOINT_SLOTS, checkpointPath } from './checkpoint.ts'
 import {
   encodeKey,
@@ -84,9 +85,11 @@ export class CheckpointWriter {
     const isBase = this.isBaseDue
     const slot = isBase ? (this.#slot + 1) % CHECKPOINT_SLOTS : this.#slot
     const start = isBase ? 0 : this.#end
-    const files = await Copies.open(disk, (copy) => checkpointPath(directory, shard, slot, copy))
+    const files = await Copies.open((copy) => {
+      const path = checkpointPath(directory, shard, slot, copy)
+      return isBase ? openToOverwrite(disk, path) : disk.open(path, 'write')
+    })
     try {
-      if (isBase) await files.each((file) => file.truncate(0))
       const body = new Body(files, start + PART_HEADER_BYTES, this.#options.checksum)
       await body.write(rows)
       const header = encodePartHeader(
@@ -131,11 +134,11 @@ export class CheckpointWriter {
 class Copies {
   readonly #files: readonly DiskFile[]
 
-  static async open(disk: Disk, pathOf: (copy: number) => string): Promise<Copies> {
+  static async open(openCopy: (copy: number) => Promise<DiskFile>): Promise<Copies> {
     const files: DiskFile[] = []
     const copies = new Copies(files)
     try {
-      for (let copy = 0; copy < CHECKPOINT_COPIES; copy++) files.push(await disk.open(pathOf(copy), 'write'))
+      for (let copy = 0; copy < CHECKPOINT_COPIES; copy++) files.push(await openCopy(copy))
     } catch (error) {
       await copies.each((file) => file.close())
       throw error

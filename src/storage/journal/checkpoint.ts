@@ -12,8 +12,11 @@
 // Invariant: a run's checkpoints count only once every shard of that run has one. A start that crashes earlier leaves
 // the previous run intact: its checkpoints in the other slots, its journals untouched.
 import type { Crc32c } from '../../base/lib/crc32c.ts'
-import type { Disk, DiskFile } from '../../base/lib/env.ts'
+import type { Disk, DiskError, DiskFile } from '../../base/lib/env.ts'
+import { isPresent } from '../../base/lib/files.ts'
 import { readAround } from '../../base/lib/read-around.ts'
+import { isUnreadable } from '../../base/lib/unreadable.ts'
+import { withFile } from '../../base/lib/with-file.ts'
 import {
   decodeBody,
   decodePartHeader,
@@ -98,15 +101,51 @@ export async function readCheckpoints(
 /** The last run that has begun a checkpoint in the directory; 0 if none has. */
 export async function lastCheckpointedRun(disk: Disk, directory: string, checksum: Crc32c): Promise<number> {
   let last = 0
-  for (const name of await disk.list(directory)) {
-    if (!SHARD_FILE.test(name) || !name.includes('.checkpoint-')) continue
-    const path = `${directory}/${name}`
-    const bytes = new Uint8Array(PART_HEADER_BYTES)
-    const file = await disk.open(path, 'read')
-    await readAround(file, bytes, 0).finally(() => file.close())
-    last = Math.max(last, decodePartHeader(bytes, path, checksum)?.runEpoch ?? 0)
+  for (const shard of await shardsOnDisk(disk, directory)) {
+    for (let slot = 0; slot < CHECKPOINT_SLOTS; slot++) {
+      const epochs = await readCopies(disk, directory, shard, slot, async (file) => {
+        const bytes = new Uint8Array(PART_HEADER_BYTES)
+        await readAround(file, bytes, 0)
+        return decodePartHeader(bytes, file.path, checksum)?.runEpoch ?? null
+      })
+      for (const { content } of epochs) last = Math.max(last, content ?? 0)
+    }
   }
   return last
+}
+
+/** A file of a slot. `content` is null if the file has nothing intact. */
+interface Copy<Content> {
+  readonly path: string
+  readonly content: Content | null
+  readonly error?: DiskError
+}
+
+/**
+ * Reads the files of a slot that exist. One that does not open is passed over only if the other has a content, because
+ * it may be all there is, and an operator may be able to bring it back.
+ */
+async function readCopies<Content>(
+  disk: Disk,
+  directory: string,
+  shard: number,
+  slot: number,
+  read: (file: DiskFile) => Promise<Content | null>,
+): Promise<Copy<Content>[]> {
+  const copies: Copy<Content>[] = []
+  for (let copy = 0; copy < CHECKPOINT_COPIES; copy++) {
+    const path = checkpointPath(directory, shard, slot, copy)
+    if (!(await isPresent(disk, path))) continue
+    try {
+      copies.push({ path, content: await withFile(disk, path, read) })
+    } catch (error) {
+      if (!isUnreadable(error)) throw error
+      copies.push({ path, content: null, error })
+    }
+  }
+  const error = copies.find((copy) => copy.error !== undefined)?.error
+  if (error !== undefined && copies.every(({ content }) => content === null)) throw error
+  return copies
 }
 
 /** A slot, as read from the more complete of its two files. */
@@ -126,24 +165,19 @@ async function readSlot(
   number: number,
   checksum: Crc32c,
 ): Promise<Slot | null> {
-  const files: Slot[] = []
-  const baseless: string[] = []
-  for (let copy = 0; copy < CHECKPOINT_COPIES; copy++) {
-    const path = checkpointPath(directory, shard, number, copy)
-    if (!(await disk.exists(path))) continue
-    const parts = await readParts(disk, path, checksum)
-    const last = parts.at(-1)?.header
-    if (last === undefined) baseless.push(path)
-    else files.push({ number, path, parts, last, corruptPath: null })
-  }
+  const copies = await readCopies(disk, directory, shard, number, (file) => readParts(file, checksum))
+  const files = copies.flatMap(({ path, content: parts }): Slot[] =>
+    parts === null ? [] : [{ number, path, parts, last: parts.at(-1)!.header, corruptPath: null }],
+  )
+  const baseless = copies.find(({ content }) => content === null)
   files.sort((a, b) => b.last.runEpoch - a.last.runEpoch || b.last.generation - a.last.generation)
   const [most, other] = files
   if (most === undefined) return null
   const isSameRun = other?.last.runEpoch === most.last.runEpoch
   const otherGeneration = isSameRun ? other.last.generation : most.parts[0]!.header.generation - 1
   // A crash can leave one file behind by the last part only.
-  const isCorrupt = otherGeneration < most.last.generation - 1
-  return { ...most, corruptPath: isCorrupt ? (other?.path ?? baseless[0] ?? null) : null }
+  const isCorrupt = otherGeneration < most.last.generation - 1 || baseless?.error !== undefined
+  return { ...most, corruptPath: isCorrupt ? (other?.path ?? baseless?.path ?? null) : null }
 }
 
 function checkpointIn(
@@ -181,15 +215,11 @@ function checkpointIn(
   }
 }
 
-async function readParts(disk: Disk, path: string, checksum: Crc32c): Promise<Part[]> {
-  const file = await disk.open(path, 'read')
-  try {
-    const parts: Part[] = []
-    for await (const part of partsIn(file, checksum)) parts.push(part)
-    return parts
-  } finally {
-    await file.close()
-  }
+/** Returns null if the file has no complete base. */
+async function readParts(file: DiskFile, checksum: Crc32c): Promise<Part[] | null> {
+  const parts: Part[] = []
+  for await (const part of partsIn(file, checksum)) parts.push(part)
+  return parts.length === 0 ? null : parts
 }
 
 /** Yields a file's base and the deltas that continue it, up to the first incomplete one. */

@@ -13,6 +13,8 @@ import type { Disk, DiskFile } from '../../base/lib/env.ts'
 import { forEachLimited } from '../../base/lib/limited.ts'
 import { isWithoutRoom } from '../../base/lib/patient-disk.ts'
 import { type EvictFile, settleFile } from '../../base/lib/settle-file.ts'
+import { isUnreadable } from '../../base/lib/unreadable.ts'
+import { withFile } from '../../base/lib/with-file.ts'
 import { journalPath, SHARD_FILE, shardsOnDisk } from './checkpoint.ts'
 import { type JournalPlace, MANIFEST_FILE, ManifestWriter } from './manifest.ts'
 import { WRITE_ALIGNMENT } from './write-format.ts'
@@ -186,12 +188,10 @@ export class JournalFiles {
 export async function settleLastRun(disk: Disk, directory: string, evictFile: EvictFile): Promise<void> {
   const names = (await disk.list(directory)).filter((name) => SHARD_FILE.test(name) || MANIFEST_FILE.test(name))
   await forEachLimited(names, FILES_AT_ONCE, async (name) => {
-    const file = await disk.open(`${directory}/${name}`, 'read')
-    try {
-      await settleFile(file, evictFile)
-    } finally {
-      await file.close()
-    }
+    await withFile(disk, `${directory}/${name}`, (file) => settleFile(file, evictFile)).catch((error) => {
+      // Recovery decides whether it can do without a manifest or a checkpoint's file.
+      if (!isUnreadable(error) || name.includes('.journal-')) throw error
+    })
   })
 }
 

@@ -15,7 +15,7 @@
 // too, and knows how far they were fsynced.
 import { checkedJson, parseCheckedJson } from '../../base/lib/checked-json.ts'
 import type { Disk } from '../../base/lib/env.ts'
-import { readSmallFile, replaceSmallFile } from '../../base/lib/files.ts'
+import { readSpareFile, replaceSmallFile } from '../../base/lib/files.ts'
 import { forEachLimited } from '../../base/lib/limited.ts'
 import { join } from '../../base/lib/paths.ts'
 import type { Uuid } from '../../base/model/uuid.ts'
@@ -133,7 +133,7 @@ function unseenRecords(directory: string): Error {
 /** Reads the first copy that is intact. A damaged one counts as missing. */
 async function read({ disk, paths }: IncarnationFiles): Promise<Content | null> {
   for (const directory of paths) {
-    const content = parseCheckedJson<Content>(await readSmallFile(disk, join(directory, FILE)))
+    const content = parseCheckedJson<Content>(await readSpareFile(disk, join(directory, FILE)))
     if (Array.isArray(content?.incarnations) && typeof content.isClean === 'boolean') return content as Content
   }
   return null

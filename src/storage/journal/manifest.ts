@@ -7,13 +7,16 @@
 // of the disk cannot take both a write and the proof of it.
 //
 // The file is overwritten in place, because a journal must be able to start and to shrink on a full disk. A torn or
-// damaged manifest counts as none, which loses nothing but these checks. Recovery warns of it.
+// damaged manifest counts as none, which loses nothing but these checks. Recovery warns of it, and the next
+// run replaces it with a new file.
 //
 // Invariant: the journal writes only to files that the durable manifest counts, and every file that it counts exists.
 import type { Crc32c } from '../../base/lib/crc32c.ts'
 import type { Disk } from '../../base/lib/env.ts'
+import { replaceSmallFile } from '../../base/lib/files.ts'
 import { getInt64Little, setInt64Little } from '../../base/lib/int64.ts'
-import { readAround } from '../../base/lib/read-around.ts'
+import { ifUnreadable } from '../../base/lib/unreadable.ts'
+import { withFile } from '../../base/lib/with-file.ts'
 import { journalPath, SHARD_FILE } from './checkpoint.ts'
 import { CorruptJournalError } from './corrupt-journal-error.ts'
 import { WRITE_ALIGNMENT } from './write-format.ts'
@@ -42,6 +45,7 @@ export interface JournalPlace {
 export class ManifestWriter {
   readonly #place: JournalPlace
   #durable: Manifest
+  #hasWritten = false
   /** It resolves when the last change has ended, well or not. */
   #changing: Promise<unknown> = Promise.resolve()
 
@@ -75,24 +79,31 @@ export class ManifestWriter {
     setInt64Little(view, 12, manifest.sealedSequence)
     view.setUint32(CHECKSUM_AT, checksum(bytes, 0, CHECKSUM_AT, 0), true)
 
-    const file = await disk.open(manifestPath(this.#place), 'write')
-    try {
-      await file.write(bytes, 0)
-      await file.sync()
-    } finally {
-      await file.close()
+    const path = manifestPath(this.#place)
+    const isSound = this.#hasWritten || (await isManifestReadable(this.#place))
+    const file = isSound ? await disk.open(path, 'write').catch(ifUnreadable(null)) : null
+    if (file === null) await replaceSmallFile(disk, path, bytes)
+    else {
+      try {
+        await file.write(bytes, 0)
+        await file.sync()
+      } finally {
+        await file.close()
+      }
     }
+    this.#hasWritten = true
     this.#durable = manifest
   }
 }
 
-/** Creates a manifest of no run if the shard has none. The caller fsyncs the directory. */
+/** Creates a manifest of no run if the shard has none. */
 export async function ensureManifest(place: JournalPlace): Promise<void> {
   if (!(await hasManifest(place))) await new ManifestWriter(place, 0, 0).change({})
 }
 
+/** A manifest that cannot be read counts too. */
 export async function hasManifest(place: JournalPlace): Promise<boolean> {
-  return (await place.disk.sizeOf(manifestPath(place))) >= MANIFEST_BYTES
+  return (await place.disk.sizeOf(manifestPath(place)).catch(ifUnreadable(MANIFEST_BYTES))) >= MANIFEST_BYTES
 }
 
 /** A run's journal must have these files, and must reach this seal. */
@@ -141,12 +152,8 @@ export function manifestPath({ directory, shard }: JournalPlace): string {
 async function readManifest(place: JournalPlace): Promise<Manifest | null> {
   if (!(await hasManifest(place))) return null
   const bytes = new Uint8Array(MANIFEST_BYTES)
-  const file = await place.disk.open(manifestPath(place), 'read')
-  try {
-    await readAround(file, bytes, 0)
-  } finally {
-    await file.close()
-  }
+  const read = await withFile(place.disk, manifestPath(place), (file) => file.read(bytes, 0)).catch(ifUnreadable(0))
+  if (read < MANIFEST_BYTES) return null
 
   const view = new DataView(bytes.buffer)
   if (view.getUint32(CHECKSUM_AT, true) !== place.checksum(bytes, 0, CHECKSUM_AT, 0)) return null

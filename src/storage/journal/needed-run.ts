@@ -5,7 +5,7 @@
 // drained everything.
 import { checkedJson, parseCheckedJson } from '../../base/lib/checked-json.ts'
 import type { Disk } from '../../base/lib/env.ts'
-import { readSmallFile, replaceSmallFile } from '../../base/lib/files.ts'
+import { isPresent, readSpareFile, replaceSmallFile } from '../../base/lib/files.ts'
 import { join } from '../../base/lib/paths.ts'
 import type { Checkpoint } from './checkpoint.ts'
 import { CorruptJournalError } from './corrupt-journal-error.ts'
@@ -17,7 +17,7 @@ export function storeNeededRun(disk: Disk, directory: string, runEpoch: number):
 }
 
 export function hasNeededRun(disk: Disk, directory: string): Promise<boolean> {
-  return disk.exists(join(directory, FILE))
+  return isPresent(disk, join(directory, FILE))
 }
 
 /** The caller fsyncs the directory. */
@@ -39,7 +39,7 @@ export async function requireNeededRun(
 
 /** Resolves to 0 if the directory needs no run. A damaged file still says that it needs one, the first or a later. */
 export async function readNeededRun(disk: Disk, directory: string): Promise<number> {
-  const text = await readSmallFile(disk, join(directory, FILE))
+  const text = await readSpareFile(disk, join(directory, FILE))
   if (text === null) return 0
   const runEpoch = parseCheckedJson<{ runEpoch: number }>(text)?.runEpoch
   return Number.isSafeInteger(runEpoch) ? runEpoch! : 1

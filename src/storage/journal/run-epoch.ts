@@ -1,7 +1,7 @@
 // Counts the starts of a data directory. Journal writes and checkpoints carry the number, so that an earlier run's
 // leftovers in a reused file are never taken for this run's.
 import type { Disk } from '../../base/lib/env.ts'
-import { readSmallFile, replaceSmallFile } from '../../base/lib/files.ts'
+import { readSpareFile, replaceSmallFile } from '../../base/lib/files.ts'
 import { join } from '../../base/lib/paths.ts'
 
 const FILE = 'millrace.run'
@@ -18,6 +18,6 @@ export async function nextRunEpoch(disk: Disk, directory: string, lastCheckpoint
 
 /** Resolves to the epoch of the last run, or to 0 if the file is missing or damaged. */
 async function readRunEpoch(disk: Disk, directory: string): Promise<number> {
-  const text = (await readSmallFile(disk, join(directory, FILE)))?.trim() ?? ''
+  const text = (await readSpareFile(disk, join(directory, FILE)))?.trim() ?? ''
   return /^\d{1,9}$/.test(text) ? Number(text) : 0
 }

@@ -252,6 +252,47 @@ describe('a file with a copy', () => {
     }
   })
 
+  /** The file's first block can be neither read nor written in part, for as long as the file is the same. */
+  function spoil(disk: FakeDisk, path: string): void {
+    const inode = disk.names.get(path)
+    const isSpoilt = (other: string) => other === path && disk.names.get(path) === inode
+    disk.isUnreadable = isSpoilt
+    disk.fault = (operation, other) => (operation === 'write' && isSpoilt(other) ? 'EIO' : null)
+  }
+
+  test('is replaced by a new file if it has a bad block', async () => {
+    const whole = await written()
+    for (const path of [...whole.names.keys()].filter((each) => /(\.log|quorum-state)(\.copy)?$/.test(each))) {
+      const disk = whole.afterProcessKill()
+      spoil(disk, path)
+      const node = await start(disk, 1, 300)
+      expect(node.names(), path).toEqual(NAMES)
+      expect(disk.isUnreadable!(path, 0, 1), path).toBe(false)
+    }
+  })
+
+  test('is replaced while the node runs, and the log goes on in the new file', async () => {
+    const disk = new FakeDisk()
+    const { raft, append } = await start(disk)
+    await append([topicRecord('a', 0)])
+    spoil(disk, LOG)
+    const replica = { id: 2, directoryId: uuid(2) }
+    await raft.handle({ type: 'fetch', epoch: 1, replica, offset: 0, lastEpoch: 0, highWatermark: 0, waitMs: 0 })
+    await append([topicRecord('b', 1)])
+    await raft.close()
+    dropCopies(disk)
+    expect((await start(disk)).names()).toEqual(['a', 'b'])
+  })
+
+  test('stays if it does not open and has more than its copy', async () => {
+    const disk = await written()
+    disk.setBytes(`${LOG}.copy`, new Uint8Array())
+    disk.fault = (operation, path) => (operation === 'open' && path === LOG ? 'EACCES' : null)
+    await expect(start(disk, 1, 300)).rejects.toThrow('EACCES')
+    disk.fault = null
+    expect((await start(disk, 1, 300)).names()).toEqual(NAMES)
+  })
+
   test('is believed if another release has written to it, or has removed it after a snapshot', async () => {
     const disk = await written()
     const stale = [...disk.names]
@@ -359,7 +400,7 @@ test('a start that fails leaves no file open, whatever it fails at', async () =>
     let left = failures
     disk.fault = () => (left-- === 0 ? 'EIO' : null)
     const node = await start(disk).catch(() => null)
-    isThere = node !== null
+    isThere = left >= 0
     await node?.raft.close()
     if (!isThere) failures++
     expect(disk.files.filter(({ isClosed }) => !isClosed).map(({ path }) => path)).toEqual([])

@@ -1,5 +1,5 @@
 // A real broker that has lost one of its own files has every record, names what it may lack, or refuses to start.
-import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -48,6 +48,39 @@ function flipLastBit(name: string): void {
 async function checkLog(): Promise<string> {
   return (await run(millraceCommand(['log', 'check', directory]))).stdout
 }
+
+/** A link to itself fails `stat` and `open`, even for root. */
+function makeUnreadable(pattern: RegExp): void {
+  const names = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((name) => pattern.test(name))
+  for (const path of names.map((name) => join(directory, name))) {
+    rmSync(path)
+    symlinkSync(path, path)
+  }
+}
+
+test.for([
+  ['originals', 'kill', /^meta\.properties|manifest|checkpoint-[01]$|^__.*(\.log|state|metadata)$|last-run|format/],
+  ['copies', 'kill', /identity|checkpoint-[23]$|\.copy$|incarnations|log-dirs/],
+  ['markers', 'stop', /^(millrace\.|\.kafka|.*-offset-checkpoint)/],
+] as const)(
+  'it starts and has every record when the %s cannot be opened, and replaces them',
+  async ([, end, files]) => {
+    await runOnce('stop')
+    await runOnce(end)
+    makeUnreadable(files)
+    expect([await runOnce('kill'), await runOnce('stop')]).toEqual([2, 3])
+    const left = readdirSync(directory, { recursive: true, withFileTypes: true }).filter((each) =>
+      each.isSymbolicLink(),
+    )
+    expect(left.map(({ name }) => name)).toEqual([])
+  },
+)
+
+test('it names the error, and replaces nothing, if neither a file nor its copy can be opened', async () => {
+  await runOnce('kill')
+  makeUnreadable(/checkpoint-\d$/)
+  await expect(runOnce('stop')).rejects.toThrow(/checkpoint-\d: ELOOP/)
+})
 
 test('a damaged manifest is named by the check and by the start', async () => {
   await runOnce('kill')

@@ -9,9 +9,11 @@
 import { assert } from '../../../base/lib/assert.ts'
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
 import type { Disk, DiskFile } from '../../../base/lib/env.ts'
-import { replaceSmallFile } from '../../../base/lib/files.ts'
+import { readSpareFile, replaceSmallFile } from '../../../base/lib/files.ts'
 import { dirname, join } from '../../../base/lib/paths.ts'
 import { readAround } from '../../../base/lib/read-around.ts'
+import { ifUnreadable } from '../../../base/lib/unreadable.ts'
+import { withFile } from '../../../base/lib/with-file.ts'
 import { METADATA_PARTITION, METADATA_TOPIC } from '../../../base/model/ids.ts'
 import { METADATA_TOPIC_ID } from '../../../base/model/uuid.ts'
 import { batchBytes, batchLastOffset, batchLeaderEpoch } from '../../../base/wire/record-batch.ts'
@@ -39,8 +41,6 @@ export interface MetadataLogOptions {
   /** The end of the snapshot, or 0. Batches below it are validated but not handed over, and may be missing. */
   readonly replayFrom: number
   readonly segmentBytesMax?: number
-  /** Called when a read has found damage. The read is repeated afterwards. */
-  readonly mend?: () => Promise<void>
 }
 
 /** Returns the directory of the log and of quorum-state. */
@@ -59,7 +59,8 @@ export class MetadataLog {
   private readonly disk: Disk
   private readonly crc32c: Crc32c
   private readonly segmentBytesMax: number
-  private readonly mend: MetadataLogOptions['mend']
+  /** Called when a read has found damage. The read is repeated afterwards. */
+  mend: () => Promise<void> = () => Promise.resolve()
   private readonly position: ScanState
   readonly epochs = new LeaderEpochs()
   /**
@@ -82,7 +83,6 @@ export class MetadataLog {
     this.position = { nextOffset: 0, lastEpoch: 0, epochMax: options.epochMax }
     this.replayFrom = options.replayFrom
     this.crc32c = options.crc32c
-    this.mend = options.mend
     this.segmentBytesMax = options.segmentBytesMax ?? SEGMENT_BYTES_MAX
     this.together = new WrittenTogether(options.disk, this.directory, options.crc32c)
   }
@@ -158,7 +158,7 @@ export class MetadataLog {
     const { from, to } = segment.stretchFrom(offset, bytesMax)
     const bytes = new Uint8Array(to - from)
     if (await this.readIntact(segment, bytes, from, offset)) return bytes
-    await this.mend?.()
+    await this.mend()
     if (await this.readIntact(segment, bytes, from, offset)) return bytes
     throw new CorruptLogError(
       this.pathOf(segment.baseOffset),
@@ -174,10 +174,7 @@ export class MetadataLog {
       const reading = readAround(this.file!, bytes, from)
       this.reading = reading.catch(() => undefined)
       await reading
-    } else if (await this.disk.exists(path)) {
-      const file = await this.disk.open(path, 'read')
-      await readAround(file, bytes, from).finally(() => file.close())
-    }
+    } else await withFile(this.disk, path, (file) => readAround(file, bytes, from)).catch(ifUnreadable(0))
     return areConsecutiveBatches(bytes, offset, this.crc32c)
   }
 
@@ -231,6 +228,14 @@ export class MetadataLog {
     this.epochs.truncateBefore(this.startOffset)
   }
 
+  /** Lets `replace` give the segments new files. Everything must be fsynced, and nothing is written meanwhile. */
+  async whileClosed(replace: () => Promise<void>): Promise<void> {
+    await this.closeFile(this.file)
+    this.file = null
+    await replace()
+    this.file = await this.disk.open(this.pathOf(this.newest.baseOffset), 'write')
+  }
+
   async close(): Promise<void> {
     await this.closeFile(this.file)
     this.file = null
@@ -242,7 +247,7 @@ export class MetadataLog {
     await disk.makeDirectory(directory)
     await disk.syncDirectory(dirname(directory))
     const path = join(directory, 'partition.metadata')
-    if (await disk.exists(path)) return
+    if ((await readSpareFile(disk, path))?.includes(METADATA_TOPIC_ID)) return
     await replaceSmallFile(disk, path, `version: 0\ntopic_id: ${METADATA_TOPIC_ID}\n`)
   }
 

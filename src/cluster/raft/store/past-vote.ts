@@ -3,13 +3,13 @@
 // A snapshot has only the last voter set, and a node that had forgotten its removal would join again by itself. So the
 // file is brought up to date before each snapshot. It goes with the directory, so a node that is formatted anew joins.
 import type { Disk } from '../../../base/lib/env.ts'
-import { replaceSmallFile } from '../../../base/lib/files.ts'
+import { isPresent, replaceSmallFile } from '../../../base/lib/files.ts'
 import { join } from '../../../base/lib/paths.ts'
 
 const PAST_VOTE = 'was-voter'
 
 export function hasPastVote(disk: Disk, directory: string): Promise<boolean> {
-  return disk.exists(join(directory, PAST_VOTE))
+  return isPresent(disk, join(directory, PAST_VOTE))
 }
 
 export async function storePastVote(disk: Disk, directory: string, hadVote: boolean): Promise<void> {

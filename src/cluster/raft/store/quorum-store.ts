@@ -30,8 +30,8 @@ export interface QuorumStoreOptions extends LogWriterEvents {
   readonly env: Env
   readonly crc32c: Crc32c
   readonly nodeId: number
-  /** Mends the files that differ from their copies. */
-  mend(): Promise<void>
+  /** Mends the files that differ from their copies, and resolves to whether there were any. */
+  mend(): Promise<boolean>
   onCommitted(batch: MetadataBatch): void
   onSnapshot(snapshot: MetadataSnapshot): unknown
 }
@@ -59,6 +59,7 @@ export class QuorumStore {
     const { disk } = options.env
     this.#options = options
     this.log = log
+    log.mend = () => this.mend()
     this.writer = new LogWriter(log, options)
     this.#control = new ControlEncoder(options.crc32c)
     this.#handover = new Handover(log, this.#decoder, snapshot === null ? 0 : snapshot.offset + 1, options.onCommitted)
@@ -125,12 +126,20 @@ export class QuorumStore {
     this.#lastRead = null
   }
 
+  /** A mended file is a new one, so nothing may go on using the old one. */
+  async mend(): Promise<void> {
+    await this.writer.idle()
+    await this.log.whileClosed(async () => {
+      if (await this.#options.mend()) await this.#served.close()
+    })
+  }
+
   // ---- Snapshots
 
   async readSnapshot({ request, base }: Effect<'respond-with-snapshot'>): Promise<FetchSnapshotResponse> {
     const { id, position, bytesMax } = request
     // A follower rejects a damaged snapshot, and asks for it again from its beginning.
-    if (position === 0) await this.#options.mend()
+    if (position === 0) await this.mend()
     const piece = await this.#served.read(id, position, bytesMax)
     const response = { type: 'fetch-snapshot', ...base, id, position } as const
     if (typeof piece === 'number') return { ...response, error: piece, size: 0, bytes: new Uint8Array() }

@@ -3,8 +3,11 @@
 // The control thread runs it at the start, and so do commands that inspect a stopped node.
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
 import type { Disk } from '../../../base/lib/env.ts'
+import { isPresent } from '../../../base/lib/files.ts'
 import { join } from '../../../base/lib/paths.ts'
 import { type EvictFile, settleFile } from '../../../base/lib/settle-file.ts'
+import { ifUnreadable } from '../../../base/lib/unreadable.ts'
+import { withFile } from '../../../base/lib/with-file.ts'
 import { batchBaseOffset } from '../../../base/wire/record-batch.ts'
 import type { MetadataBatch } from '../../metadata/image.ts'
 import type { MetadataSnapshot } from '../../metadata/snapshot-difference.ts'
@@ -28,8 +31,6 @@ export interface MetadataRecoveryOptions {
   readonly segmentBytesMax?: number
   /** The batches may have `repeats`. */
   readonly isFolded?: boolean
-  /** See `MetadataLogOptions`. */
-  readonly mend?: () => Promise<void>
 }
 
 export interface FoundBatch {
@@ -72,12 +73,8 @@ export async function settleMetadataLog(disk: Disk, logDirectory: string, evictF
   const names = (await disk.exists(directory)) ? await disk.list(directory) : []
   const newest = names.findLast((name) => /^\d{20}\.log$/.test(name))
   if (newest === undefined) return
-  const file = await disk.open(join(directory, newest), 'read')
-  try {
-    await settleFile(file, evictFile)
-  } finally {
-    await file.close()
-  }
+  // A segment that does not open is mended from its copy, or stops recovery.
+  await withFile(disk, join(directory, newest), (file) => settleFile(file, evictFile)).catch(ifUnreadable(undefined))
 }
 
 export async function recoverMetadata(options: MetadataRecoveryOptions): Promise<RecoveredMetadata> {
@@ -89,8 +86,8 @@ export async function recoverMetadata(options: MetadataRecoveryOptions): Promise
   const snapshot = await readLatestSnapshot(disk, directory, crc32c, decoder)
   const firstVoters = decoder.voterSets.splice(0).at(-1)?.voters ?? null
   const { records, voters: formattedVoters } = await readFormatSnapshot(disk, logDirectory, crc32c)
-  const isFormatted = records.length > 0 || (await disk.exists(join(logDirectory, BOOTSTRAP_CHECKPOINT)))
-  const isMarkedSingle = isFormatted && (await disk.exists(join(directory, SINGLE_NODE)))
+  const isFormatted = records.length > 0 || (await isPresent(disk, join(logDirectory, BOOTSTRAP_CHECKPOINT)))
+  const isMarkedSingle = isFormatted && (await isPresent(disk, join(directory, SINGLE_NODE)))
   const batches: FoundBatch[] = []
   const log = await MetadataLog.open(
     {

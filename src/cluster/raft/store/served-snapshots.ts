@@ -2,6 +2,7 @@
 // its file is open. Control thread.
 import type { Disk, DiskFile } from '../../../base/lib/env.ts'
 import { join } from '../../../base/lib/paths.ts'
+import { readAround } from '../../../base/lib/read-around.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { SnapshotId } from '../machine/snapshot-id.ts'
 import { snapshotName } from './snapshot.ts'
@@ -40,7 +41,7 @@ export class ServedSnapshots {
     const { file, size } = snapshot
     if (position < 0 || position >= size) return ErrorCode.PositionOutOfRange
     const bytes = new Uint8Array(Math.min(size - position, Math.max(1, bytesMax), PIECE_BYTES_MAX))
-    await file.read(bytes, position)
+    await readAround(file, bytes, position)
     return { size, bytes }
   }
 

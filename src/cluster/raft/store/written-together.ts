@@ -7,6 +7,7 @@
 // Invariant: the file is durable before the first of those batches is written. It says nothing of later writes.
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
 import type { Disk, DiskFile } from '../../../base/lib/env.ts'
+import { readSpareFile, replaceSmallFile } from '../../../base/lib/files.ts'
 import { join } from '../../../base/lib/paths.ts'
 
 const NAME = 'written-together'
@@ -15,7 +16,6 @@ const NAME = 'written-together'
  * none.
  */
 const LINE = /^(\d{16}) (\d{16}) ([0-9a-f]{8})\n$/
-const LINE_BYTES = 43
 const OFFSETS_BYTES = 33
 
 export interface OffsetRange {
@@ -40,12 +40,9 @@ export class WrittenTogether {
   /** Reads the range at a start. An unreadable line was not durable, so nothing was written after it. */
   async read(): Promise<OffsetRange | null> {
     const path = join(this.#directory, NAME)
-    if (!(await this.#disk.exists(path))) return null
-    this.#file = await this.#disk.open(path, 'write')
-    const bytes = new Uint8Array(LINE_BYTES)
-    await this.#file.read(bytes, 0)
-    const [, from, to, crc] = LINE.exec(new TextDecoder().decode(bytes)) ?? []
-    if (crc === undefined || Number.parseInt(crc, 16) !== this.#crcOf(bytes)) return null
+    const line = (await readSpareFile(this.#disk, path)) ?? ''
+    const [, from, to, crc] = LINE.exec(line) ?? []
+    if (crc === undefined || Number.parseInt(crc, 16) !== this.#crcOf(new TextEncoder().encode(line))) return null
     this.#range = { from: Number(from), to: Number(to) }
     return this.#range
   }
@@ -65,14 +62,18 @@ export class WrittenTogether {
   }
 
   async #write({ from, to }: OffsetRange): Promise<void> {
-    const isNew = this.#file === null
-    this.#file ??= await this.#disk.open(join(this.#directory, NAME), 'write')
     const offsets = `${String(from).padStart(16, '0')} ${String(to).padStart(16, '0')}`
-    const bytes = new TextEncoder().encode(`${offsets} ${'0'.repeat(8)}\n`)
-    const crc = this.#crcOf(bytes).toString(16).padStart(8, '0')
-    await this.#file.write(new TextEncoder().encode(`${offsets} ${crc}\n`), 0)
-    await this.#file.sync()
-    if (isNew) await this.#disk.syncDirectory(this.#directory)
+    const crc = this.#crcOf(new TextEncoder().encode(offsets)).toString(16).padStart(8, '0')
+    const line = `${offsets} ${crc}\n`
+    if (this.#file !== null) {
+      await this.#file.write(new TextEncoder().encode(line), 0)
+      await this.#file.sync()
+      return
+    }
+    // Each run begins with a new file, since the old one may be damaged.
+    const path = join(this.#directory, NAME)
+    await replaceSmallFile(this.#disk, path, line)
+    this.#file = await this.#disk.open(path, 'write')
   }
 
   #crcOf(line: Uint8Array): number {

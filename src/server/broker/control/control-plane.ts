@@ -16,6 +16,7 @@
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
 import type { Env } from '../../../base/lib/env.ts'
 import { nextTurn } from '../../../base/lib/timers.ts'
+import { isUnreadable } from '../../../base/lib/unreadable.ts'
 import { NO_BROKER } from '../../../base/model/ids.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import { randomUuid } from '../../../base/model/uuid.ts'
@@ -258,7 +259,7 @@ export class ControlPlane {
     if (!hasBegun) {
       this.#firstRecords = await firstRecords(env.disk, logDirectory, crc32c).catch((error) => {
         // The log has these records already.
-        if (!(error instanceof CorruptLogError) || outline.features.size === 0) throw error
+        if (!(error instanceof CorruptLogError || isUnreadable(error)) || outline.features.size === 0) throw error
         this.#options.onProblem?.(`${error.message}. This node does without the file`)
         return []
       })

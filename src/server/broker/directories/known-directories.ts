@@ -6,7 +6,7 @@
 //
 // Owner: the control thread, at a start.
 import { type Disk, DiskError } from '../../../base/lib/env.ts'
-import { readSmallFile, replaceSmallFile } from '../../../base/lib/files.ts'
+import { readSpareFile, replaceSmallFile } from '../../../base/lib/files.ts'
 import { missingMountOf } from '../../../base/lib/mounts.ts'
 import { join } from '../../../base/lib/paths.ts'
 import { isSameValue } from '../../../base/lib/same-value.ts'
@@ -38,7 +38,7 @@ export class KnownDirectories {
       })
       if (directory !== null) formatted.push(directory)
     }
-    const text = await readSmallFile(disk, join(paths[0]!, FILE))
+    const text = await readSpareFile(disk, join(paths[0]!, FILE))
     const known = text?.split('\n').filter((line) => line !== '') ?? (isNewNode ? [] : null)
     return new KnownDirectories(disk, paths[0]!, known, formatted)
   }

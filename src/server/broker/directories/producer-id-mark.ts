@@ -9,7 +9,7 @@
 //            cluster/controller/producer-ids.ts handles that case.
 
 import type { Disk } from '../../../base/lib/env.ts'
-import { readSmallFile, replaceSmallFile } from '../../../base/lib/files.ts'
+import { readSpareFile, replaceSmallFile } from '../../../base/lib/files.ts'
 import { join } from '../../../base/lib/paths.ts'
 import { PRODUCER_ID_GAP } from '../../../cluster/controller/producer-ids.ts'
 import { readCleanShutdown } from '../../../storage/shard-storage/checkpoint/clean-shutdown.ts'
@@ -27,7 +27,7 @@ export class ProducerIdMark {
   /** `endOffset` is the end of the metadata log as the start found it. */
   static async open(disk: Disk, logDirectory: string, endOffset: number): Promise<ProducerIdMark> {
     const path = join(logDirectory, FILE)
-    const text = await readSmallFile(disk, path)
+    const text = await readSpareFile(disk, path)
     if (text !== null && /^\d{1,15}\n$/.test(text)) return new ProducerIdMark(disk, path, Number(text))
     const mark = new ProducerIdMark(disk, path, 0)
     // Apache Kafka and earlier releases leave no mark. The broker epoch of their clean shutdown is an offset that the

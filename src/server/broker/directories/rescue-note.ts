@@ -1,7 +1,7 @@
 // The file with which `millrace cluster rescue` tells the controller's next term that the other controllers are
 // permanently lost. cluster/controller/bootstrap.ts acts on it.
 import type { Disk } from '../../../base/lib/env.ts'
-import { replaceSmallFile } from '../../../base/lib/files.ts'
+import { isPresent, replaceSmallFile } from '../../../base/lib/files.ts'
 import { join } from '../../../base/lib/paths.ts'
 
 const FILE = 'millrace.rescued'
@@ -11,7 +11,7 @@ export function writeRescueNote(disk: Disk, logDirectory: string): Promise<void>
 }
 
 export function hasRescueNote(disk: Disk, logDirectory: string): Promise<boolean> {
-  return disk.exists(join(logDirectory, FILE))
+  return isPresent(disk, join(logDirectory, FILE))
 }
 
 /** Called when the first records of the next term are committed. */

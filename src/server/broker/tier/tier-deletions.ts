@@ -6,7 +6,7 @@
 import type { Settings } from '../../../base/config/settings.ts'
 import { defaultFolder, isTrue, TIER_FOLDER, TIERED } from '../../../base/config/tier/topic-tiering.ts'
 import type { Env } from '../../../base/lib/env.ts'
-import { readSmallFile, replaceSmallFile } from '../../../base/lib/files.ts'
+import { readSpareFile, replaceSmallFile } from '../../../base/lib/files.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import type { AnyMetadataRecord } from '../../../base/wire/metadata-record.ts'
 import { RESOURCE_TOPIC } from '../../../cluster/metadata/configs.ts'
@@ -52,7 +52,7 @@ export class TierDeletions {
   /** `deleted` has the deletions that this start has replayed. */
   async open(deleted: ReadonlySet<string>): Promise<void> {
     const { env, image } = this.#options
-    const text = await readSmallFile(env.disk, this.#path, FILE_BYTES_MAX)
+    const text = await readSpareFile(env.disk, this.#path, FILE_BYTES_MAX)
     try {
       this.#known = new Map(JSON.parse(text ?? '[]'))
     } catch {

@@ -6,7 +6,7 @@
 //
 // Thread: control. While a broker runs, neither marker file exists.
 import type { Disk } from '../../../base/lib/env.ts'
-import { readSmallFile, replaceSmallFile } from '../../../base/lib/files.ts'
+import { isPresent, readSpareFile, replaceSmallFile } from '../../../base/lib/files.ts'
 import { join } from '../../../base/lib/paths.ts'
 import { type PartitionOffset, readOffsets, writeOffsets } from '../disk/offset-checkpoint.ts'
 
@@ -21,7 +21,7 @@ export async function removeCleanShutdown(disk: Disk, directory: string): Promis
   let isRemoved = false
   for (const name of [CLEAN_SHUTDOWN, CLEAN_WITH_JOURNALS]) {
     const path = join(directory, name)
-    if (!(await disk.exists(path))) continue
+    if (!(await isPresent(disk, path))) continue
     await disk.remove(path)
     isRemoved = true
   }
@@ -50,8 +50,8 @@ export async function writeCleanStop(disk: Disk, directory: string, brokerEpoch:
 export async function readCleanShutdown(disk: Disk, directory: string): Promise<number | null> {
   // Kafka's file comes first, because Kafka may have run after millrace.
   const text =
-    (await readSmallFile(disk, join(directory, CLEAN_SHUTDOWN))) ??
-    (await readSmallFile(disk, join(directory, CLEAN_WITH_JOURNALS)))
+    (await readSpareFile(disk, join(directory, CLEAN_SHUTDOWN))) ??
+    (await readSpareFile(disk, join(directory, CLEAN_WITH_JOURNALS)))
   if (text === null) return null
   try {
     const { brokerEpoch } = JSON.parse(text) as { brokerEpoch?: unknown }

@@ -4,7 +4,7 @@
 // Thread: control. Formats 1 to 4 have no such file. The changelog gives the format of each release.
 import { checkedJson, parseCheckedJson } from '../../../base/lib/checked-json.ts'
 import type { Disk } from '../../../base/lib/env.ts'
-import { readSmallFile, replaceSmallFile } from '../../../base/lib/files.ts'
+import { readSpareFile, replaceSmallFile } from '../../../base/lib/files.ts'
 import { join } from '../../../base/lib/paths.ts'
 
 export const FORMAT_VERSION = 5
@@ -15,7 +15,7 @@ const FILE = 'millrace.format'
  * directory.
  */
 export async function requireKnownFormat(disk: Disk, directory: string): Promise<number> {
-  const stored = parseCheckedJson<{ format: number }>(await readSmallFile(disk, join(directory, FILE)))
+  const stored = parseCheckedJson<{ format: number }>(await readSpareFile(disk, join(directory, FILE)))
   const version = Number.isInteger(stored?.format) ? stored!.format! : 0
   if (version <= FORMAT_VERSION) return version
   throw new Error(

@@ -6,7 +6,7 @@
 // The file has topic names and no ids. So a line counts only while the partition's directory belongs to the current
 // topic of that name, and a deleted partition's line is removed before its directory.
 import { type Disk, DiskError } from '../../../base/lib/env.ts'
-import { readSmallFile, replaceSmallFile } from '../../../base/lib/files.ts'
+import { readSpareFile, replaceSmallFile } from '../../../base/lib/files.ts'
 import { forEachLimited } from '../../../base/lib/limited.ts'
 import { dirname } from '../../../base/lib/paths.ts'
 import { topicIdIn } from './renamed-directories.ts'
@@ -105,7 +105,7 @@ export function partitionOffsetsOf(offsets: ReadonlyMap<string, number>): Partit
 
 /** Reads the offsets by `topic partition`. The map is empty if the file does not exist. */
 export async function readOffsets(disk: Disk, path: string): Promise<Map<string, number>> {
-  return decode(path, (await readSmallFile(disk, path, BYTES_MAX)) ?? '')
+  return decode(path, (await readSpareFile(disk, path, BYTES_MAX)) ?? '')
 }
 
 /** Resolves when the file is durable. */

@@ -13,7 +13,7 @@
 //
 // Thread: control.
 import type { Disk } from '../../../base/lib/env.ts'
-import { readSmallFile, replaceSmallFile } from '../../../base/lib/files.ts'
+import { readSpareFile, replaceSmallFile } from '../../../base/lib/files.ts'
 import { join } from '../../../base/lib/paths.ts'
 import { NO_EPOCH } from '../../../base/model/ids.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
@@ -93,7 +93,7 @@ export async function announceToLastRun(disk: Disk, directory: string, incarnati
  * record the later incarnations.
  */
 async function readRecord(disk: Disk, directory: string): Promise<RunRecord | null> {
-  const record = parse(await readSmallFile(disk, join(directory, FILE)))
+  const record = parse(await readSpareFile(disk, join(directory, FILE)))
   const cleanEpoch = await readCleanShutdown(disk, directory)
   if (cleanEpoch === null) return record
   const idleRuns = record?.brokerEpoch === cleanEpoch ? (record.idleRuns ?? []) : []

@@ -1,12 +1,13 @@
 // Keeps a copy of `meta.properties`. Kafka's format has no checksum, and with one wrong character in the directory id a
 // node would take itself for one with a new disk.
 //
-// Apache Kafka and operators may rewrite the file. So it counts as damaged only if it is missing, is malformed, or
-// differs from the copy in a single character, as after a flipped bit.
+// Apache Kafka and operators may rewrite the file. So it counts as damaged only if it is missing, unreadable or
+// malformed, or differs from the copy in a single character, as after a flipped bit.
 import { checkedJson, parseCheckedJson } from '../../../../base/lib/checked-json.ts'
 import { type Disk, DiskError } from '../../../../base/lib/env.ts'
-import { readSmallFile, replaceSmallFile } from '../../../../base/lib/files.ts'
+import { readSmallFile, readSpareFile, replaceSmallFile } from '../../../../base/lib/files.ts'
 import { join } from '../../../../base/lib/paths.ts'
+import { isUnreadable } from '../../../../base/lib/unreadable.ts'
 import { LogDirectoryError, META_PROPERTIES, readLogDirectory } from '../log-directory.ts'
 
 const FILE = 'millrace.identity'
@@ -42,11 +43,11 @@ export async function mendIdentities(
 async function mendIdentity(disk: Disk, directory: string, nodeId: number | null): Promise<boolean> {
   const path = join(directory, META_PROPERTIES)
   const copy = await readCopy(disk, directory)
-  const text = await readSmallFile(disk, path)
+  const text = await readSpareFile(disk, path)
   if (copy === null || text === copy) return false
 
   const found = await readLogDirectory(disk, directory).catch((error) => {
-    if (error instanceof LogDirectoryError) return null
+    if (error instanceof LogDirectoryError || isUnreadable(error)) return null
     throw error
   })
   const isRenumbered = found !== null && found.nodeId === nodeId && !copy.includes(`node.id=${nodeId}\n`)
@@ -56,7 +57,7 @@ async function mendIdentity(disk: Disk, directory: string, nodeId: number | null
 }
 
 async function readCopy(disk: Disk, directory: string): Promise<string | null> {
-  const text = parseCheckedJson<{ text: string }>(await readSmallFile(disk, join(directory, FILE)))?.text
+  const text = parseCheckedJson<{ text: string }>(await readSpareFile(disk, join(directory, FILE)))?.text
   return typeof text === 'string' ? text : null
 }
 

@@ -1,14 +1,16 @@
 // Repairs the files of the metadata log from their copies (copying-disk.ts), and the copies from their originals.
 //
 // Apache Kafka and earlier releases keep no copies, so one may be stale. It is believed only where it is intact for
-// longer than its original. The disk here is the plain one. Nothing may be truncated or removed meanwhile.
+// longer than its original. The disk here is the plain one. A file is mended by a new file and a rename, so nothing may
+// be written, truncated or removed meanwhile.
 
 import type { Crc32c } from '../../../../base/lib/crc32c.ts'
-import type { Disk } from '../../../../base/lib/env.ts'
-import { readSmallFile, replaceSmallFile } from '../../../../base/lib/files.ts'
+import type { Disk, DiskFile } from '../../../../base/lib/env.ts'
+import { isPresent, readSpareFile, replaceFile, replaceSmallFile } from '../../../../base/lib/files.ts'
 import { join } from '../../../../base/lib/paths.ts'
 import { isWithoutRoom } from '../../../../base/lib/patient-disk.ts'
 import { readAround } from '../../../../base/lib/read-around.ts'
+import { ifUnreadable } from '../../../../base/lib/unreadable.ts'
 import { withFile } from '../../../../base/lib/with-file.ts'
 import { CorruptLogError, scanSegment } from '../log-scan.ts'
 import { SEGMENT_NAME, segmentsIn } from '../metadata-log.ts'
@@ -17,6 +19,8 @@ import { listSnapshots, snapshotId } from '../snapshot.ts'
 import { COPY_SUFFIX, hasCopy } from './copying-disk.ts'
 
 const QUORUM_STATE = 'quorum-state'
+/** A file has this suffix until it replaces the damaged one. */
+const MENDING = '.mending'
 const PIECE_BYTES = 256 << 10
 
 /** The part of a file that is intact. */
@@ -50,16 +54,18 @@ export async function mendFromCopies(disk: Disk, directory: string, crc32c: Crc3
 export async function renewCopies(disk: Disk, directory: string): Promise<void> {
   for (const name of await disk.list(directory)) {
     const path = join(directory, name)
-    if (name.endsWith(COPY_SUFFIX) && !(await disk.exists(path.slice(0, -COPY_SUFFIX.length)))) await disk.remove(path)
+    const copy = path + COPY_SUFFIX
+    const isOrphan = name.endsWith(COPY_SUFFIX) && !(await isPresent(disk, path.slice(0, -COPY_SUFFIX.length)))
+    if (isOrphan || name.endsWith(MENDING)) await disk.remove(path)
     if (!hasCopy(path)) continue
-    const from = await firstDifference(disk, path)
-    if (from === null) continue
-    const size = await disk.sizeOf(path)
+    const size = await usableSize(disk, path)
+    if (size < 0 || (await firstDifference(disk, path)) === null) continue
     try {
-      await copyRange(disk, path, path + COPY_SUFFIX, from, size, true)
+      await replaceFile(disk, copy, copy + MENDING, (file) => copyRange(disk, path, file, 0, size))
     } catch (error) {
       if (!isWithoutRoom(error)) throw error
-      await disk.remove(path + COPY_SUFFIX)
+      await disk.remove(copy + MENDING)
+      await disk.remove(copy)
     }
   }
 }
@@ -68,9 +74,9 @@ async function mendQuorumState(
   disk: Disk,
   path: string,
 ): Promise<{ election: StoredElection | null; isMended: boolean }> {
-  const original = electionIn(path, await readSmallFile(disk, path))
+  const original = electionIn(path, await readSpareFile(disk, path))
   if (original !== null) return { election: original, isMended: false }
-  const text = await readSmallFile(disk, path + COPY_SUFFIX)
+  const text = await readSpareFile(disk, path + COPY_SUFFIX)
   const election = electionIn(path, text)
   if (election !== null) await replaceSmallFile(disk, path, text!)
   return { election, isMended: election !== null }
@@ -94,20 +100,37 @@ async function mendBatches(
 ): Promise<boolean> {
   const path = join(directory, name)
   const from = await firstDifference(disk, path)
-  if (from === null) return false
+  if (from === null || (await usableSize(disk, path + COPY_SUFFIX, 'read')) < 0) return false
 
   const baseOffset = SEGMENT_NAME.test(name) ? Number.parseInt(name, 10) : 0
   const copy = await intactPartOf(disk, path + COPY_SUFFIX, baseOffset, epochMax, crc32c)
-  const size = await disk.sizeOf(path)
-  const original = size < 0 ? null : await intactPartOf(disk, path, baseOffset, epochMax, crc32c)
-  if (copy.bytes <= Math.max(from, original?.bytes ?? 0)) return false
-  // An original that is intact to its end, and still differs, was written after the copy was left behind.
-  if (original?.bytes === size && from < size) return false
-  if (original === null && !(await isNeeded(disk, directory, name, copy))) return false
+  const size = await usableSize(disk, path)
+  if (size >= 0) {
+    const original = await intactPartOf(disk, path, baseOffset, epochMax, crc32c)
+    if (copy.bytes <= Math.max(from, original.bytes)) return false
+    // An original that is intact to its end, and still differs, was written after the copy was left behind.
+    if (original.bytes === size && from < size) return false
+  } else if (await isPresent(disk, path)) {
+    // The original does not open, which an operator may be able to change. It stays if it seems to have more.
+    const sizes = [await disk.sizeOf(path).catch(ifUnreadable(0)), await disk.sizeOf(path + COPY_SUFFIX)]
+    if (Math.max(...sizes) > copy.bytes) return false
+  } else if (copy.bytes === 0 || !(await isNeeded(disk, directory, name, copy))) return false
 
-  await copyRange(disk, path + COPY_SUFFIX, path, from, copy.bytes, false)
-  await disk.syncDirectory(directory)
+  await replaceFile(disk, path, path + MENDING, async (file) => {
+    await copyRange(disk, path + COPY_SUFFIX, file, 0, copy.bytes)
+    if (size > copy.bytes) await copyRange(disk, path, file, copy.bytes, size)
+  })
   return true
+}
+
+/** Resolves to -1 if the file is missing, or does not open as it has to: the log opens its segments for writing. */
+async function usableSize(
+  disk: Disk,
+  path: string,
+  mode: 'read' | 'write' = /\.log(\.copy)?$/.test(path) ? 'write' : 'read',
+): Promise<number> {
+  if (!(await isPresent(disk, path))) return -1
+  return withFile(disk, path, (file) => file.size(), mode).catch(ifUnreadable(-1))
 }
 
 /** A file that a later snapshot has replaced was removed on purpose. */
@@ -139,9 +162,9 @@ async function intactPartOf(
 
 /** Resolves to null if the file and its copy are equal. */
 async function firstDifference(disk: Disk, path: string): Promise<number | null> {
-  const sizes = [await disk.sizeOf(path), await disk.sizeOf(path + COPY_SUFFIX)]
+  const sizes = [await usableSize(disk, path), await usableSize(disk, path + COPY_SUFFIX)]
   const common = Math.min(...sizes)
-  if (common < 0) return Math.max(...sizes) > 0 ? 0 : null
+  if (common < 0) return Math.max(...sizes) > 0 || (await isPresent(disk, path + COPY_SUFFIX)) ? 0 : null
   const ours = Buffer.alloc(Math.min(PIECE_BYTES, common))
   const theirs = Buffer.alloc(ours.length)
   return withFile(disk, path, (file) =>
@@ -158,28 +181,13 @@ async function firstDifference(disk: Disk, path: string): Promise<number | null>
   )
 }
 
-function copyRange(
-  disk: Disk,
-  fromPath: string,
-  toPath: string,
-  from: number,
-  to: number,
-  isEnd: boolean,
-): Promise<void> {
-  const piece = new Uint8Array(PIECE_BYTES)
-  return withFile(disk, fromPath, (source) =>
-    withFile(
-      disk,
-      toPath,
-      async (target) => {
-        if (isEnd) await target.truncate(from)
-        // A bad block can only be overwritten as a whole, so the copying begins with a whole piece.
-        for (let position = from - (from % PIECE_BYTES); position < to; position += PIECE_BYTES) {
-          await target.write(piece.subarray(0, await source.read(piece.subarray(0, to - position), position)), position)
-        }
-        await target.sync()
-      },
-      'write',
-    ),
-  )
+/** A bad block of the source becomes bytes that no checksum accepts. */
+function copyRange(disk: Disk, sourcePath: string, target: DiskFile, from: number, to: number): Promise<void> {
+  const piece = new Uint8Array(Math.min(PIECE_BYTES, to - from))
+  return withFile(disk, sourcePath, async (source) => {
+    for (let position = from; position < to; position += PIECE_BYTES) {
+      const read = await readAround(source, piece.subarray(0, to - position), position)
+      await target.write(piece.subarray(0, read), position)
+    }
+  })
 }

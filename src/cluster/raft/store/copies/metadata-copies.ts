@@ -21,10 +21,12 @@ export class MetadataCopies {
     this.disk = new CopyingDisk(options.env.disk)
   }
 
-  /** It comes before recovery, and whenever a file looks damaged. */
-  async mend(): Promise<void> {
+  /** It comes before recovery, and whenever a file looks damaged. Resolves to whether a file was replaced. */
+  async mend(): Promise<boolean> {
     const { env, logDirectory, crc32c, onMended } = this.#options
-    for (const path of await mendFromCopies(env.disk, metadataDirectory(logDirectory), crc32c)) onMended?.(path)
+    const mended = await mendFromCopies(env.disk, metadataDirectory(logDirectory), crc32c)
+    for (const path of mended) onMended?.(path)
+    return mended.length > 0
   }
 
   /** It comes after recovery, and before anything is written. */
