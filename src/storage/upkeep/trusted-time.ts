@@ -4,7 +4,7 @@
 // Owner: the control thread, since all shards share one clock. The time need not be exact, so it is written only every
 // few minutes. A malformed file counts as absent.
 import type { Disk } from '../../base/lib/env.ts'
-import { readSmallFile, replaceSmallFile } from '../../base/lib/files.ts'
+import { readSpareFile, replaceSmallFile } from '../../base/lib/files.ts'
 
 const FILE = 'millrace-trusted-time'
 const BYTES_MAX = 64
@@ -18,7 +18,7 @@ export class TrustedTime {
 
   static async open(disk: Disk, directory: string): Promise<TrustedTime> {
     const path = `${directory}/${FILE}`
-    const text = (await readSmallFile(disk, path, BYTES_MAX)) ?? ''
+    const text = (await readSpareFile(disk, path, BYTES_MAX)) ?? ''
     return new TrustedTime(disk, path, /^\d{1,15}\n$/.test(text) ? Number(text) : null)
   }
 
