@@ -7,8 +7,9 @@ test('a write that fails while the broker is abandoned is no failure, and ends b
   const { realDisk } = await fromDist<typeof import('../../src/base/lib/real-env.ts')>('base/lib/real-env.js')
   const { rename } = realDisk
   let failWrite: ((error: Error) => void) | undefined
+  let isArmed = false
   const spy = vi.spyOn(realDisk, 'rename').mockImplementation((from, to) => {
-    if (!to.endsWith('millrace.last-run')) return rename(from, to)
+    if (!isArmed || !to.endsWith('millrace.last-run')) return rename(from, to)
     return new Promise((_, reject) => {
       failWrite = reject
     })
@@ -16,9 +17,11 @@ test('a write that fails while the broker is abandoned is no failure, and ends b
   onTestFinished(() => spy.mockRestore())
   const broker = await TestBroker.start()
   onTestFinished(() => broker.destroy())
+  isArmed = true
   await createTopic(await broker.connect(), 'fast', 1, { 'millrace.durability': 'os' })
   await vi.waitFor(() => expect(failWrite).toBeDefined())
 
+  isArmed = false
   let isAbandoned = false
   const abandoned = broker.crash().then(() => {
     isAbandoned = true

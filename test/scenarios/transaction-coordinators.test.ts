@@ -1,8 +1,8 @@
 // Transactions on one node, from the producer through the coordinator to the partitions.
-import { readFile, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { realDisk } from '../../src/base/lib/real-env.ts'
 import { ErrorCode } from '../../src/base/model/error-codes.ts'
+import { changeRunState, readRunState } from '../../src/storage/journal/run-state.ts'
 import { type Client, createTopic, offsetAt } from '../kit/client.ts'
 import { TestBroker } from '../kit/test-broker.ts'
 import {
@@ -81,8 +81,7 @@ test('read_committed consumers get a transaction once it is committed, and nothi
 
 test('after a power cut, a transaction that wrote to a topic without fsync can only be aborted', async () => {
   await createTopic(client, 'fast', 1, { 'millrace.durability': 'os' })
-  const file = join(broker.directory, 'millrace.last-run')
-  const known = await vi.waitFor(() => readFile(file, 'utf8'))
+  await vi.waitFor(async () => expect((await readRunState(realDisk, broker.directory)).unsyncedTopics).toHaveLength(1))
   const old = await initProducer(client, 'old-client')
   const late = await initProducer(client, 'late')
   const safe = await initProducer(client, 'safe')
@@ -95,7 +94,7 @@ test('after a power cut, a transaction that wrote to a topic without fsync can o
   }
   await broker.crash()
   // Another boot id means that the machine has stopped too.
-  await writeFile(file, known.replace(/"bootId":"[^"]*"/, '"bootId":"another"'))
+  await changeRunState(realDisk, broker.directory, () => ({ bootId: 'another' }))
   await broker.start(SETTINGS)
   // The next incarnation must know that as well.
   await crash()

@@ -1,7 +1,7 @@
 // Tells whether the journals and checkpoints in a data directory still describe its segments. They do not once another
 // broker, Apache Kafka, has run there. The metadata log has the incarnation id of the broker that registered last.
-// `millrace.incarnations` lists the ids that were millrace's, and says whether its last run shut down cleanly, with
-// everything in segments. Each log directory has a copy, so that any of them may be replaced or become the first.
+// The record of the runs (run-state.ts) lists the ids that were millrace's, and says whether its last run shut down
+// cleanly, with everything in segments. Each log directory has them, so that any may be replaced or become the first.
 //
 // Thread: control. The calls come in this order:
 // - `remember`, if this run registers before it knows the metadata.
@@ -13,29 +13,17 @@
 //
 // If a start crashes before `takenOver`, the logs still count as the other broker's. The next start scans them in full
 // too, and knows how far they were fsynced.
-import { checkedJson, parseCheckedJson } from '../../base/lib/checked-json.ts'
 import type { Disk } from '../../base/lib/env.ts'
-import { readSpareFile, replaceSmallFile } from '../../base/lib/files.ts'
 import { forEachLimited } from '../../base/lib/limited.ts'
-import { join } from '../../base/lib/paths.ts'
 import type { Uuid } from '../../base/model/uuid.ts'
 import { shardsOnDisk } from './checkpoint.ts'
-import { hasNeededRun } from './needed-run.ts'
+import { readNeededRun } from './needed-run.ts'
+import { changeRunState, readRunState } from './run-state.ts'
+import { type Succession, successionIn } from './run-state-members.ts'
 
-const FILE = 'millrace.incarnations'
 /** The last registration in the metadata log is this run's or the one before it, unless the log is an older copy. */
 const LATEST = 2
 const REMEMBERED_MAX = 1000
-
-interface Content {
-  /** The incarnation ids of millrace's runs, the latest last. */
-  readonly incarnations: readonly Uuid[]
-  readonly isClean: boolean
-  /** The broker epoch that the clean shutdown has put into Kafka's marker file. */
-  readonly cleanEpoch?: number
-  /** The logs that the other broker left are not recovered yet. */
-  readonly isTakingOver?: boolean
-}
 
 /** The online log directories of a node. */
 export interface IncarnationFiles {
@@ -59,7 +47,7 @@ export class Incarnations {
    */
   static async remember(files: IncarnationFiles, next: Uuid, cleanEpoch: number | null): Promise<void> {
     const content = await read(files)
-    // Without the file it is not known yet which broker ran last.
+    // Without a record it is not known yet which broker ran last.
     if (content === null) return
     const incarnations = [...content.incarnations, next].slice(-REMEMBERED_MAX)
     const hasOtherRun = content.cleanEpoch !== undefined && content.cleanEpoch !== cleanEpoch
@@ -74,9 +62,9 @@ export class Incarnations {
     const { disk, paths } = files
     const content = await read(files)
     const hasJournals = (await shardsOnDisk(disk, paths[0]!)).length > 0
-    const nothing: Content = { incarnations: [], isClean: false }
+    const nothing: Succession = { incarnations: [], isClean: false }
     const { incarnations, isClean, isTakingOver = false } = content ?? nothing
-    // Journals without the file come from a release that did not write it.
+    // Journals without a record come from a release that wrote none.
     // The metadata log may be an older copy. After a clean stop that makes no difference: another broker may have run
     // since.
     const possible = isClean ? incarnations.slice(-LATEST) : incarnations
@@ -86,7 +74,7 @@ export class Incarnations {
     if (isForeign && !hasBegunTakeover) {
       if (hasJournals && !isClean) throw unseenRecords(paths[0]!)
       // A directory that was offline at a clean shutdown still needs its journals.
-      for (const path of paths) if (await hasNeededRun(disk, path)) throw unseenRecords(path)
+      for (const path of paths) if ((await readNeededRun(disk, path)) > 0) throw unseenRecords(path)
     }
     return new Incarnations(files, registered, incarnations, isForeign)
   }
@@ -118,7 +106,7 @@ export class Incarnations {
     return this.#store({ isClean: true, cleanEpoch })
   }
 
-  #store(state: Omit<Content, 'incarnations'>): Promise<void> {
+  #store(state: Omit<Succession, 'incarnations'>): Promise<void> {
     return store(this.#files, { incarnations: this.#ours, ...state })
   }
 }
@@ -130,17 +118,18 @@ function unseenRecords(directory: string): Error {
   )
 }
 
-/** Reads the first copy that is intact. A damaged one counts as missing. */
-async function read({ disk, paths }: IncarnationFiles): Promise<Content | null> {
+/** The first directory that knows any run decides. */
+async function read({ disk, paths }: IncarnationFiles): Promise<Succession | null> {
   for (const directory of paths) {
-    const content = parseCheckedJson<Content>(await readSpareFile(disk, join(directory, FILE)))
-    if (Array.isArray(content?.incarnations) && typeof content.isClean === 'boolean') return content as Content
+    const content = successionIn(await readRunState(disk, directory))
+    if (content !== null) return content
   }
   return null
 }
 
-function store(files: IncarnationFiles, content: Content): Promise<void> {
-  return files.each((directory) => replaceSmallFile(files.disk, join(directory, FILE), `${checkedJson(content)}\n`))
+function store(files: IncarnationFiles, content: Succession): Promise<void> {
+  const members = { cleanEpoch: undefined, isTakingOver: undefined, ...content }
+  return files.each((directory) => changeRunState(files.disk, directory, () => members))
 }
 
 /** For directories of which none may fail. */

@@ -1,28 +1,21 @@
-// `millrace.needed-run` names the run whose checkpoints and journals a log directory needs. Without it, a directory
-// that has lost those files would look like one that has every record in its segments.
+// Names the run whose checkpoints and journals a log directory needs. Without that, a directory that has lost those
+// files would look like one that has every record in its segments.
 //
-// Thread: control writes the file once every shard has its first checkpoint, and removes it when a clean shutdown has
+// Thread: control stores the run once every shard has its first checkpoint, and removes it when a clean shutdown has
 // drained everything.
-import { checkedJson, parseCheckedJson } from '../../base/lib/checked-json.ts'
 import type { Disk } from '../../base/lib/env.ts'
-import { isPresent, readSpareFile, replaceSmallFile } from '../../base/lib/files.ts'
-import { join } from '../../base/lib/paths.ts'
 import type { Checkpoint } from './checkpoint.ts'
 import { CorruptJournalError } from './corrupt-journal-error.ts'
+import { markNeededRun } from './earlier-markers.ts'
+import { changeRunState, readRunState } from './run-state.ts'
 
-const FILE = 'millrace.needed-run'
-
-export function storeNeededRun(disk: Disk, directory: string, runEpoch: number): Promise<void> {
-  return replaceSmallFile(disk, join(directory, FILE), checkedJson({ runEpoch }))
+export async function storeNeededRun(disk: Disk, directory: string, runEpoch: number): Promise<void> {
+  await markNeededRun(disk, directory, runEpoch)
+  await changeRunState(disk, directory, () => ({ neededRun: runEpoch }))
 }
 
-export function hasNeededRun(disk: Disk, directory: string): Promise<boolean> {
-  return isPresent(disk, join(directory, FILE))
-}
-
-/** The caller fsyncs the directory. */
 export function removeNeededRun(disk: Disk, directory: string): Promise<void> {
-  return disk.remove(join(directory, FILE))
+  return storeNeededRun(disk, directory, 0)
 }
 
 /** Throws a CorruptJournalError unless `checkpoints` are those of the needed run, or later ones. */
@@ -37,10 +30,7 @@ export async function requireNeededRun(
   )
 }
 
-/** Resolves to 0 if the directory needs no run. A damaged file still says that it needs one, the first or a later. */
+/** Resolves to 0 if the directory needs no run. */
 export async function readNeededRun(disk: Disk, directory: string): Promise<number> {
-  const text = await readSpareFile(disk, join(directory, FILE))
-  if (text === null) return 0
-  const runEpoch = parseCheckedJson<{ runEpoch: number }>(text)?.runEpoch
-  return Number.isSafeInteger(runEpoch) ? runEpoch! : 1
+  return (await readRunState(disk, directory)).neededRun
 }

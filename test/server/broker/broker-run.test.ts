@@ -1,5 +1,5 @@
 // Consecutive runs on the same directories: what each reports to the controllers about the previous one.
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
@@ -11,6 +11,7 @@ import { MetadataImage } from '../../../src/cluster/metadata/image.ts'
 import { BrokerRun } from '../../../src/server/broker/directories/broker-run.ts'
 import { DataDirectories } from '../../../src/server/broker/directories/data-directories.ts'
 import { lastRunOf } from '../../../src/server/broker/registration.ts'
+import { changeRunState } from '../../../src/storage/journal/run-state.ts'
 import type { LastRun } from '../../../src/storage/shard-storage/recovery/last-run.ts'
 import { brokerRecord, configRecord, topicRecord, uuid } from '../../cluster/metadata/records.ts'
 
@@ -63,10 +64,7 @@ async function run(brokerEpoch: number, logsLeft: number | null, ...meanwhile: M
 
 /** Simulates a reboot since the last run. */
 async function startMachineAgain(): Promise<void> {
-  for (const path of paths) {
-    const file = join(path, 'millrace.last-run')
-    await writeFile(file, (await readFile(file, 'utf8')).replace(/"bootId":"[^"]*"/, '"bootId":"another"'))
-  }
+  for (const path of paths) await changeRunState(realEnv().disk, path, () => ({ bootId: 'another' }))
 }
 
 test('a clean shutdown lost nothing, even if journals have records that no segment has', async () => {
@@ -137,6 +135,6 @@ test('a topic that becomes durable counts as unsynced until the next start', asy
 
 test('the loss of a run is unknown if one of the directories has missed that run', async () => {
   await run(10, null)
-  await rm(join(paths[1]!, 'millrace.last-run'))
+  for (const name of ['millrace.last-run', 'millrace.incarnations']) await rm(join(paths[1]!, name))
   expect(await run(20, 0)).toBe(-1)
 })

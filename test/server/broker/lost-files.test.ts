@@ -65,10 +65,9 @@ test.for([
 ] as const)(
   'it starts and has every record when the %s cannot be opened, and replaces them',
   async ([, end, files]) => {
-    await runOnce('stop')
     await runOnce(end)
     makeUnreadable(files)
-    expect([await runOnce('kill'), await runOnce('stop')]).toEqual([2, 3])
+    expect([await runOnce('kill'), await runOnce('stop')]).toEqual([1, 2])
     const left = readdirSync(directory, { recursive: true, withFileTypes: true }).filter((each) =>
       each.isSymbolicLink(),
     )
@@ -101,12 +100,6 @@ test('a bad last batch of the metadata log is named by the check and by the star
   expect(await runOnce('stop')).toBe(1)
 })
 
-test('with a damaged count of the runs, it has every record', async () => {
-  await runOnce('stop')
-  writeFileSync(join(directory, 'millrace.run'), 'x')
-  expect([await runOnce('kill'), await runOnce('stop')]).toEqual([1, 2])
-})
-
 test('a damaged topic id does not make a stray of a partition with records', async () => {
   await runOnce('stop')
   flipLastBit('events-0/partition.metadata')
@@ -124,7 +117,7 @@ test('a damaged topic id does not make a stray of a partition with records', asy
 
 test('without the count of its runs, it keeps the records of later runs', async () => {
   for (let run = 0; run < 3; run++) await runOnce('stop')
-  writeFileSync(join(directory, 'millrace.run'), '')
+  remove(/^millrace\.(last-run|incarnations)$/)
   await runOnce('stop')
   expect(await runOnce('stop')).toBe(4)
 })
@@ -141,7 +134,8 @@ test('it needs its journals after a kill, but not after a clean shutdown', async
 
 test('with a damaged record of the needed run, it has every record', async () => {
   await runOnce('kill')
-  writeFileSync(join(directory, 'millrace.needed-run'), Buffer.alloc(2))
+  for (const name of ['last-run', 'incarnations', 'needed-run'])
+    writeFileSync(join(directory, `millrace.${name}`), Buffer.alloc(2))
   expect(await runOnce('stop')).toBe(1)
 })
 

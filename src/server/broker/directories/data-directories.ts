@@ -7,6 +7,7 @@ import type { Crc32c } from '../../../base/lib/crc32c.ts'
 import { lockDirectory } from '../../../base/lib/directory-lock.ts'
 import { type Disk, DiskError, type Env } from '../../../base/lib/env.ts'
 import { statfs } from '../../../base/lib/node-files.ts'
+import { pageCacheId } from '../../../base/lib/page-cache-id.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { Native } from '../../../base/native/contract.ts'
 import type { TopicsImage } from '../../../cluster/metadata/topics.ts'
@@ -30,7 +31,6 @@ import {
   readRecoveryPoints,
   removeCleanShutdown,
   writeCleanShutdown,
-  writeCleanStop,
 } from '../../../storage/shard-storage/checkpoint/clean-shutdown.ts'
 import { claimFormat, requireKnownFormat } from '../../../storage/shard-storage/disk/format-version.ts'
 import { LogStartCheckpoint } from '../../../storage/shard-storage/disk/log-start-checkpoint.ts'
@@ -44,6 +44,7 @@ import { removeDeletedDirectories } from '../../../storage/shard-storage/disk/re
 import type { ShardDirectories } from '../../../storage/shard-storage/disk/shard-directory.ts'
 import {
   announceToLastRun,
+  endLastRun,
   type LastRun,
   lastRunOfAll,
   type RunRecord,
@@ -258,14 +259,16 @@ export class DataDirectories {
   async lastRun(bootId: string, wallMs: number): Promise<LastRun> {
     const runs: LastRun[] = []
     await this.each(async ({ path }) => {
-      runs.push(await readLastRun(this.#disk, path, bootId, wallMs))
+      runs.push(await readLastRun(this.#disk, path, pageCacheId(bootId, path), wallMs))
     })
     return lastRunOfAll(runs)
   }
 
   /** Stores what the next start needs to know after an unclean shutdown. */
   recordRun(record: RunRecord): Promise<void> {
-    return this.each(({ path }) => writeRunRecord(this.#disk, path, record))
+    return this.each(({ path }) =>
+      writeRunRecord(this.#disk, path, { ...record, bootId: pageCacheId(record.bootId, path) }),
+    )
   }
 
   /**
@@ -287,6 +290,7 @@ export class DataDirectories {
    * shard.
    */
   async endRun(brokerEpoch: number, ends: readonly (readonly PartitionOffset[])[]): Promise<void> {
+    await this.endRunWithJournals(brokerEpoch)
     await this.each(({ path }) => removeNeededRun(this.#disk, path))
     await this.#incarnations?.end(brokerEpoch)
     await this.each(async (directory) => {
@@ -297,7 +301,7 @@ export class DataDirectories {
 
   /** Marks a clean shutdown with all acknowledged records fsynced, some of them only in journals. */
   endRunWithJournals(brokerEpoch: number): Promise<void> {
-    return this.each(({ path }) => writeCleanStop(this.#disk, path, brokerEpoch))
+    return this.each(({ path }) => endLastRun(this.#disk, path, brokerEpoch))
   }
 
   /**

@@ -12,7 +12,7 @@ import type { Disk } from '../../../base/lib/env.ts'
 import { readSpareFile, replaceSmallFile } from '../../../base/lib/files.ts'
 import { join } from '../../../base/lib/paths.ts'
 import { PRODUCER_ID_GAP } from '../../../cluster/controller/producer-ids.ts'
-import { readCleanShutdown } from '../../../storage/shard-storage/checkpoint/clean-shutdown.ts'
+import { readLastRun } from '../../../storage/shard-storage/recovery/last-run.ts'
 
 const FILE = 'millrace.producer-ids'
 
@@ -30,9 +30,9 @@ export class ProducerIdMark {
     const text = await readSpareFile(disk, path)
     if (text !== null && /^\d{1,15}\n$/.test(text)) return new ProducerIdMark(disk, path, Number(text))
     const mark = new ProducerIdMark(disk, path, 0)
-    // Apache Kafka and earlier releases leave no mark. The broker epoch of their clean shutdown is an offset that the
-    // log must contain.
-    if (text !== null || ((await readCleanShutdown(disk, logDirectory)) ?? -1) >= endOffset)
+    // Apache Kafka and earlier releases leave no mark. The broker epoch of their last run is an offset that the log
+    // must contain.
+    if (text !== null || (await readLastRun(disk, logDirectory, '', 0)).brokerEpoch >= endOffset)
       mark.value = PRODUCER_ID_GAP
     return mark
   }

@@ -1,38 +1,24 @@
 // Tells a starting broker what its previous run may have lost, even after a kill or a power cut.
 //
-// - A clean shutdown lost nothing: see storage/shard-storage/checkpoint/clean-shutdown.ts.
+// - A clean shutdown lost nothing.
 // - After an unclean one, durable topics have their records: those were fsynced before they were acknowledged, and
-//   recovery fails if it does not find them. Other topics have theirs if the machine has not rebooted, because the page
-//   cache kept them. After a reboot the controllers turn to other replicas, and transactions that wrote to such topics
-//   can only be aborted.
+//   recovery fails if it does not find them. Other topics have theirs if the page cache has survived. After a reboot or
+//   a new mount the controllers turn to other replicas, and transactions that wrote to such topics can only be aborted.
 //
-// For this, `millrace.last-run` in each log directory names the run, the machine's boot id, and the topics that the run
-// acknowledges before an fsync. A standalone node writes it only if it has such topics.
-// server/broker/directories/run-record.ts keeps it up to date. A run that ends before it opens a log has acknowledged
+// For this, the record in each log directory (storage/journal/run-state.ts) names the run, its page cache, and the
+// topics that it acknowledges before an fsync. A standalone node names them only if it has such topics.
+// server/broker/directories/run-record.ts keeps that up to date. A run that ends before it opens a log has acknowledged
 // nothing. It has registered all the same, so it adds its incarnation id to the previous run's record.
 //
 // Thread: control.
 import type { Disk } from '../../../base/lib/env.ts'
-import { readSpareFile, replaceSmallFile } from '../../../base/lib/files.ts'
-import { join } from '../../../base/lib/paths.ts'
 import { NO_EPOCH } from '../../../base/model/ids.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
+import { changeRunState, readRunState } from '../../journal/run-state.ts'
+import { afterCleanShutdown, type RunRecord, runRecordIn } from '../../journal/run-state-members.ts'
 import { readCleanShutdown } from '../checkpoint/clean-shutdown.ts'
 
-const FILE = 'millrace.last-run'
-
-export interface RunRecord {
-  /** The epoch of the run's registration. */
-  readonly brokerEpoch: number
-  /** The kernel's boot id; '' if it is unknown. */
-  readonly bootId: string
-  /** The topics whose records may not be fsynced. */
-  readonly unsyncedTopics: readonly Uuid[]
-  /** Later incarnations that opened no log. */
-  readonly idleRuns?: readonly Uuid[]
-  /** See `LastRun`. */
-  readonly lossMs?: number
-}
+export type { RunRecord }
 
 export interface LastRun {
   /** The epoch of the run's registration; -1 if it is unknown what the run lost. */
@@ -60,22 +46,27 @@ export const UNKNOWN_RUN: LastRun = {
 }
 const IDLE_RUNS_MAX = 100
 
-/** Returns the topics that a killed run has left unsynced on a machine that has kept running. */
+/** Returns the topics that a killed run has left unsynced in a page cache that is still there. */
 export function untornTopicsOf({ unsyncedTopics, unprovenTopics }: LastRun): readonly Uuid[] {
   return unprovenTopics.length === 0 ? unsyncedTopics : []
 }
 
 export function writeRunRecord(disk: Disk, directory: string, record: RunRecord): Promise<void> {
-  return replaceSmallFile(disk, join(directory, FILE), `${JSON.stringify(record)}\n`)
+  return changeRunState(disk, directory, () => ({ idleRuns: [], lossMs: NO_LOSS, ...record }))
 }
 
-/** `bootId` is the kernel's current boot id, and `wallMs` the start of this run. */
+/** Records a shutdown after which every acknowledged record is fsynced, be it in a segment or in a journal. */
+export function endLastRun(disk: Disk, directory: string, brokerEpoch: number): Promise<void> {
+  return changeRunState(disk, directory, (state) => afterCleanShutdown(runRecordIn(state), brokerEpoch))
+}
+
+/** `bootId` is the directory's current `pageCacheId`, and `wallMs` the start of this run. */
 export async function readLastRun(disk: Disk, directory: string, bootId: string, wallMs: number): Promise<LastRun> {
   const record = await readRecord(disk, directory)
   if (record === null) return UNKNOWN_RUN
   const { brokerEpoch, unsyncedTopics, idleRuns = [] } = record
-  const isSameMachine = record.bootId === bootId && bootId !== ''
-  const unprovenTopics = isSameMachine ? [] : unsyncedTopics
+  const isSameCache = record.bootId === bootId && bootId !== ''
+  const unprovenTopics = isSameCache ? [] : unsyncedTopics
   const lossMs = unprovenTopics.length > 0 ? wallMs : Math.min(wallMs, record.lossMs ?? NO_LOSS)
   return { brokerEpoch, unsyncedTopics, idleRuns, unprovenTopics, lossMs }
 }
@@ -88,16 +79,11 @@ export async function announceToLastRun(disk: Disk, directory: string, incarnati
   await writeRunRecord(disk, directory, { ...record, idleRuns })
 }
 
-/**
- * Returns null if nothing is known about the last run. After a clean shutdown the marker file gives the epoch, and the
- * record the later incarnations.
- */
+/** Returns null if nothing is known about the last run. Kafka's marker comes first, because Kafka may have run since. */
 async function readRecord(disk: Disk, directory: string): Promise<RunRecord | null> {
-  const record = parse(await readSpareFile(disk, join(directory, FILE)))
+  const record = runRecordIn(await readRunState(disk, directory))
   const cleanEpoch = await readCleanShutdown(disk, directory)
-  if (cleanEpoch === null) return record
-  const idleRuns = record?.brokerEpoch === cleanEpoch ? (record.idleRuns ?? []) : []
-  return { brokerEpoch: cleanEpoch, bootId: '', unsyncedTopics: [], idleRuns, lossMs: record?.lossMs ?? NO_LOSS }
+  return cleanEpoch === null ? record : afterCleanShutdown(record, cleanEpoch)
 }
 
 /** Merges the records of all log directories. If one has missed a run, the last run counts as unknown. */
@@ -113,17 +99,5 @@ export function lastRunOfAll(runs: readonly LastRun[]): LastRun {
     // A directory that has missed an incarnation was offline for it, and so has none of its data.
     idleRuns: all(({ idleRuns }) => idleRuns),
     lossMs,
-  }
-}
-
-/** Returns null for a missing or malformed file. The last run then counts as one that lost data. */
-function parse(text: string | null): RunRecord | null {
-  try {
-    const { brokerEpoch, bootId, unsyncedTopics, idleRuns = [], lossMs } = JSON.parse(text ?? '') as Partial<RunRecord>
-    const areLists = Array.isArray(unsyncedTopics) && Array.isArray(idleRuns)
-    const isWhole = typeof brokerEpoch === 'number' && typeof bootId === 'string' && areLists
-    return isWhole ? { brokerEpoch, bootId, unsyncedTopics, idleRuns, lossMs: Number(lossMs ?? NO_LOSS) } : null
-  } catch {
-    return null
   }
 }
