@@ -8,6 +8,7 @@ import { LIMITS } from '../../../base/config/limits.ts'
 import { bootId } from '../../../base/lib/boot-id.ts'
 import { DryRunDisk } from '../../../base/lib/dry-run-disk.ts'
 import type { Disk } from '../../../base/lib/env.ts'
+import { pageCacheId } from '../../../base/lib/page-cache-id.ts'
 import { ifUnreadable } from '../../../base/lib/unreadable.ts'
 import { Arena, createArenaMemory } from '../../../base/memory/arena.ts'
 import { indexOfDirectory, isUnplaced } from '../../../base/model/directory-ids.ts'
@@ -224,7 +225,8 @@ class DirectoryCheck {
     }
     const { nodeId, directoryId } = (await readLogDirectory(this.#disk, this.#directory))!
     this.#nodeId = nodeId
-    const untornTopics = untornTopicsOf(await readLastRun(this.#disk, this.#directory, bootId(), 0))
+    const cacheId = pageCacheId(bootId(), this.#directory)
+    const untornTopics = untornTopicsOf(await readLastRun(this.#disk, this.#directory, cacheId, 0))
     this.#directoryId = directoryId
     const onMalformed = (path: string) => this.#onDamagedFile(path)
     const topicIdOf = (topic: string) => this.#image.topics.byName(topic)?.topicId
