@@ -1,5 +1,6 @@
 // Checks in-memory file systems such as /dev/shm, of which a container has 64 MB by default.
 import { statfsSync } from 'node:fs'
+import { spaceIn } from './file-system-space.ts'
 
 const TMPFS = 0x01021994
 const RAMFS = 0x858458f6
@@ -10,11 +11,11 @@ export const MORE_MEMORY_FILES =
 
 /** Throws, with advice, if fewer bytes are free there. */
 export function requireMemoryFiles(path: string, bytes: number): void {
-  const { bsize, blocks, bavail } = statfsSync(path)
-  if (bavail * bsize >= bytes) return
+  const { totalBytes, freeBytes } = spaceIn(statfsSync(path), path)
+  if (freeBytes >= bytes) return
   const megabytes = (count: number) => `${Math.floor(count / 2 ** 20)} MB`
   throw new Error(
-    `${path} has ${megabytes(blocks * bsize)}, of which ${megabytes(bavail * bsize)} are free, and a broker in memory needs ` +
+    `${path} has ${megabytes(totalBytes)}, of which ${megabytes(freeBytes)} are free, and a broker in memory needs ` +
       `${megabytes(bytes)}: ${MORE_MEMORY_FILES}`,
   )
 }

@@ -3,7 +3,8 @@ import { randomBytes, randomFillSync } from 'node:crypto'
 import { constants } from 'node:fs'
 import type { DirectoryTurns } from './directory-turns.ts'
 import type { Clock, Disk, Env, OpenMode, Random } from './env.ts'
-import { access, close, fsync, mkdir, open, readdir, rename, rm, stat, statfs } from './node-files.ts'
+import { spaceOf } from './file-system-space.ts'
+import { access, close, fsync, mkdir, open, readdir, rename, rm, stat } from './node-files.ts'
 import { isWindows } from './platform.ts'
 import { attempt, codeOf, diskError, RealFile } from './real-file.ts'
 import { setTimeout } from './timers.ts'
@@ -80,8 +81,7 @@ export const realDisk: Disk = {
     await attempt('open', path, () => access(path, constants.W_OK))
   },
   async freeBytes(path) {
-    const { bavail, bsize } = await attempt('statfs', path, () => statfs(path))
-    return bavail * bsize
+    return (await attempt('statfs', path, () => spaceOf(path))).freeBytes
   },
   async makeDirectory(path) {
     await attempt('mkdir', path, () => makeWithParents(path))

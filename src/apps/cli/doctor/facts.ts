@@ -13,6 +13,7 @@ import {
   writeSync,
 } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { spaceIn } from '../../../base/lib/file-system-space.ts'
 import type { Machine } from '../../../base/lib/machine.ts'
 import type { DirectoryFacts, Facts, Mount } from './findings.ts'
 import { interruptsIn } from './host-findings.ts'
@@ -72,14 +73,14 @@ function directoryFacts(path: string, measures: boolean): DirectoryFacts {
   let there = path
   while (!existsSync(there)) there = dirname(there)
   const mount = mountOf(realpathSync(there))
-  const { bavail, blocks, bsize } = statfsSync(there)
+  const { freeBytes, totalBytes } = spaceIn(statfsSync(there), there)
   return {
     path,
     fileSystem: mount?.type ?? null,
     mount,
-    freeBytes: bavail * bsize,
-    totalBytes: blocks * bsize,
-    ...syncsIn(there, measures && bavail * bsize > 8 * WRITTEN_BYTES_MAX),
+    freeBytes,
+    totalBytes,
+    ...syncsIn(there, measures && freeBytes > 8 * WRITTEN_BYTES_MAX),
   }
 }
 

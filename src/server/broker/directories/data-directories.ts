@@ -6,7 +6,7 @@
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
 import { lockDirectory } from '../../../base/lib/directory-lock.ts'
 import { type Disk, DiskError, type Env } from '../../../base/lib/env.ts'
-import { statfs } from '../../../base/lib/node-files.ts'
+import { spaceOf } from '../../../base/lib/file-system-space.ts'
 import { pageCacheId } from '../../../base/lib/page-cache-id.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { Native } from '../../../base/native/contract.ts'
@@ -325,11 +325,10 @@ export class DataDirectories {
     return Promise.all(
       this.all.map(async (directory, number) => {
         const { path, failure } = directory
-        const space = failure === null ? await statfs(path).catch(() => null) : null
+        const space = failure === null ? await spaceOf(path).catch(() => null) : null
         if (space === null) return { path, hasFailed: true, totalBytes: -1, usableBytes: -1, logs: [] }
-        const { blocks, bavail, bsize } = space
         const logs = contents[number]!
-        return { path, hasFailed: false, totalBytes: blocks * bsize, usableBytes: bavail * bsize, logs }
+        return { path, hasFailed: false, totalBytes: space.totalBytes, usableBytes: space.freeBytes, logs }
       }),
     )
   }

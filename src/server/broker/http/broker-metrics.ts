@@ -4,7 +4,7 @@
 // also proves that its event loop runs. A shard that does not respond in time is shown as down, and the scrape goes on
 // without it.
 
-import { statfs } from '../../../base/lib/node-files.ts'
+import { spaceOf } from '../../../base/lib/file-system-space.ts'
 import type { Calls } from '../../../base/lib/thread-calls.ts'
 import { clearTimeout, setTimeout } from '../../../base/lib/timers.ts'
 import { errorName } from '../../../base/model/error-codes.ts'
@@ -516,8 +516,7 @@ function legacyProcessMetrics(): Family[] {
 async function directoryProblem({ path, failure }: LogDirectory): Promise<string | null> {
   if (failure !== null) return `${path} has failed: ${failure.message}`
   try {
-    const { bavail, bsize } = await statfs(path)
-    return bavail * bsize > 0 ? null : `no space is left for ${path}`
+    return (await spaceOf(path)).freeBytes > 0 ? null : `no space is left for ${path}`
   } catch (error) {
     return `${path} cannot be reached: ${(error as Error).message}`
   }

@@ -2,7 +2,7 @@
 //
 // Owner: the control thread.
 import { diskReserveBytes } from '../../../base/config/limits.ts'
-import { statfs } from '../../../base/lib/node-files.ts'
+import { spaceOf } from '../../../base/lib/file-system-space.ts'
 import type { ReportedDisk } from '../../../base/wire/generated/63-broker-heartbeat.ts'
 import { FreedSpace } from '../../../cluster/balance/freed-space.ts'
 import type { LedTraffic } from '../../shard/reports/led-traffic.ts'
@@ -35,8 +35,7 @@ export class DiskUsage {
     for (const [i, directory] of directories.all.entries()) {
       if (directory.failure !== null) continue
       const { path } = directory
-      const { blocks, bfree, bavail, bsize } = await statfs(path)
-      const fileBytes = (blocks - bfree) * bsize
+      const { usedBytes: fileBytes, freeBytes } = await spaceOf(path)
 
       const itsShards = shards.filter((_, shard) => directories.ofShard(shard) === directory)
       const logBytes = itsShards.reduce((sum, each) => sum + each.logBytes, 0)
@@ -44,7 +43,7 @@ export class DiskUsage {
       const usedBytes = Math.max(0, this.#freed[i]!.measure(fileBytes, logBytes, nowMs) - evictableBytes)
 
       // A disk is full where it refuses records, so neither root's blocks nor the journals' reserve count.
-      const totalBytes = Math.max(1, fileBytes + bavail * bsize - reserveBytes)
+      const totalBytes = Math.max(1, fileBytes + freeBytes - reserveBytes)
       measured.push({ path, fileBytes, reported: { id: directory.identity!.directoryId, totalBytes, usedBytes } })
     }
     this.#measured = measured
@@ -58,11 +57,11 @@ export class DiskUsage {
   async hasChanged(): Promise<boolean> {
     for (const { path, reported, fileBytes } of this.#measured) {
       // The next measurement leaves out a directory that has failed.
-      const now = await statfs(path).catch(() => null)
+      const now = await spaceOf(path).catch(() => null)
       if (now === null) return true
 
       const percentOf = (bytes: number) => Math.ceil((100 * bytes) / reported.totalBytes)
-      const growthBytes = (now.blocks - now.bfree) * now.bsize - fileBytes
+      const growthBytes = now.usedBytes - fileBytes
       if (percentOf(reported.usedBytes + growthBytes) !== percentOf(reported.usedBytes)) return true
     }
     return false
