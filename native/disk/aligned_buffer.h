@@ -29,8 +29,14 @@ class AlignedBuffer {
     data_ = static_cast<uint8_t*>(std::aligned_alloc(page, bytes));
     if (data_ == nullptr) return;
     if (page == HUGE_PAGE_BYTES) madvise(data_, bytes, MADV_HUGEPAGE);
+    // open(2) forbids O_DIRECT from private memory during a fork, and the host of an engine may fork at any time.
+    madvise(data_, bytes, MADV_DONTFORK);
+    allocated_bytes_ = bytes;
   }
-  ~AlignedBuffer() { std::free(data_); }
+  ~AlignedBuffer() {
+    if (data_ != nullptr) madvise(data_, allocated_bytes_, MADV_DOFORK);
+    std::free(data_);
+  }
   AlignedBuffer(const AlignedBuffer&) = delete;
   AlignedBuffer& operator=(const AlignedBuffer&) = delete;
 
@@ -58,6 +64,7 @@ class AlignedBuffer {
   static size_t round_up(size_t bytes, size_t unit) { return (bytes + unit - 1) / unit * unit; }
 
   const size_t bytes_max_;
+  size_t allocated_bytes_ = 0;
   uint8_t* data_ = nullptr;
 };
 

@@ -432,3 +432,11 @@ test('the doorbell rings when done, when failed, and when written if that is req
   expect(rings(DISK_SYNC, 1_000_000)).toBe(1)
   closeSync(descriptor)
 })
+
+test('the buffer for O_DIRECT is left out of a fork', () => {
+  const unforkedCount = () => readFileSync('/proc/self/smaps', 'utf8').match(/^VmFlags:.* dc /gm)?.length ?? 0
+  const progress = new Int32Array(new SharedArrayBuffer(PROGRESS_WORDS * 4))
+  const queue = new AddonDiskQueue([], progress, -1, 1 << 20)
+  expect(unforkedCount()).toBeGreaterThan(0)
+  queue.close()
+})
