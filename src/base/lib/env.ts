@@ -59,6 +59,8 @@ export interface DiskFile {
   /** The file descriptor, for the add-on's writes and sends. It is valid until `close`. */
   readonly descriptor: number
   size(): Promise<number>
+  /** Whether the file has fewer blocks than its size needs. A disk that cannot tell lacks this. */
+  isSparse?(): Promise<boolean>
   /** Returns the file's mtime, in milliseconds since 1970. */
   modifiedMs(): Promise<number>
   /** Fills `into` from `position` on; resolves to the bytes read, fewer only at the end of the file. */

@@ -168,6 +168,10 @@ class PatientFile implements DiskFile {
     return this.#file.size()
   }
 
+  async isSparse(): Promise<boolean> {
+    return (await this.#file.isSparse?.()) ?? false
+  }
+
   modifiedMs(): Promise<number> {
     return this.#file.modifiedMs()
   }

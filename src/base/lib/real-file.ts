@@ -5,6 +5,9 @@
 import { DiskError, type DiskFile } from './env.ts'
 import { close, fdatasync, fstat, ftruncate, read, write } from './node-files.ts'
 
+/** This is the unit of st_blocks on every file system. */
+const STAT_BLOCK_BYTES = 512
+
 export class RealFile implements DiskFile {
   readonly path: string
   /** The descriptor is -1 once the file is closed. */
@@ -21,6 +24,11 @@ export class RealFile implements DiskFile {
 
   async size(): Promise<number> {
     return (await this.#call('stat', () => fstat(this.descriptor))).size
+  }
+
+  async isSparse(): Promise<boolean> {
+    const { blocks, size } = await this.#call('stat', () => fstat(this.descriptor))
+    return blocks * STAT_BLOCK_BYTES < size
   }
 
   async modifiedMs(): Promise<number> {

@@ -1,6 +1,6 @@
 // The journal's files. Each is created once, filled with zeros, and opened for direct I/O. Later writes never grow it
 // or change its extents, so an fsync writes data only. On a file system in memory the zeros are skipped, so a file
-// takes only what was written.
+// takes only what was written. A copy-on-write file system allocates at each write anyway, out of the disk's reserve.
 //
 // Owner: the shard. The files are created one by one while the shard already serves, because a new data directory needs
 // some time for them. The journal starts as soon as it has one. storage/shard-storage/checkpoint/journal-growth.ts adds
@@ -161,22 +161,34 @@ export class JournalFiles {
     const file = await disk.open(path, 'write')
     try {
       const size = await file.size()
-      if (size === fileBytes) return false
-      await file.truncate(isOnlyMemory ? fileBytes : Math.min(size, fileBytes))
-      if (isOnlyMemory) return true
-      // The journal grows under load. Its first files are written at a first start, which must be quick.
-      const isPaced = this.count >= LIMITS.journalFiles
-      const chunkBytes = isPaced ? LIMITS.backgroundPieceBytes : CHUNK_BYTES
-      if (this.#zeros.length === 0) this.#zeros = new Uint8Array(CHUNK_BYTES)
-      for (let position = 0; position < fileBytes && !this.#isClosed; position += chunkBytes) {
-        if (isPaced && position > 0) await file.sync()
-        await file.write(this.#zeros.subarray(0, Math.min(chunkBytes, fileBytes - position)), position)
+      if (size === fileBytes) {
+        // A copy of the directory may have made holes of the zeros. A full disk goes on with those.
+        if (!isOnlyMemory && (await file.isSparse?.())) {
+          await this.#fill(file).catch((error) => {
+            if (!isWithoutRoom(error)) throw error
+          })
+        }
+        return false
       }
-      await file.sync()
+      await file.truncate(isOnlyMemory ? fileBytes : Math.min(size, fileBytes))
+      if (!isOnlyMemory) await this.#fill(file)
       return true
     } finally {
       await file.close()
     }
+  }
+
+  async #fill(file: DiskFile): Promise<void> {
+    const { fileBytes } = this.#options
+    // The journal grows under load. Its first files are written at a first start, which must be quick.
+    const isPaced = this.count >= LIMITS.journalFiles
+    const chunkBytes = isPaced ? LIMITS.backgroundPieceBytes : CHUNK_BYTES
+    if (this.#zeros.length === 0) this.#zeros = new Uint8Array(CHUNK_BYTES)
+    for (let position = 0; position < fileBytes && !this.#isClosed; position += chunkBytes) {
+      if (isPaced && position > 0) await file.sync()
+      await file.write(this.#zeros.subarray(0, Math.min(chunkBytes, fileBytes - position)), position)
+    }
+    await file.sync()
   }
 }
 

@@ -1,9 +1,10 @@
 // A real broker that has lost one of its own files has every record, names what it may lack, or refuses to start.
-import { cpSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { cpSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { isOnlyMemory } from '../../../src/base/lib/memory-files.ts'
 import { millraceCommand, startBroker } from '../../kit/broker-process.ts'
 import { Client } from '../../kit/client.ts'
 import { killNodes } from '../../kit/node-process.ts'
@@ -79,6 +80,16 @@ test('it names the error, and replaces nothing, if neither a file nor its copy c
   await runOnce('kill')
   makeUnreadable(/checkpoint-\d$/)
   await expect(runOnce('stop')).rejects.toThrow(/checkpoint-\d: ELOOP/)
+})
+
+test('a journal that a copy has made sparse gets its blocks again, and loses nothing', async () => {
+  await runOnce('kill')
+  const journal = join(directory, 'millrace-shard-0.journal-0')
+  const isSparse = () => statSync(journal).blocks * 512 < statSync(journal).size
+  await run(['fallocate', '--dig-holes', journal])
+  expect(isSparse()).toBe(true)
+  expect(await runOnce('stop')).toBe(1)
+  expect(isSparse()).toBe(isOnlyMemory(directory))
 })
 
 test('a damaged manifest is named by the check and by the start', async () => {
