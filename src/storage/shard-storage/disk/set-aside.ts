@@ -85,7 +85,9 @@ export async function setRangeAside(
   range: CorruptRange,
   wallMs: number,
 ): Promise<string | null> {
-  const setAside = new SetAside(disk, logDirectory, path.slice(logDirectory.length + 1).replace('/', '-'), wallMs)
+  // The files of a partition that an operator has moved are in another log directory.
+  const root = path.startsWith(`${logDirectory}/`) ? logDirectory : dirname(dirname(path))
+  const setAside = new SetAside(disk, root, path.slice(root.length + 1).replace('/', '-'), wallMs)
   const file = await disk.open(path, 'read')
   try {
     await setAside.add(file, range)
