@@ -141,6 +141,7 @@ const reporter = new LoadReporter({
   directories: modelDirectories(),
   peers: { reachedIds: brokerIds.filter((id) => id !== FILLING_ID), unreachedIds: [] },
   missingSources: () => [],
+  relieveDisks: async (disks) => [...disks],
   trafficBytes: () => ++trafficBytes,
   ledTraffic: modelShard(),
 })

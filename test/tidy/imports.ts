@@ -28,7 +28,7 @@ const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
   coordinator: ['groups', 'transactions', 'share'],
   registry: ['format', 'avro', 'protobuf', 'json-schema', 'state', 'rest'],
   tier: ['stores', 'format', 'partition', 'cluster', 'repair'],
-  'shard-storage': ['disk', 'write', 'checkpoint', 'removal', 'recovery'],
+  'shard-storage': ['disk', 'write', 'checkpoint', 'removal', 'recovery', 'relocation'],
   shard: [
     'cross-shard',
     'inter-broker',
@@ -42,8 +42,9 @@ const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
     'share',
     'growth',
     'mirror',
+    'relocation',
   ],
-  broker: ['directories', 'security', 'control', 'threads', 'lifecycle', 'tier', 'mirror', 'http'],
+  broker: ['directories', 'security', 'control', 'threads', 'lifecycle', 'relocation', 'tier', 'mirror', 'http'],
 }
 
 /**

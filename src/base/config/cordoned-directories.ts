@@ -8,7 +8,6 @@ export function isCordoned(cordoned: readonly string[], path: string): boolean {
 }
 
 interface Node {
-  readonly cluster: object | null
   readonly 'log.dirs': readonly string[]
 }
 
@@ -23,7 +22,6 @@ export function validateCordoned(
 ): string | null {
   const names = text.split(',').flatMap((each) => each.trim() || [])
   if (names.length === 0) return null
-  if (node.cluster === null) return 'keeps new partitions out of log directories, which a single node cannot do'
   const unknown = names.find((name) => !node['log.dirs'].some((path) => isCordoned([name], path)))
   if (unknown !== undefined)
     return `names ${unknown}, which is none of the log directories ${node['log.dirs'].join(', ')}`

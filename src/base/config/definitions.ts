@@ -25,7 +25,7 @@ const KAFKA_DEFINITIONS = {
   },
   'cordoned.log.dirs': {
     documentation:
-      'The directories of `log.dirs` that get no new replicas, or `*` for all. It needs a cluster with `metadata.version` 4.3 (KIP-1066).',
+      'The directories of `log.dirs` that get no new replicas, or `*` for all. It needs `metadata.version` 4.3 (KIP-1066).',
   },
   'broker.heartbeat.interval.ms': { documentation: 'How often a broker sends a heartbeat to the active controller.' },
   'broker.session.timeout.ms': {

@@ -21,14 +21,14 @@ import type { Steps } from './steps.ts'
 
 /** Each margin is a share of the disk, and is subtracted from the limit. */
 export const TARGET_MARGIN = 0.05
-const RELIEVED_MARGIN = 0.1
+export const RELIEVED_MARGIN = 0.1
 export const LOAD_MOVE_MARGIN = 0.15
 
 /**
  * A replica stays if it takes less than this share of its disk, which is 10 MB of a terabyte. Otherwise a disk that is
  * full of foreign files would cost its broker every replica, for no gain. The share was chosen, not measured.
  */
-const REPLICA_SHARE_MIN = 1e-5
+export const REPLICA_SHARE_MIN = 1e-5
 
 export function* relieveDisks(plan: Plan, durations: Durations): Steps {
   // Fenced brokers are included, because a broker with a full disk has itself fenced, and goes on reporting.

@@ -197,7 +197,13 @@ export interface Commands {
   }
   /** Only these log directories of the broker still work, so new partitions go there. */
   'change-log-dirs': {
-    command: { readonly brokerId: number; readonly brokerEpoch: number; readonly logDirs: readonly Uuid[] }
+    command: {
+      readonly brokerId: number
+      readonly brokerEpoch: number
+      readonly logDirs: readonly Uuid[]
+      /** Without it, those that are cordoned stay so. */
+      readonly cordonedLogDirs?: readonly Uuid[]
+    }
     result: { readonly error: ApiError | null }
   }
   'create-topics': {

@@ -3,6 +3,7 @@
 //
 // Invariant: a broker's epoch is the offset of its registration's record, so a later incarnation has a higher one.
 
+import { CORDONED_DIRECTORIES_VERSION } from '../../base/config/cordoned-directories.ts'
 import { NO_BROKER } from '../../base/model/ids.ts'
 import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
 import type { TopicImage } from '../metadata/topics.ts'
@@ -59,12 +60,14 @@ export function unfenceBroker(
 
 export function changeLogDirs(
   state: ControllerState,
-  { brokerId, brokerEpoch, logDirs }: CommandOf<'change-log-dirs'>,
+  { brokerId, brokerEpoch, logDirs, cordonedLogDirs }: CommandOf<'change-log-dirs'>,
 ): Outcome<ResultOf<'change-log-dirs'>> {
   const error = validateBrokerEpoch(state, brokerId, brokerEpoch)
   if (error !== null) return { records: [], result: { error } }
   const change = { type: 'BrokerRegistrationChangeRecord', brokerId, brokerEpoch } as const
-  const record = { ...change, fenced: 0, inControlledShutdown: 0, logDirs: [...logDirs], cordonedLogDirs: null }
+  const mayCordon = (state.image.features.get('metadata.version') ?? 0) >= CORDONED_DIRECTORIES_VERSION
+  const cordoned = mayCordon && cordonedLogDirs !== undefined ? [...cordonedLogDirs] : null
+  const record = { ...change, fenced: 0, inControlledShutdown: 0, logDirs: [...logDirs], cordonedLogDirs: cordoned }
   return { records: [record], result: { error: null } }
 }
 

@@ -4,6 +4,7 @@
 
 import { Operation } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import type { RelocationState } from '../../base/model/private-calls.ts'
 import {
   type DescribeLogDirsRequest,
   type DescribeLogDirsResponse,
@@ -23,11 +24,20 @@ export const describeLogDirs = defineControlApi(
     if (request.mirrorQuery) return { ...nothing, mirrorResult: await serveMirrorQuery(request.mirrorQuery, context) }
     if (request.onlyConnections) return { ...nothing, ...(await context.connections()) }
     const isRequested = filterOf(request)
+    // A move that ends meanwhile is still shown as under way, and never as one that has left its replica behind.
+    const futures = context.relocations?.futures() ?? []
     const directories = await context.describeLogDirs()
     const results = directories.map(({ path, hasFailed, totalBytes, usableBytes, logs }) => ({
       errorCode: hasFailed ? ErrorCode.KafkaStorageError : ErrorCode.None,
       logDir: path,
-      topics: byTopic(logs.filter(isRequested)),
+      topics: byTopic(
+        hasFailed
+          ? []
+          : withFutures(
+              logs,
+              futures.filter(({ to }) => to === path),
+            ).filter(isRequested),
+      ),
       totalBytes,
       usableBytes,
       isCordoned: context.isCordoned(path),
@@ -66,8 +76,22 @@ function filterOf({ topics }: DescribeLogDirsRequest): (log: LogSize) => boolean
   return ({ topic, partition }) => requested.get(topic)?.has(partition) ?? false
 }
 
-function byTopic(logs: readonly LogSize[]): DescribeLogDirsResponse['results'][number]['topics'] {
-  const topics = new Map<string, LogSize[]>()
+/** Only a future replica has a lag. */
+interface DescribedLog extends LogSize {
+  readonly offsetLag?: number
+}
+
+function withFutures(logs: readonly LogSize[], futures: readonly RelocationState[]): readonly DescribedLog[] {
+  if (futures.length === 0) return logs
+  const arrived = new Set(logs.map(({ topic, partition }) => `${topic} ${partition}`))
+  const copies = futures
+    .filter(({ topic, partition }) => !arrived.has(`${topic} ${partition}`))
+    .map(({ topic, partition, copiedBytes, offsetLag }) => ({ topic, partition, bytes: copiedBytes, offsetLag }))
+  return [...logs, ...copies]
+}
+
+function byTopic(logs: readonly DescribedLog[]): DescribeLogDirsResponse['results'][number]['topics'] {
+  const topics = new Map<string, DescribedLog[]>()
   for (const log of logs) {
     const known = topics.get(log.topic)
     if (known === undefined) topics.set(log.topic, [log])
@@ -75,12 +99,11 @@ function byTopic(logs: readonly LogSize[]): DescribeLogDirsResponse['results'][n
   }
   return Array.from(topics, ([name, partitions]) => ({
     name,
-    partitions: partitions.map(({ partition, bytes }) => ({
+    partitions: partitions.map(({ partition, bytes, offsetLag }) => ({
       partitionIndex: partition,
       partitionSize: bytes,
-      // No lag is reported, and there are no future replicas: a replica never moves between log directories.
-      offsetLag: 0,
-      isFutureKey: false,
+      offsetLag: offsetLag ?? 0,
+      isFutureKey: offsetLag !== undefined,
     })),
   }))
 }

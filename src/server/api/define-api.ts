@@ -12,6 +12,7 @@ import type { ErrorCode } from '../../base/model/error-codes.ts'
 import type { RefusedProducer, TopicUser } from '../../base/model/growth.ts'
 import type { LinkReport } from '../../base/model/links.ts'
 import type { MirrorQuery } from '../../base/model/mirror.ts'
+import type { RelocationReport, RelocationState } from '../../base/model/private-calls.ts'
 import type { Uuid } from '../../base/model/uuid.ts'
 import type { NodeLoad } from '../../base/observe/load.ts'
 import type { LogLevel } from '../../base/observe/log.ts'
@@ -175,6 +176,14 @@ export interface ControlContext extends RequestContext {
   /** Returns why this node could not honour the value of `cordoned.log.dirs`, or null. */
   validateCordoned(text: string): string | null
   describeLogDirs(): Promise<readonly LogDirDescription[]>
+  /** It is missing on a node without shards. */
+  readonly relocations?:
+    | {
+        request(partition: PartitionName, path: string): ErrorCode
+        futures(): readonly RelocationState[]
+        report(): RelocationReport
+      }
+    | undefined
   /** It is null on a node without shards. */
   load(): NodeLoad | null
   /** It is null without tiered topics. */

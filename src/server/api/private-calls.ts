@@ -2,6 +2,7 @@
 import { Operation } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { ArgumentOf, CallOutcome, PrivateMethod, ResultOfCall } from '../../base/model/private-calls.ts'
+import { NO_RELOCATIONS } from '../../base/model/private-calls.ts'
 import type { ControlContext } from './define-api.ts'
 import { describeGrowths } from './growths.ts'
 import { isLike, serveJsonCall } from './json-shapes.ts'
@@ -41,6 +42,11 @@ const HANDLERS: { readonly [Method in PrivateMethod]: Handler<Method> } = {
     needs: Operation.Describe,
     example: {},
     serve: (_, context) => context.links(),
+  },
+  describeRelocations: {
+    needs: Operation.Describe,
+    example: {},
+    serve: async (_, context) => context.relocations?.report() ?? { ...NO_RELOCATIONS, nodeId: context.nodeId },
   },
   describeTopicUsers: {
     needs: Operation.Describe,

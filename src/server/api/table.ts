@@ -29,6 +29,7 @@ import { writeTxnMarkers } from './27-write-txn-markers.ts'
 import { txnOffsetCommit } from './28-txn-offset-commit.ts'
 import { describeConfigs } from './32-describe-configs.ts'
 import { alterConfigs } from './33-alter-configs.ts'
+import { alterReplicaLogDirs } from './34-alter-replica-log-dirs.ts'
 import { describeLogDirs } from './35-describe-log-dirs.ts'
 import { createPartitions } from './37-create-partitions.ts'
 import { deleteGroups } from './42-delete-groups.ts'
@@ -112,6 +113,7 @@ const coldOfBroker: readonly ColdApi[] = [
   describeConfigs,
   alterConfigs,
   incrementalAlterConfigs,
+  alterReplicaLogDirs,
   describeLogDirs,
   createPartitions,
   describeCluster,

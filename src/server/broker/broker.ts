@@ -28,7 +28,7 @@ import { ErrorCounts } from '../../base/observe/error-counts.ts'
 import { LimitedLog } from '../../base/observe/limited-log.ts'
 import { nodeLoadOf } from '../../base/observe/load.ts'
 import type { Log } from '../../base/observe/log.ts'
-import type { ImageCopy, MetadataBatch, MetadataImage } from '../../cluster/metadata/image.ts'
+import type { MetadataBatch, MetadataImage } from '../../cluster/metadata/image.ts'
 import { isUnknownConfig } from '../../cluster/metadata/notices.ts'
 import { mendIdentities } from '../../cluster/raft/store/copies/identity-copy.ts'
 import { hasMetadataLog, locateMetadata } from '../../cluster/raft/store/metadata-location.ts'
@@ -47,6 +47,7 @@ import { startController } from './controller-node.ts'
 import { BrokerRun } from './directories/broker-run.ts'
 import { DataDirectories, type DataDirectory } from './directories/data-directories.ts'
 import { Strays } from './directories/strays.ts'
+import type { CallingThread, EngineBroker } from './engine-broker.ts'
 import type { newTopics } from './given-topics.ts'
 import { ownRoute } from './http/console-node.ts'
 import { ClusterMembership } from './lifecycle/cluster-membership.ts'
@@ -59,6 +60,7 @@ import { NodeLogLevel } from './log-level.ts'
 import { needsValidation } from './metadata-guard.ts'
 import { NodeConnector } from './node-connector.ts'
 import { lastRunOf, registrationOf } from './registration.ts'
+import { NodeRelocations } from './relocation/node-relocations.ts'
 import type { RunningNode } from './running-node.ts'
 import { NodeSecurity } from './security/node-security.ts'
 import type { Service } from './service.ts'
@@ -69,27 +71,6 @@ import { shardCount } from './threads/shard-handle.ts'
 import { tierReport } from './tier/node-tier.ts'
 
 type WantedTopic = ReturnType<typeof newTopics>[number]
-
-/** The engine, which uses the shards from the calling thread through rings. */
-export interface CallingThread {
-  readonly arenaBytes: number
-  /** Whether the broker binds the listeners of its settings. */
-  readonly hasListeners: boolean
-  /** Receives the metadata image that the shards start with. */
-  onImage(copy: ImageCopy): void
-  /** Receives each later batch of metadata, when the shards do. */
-  onMetadata(batch: MetadataBatch): void
-}
-
-/** The parts of the broker that the engine needs. */
-export interface EngineBroker extends RunningNode {
-  readonly shared: SharedMemory
-  /** Submits a command to the controller. The metadata of every thread follows. */
-  readonly submit: ControlPlane['submit']
-  readonly losses: Pick<BrokerShards, 'damage' | 'acceptLosses'>
-  /** Opens a connection that needs no listener and no login. */
-  connect(): Duplex
-}
 
 /** With `where` = `here` the broker has one shard, whatever the settings say. Only such a broker takes `faults`. */
 export function startBroker(
@@ -158,6 +139,7 @@ class LocalBroker implements EngineBroker {
   #controllers: ControllerListeners | null = null
   #plane: ControlPlane | null = null
   #strays: Strays | null = null
+  #relocations: NodeRelocations | null = null
   #warnOfStored: (() => void) | null = null
   #failure: Error | null = null
   /**
@@ -246,7 +228,7 @@ class LocalBroker implements EngineBroker {
     const { connect } = this.#connector
     this.#membership =
       settings.cluster === null
-        ? new LoneMembership(this.submit, registration)
+        ? new LoneMembership(this.submit, registration, () => this.#relocations!.cordonedIds)
         : new ClusterMembership({
             env: this.#env,
             settings,
@@ -255,6 +237,7 @@ class LocalBroker implements EngineBroker {
             ledTraffic: () => this.#shards.ledTraffic(),
             trafficBytes: () => trafficBytesOf(new TotalCounters(this.shared.counters)),
             missingSources: () => this.#services.mirrors.missingSources(),
+            relieveDisks: (measured) => this.#relocations!.relieve(measured),
             shards: {
               probe: (brokerId) => this.#shards.probe(brokerId, this.#directories!.metadata.clusterId),
               onBrokenLinks: (links) => this.#shards.onBrokenLinks(links),
@@ -319,7 +302,10 @@ class LocalBroker implements EngineBroker {
     await this.#security.certificates.follow(image)
     const strays = new Strays({ env: this.#env, directories, image, deletedTopics, log: this.#log })
     this.#strays = strays
+    const relocations = this.#relocations!
+    await this.#unlessFailed(relocations.settle())
     await strays.settle()
+    await this.#unlessFailed(relocations.find())
     this.#warnOfStored = storedSettingsWarner(this.#settings, image, this.#log)
     this.#warnOfStored()
     const recoveryPoints = await run.begin(image)
@@ -338,6 +324,8 @@ class LocalBroker implements EngineBroker {
       recoveryPoints,
       lossMs: run.lossMs,
       untornTopics: untornTopicsOf(run.last),
+      displaced: relocations.displaced,
+      handOverDisplaced: () => this.#unlessFailed(relocations.handOver()),
       fence: (marks) => this.#unlessFailed(this.#membership.fenceDamaged(marks)),
       onImage: (image) => this.#engine?.onImage(image),
       requireKnownBroker: (what) => strays.requireKnownBroker(what),
@@ -345,6 +333,7 @@ class LocalBroker implements EngineBroker {
     await run.recovered(image)
     await strays.keep()
     plane.forgetDeletions()
+    relocations.open()
     if (this.#hasListeners) await this.#listeners.open(this.#shards.all[0]!, plane.image)
     await this.#unlessFailed(this.#membership.serve())
     await this.#openServices(plane, directories)
@@ -389,6 +378,7 @@ class LocalBroker implements EngineBroker {
   }
 
   async #shutDown(): Promise<void> {
+    await Promise.race([this.#relocations?.close(), this.failed])
     // Clients are served until other brokers have taken over the leaderships.
     await Promise.race([this.#membership.leave(), this.failed])
     await this.#stopServing()
@@ -430,6 +420,7 @@ class LocalBroker implements EngineBroker {
     this.#env.disk.isPatient = false
     this.#membership.close()
     this.#strays?.close()
+    void this.#relocations?.close()
     this.#listeners.close()
     this.#security.close()
     await Promise.all(this.#allServices.map((service) => service.close()))
@@ -513,6 +504,17 @@ class LocalBroker implements EngineBroker {
       onUncleanElection: (what) => this.#log.warn(what),
     })
     this.#plane = plane
+    this.#relocations = new NodeRelocations({
+      env: this.#env,
+      crc32c: this.#native.crc32c,
+      settings,
+      image: plane.image,
+      directories,
+      shards: this.#shards,
+      place: (assignments) => this.#membership.place(assignments),
+      log: this.#log,
+      onFatal: this.#fail,
+    })
     this.#logLevel.follow(plane.image)
     await this.#security.follow(plane)
     plane.failed.then((error) => this.#fail(error))
@@ -557,6 +559,7 @@ class LocalBroker implements EngineBroker {
         tier: () => tierReport(this.#services.tier, plane.image, shardStates),
         store: this.#services.tier?.duties ?? undefined,
         mirrors: this.#services.mirrors,
+        relocations: this.#relocations!,
         allocateProducerIds: forwarding?.allocateProducerIds ?? allocate,
       }),
       forwarding,

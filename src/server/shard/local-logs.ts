@@ -100,6 +100,7 @@ export class LocalLogs {
       wake,
     })
     const { files, drainer, directWrites, directories, entries, rows, fileChanges, batches, sleeping } = this.storage
+    for (const each of all?.displaced ?? []) directories.addDisplaced(each)
     this.rolls = { wallMs: clock.wallMs(), chance: () => random.uint32() / 2 ** 32 }
     this.manager = new LogManager({
       ...core,

@@ -9,9 +9,21 @@ import type { MovedLog } from '../../storage/shard-storage/log-moves.ts'
 import type { RecoveryReport } from '../../storage/shard-storage/recovery/shard-recovery.ts'
 import type { UnknownPartition } from '../../storage/shard-storage/unknown-partition.ts'
 import { relieve } from './cross-shard/messages/relieve.ts'
+import { partitionUsers } from './partition-users.ts'
+import type { RelocatingShard } from './relocation/relocating-shard.ts'
+import { ShardRelocation } from './relocation/shard-relocation.ts'
 import { ShardParts } from './shard-parts.ts'
 
 export class Shard extends ShardParts {
+  /** The steps by which a partition goes to another log directory. */
+  readonly relocation: RelocatingShard = new ShardRelocation({
+    ...this.options,
+    ...this.core,
+    copyDisk: this.options.env.disk,
+    logs: this.logs,
+    users: partitionUsers(this, this.moving),
+  })
+
   /**
    * With `hasMore`, further metadata is waiting to be applied. The fetches that wait for metadata then wait on, because
    * each would read all its partitions again after every slice of a failover.

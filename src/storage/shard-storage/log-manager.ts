@@ -352,19 +352,42 @@ export class LogManager implements ImageListener {
     log.close(ErrorCode.NotLeaderOrFollower)
   }
 
+  /** Closes a log of which a shard of another log directory has a copy, and removes its files here. */
+  release(route: PartitionRoute, shard: number): void {
+    this.#options.routes.move(route, shard)
+    this.#drop(route, ErrorCode.NotLeaderOrFollower)
+    this.removeLeaving()
+  }
+
+  /** Whether the files at that path are being removed, be they of this topic or of an earlier one. */
+  isRemoving({ directory }: LogIdentity): boolean {
+    return this.#removals.isBusyAt(directory)
+  }
+
+  /** Returns the partitions of this shard whose files the start has found in another log directory. */
+  displacedRoutes(): PartitionRoute[] {
+    const { directories, routes } = this.#options
+    return Array.from(
+      directories.displaced,
+      (each) => routes.topicById(each.topicId)?.partitions[each.partition],
+    ).filter((route) => this.#isLocal(route))
+  }
+
   /** Opens the log of a partition that another shard had. */
   take(route: PartitionRoute, state: RecoveredLog, highWatermark: number): PartitionLog {
     const { routes, shardIndex } = this.#options
     // Nothing may run between these two calls: a request for the partition would open an empty log.
     routes.move(route, shardIndex)
     const log = this.open(route, state, highWatermark)
+    // An only replica opens as the leader, but a broker that is fenced, as at its start, leads nothing.
+    if (log.partition.isLeader && !this.leads(route)) log.partition.makeFollower()
     log.beforeRowChange()
     return log
   }
 
   identityOf(route: PartitionRoute): LogIdentity {
     const { name, topicId } = route.topic.image
-    const directory = this.#options.directories.pathOf(name, route.partition)
+    const directory = this.#options.directories.pathOf(name, route.partition, topicId)
     return { topic: name, topicId, partition: route.partition, directory }
   }
 

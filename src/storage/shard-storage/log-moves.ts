@@ -91,7 +91,7 @@ export class LogMoves {
    * log must stay.
    */
   async give(route: PartitionRoute, shard: number, take: (log: MovedLog) => Promise<void>): Promise<boolean> {
-    const { arenas, manager, drainer, files, fileChanges, entries, checkpoint } = this.#options
+    const { manager, drainer, files, fileChanges, checkpoint } = this.#options
     const { hasFollowers, passJournal, endCleaning } = this.#options
     const { log } = route
     // A change of its files may take long, because the scrubber reads them slowly.
@@ -100,15 +100,9 @@ export class LogMoves {
     await endCleaning(log)
     const end = await fileChanges.begin(log)
     try {
-      await this.#quiesce(log)
-      // This journal entry follows those of earlier deletions and the last reference. Once it is durable, the log start
-      // offset is final, and this journal gets nothing more for the log.
-      await entries.write(log, ENTRY_LOG_START, log.localStartOffset, () => undefined)
+      await this.quiesce(log)
       if (hasFollowers || log.checkpoint.wasTruncated) await passJournal()
-      // Readers and retention go on here until the new shard has the log, and may be rebuilding an index.
-      for (const segment of log.segments) segment.isHandedOver = true
-      for (const segment of log.segments) await indexTurns.whenIdle(segment)
-      await take({ checkpointRow: rowOf(log, arenas), cleanOffset: log.cleanOffset, arrivals: log.arrivals })
+      await take(await this.describe(log))
       manager.handOver(route, shard)
       await drainer.discard(log)
       await checkpoint()
@@ -120,30 +114,32 @@ export class LogMoves {
     return true
   }
 
-  /**
-   * The new shard knows only the row and the metadata, as after a restart. So the partition's state must match the
-   * metadata, and a leader's records must be committed. Internal topics stay, because their coordinators cannot move.
-   */
+  /** An internal topic stays, because its coordinator would have to be loaded again. */
   #mayMove(route: PartitionRoute, log: PartitionLog): boolean {
-    const { isClosed, isTruncating, highWatermark, endOffset } = log
+    if (route.topic.isInternal || log.damage !== null || log.endOffset === 0) return false
+    const isLeaderless =
+      route.topic.image.partitions[route.partition]!.replicas.length < 2 && !this.#options.manager.leads(route)
+    return !isLeaderless && this.matchesMetadata(route, log) && this.isCommitted(log)
+  }
+
+  /** The new shard knows only the row and the metadata, as after a restart. So it must find the same state there. */
+  matchesMetadata(route: PartitionRoute, log: PartitionLog): boolean {
     const { isr, isLeader } = log.partition
     const { leaderEpoch, partitionEpoch, replicas } = route.topic.image.partitions[route.partition]!
-    if (
-      route.topic.isInternal ||
-      isClosed ||
-      isTruncating ||
-      log.damage !== null ||
-      endOffset === 0 ||
-      log.partition.leaderEpoch !== leaderEpoch
-    )
-      return false
-    if (isLeader !== this.#options.manager.leads(route) || (!isLeader && replicas.length < 2)) return false
-    return isr === null || (isr.isSettledAt(partitionEpoch) && highWatermark === endOffset)
+    if (log.isClosed || log.isTruncating || log.partition.leaderEpoch !== leaderEpoch) return false
+    // An only replica takes itself for the leader from its start until the metadata changes.
+    if (this.#options.manager.leads(route) ? !isLeader : isLeader && replicas.length > 1) return false
+    return isr === null || isr.isSettledAt(partitionEpoch)
+  }
+
+  /** The new shard of a leader would not know which of its records were acknowledged before they were committed. */
+  isCommitted({ partition, highWatermark, endOffset }: PartitionLog): boolean {
+    return partition.isr === null || highWatermark === endOffset
   }
 
   /** Drains the whole log into fsynced segments. Nothing is appended meanwhile, and every producer has its response. */
-  async #quiesce(log: PartitionLog): Promise<void> {
-    const { drainer, directWrites } = this.#options
+  async quiesce(log: PartitionLog): Promise<void> {
+    const { drainer, directWrites, entries } = this.#options
     const { endOffset } = log
     await directWrites.whenIdle(log)
     if (!log.isDirect) await log.durable(endOffset)
@@ -151,11 +147,28 @@ export class LogMoves {
     await drainer.syncLog(log)
     log.advanceDurable(endOffset)
     log.commit()
+    // This journal entry follows those of earlier deletions and the last reference. Once it is durable, the log start
+    // offset is final, and this journal gets nothing more for the log.
+    await entries.write(log, ENTRY_LOG_START, log.localStartOffset, () => undefined)
   }
 
-  /** Opens a moved log from its checkpoint row. Resolves when this shard may append to it. */
-  async take(route: PartitionRoute, { checkpointRow, cleanOffset, arrivals }: MovedLog): Promise<void> {
-    const { disk, native, manager, checkpoint, wallMs } = this.#options
+  /** Leaves the index files of a drained log to its new shard, and resolves to what that opens the log from. */
+  async describe(log: PartitionLog): Promise<MovedLog> {
+    // Readers and retention go on here until the new shard has the log, and may be rebuilding an index.
+    for (const segment of log.segments) segment.isHandedOver = true
+    for (const segment of log.segments) await indexTurns.whenIdle(segment)
+    return { checkpointRow: rowOf(log, this.#options.arenas), cleanOffset: log.cleanOffset, arrivals: log.arrivals }
+  }
+
+  /** Resolves when this shard may append to the moved log. */
+  async take(route: PartitionRoute, moved: MovedLog): Promise<void> {
+    await this.open(route, moved)
+    await this.#options.checkpoint()
+  }
+
+  /** Opens a moved log from its checkpoint row. A checkpoint must follow before anything is appended. */
+  async open(route: PartitionRoute, { checkpointRow, cleanOffset, arrivals }: MovedLog): Promise<PartitionLog> {
+    const { disk, native, manager, wallMs } = this.#options
     const { crc32c } = native
     const identity = manager.identityOf(route)
     const state = await recoverLog({
@@ -175,7 +188,8 @@ export class LogMoves {
       lastStop: 'clean',
       nowMs: wallMs(),
     })
-    manager.take(route, { ...state, arrivals }, checkpointRow.highWatermark).markClean(cleanOffset)
-    await checkpoint()
+    const log = manager.take(route, { ...state, arrivals }, checkpointRow.highWatermark)
+    log.markClean(cleanOffset)
+    return log
   }
 }

@@ -194,7 +194,13 @@ export class Routes {
   move(route: PartitionRoute, shard: number): void {
     route.shard = shard
     this.#togetherLeft = 0
-    this.#homes.set(homeOf(route), shard)
+    // With several directories a partition moves only to the shard that `shardIn` names, and so does its successor.
+    if (this.#directories.length < 2) this.#homes.set(homeOf(route), shard)
+  }
+
+  /** Returns the shard that owns the partition while it is in that log directory. */
+  shardIn({ topic, partition }: PartitionRoute, directory: number): number {
+    return this.#shardOf(topic.ordinal + partition, directory)
   }
 
   topicByName(name: string): TopicRoute | undefined {
@@ -230,14 +236,14 @@ export class Routes {
     const image = partitions[route.partition]
     const isHere = image === undefined || this.#nodeId === null
     const directory = isHere ? 0 : directoryOfPartition(image, this.#nodeId, this.#directories, this.#isAlone)
-    const { topic, partition, placement } = route
+    const { topic, placement } = route
     if (placement !== 'here') {
       if (this.#togetherLeft > 0 && directory >= 0 && !topic.isInternal && !this.#homes.has(homeOf(route))) {
         this.#togetherLeft--
         this.#homes.set(homeOf(route), 0)
       }
       const home = this.#homes.size === 0 ? undefined : this.#homes.get(homeOf(route))
-      route.shard = home ?? this.#shardOf(topic.ordinal + partition, Math.max(0, directory))
+      route.shard = home ?? this.shardIn(route, Math.max(0, directory))
     }
     if (directory >= 0) route.placement = 'here'
     else route.placement = directory === OFFLINE ? 'offline' : 'elsewhere'

@@ -122,6 +122,7 @@ export class Cleaning {
    * one.
    */
   #hasUnlisted = false
+  #paused: PartitionLog | null = null
 
   constructor(options: CleaningOptions) {
     this.#options = options
@@ -179,6 +180,12 @@ export class Cleaning {
     await this.#pass.done
   }
 
+  /** Leaves this log alone until the next call. Resolves when no pass writes to it. */
+  async pause(log: PartitionLog | null): Promise<void> {
+    this.#paused = log
+    if (log !== null) await this.leave(log)
+  }
+
   nextDeadlineMs(): number {
     const isAwaited = this.#remaining === null && this.#pass === null && this.#options.logs().size > 0
     return isAwaited ? this.#nextScanMs : Number.POSITIVE_INFINITY
@@ -200,7 +207,8 @@ export class Cleaning {
     this.#nextScanMs = nowMs + this.#backoffMs
     const { log } = this.#found ?? { log: null }
     if (this.#undated.length > 0) this.#begin(null, () => this.#dateSegments())
-    else if (log !== null) this.#begin(log, (signal) => this.#cleanUnlisted(this.#found!, timeMs, signal))
+    else if (log !== null && log !== this.#paused)
+      this.#begin(log, (signal) => this.#cleanUnlisted(this.#found!, timeMs, signal))
     else if (this.#hasUnlisted) {
       this.#hasUnlisted = false
       void this.#options.checkpoint()
@@ -229,7 +237,7 @@ export class Cleaning {
   #visit(log: PartitionLog, nowMs: number, timeMs: number): void {
     // A pass would lose track of the holes, and could remove the tombstones of records that a repair brings back.
     if (log.damage !== null) return
-    if (log.isMoving || (this.#undatable.get(log) ?? 0) > nowMs) return
+    if (log.isMoving || log === this.#paused || (this.#undatable.get(log) ?? 0) > nowMs) return
     for (const segment of segmentsToDate(log)) {
       const isDated = segment.firstTimestamp >= 0 && segment.largestTimestamp >= 0
       if (isDated || this.#timeless.has(segment) || this.#undated.length === DATED_AT_ONCE) continue

@@ -234,6 +234,11 @@ export class Upkeep {
     await Promise.all([this.#cleaning.leave(log), this.repairs.leave(log)])
   }
 
+  /** Compacts every log but this one, until the next call. Resolves when no pass writes to it. */
+  pauseCleaning(log: PartitionLog | null): Promise<void> {
+    return this.#cleaning.pause(log)
+  }
+
   /** Called once a tick. */
   run(nowMs: number, wallMs: number): void {
     this.#retention.run(nowMs, wallMs)

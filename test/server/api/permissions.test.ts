@@ -182,6 +182,11 @@ const cases: Record<number, [request: object, checks: string[], response: object
     ['AlterConfigs Topic orders', 'AlterConfigs Cluster kafka-cluster', 'AlterConfigs Group team'],
     { responses: configErrors },
   ],
+  34: [
+    { dirs: [{ path: '/data', topics: [{ name: 'orders', partitions: [0] }] }] },
+    ['Alter Cluster kafka-cluster'],
+    { results: [{ topicName: 'orders', partitions: [{ partitionIndex: 0, ...denied(CLUSTER) }] }] },
+  ],
   35: [{ topics: null }, ['Describe Cluster kafka-cluster'], { ...denied(CLUSTER), results: [] }],
   37: [
     { topics: [{ name: 'orders', count: 5, assignments: null }], timeoutMs: 1000 },

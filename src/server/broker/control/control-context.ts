@@ -36,7 +36,7 @@ interface ShardQueries
 export interface ControlContextOptions
   extends Pick<
     ControlContext,
-    'load' | 'tier' | 'store' | 'mirrors' | 'queueNotices' | 'balancer' | 'links' | 'logLevel'
+    'load' | 'tier' | 'store' | 'mirrors' | 'queueNotices' | 'balancer' | 'links' | 'logLevel' | 'relocations'
   > {
   readonly env: Env
   readonly settings: Settings
@@ -100,6 +100,7 @@ export function controlContext(options: ControlContextOptions): SharedContext {
     tier: options.tier,
     store: options.store,
     mirrors: options.mirrors,
+    relocations: options.relocations,
     sealer: Sealer.of(settings['millrace.state.secret']),
     queueNotices: options.queueNotices,
     describeLogDirs: async () => {

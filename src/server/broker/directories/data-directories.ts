@@ -3,6 +3,7 @@
 // names another directory. The broker cannot run without those. Any other directory may fail, at a start or later, and
 // takes only its partitions offline.
 
+import { isCordoned } from '../../../base/config/cordoned-directories.ts'
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
 import { lockDirectory } from '../../../base/lib/directory-lock.ts'
 import { type Disk, DiskError, type Env } from '../../../base/lib/env.ts'
@@ -51,6 +52,7 @@ import {
   readLastRun,
   writeRunRecord,
 } from '../../../storage/shard-storage/recovery/last-run.ts'
+import type { DisplacedPartition } from '../../../storage/shard-storage/relocation/whereabouts.ts'
 import { directoryOfPartition, directoryOfShard, shardsOfDirectory } from '../../../storage/shard-storage/routes.ts'
 import type { LogDirDescription, LogSize } from '../../api/define-api.ts'
 import { hasRunIn } from './earlier-runs.ts'
@@ -180,6 +182,13 @@ export class DataDirectories {
     return this.all.flatMap(({ identity, failure }) => (failure === null ? [identity!.directoryId] : []))
   }
 
+  /** Returns the ids of the directories that this value of cordoned.log.dirs names. */
+  cordonedIds(cordoned: readonly string[]): Uuid[] {
+    return this.all.flatMap(({ path, identity }) =>
+      identity !== null && isCordoned(cordoned, path) ? identity.directoryId : [],
+    )
+  }
+
   ofShard(shard: number): DataDirectory {
     return this.all[directoryOfShard(shard, this.all.length)]!
   }
@@ -229,16 +238,19 @@ export class DataDirectories {
   async openOffsets(
     topicIdOf: (topic: string) => string | undefined,
     onDamaged: (path: string) => void,
+    displaced: readonly DisplacedPartition[] = [],
   ): Promise<void> {
     const onMalformed = this.#incarnations?.isForeign ? undefined : onDamaged
-    await this.each(async (directory) => {
+    await this.each(async (directory, number) => {
       const { path } = directory
-      directory.logStarts = await LogStartCheckpoint.open(this.#disk, path, topicIdOf, onMalformed)
+      const own = displaced.filter(({ home }) => home === number)
+      directory.logStarts = await LogStartCheckpoint.open(this.#disk, path, topicIdOf, onMalformed, own)
       directory.cleanOffsets = await OffsetCheckpoint.open(
         this.#disk,
         `${path}/${CLEAN_OFFSETS_FILE}`,
         topicIdOf,
         onMalformed,
+        own,
       )
     })
   }

@@ -32,7 +32,7 @@ import { LoadReporter, type LoadReporterOptions } from './load-reporter.ts'
 import type { Membership } from './membership.ts'
 import { type LinkedShards, NodeLinks } from './node-links.ts'
 import { areOthersInSync } from './others-in-sync.ts'
-import { ReplicaPlacement } from './replica-placement.ts'
+import { type Assignment, ReplicaPlacement } from './replica-placement.ts'
 import { returnLeadershipsAfterRepairs } from './returning-leaders.ts'
 
 /** How long a forwarded request waits for the active controller. It equals the clients' default request.timeout.ms. */
@@ -47,6 +47,7 @@ export interface ClusterMembershipOptions {
   readonly ledTraffic: LoadReporterOptions['ledTraffic']
   readonly trafficBytes: LoadReporterOptions['trafficBytes']
   readonly missingSources: LoadReporterOptions['missingSources']
+  readonly relieveDisks: LoadReporterOptions['relieveDisks']
   readonly shards: LinkedShards
   readonly isAllReplicated: LeaseDriverOptions['isAllReplicated']
   readonly leaseMemory: LeaseMemory
@@ -200,6 +201,10 @@ export class ClusterMembership implements Membership {
 
   async fenceDamaged(marks: readonly DamageMark[]): Promise<void> {
     await this.#damageMarks?.ensure(marks)
+  }
+
+  async place(assignments: readonly Assignment[]): Promise<void> {
+    await this.#damageMarks!.place(assignments)
   }
 
   onDirectoryLost(lost: Uuid): void {

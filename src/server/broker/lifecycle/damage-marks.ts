@@ -1,10 +1,11 @@
 // Has the controller mark this broker's damaged replicas, and remove the marks again, by AssignReplicasToDirs. A mark
-// is a directory id: see `damagedIdOf`.
+// is a directory id: see `damagedIdOf`. So the new directory of a relocated replica is sent from here too, or a late
+// mark would name the old one.
 //
 // Owner: the control thread. It tries each request once, because a shard repeats it until the metadata shows it.
 import type { Clock } from '../../../base/lib/env.ts'
 import type { DamageMark } from '../../../base/model/damage.ts'
-import { damagedIdOf, indexOfDirectory } from '../../../base/model/directory-ids.ts'
+import { damagedIdOf, indexOfDirectory, isMarkedDamaged } from '../../../base/model/directory-ids.ts'
 import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { Log } from '../../../base/observe/log.ts'
@@ -16,6 +17,7 @@ import { type Assignment, REPLICAS_PER_REQUEST_MAX, requestedDirectories } from 
 
 /** A healthy controller has committed a request by then. */
 const ENSURE_MS = 100
+const POLL_MS = 10
 
 export interface DamageMarksOptions {
   readonly clock: Clock
@@ -26,10 +28,14 @@ export interface DamageMarksOptions {
   readonly log: Log
 }
 
+type Replica = Pick<DamageMark, 'topicId' | 'partition'>
+
 export class DamageMarks {
   readonly #options: DamageMarksOptions
   /** This has the latest request for each replica, by topic id and partition. */
   readonly #wanted = new Map<string, DamageMark>()
+  /** The directories that the metadata does not show yet, by the same key. */
+  readonly #relocated = new Map<string, Uuid>()
   #isSending = false
   #isClosed = false
 
@@ -38,7 +44,7 @@ export class DamageMarks {
   }
 
   submit(marks: readonly DamageMark[]): void {
-    for (const mark of marks) this.#wanted.set(`${mark.topicId}:${mark.partition}`, mark)
+    for (const mark of marks) this.#wanted.set(keyOf(mark), mark)
     if (!this.#isSending) void this.#sendAll()
   }
 
@@ -56,6 +62,31 @@ export class DamageMarks {
     }
   }
 
+  /**
+   * Repeats the request until the metadata shows it. A replica keeps its mark. After `close` it never resolves, because
+   * its caller would take the directory for recorded.
+   */
+  async place(assignments: readonly Assignment[]): Promise<void> {
+    const isPending = (each: Assignment) => {
+      const current = this.#directoryOf(each)
+      return current !== undefined && indexOfDirectory([each.directoryId], current) < 0
+    }
+    for (const each of assignments) this.#relocated.set(keyOf(each), each.directoryId)
+    for (
+      let pending = assignments.filter(isPending), polls = 0;
+      pending.length > 0;
+      pending = pending.filter(isPending)
+    ) {
+      if (this.#isClosed) return new Promise(() => undefined)
+      if (!this.#isSending && polls++ % (ENSURE_MS / POLL_MS) === 0) {
+        const unsent = pending.filter((each) => !this.#wanted.has(keyOf(each)))
+        this.submit(unsent.map((each) => ({ ...each, isDamaged: isMarkedDamaged(this.#directoryOf(each)) })))
+      }
+      await this.#options.clock.sleep(POLL_MS)
+    }
+    for (const each of assignments) this.#relocated.delete(keyOf(each))
+  }
+
   close(): void {
     this.#isClosed = true
   }
@@ -68,7 +99,7 @@ export class DamageMarks {
       for (const [key] of next) this.#wanted.delete(key)
       await this.#send(next.flatMap(([, mark]) => this.#assignmentOf(mark))).catch((error) => {
         if (!this.#isClosed)
-          this.#options.log.warn({ err: error }, 'the controller has not learnt of damaged replicas yet')
+          this.#options.log.warn({ err: error }, 'the controller has not learnt of damaged or moved replicas yet')
       })
     }
     this.#isSending = false
@@ -90,14 +121,19 @@ export class DamageMarks {
     const { topicId, partition, isDamaged } = mark
     const { directories } = this.#options
     const current = this.#directoryOf(mark)
-    const id: Uuid | undefined = current && directories.ids[indexOfDirectory(directories.ids, current)]
+    const id: Uuid | undefined =
+      current && (this.#relocated.get(keyOf(mark)) ?? directories.ids[indexOfDirectory(directories.ids, current)])
     if (id === undefined) return []
     return { topicId, partition, directoryId: isDamaged ? damagedIdOf(id) : id }
   }
 
-  #directoryOf({ topicId, partition }: DamageMark): Uuid | undefined {
+  #directoryOf({ topicId, partition }: Replica): Uuid | undefined {
     const { image, directories } = this.#options
     const state = image.topics.byId(topicId)?.partitions[partition]
     return state?.directories[state.replicas.indexOf(directories.metadata.nodeId)]
   }
+}
+
+function keyOf({ topicId, partition }: Replica): string {
+  return `${topicId}:${partition}`
 }

@@ -7,14 +7,14 @@
 // A new report calls every shard, and visits the open logs there. So a broker with many logs makes fewer reports, and
 // an idle one hardly any. Every heartbeat still has the disks looked at, and one that fills causes a report at once.
 
-import { isCordoned } from '../../../base/config/cordoned-directories.ts'
+import { CORDONED } from '../../../base/config/cordoned-directories.ts'
 import type { Settings } from '../../../base/config/settings.ts'
 import type { Clock } from '../../../base/lib/env.ts'
 import { NO_BROKER } from '../../../base/model/ids.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import { COUNTER, type TotalCounters } from '../../../base/observe/counters.ts'
 import type { Log } from '../../../base/observe/log.ts'
-import type { LoadReport } from '../../../base/wire/generated/63-broker-heartbeat.ts'
+import type { LoadReport, ReportedDisk } from '../../../base/wire/generated/63-broker-heartbeat.ts'
 import { balanceSettings } from '../../../cluster/metadata/balance-state.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
 import { dynamicSetting } from '../../../cluster/metadata/topic-defaults.ts'
@@ -48,6 +48,8 @@ export interface LoadReporterOptions {
   readonly trafficBytes: () => number
   /** Returns the sources of mirror topics that this broker's settings lack. */
   readonly missingSources: () => string[]
+  /** Lets the disks relieve each other, and resolves to them as they will be then. */
+  readonly relieveDisks: (measured: readonly ReportedDisk[]) => Promise<ReportedDisk[]>
 }
 
 /** The report's fields that need no shard. */
@@ -97,10 +99,7 @@ export class LoadReporter {
 
   get cordonedLogDirs(): Uuid[] {
     const { image, settings, directories } = this.#options
-    const cordoned = dynamicSetting(image.configs, settings, 'cordoned.log.dirs')
-    return directories.all.flatMap(({ path, identity }) =>
-      identity !== null && isCordoned(cordoned, path) ? identity.directoryId : [],
-    )
+    return directories.cordonedIds(dynamicSetting(image.configs, settings, CORDONED))
   }
 
   /**
@@ -167,7 +166,7 @@ export class LoadReporter {
       ...surroundings,
       copies,
       partitions: listed.map((each) => ({ topicId: each.topicId, partition: each.partition, ...meansOf(each, 1) })),
-      disks: await this.#disks.measure(shards, atMs),
+      disks: await this.#options.relieveDisks(await this.#disks.measure(shards, atMs)),
     }
   }
 }

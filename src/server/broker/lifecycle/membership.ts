@@ -9,6 +9,7 @@ import type { Forwarding } from '../control/forwarding.ts'
 import type { DataDirectories } from '../directories/data-directories.ts'
 import type { IsrRequester } from './alter-partition-manager.ts'
 import type { NodeLinks } from './node-links.ts'
+import type { Assignment } from './replica-placement.ts'
 
 /** `join`, `prepare`, `serve` and `leave` are called in this order. */
 export interface Membership {
@@ -45,6 +46,8 @@ export interface Membership {
   markDamaged(marks: readonly DamageMark[]): void
   /** Like `markDamaged`, but resolves only when the metadata has the marks. */
   fenceDamaged(marks: readonly DamageMark[]): Promise<void>
+  /** Resolves when the metadata has the replicas in those directories, or has them no more on this broker. */
+  place(assignments: readonly Assignment[]): Promise<void>
   /** The log directory `lost` has failed. `left` are the directories that are still online. */
   onDirectoryLost(lost: Uuid, left: readonly Uuid[]): void
   /** The disk has run out of space for records, or has space again. */

@@ -5,6 +5,7 @@
 // every shard of the last run, write a checkpoint, and open their journals.
 
 import type { Settings } from '../../../base/config/settings.ts'
+import { assert } from '../../../base/lib/assert.ts'
 import { DiskError, type Env } from '../../../base/lib/env.ts'
 import {
   type DamageMark,
@@ -28,6 +29,7 @@ import { CleanerPool } from '../../../storage/cleaner/cleaner-pool.ts'
 import type { PartitionOffset } from '../../../storage/shard-storage/disk/offset-checkpoint.ts'
 import { holdEvidence, releaseEvidence } from '../../../storage/shard-storage/recovery/held-evidence.ts'
 import type { RecoveryReport } from '../../../storage/shard-storage/recovery/shard-recovery.ts'
+import type { DisplacedPartition } from '../../../storage/shard-storage/relocation/whereabouts.ts'
 import type { UnknownPartition } from '../../../storage/shard-storage/unknown-partition.ts'
 import { TrustedTime } from '../../../storage/upkeep/trusted-time.ts'
 import type { ConnectionList } from '../../api/connection-list.ts'
@@ -36,6 +38,7 @@ import { brokerApis } from '../../api/table.ts'
 import type { RequestFaults } from '../../net/requests.ts'
 import type { ChargeMirror } from '../../shard/mirror/mirror-leader.ts'
 import type { AreRegistered } from '../../shard/produce/schema-validation.ts'
+import type { RelocatingShard } from '../../shard/relocation/relocating-shard.ts'
 import type { ClosedLogs } from '../../shard/reports/closed-logs.ts'
 import type { LedTraffic } from '../../shard/reports/led-traffic.ts'
 import type { PartitionLoad } from '../../shard/reports/partition-loads.ts'
@@ -101,6 +104,9 @@ export interface RunStart {
   /** See `LastRun`. */
   readonly lossMs: number
   readonly untornTopics: readonly string[]
+  readonly displaced: readonly DisplacedPartition[]
+  /** Resolves when each of them belongs to a shard of the directory that has its files. */
+  readonly handOverDisplaced: () => Promise<void>
   /** Resolves when the metadata has these marks. */
   readonly fence: (marks: readonly DamageMark[]) => Promise<void>
   /** Receives the metadata image that the shards start with. */
@@ -154,6 +160,7 @@ export class BrokerShards {
     await directories.openOffsets(
       (topic) => topics.byName(topic)?.topicId,
       (path) => warnOfDamagedFile(log, path),
+      run.displaced,
     )
     this.#beginsTogether = this.#mayMove && !(await hasSpreadNote(this.#options.env.disk, directories.firstPath))
     await this.#startThreads(run)
@@ -182,6 +189,7 @@ export class BrokerShards {
     await this.#each((shard) => shard.call.checkpoint())
     await directories.onRecovered(shared.shards, run.runEpoch)
     await withOffline(releaseEvidence)
+    await run.handOverDisplaced()
     await run.fence(reports.flatMap(({ shortReplicas }) => shortReplicas))
     await this.#each((shard) => shard.open())
     this.#applyHeld()
@@ -203,7 +211,7 @@ export class BrokerShards {
     })
   }
 
-  /** A partition keeps its log directory, so it moves only where all shards have the same one. */
+  /** This kind of move keeps the log directory, so it happens only where all shards have the same one. */
   get #mayMove(): boolean {
     const { settings, shared, hasEngine } = this.#options
     return (
@@ -222,8 +230,18 @@ export class BrokerShards {
       [from, to].map((shard) => this.all[shard]!.call.mayMovePartitions(checkpointMsMax)),
     )
     if (mayMove.includes(false) || this.#isClosing) return false
+    return this.withoutMetadata(() => movePartition(this.all, topicId, partition, from, to))
+  }
+
+  get relocating(): RelocatingShard[] {
+    return this.all.map(({ relocation }) => relocation)
+  }
+
+  /** Runs a task that gives a partition another owner. The shards get their metadata when it has ended. */
+  withoutMetadata<Result>(task: () => Promise<Result>): Promise<Result> {
+    assert(this.#held === null, 'one partition changes its shard at a time')
     this.#held = []
-    const moving = movePartition(this.all, topicId, partition, from, to).finally(() => this.#applyHeld())
+    const moving = task().finally(() => this.#applyHeld())
     this.#moving = moving
     return moving
   }
@@ -459,7 +477,10 @@ export class BrokerShards {
         untornTopics: run.untornTopics,
         trustedTimeMs: trustedTime.lastMs,
         directory: directory.path,
-        directories: directories.describeFor(shardIndex, shared.shards),
+        directories: {
+          ...directories.describeFor(shardIndex, shared.shards),
+          displaced: run.displaced.filter(({ home }) => directories.all[home] === directory),
+        },
         logStarts: directory.logStarts?.starts ?? [],
         cleanOffsets: directory.cleanOffsets?.offsets ?? [],
       })

@@ -9,6 +9,7 @@ import { ThreadCalls, type ThreadPort } from '../../../base/lib/thread-calls.ts'
 import { threadFlags } from '../../../base/lib/thread-flags.ts'
 import { type ThreadTime, threadTimeOf } from '../../../base/lib/thread-time.ts'
 import type { MovedLog } from '../../../storage/shard-storage/log-moves.ts'
+import type { RelocatingShard } from '../../shard/relocation/relocating-shard.ts'
 import type { ClosedLogs } from '../../shard/reports/closed-logs.ts'
 import type { MovingShard } from './partition-mover.ts'
 import type { BalancedShard } from './shard-balancer.ts'
@@ -128,6 +129,13 @@ export class ShardHandle extends ThreadCalls<ShardApi, ControlApi> implements Mo
   readonly holdPartition = this.call.holdPartition
   readonly takePartition = this.call.takePartition
   readonly partitionMoved = this.notify.partitionMoved
+
+  readonly relocation = new Proxy({} as RelocatingShard, {
+    get:
+      (_, step: keyof RelocatingShard) =>
+      (...args: unknown[]) =>
+        this.call.relocate(step, args),
+  })
 
   givePartition(to: number, take: (log: MovedLog) => Promise<void>): Promise<boolean> {
     this.#take = take

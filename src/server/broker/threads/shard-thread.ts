@@ -275,6 +275,15 @@ export function runShard(given: ShardData, port: MessagePort, ownsThread = false
         loop.connections.follow()
       },
 
+      // A step sees all metadata that the control thread had when it called.
+      relocate: (step, args) =>
+        turns.run(0, async () => {
+          const result: unknown = await Reflect.apply(shard.relocation[step], shard.relocation, args)
+          if (step === 'endSwitch') loop.connections.follow()
+          wake(shardIndex)
+          return result
+        }),
+
       async settle() {
         stopAccepting()
         loop.closeConnections()

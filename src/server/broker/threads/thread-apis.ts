@@ -34,6 +34,7 @@ import type { ActiveProducer, LogSize, PartitionName } from '../../api/define-ap
 import type { ControlThreadRequests } from '../../net/cold-requests.ts'
 import type { ChargeMirror, ShardMirrorReport } from '../../shard/mirror/mirror-leader.ts'
 import type { AreRegistered } from '../../shard/produce/schema-validation.ts'
+import type { RelocatingShard } from '../../shard/relocation/relocating-shard.ts'
 import type { ClosedLogs } from '../../shard/reports/closed-logs.ts'
 import type { ScrapedLags } from '../../shard/reports/lag-scrapes.ts'
 import type { LedTraffic } from '../../shard/reports/led-traffic.ts'
@@ -135,6 +136,9 @@ export interface ShardApi {
   givePartition(to: number): Promise<boolean>
   takePartition(log: MovedLog): Promise<void>
   partitionMoved(shard: number): void
+
+  /** Takes a step of `RelocatingShard`. */
+  relocate(step: keyof RelocatingShard, args: readonly unknown[]): Promise<unknown>
 
   // The shutdown, in this order, and again step by step on all shards.
   /** Closes the client connections, and gives decided transactions a moment to write their markers on any shard. */

@@ -204,7 +204,8 @@ export class Coordinators implements CoordinatorHost, ImageListener {
     const { shardIndex, nodeId } = this.#options
     const { handle, topic, partition, shard, placement, log } = route
     const { leader, leaderEpoch } = topic.image.partitions[partition]!
-    const isLed = shard === shardIndex && placement === 'here' && leader === nodeId
+    // A partition that is being relocated has no coordinator, because its next shard loads one from the log.
+    const isLed = shard === shardIndex && placement === 'here' && leader === nodeId && route.moved === null
     const known = this.#byHandle.get(handle)
     const epochsPassed = known === undefined ? 0 : leaderEpoch - known.leaderEpoch
     if (isLed && known !== undefined && epochsPassed <= (kind.hasEpoch ? 0 : 1)) {

@@ -62,6 +62,11 @@ export class SharePartitions implements DriverOwner {
     return [...this.#groups.values()].some((drivers) => drivers.has(handle))
   }
 
+  /** The partition leaves this shard. As at a change of its leader, its acquired records will be delivered again. */
+  onLeaving({ handle }: PartitionRoute): void {
+    for (const drivers of this.#groups.values()) drivers.get(handle)?.end(ErrorCode.NotLeaderOrFollower)
+  }
+
   async visit(visit: Visit): Promise<VisitResult> {
     const { groupId, memberId, acknowledgements, order } = visit
     const acknowledged = acknowledgements.map(

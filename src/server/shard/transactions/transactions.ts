@@ -81,6 +81,11 @@ export class Transactions {
     return this.#markers.isBusy || this.coordinators.isAppending
   }
 
+  /** Whether a marker is in flight whose coordinator has closed. */
+  get hasOrphanedMarkers(): boolean {
+    return this.#markers.hasOrphans
+  }
+
   /** Returns when `run` is due at the latest, or Infinity. */
   nextDeadlineMs(): number {
     return Math.min(

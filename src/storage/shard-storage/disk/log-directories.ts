@@ -6,6 +6,7 @@
 import { assert } from '../../../base/lib/assert.ts'
 import type { Disk, DiskFile } from '../../../base/lib/env.ts'
 import { replaceSmallFile } from '../../../base/lib/files.ts'
+import { dirname } from '../../../base/lib/paths.ts'
 import type { LogIdentity } from '../../log/identity.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { changeSpareFile } from '../../log/segment/spare-file.ts'
@@ -17,6 +18,7 @@ import {
   setAside,
   topicIdIn,
 } from './renamed-directories.ts'
+import type { Displaced } from './shard-directory.ts'
 
 /**
  * Sets the directory aside if it belongs to another topic of the same name, which metadata may not know. Returns
@@ -61,6 +63,7 @@ export class LogDirectories {
   readonly #hasSegmentBytes: (identity: LogIdentity) => boolean
   /** The latest tenant of each path. */
   readonly #tenants = new Map<string, Tenant>()
+  readonly #displaced = new Map<string, Displaced>()
 
   /** `hasSegmentBytes` tells whether the partition has written to its directory already. It may be slow. */
   constructor(disk: Disk, root: string, hasSegmentBytes: (identity: LogIdentity) => boolean = () => false) {
@@ -69,8 +72,23 @@ export class LogDirectories {
     this.#hasSegmentBytes = hasSegmentBytes
   }
 
-  pathOf(topic: string, partition: number): string {
-    return `${this.#root}/${topic}-${partition}`
+  pathOf(topic: string, partition: number, topicId: string): string {
+    const found = this.#displaced.size === 0 ? undefined : this.#displaced.get(`${topicId} ${partition}`)
+    return found?.path ?? `${this.#root}/${topic}-${partition}`
+  }
+
+  /** The partitions whose files are in another log directory. There are none once a start has handed them over. */
+  get displaced(): Iterable<Displaced> {
+    return this.#displaced.values()
+  }
+
+  /** Call it before recovery. */
+  addDisplaced(found: Displaced): void {
+    this.#displaced.set(`${found.topicId} ${found.partition}`, found)
+  }
+
+  forgetDisplaced(): void {
+    this.#displaced.clear()
   }
 
   ensure(identity: LogIdentity): Promise<void> {
@@ -149,13 +167,13 @@ export class LogDirectories {
     }
     const hasCleared = await clearOtherTopic(this.#disk, identity, () => this.#hasSegmentBytes(identity))
     // Otherwise a crash could leave the new files under the name of the old directory.
-    if (hasCleared || tenant.before !== null) await this.#disk.syncDirectory(this.#root)
+    if (hasCleared || tenant.before !== null) await this.#disk.syncDirectory(dirname(directory))
     tenant.before = null
     await this.#disk.makeDirectory(directory)
     const content = metadataFileOf(topicId)
     const write = (file: DiskFile) => file.write(content, 0).then(() => file.sync())
     await changeSpareFile(this.#disk, `${directory}/${METADATA_FILE}`, write, () => content)
     await this.#disk.syncDirectory(directory)
-    await this.#disk.syncDirectory(this.#root)
+    await this.#disk.syncDirectory(dirname(directory))
   }
 }

@@ -16,8 +16,11 @@ export class LogStartCheckpoint {
     directory: string,
     topicIdOf: (topic: string) => string | undefined,
     onMalformed?: (path: string) => void,
+    displaced?: readonly Omit<PartitionOffset, 'offset'>[],
   ): Promise<LogStartCheckpoint> {
-    return new LogStartCheckpoint(await OffsetCheckpoint.open(disk, `${directory}/${FILE}`, topicIdOf, onMalformed))
+    return new LogStartCheckpoint(
+      await OffsetCheckpoint.open(disk, `${directory}/${FILE}`, topicIdOf, onMalformed, displaced),
+    )
   }
 
   private constructor(checkpoint: OffsetCheckpoint) {

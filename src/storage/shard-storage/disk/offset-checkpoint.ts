@@ -39,13 +39,15 @@ export class OffsetCheckpoint {
 
   /**
    * Drops the lines of partitions that no longer exist. `topicIdOf` returns undefined for an unknown topic. With
-   * `onMalformed` a malformed file is replaced by an empty one, and otherwise it is rejected.
+   * `onMalformed` a malformed file is replaced by an empty one, and otherwise it is rejected. The `displaced`
+   * partitions exist, although their files are in another log directory.
    */
   static async open(
     disk: Disk,
     path: string,
     topicIdOf: (topic: string) => string | undefined,
     onMalformed?: (path: string) => void,
+    displaced: readonly Omit<PartitionOffset, 'offset'>[] = [],
   ): Promise<OffsetCheckpoint> {
     const directory = dirname(path)
     const offsets = await readOffsets(disk, path).catch(async (error) => {
@@ -55,9 +57,11 @@ export class OffsetCheckpoint {
       return new Map<string, number>()
     })
     const checkpoint = new OffsetCheckpoint(disk, path, offsets)
+    const kept = new Set(displaced.map(({ topic, partition }) => `${topic} ${partition}`))
     const stale: PartitionOffset[] = []
     await forEachLimited(checkpoint.offsets, READS_AT_ONCE, async (entry) => {
       const { topic, partition } = entry
+      if (kept.has(`${topic} ${partition}`)) return
       const topicId = await topicIdIn(disk, `${directory}/${topic}-${partition}`)
       if (topicId === null || topicId !== topicIdOf(topic)) stale.push(entry)
     })

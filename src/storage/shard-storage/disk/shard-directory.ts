@@ -14,6 +14,14 @@ export interface ShardDirectories {
   readonly isNeeded: boolean
   /** Whether the directory failed before the shard started. */
   readonly isLost: boolean
+  /** The partitions of this directory whose files the start has found in another one. */
+  readonly displaced?: readonly Displaced[]
+}
+
+export interface Displaced {
+  readonly topicId: Uuid
+  readonly partition: number
+  readonly path: string
 }
 
 export interface ShardDirectoryOptions {
@@ -29,6 +37,7 @@ export interface ShardDirectoryOptions {
 
 export class ShardDirectory {
   readonly #options: ShardDirectoryOptions
+  readonly #onLost = new Set<() => void>()
   isLost = false
 
   constructor(options: ShardDirectoryOptions) {
@@ -48,6 +57,17 @@ export class ShardDirectory {
     if (this.isLost) return
     this.isLost = true
     this.#options.release()
+    for (const each of this.#onLost) each()
+  }
+
+  /** Work that waits for a journal write or a checkpoint never ends once the directory has failed. */
+  unlessLost<Result>(work: Promise<Result>, ifLost: Result): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      const onLost = () => resolve(ifLost)
+      if (this.isLost) onLost()
+      this.#onLost.add(onLost)
+      work.then(resolve, reject).finally(() => this.#onLost.delete(onLost))
+    })
   }
 
   /** Runs work that needs the directory. Resolves to undefined if it has failed, before or meanwhile. */

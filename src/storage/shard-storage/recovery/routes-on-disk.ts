@@ -1,12 +1,13 @@
 // Finds the partitions whose logs a start must open. Any other partition is empty, or has records in the journals only.
 import type { Disk } from '../../../base/lib/env.ts'
+import type { LogManager } from '../log-manager.ts'
 import type { PartitionRoute } from '../routes.ts'
 import { concernsFiles, NO_ENTRIES } from '../write/journal-entries.ts'
 import type { Evidence } from './evidence.ts'
 
 /** The partitions that have something on disk beside the journals, each with whether it has a directory. */
 export async function routesOnDisk(
-  { disk, directory }: { readonly disk: Disk; readonly directory: string },
+  { disk, directory, manager }: { readonly disk: Disk; readonly directory: string; readonly manager: LogManager },
   routes: readonly PartitionRoute[],
   { rows, starts, journalEntries, lostWrites }: Evidence,
 ): Promise<Map<PartitionRoute, boolean>> {
@@ -31,5 +32,7 @@ export async function routesOnDisk(
       found.set(route, hasDirectory)
     }
   }
+  // Their directories are in another log directory: see storage/shard-storage/relocation/whereabouts.ts.
+  for (const route of manager.displacedRoutes()) found.set(route, true)
   return found
 }

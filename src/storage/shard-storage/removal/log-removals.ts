@@ -61,6 +61,10 @@ export class LogRemovals {
     return this.#busy.get(directory) === topicId
   }
 
+  isBusyAt(directory: string): boolean {
+    return this.#busy.has(directory)
+  }
+
   /** Queues a closed log. `run` removes its files. */
   add(log: PartitionLog): void {
     this.#options.directories.leave(log.identity)
