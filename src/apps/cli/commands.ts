@@ -6,6 +6,7 @@ import { addBundleCommand } from './bundle.ts'
 import { addClusterCommands } from './cluster/try.ts'
 import { addCompletionCommand } from './completion/command.ts'
 import { addConfigCommands } from './config.ts'
+import { addDiskCommands } from './disk/commands.ts'
 import { addDoctorCommand } from './doctor/doctor.ts'
 import { addExamples } from './examples.ts'
 import { addFeatureCommands } from './feature.ts'
@@ -49,6 +50,7 @@ export function addCommands(command: Command, terminal: Terminal, program: strin
   addLogCommands(command, terminal)
   addFormatCommand(command, terminal)
   addClusterCommands(command, terminal, program)
+  addDiskCommands(command, terminal)
   addFeatureCommands(command, terminal)
   addDoctorCommand(command, terminal)
   addBundleCommand(command, terminal)

@@ -1,0 +1,243 @@
+// Replicas move between the log directories of a single node: by request, by the command, and by an operator's `mv`.
+// The storage simulation has the crashes at each step.
+import { cp, mkdir, readdir, rename } from 'node:fs/promises'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { ErrorCode } from '../../src/base/model/error-codes.ts'
+import { shareGroupHeartbeatApi } from '../../src/base/wire/generated/76-share-group-heartbeat.ts'
+import { logDirsOf } from '../../src/client/admin/disks.ts'
+import type { Client as Admin } from '../../src/client/client.ts'
+import { connect } from '../kit/admin.ts'
+import { batchOf } from '../kit/batches.ts'
+import { type BrokerProcess, millraceCommand, startBroker } from '../kit/broker-process.ts'
+import { alterGroup, Client, createTopic, deleteTopic, metadata, produce, readAll } from '../kit/client.ts'
+import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
+import { DiskFaults, FULL_DISK } from '../kit/disk-faults.ts'
+import { commit, committed, findCoordinators } from '../kit/group-client.ts'
+import { moveOn, placeOf, requestMove, throttleMoves, whenMovesEnd } from '../kit/log-dirs.ts'
+import { run } from '../kit/run.ts'
+import { acknowledged, recordsOf, ShareSession } from '../kit/share-client.ts'
+import { endTransaction, initProducer, readCommitted, write } from '../kit/transaction-client.ts'
+import { retry, until } from '../kit/until.ts'
+
+const { None } = ErrorCode
+const ACCEPT = 1
+const root = temporaryDirectory('relocations')
+const [FIRST, SECOND, THIRD] = ['first', 'second', 'third'].map((name) => join(root, name)) as [string, string, string]
+const faults = new DiskFaults(root, root)
+let broker: BrokerProcess
+let client: Client
+let admin: Admin
+
+async function start(paths = [FIRST, SECOND, THIRD]): Promise<void> {
+  const settings = {
+    'log.dirs': paths.join(),
+    'millrace.journal.bytes': 4 << 20,
+    'message.max.bytes': 400_000,
+    'millrace.tier.url': `file://${root}/tier`,
+    'remote.log.manager.task.interval.ms': 100,
+    'log.retention.check.interval.ms': 100,
+    'log.initial.task.delay.ms': 0,
+    'log.retention.ms': -1,
+    'offsets.topic.num.partitions': 1,
+    'share.coordinator.state.topic.num.partitions': 1,
+    'transaction.state.log.num.partitions': 1,
+  }
+  broker = await startBroker({ directory: join(root, 'broker'), shards: 4, settings, environment: faults.environment })
+  client = await Client.connect(broker.port)
+  admin = await connect(broker)
+}
+
+async function end(how: 'stop' | 'kill'): Promise<void> {
+  client.close()
+  admin.close()
+  await broker[how]()
+}
+
+beforeAll(() => mkdir(join(root, 'tier')).then(() => start()))
+afterAll(() => end('kill').then(() => removeDirectory(root)))
+
+const millrace = async (words: string) => {
+  const { code, stdout, stderr } = await run(millraceCommand([...words.split(' '), '-b', `127.0.0.1:${broker.port}`]))
+  return `${code} ${stdout}${stderr}`.replaceAll(`${root}/`, '')
+}
+
+/** Resolves to what the directories have of the topic, and to the notes of relocations. */
+async function entriesOf(topic: string): Promise<string[]> {
+  const inRoot = async (path: string) => (await readdir(path)).map((name) => join(path, name))
+  const paths = (await Promise.all([FIRST, SECOND, THIRD].map(inRoot))).flat()
+  return paths.filter((path) => path.includes(`/${topic}-`) || path.includes('/millrace.relocations'))
+}
+
+/** Creates a topic with some segments in that directory, and resolves to its values. */
+async function filled(topic: string, path: string, configs = {}): Promise<string[]> {
+  await createTopic(client, topic, 1, { 'segment.bytes': `${1 << 20}`, ...configs })
+  await requestMove(admin, topic, path)
+  await whenMovesEnd(admin)
+  const values = Array.from({ length: 24 }, (_, i) => `${i}`.padEnd(100_000))
+  for (const value of values) await produce(client, topic, 0, batchOf([value]))
+  return values
+}
+
+/** Begins a move that would take an hour, and resolves when its copy has a first byte. */
+async function beginSlowMove(topic: string, to: string): Promise<void> {
+  await throttleMoves(admin, 1, 1000)
+  expect(await requestMove(admin, topic, to)).toBe(None)
+  await until(async () => (await logDirsOf(admin)).some(({ futures }) => futures.some(({ bytes }) => bytes > 0)))
+}
+
+test.each(['durable', 'os'])('a %s partition moves to and fro, and refuses no record', async (durability) => {
+  const values = await filled(durability, FIRST, { 'millrace.durability': durability })
+  let isMoving = true
+  const writers = (await Promise.all([1, 2, 3, 4].map(() => Client.connect(broker.port)))).map(
+    async (writer, number) => {
+      for (let i = 0; isMoving; i++) {
+        const { errorCode, baseOffset } = await produce(writer, durability, 0, batchOf([`${number}.${i}`]))
+        expect(errorCode).toBe(None)
+        values[baseOffset] = `${number}.${i}`
+      }
+      writer.close()
+    },
+  )
+  for (const path of [SECOND, THIRD, FIRST, SECOND]) expect(await moveOn(admin, durability)).toBe(path)
+  isMoving = false
+  await Promise.all(writers)
+  expect(await readAll(client, durability, 0)).toEqual(values)
+  expect(await entriesOf(durability)).toEqual([join(SECOND, `${durability}-0`)])
+})
+
+test('a tiered partition is read from its first offset after a move, and goes on evicting', async () => {
+  const values = await filled('tiered', FIRST, { 'remote.storage.enable': 'true', 'local.retention.bytes': '1' })
+  const segmentsIn = async (path: string) =>
+    (await readdir(join(path, 'tiered-0'))).filter((name) => name.endsWith('.log'))
+  await until(async () => Number.parseInt((await segmentsIn(FIRST))[0]!, 10) > 0)
+  await moveOn(admin, 'tiered')
+  for (const value of values) await produce(client, 'tiered', 0, batchOf([value]))
+  await until(async () => Number.parseInt((await segmentsIn(SECOND))[0]!, 10) > values.length)
+  expect(await readAll(client, 'tiered', 0)).toEqual([...values, ...values])
+})
+
+test('a request is refused as by Apache Kafka, and a replica that comes later goes where it was wanted', async () => {
+  expect(await requestMove(admin, 'durable', '/nowhere')).toBe(ErrorCode.LogDirNotFound)
+  expect(await requestMove(admin, 'durable', `${SECOND}/`)).toBe(None)
+  for (const partition of [0, 1, 2])
+    expect(await requestMove(admin, 'later', THIRD, partition)).toBe(ErrorCode.UnknownTopicOrPartition)
+  await createTopic(client, 'later', 3)
+  await whenMovesEnd(admin)
+  for (const partition of [0, 1, 2]) expect((await placeOf(admin, 'later', partition)).current).toBe(THIRD)
+})
+
+test('a throttled move shows its future replica, and leaves nothing when it is cancelled or its topic deleted', async () => {
+  const values = await filled('slow', FIRST)
+  await beginSlowMove('slow', SECOND)
+  expect(await placeOf(admin, 'slow')).toEqual({ current: FIRST, future: SECOND })
+  expect(await millrace('disk list')).toMatch(/\nslow +0 +second +\S+ +copying/)
+  expect(await millrace('disk cancel')).toBe('0 1 moves are cancelled\n')
+  expect(await whenMovesEnd(admin)).toMatchObject({ failures: [] })
+  expect([await entriesOf('slow'), await readAll(client, 'slow', 0)]).toEqual([[join(FIRST, 'slow-0')], values])
+
+  await beginSlowMove('slow', THIRD)
+  await deleteTopic(client, 'slow')
+  await until(async () => (await entriesOf('slow')).length === 0)
+  await throttleMoves(admin, 1, null)
+})
+
+test('a full disk ends the move, and neither directory fails', async () => {
+  const values = await filled('full', FIRST)
+  faults.arm({ ...FULL_DISK, calls: ['write'], path: 'second/*-future/*', nth: 2 })
+  expect(await millrace(`disk move full 0 ${SECOND}`)).toMatch(/^1 millrace: full-0 has not moved: write .* ENOSPC/)
+  faults.disarm()
+  expect(await entriesOf('full')).toEqual([join(FIRST, 'full-0')])
+  expect(await millrace(`disk move full 0 ${SECOND}`)).toBe('0 full-0 is in second\n')
+  expect(await readAll(client, 'full', 0)).toEqual(values)
+})
+
+test('a group keeps its offsets, and a transaction stays open, while their internal topics move', async () => {
+  await createTopic(client, 'ledger', 1)
+  await until(async () => (await findCoordinators(client, ['readers'])).coordinators[0]!.errorCode === None)
+  await until(async () => (await commit(client, 'readers', 'ledger', { 0: 7 }))[0] === None)
+  const producer = await initProducer(client, 'writer')
+  await write(client, producer, 'ledger', [[0, 'entry']])
+  for (const topic of ['__consumer_offsets', '__transaction_state', 'ledger']) await moveOn(admin, topic)
+  await retry(async () =>
+    expect(await committed(client, 'readers', 'ledger', [0])).toMatchObject({ offsets: { 0: 7 } }),
+  )
+  expect((await endTransaction(client, producer, true)).errorCode).toBe(None)
+  await retry(async () => expect(await readCommitted(client, 'ledger', 0)).toEqual(['entry']))
+})
+
+test('a queue moves while a member holds a record, and delivers only that one again', async () => {
+  await createTopic(client, 'jobs', 1)
+  await alterGroup(client, 'workers', { 'share.auto.offset.reset': 'earliest' })
+  const jobs = { topicId: (await metadata(client, ['jobs'])).topics[0]!.topicId, partition: 0 }
+  await findCoordinators(client, ['workers'])
+  const member = {
+    groupId: 'workers',
+    memberId: 'member',
+    memberEpoch: 0,
+    rackId: null,
+    subscribedTopicNames: ['jobs'],
+  }
+  await until(async () => (await client.call(shareGroupHeartbeatApi, member)).assignment?.topicPartitions.length === 1)
+  const session = await ShareSession.connect(broker.port, 'workers', 'member')
+  const next = () =>
+    retry(async () => {
+      const offsets = recordsOf(await session.fetch([jobs], { maxWaitMs: 100 })).map(({ offset }) => offset)
+      expect(offsets).not.toEqual([])
+      return offsets
+    })
+  await produce(client, 'jobs', 0, batchOf(['done', 'held']))
+  expect(await next()).toEqual([0, 1])
+  await session.acknowledge([acknowledged(jobs, 0, 0, ACCEPT)])
+  for (const topic of ['__share_group_state', 'jobs']) await moveOn(admin, topic)
+  expect(await next()).toEqual([1])
+  session.client.close()
+})
+
+test('a start undoes the move that a kill has interrupted, and serves what an operator has moved or copied', async () => {
+  const moved = await filled('moved', SECOND)
+  const copied = await filled('copied', FIRST)
+  await beginSlowMove('copied', SECOND)
+  // Only the journal of the second directory has this one.
+  await produce(client, 'moved', 0, batchOf(['last']))
+  await end('kill')
+  await rename(join(SECOND, 'moved-0'), join(THIRD, 'moved-0'))
+  await cp(join(FIRST, 'copied-0'), join(THIRD, 'copied-0'), { recursive: true })
+  await start()
+  await throttleMoves(admin, 1, null)
+  expect(await readAll(client, 'moved', 0)).toEqual([...moved, 'last'])
+  expect(await placeOf(admin, 'moved')).toEqual({ current: THIRD })
+  expect(await readAll(client, 'copied', 0)).toEqual(copied)
+  expect(await entriesOf('copied')).toEqual([join(FIRST, 'copied-0'), join(THIRD, 'copied-0')])
+  expect(await millrace('disk list')).toContain('copied-0 is served from first/copied-0, and has other files in third/')
+  expect(await millrace(`disk move copied 0 ${THIRD}`)).toMatch(/^1 .* third\/copied-0 has other files of it/)
+  await removeDirectory(join(THIRD, 'copied-0'))
+})
+
+test('a directory that fails during the switch leaves the partition where it was, and its copy goes later', async () => {
+  const values = await filled('stays', FIRST)
+  faults.arm({ action: 'EIO', calls: ['sync'], path: 'second/stays-0/*', lasting: true })
+  await requestMove(admin, 'stays', SECOND)
+  expect((await whenMovesEnd(admin)).failures.at(-1)).toMatchObject({ reason: 'a log directory has failed' })
+  faults.disarm()
+  expect((await produce(client, 'stays', 0, batchOf(['more']))).errorCode).toBe(None)
+  expect(await requestMove(admin, 'stays', SECOND)).toBe(ErrorCode.KafkaStorageError)
+  await end('stop')
+  await start()
+  expect(await readAll(client, 'stays', 0)).toEqual([...values, 'more'])
+  expect(await entriesOf('stays')).toEqual([join(FIRST, 'stays-0')])
+})
+
+test('an emptied directory takes no new partition, and can be taken out of log.dirs', async () => {
+  const before = await readAll(client, 'moved', 0)
+  expect(await millrace(`disk empty ${THIRD}`)).toMatch(/^1 .*nothing has moved.*needs a later metadata.version/)
+  await millrace('feature set metadata.version=30')
+  expect(await millrace(`disk empty ${THIRD}`)).toMatch(/^0 \d+ replicas have moved\nthird is empty, and takes no new/)
+  await createTopic(client, 'new', 6)
+  expect((await logDirsOf(admin))[2]).toMatchObject({ isCordoned: true, replicas: [] })
+  expect(await requestMove(admin, 'new', THIRD)).toBe(ErrorCode.InvalidReplicaAssignment)
+  expect(await millrace('config delete --broker 1 cordoned.log.dirs')).toMatch(/^0 /)
+  await end('stop')
+  await start([FIRST, SECOND])
+  expect(await readAll(client, 'moved', 0)).toEqual(before)
+})
