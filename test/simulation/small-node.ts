@@ -45,6 +45,8 @@ import type { LogStartCheckpoint } from '../../src/storage/shard-storage/disk/lo
 import type { PartitionOffset } from '../../src/storage/shard-storage/disk/offset-checkpoint.ts'
 import type { ShardDirectories } from '../../src/storage/shard-storage/disk/shard-directory.ts'
 import { holdEvidence, releaseEvidence } from '../../src/storage/shard-storage/recovery/held-evidence.ts'
+import type { DisplacedPartition, Root } from '../../src/storage/shard-storage/relocation/whereabouts.ts'
+import { directoryOfShard, shardsOfDirectory } from '../../src/storage/shard-storage/routes.ts'
 import { FakeDisk, fakeEnv } from '../cluster/raft/fake-disk.ts'
 import type { End, Wire } from './cluster/network.ts'
 import { SimulatedReactor } from './cluster/reactor.ts'
@@ -80,6 +82,13 @@ export interface Place {
   confirmMetadata(): Promise<boolean>
   reportCuts(reports: readonly CutReport[]): Promise<void>
   reportMoves(reports: readonly MoveReport[]): Promise<void>
+}
+
+/** The log directories of a node that has several, and what a start has found in them. */
+export interface Disks {
+  readonly roots: readonly Root[]
+  readonly logStarts: readonly LogStartCheckpoint[]
+  readonly displaced: readonly DisplacedPartition[]
 }
 
 const LISTENER = 'PLAINTEXT'
@@ -140,6 +149,7 @@ export class SmallNode {
   readonly untornTopics: string[] = []
   /** The clean offsets that were stored last. */
   cleanOffsets: readonly PartitionOffset[] = []
+  readonly #paths: readonly string[]
   readonly #queues: FakeQueue[] = []
   #nowMs = 0
   #sleepers: { readonly untilMs: number; readonly wake: () => void }[] = []
@@ -170,7 +180,9 @@ export class SmallNode {
     arenaBytes = ARENA_BYTES,
     inBackground: Background = background,
     place: Place | null = null,
+    disks: Disks | null = null,
   ) {
+    this.#paths = disks?.roots.map(({ path }) => path) ?? ['data']
     this.disk = disk
     const shared = spareMemory.get(`${shardCount} ${arenaBytes}`)?.pop() ?? createSharedMemory(shardCount, arenaBytes)
     this.#shared = shared
@@ -190,12 +202,15 @@ export class SmallNode {
     }
     this.shards = this.arenas.map((arena, shardIndex) => {
       const loop = place === null ? null : this.#openLoop(place, arena, shardIndex, settings, native)
+      const number = directoryOfShard(shardIndex, this.#paths.length)
+      const starts = disks?.logStarts[number] ?? logStarts
       const shard: Shard = new Shard({
         shardIndex,
         nodeId: place?.nodeId ?? 1,
         hasFollowers: this.hasFollowers,
         ...(loop !== null && { links: loop.links, hangUpsOf: (topicBit) => hangUpsOf(loop.connections, topicBit) }),
         ...(place !== null && { directories: directoriesOf(place, shared.shards) }),
+        ...(disks !== null && { directories: directoriesAmong(disks, number, shared.shards) }),
         ...(place !== null && { confirmMetadata: place.confirmMetadata }),
         ...(place !== null && { reportCuts: place.reportCuts, reportMoves: place.reportMoves }),
         alterIsr: (changes) => {
@@ -204,7 +219,7 @@ export class SmallNode {
         },
         markDamaged: (marks) => place?.markDamaged(marks),
         runEpoch,
-        directory: 'data',
+        directory: this.#paths[number]!,
         isOnlyMemory: false,
         // No index stays in memory that could be read again.
         settings: {
@@ -229,11 +244,11 @@ export class SmallNode {
         },
         onRelieve: () => undefined,
         onAccepted: () => undefined,
-        logStarts: logStarts?.starts ?? [],
+        logStarts: starts?.starts ?? [],
         recoveryPoints: [],
         lossMs: -1,
         untornTopics: this.untornTopics,
-        storeLogStarts: (changes) => logStarts!.store(changes),
+        storeLogStarts: (changes) => starts!.store(changes),
         cleanOffsets: this.cleanOffsets,
         storeCleanOffsets: async (changes) => {
           this.cleanOffsets = changes.flatMap(({ offset, ...partition }) =>
@@ -330,7 +345,11 @@ export class SmallNode {
    * Recovers, writes the first checkpoints and opens the journals, in the control thread's order. A crash takes only
    * what was not fsynced, so it rejects if recovery finds damage that the test has not caused.
    */
-  async start({ mayBeDamaged = false, fence = async (_marks: readonly DamageMark[]) => {} } = {}): Promise<void> {
+  async start({
+    mayBeDamaged = false,
+    handOver = async () => {},
+    fence = async (_marks: readonly DamageMark[]) => {},
+  } = {}): Promise<void> {
     const reports = await this.settle(Promise.all(this.shards.map((shard) => shard.recover())))
     const damaged = this.shards.flatMap(({ logs }) => [...logs.manager.logs]).find(({ damage }) => damage !== null)
     if (damaged !== undefined && !mayBeDamaged) {
@@ -341,13 +360,16 @@ export class SmallNode {
       throw new Error(this.shards.flatMap(({ reports }) => reports.damage().replicas)[0]!.problem!)
     }
     for (const { batchesAhead } of reports) this.#batchesAhead += batchesAhead
-    const held = [this.disk, 'data', this.shards[0]!.options.runEpoch, offline] as const
+    const held = [this.disk, this.#paths[0]!, this.shards[0]!.options.runEpoch, offline] as const
     await holdEvidence(...held)
     await this.settle(Promise.all(this.shards.map((shard) => shard.checkpoint())))
-    await this.disk.syncDirectory('data')
-    await storeNeededRun(this.disk, 'data', this.shards[0]!.options.runEpoch)
-    await removeOldJournals(this.disk, 'data', (shard) => shard >= this.shards.length)
+    for (const path of this.#paths) {
+      await this.disk.syncDirectory(path)
+      await storeNeededRun(this.disk, path, this.shards[0]!.options.runEpoch)
+      await removeOldJournals(this.disk, path, (shard) => this.shards[shard]?.options.directory !== path)
+    }
     await releaseEvidence(...held)
+    await handOver()
     await fence(reports.flatMap(({ shortReplicas }) => shortReplicas))
     await this.settle(Promise.all(this.shards.map((shard) => shard.open())))
   }
@@ -359,7 +381,8 @@ export class SmallNode {
       await this.tick()
     }
     const closed = await this.settle(Promise.all(this.shards.map((shard) => shard.close())))
-    if (closed.every((logsLeft) => logsLeft === 0)) await removeNeededRun(this.disk, 'data')
+    if (closed.every((logsLeft) => logsLeft === 0))
+      for (const path of this.#paths) await removeNeededRun(this.disk, path)
   }
 
   /** Abandons the node, whatever it was doing. Another node may reuse its memory. */
@@ -560,6 +583,17 @@ export class GrowingNode extends SmallNode {
 
 function directoriesOf({ directoryId }: Place, shards: number): ShardDirectories {
   return { ids: [directoryId], shards, isNeeded: true, isLost: false }
+}
+
+/** The failure of either directory ends the node. */
+function directoriesAmong({ roots, displaced }: Disks, number: number, shards: number): ShardDirectories {
+  return {
+    ids: roots.map(({ id }) => id),
+    shards: shardsOfDirectory(number, shards, roots.length),
+    isNeeded: true,
+    isLost: false,
+    displaced: displaced.filter(({ home }) => home === number),
+  }
 }
 
 function settingsWith(overrides: readonly string[]): Settings {

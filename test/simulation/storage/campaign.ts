@@ -18,13 +18,13 @@ import { replaceMethod } from '../replace-method.ts'
 import { GrowingNode, noEvents, SmallNode } from '../small-node.ts'
 import { check, checkStopped, type Found, Violation } from './check.ts'
 import { breakDisk, fillDisk, slowDisk } from './faults.ts'
-import { History, KIND_NAMES } from './history.ts'
+import { History, KIND_NAMES, ROOTS } from './history.ts'
 import { rot } from './rot.ts'
+import { type DiskCounts, moveByHand, noDiskCounts, TwoDisks } from './two-disks.ts'
 import { addTopics, CHECKPOINT_MS, Workload } from './workload.ts'
 
 /** Ticks after a failure: a process may live on for a while. */
 const TICKS_AFTER_FAILURE = 30
-const DIRECTORY = 'data'
 const CLEANER_BACKOFF = 'log.cleaner.backoff.ms=15'
 const ARENA_BYTES = 16 << 20
 /** Startup takes longer with more shards. */
@@ -35,6 +35,8 @@ const OPERATIONS_A_STEP = 8
 /** The largest number of crashes in a row. */
 const DEPTH_MAX = 3
 const ROTTEN_DISKS = 5
+/** On a node with two disks an operator moves partitions after one in this many crashes. */
+const MOVED_EVERY = 4
 /** One in this many histories has a slow disk. */
 const SLOW_EVERY = 3
 /** By then a node that gets no more records has sealed its journals. */
@@ -43,7 +45,7 @@ const SEAL_TICKS_MAX = 600
 /** In these histories even the smallest logs are written once, and they get their records in bursts. */
 const isCrowded = (seed: number) => seed % 4 === 2
 
-export interface Outcome {
+export interface Outcome extends DiskCounts {
   /** Crashes that a node has recovered from, or had to report. */
   points: number
   /** The crashes among those that came during, or soon after, recovery from another crash. */
@@ -85,6 +87,7 @@ export interface Outcome {
 
 export function emptyOutcome(): Outcome {
   return {
+    ...noDiskCounts(),
     points: 0,
     repeated: 0,
     faults: 0,
@@ -124,11 +127,15 @@ export class Campaign {
   readonly #seed: number
   readonly #stride: number
   readonly #steps: number
+  readonly #hasTwoDisks: boolean
+  /** It belongs to the node that has started last. */
+  #disks: TwoDisks | null = null
   readonly #journalBytes: number
   readonly #valueBytesMax: number
 
   /** With a `stride`, the history is the same, but only one in so many of its crashes is tried. */
-  constructor(seed: number, stride = 1) {
+  constructor(seed: number, stride = 1, hasTwoDisks = false) {
+    this.#hasTwoDisks = hasTwoDisks
     const random = seededRandom(seed)
     this.#seed = seed
     this.#stride = stride
@@ -155,6 +162,7 @@ export class Campaign {
   async #run(): Promise<Outcome> {
     const random = seededRandom(this.#seed * 2 + 1)
     const history = new History()
+    history.hasTwoDisks = this.#hasTwoDisks
     addTopics(history, random, KIND_NAMES[this.#seed % KIND_NAMES.length]!, this.#valueBytesMax)
     const disk = new FakeDisk()
     const operationsAPoint = Math.ceil((this.#steps * OPERATIONS_A_STEP) / POINTS)
@@ -166,7 +174,9 @@ export class Campaign {
     let node: SmallNode | null = null
     try {
       node = await this.#start(disk, history, random)
-      await new Workload(node, history, random, this.#valueBytesMax, isCrowded(this.#seed)).run(this.#steps)
+      await new Workload(node, history, random, this.#valueBytesMax, isCrowded(this.#seed), this.#disks).run(
+        this.#steps,
+      )
     } catch (error) {
       // A full disk may fail a start, but never a running node.
       const mayEnd = disk.hasFailed || (disk.hasBeenFull && node === null)
@@ -184,7 +194,7 @@ export class Campaign {
     if (node !== null && !disk.hasFailed) await this.#idle(node)
     if (node !== null) this.#discard(node)
     for (const point of points) if (point.number % this.#stride === 0) await this.#tryPoint(point, 0, `${point.number}`)
-    for (let i = 0; !disk.hasFailed && i < ROTTEN_DISKS; i++)
+    for (let i = 0; !disk.hasFailed && !this.#hasTwoDisks && i < ROTTEN_DISKS; i++)
       await this.#tryRot(this.#crash(disk, history, i, random), random)
     return this.outcome
   }
@@ -222,6 +232,7 @@ export class Campaign {
     const { disk, history } = point
     const random = seededRandom(this.#seed * 7919 + point.number * 31 + depth)
     if ([...disk.names.keys()].some((path) => path.endsWith('.journal-4'))) this.outcome.grown++
+    if (this.#hasTwoDisks && random() % MOVED_EVERY === 0) await moveByHand(disk, history, random)
     const again = random() % 900
     const later = this.#watch(disk, history, () => depth < DEPTH_MAX && disk.operations === again)
     let node: SmallNode
@@ -230,7 +241,7 @@ export class Campaign {
       await this.#unwatched(disk, async () => {
         this.#count(await check(node, history, random() % 4 === 0))
       })
-      if (random() % 3 === 0) await new Workload(node, history, random, this.#valueBytesMax).run(5)
+      if (random() % 3 === 0) await new Workload(node, history, random, this.#valueBytesMax, false, this.#disks).run(5)
       if (random() % 8 === 0) node = await this.#stopAndStart(node, history, random)
     } catch (error) {
       throw this.#located(error, `point ${path}, before operation ${point.operation}`)
@@ -249,6 +260,7 @@ export class Campaign {
     this.#discard(node)
     this.outcome.stops++
     checkStopped(disk, history)
+    if (this.#hasTwoDisks && random() % 2 === 0) await this.#unwatched(disk, () => moveByHand(disk, history, random))
     const next = await this.#start(disk, history, random)
     await this.#unwatched(disk, () => check(next, history, false))
     return next
@@ -284,24 +296,34 @@ export class Campaign {
   async #start(disk: FakeDisk, history: History, random: () => number, mayBeDamaged = false): Promise<SmallNode> {
     const { topics } = history
     const runEpoch = history.beginRun()
-    await removeDeletedDirectories(disk, DIRECTORY)
-    await settleLastRun(disk, DIRECTORY, disk.evictFile)
-    await settleStrays(disk, DIRECTORY, {
-      has: (name, partition) => topics.find((topic) => topic.name === name)?.partitions[partition] !== undefined,
-      pathOf: () => null,
-      isDeleted: () => true,
-      onUnknown: () => undefined,
-    })
+    const roots = ROOTS.slice(0, this.#hasTwoDisks ? 2 : 1)
     // The control thread's disk, which waits for space too.
     const patient = new PatientDisk(fakeEnv(disk, runEpoch))
-    const starts = await LogStartCheckpoint.open(
-      patient,
-      DIRECTORY,
-      (name) => topics.find((each) => each.name === name)?.id,
-    )
+    const disks = this.#hasTwoDisks ? new TwoDisks(patient, history, this.outcome) : null
+    this.#disks = disks
+    for (const { path } of roots) {
+      await removeDeletedDirectories(disk, path)
+      await settleLastRun(disk, path, disk.evictFile)
+    }
+    await disks?.settle()
+    for (const { path } of roots) {
+      await settleStrays(disk, path, {
+        has: (name, partition) => topics.find((topic) => topic.name === name)?.partitions[partition] !== undefined,
+        pathOf: () => null,
+        isDeleted: () => true,
+        onUnknown: () => undefined,
+      })
+    }
+    await disks?.find()
+    const topicIdOf = (name: string) => topics.find((each) => each.name === name)?.id
+    const logStarts: LogStartCheckpoint[] = []
+    for (const [number, { path }] of roots.entries()) {
+      const displaced = disks?.displaced.filter(({ home }) => home === number)
+      logStarts.push(await LogStartCheckpoint.open(patient, path, topicIdOf, undefined, displaced))
+    }
     const records = topics.flatMap((topic) => topic.records(runEpoch))
     const metadata = { offset: history.metadataOffset, epoch: 1, records }
-    const shards = SHARD_COUNTS[random() % SHARD_COUNTS.length]!
+    const shards = SHARD_COUNTS[random() % SHARD_COUNTS.length]! + roots.length - 1
     const overrides = ['log.retention.check.interval.ms=40', 'log.initial.task.delay.ms=20', CLEANER_BACKOFF]
     // In half of the histories only the longest batches are written once, so that the journal wraps around.
     const onceBytes = isCrowded(this.#seed) ? 1 : this.#journalBytes / 256
@@ -313,15 +335,19 @@ export class Campaign {
       history.epochOnDisk(),
       this.#journalBytes,
       metadata,
-      starts,
+      logStarts[0],
       overrides,
       ARENA_BYTES,
+      undefined,
+      null,
+      disks && { roots, logStarts, displaced: disks.displaced },
     )
     node.isDiskQuick = runEpoch % 2 === 0
     if (!history.isPowerCut) node.untornTopics.push(...topics.map(({ id }) => id))
-    await node.start({ mayBeDamaged })
+    await node.start({ mayBeDamaged, handOver: async () => disks?.handOver(node) })
     // Strays are removed as the control thread would, since metadata has the deletion of each.
-    for (const { path, topicId } of await listStrays(disk, DIRECTORY)) await removeDirectory(disk, path, topicId)
+    for (const root of roots)
+      for (const { path, topicId } of await listStrays(disk, root.path)) await removeDirectory(disk, path, topicId)
     patient.isPatient = true
     return node
   }

@@ -22,10 +22,13 @@ import {
   type Kind,
   keyOf,
   type PartitionHistory,
+  ROOTS,
   type TopicHistory,
 } from './history.ts'
 import { firstOpenOffset, producersIn } from './producers.ts'
 import { batchesIn, type ScannedBatch } from './scan.ts'
+
+const COLON = 0x3a
 
 export class Violation extends Error {
   override name = 'Violation'
@@ -157,11 +160,14 @@ function checkFollowed(
 
 /** Checks what Apache Kafka would read after a clean shutdown. */
 export function checkStopped(disk: FakeDisk, history: History): void {
-  const path = 'data/log-start-offset-checkpoint'
-  const text = disk.hasFile(path) ? new TextDecoder().decode(disk.bytesOf(path)) : ''
-  const stored = new Map(text.split('\n').map((line) => [line.slice(0, line.lastIndexOf(' ')), line]))
+  const files = ROOTS.map((root) => {
+    const path = `${root.path}/log-start-offset-checkpoint`
+    const text = disk.hasFile(path) ? new TextDecoder().decode(disk.bytesOf(path)) : ''
+    return { path, stored: new Map(text.split('\n').map((line) => [line.slice(0, line.lastIndexOf(' ')), line])) }
+  })
   for (const { name, partitions } of history.topics) {
-    for (const { partition, start } of partitions) {
+    for (const { partition, start, directory } of partitions) {
+      const { path, stored } = files[directory ?? 0]!
       const line = stored.get(`${name} ${partition}`)
       const offset = line === undefined ? 0 : Number(line.slice(line.lastIndexOf(' ') + 1))
       must(offset >= start, () => `${path} has ${name}-${partition} begin at ${offset}, not ${start}`)
@@ -171,11 +177,16 @@ export function checkStopped(disk: FakeDisk, history: History): void {
 
 function checkDirectories(names: ReadonlyMap<string, Inode>, history: History): void {
   const expected = new Set(
-    history.topics.flatMap(({ name, partitions }) => partitions.map(({ partition }) => `${name}-${partition}`)),
+    history.topics.flatMap(({ name, partitions }) =>
+      partitions.map(({ partition, directory }) => `${ROOTS[directory ?? 0]!.path}/${name}-${partition}`),
+    ),
   )
   for (const path of names.keys()) {
-    const [, directory, file] = path.split('/')
-    must(file === undefined || expected.has(directory!), () => `${path} was left behind`)
+    const [root, directory, file] = path.split('/')
+    // A crash may leave a directory before it names its topic, and the topic's successor may be in the other one.
+    const isNameless = history.hasTwoDisks && file === 'partition.metadata' && !names.get(path)!.live.includes(COLON)
+    const isExpected = file === undefined ? !directory!.includes('relocations') : expected.has(`${root}/${directory}`)
+    must(isExpected || isNameless, () => `${path} was left behind`)
   }
 }
 

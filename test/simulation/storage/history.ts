@@ -20,6 +20,9 @@ const LAST_OFFSET_DELTA = 23
 /** The other replica of followed topics. */
 export const OTHER_NODE = 2
 
+/** The log directories. Most histories use only the first. */
+export const ROOTS = ['data', 'second'].map((path, number) => ({ path, id: uuid(0x7000 + number) }))
+
 /** The kinds of topics, each with the configs that set it apart. */
 export const KINDS = {
   durable: {},
@@ -82,6 +85,8 @@ export interface LeaderProducer {
 
 export class PartitionHistory {
   readonly partition: number
+  /** The index of its log directory in the metadata; null on a node with one. */
+  directory: number | null = null
   /** The acknowledged records, by offset. */
   acknowledged = new Map<number, Acknowledged>()
   /** Known to be fsynced up to here. */
@@ -274,9 +279,12 @@ export class TopicHistory {
       ...configs.map(([key, value]) => configRecord(this.name, key, value)),
       ...(this.kind === 'moving' ? [this.durability()] : []),
       ...(this.kind === 'long' ? [this.batchBytesMax()] : []),
-      ...this.partitions.map(({ partition }) =>
-        partitionRecord(this.idNumber, partition, { leaderEpoch, ...replicasOf(this, leaderEpoch) }),
-      ),
+      ...this.partitions.map(({ partition, directory }) => {
+        const replicas = replicasOf(this, leaderEpoch)
+        const directories =
+          directory === null ? {} : { directories: (replicas.replicas ?? [1]).map(() => ROOTS[directory]!.id) }
+        return partitionRecord(this.idNumber, partition, { leaderEpoch, ...replicas, ...directories })
+      }),
     ]
   }
 
@@ -313,6 +321,7 @@ export class History {
   /** Starts of the node. */
   runs = 0
   metadataOffset = 10
+  hasTwoDisks = false
   /** Whether the power was cut since the last check. Then only what was promised to survive that must be there. */
   isPowerCut = false
 
@@ -335,6 +344,7 @@ export class History {
 
   add(name: string, kind: Kind, partitionCount: number, configs: Readonly<Record<string, string>>): TopicHistory {
     const topic = new TopicHistory(name, kind, ++this.topicCount, partitionCount, configs)
+    if (this.hasTwoDisks) for (const each of topic.partitions) each.directory = (topic.number + each.partition) % 2
     this.topics.push(topic)
     return topic
   }

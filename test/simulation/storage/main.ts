@@ -2,6 +2,7 @@
 //
 //   npm run simulate:storage -- --points 200000            at least this many crashes, from seed 1 on
 //   npm run simulate:storage -- --stride 10                 one in ten crashes of each history, and so more histories
+//   npm run simulate:storage -- --two-disks                with two log directories, between which partitions move
 //   npm run simulate:storage -- --seed 4711                 that seed again, exactly
 //   npm run simulate:storage -- --canary acknowledged-before-fsync   with a bug: how soon is it found?
 //
@@ -12,7 +13,8 @@ import { parseArgs } from 'node:util'
 import { isFoundBy } from '../canary.ts'
 import { playOnEveryCore, serveSeeds } from '../every-core.ts'
 import { Campaign, emptyOutcome, type Outcome } from './campaign.ts'
-import { CANARIES } from './canaries.ts'
+import { CANARIES as ONE_DISK_CANARIES } from './canaries.ts'
+import { DISK_CANARIES } from './disk-canaries.ts'
 
 const VIOLATIONS_SHOWN = 10
 
@@ -27,11 +29,13 @@ const { values } = parseArgs({
     points: { type: 'string' },
     seed: { type: 'string' },
     canary: { type: 'string' },
+    'two-disks': { type: 'boolean', default: false },
     workers: { type: 'string' },
     stride: { type: 'string', default: '1' },
   },
 })
 
+const CANARIES = values['two-disks'] ? DISK_CANARIES : ONE_DISK_CANARIES
 /** Whether a single seed is replayed, to debug it. */
 const isAgain = values.seed !== undefined && values.points === undefined && values.canary === undefined
 
@@ -42,7 +46,7 @@ else {
 }
 
 async function play(seed: number): Promise<Report> {
-  const campaign = new Campaign(seed, Number(values.stride))
+  const campaign = new Campaign(seed, Number(values.stride), values['two-disks'])
   const violation = await campaign.run().then(
     () => null,
     (error: Error) => {
@@ -89,6 +93,7 @@ async function lead(): Promise<void> {
     `${sum.carriedBatches} batches carried forward, ${sum.batchesAhead} ahead of others at a replay, ${sum.cleanedLogs} logs compacted`,
     `${sum.streamSyncs} times a log was written once, ${sum.uncachedBytes} bytes past the page cache`,
     `${sum.grown} crashes with a journal that had grown, ${sum.shrunk} journals shrank, ${sum.moves} partitions changed shards`,
+    `${sum.relocations} partitions changed disks, ${sum.abandonedRelocations} did not, starts undid ${sum.undoneRelocations} such moves and finished ${sum.finishedRelocations}, ${sum.displacedPartitions} partitions were moved by hand`,
     `${Math.round(sum.points / seconds)} crashes a second`,
     `followers of a compacted topic in ${sum.compactedFollowers} crashes, of an os topic in ${sum.osFollowers}, of a transactional one in ${sum.transactionalFollowers}`,
     `${sum.truncations} truncations, ${sum.gaps} crashes with gaps, ${sum.emptyBatches} with empty batches`,

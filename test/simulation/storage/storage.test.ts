@@ -5,11 +5,16 @@ import { atAll, testCanaries, testHistories } from '../histories.ts'
 import { FIRST_SEED } from '../seeds.ts'
 import { Campaign, emptyOutcome } from './campaign.ts'
 import { CANARIES } from './canaries.ts'
+import { DISK_CANARIES } from './disk-canaries.ts'
+import { noDiskCounts } from './two-disks.ts'
 
 const SEEDS = 4
 const CANARY_SEEDS = 3000
 /** Most tests try only one in so many crashes of a history, which leaves time for more histories. */
 const STRIDE = 10
+/** With two disks a history has many more operations, and so more crashes. */
+const TWO_DISK_SEEDS = 2
+const TWO_DISK_STRIDE = 60
 
 // Few disks fail here, and few batches are replayed out of order. power-cut.test.ts has many of those.
 const { faults: _faults, cachedRestarts: _restarts, batchesAhead: _ahead, ...deeds } = emptyOutcome()
@@ -18,7 +23,14 @@ testHistories(
   'nothing that was promised is lost, whenever the node crashes',
   SEEDS,
   (seed) => new Campaign(seed, STRIDE).run(),
-  atAll(Object.keys(deeds)),
+  atAll(Object.keys(deeds).filter((name) => !(name in noDiskCounts()))),
+)
+
+testHistories(
+  'nothing is lost when partitions move between two disks, whenever the node crashes',
+  TWO_DISK_SEEDS,
+  (seed) => new Campaign(seed, TWO_DISK_STRIDE, true).run(),
+  atAll(Object.keys(noDiskCounts())),
 )
 
 // The largest histories have hundreds of crashes, and take minutes. The runner's limit on silence ends one that hangs.
@@ -34,3 +46,4 @@ test('nothing is lost at any crash of four histories', { ...LONG, timeout: 0 }, 
 })
 
 testCanaries(CANARIES, CANARY_SEEDS, (seed) => new Campaign(seed, STRIDE).run())
+testCanaries(DISK_CANARIES, CANARY_SEEDS, (seed) => new Campaign(seed, STRIDE, true).run())

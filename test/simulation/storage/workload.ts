@@ -17,6 +17,7 @@ import {
   type TopicHistory,
 } from './history.ts'
 import { leaderBatches } from './leader.ts'
+import type { TwoDisks } from './two-disks.ts'
 
 /** Kinds whose records are fsynced before anybody reads them. */
 const SYNCED: ReadonlySet<Kind> = new Set([
@@ -54,12 +55,21 @@ export class Workload {
   readonly #random: () => number
   readonly #valueBytesMax: number
   readonly #hasBursts: boolean
+  readonly #disks: TwoDisks | null
   #pending: Promise<void>[] = []
   /** The number of batches sent since nothing was pending. */
   readonly #inFlight = new Map<PartitionHistory, number>()
   #hasGivenUp = false
 
-  constructor(node: SmallNode, history: History, random: () => number, valueBytesMax: number, hasBursts = false) {
+  constructor(
+    node: SmallNode,
+    history: History,
+    random: () => number,
+    valueBytesMax: number,
+    hasBursts = false,
+    disks: TwoDisks | null = null,
+  ) {
+    this.#disks = disks
     this.#hasBursts = hasBursts
     this.#node = node
     this.#history = history
@@ -81,6 +91,7 @@ export class Workload {
       if (this.#pending.length > PENDING_MAX) await this.#settle()
     }
     await this.#settle()
+    if (this.#disks?.running) await this.#node.settle(this.#disks.running)
   }
 
   async #act(): Promise<void> {
@@ -92,14 +103,16 @@ export class Workload {
     // A reader changes what a drain leaves in memory, and how it writes.
     if (dice > 57) this.#node.logOf(topic.name, promised.partition).writes.onRead()
     if (dice > 54 && this.#node.isInGrownFile) await this.#node.pass(SHRINK_MS)
-    if (dice >= 15 && dice < 25) await this.#changeShard(topic, promised)
+    if (this.#disks !== null && dice >= 15 && dice < 35) this.#disks.begin(topic, promised, this.#random)
+    else if (this.#disks === null && dice >= 15 && dice < 25) await this.#changeShard(topic, promised)
     if (dice === 0) await this.#node.pass(CHECKPOINT_MS)
     else if (dice < 3) this.#relieve()
     else if (dice < 5) this.#pending.push(this.#deleteRecords(topic, promised))
-    else if (dice < 7) await this.#replaceTopic(topic)
-    else if (dice < 10 && topic.kind === 'moving') this.#move(topic)
-    else if (dice < 10 && topic.kind === 'long') await this.#changeLength(topic)
-    else if (dice < 20 && topic.isTruncatedIn(this.#history.runs)) await this.#truncate(topic, promised)
+    else if (dice < 7) await this.#alone(() => this.#replaceTopic(topic))
+    else if (dice < 10 && topic.kind === 'moving') await this.#alone(() => this.#move(topic))
+    else if (dice < 10 && topic.kind === 'long') await this.#alone(() => this.#changeLength(topic))
+    else if (dice < 20 && topic.isTruncatedIn(this.#history.runs))
+      await this.#alone(() => this.#truncate(topic, promised))
     else if (dice >= 40 && this.#hasBursts) await this.#burst()
     else await this.#send(topic, promised)
   }
@@ -115,7 +128,11 @@ export class Workload {
 
   async #send(topic: TopicHistory, promised: PartitionHistory, awaitsAll = false): Promise<void> {
     if (topic.isLedIn(this.#history.runs)) await this.#append(topic, promised, awaitsAll)
-    else this.#follow(topic, promised)
+    else if (this.#disks?.isSwitching !== true) this.#follow(topic, promised)
+  }
+
+  #alone(action: () => Promise<void> | void): Promise<void> | void {
+    return this.#disks === null ? action() : this.#disks.betweenSwitches(action)
   }
 
   async #settle(): Promise<void> {
@@ -256,6 +273,8 @@ export class Workload {
     const via = this.#random() % this.#node.shards.length
     const response = await this.#node.deleteBefore(via, topic.name, promised.partition, target)
     if (this.#node.failure !== null || !this.#isThere(topic)) return
+    // A deletion that a relocation overtakes is rejected, and its client retries.
+    if (response.error === ErrorCode.NotLeaderOrFollower && this.#disks !== null) return
     if (response.error !== ErrorCode.None) {
       throw new Violation(`${topic.name}-${promised.partition}: a deletion gets error ${response.error}`)
     }
