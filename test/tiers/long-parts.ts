@@ -16,6 +16,11 @@ const SECURITY = ['src/cluster/security', 'src/base/sasl', 'src/base/tls']
 const STORAGE = ['src/storage/journal', 'src/storage/log', 'src/storage/shard-storage']
 const CLEANER = ['src/storage/cleaner', 'src/storage/upkeep']
 const REPAIR = ['src/storage/upkeep/repair', 'src/storage/shard-storage/recovery', 'src/server/shard/replica']
+const RELOCATION = [
+  'src/server/broker/relocation',
+  'src/server/shard/relocation',
+  'src/storage/shard-storage/relocation',
+]
 const BROKER = ['src/server/broker', 'src/base/config', 'src/base/lib']
 const SHARD = ['src/server/shard']
 const RAFT = ['src/cluster/raft']
@@ -101,6 +106,8 @@ export const LONG_PARTS: readonly LongPart[] = [
   script('damage', REPAIR),
   script('damage --alone', REPAIR),
   script('large-repair', REPAIR),
+  script('relocation', RELOCATION),
+  script('disk-relief', RELOCATION),
   script('failover', REPLICATION, CONTROLLER, RAFT),
   script('links', REPLICATION, BALANCE),
   script('churn', REPLICATION, CLEANER),
@@ -187,7 +194,7 @@ export const LONG_PARTS: readonly LongPart[] = [
   files('bench', ['bench/'], ['bench']),
   { name: 'sanitizers', command: [process.execPath, 'scripts/build-sanitized.mjs', '--test'], folders: NATIVE },
 
-  simulation('storage', ['simulation/storage/'], STORAGE, CLEANER),
+  simulation('storage', ['simulation/storage/'], STORAGE, CLEANER, RELOCATION),
   simulation(
     'shards',
     ['compaction', 'power-cut', 'retention', 'sleeping-logs', 'stragglers'].map((name) => `simulation/${name}.test.ts`),

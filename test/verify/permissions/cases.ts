@@ -304,6 +304,9 @@ const cluster = [
   of('DescribeCluster', 'Alter Cluster', () => ({ includeClusterAuthorizedOperations: true, endpointType: 2 }), {
     listener: 'controller',
   }),
+  of('AlterReplicaLogDirs', 'Alter Cluster', ({ name }) => ({
+    dirs: [{ path: '/nowhere', topics: [{ name, partitions: [0] }] }],
+  })),
   of('DescribeLogDirs', 'Describe Cluster', () => ({})),
   of('DescribeQuorum', 'Describe Cluster', () => ({ topics: metadataPartition })),
   of('ElectLeaders', 'Alter Cluster', ({ name }) => ({ topicPartitions: [{ topic: name, partitions: [0] }] })),
