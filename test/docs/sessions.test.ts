@@ -197,6 +197,17 @@ test.runIf(hasTools).concurrent('an operator scrapes metrics, holds retention an
   expect(await play('Replace a disk')).toMatch(/formatted \S+second/)
 })
 
+test.concurrent('replicas move between disks, and a disk is emptied and replaced', async () => {
+  const { terminal, type, play } = await session('docs/disks.md')
+  for (const heading of ['Several disks', 'Move a replica', 'Empty a directory']) await play(heading)
+  expect(await terminal.node.stop()).toBe(0)
+  const quorum = 'node.id=1\ncontroller.quorum.voters=1@127.0.0.1:19092\ncontroller.listener.names=CONTROLLER\n'
+  const file = `${quorum}listeners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:19092\nlog.dirs=first,second\n`
+  terminal.write('server.properties', terminal.localize(file))
+  await type('millrace format --cluster-id 5L6g3nShT-eMCtK--X86sw --config server.properties', 'rm -r second')
+  expect(await play('Replace a disk')).toMatch(/formatted \S+second/)
+})
+
 test.runIf(hasTools)('no block is left that nothing has run', () => {
   expect([...pending]).toEqual([])
 })
