@@ -6,16 +6,22 @@
 import type { Disk } from '../../../base/lib/env.ts'
 import { forEachLimited } from '../../../base/lib/limited.ts'
 import { dirname } from '../../../base/lib/paths.ts'
+import { ifUnreadable } from '../../../base/lib/unreadable.ts'
 import type { DisplacedPartition, Homes, Root } from '../../../storage/shard-storage/relocation/whereabouts.ts'
 import type { RelocatingShard } from '../../shard/relocation/relocating-shard.ts'
 
 const SYNCS_AT_ONCE = 16
 
-/** `mv` does not fsync what it copies to another disk, and a start trusts files up to their row. */
+/**
+ * `mv` does not fsync what it copies to another disk, and a start trusts files up to their row. Recovery reports those
+ * that cannot be opened.
+ */
 export async function syncDisplaced(disk: Disk, { path }: DisplacedPartition): Promise<void> {
-  await forEachLimited(await disk.list(path), SYNCS_AT_ONCE, async (name) => {
-    const file = await disk.open(`${path}/${name}`, 'read')
-    await file.sync().finally(() => file.close())
+  const names = await disk.list(path).catch(ifUnreadable(null))
+  if (names === null) return
+  await forEachLimited(names, SYNCS_AT_ONCE, async (name) => {
+    const file = await disk.open(`${path}/${name}`, 'read').catch(ifUnreadable(null))
+    await file?.sync().finally(() => file.close())
   })
   await disk.syncDirectory(path)
   await disk.syncDirectory(dirname(path))

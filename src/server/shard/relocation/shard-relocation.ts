@@ -213,6 +213,8 @@ export class ShardRelocation implements RelocatingShard {
     const freeze = async () => {
       const handed: HandedLog[] = []
       for (const { log } of manager.displacedRoutes()) {
+        // It is offline, and its evidence stays in this directory for the next start.
+        if (log!.isClosed) continue
         await storage.drainer.drainTo(log!, log!.endOffset)
         await storage.drainer.syncLog(log!)
         const { topic, topicId, partition } = log!.identity

@@ -126,10 +126,10 @@ export async function recoverShard(options: ShardRecoveryOptions): Promise<Recov
   const localRoutes = manager.localRoutes()
   const opener = new LogOpener(options)
   await recoverHeld(options, opener, localRoutes, evidence)
-  const others = localRoutes.filter((route) => route.log === null)
-  const onDisk = await routesOnDisk(options, others, evidence)
+  const onDisk = await routesOnDisk(options, localRoutes, evidence)
   for (const route of onDisk.keys()) {
-    if (sleeping.has(route)) addRow(checkpoints[0]!, evidence.rows, sleeping.giveUp(route))
+    if (route.log !== null) onDisk.delete(route)
+    else if (sleeping.has(route)) addRow(checkpoints[0]!, evidence.rows, sleeping.giveUp(route))
   }
   const held = new Set(manager.logs)
   await opener.openAll(onDisk, evidence, null)

@@ -14,7 +14,7 @@ import type { Crc32c } from '../../../base/lib/crc32c.ts'
 import type { Disk } from '../../../base/lib/env.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import { readCheckpoints } from '../../journal/checkpoint.ts'
-import { isOtherTopicId, removeDirectory, setAside, topicIdIn } from '../disk/renamed-directories.ts'
+import { isOtherTopicId, readTopicId, removeDirectory, setAside, topicIdIn } from '../disk/renamed-directories.ts'
 import { futurePath, type NamedPartition, partitionPath, type RelocationNote, type RelocationNotes } from './notes.ts'
 
 /** A log directory. Its id is '' if it could not be opened. */
@@ -111,7 +111,7 @@ export async function isOfTopic(disk: Disk, directory: string, topicId: Uuid): P
 
 /** A directory whose id cannot be read may be the partition's. */
 async function isOfOtherTopic(disk: Disk, directory: string, topicId: Uuid): Promise<boolean> {
-  const written = await topicIdIn(disk, directory).catch(() => null)
+  const written = await topicIdIn(disk, directory)
   return written !== null && isOtherTopicId(written, topicId)
 }
 
@@ -150,9 +150,10 @@ async function listPartitions({ disk, each, homes }: WhereaboutsOptions) {
       const topicId = homes.topicIdOf(topic)
       const partition = Number(digits)
       if (topicId === undefined || (homes.homeOf(topicId, partition) ?? root.id) === root.id) continue
-      const written = await topicIdIn(disk, `${root.path}/${name}`)
-      if (written === null) continue
-      if (isOtherTopicId(written, topicId)) await setAside(disk, `${root.path}/${name}`, written)
+      // A directory whose id cannot be read may be the partition's, and recovery compares its files with the row.
+      const { topicId: written, isDamaged } = await readTopicId(disk, `${root.path}/${name}`)
+      if (written === null && !isDamaged) continue
+      if (written !== null && isOtherTopicId(written, topicId)) await setAside(disk, `${root.path}/${name}`, written)
       else outside.set(name, { topic, topicId, partition, foundIn: [...(outside.get(name)?.foundIn ?? []), number] })
     }
     namesIn.set(number, new Set(names))
