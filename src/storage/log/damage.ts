@@ -89,7 +89,7 @@ export class Damage {
     return this.#segments
   }
 
-  /** The log's transactions or leader epochs are not known from this offset on, so it must be copied anew from there. */
+  /** The log's transactions or leader epochs are unknown from this offset on, so it is copied anew from there. */
   get refetchOffset(): number {
     return this.#refetchOffset
   }

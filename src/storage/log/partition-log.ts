@@ -1,13 +1,12 @@
 // One partition's log, like Kafka's UnifiedLog: record batches in segments, the newest of them in memory.
-// log-progress.ts has its offsets, and cluster/replication/partition.ts its leader epoch, ISR and high watermark.
+// log-progress.ts has its offsets, and log-gaps.ts those that it lacks. cluster/replication/partition.ts has its leader
+// epoch, ISR and high watermark.
 //
 // Owner: the one shard that owns the partition; no other thread touches it. Other files read its fields, and change
 // them by its methods only. `writes` and `waiting` are changed by shard-storage, `checkpoint` by the checkpointer.
 //
 // A journaled log commits its batches by a journal write: see storage/shard-storage/write/commits.ts. A direct log
 // writes them to its segment only, because its topic has `millrace.durability=os`.
-//
-// Offsets have no gaps, except where compaction left some out, here or at the leader that this log follows.
 //
 // Invariants: localStartOffset <= drainedOffset <= endOffset.
 
@@ -20,12 +19,10 @@ import { localProducersFrom } from '../../base/model/mirror.ts'
 import type { LeaderEpochs } from '../../cluster/replication/leader-epochs.ts'
 import type { AppendedBatch } from './appended-batch.ts'
 import { type Arrivals, forgetArrivals, newArrivals, noteArrival } from './arrivals.ts'
-import { CheckpointMarks } from './checkpoint-marks.ts'
-import { Damage, type DamageEvent, type ReadonlyDamage } from './damage.ts'
 import { ENTRY_APPEND_SPARSE } from './entry-kinds.ts'
 import type { LogIdentity } from './identity.ts'
 import type { KeyDrop } from './key-drop.ts'
-import { LogProgress } from './log-progress.ts'
+import { LogGaps } from './log-gaps.ts'
 import { FirstBatches } from './producers/first-batches.ts'
 import { ProducerState, SEQUENCE_OK } from './producers/producer-state.ts'
 import { Transactions } from './producers/transactions.ts'
@@ -46,7 +43,7 @@ export interface RowWatcher {
   changing(log: PartitionLog): void
 }
 
-export class PartitionLog extends LogProgress {
+export class PartitionLog extends LogGaps {
   readonly identity: LogIdentity
   /** The topic id as four words, as the journal writes it. */
   readonly topicIdWords: Int32Array
@@ -67,25 +64,16 @@ export class PartitionLog extends LogProgress {
   /** Null until there is a transaction. */
   transactions: Transactions | null
   readonly arrivals: Arrivals
-  readonly checkpoint = new CheckpointMarks()
   readonly #rows: RowWatcher | null
-  /** A leader has sent batches with offsets missing between or within them. The log's checkpoint row records this. */
-  isSparse: boolean
-  /** Compaction may have removed offsets from its sealed segments. The row records this too. */
-  wasCompacted: boolean
   /** The bytes that were appended, and that consumers have read. The balancer's report resets them. */
   inBytes = 0
   outBytes = 0
-  /** The first dirty offset. Before it, compaction has kept only each key's last record. It is 0 if none ran here. */
-  cleanOffset = 0
   /** The records that are kept for slow groups. Null if the topic waits for none. */
   retentionHold: RetentionHold | null = null
   /** It is null unless the log is dropping the keys that a growth has moved. */
   keyDrop: KeyDrop | null = null
   /** It is null unless the topic is tiered, or has been. */
   tier: TierState | null
-  /** It is null while the replica is healthy. Only `noteDamage` and `endDamage` change it. */
-  #damage: Damage | null
   /** The log has lost its end, in this run or with a loss that was not accepted at its start. */
   hasLostEnd: boolean
   /** The callers that wait for a truncation or a move to end. */
@@ -99,7 +87,7 @@ export class PartitionLog extends LogProgress {
     rolls: RollSource,
     rows: RowWatcher | null = null,
   ) {
-    super(config, state.leaderEpoch, state.logStartOffset, state.endOffset)
+    super(config, state)
     this.identity = identity
     this.topicIdWords = topicIdWords
     this.segments = state.segments
@@ -110,11 +98,8 @@ export class PartitionLog extends LogProgress {
     this.producers = state.producers
     this.#firstBatches = state.endOffset === 0 ? new FirstBatches() : null
     this.transactions = state.transactions
-    this.isSparse = state.isSparse === true
-    this.wasCompacted = state.wasCompacted === true
     this.#rows = rows
     this.tier = state.tier ? new TierState(state.tier, state.lacksTierFile) : null
-    this.#damage = state.damage ?? null
     this.hasLostEnd = (this.damage?.missingCount ?? 0) >= SKIPPED_OFFSETS
   }
 
@@ -162,28 +147,10 @@ export class PartitionLog extends LogProgress {
     return this.leaderEpochs.at(this.endOffset - 1)
   }
 
-  /** Offsets may be missing. Compaction removes some, and they stay missing when `cleanup.policy` changes. */
-  get hasGaps(): boolean {
-    return this.config.cleanupPolicy.compact || this.wasCompacted || this.isSparse
-  }
-
   /** Switches the retention hold for slow groups on or off. */
   holdForGroups(isWanted: boolean): void {
     if (isWanted) this.retentionHold ??= new RetentionHold(this)
     else this.retentionHold = null
-  }
-
-  /** Compaction has kept only the last record of each key before `offset`. */
-  markClean(offset: number): void {
-    this.cleanOffset = offset
-    if (offset > 0) this.markCompacted()
-  }
-
-  /** A row must record this before compaction replaces a segment. */
-  markCompacted(): void {
-    if (this.wasCompacted) return
-    this.beforeRowChange()
-    this.wasCompacted = true
   }
 
   /** Call this before changing what the log's checkpoint row records. A checkpoint in flight needs the old row. */
@@ -192,23 +159,6 @@ export class PartitionLog extends LogProgress {
   }
 
   // --- damage -------------------------------------------------------------------------------------------------------
-
-  get damage(): ReadonlyDamage | null {
-    return this.#damage
-  }
-
-  /** The log counts as damaged from now on, until its repair has found that it lacks nothing. */
-  noteDamage(event: DamageEvent): void {
-    this.beforeRowChange()
-    this.#damage ??= new Damage()
-    this.#damage.apply(event)
-  }
-
-  endDamage(): void {
-    assert(this.#damage?.isEmpty === true, 'only a log that lacks nothing is healthy again')
-    this.beforeRowChange()
-    this.#damage = null
-  }
 
   /** The batches from the log's end up to `offset` are lost, and the log goes on there. No append may be in flight. */
   skipHole(offset: number): void {
@@ -319,14 +269,6 @@ export class PartitionLog extends LogProgress {
   /** The records so far were replayed or copied late, so the time of their append is not when they were produced. */
   markLate(): void {
     forgetArrivals(this.arrivals, this.#rolls)
-  }
-
-  /** Marks the log as one in which offsets may be missing. Its next checkpoint row records that. */
-  markSparse(): void {
-    if (this.isSparse) return
-    this.beforeRowChange()
-    this.isSparse = true
-    this.checkpoint.onSparse()
   }
 
   /** See base/model/mirror.ts. */

@@ -47,6 +47,7 @@ test('every config of a topic is read, rejected, or harmless', () => {
     'errors.deadletterqueue.group.enable': 'The writer of dead letters reads it.',
     'file.delete.delay.ms': 'It is as harmless as log.segment.delete.delay.ms.',
     'millrace.balance.exclude': 'The balancer reads it.',
+    'millrace.deletion.protected': 'The controller reads it.',
     preallocate: 'It is as harmless as log.preallocate.',
   }
   expect([...topicConfigs.keys()].filter((name) => !read.has(name)).sort()).toEqual(Object.keys(others).sort())

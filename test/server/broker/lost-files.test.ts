@@ -114,7 +114,7 @@ test('a bad last batch of the metadata log is named by the check and by the star
 test('a damaged topic id does not make a stray of a partition with records', async () => {
   await runOnce('stop')
   flipLastBit('events-0/partition.metadata')
-  expect(await checkLog()).toMatch(/events-0\/partition.metadata.*instead of/)
+  expect(await checkLog()).toMatch(/events-0\/partition.metadata: damaged: it names no intact topic id/)
 
   // The second batch begins a new segment, whose directory is prepared first.
   const broker = await startBroker({ directory, settings: { 'log.segment.bytes': 1 << 20 } })

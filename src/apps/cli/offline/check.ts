@@ -139,7 +139,7 @@ class DirectoryCheck {
     }
   }
 
-  /** `directory` has the checkpoints and journals. Those that are held for offline partitions are reported if damaged. */
+  /** `directory` has the checkpoints and journals. Held ones are reported only if they are damaged. */
   async #checkLogs(
     directory: string,
     checkpoints: readonly Checkpoint[] | null,

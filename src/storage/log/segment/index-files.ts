@@ -30,7 +30,7 @@ export async function storeIndexes(disk: Disk, segment: Segment): Promise<void> 
 }
 
 async function appendEntries(disk: Disk, segment: Segment): Promise<void> {
-  if (segment.isGone) return
+  if (segment.isGone || segment.isReadOnly) return
   const { offsetIndex: offsets, timeIndex: times, storedOffsetEntries, storedTimeEntries, hasIndexFiles } = segment
   if (offsets !== null && times !== null) {
     const offsetsEnd = offsets.countBefore(segment.drainedBytes)

@@ -55,7 +55,7 @@ export class Segment {
   isUnread = false
   /** No batch will be appended. */
   isSealed = false
-  /** Its file was final when this object was made. */
+  /** Its files were final when this object was made, or are absent. Nothing is appended to any of them. */
   isReadOnly = false
   /**
    * The CRC of the batch at its base offset, by which a start tells its file from one of another topic. It is null if

@@ -43,7 +43,7 @@ export interface LogPlan {
    * - `damage`: no crash explains it. The intact batches after it stay, and the replica is repaired.
    */
   readonly badBatch: 'replayed' | 'torn' | 'damage'
-  /** Where the log ends, if the file of the row's last segment is short or absent. `unknown` makes the replica short. */
+  /** Where the log ends if the file of the row's last segment is short or absent. `unknown` keeps it from leading. */
   readonly endWithoutFile: 'known' | 'last intent' | 'unknown'
   /** Another broker's files may have formats that only look like damage, so the start fails instead of repairing. */
   readonly onDamage: 'repair' | 'refuse to start'

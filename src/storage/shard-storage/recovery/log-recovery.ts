@@ -1,4 +1,4 @@
-// Opens a partition's segments at a start, as decisions.ts says for its case. The journal is replayed on top afterwards.
+// Opens a partition's segments at a start, as decisions.ts says for its case. The journal is replayed on top later.
 // Its batches begin at or before the end of the fsynced part of the segments.
 //
 // Invariant: every change of a file can be repeated by the next start, which has the same evidence until this one has

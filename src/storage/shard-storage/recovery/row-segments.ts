@@ -11,9 +11,9 @@ import { wasMerged } from '../../cleaner/segment-swap.ts'
 import { type PartitionCheckpoint, UNKNOWN_SIZE } from '../../journal/checkpoint-row.ts'
 import type { Damage } from '../../log/damage.ts'
 import type { LogIdentity } from '../../log/identity.ts'
+import { isUnusable, probeSegment } from '../../log/read/segment-probe.ts'
 import { loadIndexes } from '../../log/segment/index-files.ts'
 import { Segment, segmentPath } from '../../log/segment/segment.ts'
-import { isUnusable, probeSegment } from '../../log/segment/segment-probe.ts'
 import { caseOf, type LogPlan, SEGMENT_CASES } from './decisions.ts'
 
 export interface RowSegmentsOptions extends Pick<LogPlan, 'walk' | 'endWithoutFile'> {
@@ -116,7 +116,10 @@ export async function openRowSegment(
   const { baseOffset } = segment
   const noteCorrupt = (fault: string) => damage.apply({ type: 'segment-corrupt', baseOffset, fault })
   const opened = (fault: string) => ({ segment, isClosed: false, noteFault: () => void (fault && noteCorrupt(fault)) })
-  const closed = { segment, isClosed: true, noteFault: () => undefined }
+  const closed = () => {
+    segment.isReadOnly = true
+    return { segment, isClosed: true, noteFault: () => undefined }
+  }
   if (row.segmentBytes === 0) return opened(bases.includes(baseOffset) ? await reopen(options, segment, row) : '')
 
   const file = await probeSegment(disk, segment, crc32c)
@@ -124,20 +127,20 @@ export async function openRowSegment(
   const mustBeWalked = endWithoutFile !== 'known'
   if (isUnusable(file) && !(file.state === 'unopenable' && mustBeWalked)) {
     damage.apply({ type: 'segment-absent', offsets: { from: baseOffset, to: row.drainedOffset }, fault: file.fault })
-    return closed
+    return closed()
   }
   if (file.size >= 0 && file.size < row.segmentBytes) {
     noteCorrupt(`its file has ${file.size} of ${row.segmentBytes} bytes`)
-    return closed
+    return closed()
   }
   // Its repair may need the bytes beyond the row's end, if a truncation could not tell where to cut.
-  if (options.walk === 'no further' && damage.segments.has(baseOffset)) return closed
+  if (options.walk === 'no further' && damage.segments.has(baseOffset)) return closed()
   try {
     return opened((await reopen(options, segment, row)) || file.fault)
   } catch (error) {
     if (!isUnreadable(error) || mustBeWalked) throw error
     noteCorrupt(`its file cannot be written: ${error.code}`)
-    return closed
+    return closed()
   }
 }
 

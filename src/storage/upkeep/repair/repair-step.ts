@@ -7,7 +7,7 @@ import type { OffsetRange } from '../../../base/model/damage.ts'
 import { COUNTER, type Counters } from '../../../base/observe/counters.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
-import { probeSegment } from '../../log/segment/segment-probe.ts'
+import { probeSegment } from '../../log/read/segment-probe.ts'
 import { giveUpEnd } from '../../shard-storage/recovery/lost-ends.ts'
 import {
   type Action,

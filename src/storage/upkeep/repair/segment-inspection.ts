@@ -16,12 +16,12 @@ import {
   batchMaxTimestamp,
 } from '../../../base/wire/record-batch.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
+import { probeSegment } from '../../log/read/segment-probe.ts'
 import { type ScanRules, scanSegment } from '../../log/read/segment-scan.ts'
 import { EpochCheck } from '../../log/segment/epoch-check.ts'
 import { checkerOfIndexFiles, IndexCheck } from '../../log/segment/index-check.ts'
 import type { CorruptRange, Segment } from '../../log/segment/segment.ts'
 import { BlockSums, differences, readChecksums, type SegmentChecksums } from '../../log/segment/segment-checksums.ts'
-import { probeSegment } from '../../log/segment/segment-probe.ts'
 
 /** A message of format 0 or 1 has its CRC-32 after its offset and length, and the CRC covers all that follows. */
 const OLD_CRC_FROM = BATCH_OVERHEAD_BYTES + 4

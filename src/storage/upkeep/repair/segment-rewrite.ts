@@ -24,10 +24,10 @@ import { CleanedSegment } from '../../cleaner/cleaned-segment.ts'
 import { cleanedPath, removeCleaned, replacementOf } from '../../cleaner/segment-swap.ts'
 import type { LogIdentity } from '../../log/identity.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
+import { isUnusable, probeSegment } from '../../log/read/segment-probe.ts'
 import { scanSegment } from '../../log/read/segment-scan.ts'
 import { type Segment, segmentPath } from '../../log/segment/segment.ts'
 import type { SegmentFiles } from '../../log/segment/segment-files.ts'
-import { isUnusable, probeSegment } from '../../log/segment/segment-probe.ts'
 import type { FileChanges } from '../../shard-storage/disk/file-changes.ts'
 import { SetAside } from '../../shard-storage/disk/set-aside.ts'
 import type { Drainer } from '../../shard-storage/write/drainer.ts'
@@ -60,7 +60,7 @@ export interface SegmentRewriteOptions {
 }
 
 export type Rewritten =
-  /** `holes` are the offsets that are still missing. `setAsidePath` has the bad bytes, and is null if there were none. */
+  /** `holes` are the offsets that are still missing. `setAsidePath` has the bad bytes; null if there were none. */
   | { readonly type: 'replaced'; readonly holes: readonly OffsetRange[]; readonly setAsidePath: string | null }
   | { readonly type: 'absent' }
   /** The segment is gone, or cannot be replaced at the moment. */
@@ -143,6 +143,7 @@ export class SegmentRewrite {
   async #leaveAbsent(offsets: OffsetRange, fault: string): Promise<Rewritten> {
     if (this.#segment.isGone) return { type: 'later' }
     this.#log.noteDamage({ type: 'segment-absent', offsets, fault })
+    this.#segment.isReadOnly = true
     await this.#options.files.forget(this.#segment)
     return { type: 'absent' }
   }

@@ -4,8 +4,8 @@ import type { Crc32c } from '../../../base/lib/crc32c.ts'
 import type { Disk, DiskFile } from '../../../base/lib/env.ts'
 import { isUnreadable } from '../../../base/lib/unreadable.ts'
 import { BATCH_HEADER_BYTES, batchBaseOffset, batchBytes, batchCrc } from '../../../base/wire/record-batch.ts'
-import { hasRightCrc } from '../read/segment-scan.ts'
-import type { Segment } from './segment.ts'
+import type { Segment } from '../segment/segment.ts'
+import { hasRightCrc } from './segment-scan.ts'
 
 /**
  * `foreign` is a file that begins with another intact batch than the segment does, as one of another topic would.
