@@ -145,7 +145,7 @@ export class TransactionScan {
     }
     await withFile(this.#disk, segment.path, (file) => scanSegment(file, rules, visitor)).catch((error) => {
       if (!isUnreadable(error)) throw error
-      onFault(`its file cannot be opened: ${error.code}`)
+      onFault(`the file cannot be opened: ${error.code}`)
     })
     return found
   }

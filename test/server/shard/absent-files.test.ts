@@ -43,7 +43,7 @@ test.each([SEALED, ACTIVE])('%s is served again when it is put back, before a st
   await untilLost(world)
   expect(replicaOf(world)).toMatchObject({
     missingCount: 2,
-    fault: `${path}: its file is missing`,
+    fault: `${path}: the file is missing`,
     hasAbsentFiles: true,
   })
   await world.sent('e', -1)
@@ -77,7 +77,7 @@ test.each(['EACCES', 'EIO', 'EBADMSG', 'EUCLEAN'])('a segment that gives %s is l
   const world = await worldWith()
   await world.restart(deny(SEALED, code), DAMAGED)
   await untilLost(world)
-  expect(replicaOf(world).fault).toBe(`${SEALED}: its file cannot be opened: ${code}`)
+  expect(replicaOf(world).fault).toBe(`${SEALED}: the file cannot be opened: ${code}`)
   await world.restart()
   expect(world.values()).toEqual(VALUES)
 })
@@ -105,7 +105,7 @@ test.each([SEALED, ACTIVE])("another topic's %s of the same size is not served",
   expect(other.length).toBe(world.node.disk.bytesOf(path).length)
   await world.restart((disk) => disk.setBytes(path, other), DAMAGED)
   await untilLost(world)
-  expect(replicaOf(world).fault).toBe(`${path}: its file has other records than the segment had`)
+  expect(replicaOf(world).fault).toBe(`${path}: the file has other records than the segment had`)
 })
 
 test('a segment whose first batch was stamped by the broker is its own', async () => {

@@ -20,7 +20,7 @@ import { type BatchVisitor, forEachBatch } from '../../../storage/log/read/batch
 import type { RecoveredLog } from '../../../storage/log/recovered-log.ts'
 import { EpochCheck } from '../../../storage/log/segment/epoch-check.ts'
 import { checkerOfIndexFiles, IndexCheck } from '../../../storage/log/segment/index-check.ts'
-import type { Segment } from '../../../storage/log/segment/segment.ts'
+import { type Segment, segmentPath } from '../../../storage/log/segment/segment.ts'
 import { BlockSums, differences, readChecksums } from '../../../storage/log/segment/segment-checksums.ts'
 import { LONGEST_BATCH_BYTES } from './dump-context.ts'
 import { faultOfRecords } from './records-check.ts'
@@ -41,8 +41,7 @@ export async function checkSegments(options: SegmentCheckOptions, log: Recovered
   for (const [i, segment] of log.segments.entries()) {
     if (segment.drainedBytes === 0) continue
     const name = segment.path.slice(segment.identity.directory.length + 1)
-    const bad = log.damage?.segments.get(segment.baseOffset)
-    if (bad?.state === 'absent') return faults
+    if (log.damage?.segments.get(segment.baseOffset)?.state === 'absent') return faults
     const isSealed = i < log.segments.length - 1
     // A start rewrites the files of indexes that recovery has loaded, so a power cut may have left anything there.
     const indexes =
@@ -64,8 +63,9 @@ export async function checkSegments(options: SegmentCheckOptions, log: Recovered
 /** Describes the damage that the broker knows of, or finds at its next start. */
 export function faultsOf({ holes, missingCount, segments, refetchOffset, isShort }: ReadonlyDamage): string[] {
   const faults = Array.from(segments, ([baseOffset, { state, fault }]) => {
-    const outcome = state === 'absent' ? 'is served again when its file is back' : 'awaits its repair'
-    return `the segment at offset ${baseOffset} ${outcome}: ${fault}`
+    const name = segmentPath('', baseOffset, 'log').slice(1)
+    if (state === 'absent') return `${name}: ${fault}, and it is served again when that is mended`
+    return `the segment at offset ${baseOffset} awaits its repair: ${fault}`
   })
   if (holes.length > 0) faults.push(`it lacks ${holesInWords({ holes, missingCount })}`)
   if (faults.length === 0 && isShort) faults.push('it may lack records at its end')

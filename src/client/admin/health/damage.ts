@@ -35,18 +35,18 @@ function problemOf(replica: ReplicaDamage): string {
   const cause = fault === undefined ? '' : ` (${fault})`
   if (state === 'repairing') {
     const repair = problem === null ? 'is being repaired' : `its repair fails: ${problem}`
-    return `${name} is damaged on node ${node}${cause}, and ${repair}`
+    return `${name} is damaged on node ${node}, and ${repair}${cause}`
   }
-  const loss = `lacks ${lossInWords(replica)}${cause}`
+  const loss = `lacks ${lossInWords(replica)}`
   if (!replica.isLeader) {
-    return `${name} has no leader: node ${node} ${loss}, and ${problem}. See "A partition is offline" in docs/cluster.md`
+    return `${name} has no leader: node ${node} ${loss}, and ${problem}${cause}. See "A partition is offline" in docs/cluster.md`
   }
   if (problem !== null) {
-    return `${name} on node ${node} ${loss}, and ${problem}. Consumers stop there. See "Limits" in docs/bad-disk.md`
+    return `${name} on node ${node} ${loss}, and ${problem}. Consumers stop there${cause}. See "Limits" in docs/bad-disk.md`
   }
   const putBack = replica.hasAbsentFiles ? 'If you have the files, put them back and restart the node. ' : ''
   return (
-    `${name} on node ${node} ${loss}, no other replica gives those records, and consumers stop there. ` +
+    `${name} on node ${node} ${loss}, no other replica gives those records, and consumers stop there${cause}. ` +
     `${putBack}To go on without them: millrace topic accept-loss ${topic}:${partition}`
   )
 }

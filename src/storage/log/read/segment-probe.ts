@@ -32,8 +32,8 @@ export async function probeSegment(disk: Disk, expected: Expected, crc32c: Crc32
     return await probeFile(file, expected, crc32c).finally(() => file.close())
   } catch (error) {
     if (!isUnreadable(error)) throw error
-    if (error.code === 'ENOENT') return { state: 'missing', fault: 'its file is missing', size: -1, fingerprint }
-    return { state: 'unopenable', fault: `its file cannot be opened: ${error.code}`, size: -1, fingerprint }
+    if (error.code === 'ENOENT') return { state: 'missing', fault: 'the file is missing', size: -1, fingerprint }
+    return { state: 'unopenable', fault: `the file cannot be opened: ${error.code}`, size: -1, fingerprint }
   }
 }
 
@@ -50,7 +50,7 @@ async function probeFile(file: DiskFile, { baseOffset, fingerprint }: Expected, 
     if ((await file.read(header, 0)) < BATCH_HEADER_BYTES) return plausible
   } catch (error) {
     if (!isUnreadable(error)) throw error
-    return { ...plausible, state: 'corrupt', fault: `its file cannot be read: ${error.code}` }
+    return { ...plausible, state: 'corrupt', fault: `the file cannot be read: ${error.code}` }
   }
 
   const view = new DataView(header.buffer)
@@ -63,5 +63,5 @@ async function probeFile(file: DiskFile, { baseOffset, fingerprint }: Expected, 
     return isIntact && batchBaseOffset(view, 0) === baseOffset ? { ...plausible, fingerprint: crc } : plausible
   }
   if (!isIntact) return { ...plausible, state: 'corrupt', fault: 'its first batch is corrupt' }
-  return { ...plausible, state: 'foreign', fault: 'its file has other records than the segment had' }
+  return { ...plausible, state: 'foreign', fault: 'the file has other records than the segment had' }
 }

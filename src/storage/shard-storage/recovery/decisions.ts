@@ -160,10 +160,10 @@ export const SEGMENT_CASES: readonly Case<typeof SEGMENT_FACTS, SegmentPlan>[] =
     plan: 'repair',
     says: 'its file is back, and may have records that were missing',
   },
-  { when: { file: ['plausible'], size: ['other'] }, plan: 'repair', says: 'its file has another size than it had' },
+  { when: { file: ['plausible'], size: ['other'] }, plan: 'repair', says: 'the file has another size than it had' },
   { when: { file: ['corrupt'] }, plan: 'repair', says: 'its file is corrupt' },
-  { when: { file: ['foreign', 'unopenable'] }, plan: 'await', says: 'its file cannot be used' },
-  { when: { file: ['missing'], records: ['kept', 'lacking'] }, plan: 'await', says: 'its file is missing' },
+  { when: { file: ['foreign', 'unopenable'] }, plan: 'await', says: 'the file cannot be used' },
+  { when: { file: ['missing'], records: ['kept', 'lacking'] }, plan: 'await', says: 'the file is missing' },
   { when: { file: ['missing'], records: ['gone'] }, plan: 'forget', says: 'its records are gone' },
 ]
 

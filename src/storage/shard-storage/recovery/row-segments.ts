@@ -103,7 +103,7 @@ export interface RowSegment {
 }
 
 /**
- * Opens the segment in which the row ends, as it was then. Rejects if its file cannot be opened, and may have later
+ * Opens the segment in which the row ends, as it was then. Rejects if the file cannot be opened, and may have later
  * batches that are nowhere else.
  */
 export async function openRowSegment(
@@ -130,7 +130,7 @@ export async function openRowSegment(
     return closed()
   }
   if (file.size >= 0 && file.size < row.segmentBytes) {
-    noteCorrupt(`its file has ${file.size} of ${row.segmentBytes} bytes`)
+    noteCorrupt(`the file has ${file.size} of ${row.segmentBytes} bytes`)
     return closed()
   }
   // Its repair may need the bytes beyond the row's end, if a truncation could not tell where to cut.
@@ -139,7 +139,7 @@ export async function openRowSegment(
     return opened((await reopen(options, segment, row)) || file.fault)
   } catch (error) {
     if (!isUnreadable(error) || mustBeWalked) throw error
-    noteCorrupt(`its file cannot be written: ${error.code}`)
+    noteCorrupt(`the file cannot be written: ${error.code}`)
     return closed()
   }
 }
@@ -170,7 +170,7 @@ async function reopen(options: RowSegmentsOptions, segment: Segment, row: Partit
     const read: Readable['read'] = (into, position) =>
       file.read(into, position).catch((error) => {
         if (!isUnreadable(error)) throw error
-        fault = `its file cannot be read: ${error.code}`
+        fault = `the file cannot be read: ${error.code}`
         return readAround(file, into, position)
       })
     await loadIndexes(disk, segment, { read }, config.indexIntervalBytes, row.drainedOffset)

@@ -199,7 +199,7 @@ export class Truncations {
     if (!log.damage?.segments.has(baseOffset)) {
       const truncated = await this.#cut(log, old, offset).catch((error) => {
         if (!isUnreadable(error)) throw error
-        return `its file cannot be truncated: ${error.code}`
+        return `the file cannot be truncated: ${error.code}`
       })
       if (typeof truncated !== 'string') return truncated
       log.noteDamage({ type: 'segment-corrupt', baseOffset, fault: truncated })

@@ -73,7 +73,7 @@ export async function faultOfFile(
     () => null,
     (error) => {
       if (!isUnreadable(error)) throw error
-      return `its file cannot be written: ${error.code}`
+      return `the file cannot be written: ${error.code}`
     },
   )
 }

@@ -126,7 +126,7 @@ export class SegmentRewrite {
       await (hasFile ? this.#withFile((file) => this.#write(file)) : this.#write(MISSING_FILE))
       const isUnread = this.#readError !== null && !this.#hasOwnBatch
       if (isUnread && this.#others.used.size === 0 && !isGivenUp) {
-        return await this.#leaveAbsent(offsets, `its file cannot be read: ${this.#readError}`)
+        return await this.#leaveAbsent(offsets, `the file cannot be read: ${this.#readError}`)
       }
       isReplaced = await this.#commit(probed.state !== 'missing' && !hasFile)
       if (!isReplaced || this.#hasSwapFailed) return { type: 'later' }
