@@ -12,7 +12,6 @@
 
 import type { TopicSettings } from '../../base/config/topic-configs.ts'
 import { assert, broken } from '../../base/lib/assert.ts'
-import { SKIPPED_OFFSETS } from '../../base/model/damage.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { NO_OFFSET } from '../../base/model/ids.ts'
 import { localProducersFrom } from '../../base/model/mirror.ts'
@@ -74,7 +73,7 @@ export class PartitionLog extends LogGaps {
   keyDrop: KeyDrop | null = null
   /** It is null unless the topic is tiered, or has been. */
   tier: TierState | null
-  /** The log has lost its end, in this run or with a loss that was not accepted at its start. */
+  /** The log has lost its end in this run, or has started with holes that were not accepted. */
   hasLostEnd: boolean
   /** The callers that wait for a truncation or a move to end. */
   #onStable: (() => void)[] | null = null
@@ -100,7 +99,7 @@ export class PartitionLog extends LogGaps {
     this.transactions = state.transactions
     this.#rows = rows
     this.tier = state.tier ? new TierState(state.tier, state.lacksTierFile) : null
-    this.hasLostEnd = (this.damage?.missingCount ?? 0) >= SKIPPED_OFFSETS
+    this.hasLostEnd = (this.damage?.missingCount ?? 0) > 0
   }
 
   /** The first offset that clients can read. */
