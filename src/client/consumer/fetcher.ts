@@ -2,7 +2,8 @@
 // on the consumer's thread, and calls `run` after each round, whenever memory is freed, and from a timer.
 //
 // The shared `FetchLoop` gives each leader one *round* at a time. In a round this file does the following:
-// 1. If a batch has arrived damaged, it asks the leader to check that batch.
+// 1. If a batch has arrived damaged, it asks the leader to check that batch. If offsets were missing, it asks whether
+//    their topic is compacted.
 // 2. If partitions do not know their offsets, it *locates* them with ListOffsets, and the round ends.
 // 3. Otherwise it sends a Fetch request. It adds each partition's batches to its `PartitionWork`, still encoded, and
 //    advances its `PartitionPosition`.
@@ -34,6 +35,7 @@ import { OVERDUE_MS } from '../routing/topic-leaders.ts'
 import { isDamagedAt, plausiblePartOf } from '../suspect-batches.ts'
 import { unreadable } from '../unreadable.ts'
 import type { AssignedPartition } from './assigned-partition.ts'
+import { Gaps } from './gaps.ts'
 import type { PartitionPosition } from './partition-position.ts'
 import type { DecodedRecord } from './partition-work.ts'
 import { boundsOf, ISOLATION_LEVELS, type ReadRange } from './positions.ts'
@@ -102,6 +104,8 @@ interface FetchState<Decoded extends DecodedRecord> {
   suspectOffset: number | null
   /** The leader has checked the batch at this offset and found no damage, so it will not repair it. */
   checkedOffset: number | null
+  /** The last response had a gap, and is fetched again once `Gaps` knows the topic. */
+  awaitsPolicy: boolean
 }
 
 export class Fetcher<Decoded extends DecodedRecord> {
@@ -117,9 +121,11 @@ export class Fetcher<Decoded extends DecodedRecord> {
    */
   readonly #statesByName = new Map<string, FetchState<Decoded>>()
   readonly #loop: FetchLoop<FetchState<Decoded>>
+  readonly #gaps: Gaps
 
   constructor(options: FetcherOptions<Decoded>) {
     this.#options = options
+    this.#gaps = new Gaps((message) => options.router.notify(message))
     this.#connectionPrefix = options.router.newLane()
     this.#loop = new FetchLoop<FetchState<Decoded>>({
       sources: () => [...this.#statesByName.values()].filter(isFetchable),
@@ -142,6 +148,7 @@ export class Fetcher<Decoded extends DecodedRecord> {
       retryAtMs: 0,
       suspectOffset: null,
       checkedOffset: null,
+      awaitsPolicy: false,
     })
   }
 
@@ -226,6 +233,9 @@ export class Fetcher<Decoded extends DecodedRecord> {
     try {
       for (const state of requested) {
         if (state.suspectOffset !== null) await this.#askLeaderToCheck(leaderId, state, state.suspectOffset)
+        if (state.awaitsPolicy)
+          await this.#sendTo(leaderId, (leader) => this.#gaps.lookUp(leader, state.assigned.topic))
+        state.awaitsPolicy = false
       }
       if (isLocating) await this.#locate(leaderId, requested)
       else await this.#fetch(lane, requested, maxWaitMs)
@@ -364,6 +374,10 @@ export class Fetcher<Decoded extends DecodedRecord> {
         if (hasWantedOffsets) batches.push(batch)
       })
       if (batchesEnd === null) return
+      const passedEnd = Math.min(batchesEnd.nextOffset, endOffset)
+      const gaps = this.#gaps.find(assigned.topic, plausibleRecords, firstWantedOffset, passedEnd)
+      state.awaitsPolicy = gaps.length > 0 && !this.#gaps.report(assigned, gaps)
+      if (state.awaitsPolicy) return
       position.advance(batchesEnd)
     } catch (error) {
       // The first batch is corrupt. The leader gets a chance to repair it before the consumer fails.

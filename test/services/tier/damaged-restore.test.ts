@@ -19,7 +19,10 @@ const QUICK = { ...RETAINING, 'millrace.tier.roll.ms': 30, 'transaction.state.lo
 type Node = Awaited<ReturnType<typeof start>>
 
 const recordsOf = async (node: Node) =>
-  (await node.command('consume events:0 --until-end --show offset')).split('\n').slice(1)
+  (await node.command('consume events:0 --until-end --show offset'))
+    .split('\n')
+    .slice(1)
+    .filter((line) => !line.includes('there is no record at'))
 
 /** Some transactions are aborted, and some span runs. It has every manifest on the way. */
 async function writeHistory() {
