@@ -87,6 +87,10 @@ test('consumers stop at a lost batch until an operator accepts the loss', async 
   client = await start({ 'millrace.scrub.interval.ms': 50 })
   const rest = [...offsetsFrom(0, 50), ...offsetsFrom(51, COUNT + 1)]
   expect(await consume(client, 0)).toEqual({ offsets: rest, errorCode: ErrorCode.None })
+  expect(await command('consume orders --from 49 --until 52 --format %o\\n')).toMatch(
+    /^exit 0\n49\n51\n.*orders-0: there is no record at offset 50: /,
+  )
+  expect(await command('consume orders --from 51 --until 53 --format %o\\n')).toBe('exit 0\n51\n52')
   expect(await command('status')).toMatch(/^exit 0/)
   expect(await command('topic accept-loss orders:0')).toMatch(/^exit 1.*it has lost no records/s)
   await broker.stop()
@@ -232,27 +236,34 @@ test('a repair that drops a corrupt batch before the log start leaves a log that
   expect((await millrace(`log check ${broker.directory}`)).join('\n')).toMatch(/^exit 0/)
 })
 
-test('a transaction that was open when its journal was lost does not commit', async () => {
-  broker = await TestBroker.start(SETTINGS)
-  await createTopic(await broker.connect(), 'orders', 1)
-  const settings = { listeners: `PLAINTEXT://127.0.0.1:${broker.port}` }
-  const connection = await connect({ bootstrap: `127.0.0.1:${broker.port}` })
-  const transfer = connection.transaction('writer', async (open) => {
-    await open.send('orders', { value: 'debit' })
-    await broker.stop()
-    await start(settings)
-    await open.send('orders', { value: 'credit' })
-    await broker.crash()
-    for (const name of readdirSync(broker.directory))
-      if (name.includes('.journal-')) rmSync(join(broker.directory, name))
-    await untilLostAt(await start(settings), 1)
-    await until(async () => (await command('topic accept-loss --all')).includes('no partition has lost records'))
-  })
-  await expect(transfer).rejects.toThrow('UNKNOWN_PRODUCER_ID')
-  await connection.transaction('writer', (open) => open.send('orders', { value: 'later' }))
-  await expect.poll(() => command('consume orders --until-end')).toBe('exit 0\nlater')
-  await connection.close()
-})
+test.for([0, 2])(
+  'a transaction whose journal was lost does not commit, with %i restarts after that is accepted',
+  async (restarts) => {
+    broker = await TestBroker.start(SETTINGS)
+    await createTopic(await broker.connect(), 'orders', 1)
+    const settings = { listeners: `PLAINTEXT://127.0.0.1:${broker.port}` }
+    const connection = await connect({ bootstrap: `127.0.0.1:${broker.port}` })
+    const transfer = connection.transaction('writer', async (open) => {
+      await open.send('orders', { value: 'debit' })
+      await broker.stop()
+      await start(settings)
+      await open.send('orders', { value: 'credit' })
+      await broker.crash()
+      for (const name of readdirSync(broker.directory))
+        if (name.includes('.journal-')) rmSync(join(broker.directory, name))
+      await untilLostAt(await start(settings), 1)
+      await until(async () => (await command('topic accept-loss --all')).includes('no partition has lost records'))
+      for (let i = 0; i < restarts; i++) {
+        await (i === 0 ? broker.crash() : broker.stop())
+        await start(settings)
+      }
+    })
+    await expect(transfer).rejects.toThrow('UNKNOWN_PRODUCER_ID')
+    await connection.transaction('writer', (open) => open.send('orders', { value: 'later' }))
+    await expect.poll(() => command('consume orders --until-end')).toMatch(/^exit 0\nlater(\n!.*)?$/)
+    await connection.close()
+  },
+)
 
 test('a share group gets no corrupt batch, so its deliveries are not used up', async () => {
   await fill()

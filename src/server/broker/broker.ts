@@ -208,6 +208,7 @@ class LocalBroker implements EngineBroker {
       onApplied: (offset) => this.#membership.onApplied(offset),
       alterIsr: (changes, shard) => this.#membership.alterIsr(changes, shard),
       markDamaged: (marks) => this.#membership.markDamaged(marks),
+      noteLoss: () => this.#run!.noteLoss(),
       onSlowBroker: (brokerId) => this.#membership.onSlowBroker(brokerId),
       onLateFollower: (brokerId) => this.#membership.links?.onLateFollower(brokerId),
       onFetchFailure: (...failure) => this.#membership.links?.brokers.onFetchFailure(...failure),

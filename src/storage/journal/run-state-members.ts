@@ -11,7 +11,7 @@ export interface RunRecord {
   readonly unsyncedTopics: readonly Uuid[]
   /** Later incarnations that opened no log. */
   readonly idleRuns?: readonly Uuid[]
-  /** The wall-clock start of the first run after the last power cut that may have lost records; -1 if none is known. */
+  /** Records from before this wall-clock time may be lost; -1 if no loss is known. */
   readonly lossMs?: number
 }
 

@@ -5,7 +5,7 @@ import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { REPLICA_SYNCED, SYNCED, timestampOfLoss, timestampOfLossAge } from '../../../src/base/model/offset-marks.ts'
 import type { ListOffsetsRequest } from '../../../src/base/wire/generated/02-list-offsets.ts'
 import { PartitionSyncs, type PartitionSyncsOptions } from '../../../src/server/shard/transactions/partition-syncs.ts'
-import { partitionChange, partitionRecord, topicRecord } from '../../cluster/metadata/records.ts'
+import { brokerRecord, partitionChange, partitionRecord, topicRecord } from '../../cluster/metadata/records.ts'
 import { imageOf } from '../api/harness.ts'
 
 const WALL_MS = 1_800_000_000_000
@@ -81,4 +81,26 @@ test('a leader of an earlier release gets that release’s request, and brokers 
   expect(await commit([1, 2], earlier(-1))).toEqual([ErrorCode.None, [1, 2, 1]])
   expect((await commit([1, 2], earlier(WALL_MS)))[0]).toBe(ErrorCode.TransactionAbortable)
   expect(await commit([1, 2], () => UNSUPPORTED)).toEqual([ErrorCode.None, [1, 2, 1]])
+})
+
+test('the only replica of a durable partition is asked if its broker may have restarted during the transaction', async () => {
+  const only = partitionRecord(1, 0, { replicas: [1], leader: 1, isr: [1] })
+  const image = imageOf(brokerRecord(1, { brokerEpoch: 1 }), topicRecord('t', 1), only)
+  let wallMs = WALL_MS
+  let requests = 0
+  const send = async () => {
+    requests++
+    return { topics: [{ name: 't', partitions: [{ partitionIndex: 0, errorCode: 0, ...NO_LOSS }] }] }
+  }
+  const clock = { nowMs: () => 0, wallMs: () => wallMs }
+  const options = { nodeId: 9, image, clock, isDurable: () => true, brokerRequests: { send } }
+  const syncs = new PartitionSyncs(options as unknown as PartitionSyncsOptions)
+  const requestsAfterCommit = async () => {
+    wallMs += 100
+    await syncs.sync([{ topic: 't', partition: 0 }], wallMs - 10)
+    return requests
+  }
+  expect([await requestsAfterCommit(), await requestsAfterCommit()]).toEqual([1, 1])
+  image.apply({ offset: image.offset + 1, epoch: 1, records: [brokerRecord(1, { brokerEpoch: 9 })] })
+  expect([await requestsAfterCommit(), await requestsAfterCommit()]).toEqual([2, 2])
 })

@@ -82,6 +82,11 @@ export class BrokerRun {
     return recoveryPoints ?? []
   }
 
+  /** A log forgets a loss that is accepted. So this comes first, or a transaction could commit the rest of itself later. */
+  async noteLoss(): Promise<void> {
+    await this.#record?.noteLoss(this.#clock.wallMs())
+  }
+
   async recovered(image: MetadataImage): Promise<void> {
     await this.#record?.recovered(image)
   }

@@ -39,12 +39,14 @@ export class RunRecordKeeper {
   #topics: Set<Uuid>
   /** The broker epoch of this run's registration, once the metadata has it. */
   #brokerEpoch = NO_EPOCH
+  #lossMs: number
   #isStored = true
   #storing: Promise<void> | null = null
 
   constructor(options: RunRecordOptions) {
     this.#options = options
     this.#topics = new Set(options.unsyncedTopics)
+    this.#lossMs = options.lossMs
   }
 
   /** `image` has already applied the records. Changes are stored in the background. */
@@ -73,6 +75,14 @@ export class RunRecordKeeper {
     for (const topic of image.topics.all()) this.#add(topic, image)
     if (this.#topics.size !== before) this.#isStored = false
     return this.#store()
+  }
+
+  /** Resolves when later runs will know that records from before `wallMs` may be lost. */
+  noteLoss(wallMs: number): Promise<void> {
+    this.#lossMs = Math.max(this.#lossMs, wallMs)
+    this.#isStored = false
+    this.#storing ??= this.#storeAll()
+    return this.#storing
   }
 
   /** Resolves when no write is in flight. */
@@ -105,11 +115,11 @@ export class RunRecordKeeper {
    * write.
    */
   async #storeAll(): Promise<void> {
-    const { bootId, lossMs, store } = this.#options
+    const { bootId, store } = this.#options
     try {
       while (!this.#isStored) {
         this.#isStored = true
-        await store({ brokerEpoch: this.#brokerEpoch, bootId, unsyncedTopics: [...this.#topics], lossMs })
+        await store({ brokerEpoch: this.#brokerEpoch, bootId, unsyncedTopics: [...this.#topics], lossMs: this.#lossMs })
       }
     } finally {
       this.#storing = null

@@ -85,6 +85,8 @@ export interface BrokerShardsOptions {
   onLateFollower: (brokerId: number) => void
   onFetchFailure: (shardIndex: number, leaderId: number, error: string | null) => void
   markDamaged: (marks: readonly DamageMark[]) => void
+  /** See `BrokerRun`. */
+  noteLoss: () => Promise<void>
   log: Log
 }
 
@@ -327,6 +329,7 @@ export class BrokerShards {
   }
 
   async acceptLosses(acceptances: readonly LossAcceptance[]): Promise<LossRefusal[]> {
+    if (acceptances.length > 0) await this.#options.noteLoss()
     const outcomes = await Promise.all(this.all.map((shard) => shard.call.acceptLosses(acceptances)))
     return acceptances.map((_, i) => {
       const ofOwner = outcomes.find((ofShard) => ofShard[i] !== undefined)

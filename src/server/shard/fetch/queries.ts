@@ -112,10 +112,10 @@ export class Queries {
     return { error: ErrorCode.None, offset: log.durableOffset, timestamp, leaderEpoch: log.partition.leaderEpoch }
   }
 
-  /** A power cut takes nothing from a durable log, but a damaged journal may. */
-  #lossAgeMsOf({ hasLostEnd, config }: PartitionLog): number {
-    const powerCutMs = config.durable ? Number.NEGATIVE_INFINITY : this.#lostAtMs
-    return this.#options.clock.nowMs() - (hasLostEnd ? this.#startedMs : powerCutMs)
+  /** A power cut takes nothing from a durable log, but damage may. Once that is accepted, only its gap is left. */
+  #lossAgeMsOf({ hasLostEnd, isSparse, config }: PartitionLog): number {
+    const earlierMs = config.durable && !isSparse ? Number.NEGATIVE_INFINITY : this.#lostAtMs
+    return this.#options.clock.nowMs() - (hasLostEnd ? this.#startedMs : earlierMs)
   }
 
   async #lookUp(

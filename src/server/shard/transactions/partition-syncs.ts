@@ -42,11 +42,12 @@ type Synced = Map<string, number>
 
 export class PartitionSyncs {
   readonly #options: PartitionSyncsOptions
-  readonly #startedMs: number
+  /** For each broker, its epoch and the time at which this shard first saw that. The broker has not restarted since. */
+  readonly #runs = new Map<number, { readonly epoch: number | undefined; readonly seenMs: number }>()
 
   constructor(options: PartitionSyncsOptions) {
     this.#options = options
-    this.#startedMs = options.clock.wallMs()
+    this.#lastStartMsOf(options.nodeId)
   }
 
   /**
@@ -56,9 +57,7 @@ export class PartitionSyncs {
   async sync(partitions: readonly TopicPartition[], sinceMs: number): Promise<ErrorCode> {
     const { clock, isDurable } = this.#options
     const endMs = clock.nowMs() + SYNC_MS_MAX
-    // The start of this node may have found a journal damaged, with records that no other replica has.
-    const spansStart = sinceMs <= this.#startedMs
-    const unsynced = partitions.filter((at) => !isDurable(at.topic) || (spansStart && this.#isOnlyHere(at)))
+    const unsynced = partitions.filter((at) => !isDurable(at.topic) || this.#mayHaveLostJournal(at, sinceMs))
     const synced: Synced = new Map()
     for (let round = 0; ; round++) {
       // The ISR may have changed since the last round.
@@ -76,10 +75,21 @@ export class PartitionSyncs {
     }
   }
 
-  #isOnlyHere({ topic, partition }: TopicPartition): boolean {
-    const { image, nodeId } = this.#options
-    const found = partitionOf(image.topics.byName(topic), partition)
-    return found?.leader === nodeId && found.replicas.length === 1
+  /** The start of a partition's only replica may have found a journal damaged, with records that no other broker has. */
+  #mayHaveLostJournal({ topic, partition }: TopicPartition, sinceMs: number): boolean {
+    const replicas = partitionOf(this.#options.image.topics.byName(topic), partition)?.replicas
+    return replicas?.length === 1 && sinceMs <= this.#lastStartMsOf(replicas[0]!)
+  }
+
+  /** Returns a time that is not before the broker's last start. */
+  #lastStartMsOf(broker: number): number {
+    const { image, clock } = this.#options
+    const epoch = image.brokers.get(broker)?.epoch
+    const known = this.#runs.get(broker)
+    if (known !== undefined && known.epoch === epoch) return known.seenMs
+    const seenMs = clock.wallMs()
+    this.#runs.set(broker, { epoch, seenMs })
+    return seenMs
   }
 
   /** A deleted partition has no replicas. A partition without a leader has one that never responds. */

@@ -30,8 +30,9 @@ export interface LastRun {
   /** Later incarnations that acknowledged nothing. */
   readonly idleRuns: readonly Uuid[]
   /**
-   * The wall-clock start of the first run after the last power cut that may have lost acknowledged records; -1 if none
-   * is known. It is never later than this run's start, even if the clock was ahead then.
+   * The wall-clock start of the first run after the last power cut that may have lost acknowledged records, or the time
+   * at which an operator last accepted a loss; -1 if neither is known. It is never later than this run's start, even if
+   * the clock was ahead then.
    */
   readonly lossMs: number
 }
