@@ -96,6 +96,8 @@ export interface TierApi {
    * in the store, and removes the marks of intact ones: see partition/damage-marks.ts.
    */
   check(place: Place, runs: readonly Run[]): Promise<Map<string, string>>
+  /** Replaces a damaged or incomplete run of a topic without compaction with a follower's uploads of its offsets. */
+  restore(place: Place, oldRun: Run, uploads: readonly Upload[]): Promise<Manifest>
   /** Resolves to the names of the runs that are marked as damaged, in all partitions. */
   marked(): Promise<string[]>
   /** Resolves to the producer state at `offset`, which must be the end of a run. */

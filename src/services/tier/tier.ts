@@ -187,6 +187,15 @@ export class Tier implements TierApi {
     return damages
   }
 
+  async restore(place: Place, oldRun: Run, uploads: readonly Upload[]): Promise<Manifest> {
+    const { folder, writer } = this.#partitionAt(place)
+    await this.#requireSoundStore()
+    // The writer requires a manifest that names the topic as its owner, so the folder is the topic's.
+    const manifest = await writer.restore(place.topicId, oldRun, uploads, this.#uploaderFor(folder))
+    await this.#marks.removeIfUnlisted(folder, oldRun.name)
+    return manifest
+  }
+
   marked(): Promise<string[]> {
     return this.#marks.list()
   }

@@ -106,14 +106,11 @@ test('a tier with other leader epochs is truncated only by consent, and a follow
   expect(await read(await at(1))).toEqual([...numbers(0, 50), ...numbers(1000, 1400)])
 })
 
-test('a follower keeps and reports what a repair has given up, until it leads and uploads them', async () => {
-  const { cluster, directory, at } = await start([1, 2], {}, { 'local.retention.bytes': '-2' })
+/** Leaves node 2 down with the offsets up to 249, and the leader without the evicted ones up to 399. */
+async function startWithFullerFollower(lostRuns = [1]) {
+  const started = await start([1, 2], {}, { 'local.retention.bytes': '-2' })
+  const { cluster, directory, at } = started
   const leader = await at(1)
-  const status = async () => (await millrace(`status --bootstrap 127.0.0.1:${cluster.portOf(1)}`)).join('\n')
-  const segmentsOf = (id: number) =>
-    readdirSync(`${cluster.dataOf(id)}/events-0`).filter((name) => name.endsWith('.log'))
-
-  // Only the leader evicts, because the follower is down. The follower also falls behind the tier.
   await fill(leader, 0, 250)
   await cluster.stop(2)
   await fill(leader, 250, 450)
@@ -121,19 +118,58 @@ test('a follower keeps and reports what a repair has given up, until it leads an
   await untilEvicted(leader, 400)
 
   const keys = readdirSync(directory, { recursive: true, encoding: 'utf8' })
-  rmSync(`${directory}/${keys.filter((key) => key.endsWith('.log')).sort()[1]}`)
-  const repair = await millrace(`tier repair --all --accept-loss -o millrace.tier.url=file://${directory}`)
-  expect(repair.join('\n')).toContain('offsets 100 to 199 are lost')
+  for (const run of lostRuns) rmSync(`${directory}/${keys.filter((key) => key.endsWith('.log')).sort()[run]}`)
+  const offline = async (line: string) =>
+    (await millrace(`${line} -o millrace.tier.url=file://${directory}`)).join('\n')
+  const segmentsOf = (id: number) =>
+    readdirSync(`${cluster.dataOf(id)}/events-0`).filter((name) => name.endsWith('.log'))
+  const consumeAt = (id: number) => millrace('consume events --until-end --format %o\\n', cluster.addressOf(id))
+  return { ...started, offline, segmentsOf, consumeAt }
+}
+
+test.for(['tier repair --all --accept-loss', 'tier verify'])(
+  'a follower uploads what `%s` finds lost, so that its replica can be moved away',
+  async (line) => {
+    const { cluster, at, offline, segmentsOf } = await startWithFullerFollower()
+    expect(await offline(line)).toContain('offsets 100 to 199 are lost')
+    await cluster.start(2)
+    await cluster.untilReplicas('events', [1, 2])
+    await until(() => !segmentsOf(2).includes('00000000000000000100.log'))
+
+    await reassign(cluster.anyClient, 'events', [1, 3])
+    await cluster.untilReplicas('events', [1, 3])
+    expect(await read(await at(1))).toEqual(numbers(0, 450))
+  },
+)
+
+// The follower must not skip to the tier's end, so it copies the incomplete offsets 300 to 399 through its leader.
+test('with compaction a follower keeps such records until it leads, but not a run that it has only copied', async () => {
+  const { cluster, at, offline, segmentsOf, consumeAt } = await startWithFullerFollower([1, 3])
+  const status = async () => (await millrace(`status --bootstrap 127.0.0.1:${cluster.portOf(1)}`)).join('\n')
+  await offline('tier repair --all --accept-loss')
+  await alterTopic(await at(1), 'events', { 'cleanup.policy': 'compact,delete', 'min.compaction.lag.ms': 2 ** 50 })
 
   await cluster.start(2)
   await cluster.untilReplicas('events', [1, 2])
   await until(() => !segmentsOf(2).includes('00000000000000000000.log'))
-  expect(segmentsOf(2)).toContain('00000000000000000100.log')
   await until(async () => (await status()).includes('events-0: this follower has offsets 100 to 199'))
 
   await cluster.stop(1)
-  await untilEvicted(await at(2), 400)
-  expect(await read(await at(2))).toEqual(numbers(0, 450))
+  await untilEvicted(await at(2), 300)
+  expect(await consumeAt(2)).toEqual(['exit 0', ...[...numbers(0, 300), ...numbers(400, 450)].map(String)])
+  expect(cluster.processOf(2).log.match(/between offsets \d+ and \d+/g)).toEqual(['between offsets 100 and 199'])
+})
+
+test('a follower that has copied an incomplete run goes on evicting', async () => {
+  const { cluster, at, offline, segmentsOf, consumeAt } = await startWithFullerFollower([1, 3])
+  await offline('tier repair --all --accept-loss')
+  await cluster.start(2)
+  await cluster.untilReplicas('events', [1, 2])
+  await fill(await at(1), 450, 650)
+  await until(() => segmentsOf(2).every((name) => Number.parseInt(name, 10) >= 500))
+  const lines = await consumeAt(1)
+  expect(lines.slice(1, -1).map(Number)).toEqual([...numbers(0, 300), ...numbers(400, 650)])
+  expect(lines.at(-1)).toContain('events-0: there is no record at offsets 300 to 399')
 })
 
 test('a new replica does not copy a run that a repair has left incomplete, and so goes on evicting', async () => {

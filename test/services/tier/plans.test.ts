@@ -14,7 +14,7 @@ import {
   uploadDueOffset,
 } from '../../../src/server/shard/tier/plans.ts'
 import type { TierView } from '../../../src/server/shard/tier/tier-view.ts'
-import type { Manifest } from '../../../src/services/tier/format/manifest.ts'
+import type { Manifest, Run } from '../../../src/services/tier/format/manifest.ts'
 import type { Span } from '../../../src/services/tier/partition/tier-writer.ts'
 import { Damage } from '../../../src/storage/log/damage.ts'
 import { PartitionLog } from '../../../src/storage/log/partition-log.ts'
@@ -140,7 +140,8 @@ test.each([
 
 test('a follower with a full disk keeps an incomplete run, and watches the manifest until it is complete', async () => {
   const log = logOf({ partition: { isLeader: false }, logStartOffset: 0 })
-  const view = { manifest, markedRuns: () => [], confirmAndAdopt: async () => undefined }
+  const mayComplete = ({ isPartial }: Run) => isPartial === true
+  const view = { manifest, mayComplete, markedRuns: () => [], confirmAndAdopt: async () => undefined }
   const options = {
     call: async () => new Map(),
     storage: { isNearlyFull: true },

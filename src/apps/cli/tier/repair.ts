@@ -6,7 +6,9 @@
 // Invariant: a folder that has lost records is left as it is, unless the operator gives `--accept-loss`. The operator
 // may have copies of the missing objects, and a repaired manifest would no longer list them.
 
+import { randomUUID } from 'node:crypto'
 import type { Folder } from '../../../services/tier/folders.ts'
+import { DamageMarks } from '../../../services/tier/partition/damage-marks.ts'
 import { repairPartition } from '../../../services/tier/repair/rebuild.ts'
 import type { Survey } from '../../../services/tier/repair/survey.ts'
 import { probeConditions } from '../../../services/tier/stores/probe.ts'
@@ -52,10 +54,14 @@ async function repairFolder(folder: Folder, opened: OpenedStore): Promise<Repair
   const surveys = await surveyFolder(folder, opened)
   requireLossAccepted(folder, surveys, opened)
   const repaired = await repairPartitions(surveys, opened)
+  const findings = findingsOf(surveys)
+  // A replica may still have those records, and then uploads them again.
+  if (!opened.options.dryRun && findings.some(({ kind }) => kind === 'loss'))
+    await new DamageMarks(opened.store).announceRepair(randomUUID())
 
   if (repaired.length === 0) report.done.push(`${topic} needs no repair`)
   else report.done.push(`repaired ${topic}: partitions ${repaired.join(', ')}`)
-  return { folder: folder.name, topic, repaired, findings: findingsOf(surveys) }
+  return { folder: folder.name, topic, repaired, findings }
 }
 
 /** Reports every finding as a warning. Then it throws if records are lost and `--accept-loss` is not given. */

@@ -158,8 +158,8 @@ export class PartitionResponses {
    * Lets a follower that is behind begin at the tier's end. A replica in the ISR is never behind the high watermark, so
    * no producer waits for this.
    *
-   * The records that have just arrived are dropped, because the leader may have read them from the tier. A follower
-   * that had copied an incomplete run from there would be taken for one that still has the run's lost records.
+   * The records that have just arrived are dropped, because the leader may have read them from the tier. A copy of an
+   * incomplete run from there would leave the follower's log with gaps.
    */
   #skipTieredRecords(partition: FollowedPartition, highWatermark: number): void {
     this.#partitions.suspendDuring(partition, this.#options.changes.catchUp(partition.log, highWatermark))

@@ -14,7 +14,7 @@
 // records. After the eviction they may be the only copy.
 //
 // Invariant: a replica keeps an incomplete run that it could upload again, whatever its role and however full its disk.
-// A log has no gaps, so all later segments stay too. Only a leader uploads, so a follower reports that to the operator.
+// A log has no gaps, so all later segments stay too. A follower that may not upload it reports that to the operator.
 
 import type { CallTier } from '../../../services/tier/contract.ts'
 import type { Manifest, Run } from '../../../services/tier/format/manifest.ts'
@@ -136,6 +136,6 @@ export class Evictions {
     const { manifest } = this.#view
     if (manifest === null) return undefined
 
-    return replaceableRuns(this.#log, manifest, (run) => run.isPartial === true)[0]
+    return replaceableRuns(this.#log, manifest, (run) => this.#view.mayComplete(run))[0]
   }
 }

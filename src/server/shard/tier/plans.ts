@@ -113,6 +113,19 @@ export function replaceableRuns(log: PartitionLog, manifest: Manifest, isDamaged
   return runsWithin(runs, damagedRun.baseOffset, Math.max(damagedRun.endOffset, cleanOffset))
 }
 
+/** Returns the first damaged run that a follower may upload again: see tier-follower.ts. */
+export function restorableRun(
+  log: PartitionLog,
+  manifest: Manifest,
+  isDamaged: (run: Run) => boolean,
+): Run | undefined {
+  if (log.config.cleanupPolicy.compact || log.cleanOffset > 0 || log.damage !== null || manifest.cleanOffset > 0)
+    return undefined
+
+  const confirmedOffset = Math.min(log.tier!.endOffset, log.lastStableOffset)
+  return replaceableRuns(log, manifest, (run) => run.endOffset <= confirmedOffset && isDamaged(run))[0]
+}
+
 // --- eviction -------------------------------------------------------------------------------------------------------
 
 /**

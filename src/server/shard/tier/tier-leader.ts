@@ -1,5 +1,5 @@
-// Does the round of a tiered replica that leads its partition. Only the leader changes the tier. The tier is a list of
-// runs, which are ranges of uploaded batches, and its manifest is the object in the store that has this list.
+// Does the round of a tiered replica that leads its partition. Only the leader extends or shortens the tier. The tier is
+// a list of runs, which are ranges of uploaded batches, and its manifest is the object in the store that has this list.
 //
 // A round has these steps:
 //
@@ -82,7 +82,9 @@ export class TierLeader {
     if (!isManifestCurrent) return true
 
     const hasDamage = this.#view.markedRuns().length > 0 || this.#damageByRunName.size > 0
-    return hasDamage || this.#compactions.needsRound()
+    // A follower may complete a run at any time, and this leader's consumers should then get its records.
+    const isIncomplete = manifest.runs.some((run) => run.isPartial)
+    return hasDamage || isIncomplete || this.#compactions.needsRound()
   }
 
   /** Resolves to true if the next round should follow at once, because more is to be uploaded. */
@@ -182,7 +184,7 @@ export class TierLeader {
       this.#damageByRunName = damageByRunName
     }
 
-    const isDamaged = (run: Run) => run.isPartial === true || this.#damageByRunName.has(run.name)
+    const isDamaged = (run: Run) => view.mayComplete(run) || this.#damageByRunName.has(run.name)
     const oldRuns = replaceableRuns(log, manifest, isDamaged)
     // A compaction may be rewriting the same runs, and a log that is damaged itself is no source for them.
     if (oldRuns.length === 0 || this.#compactions.isRunning || log.damage !== null) return manifest

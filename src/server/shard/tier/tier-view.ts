@@ -25,6 +25,7 @@ import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { LogManager } from '../../../storage/shard-storage/log-manager.ts'
 import { type ComparisonOptions, compareBatchAt } from './comparison.ts'
 import type { ReplicaGuard } from './guard.ts'
+import { findCopiedRuns } from './local-records.ts'
 
 export interface TierViewOptions extends ComparisonOptions {
   image: ImageView
@@ -44,6 +45,7 @@ export class TierView {
   readonly #log: PartitionLog
   readonly #options: TierViewOptions
   #manifest: Manifest | null = null
+  #copiedRunNames: ReadonlySet<string> = new Set()
 
   constructor(log: PartitionLog, options: TierViewOptions) {
     this.#log = log
@@ -62,6 +64,11 @@ export class TierView {
     if (markedRunNames.size === 0 || this.#manifest === null) return []
 
     return this.#manifest.runs.filter(({ name }) => markedRunNames.has(name))
+  }
+
+  /** Whether a repair has given up records of the run that this log may have. */
+  mayComplete(run: Run): boolean {
+    return run.isPartial === true && !this.#copiedRunNames.has(run.name)
   }
 
   /** Returns the offsets and leader epochs that the log has on this disk now, for a comparison with a manifest. */
@@ -110,15 +117,22 @@ export class TierView {
       if (comparison === 'different') throw conflictError(`has another record than this log at offset ${lastOffset}`)
     }
 
-    this.adopt(manifest)
+    const copiedRunNames = manifest === null ? undefined : await findCopiedRuns(log, manifest, this.#options)
+    guard.throwIfOutdated()
+    this.adopt(manifest, copiedRunNames)
   }
 
   /** Adopts a manifest without comparing a batch. That is for one which the log has just been made to match. */
-  adopt(manifest: Manifest | null): void {
+  adopt(manifest: Manifest | null, copiedRunNames: ReadonlySet<string> = new Set()): void {
     this.#manifest = manifest
+    this.#copiedRunNames = copiedRunNames
 
     const tier = this.#log.tier!
-    tier.runs = manifest?.runs ?? []
+    const runs = manifest?.runs ?? []
+    // To this log a run that it has only copied is as complete as any, and holds back no eviction.
+    const asSeenHere = ({ isPartial, ...run }: Run) =>
+      isPartial && !copiedRunNames.has(run.name) ? { ...run, isPartial } : run
+    tier.runs = copiedRunNames.size === 0 ? runs : runs.map(asSeenHere)
     tier.endOffset = this.#commonEndOffset(manifest)
   }
 

@@ -4,7 +4,7 @@
 // tiering.ts calls `doRound` regularly. What a round does depends on the replica:
 //
 // - A leader uploads, repairs and compacts the tier (tier-leader.ts), and evicts.
-// - A follower reads the manifest, and evicts the segments that the tier has (evictions.ts).
+// - A follower reads the manifest, uploads what the tier has lost (tier-follower.ts), and evicts (evictions.ts).
 // - If tiering was switched off and the tier is to be deleted, the leader empties it, and all replicas forget it.
 //
 // A replica whose log is behind its tier does not download what it lacks. It truncates its log fully and starts at the
@@ -20,8 +20,10 @@ import type { SnapshotProducer } from '../../../storage/log/producers/producer-s
 import type { Segment } from '../../../storage/log/segment/segment.ts'
 import { Evictions, type EvictionsOptions } from './evictions.ts'
 import { ReplicaGuard } from './guard.ts'
+import { findCopiedRuns } from './local-records.ts'
 import { bytesFrom, bytesOf, replaceableRuns } from './plans.ts'
 import { SegmentRoller, type SegmentRollerOptions } from './segment-roller.ts'
+import { TierFollower } from './tier-follower.ts'
 import { TierLeader, type TierLeaderOptions } from './tier-leader.ts'
 import { TierView, type TierViewOptions } from './tier-view.ts'
 import { UploadLag } from './upload-lag.ts'
@@ -49,6 +51,7 @@ export class TieredReplica {
   readonly #evictions: Evictions
   /** It exists on a follower too, but does a round only while the replica leads. */
   readonly #leader: TierLeader
+  readonly #follower: TierFollower
   readonly #roller: SegmentRoller
   readonly #uploadLag: UploadLag
 
@@ -58,6 +61,7 @@ export class TieredReplica {
     this.#view = new TierView(log, options)
     this.#evictions = new Evictions(log, this.#view, options)
     this.#leader = new TierLeader(log, this.#view, this.#evictions, options)
+    this.#follower = new TierFollower(log, this.#view, this.#evictions, options)
     this.#roller = new SegmentRoller(log, options)
     this.#uploadLag = new UploadLag(log, options)
   }
@@ -97,6 +101,12 @@ export class TieredReplica {
 
   // --- rounds -------------------------------------------------------------------------------------------------------
 
+  /** The mark may be of any partition, and may announce a repair. */
+  onNewMark(): void {
+    this.nextRoundMs = 0
+    this.#view.isStale = true
+  }
+
   /** Resolves to true if the next round should follow at once. A round with nothing to do does not call the store. */
   async doRound(): Promise<boolean> {
     const { log } = this
@@ -114,8 +124,7 @@ export class TieredReplica {
 
   async #doRoleWork(): Promise<boolean> {
     const { log } = this
-    const { call, storage } = this.#options
-    const guard = new ReplicaGuard(log, storage)
+    const guard = new ReplicaGuard(log, this.#options.storage)
     if (log.config.tiering.isCleared) return this.#clearTier(guard).then(() => false)
     // A round would restore from the tier what the mirror is truncating, or upload it again.
     if (log.config.mirror?.phase === 'truncating') return false
@@ -125,12 +134,7 @@ export class TieredReplica {
 
     this.#view.isStale = false
     try {
-      if (log.partition.isLeader) return await this.#leader.doRound(guard)
-
-      const manifest = await call('read', this.#view.place)
-      guard.throwIfOutdated()
-      await this.#evictions.adoptAndEvict(manifest, guard)
-      return false
+      return await this.#role.doRound(guard)
     } catch (error) {
       this.#view.isStale = true
       this.#inspectSegmentNamedIn(error as Error)
@@ -145,7 +149,11 @@ export class TieredReplica {
     // This is a reason for a follower too: its leader has probably uploaded those segments, which the manifest shows.
     if (log.config.tiering.copies && this.#leader.hasDueUploads()) return true
 
-    return log.partition.isLeader && this.#leader.needsRound()
+    return this.#role.needsRound()
+  }
+
+  get #role(): TierLeader | TierFollower {
+    return this.log.partition.isLeader ? this.#leader : this.#follower
   }
 
   /** An upload that cannot read a segment names the file in its error. The inspection runs in the background. */
@@ -221,8 +229,13 @@ export class TieredReplica {
     guard.throwIfOutdated()
     if (manifest === null || !hasRuns(manifest)) return
 
-    // Skipping empties the log, which may have the last full copy of a run that a repair has left incomplete.
-    const canComplete = (run: Run) => run.isPartial === true && run.endOffset <= this.log.endOffset
+    // Skipping empties the log, which may have the last full copy of a run that is incomplete or damaged.
+    const copiedNames = await findCopiedRuns(this.log, manifest, this.#options)
+    const markedNames = this.log.endOffset > this.log.localStartOffset ? await call('marked') : []
+    guard.throwIfOutdated()
+    const isWanted = (run: Run) =>
+      (run.isPartial === true && !copiedNames.has(run.name)) || markedNames.includes(run.name)
+    const canComplete = (run: Run) => run.endOffset <= this.log.endOffset && isWanted(run)
     if (replaceableRuns(this.log, manifest, canComplete).length > 0) return
 
     const isBehindTier = manifest.endOffset > this.log.endOffset

@@ -152,7 +152,7 @@ export class Tiering {
     // A run's name does not tell its partition, so a new mark makes the rounds of all replicas due.
     const hasNewMark = names.some((name) => !previousNames.has(name))
     if (!hasNewMark) return
-    for (const log of manager.tiered) this.#replicaOf(log).nextRoundMs = 0
+    for (const log of manager.tiered) this.#replicaOf(log).onNewMark()
   }
 
   #beginRound(replica: TieredReplica, nowMs: number): void {

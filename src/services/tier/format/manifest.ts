@@ -10,6 +10,7 @@
 // first run may begin before `startOffset`, because the log start offset can lie in the middle of a run.
 
 import { assert } from '../../../base/lib/assert.ts'
+import type { OffsetRange } from '../../../base/model/damage.ts'
 import type { Growth } from '../../../base/model/growth.ts'
 import {
   batchAttributes,
@@ -40,6 +41,8 @@ export interface Run extends TieredRun {
   readonly lastFingerprint?: number | null
   /** A repair has given up some of the run's records. */
   readonly isPartial?: true
+  /** The offsets of those records. It is absent if they are unknown, as after a repair by an earlier release. */
+  readonly lostOffsets?: readonly OffsetRange[]
 }
 
 /** A manifest describes its topic, so that a restore can create the topic again. */

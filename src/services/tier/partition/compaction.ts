@@ -194,7 +194,8 @@ class GroupRewriter {
     const { producers } = await reader.indexOf(lastRun)
     const { endOffset, writtenMs } = lastRun
     const newRun = await output.finish({ baseOffset, endOffset, writtenMs }, { aborted: [], producers })
-    return lastRun.isPartial ? { ...newRun, isPartial: true } : newRun
+    const { isPartial, lostOffsets } = lastRun
+    return { ...newRun, ...(isPartial && { isPartial }), ...(lostOffsets && { lostOffsets }) }
   }
 
   /** The unchanged batches before the first change were not kept in memory, so they are downloaded again. */

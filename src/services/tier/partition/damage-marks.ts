@@ -46,6 +46,11 @@ export class DamageMarks {
     this.#markedNames.add(runName)
   }
 
+  /** Adds a mark that matches no run. Any new mark makes the replicas read their manifests, even idle ones. */
+  async announceRepair(id: string): Promise<void> {
+    await this.#store.put(`${MARKS_FOLDER}repair-${id}`, Buffer.from('a repair has given up records'))
+  }
+
   /**
    * Like `add`, but only if a fresh manifest still lists the run. The leader may have dropped the run while the caller
    * was reading it, and its objects are then rightly missing.

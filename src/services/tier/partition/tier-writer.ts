@@ -1,5 +1,6 @@
 // Makes a leader's changes to its partition's manifest, which lists the runs (the stored ranges of batches) that the
-// tier has. The leader's shard decides what should change, and tier.ts and compaction.ts call this class to do it.
+// tier has. The leader's shard decides what should change, and tier.ts and compaction.ts call this class to do it. A
+// follower makes only one kind of change: see `restore`.
 //
 // Owner: the tier thread, with one instance for each partition.
 //
@@ -162,6 +163,34 @@ export class TierWriter {
         ...replacing(manifest, oldRuns, newRuns),
         cleanOffset: Math.min(manifest.cleanOffset, oldRuns[0]!.baseOffset),
       }))
+    })
+  }
+
+  /**
+   * Replaces a damaged or incomplete run with uploads from a follower's disk. Like a repair, it leaves the manifest's
+   * epoch alone and removes nothing. No sweep takes the uploads meanwhile, because no intact run has their offsets.
+   */
+  async restore<Upload extends Span>(
+    topicId: string,
+    oldRun: Run,
+    uploads: readonly Upload[],
+    uploadRun: UploadRun<Upload>,
+  ): Promise<Manifest> {
+    const { folder } = this
+    const read = async () => {
+      const revision = await folder.readManifest()
+      if (revision === null) throw new Error(`${folder.manifestKey} is missing`)
+      requireOwner(revision.manifest, topicId, folder.path)
+      return revision
+    }
+
+    const { leaderEpoch } = (await read()).manifest
+    const newRuns: Run[] = []
+    for (const upload of uploads) newRuns.push(await uploadRun(upload, folder.newName(upload.baseOffset, leaderEpoch)))
+
+    return this.changeQueue.run(async () => {
+      const previous = await read()
+      return (await folder.writeManifest(previous, replacing(previous.manifest, [oldRun], newRuns))).manifest
     })
   }
 

@@ -10,8 +10,10 @@
 //   from later sweeps, so a repair never destroys what an operator might still recover.
 // - The manifest is written last, and conditionally. So a repair that fails, or races with a leader, changes nothing
 //   that readers see.
+
 import { forEachLimited } from '../../../base/lib/limited.ts'
 import { realClock } from '../../../base/lib/real-env.ts'
+import { withRange } from '../../../base/model/damage.ts'
 import {
   batchBaseOffset,
   batchIsControl,
@@ -33,6 +35,8 @@ import { type ScannedPartition, survivingBatches } from './surviving-batches.ts'
 
 /** More hide more of the store's latency, but each has an object in memory. This was chosen, not measured. */
 const RUNS_AT_ONCE = 4
+/** A manifest lists no more ranges of lost offsets for a run, so that it stays small. */
+const LOST_RANGES_MAX = 100
 
 /** Repairs the partition in its own folder. */
 export async function repairPartition(survey: Survey): Promise<void> {
@@ -149,7 +153,7 @@ async function salvage(
   partition: ScannedPartition,
   target: PartitionFolder,
 ): Promise<Run> {
-  const { baseOffset, endOffset, scan, listed } = piece
+  const { baseOffset, endOffset, scan } = piece
   const { crc32c } = partition
 
   // A gap gets only one empty batch. How much survives of a damaged run is not known in bytes.
@@ -167,8 +171,17 @@ async function salvage(
 
   const { writtenMs } = manifestEntryOf(piece)
   const run = await writer.finish({ baseOffset, endOffset, writtenMs }, { aborted: [], producers: [] })
-  const lacksRecords = lossesOf(piece).length > 0 || listed?.isPartial
-  return lacksRecords ? { ...run, isPartial: true } : run
+  return { ...run, ...incompletenessOf(piece) }
+}
+
+function incompletenessOf(piece: Piece): Pick<Run, 'isPartial' | 'lostOffsets'> {
+  const { isPartial, lostOffsets: earlier } = piece.listed ?? {}
+  const losses = lossesOf(piece).map(({ baseOffset: from, endOffset: to }) => ({ from, to }))
+  if (!isPartial && losses.length === 0) return {}
+
+  const lostOffsets = losses.reduce(withRange, earlier ?? [])
+  const areKnown = (!isPartial || earlier !== undefined) && lostOffsets.length <= LOST_RANGES_MAX
+  return { isPartial: true, ...(areKnown && { lostOffsets }) }
 }
 
 /**
