@@ -26,7 +26,8 @@ function sysfsPathsOf(directory: string): string[] {
     return readdirSync('/sys/fs/btrfs').map((name) => `/sys/fs/btrfs/${name}`)
   // This is how Linux packs a device's numbers: see makedev(3).
   const { dev } = statSync(directory)
-  const [major, minor] = [(dev >>> 8) & 0xfff, (dev & 0xff) | ((dev >>> 12) & 0xfff00)]
+  const major = (dev >>> 8) & 0xfff
+  const minor = (dev & 0xff) | ((dev >>> 12) & 0xfff00)
   const device = basename(readlinkSync(`/sys/dev/block/${major}:${minor}`))
   return BY_DEVICE.map((type) => `/sys/fs/${type}/${device}`)
 }

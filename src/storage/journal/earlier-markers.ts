@@ -1,4 +1,4 @@
-// Reads the separate files in which earlier releases described their runs, and keeps the one that they cannot do without.
+// Reads the separate files in which earlier releases described their runs, and keeps the one that they need.
 //
 //   millrace.last-run, millrace.incarnations   each had a part of today's record (run-state.ts)
 //   millrace.run                               the number of starts. Every start of such a release writes it first

@@ -66,7 +66,7 @@ export class QuorumNode {
   committedTo: number
   /** A leader has reached this node at its address in the log, and not at the one that it advertises. */
   isAddressRefused = false
-  /** The log may lack records that this node has acknowledged. So it neither votes nor stands until it has caught up. */
+  /** The log may lack records that this node has acknowledged. So it abstains until it has caught up. */
   hasLostLog: boolean
   /** A stopping node starts no election. */
   isStopping = false

@@ -2,7 +2,7 @@
 //
 // Such a node has forgotten records that it has acknowledged. Its vote could elect a leader that lacks them too.
 //
-// Invariant: the file `catching-up` is durable before the new log has a segment, so no restart takes that log for whole.
+// Invariant: the file `catching-up` is durable before the new log has a segment, so no restart trusts that log.
 import type { Disk } from '../../../base/lib/env.ts'
 import { isPresent, replaceSmallFile } from '../../../base/lib/files.ts'
 import { dirname, join } from '../../../base/lib/paths.ts'

@@ -82,7 +82,7 @@ export class BrokerRun {
     return recoveryPoints ?? []
   }
 
-  /** A log forgets a loss that is accepted. So this comes first, or a transaction could commit the rest of itself later. */
+  /** A log forgets a loss that is accepted. So this comes first, or half of a transaction could commit later. */
   async noteLoss(): Promise<void> {
     await this.#record?.noteLoss(this.#clock.wallMs())
   }

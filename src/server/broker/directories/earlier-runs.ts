@@ -1,4 +1,4 @@
-// Tells a node that has run before from one that is only formatted, by files that a start writes after its metadata log.
+// Tells a node that has run before from one that is only formatted, by files that come after its metadata log.
 import type { Disk } from '../../../base/lib/env.ts'
 import { ifUnreadable } from '../../../base/lib/unreadable.ts'
 

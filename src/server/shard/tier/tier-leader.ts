@@ -1,4 +1,4 @@
-// Does the round of a tiered replica that leads its partition. Only the leader extends or shortens the tier. The tier is
+// Does the round of a tiered replica that leads its partition. Only the leader extends or shortens the tier. That is
 // a list of runs, which are ranges of uploaded batches, and its manifest is the object in the store that has this list.
 //
 // A round has these steps:

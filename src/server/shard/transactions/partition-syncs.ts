@@ -75,7 +75,7 @@ export class PartitionSyncs {
     }
   }
 
-  /** The start of a partition's only replica may have found a journal damaged, with records that no other broker has. */
+  /** The start of a partition's only replica may have found a journal damaged, with records that nobody else has. */
   #mayHaveLostJournal({ topic, partition }: TopicPartition, sinceMs: number): boolean {
     const replicas = partitionOf(this.#options.image.topics.byName(topic), partition)?.replicas
     return replicas?.length === 1 && sinceMs <= this.#lastStartMsOf(replicas[0]!)

@@ -80,7 +80,7 @@ export async function announceToLastRun(disk: Disk, directory: string, incarnati
   await writeRunRecord(disk, directory, { ...record, idleRuns })
 }
 
-/** Returns null if nothing is known about the last run. Kafka's marker comes first, because Kafka may have run since. */
+/** Returns null if nothing is known about the last run. Kafka's marker comes first: Kafka may have run since. */
 async function readRecord(disk: Disk, directory: string): Promise<RunRecord | null> {
   const record = runRecordIn(await readRunState(disk, directory))
   const cleanEpoch = await readCleanShutdown(disk, directory)
