@@ -50,6 +50,8 @@ export class MarkerWrites {
   /** Resolves once the marker is committed and fsynced on the leader, or rejected. Never rejects. */
   write(route: PartitionRoute, marker: MarkerRequest): Promise<MarkerResult> {
     const { shardIndex, channels, metadataVersion, wake } = this.#options
+    // A partition with many transactions would otherwise never be quiet enough to change its shard.
+    if (route.moved !== null) return route.moved.then(() => this.write(route, marker))
     if (route.shard === shardIndex) return this.#writeHere(route, marker)
     return new Promise((resolve) => {
       const request = Object.assign(new WriteMarkerMessage(), marker)
