@@ -28,6 +28,7 @@ function stage(logCount: number) {
     directories: { all: [directory], ofShard: () => directory },
     peers: { reachedIds: [], unreachedIds: [] },
     missingSources: () => [],
+    relieveDisks: async (disks: unknown) => disks,
     trafficBytes: () => broker.trafficBytes,
     async ledTraffic() {
       const traffic = Object.assign(new LedTraffic(), { logCount })

@@ -10,6 +10,7 @@ const LOSES_RECORDS = /is found damaged|ends at \d+, but was (synced|written) to
 export const DISK_CANARIES: Readonly<Record<string, Canary>> = {
   'copy-without-fsync': {
     breaks: /is served, but not durable|is found damaged/,
+    hint: 8,
     install: () =>
       around(FakeFile.prototype, 'syncNow', (original, file) =>
         file.path.includes('-future/') ? undefined : original(),
@@ -17,10 +18,12 @@ export const DISK_CANARIES: Readonly<Record<string, Canary>> = {
   },
   'copy-without-its-last-step': {
     breaks: LOSES_RECORDS,
+    hint: 3,
     install: () => replaceMethod(LogCopy.prototype, 'finish', () => async () => undefined),
   },
   'switch-without-its-note': {
     breaks: LOSES_RECORDS,
+    hint: 4,
     install: () =>
       around(RelocationNotes.prototype, 'replace', (original, notes, before, after) => {
         // The stored note stays the first one, which its removal must then name.
