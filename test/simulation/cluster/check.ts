@@ -22,12 +22,16 @@ export async function checkLogs(world: World): Promise<Replica[]> {
   const all = [...world.controllers.image.topics.all()]
   for (const { name, partitions } of all) {
     const topic = world.topics.find((each) => each.name === name)
-    for (const [partition, { leader, replicas: ids }] of partitions.entries()) {
+    for (const [partition, { replicas: ids }] of partitions.entries()) {
       const replicas = ids.map((id): Replica => {
         const log = nodes[id - 1]!.logOf(name, partition)
         return { broker: id, log, batches: scan(world.brokers[id - 1]!.disk, log) }
       })
-      for (const replica of replicas) checkReplica(replica, disk(world, replica), leader)
+      for (const replica of replicas) {
+        // The controller may have moved a leadership so late that the broker has not heard of it.
+        const known = nodes[replica.broker - 1]!.shards[0]!.routes.topicByName(name)!.image
+        checkReplica(replica, disk(world, replica), known.partitions[partition]!.leader)
+      }
       checked.push(...replicas)
       // A growth has keys of its own, and checks them itself.
       if (topic?.isCompacted && world.growth !== null) continue
