@@ -209,7 +209,7 @@ test('a start undoes the move that a kill has interrupted, and serves what an op
   expect(await placeOf(admin, 'moved')).toEqual({ current: THIRD })
   expect(await readAll(client, 'copied', 0)).toEqual(copied)
   expect(await entriesOf('copied')).toEqual([join(FIRST, 'copied-0'), join(THIRD, 'copied-0')])
-  expect(await millrace('disk list')).toContain('copied-0 is served from first/copied-0, and has other files in third/')
+  expect(await millrace('status')).toContain('copied-0 is served from first/copied-0, and has other files in third/')
   expect(await millrace(`disk move copied 0 ${THIRD}`)).toMatch(/^1 .* third\/copied-0 has other files of it/)
   await removeDirectory(join(THIRD, 'copied-0'))
 })

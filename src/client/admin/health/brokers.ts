@@ -38,6 +38,8 @@ interface BrokerFacts {
   readonly damage?: DamageReport | undefined
   /** Apache Kafka and earlier releases report none. */
   readonly links?: LinkReport | undefined
+  /** Each names partition directories that the broker has found, and does not serve. */
+  readonly unservedFiles?: readonly string[] | undefined
   /** It is missing without tiered topics. */
   readonly tier?: BrokerTier | undefined
   readonly tierAdvice?: readonly string[] | undefined
@@ -58,12 +60,13 @@ export function surveyBrokers(cluster: Cluster, { brokers }: DescribeClusterResp
 }
 
 async function factsOf(broker: Client, node: number): Promise<BrokerFacts> {
-  const [directories, results, elr, damage, links] = await Promise.all([
+  const [directories, results, elr, damage, links, relocations] = await Promise.all([
     broker.request(describeLogDirsApi, { topics: [], onlyLoad: false }),
     configsOf(broker, [{ broker: `${node}` }], [ROLES, AUTHORIZER, OPEN_LISTENERS]),
     isElrOn(broker),
     callBroker(broker, 'describeDamage', { isComplete: false }),
     callBroker(broker, 'describeLinks', {}),
+    callBroker(broker, 'describeRelocations', {}),
   ])
   throwIfError(directories.errorCode)
   // Another node that has taken over this one's address rejects the id.
@@ -81,6 +84,7 @@ async function factsOf(broker: Client, node: number): Promise<BrokerFacts> {
     isElrOn: elr,
     damage,
     links,
+    unservedFiles: relocations?.warnings,
     hasMirrors: directories.hasMirrors,
     metadataNotices: directories.metadataNotices,
     tier: directories.tiers?.[0],

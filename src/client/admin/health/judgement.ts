@@ -83,6 +83,7 @@ export function judge(survey: Survey): Status {
   ]
   const advice = [
     ...metadataAdvice(brokers),
+    ...unservedFileAdvice(brokers),
     ...(known?.balance ? balanceAdvice(known.balance, brokers) : []),
     ...queueAdvice(brokers),
     ...openListenerAdvice(brokers),
@@ -234,6 +235,13 @@ export function pauseAdvice(paused: string): string {
 /** These must not stop a rolling upgrade, which may be their remedy. Brokers of one release report the same. */
 function metadataAdvice(brokers: readonly SurveyedBroker[]): Set<string> {
   return new Set(brokers.flatMap(({ facts }) => ('unknown' in facts ? [] : (facts.metadataNotices ?? []))))
+}
+
+/** Such files may have the very records that an operator is about to give up. */
+function unservedFileAdvice(brokers: readonly SurveyedBroker[]): string[] {
+  return brokers.flatMap(({ node, facts }) =>
+    'unknown' in facts ? [] : (facts.unservedFiles ?? []).map((warning) => `on node ${node}, ${warning}`),
+  )
 }
 
 function openListenerAdvice(brokers: readonly SurveyedBroker[]): string[] {
