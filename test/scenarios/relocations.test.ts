@@ -203,6 +203,16 @@ test('a start undoes the move that a kill has interrupted, and serves what an op
   await end('kill')
   await rename(join(SECOND, 'moved-0'), join(THIRD, 'moved-0'))
   await cp(join(FIRST, 'copied-0'), join(THIRD, 'copied-0'), { recursive: true })
+  const check = async (...words: string[]) => {
+    const { code, stdout } = await run(millraceCommand(['log', 'check', '--first', FIRST, ...words]))
+    return `${code}\n${stdout}`.replaceAll(`${root}/`, '')
+  }
+  expect(await check(SECOND)).toMatch(/^moved-0: moved: if it is in another of log.dirs/m)
+  expect(await check(THIRD)).toMatch(/^moved-0: moved: .* name that with --other/m)
+  expect(await check(SECOND, '--other', THIRD)).toMatch(/^0\n.*\nmoved-0: whole: offsets 0 to 25,/s)
+  const ofThird = await check(THIRD, '--other', SECOND)
+  expect(ofThird).toContain('moved-0: moved: the next start serves it from here: a check of second verifies it')
+  expect(ofThird).toContain('copied-0: stray: copied-0 is served from first/copied-0')
   await start()
   await throttleMoves(admin, 1, null)
   expect(await readAll(client, 'moved', 0)).toEqual([...moved, 'last'])

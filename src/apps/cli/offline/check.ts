@@ -8,16 +8,15 @@ import { LIMITS } from '../../../base/config/limits.ts'
 import { bootId } from '../../../base/lib/boot-id.ts'
 import { DryRunDisk } from '../../../base/lib/dry-run-disk.ts'
 import type { Disk } from '../../../base/lib/env.ts'
+import { isPresent } from '../../../base/lib/files.ts'
 import { pageCacheId } from '../../../base/lib/page-cache-id.ts'
 import { ifUnreadable } from '../../../base/lib/unreadable.ts'
 import { Arena, createArenaMemory } from '../../../base/memory/arena.ts'
-import { indexOfDirectory, isUnplaced } from '../../../base/model/directory-ids.ts'
 import { METADATA_TOPIC } from '../../../base/model/ids.ts'
 import { PartitionMap } from '../../../base/model/partition-map.ts'
-import { type Uuid, ZERO_UUID } from '../../../base/model/uuid.ts'
+import type { Uuid } from '../../../base/model/uuid.ts'
 import type { Native } from '../../../base/native/contract.ts'
 import { MetadataImage } from '../../../cluster/metadata/image.ts'
-import type { TopicImage } from '../../../cluster/metadata/topics.ts'
 import { mendIdentities } from '../../../cluster/raft/store/copies/identity-copy.ts'
 import { mendFromCopies } from '../../../cluster/raft/store/copies/mending.ts'
 import { readLogDirectory } from '../../../cluster/raft/store/log-directory.ts'
@@ -44,6 +43,7 @@ import { readLastRun, untornTopicsOf } from '../../../storage/shard-storage/reco
 import { trustedCheckpoints } from '../../../storage/shard-storage/recovery/shard-recovery.ts'
 import type { Finding } from './finding.ts'
 import { LogsCheck } from './logs-check.ts'
+import { Placement } from './placement.ts'
 
 /** A longer file cannot be a journal, so no memory is allocated for it. */
 const JOURNAL_FILE_BYTES_MAX = 1 << 30
@@ -54,6 +54,8 @@ export interface CheckOptions {
   /** The node's first log directory, and the directory of its metadata log. Both may be the same as `directory`. */
   readonly firstDirectory: string
   readonly metadataLogDir: string
+  /** Further log directories of the node, to which a partition may have been moved. */
+  readonly otherDirectories: readonly string[]
   readonly native: Native
   readonly report: (finding: Finding) => void
 }
@@ -75,24 +77,25 @@ class DirectoryCheck {
   readonly #directory: string
   readonly #firstDirectory: string
   readonly #metadataLogDir: string
+  readonly #otherDirectories: readonly string[]
   readonly #deletedTopics = new Set<Uuid>()
   /** The partitions that have records in the journal but are not in the metadata. */
   readonly #unknown = new Set<string>()
   /** The partition directories that the checkpoint or the journal knows to have their topic's records. */
   readonly #written = new Set<string>()
-  #directoryId: Uuid = ZERO_UUID
   #nodeId = -1
   #surroundings = NO_SURROUNDINGS
   readonly #native: Native
   readonly #report: (finding: Finding) => void
   readonly #image = new MetadataImage()
 
-  constructor({ disk, directory, firstDirectory, metadataLogDir, native, report }: CheckOptions) {
+  constructor({ disk, directory, firstDirectory, metadataLogDir, otherDirectories, native, report }: CheckOptions) {
     this.#realDisk = disk
     this.#disk = new DryRunDisk(disk)
     this.#directory = directory
     this.#firstDirectory = firstDirectory
     this.#metadataLogDir = metadataLogDir
+    this.#otherDirectories = otherDirectories
     this.#native = native
     this.#report = report
   }
@@ -111,7 +114,14 @@ class DirectoryCheck {
     const held = await neededEvidence(this.#disk, this.#directory, rowsOf(checkpoints ?? []))
     for (const { partitions } of held)
       for (const { topicId, partition } of partitions) isHeld.set(topicId, partition, true)
-    const identities = [...this.#identities()]
+    const placement = await Placement.find({
+      disk: this.#realDisk,
+      native: this.#native,
+      image: this.#image,
+      nodeId: this.#nodeId,
+      paths: [...new Set([this.#firstDirectory, this.#directory, ...this.#otherDirectories])],
+    })
+    const identities = [...this.#identities(placement)]
     const others = identities.filter(({ topicId, partition }) => !isHeld.get(topicId, partition))
     await this.#checkLogs(this.#directory, checkpoints, others, this.#surroundings)
 
@@ -126,15 +136,15 @@ class DirectoryCheck {
         cleanOffsets,
       })
     }
-    await this.#reportStrays()
+    await this.#reportStrays(placement)
+    if (placement.isPartial) await this.#reportAbsent(identities)
   }
 
-  *#identities(): Generator<LogIdentity> {
-    for (const topic of this.#image.topics.all()) {
-      const { name, topicId } = topic
-      for (const partition of topic.partitions.keys()) {
-        if (this.#isHere(topic, partition))
-          yield { topic: name, topicId, partition, directory: `${this.#directory}/${name}-${partition}` }
+  *#identities(placement: Placement): Generator<LogIdentity> {
+    for (const { name: topic, topicId, partitions } of this.#image.topics.all()) {
+      for (const partition of partitions.keys()) {
+        const directory = placement.directoryOf({ topic, topicId, partition }, this.#directory)
+        if (directory !== null) yield { topic, topicId, partition, directory }
       }
     }
   }
@@ -223,11 +233,10 @@ class DirectoryCheck {
         if (record.type === 'RemoveTopicRecord') this.#deletedTopics.add(record.topicId)
       }
     }
-    const { nodeId, directoryId } = (await readLogDirectory(this.#disk, this.#directory))!
+    const { nodeId } = (await readLogDirectory(this.#disk, this.#directory))!
     this.#nodeId = nodeId
     const cacheId = pageCacheId(bootId(), this.#directory)
     const untornTopics = untornTopicsOf(await readLastRun(this.#disk, this.#directory, cacheId, 0))
-    this.#directoryId = directoryId
     const onMalformed = (path: string) => this.#onDamagedFile(path)
     const topicIdOf = (topic: string) => this.#image.topics.byName(topic)?.topicId
     const starts = await LogStartCheckpoint.open(this.#disk, this.#directory, topicIdOf, onMalformed)
@@ -254,13 +263,13 @@ class DirectoryCheck {
     return `${count} topics with ${partitionCount} partitions, up to offset ${this.#image.offset}`
   }
 
-  /** A replica without an assigned directory is in the first one. */
-  #isHere(topic: TopicImage, partition: number): boolean {
-    const { replicas, directories } = topic.partitions[partition]!
-    const replica = replicas.indexOf(this.#nodeId)
-    if (replica < 0) return false
-    const id = directories[replica]
-    return isUnplaced(id) ? this.#directory === this.#firstDirectory : indexOfDirectory([this.#directoryId], id!) === 0
+  async #reportAbsent(identities: readonly LogIdentity[]): Promise<void> {
+    for (const { topic, partition, directory } of identities) {
+      const log = `${topic}-${partition}`
+      if (!this.#written.has(log) || (await isPresent(this.#realDisk, directory))) continue
+      const detail = 'if it is in another of log.dirs, a start finds it there: name those with --other, and check again'
+      this.#report({ log, verdict: 'moved', detail })
+    }
   }
 
   #onDamagedFile(path: string): void {
@@ -276,7 +285,7 @@ class DirectoryCheck {
     }
   }
 
-  async #reportStrays(): Promise<void> {
+  async #reportStrays(placement: Placement): Promise<void> {
     for (const log of this.#unknown) {
       const detail = 'the journal has its records, but no topic has its id: the next start sets them aside'
       this.#report({ log, verdict: 'stray', detail })
@@ -293,23 +302,25 @@ class DirectoryCheck {
       const known = this.#image.topics.byName(topic)
       const isKnown = known?.partitions[Number(partition)] !== undefined
       const isItsTopic = isKnown && (topicId === null || topicId === known.topicId)
-      if (isItsTopic && this.#isHere(known, Number(partition))) {
+      if (isItsTopic) {
+        const named = { topic, topicId: known.topicId, partition: Number(partition) }
+        if (placement.directoryOf(named, this.#directory) === null) {
+          this.#report({ log: name, ...placement.outsideHome(named, this.#directory) })
+          continue
+        }
         const detail = "it names no intact topic id: the partition's next segment corrects that"
         // A power cut may have torn the file of a directory that has no records yet.
         if (isDamaged && this.#written.has(name))
           this.#report({ log: `${name}/${METADATA_FILE}`, verdict: 'damaged', detail })
         continue
       }
-      const hasDamagedId = isKnown && topicId !== null && !isItsTopic && !isOtherTopicId(topicId, known.topicId)
+      const hasDamagedId = isKnown && topicId !== null && !isOtherTopicId(topicId, known.topicId)
       if (this.#written.has(name) || hasDamagedId) {
         const detail = `it has the id ${topicId} instead of ${known?.topicId}: the partition's next segment corrects that`
         this.#report({ log: `${name}/${METADATA_FILE}`, verdict: 'damaged', detail })
         continue
       }
-      const why = isItsTopic
-        ? 'the partition is assigned elsewhere'
-        : `no topic has its id, ${topicId ?? 'which is missing'}`
-      const detail = `${why}: nothing reads it`
+      const detail = `no topic has its id, ${topicId ?? 'which is missing'}: nothing reads it`
       this.#report({ log: name, verdict: 'stray', detail })
     }
   }

@@ -19,6 +19,7 @@ interface DumpOptions {
 
 interface CheckCommandOptions {
   readonly first?: string
+  readonly other?: readonly string[]
   readonly metadata?: string
   readonly json?: boolean
 }
@@ -37,6 +38,7 @@ export function addLogCommands(parent: Command, terminal: Terminal): void {
     .description('Check every log of a log directory for corruption. Changes nothing.')
     .argument('<directory>', 'one of log.dirs')
     .option('--first <directory>', 'the first of log.dirs, when checking another one')
+    .option('--other <directory...>', 'the others of log.dirs, if a partition was moved between them')
     .option('--metadata <directory>', 'metadata.log.dir, if it is set')
     .option('--json', 'print one JSON object per line')
     .action((directory: string, options: CheckCommandOptions) =>
@@ -93,7 +95,7 @@ function withoutTrailingSlashes(directory: string): string {
 
 async function runCheck(
   directory: string,
-  { first, metadata, json = false }: CheckCommandOptions,
+  { first, other = [], metadata, json = false }: CheckCommandOptions,
   terminal: Terminal,
 ): Promise<void> {
   const [{ checkDirectory }, { loadNative }] = await Promise.all([
@@ -114,8 +116,9 @@ async function runCheck(
     }
     const firstDirectory = first === undefined ? directory : withoutTrailingSlashes(first)
     const metadataLogDir = metadata === undefined ? firstDirectory : withoutTrailingSlashes(metadata)
+    const otherDirectories = other.map(withoutTrailingSlashes)
     await readingFiles(terminal, [directory], (disk) =>
-      checkDirectory({ disk, directory, firstDirectory, metadataLogDir, native, report }),
+      checkDirectory({ disk, directory, firstDirectory, metadataLogDir, otherDirectories, native, report }),
     )
     if (!json) terminal.writeOut(Array.from(counts, ([verdict, count]) => `${count} ${verdict}`).join(', '))
     if (counts.has('damaged')) terminal.setExitCode(1)

@@ -2,9 +2,10 @@
 
 /**
  * `whole`: intact. `torn`: the next start discards a last write that a crash may have interrupted. `stray`: it belongs
- * to no partition. `damaged`: fsynced data is corrupt or missing, or an index is wrong.
+ * to no partition. `moved`: it is, or may be, in another log directory than its journals. `damaged`: fsynced data is
+ * corrupt or missing, or an index is wrong.
  */
-export type Verdict = 'whole' | 'torn' | 'stray' | 'damaged'
+export type Verdict = 'whole' | 'torn' | 'stray' | 'moved' | 'damaged'
 
 export interface Finding {
   readonly log: string
