@@ -19,6 +19,7 @@ import { fill, OFTEN, offsetOf, read, TIERED, untilEvicted } from '../services/t
 import { append, createTopic, initProducerId, recordBatch } from './lib/records.ts'
 import { installRelease, RELEASES, releaseOf, unpackRelease } from './lib/releases.ts'
 import { type Report, ROOT, requirePrograms, verify } from './lib/verify.ts'
+import { checkAcceptedLoss } from './releases/accepted-loss.ts'
 import { checkBypass } from './releases/bypass.ts'
 import { checkFeatures } from './releases/features.ts'
 import { checkGrowth } from './releases/growth.ts'
@@ -60,6 +61,7 @@ await verify('releases', OPTIONS, async ({ small, only, ...flags }, report) => {
       await checkEngine(release, folderOf(`engine-${end}`), end, report)
       if (format >= 3) await checkFeatures(release, folderOf(`features-${end}`), end, report)
       if (format >= 5) await checkGrowth(release, folderOf(`growth-${end}`), end, report)
+      if (format >= 5) await checkAcceptedLoss(release, folderOf(`loss-${end}`), end, report)
     }
     // Format 4 is the last in which nothing says where such a log ends, so its recovery is a case of its own.
     if (format === 4 || (format >= 3 && goesOn)) await checkBypass(release, folderOf('bypass'), report)
