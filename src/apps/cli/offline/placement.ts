@@ -1,5 +1,5 @@
-// Tells `millrace log check` where a start would look for each partition, by the search that a start runs. It knows only
-// the log directories that the command was given.
+// Tells `millrace log check` where a start would look for each partition, by the search that a start runs. It knows
+// only the log directories that the command was given.
 import { DryRunDisk } from '../../../base/lib/dry-run-disk.ts'
 import type { Disk } from '../../../base/lib/env.ts'
 import { PartitionMap } from '../../../base/model/partition-map.ts'

@@ -4,6 +4,9 @@
 // *row* for the partition, which lists its segments and says up to where they were fsynced. A start first opens the
 // segments by `LOG_CASES`, checks each listed file by `SEGMENT_CASES`, and then replays the journal on top.
 //
+// A *hole* is a range of offsets whose records are missing. Consumers stop at it, and `millrace status` names it. A
+// start warns of all damage that it finds. Repairs run in the background, after the start.
+//
 // Each combination of facts matches exactly one case of a table, so their order does not matter. A fact that a case
 // does not name may have any value.
 
@@ -17,12 +20,13 @@ export const LOG_FACTS = {
    * because its topic has `millrace.durability=os`.
    */
   row: ['none', 'journaled', 'direct'],
-  /** The topic's `millrace.durability` at this start. */
+  /** The topic's `millrace.durability` at this start. The default is `durable`. */
   durability: ['durable', 'os'],
-  /** The journal says that the log was truncated after the row was written. */
+  /** The journal says that the log's end was cut off after the row was written, or that it was emptied (`full`). */
   truncation: ['none', 'partial', 'full'],
   /**
-   * `has intents`: some batches after the row were fsynced in the segments, and the journal says only where they end.
+   * `has intents`: some large writes after the row went straight to the segments. For each the journal has only an
+   * *intent*, which says where it ends.
    * `lost writes`: the journal is damaged where it may have had something for this partition.
    */
   journal: ['has all batches', 'has intents', 'lost writes'],
@@ -31,25 +35,32 @@ export const LOG_FACTS = {
 } as const
 
 export interface LogPlan {
-  /** The files are trusted unread up to this point. At `truncation` they are cut, and at `empty` all are removed. */
+  /**
+   * The files are trusted unread up to this point, so with `nothing` all of them are walked. At `truncation` they are
+   * cut, and at `empty` all are removed.
+   */
   readonly trust: 'empty' | 'nothing' | 'row' | 'truncation'
-  /** How far the batches after that point are validated and kept. Whatever follows is cut off. */
+  /** How far the batches after that point are validated and kept. Even intact ones that follow are cut off. */
   readonly walk: 'no further' | 'to the last intent' | 'to the end'
   /**
-   * What a bad batch means that the walk meets where nothing proves an fsync. (Where something does, it is damage.)
+   * What a bad batch means that the walk meets. Where the journal proves that it was fsynced, it is always damage.
    *
    * - `replayed`: the journal has it. The log is cut there without a warning.
-   * - `torn`: a crash may explain it. The log is cut there with a warning, and the bytes are set aside.
-   * - `damage`: no crash explains it. The intact batches after it stay, and the replica is repaired.
+   * - `torn`: a crash may explain it. The log is cut there with a warning, and the bytes are kept for a week.
+   * - `damage`: no crash explains it, unless it is the half of a last write. The intact batches after it stay, and
+   *   its segment gets the plan `repair`.
    */
   readonly badBatch: 'replayed' | 'torn' | 'damage'
-  /** Where the log ends if the file of the row's last segment is short or absent. `unknown` keeps it from leading. */
+  /**
+   * Where the log ends if the file of the row's last segment is short or absent. It is `known` from the row and the
+   * journal. With `unknown` the replica does not lead until it has caught up, or no other replica has more.
+   */
   readonly endWithoutFile: 'known' | 'last intent' | 'unknown'
   /** Another broker's files may have formats that only look like damage, so the start fails instead of repairing. */
   readonly onDamage: 'repair' | 'refuse to start'
 }
 
-/** A log without a row is walked up to its truncation, if it has one. */
+/** If a log without a row was truncated, the end of its walk is that offset. */
 const NEW = { lastBroker: ['millrace'], row: ['none'], truncation: ['none', 'partial'] } as const
 const JOURNALED = { lastBroker: ['millrace'], row: ['journaled'], truncation: ['none'] } as const
 const DIRECT = { lastBroker: ['millrace'], row: ['direct'], truncation: ['none'] } as const
@@ -129,21 +140,26 @@ export const LOG_CASES: readonly Case<typeof LOG_FACTS, LogPlan>[] = [
 
 export const SEGMENT_FACTS = {
   /**
-   * The file of a segment before the row's last one. `foreign` begins with another intact batch than the segment did,
-   * and `corrupt` with a bad one. `unopenable` has failed with any error but a lack of resources.
+   * The file of a segment before the row's last one, of which only the first batch is looked at. `plausible` begins
+   * with the batch whose CRC the row has, `foreign` with a different, intact one, and `corrupt` with a bad one.
+   * `unopenable` has failed with any error but a lack of resources. The last segment is looked at in the same way, but
+   * `endWithoutFile` decides about it.
    */
   file: ['plausible', 'corrupt', 'foreign', 'unopenable', 'missing'],
   /** The file's size, as against the row's. The row may list no size, or not the segment at all. */
   size: ['as listed', 'other', 'not listed'],
-  /** `lacking`: the row says that some are missing. `gone`: retention or compaction has removed them since the row. */
+  /**
+   * `kept`: the log should have all records of this segment. `lacking`: the row has a hole among them, which an earlier
+   * repair has left. `gone`: retention or compaction has removed them since the row.
+   */
   records: ['kept', 'lacking', 'gone'],
 } as const
 
 /**
  * - `serve`: the file is trusted.
  * - `repair`: it is copied, with the other replicas' batches in place of bad ones. What none has becomes a hole.
- * - `await`: nothing is changed or stored. Its offsets are a hole until the file is back, another replica gives them,
- *   or an operator accepts the loss.
+ * - `await`: the file is left alone, and later rows list the segment as before. Its offsets are a hole until the file
+ *   is back, another replica gives them, or an operator accepts the loss.
  * - `forget`: the log goes on without the segment.
  */
 export type SegmentPlan = 'serve' | 'repair' | 'await' | 'forget'
