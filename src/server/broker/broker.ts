@@ -301,7 +301,8 @@ class LocalBroker implements EngineBroker {
     await this.#unlessFailed(this.#membership.join(plane, directories))
     const { image, deletedTopics } = plane
     await this.#security.certificates.follow(image)
-    const strays = new Strays({ env: this.#env, directories, image, deletedTopics, log: this.#log })
+    const whyNeeded = tier?.lastCopyWarningOf.bind(tier, image)
+    const strays = new Strays({ env: this.#env, directories, image, deletedTopics, whyNeeded, log: this.#log })
     this.#strays = strays
     const relocations = this.#relocations!
     await this.#unlessFailed(relocations.settle())

@@ -115,6 +115,7 @@ export class LocalLogs {
       storeLogStarts: shard.storeLogStarts,
       storeCleanOffsets: shard.storeCleanOffsets,
       onLeaving: (log) => this.upkeep.leave(log),
+      keptPathOf: (log) => this.tier.get().replicas.keptPathOf(log),
       isOpen: () => this.storage.isOpen,
       forget: (log) => this.storage.forget(log),
       checkpoint: () => this.storage.checkpointAgain(),

@@ -68,6 +68,7 @@ export interface LogManagerOptions extends ReplicaRolesOptions {
   /** Called when a damaged log is opened. */
   onDamaged: (log: PartitionLog) => void
   /** See `LogRemovalsOptions`. */
+  keptPathOf: (log: PartitionLog) => Promise<string | null>
   isOpen: () => boolean
   forget: (log: PartitionLog) => Promise<void>
   checkpoint: () => Promise<void>

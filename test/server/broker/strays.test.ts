@@ -25,7 +25,7 @@ async function diskWith(directories: Record<string, string>): Promise<FakeDisk> 
   return disk
 }
 
-function straysOn(disk: FakeDisk, image: MetadataImage, sleep = async (_ms: number) => {}) {
+function straysOn(disk: FakeDisk, image: MetadataImage, sleep = async (_ms: number) => {}, options = {}) {
   const lines: Record<string, unknown>[] = []
   const note = (fields: Record<string, unknown>) => void lines.push(fields)
   const directories: Partial<DataDirectories> = {
@@ -40,6 +40,7 @@ function straysOn(disk: FakeDisk, image: MetadataImage, sleep = async (_ms: numb
     image,
     deletedTopics: new Set([DELETED]),
     log: { info: note, warn: note } as unknown as Log,
+    ...options,
   })
   return { strays, lines }
 }
@@ -81,6 +82,24 @@ test('a clock that was behind at the start does not shorten the day', async () =
   await strays.keep()
   while ((await disk.list('data')).length > 0) await new Promise((resolve) => setImmediate(resolve))
   expect(hours).toBe(24)
+})
+
+test('a stray stays beyond its day while its tier needs it, or cannot be checked', async () => {
+  const disk = await diskWith({ 't-0': UNKNOWN })
+  let hours = 0
+  const sleep = async (ms: number) => {
+    wallMs += ms
+    hours += ms / HOUR_MS
+  }
+  const whyNeeded = async (_: unknown, firstOffset: number) => {
+    if (hours < 26) throw new Error('the store is down')
+    return hours < 30 && firstOffset === 0 ? 'it may be the last copy' : null
+  }
+  const { strays } = straysOn(disk, imageOf(brokerRecord(1)), sleep, { whyNeeded })
+  await strays.settle()
+  await strays.keep()
+  while ((await disk.list('data')).length > 0) await new Promise((resolve) => setImmediate(resolve))
+  expect(hours).toBe(30)
 })
 
 test('metadata that does not know this broker sets nothing aside', async () => {

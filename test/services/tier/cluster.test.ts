@@ -160,6 +160,43 @@ test('with compaction a follower keeps such records until it leads, but not a ru
   expect(cluster.processOf(2).log.match(/between offsets \d+ and \d+/g)).toEqual(['between offsets 100 and 199'])
 })
 
+test('a move keeps what the tier has lost and a follower cannot upload, and the replica can be brought back', async () => {
+  const { cluster, at, offline, consumeAt } = await startWithFullerFollower()
+  const strays = () => readdirSync(cluster.dataOf(2)).filter((name) => name.endsWith('-stray'))
+  await offline('tier repair --all --accept-loss')
+  await alterTopic(await at(1), 'events', { 'cleanup.policy': 'compact,delete', 'min.compaction.lag.ms': 2 ** 50 })
+  await cluster.start(2)
+  await cluster.untilReplicas('events', [1, 2])
+
+  await reassign(cluster.anyClient, 'events', [1])
+  await until(() => strays().length === 1)
+  await until(() => cluster.processOf(2).log.includes('the tier has lost records at offsets 100 to 199'))
+
+  await cluster.stop(2)
+  await reassign(cluster.anyClient, 'events', [1, 2])
+  await cluster.start(2)
+  await cluster.untilReplicas('events', [1, 2])
+  expect(strays()).toEqual([])
+  await cluster.stop(1)
+  await untilEvicted(await at(2), 400)
+  expect(await consumeAt(2)).toEqual(['exit 0', ...numbers(0, 450).map(String)])
+})
+
+test('a move keeps records whose loss in the tier nobody has noticed, and no others', async () => {
+  const { cluster, directory, at } = await start([1, 2, 3], {}, { 'local.retention.bytes': '-2' })
+  const namesAt = (id: number) => readdirSync(cluster.dataOf(id)).filter((name) => name.startsWith('events-0'))
+  const objects = () =>
+    readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((key) => /\.log$/.test(key))
+  await fill(await at(1), 0, 250)
+  await until(async () => (await offsetOf(await at(1), -5)) === 199)
+  await reassign(cluster.anyClient, 'events', [1, 2])
+  await until(() => namesAt(3).length === 0)
+
+  rmSync(`${directory}/${objects().sort()[1]}`)
+  await reassign(cluster.anyClient, 'events', [1])
+  await until(() => namesAt(2).some((name) => name.endsWith('-stray')))
+})
+
 test('a follower that has copied an incomplete run goes on evicting', async () => {
   const { cluster, at, offline, segmentsOf, consumeAt } = await startWithFullerFollower([1, 3])
   await offline('tier repair --all --accept-loss')

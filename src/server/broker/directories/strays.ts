@@ -12,6 +12,7 @@ import type { MetadataImage } from '../../../cluster/metadata/image.ts'
 import { removeDirectory } from '../../../storage/shard-storage/disk/renamed-directories.ts'
 import {
   bytesIn,
+  firstOffsetIn,
   listStrays,
   markComplete,
   STRAYS_KEPT_MS,
@@ -36,6 +37,8 @@ export interface StraysOptions {
   readonly image: MetadataImage
   /** The topics whose deletion the metadata records. */
   readonly deletedTopics: ReadonlySet<Uuid>
+  /** Resolves to the reason why a stray that begins at an offset must stay beyond its day, or to null. */
+  readonly whyNeeded?: ((stray: StrayDirectory, firstOffset: number) => Promise<string | null>) | undefined
   readonly log: Log
 }
 
@@ -122,9 +125,11 @@ export class Strays {
       left = 0
       sleptMs += CHECK_INTERVAL_MS
       await directories.each(async ({ path: directory }) => {
-        for (const { path, topicId, sinceMs } of await listStrays(env.disk, directory)) {
+        for (const stray of await listStrays(env.disk, directory)) {
+          const { path, topicId, sinceMs } = stray
           const isYoung = this.#foundInThisRun.has(path) && sleptMs < STRAYS_KEPT_MS
-          if (isYoung || sinceMs === null || sinceMs + STRAYS_KEPT_MS > env.clock.wallMs()) left++
+          const isDue = !isYoung && sinceMs !== null && sinceMs + STRAYS_KEPT_MS <= env.clock.wallMs()
+          if (!isDue || (await this.#isNeeded(stray))) left++
           else {
             await removeDirectory(env.disk, path, topicId)
             log.info({ path }, 'a stray partition, which the metadata does not have, was kept for a day and is removed')
@@ -132,5 +137,14 @@ export class Strays {
         }
       })
     }
+  }
+
+  async #isNeeded(stray: StrayDirectory): Promise<boolean> {
+    const { env, whyNeeded, log } = this.#options
+    const reason = await whyNeeded?.(stray, await firstOffsetIn(env.disk, stray)).catch(
+      ({ message }: Error) => `a stray is kept until its tier can be checked: ${message}`,
+    )
+    if (reason) log.warn({ path: stray.path }, reason)
+    return Boolean(reason)
   }
 }

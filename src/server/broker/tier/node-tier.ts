@@ -5,12 +5,21 @@
 // So it ends after them, and its death is fatal: another file could take the number of a descriptor that a response
 // still refers to.
 
+import { defaultFolder, TIER_FOLDER } from '../../../base/config/tier/topic-tiering.ts'
 import { threadProgram } from '../../../base/lib/package-folder.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
 import { tieredTopics } from '../../../cluster/metadata/protections.ts'
-import { type RelayToTier, type TierReport, type TierTraffic, totalOf } from '../../../services/tier/contract.ts'
+import {
+  type CallTier,
+  type RelayToTier,
+  type TierReport,
+  type TierTraffic,
+  totalOf,
+} from '../../../services/tier/contract.ts'
+import { findLostRun, lastCopyWarning } from '../../../services/tier/last-copies.ts'
 import type { ConnectTier } from '../../../services/tier/tier-port.ts'
 import type { TierHost, TierStart, TierThreadApi } from '../../../services/tier/tier-worker.ts'
+import type { StrayDirectory } from '../../../storage/shard-storage/disk/stray-directories.ts'
 import type { ControlPlane } from '../control/control-plane.ts'
 import type { DataDirectories } from '../directories/data-directories.ts'
 import type { Service, ServingNode } from '../service.ts'
@@ -67,6 +76,17 @@ export class NodeTier implements Service {
   /** Resolves to null while the thread has not started. */
   async traffic(): Promise<TierTraffic | null> {
     return this.#thread?.running ? (this.#relay('traffic', []) as Promise<TierTraffic>) : null
+  }
+
+  /** Resolves to a warning if a stray's files, which begin at `from`, may have records that the tier has lost. */
+  async lastCopyWarningOf(image: MetadataImage, stray: StrayDirectory, from: number): Promise<string | null> {
+    const { topicId, partition } = stray
+    const name = image.topics.byId(topicId)?.name
+    if (name === undefined || !tieredTopics(image).includes(name)) return null
+    const folder = image.configs.ofTopic(name)?.get(TIER_FOLDER)?.trim() || defaultFolder(name, topicId)
+    const call = ((method, ...args) => this.#relay(method, args)) as CallTier
+    const run = await findLostRun(call, { folder, partition, topicId }, { from, to: Number.POSITIVE_INFINITY })
+    return run === undefined ? null : lastCopyWarning(run)
   }
 
   connect: ConnectTier = async (port) => this.#thread!.use().transferring(port).connect(port)

@@ -24,7 +24,7 @@ export interface ShardTier {
    * Uploads and evicts in the background. `claim` brings a new leader that is behind its tier up to date, and `catchUp`
    * a follower. `discard` removes the tier's records from an offset on, before a mirror truncates its log there.
    */
-  readonly replicas: Pick<Tiering, 'open' | 'close' | 'claim' | 'catchUp' | 'discard'>
+  readonly replicas: Pick<Tiering, 'open' | 'close' | 'claim' | 'catchUp' | 'discard' | 'keptPathOf'>
   /** Stores the log start offset of a tiered log. */
   readonly files: Pick<TierFiles, 'advanceStart'>
   /** Serves fetches of offsets that this disk has evicted. */

@@ -16,6 +16,7 @@ interface PendingCall extends Timed {
 }
 
 export class TierCalls {
+  isClosed = false
   readonly #pendingCalls = new Deadlines<PendingCall>()
   readonly #clock: Clock
   readonly #wake: () => void
@@ -50,6 +51,7 @@ export class TierCalls {
 
   /** Rejects all pending calls, and all later ones. */
   close(): void {
+    this.isClosed = true
     this.#relay = undefined
     this.run(Number.POSITIVE_INFINITY)
   }

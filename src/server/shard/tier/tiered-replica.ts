@@ -15,9 +15,11 @@
 
 import type { CallTier, TierReport } from '../../../services/tier/contract.ts'
 import { divergenceOf, epochAt, type Manifest, type Run } from '../../../services/tier/format/manifest.ts'
+import { findLostRun } from '../../../services/tier/last-copies.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { SnapshotProducer } from '../../../storage/log/producers/producer-state.ts'
 import type { Segment } from '../../../storage/log/segment/segment.ts'
+import { runsWithin } from '../../../storage/log/tier-state.ts'
 import { Evictions, type EvictionsOptions } from './evictions.ts'
 import { ReplicaGuard } from './guard.ts'
 import { findCopiedRuns } from './local-records.ts'
@@ -97,6 +99,17 @@ export class TieredReplica {
   /** Notes which segments are due for their upload by now, so that `report` can tell for how long they have been. */
   trackUploadLag(nowMs: number): void {
     this.#uploadLag.measure(nowMs)
+  }
+
+  /** Resolves to a run whose lost records this log may have. If the store fails, it goes by the last manifest. */
+  findLostRun(call: CallTier): Promise<Run | undefined> {
+    const view = this.#view
+    const { localStartOffset: from, endOffset: to } = this.log
+    const mayComplete = (run: Run) => view.mayComplete(run)
+    return findLostRun(call, view.place, { from, to }, mayComplete).catch(() => {
+      const marked = view.markedRuns()
+      return runsWithin(view.manifest?.runs ?? [], from, to).find((run) => mayComplete(run) || marked.includes(run))
+    })
   }
 
   // --- rounds -------------------------------------------------------------------------------------------------------

@@ -12,10 +12,13 @@
 // Invariant: a replica has at most one round at a time, so the code of a round need not expect another.
 
 import { backoffMsAfter } from '../../../base/lib/backoff.ts'
+import type { Random } from '../../../base/lib/env.ts'
 import { Limited } from '../../../base/lib/limited.ts'
 import { type TierReport, totalOf } from '../../../services/tier/contract.ts'
+import { lastCopyWarning } from '../../../services/tier/last-copies.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { TierState } from '../../../storage/log/tier-state.ts'
+import { completeStrayPath } from '../../../storage/shard-storage/disk/stray-directories.ts'
 import { Outdated } from './guard.ts'
 import type { TierCalls } from './tier-calls.ts'
 import { TieredReplica, type TieredReplicaOptions } from './tiered-replica.ts'
@@ -38,9 +41,12 @@ const RETRY_MS_MAX = 10_000
 const ERROR_LOG_INTERVAL_MS = 10_000
 /** A follower waits this long for each call to the store. After that it copies the records from its leader instead. */
 const CATCH_UP_TIMEOUT_MS = 2000
+/** The removal of a reassigned replica waits this long for each call. The store retries a request for 10 s. */
+const REMOVAL_TIMEOUT_MS = 30_000
 
 export interface TieringOptions extends Omit<TieredReplicaOptions, 'call' | 'markedRunNames'> {
   calls: TierCalls
+  random: Random
   /** The time between two rounds of a replica. */
   intervalMs: number
   /** Schedules a tick. */
@@ -109,6 +115,22 @@ export class Tiering {
   /** Removes the tier's records from `offset` on, before a mirror truncates the log. The log must be a leader's. */
   discard(log: PartitionLog, offset: number): Promise<void> {
     return this.#replicaOf(log).discard(offset)
+  }
+
+  /**
+   * Resolves to the name under which a reassigned replica's directory must be kept, or to null if it may be removed.
+   * While the store fails, only a loss that is already known keeps it, since the move may have to relieve a disk.
+   */
+  async keptPathOf(log: PartitionLog): Promise<string | null> {
+    const { calls, clock, random, logger } = this.#options
+    const replica = this.#replicaOf(log)
+    const run = await replica.findLostRun(calls.withTimeout(REMOVAL_TIMEOUT_MS))
+    // A shutdown has ended the search, so the next start takes it up.
+    if (run === undefined && !calls.isClosed) return null
+
+    const path = completeStrayPath(log.identity.directory, clock.wallMs(), (count) => random.bytes(count))
+    if (run !== undefined) logger.warn({ path }, lastCopyWarning(run))
+    return path
   }
 
   nextDeadlineMs(): number {

@@ -134,13 +134,16 @@ export class LogDirectories {
     })
   }
 
-  /** Call it after `leave`, once nothing uses the files any more. */
-  async remove(identity: LogIdentity): Promise<void> {
+  /** Call it after `leave`, once nothing uses the files any more. With `keptPath` the directory is only renamed. */
+  async remove(identity: LogIdentity, keptPath: string | null = null): Promise<void> {
     const { directory, topicId } = identity
     const tenant = this.#find(identity)
     await tenant.made
     await tenant.before?.left
-    if (await this.#disk.exists(directory)) await removeDirectory(this.#disk, directory, topicId, tenant.clear)
+    if (await this.#disk.exists(directory)) {
+      if (keptPath === null) await removeDirectory(this.#disk, directory, topicId, tenant.clear)
+      else await this.#disk.rename(directory, keptPath)
+    }
     tenant.clear()
     if (this.#tenants.get(directory) === tenant) this.#tenants.delete(directory)
   }

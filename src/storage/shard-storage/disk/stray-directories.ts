@@ -134,15 +134,29 @@ export async function markComplete(
   randomBytes: (count: number) => Uint8Array,
 ): Promise<StrayDirectory> {
   const { path } = stray
+  const complete = completeStrayPath(path, wallMs, randomBytes)
+  await disk.rename(path, complete)
+  await disk.syncDirectory(dirname(path))
+  return { ...stray, path: complete, sinceMs: wallMs }
+}
+
+/** Returns a new name for a partition's directory, as a stray whose day begins at `wallMs`. */
+export function completeStrayPath(
+  directory: string,
+  wallMs: number,
+  randomBytes: (count: number) => Uint8Array,
+): string {
   const time = Math.max(0, Math.floor(wallMs)).toString(16).padStart(TIME_DIGITS, '0')
   const bytes = randomBytes(10)
   bytes[0] = (bytes[0]! & 0x0f) | 0x70
   bytes[2] = (bytes[2]! & 0x3f) | 0x80
-  const id = `${time}${Buffer.from(bytes).toString('hex')}`
-  const complete = renamedDirectory(path.slice(0, path.lastIndexOf('.')), id, STRAY)
-  await disk.rename(path, complete)
-  await disk.syncDirectory(dirname(path))
-  return { ...stray, path: complete, sinceMs: wallMs }
+  return renamedDirectory(directory, `${time}${Buffer.from(bytes).toString('hex')}`, STRAY)
+}
+
+/** The base offset of its first segment, or Infinity if it has none. */
+export async function firstOffsetIn(disk: Disk, { path }: StrayDirectory): Promise<number> {
+  const segments = (await disk.list(path)).filter((name) => /^\d+\.log$/.test(name))
+  return segments.reduce((first, name) => Math.min(first, Number.parseInt(name, 10)), Number.POSITIVE_INFINITY)
 }
 
 /** The bytes of the record batches that it holds. */

@@ -4,7 +4,7 @@
 // survive:
 //
 //   1. A journal entry truncates the log fully. Older checkpoint rows and batches do not count from then on.
-//   2. The directory is removed, durably.
+//   2. The directory is removed, durably. If it may have the last copy of some records, it becomes a stray instead.
 //   3. A checkpoint follows that covers the entry. Until then recovery would drop any segment of the new log, so it
 //      cannot be opened.
 import type { Disk } from '../../../base/lib/env.ts'
@@ -30,6 +30,8 @@ export interface LogRemovalsOptions {
   storeCleanOffsets: (changes: readonly OffsetChange[]) => Promise<void>
   /** Called for a log that is closed for deletion. Resolves when others have released its files. */
   onLeaving: (log: PartitionLog) => Promise<void>
+  /** Resolves to the name under which the directory of a reassigned, tiered log must be kept, or to null. */
+  keptPathOf: (log: PartitionLog) => Promise<string | null>
   /** Whether recovery is over and the journal is open. */
   isOpen: () => boolean
   /** Resolves when a durable journal entry has voided everything that is on disk for the log. */
@@ -97,7 +99,7 @@ export class LogRemovals {
 
   async #remove(log: PartitionLog): Promise<void> {
     const { disk, drainer, directWrites, files, directories, fileChanges } = this.#options
-    const { onLeaving, storeLogStarts, storeCleanOffsets, hasTopic, forget, checkpoint } = this.#options
+    const { onLeaving, storeLogStarts, storeCleanOffsets, hasTopic, forget, checkpoint, keptPathOf } = this.#options
     await onLeaving(log)
     await directWrites.whenIdle(log)
     const mayReturn = hasTopic(log.identity.topicId)
@@ -111,14 +113,16 @@ export class LogRemovals {
     await fileChanges.whenIdle(log)
     for (const segment of log.segments) await files.forget(segment)
     const { topic, partition, directory } = log.identity
+    const keptPath = mayReturn && log.tier !== null ? await keptPathOf(log) : null
     const isStored = log.checkpoint.logStart > 0 || log.cleanOffset > 0
     // On a full disk the writes below wait for space, which removing these files may free.
-    if (isStored) for (const { baseOffset } of log.segments) await removeSegmentFiles(disk, directory, baseOffset)
+    if (isStored && keptPath === null)
+      for (const { baseOffset } of log.segments) await removeSegmentFiles(disk, directory, baseOffset)
     // This comes before the directory is removed, because the directory's topic id tells which topic a stored offset
     // belongs to.
     if (log.checkpoint.logStart > 0) await storeLogStarts([{ topic, partition, offset: null }])
     if (log.cleanOffset > 0) await storeCleanOffsets([{ topic, partition, offset: null }])
-    await directories.remove(log.identity)
+    await directories.remove(log.identity, keptPath)
     if (mayReturn) {
       // After the checkpoint, recovery would trust a directory that a power cut has brought back.
       await disk.syncDirectory(dirname(directory))
