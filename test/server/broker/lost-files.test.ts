@@ -40,9 +40,10 @@ function remove(pattern: RegExp): void {
   for (const name of readdirSync(directory)) if (pattern.test(name)) rmSync(join(directory, name))
 }
 
-function flipLastBit(name: string): void {
+/** It flips a bit of the last byte, unless `position` names another. */
+function flipBit(name: string, position?: number): void {
   const bytes = readFileSync(join(directory, name))
-  bytes[bytes.length - 1]! ^= 1
+  bytes[position ?? bytes.length - 1]! ^= 1
   writeFileSync(join(directory, name), bytes)
 }
 
@@ -94,7 +95,7 @@ test('a journal that a copy has made sparse gets its blocks again, and loses not
 
 test('a damaged manifest is named by the check and by the start', async () => {
   await runOnce('kill')
-  flipLastBit('millrace-shard-0.manifest')
+  flipBit('millrace-shard-0.manifest')
   expect(await checkLog()).toMatch(/millrace-shard-0.manifest.*cannot tell whether the journal is complete/)
   const broker = await startBroker({ directory })
   await broker.stop()
@@ -103,7 +104,7 @@ test('a damaged manifest is named by the check and by the start', async () => {
 
 test('a bad last batch of the metadata log is named by the check and by the start', async () => {
   await runOnce('stop')
-  flipLastBit('__cluster_metadata-0/00000000000000000000.log')
+  flipBit('__cluster_metadata-0/00000000000000000000.log')
   expect(await checkLog()).toMatch(/__cluster_metadata.*damaged.*The next start mends that from its copy/)
   const broker = await startBroker({ directory })
   await broker.stop()
@@ -113,7 +114,7 @@ test('a bad last batch of the metadata log is named by the check and by the star
 
 test('a damaged topic id does not make a stray of a partition with records', async () => {
   await runOnce('stop')
-  flipLastBit('events-0/partition.metadata')
+  flipBit('events-0/partition.metadata', 'version: 0\ntopic_id: '.length)
   expect(await checkLog()).toMatch(/events-0\/partition.metadata: damaged: it names no intact topic id/)
 
   // The second batch begins a new segment, whose directory is prepared first.

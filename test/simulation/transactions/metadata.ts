@@ -37,7 +37,8 @@ export class Metadata {
       features,
       topics,
       configs: new MetadataImage().configs,
-      brokers: { isAlive },
+      // Every partition has several replicas here, so no broker's epoch matters.
+      brokers: { isAlive, get: () => undefined },
     } as unknown as MetadataImage
   }
 
