@@ -1,5 +1,5 @@
 // The disks of a three-node cluster damage some replicas. Each is fenced and repaired, and no record is lost.
-import { readdirSync, rmSync } from 'node:fs'
+import { readdirSync, rmSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { fetchRecords, produceRecords } from '../../src/client/records.ts'
@@ -99,6 +99,21 @@ test('followers find the damage of their leaders, and copy none of it', async ()
   await cluster.start(3)
 
   for (const topic of topics) await expectWhole(topic)
+})
+
+test('a compacted replica is not copied anew while one of its files cannot be looked up', async () => {
+  const topic = await create(COMPACTED)
+  await write(topic, 0, COUNT)
+  await cluster.stop(3)
+  const [first] = segmentsIn(directoryOf(3, topic))
+  // A link to itself fails each stat and open, as a damaged inode does.
+  rmSync(first!)
+  symlinkSync(first!, first!)
+  await cluster.start(3)
+  await untilStatus(/its repair fails: stat .*00000000000000000000.log/)
+
+  rmSync(first!)
+  await expectWhole(topic)
 })
 
 test('a repair gets records that are not committed yet', async () => {

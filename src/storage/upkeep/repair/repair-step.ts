@@ -225,9 +225,12 @@ export class RepairStep {
 
   /** The leader may need this replica's records too, so they go only after the leader has shown that it has all. */
   async #refetch(offset: number, leader: Peer): Promise<RepairState> {
-    const { peers, replication, log: lines } = this.#options
+    const { disk, peers, replication, log: lines } = this.#options
     const log = this.#log
     const { leaderEpoch } = log.partition
+    // A file whose inode is damaged cannot be removed either. Here that fails only the repair, and names the file. In
+    // the truncation it would cost the whole log directory.
+    for (const baseOffset of log.damage!.basesOf('absent')) await disk.sizeOf(log.segmentOf(baseOffset).path)
     const from = Math.max(offset, log.localStartOffset)
     // The high watermark may be that of the last checkpoint, so the check goes on to where the two logs end.
     const leaderEnd = await peers.leaderEndOffset(leader.brokerId, log)
