@@ -3,3 +3,5 @@ export const AcknowledgeType = { Gap: 0, Accept: 1, Release: 2, Reject: 3, Renew
 
 /** This record header has the time before which a share group does not deliver the record. */
 export const DELIVER_AT_HEADER = 'millrace-deliver-at'
+/** No group allows a longer delay than a year. */
+export const DELAY_MS_MAX = 365 * 24 * 3_600_000

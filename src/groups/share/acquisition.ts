@@ -5,7 +5,7 @@
 //     find the first readable batch that ends at or after `offset`; stop if there is none, or if the response has no
 //     room for it if (acquisition.take(batch) > 0) send it
 //   }
-import type { AcquiredRecords, OffsetRange, RecordFacts } from './contract.ts'
+import { type AcquiredRecords, NO_FACTS, type OffsetRange, type RecordFacts } from './contract.ts'
 import { addToRanges, type Range } from './ranges.ts'
 import type { Records } from './records.ts'
 import { NO_SLOT, State } from './window.ts'
@@ -74,13 +74,13 @@ export class Acquisition {
     const enteredEnd = Math.min(lastOffset + 1, window.end + ENTERING_MAX)
     const mayEnter = () => window.end < enteredEnd && window.openCount < settings.openRecordsMax
     // The facts are read once, so the whole batch enters with them.
-    if (facts !== null && hasRoom(records)) while (mayEnter()) records.enter(facts)
+    if (facts !== null && facts !== NO_FACTS && hasRoom(records)) while (mayEnter()) records.enter(facts)
     let isCut = this.#isExact
     let isThrottled = false
     for (let slot = window.slotFrom(this.#from); !isCut || this.#leftCount > 0; slot++) {
       if (slot === window.slotCount) {
         const fits = mayEnter() && (hasRoom(records) || (!isCut && this.count > before))
-        if (!fits || isThrottled || this.needsFacts(batch)) break
+        if (!fits || isThrottled || (facts !== NO_FACTS && this.needsFacts(batch))) break
         slot = records.enter(null)
       }
       const offset = window.offsets[slot]!
@@ -175,11 +175,11 @@ function firstAcquirable(records: Records, fromOffset: number): number {
  * With backoff, delays, key order or dead letters, the window counts acquired records. Otherwise the waiting ones would
  * stop the rest.
  */
-function canWait({ settings, hasMemberBackoff }: Records): boolean {
+function canWait({ settings, hasMemberBackoff, longestDelayMs }: Records): boolean {
   return (
     hasMemberBackoff ||
     settings.retryBackoffMs > 0 ||
-    settings.delayMsMax > 0 ||
+    longestDelayMs > 0 ||
     settings.isOrderedByKey ||
     settings.hasDeadLetters
   )

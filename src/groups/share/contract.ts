@@ -67,13 +67,16 @@ export interface ShareSettings {
   readonly storesArchiving: boolean
 }
 
-/** The driver reads these from a batch's records, only for a group with key order or delays. */
+/** The driver reads these from a batch's records, unless the group has neither key order nor delays. */
 export interface RecordFacts {
   /** Returns a hash of the record's key, or NaN for a null key and for an offset without a record. */
   keyOf(offset: number): number
   /** Returns the time before which the record is not delivered, or 0. */
   dueMsOf(offset: number): number
 }
+
+/** No record of the batch has a delay, and keys do not matter. So its records enter only as they are acquired. */
+export const NO_FACTS: RecordFacts = { keyOf: () => Number.NaN, dueMsOf: () => 0 }
 
 export interface DeadLetter extends AcquiredRecords {
   /** It is false if the record has reached the delivery count limit. */

@@ -46,6 +46,8 @@ export class Records {
   lostCount = 0
   /** A member has renewed the lock of a record that it will release, so it waits out backoffs of its own. */
   hasMemberBackoff = false
+  /** Of the records that have entered, this is the longest time that one had yet to wait for its delay. */
+  longestDelayMs = 0
   /** The stored ranges from the window's end on. */
   readonly ahead: StateBatches
   readonly #keys: KeyOrder
@@ -93,6 +95,7 @@ export class Records {
     }
     const key = facts !== null && settings.isOrderedByKey ? facts.keyOf(offset) : Number.NaN
     window.timesMs[slot] = stored === undefined ? facts!.dueMsOf(offset) : this.#backoffEndMs(slot, stored.retryAtMs)
+    if (stored === undefined) this.longestDelayMs = Math.max(this.longestDelayMs, window.timesMs[slot]! - this.nowMs)
     if (!Number.isNaN(key) && this.#keys.add(slot, key)) window.set(slot, State.Blocked)
     else this.#free(slot)
     return slot

@@ -78,6 +78,10 @@ export class SharePartition {
     return counts[State.Doomed]! + counts[State.Dying]!
   }
 
+  get longestDelayMs(): number {
+    return this.#records.longestDelayMs
+  }
+
   /** The number of records that take memory. */
   get openCount(): number {
     return this.#records.window.openCount

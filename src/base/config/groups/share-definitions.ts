@@ -1,6 +1,7 @@
 // Defines the settings of share groups: Kafka's, and those for what its queues lack. Pure data.
 
 import { DAY_MS } from '../../lib/units.ts'
+import { DELAY_MS_MAX } from '../../model/acknowledge-type.ts'
 import type { KeyFacts } from '../values.ts'
 
 export const SHARE_DEFINITIONS = {
@@ -70,11 +71,11 @@ export const OWN_SHARE_DEFINITIONS = {
   },
   'millrace.share.delay.max.ms': {
     type: 'LONG',
-    default: '0',
+    default: `${DELAY_MS_MAX}`,
     min: 0,
-    max: 365 * DAY_MS,
+    max: DELAY_MS_MAX,
     documentation:
-      'The longest time for which the header `millrace-deliver-at` may delay a record in a share group. With 0 the header is ignored.',
+      'The longest time for which the header `millrace-deliver-at` may delay a record in a share group. With 0 the leader ignores the header, and need not read the records that it delivers.',
   },
   'millrace.share.retry.backoff.ms': {
     type: 'INT',

@@ -359,7 +359,7 @@ export class PartitionDriver extends GrowthWatcher implements Timed, AcquireSour
   #report(machine: SharePartition): void {
     const limit = this.#isCrowdedOut ? 'shard' : machine.reachedLimit
     if (limit !== null) this.#reports.onLimit(limit, machine.openCount)
-    if (machine.waitingCount > 0) this.#reports.onWaiting(this.settings.delayMsMax, this.#log.config)
+    if (machine.waitingCount > 0) this.#reports.onWaiting(machine.longestDelayMs, this.#log.config)
     const isReading = this.#members.size > 0 && machine.waitingCount > 0 && machine.nextOffset === machine.endOffset
     this.#reports.onReading(isReading ? this.limit - machine.endOffset : 0, this.#nowMs)
     this.#reports.onLost(machine.takeLostCount())

@@ -104,10 +104,10 @@ export class PartitionReports {
   }
 
   /** The configs of a group and of a topic meet only here, since any group may read any topic. */
-  onWaiting(delayMsMax: number, { cleanupPolicy, retentionMs, retentionHold }: TopicSettings): void {
+  onWaiting(delayMs: number, { cleanupPolicy, retentionMs, retentionHold }: TopicSettings): void {
     const heldMs = retentionHold.groups.includes(this.#subject.group) ? retentionHold.ms : 0
-    if (!cleanupPolicy.delete || delayMsMax <= retentionMs + heldMs) return
-    const text = `retention may delete delayed records: millrace.share.delay.max.ms is ${delayMsMax}, and the topic keeps them for ${retentionMs + heldMs} ms`
+    if (!cleanupPolicy.delete || delayMs <= retentionMs + heldMs) return
+    const text = `retention may delete delayed records: one had ${Math.ceil(delayMs)} ms to wait, and the topic keeps them for ${retentionMs + heldMs} ms`
     this.#notices.raise(this.#subject, 'short_retention', text, LASTING_MS)
   }
 

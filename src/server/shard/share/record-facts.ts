@@ -12,11 +12,10 @@ import {
   NO_TIMESTAMP,
 } from '../../../base/wire/record-batch.ts'
 import type { RecordCursor } from '../../../base/wire/record-cursor.ts'
-import { encodeText } from '../../../base/wire/text.ts'
-import type { RecordFacts, ShareSettings } from '../../../groups/share/contract.ts'
+import { NO_FACTS, type RecordFacts, type ShareSettings } from '../../../groups/share/contract.ts'
 import { forEachRecord, viewOf } from './batch-records.ts'
 
-const DELIVER_AT = encodeText(DELIVER_AT_HEADER)
+const DELIVER_AT = Buffer.from(DELIVER_AT_HEADER)
 const ZERO = 0x30
 
 /**
@@ -30,6 +29,10 @@ export function recordFactsOf(
   wallMs: number,
   keySeed = 0,
 ): RecordFacts {
+  // Most groups have no delayed record, and a search for the header's name is far cheaper than a walk over the records.
+  if (!isOrderedByKey && !Buffer.from(batch.buffer, batch.byteOffset, batch.length).includes(DELIVER_AT))
+    return NO_FACTS
+
   const facts = new Facts()
   const view = viewOf(batch)
   // The key of a transaction marker is its type.
