@@ -118,6 +118,7 @@ export class Client {
   /** The versions that the broker supports, by API key. */
   readonly #served: ReadonlyMap<number, { minVersion: number; maxVersion: number }>
   readonly #features: ApiVersionsResponse['supportedFeatures']
+  readonly #finalizedFeatures: ApiVersionsResponse['finalizedFeatures']
 
   /**
    * Resolves when the client has negotiated versions and logged in. Rejects with a `ConnectionError` or an
@@ -149,7 +150,7 @@ export class Client {
     address: Address,
     connection: Connection,
     security: ClientSecurity,
-    { apiKeys, supportedFeatures, conditionalAppend, unattemptedRelease }: ApiVersionsResponse,
+    { apiKeys, supportedFeatures, finalizedFeatures, conditionalAppend, unattemptedRelease }: ApiVersionsResponse,
   ) {
     this.address = address
     this.servesConditionalAppend = conditionalAppend
@@ -158,6 +159,7 @@ export class Client {
     this.#security = security
     this.#session = security.login && new SaslSession(security.login, formatAddress(address))
     this.#features = supportedFeatures
+    this.#finalizedFeatures = finalizedFeatures
     this.#served = new Map(apiKeys.map((api) => [api.apiKey, api]))
   }
 
@@ -197,6 +199,11 @@ export class Client {
   levelsOf(feature: string): { readonly min: number; readonly max: number } | null {
     const supported = this.#features.find(({ name }) => name === feature)
     return supported === undefined ? null : { min: supported.minVersion, max: supported.maxVersion }
+  }
+
+  /** @internal Returns the level that the cluster had when this connection was opened, or 0. */
+  finalizedLevelOf(feature: string): number {
+    return this.#finalizedFeatures.find(({ name }) => name === feature)?.maxVersionLevel ?? 0
   }
 
   /**

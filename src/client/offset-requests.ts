@@ -60,12 +60,12 @@ export async function stableOffsetsOf(coordinator: Client, groupId: string, want
   const [group] = (await coordinator.request(offsetFetch, { groupId: '', topics: null, groups, requireStable: true }))
     .groups
   throwIfError(group!.errorCode)
-  const found = new Map<string, { offset: number; epoch: number }>()
+  const found = new Map<string, { offset: number; epoch: number; metadata: string | null }>()
   for (const { name, partitions } of group!.topics) {
-    for (const { errorCode, partitionIndex, committedOffset: offset, committedLeaderEpoch: epoch } of partitions) {
+    for (const { errorCode, partitionIndex, committedOffset, committedLeaderEpoch, metadata } of partitions) {
       if (errorCode === ErrorCode.UnstableOffsetCommit) continue
       throwIfError(errorCode)
-      found.set(`${name}-${partitionIndex}`, { offset, epoch })
+      found.set(`${name}-${partitionIndex}`, { offset: committedOffset, epoch: committedLeaderEpoch, metadata })
     }
   }
   return found

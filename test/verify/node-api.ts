@@ -1,13 +1,15 @@
 // The Node API as services run it: under kills, with a backlog, beside other clients, and from a packed tarball
 // under bundlers and frameworks.
 //
-//   npm run verify -- node-api [--small] [--only kills,memory,peers,package,toolchains,frameworks,service] [--seed N]
+//   npm run verify -- node-api [--small] [--only kills,handlers,memory,peers,package,toolchains,frameworks,service]
+//     [--seed N]
 //
 // It needs Debian's postgresql, kcat and Java.
 import { runParts } from './lib/parts.ts'
 import { SEED_OPTION, verify } from './lib/verify.ts'
 import { exampleService } from './node-api/example-service.ts'
 import { frameworks } from './node-api/frameworks.ts'
+import { handlers } from './node-api/handlers.ts'
 import { kills } from './node-api/kills.ts'
 import { memory } from './node-api/memory.ts'
 import { packed } from './node-api/packed.ts'
@@ -18,6 +20,7 @@ await verify('node-api', { only: { type: 'string' }, seed: SEED_OPTION }, ({ onl
   runParts(
     {
       kills: (each) => kills(each, small, Number(seed)),
+      handlers: (each) => handlers(each, small, Number(seed)),
       memory: (each) => memory(each, small),
       peers,
       package: packed,

@@ -37,17 +37,19 @@ import { ScratchDirectory } from '../../server/broker/directories/scratch-direct
 import type { EngineBroker } from '../../server/broker/engine-broker.ts'
 import { advertisedOf } from '../../server/broker/listeners.ts'
 import { Routes, type TopicRoute } from '../../storage/shard-storage/routes.ts'
+import { type CloseOptions, closeTimeoutOf } from '../node-api/close-options.ts'
 import { type ConnectOptions, SEND_TIMEOUT_MS } from '../node-api/connect.ts'
 import type { Consumer } from '../node-api/consumer.ts'
 import type { BatchOptions, ConsumedBatch, ConsumeOptions } from '../node-api/consuming.ts'
-import type { ConsumedRecord } from '../node-api/delivered.ts'
+import type { DeliveredRecord } from '../node-api/delivered.ts'
 import type { Job } from '../node-api/job.ts'
-import { type CloseOptions, closeTimeoutOf, type Log, type LogStats } from '../node-api/log.ts'
+import type { Log, LogStats } from '../node-api/log.ts'
 import type { Handler } from '../node-api/member-options.ts'
-import { checkTopic, type RemoteLog } from '../node-api/remote-log.ts'
+import { checkTopic, chosenPartsOf, type RemoteLog } from '../node-api/remote-log.ts'
 import { Schemas } from '../node-api/schemas.ts'
 import type { TopicParts } from '../node-api/topic.ts'
 import type { Transaction, TransactionOptions } from '../node-api/transaction.ts'
+import type { Decoded, JsonOptions, TopicArguments } from '../node-api/values.ts'
 import type { WorkOptions } from '../node-api/working.ts'
 import { Appends } from './appends.ts'
 import { CallerChannels } from './caller-channels.ts'
@@ -167,11 +169,16 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
    * Returns the topic of this name, and creates it if needed. Rejects with an `InvalidTopicError` if it can't be
    * created, or if it exists with other partitions or another durability than the options name.
    */
-  async topic<Value = Uint8Array | string>(name: string, options: TopicOptions = {}): Promise<TopicLog<Value>> {
+  topic<Value = unknown>(name: string, options: TopicOptions & JsonOptions<Value>): Promise<TopicLog<Value>>
+  topic<Value = Uint8Array | string>(
+    name: string,
+    ...options: TopicArguments<TopicOptions, Value>
+  ): Promise<TopicLog<Value>>
+  async topic(name: string, options: TopicOptions = {}): Promise<TopicLog<unknown>> {
     this.#check()
     checkTopic('engine.topic', name, options, ENGINE_TOPIC_OPTIONS)
     if (isInternalTopic(name)) throw new InvalidTopicError(`${name} is an internal topic`)
-    const encode = options.schema ? await this.#schemas.encoderOf(name, options.schema) : null
+    const chosen = await chosenPartsOf(this.#schemas, name, options)
     if (this.#routes.topicByName(name) === undefined) await this.#create(name, options)
     const route = this.#routes.topicByName(name)
     if (route === undefined) throw new TopicNotFoundError(`${name} was deleted`)
@@ -183,21 +190,34 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
     if (durability !== undefined && durability !== log.durability) {
       throw new InvalidTopicError(`the durability of ${name} is ${log.durability}, not ${durability}`)
     }
-    return encode === null
-      ? (log as unknown as TopicLog<Value>)
-      : new TopicLog({ ...parts, encode }, () => log.durability)
+    return Object.keys(chosen).length === 0 ? log : new TopicLog({ ...parts, ...chosen }, () => log.durability)
   }
 
-  consume<Value = Buffer>(options: ConsumeOptions, handler: Handler<ConsumedRecord<Value>>): Consumer {
-    return this.#local.consume(options, handler)
+  consume<Value = unknown>(
+    options: ConsumeOptions & JsonOptions<Value>,
+    handler: Handler<DeliveredRecord<Value>>,
+  ): Consumer
+  consume<Value = Buffer>(options: ConsumeOptions & Decoded<Value>, handler: Handler<DeliveredRecord<Value>>): Consumer
+  consume(options: ConsumeOptions, handler: Handler<never>): Consumer {
+    return this.#local.consume(options, handler as Handler<unknown>)
   }
 
-  consumeBatches<Value = Buffer>(options: BatchOptions, handler: Handler<ConsumedBatch<Value>>): Consumer {
-    return this.#local.consumeBatches(options, handler)
+  consumeBatches<Value = unknown>(
+    options: BatchOptions & JsonOptions<Value>,
+    handler: Handler<ConsumedBatch<Value>>,
+  ): Consumer
+  consumeBatches<Value = Buffer>(
+    options: BatchOptions & Decoded<Value>,
+    handler: Handler<ConsumedBatch<Value>>,
+  ): Consumer
+  consumeBatches(options: BatchOptions, handler: Handler<never>): Consumer {
+    return this.#local.consumeBatches(options, handler as Handler<unknown>)
   }
 
-  work<Value = Buffer>(options: WorkOptions, handler: Handler<Job<Value>>): Consumer {
-    return this.#local.work(options, handler)
+  work<Value = unknown>(options: WorkOptions & JsonOptions<Value>, handler: Handler<Job<Value>>): Consumer
+  work<Value = Buffer>(options: WorkOptions & Decoded<Value>, handler: Handler<Job<Value>>): Consumer
+  work(options: WorkOptions, handler: Handler<never>): Consumer {
+    return this.#local.work(options, handler as Handler<unknown>)
   }
 
   async transaction<Result>(

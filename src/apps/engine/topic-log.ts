@@ -1,6 +1,6 @@
 // A topic of the engine: it has a durability, and an append that promises an fsync.
 import { NotDurableError } from '../../client/log/errors.ts'
-import type { RecordInput } from '../../client/log/records.ts'
+import type { NewRecord } from '../../client/log/records.ts'
 import type { TopicTargets } from '../../client/producer/topic-targets.ts'
 import { type AppendOptions, expectedOffsetOf, Topic, type TopicParts } from '../node-api/topic.ts'
 
@@ -31,7 +31,7 @@ export class TopicLog<Value = Uint8Array | string> extends Topic<Value> {
    * Appends a record, and resolves to its offset once it is fsynced. Concurrent calls share an fsync, and the records
    * of a partition keep their order. Rejects with a `NotDurableError` in a topic whose durability is `os`.
    */
-  appendDurable(partition: number, record: RecordInput<Value>, options?: AppendOptions): Promise<number> {
+  appendDurable(partition: number, record: NewRecord<Value>, options?: AppendOptions): Promise<number> {
     try {
       if (this.durability === 'os')
         throw new NotDurableError(`${this.name} is a topic of durability os: nothing syncs it`)

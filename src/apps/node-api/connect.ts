@@ -16,23 +16,25 @@ export interface ConnectOptions {
   /** Some of the brokers, each as `host:port`: in an array, or separated by commas. */
   readonly bootstrap: string | readonly string[]
   /** The client id, which logs and quotas go by. The default is `millrace`. */
-  readonly clientId?: string
+  readonly clientId?: string | undefined
   /** Connects with TLS, and verifies the brokers' certificates. `true` trusts the authorities that Node trusts. */
-  readonly tls?: boolean | ClientTlsOptions
+  readonly tls?: boolean | ClientTlsOptions | undefined
   /** Logs in with SASL. */
-  readonly sasl?: PasswordLogin | TokenLogin
+  readonly sasl?: PasswordLogin | TokenLogin | undefined
   /** The codec of the batches that are sent; `none` by default. Consumers read all of them. */
-  readonly compression?: 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd'
+  readonly compression?: 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd' | undefined
   /**
    * The URLs of a schema registry. It gets the same TLS settings and login, unless a URL has its own user and password.
    */
-  readonly registry?: string | readonly string[]
+  readonly registry?: string | readonly string[] | undefined
   /** The memory for unacknowledged and for fetched records, half each. The default is 128 MiB. */
-  readonly memoryBytes?: number
+  readonly memoryBytes?: number | undefined
   /** A record fails when its partition has acknowledged nothing for this long. The default is two minutes. */
-  readonly sendTimeoutMs?: number
+  readonly sendTimeoutMs?: number | undefined
+  /** `connect` tries for this long while no broker responds; 15 s by default. With 0 it tries once. */
+  readonly connectTimeoutMs?: number | undefined
   /** Gets a line for each lasting retry, failed handler, and loss of records. The default is `process.emitWarning`. */
-  readonly onNotice?: (message: string) => void
+  readonly onNotice?: ((message: string) => void) | undefined
 }
 
 const OPTIONS: Record<keyof ConnectOptions, readonly OptionKind[] | null> = {
@@ -44,22 +46,25 @@ const OPTIONS: Record<keyof ConnectOptions, readonly OptionKind[] | null> = {
   registry: null,
   memoryBytes: null,
   sendTimeoutMs: null,
+  connectTimeoutMs: null,
   onNotice: ['function'],
 }
 
 /** @internal */
 export const SEND_TIMEOUT_MS = 120_000
+/** A broker that starts beside the program is up sooner, and one attempt at a host that hangs ends sooner too. */
+const CONNECT_TIMEOUT_MS = 15_000
 
 /**
  * Connects to a cluster of millrace or Apache Kafka.
  *
- * Rejects with a `ConnectionError` if no bootstrap broker responds, or with an `AuthenticationError`. From then on it
- * reconnects by itself.
+ * Rejects with a `ConnectionError` if no bootstrap broker responds within `connectTimeoutMs`, or at once with an
+ * `AuthenticationError`. From then on it reconnects by itself.
  */
 export async function connect(options: ConnectOptions): Promise<RemoteLog> {
   const log = remoteLogOf(options)
   try {
-    await log.reach()
+    await log.reach(options.connectTimeoutMs ?? CONNECT_TIMEOUT_MS)
     return log
   } catch (error) {
     await log.close()
@@ -75,6 +80,7 @@ export function remoteLogOf(options: ConnectOptions): RemoteLog {
   checkChoice('compression', compression, ['none', 'gzip', 'snappy', 'lz4', 'zstd'])
   checkWholeNumber('memoryBytes', memoryBytes, 8 << 20, 2 ** 40)
   checkWholeNumber('sendTimeoutMs', sendTimeoutMs, 1, TIMER_MS_MAX)
+  checkWholeNumber('connectTimeoutMs', options.connectTimeoutMs ?? 0, 0, TIMER_MS_MAX)
   const security = securityOfOptions(options.tls, options.sasl)
   const bootstrap = listIn('bootstrap', options.bootstrap).map((text) => secured(addressOf(text), security))
   if (bootstrap.length === 0) throw new TypeError('bootstrap names no broker')

@@ -8,25 +8,27 @@ import { clearTimeout, setTimeout } from '../../base/lib/timers.ts'
 import { untilAborted } from '../../base/lib/until-aborted.ts'
 import type { FetchBudget } from '../../client/consumer/fetcher.ts'
 import type { OffsetSpec } from '../../client/consumer/positions.ts'
-import { EngineClosedError, LogReadError, UnsupportedError } from '../../client/log/errors.ts'
+import { EngineClosedError, HandlerTimeoutError, LogReadError, UnsupportedError } from '../../client/log/errors.ts'
 import { nameOf } from '../../client/partitions.ts'
 import type { Accumulator } from '../../client/producer/accumulator.ts'
 import { ignoreTransient, isTransient, onAbort, pause } from '../../client/routing/retries.ts'
 import type { Router } from '../../client/routing/router.ts'
 import type { Topics } from '../../client/routing/topic-leaders.ts'
 import { UnreadableError } from '../../client/unreadable.ts'
+import { type CloseOptions, closeTimeoutOf } from './close-options.ts'
 import type { MemberSettings } from './member-options.ts'
 import { Opening } from './opening.ts'
 import { type ConsumerEvents, type PartitionName, Reports } from './reports.ts'
 import type { Schemas } from './schemas.ts'
 import { Subscription } from './subscription.ts'
 import { type ReadFrom, type Topic, timeOf } from './topic.ts'
+import type { TracedServer } from './tracing.ts'
 
 /** The counters of a consumer, since its start. */
 export interface ConsumerStats {
-  /** The records or jobs whose handlers have returned. */
+  /** The records or jobs that handlers have finished. A worker also counts those that they release or reject. */
   readonly handled: number
-  /** The calls of handlers that have thrown. */
+  /** The calls of handlers that have thrown or have timed out. */
   readonly failed: number
   /** The records or jobs that no handler will get again, although none has finished them. */
   readonly givenUp: number
@@ -46,7 +48,7 @@ export interface PartitionLag extends PartitionName {
 }
 
 /** @internal */
-export interface ConsumerContext {
+export interface ConsumerContext extends TracedServer {
   readonly router: Router
   readonly budget: FetchBudget
   /** Other processes may start workers of the same group at the same time. That is not expected on the engine. */
@@ -82,6 +84,8 @@ export interface Driver {
 export interface Launch {
   /** A share group has no partitions of its own. */
   readonly isShared: boolean
+  /** Resolves to the topic that gets the dead letters, if that may be another than the option names. */
+  deadLetterTopicOf?(opening: Opening): Promise<string | undefined>
   start(topics: Topics, opening: Opening, reports: Reports): Promise<Driver>
   /** It is also called if the start has failed, or was never reached. */
   afterStart?(): void
@@ -104,7 +108,7 @@ export class Consumer extends EventEmitter<ConsumerEvents> {
   readonly closed: Promise<void>
   /** @internal It is called before `closed` settles, and leaves its rejection unhandled. */
   onEnd: (() => void) | null = null
-  /** @internal The number of handlers that were still running at the time limit of the log's `close`. */
+  /** @internal The number of handlers that were still running at the time limit of a call of `close`. */
   abortedCount = 0
   /** @internal */
   readonly reports: Reports
@@ -119,7 +123,7 @@ export class Consumer extends EventEmitter<ConsumerEvents> {
   #driver: Driver | null = null
   #isPaused = false
   #hasEnded = false
-  /** When the earliest of the log's time limits aborts the handlers. */
+  /** When the earliest time limit of a call of `close` aborts the handlers. */
   #limitMs = Number.POSITIVE_INFINITY
   #timer: NodeJS.Timeout | undefined
 
@@ -128,7 +132,7 @@ export class Consumer extends EventEmitter<ConsumerEvents> {
     super()
     const { router, open } = context
     const opening = new Opening(router, this.#closing.signal, Number.POSITIVE_INFINITY)
-    const subscription = new Subscription(settings.topics, settings.deadLetterTopic, router, opening)
+    const subscription = new Subscription(settings.topics, router, opening)
     this.#settings = settings
     this.#router = router
     this.#isShared = launch.isShared
@@ -136,7 +140,8 @@ export class Consumer extends EventEmitter<ConsumerEvents> {
 
     const begin = async () => {
       try {
-        await subscription.open((error) => this.fail(error))
+        const deadLetterTopic = await (launch.deadLetterTopicOf?.(opening) ?? settings.deadLetterTopic)
+        await subscription.open(deadLetterTopic, (error) => this.fail(error))
         return await launch.start(subscription.topics, opening, this.reports)
       } finally {
         launch.afterStart?.()
@@ -187,13 +192,17 @@ export class Consumer extends EventEmitter<ConsumerEvents> {
   }
 
   /** Begins no further handler until `resume`. The member stays in its group. */
-  pause(): void {
+  pause(): void
+  pause(...given: unknown[]): void {
+    refusePartitions('pause', given)
     this.#isPaused = true
     this.#driver?.setPaused(true)
   }
 
   /** Ends a pause. Partitions that are paused by themselves stay so. */
-  resume(): void {
+  resume(): void
+  resume(...given: unknown[]): void {
+    refusePartitions('resume', given)
     this.#isPaused = false
     this.#driver?.setPaused(false)
   }
@@ -223,11 +232,19 @@ export class Consumer extends EventEmitter<ConsumerEvents> {
     this.#driver.seek!(name, start)
   }
 
-  /** Waits for the running handlers, commits or acknowledges their records, and leaves the group. Returns `closed`. */
-  close(): Promise<void> {
+  /**
+   * Tells the running handlers to stop and waits for them, commits or acknowledges their records, and leaves the group.
+   * It settles as `closed` does. With a time limit it also rejects if handlers had to be aborted.
+   */
+  close(options?: CloseOptions): Promise<void> {
+    const timeoutMs = closeTimeoutOf(options)
     if (!this.#closing.signal.aborted) this.#giveUpAfter(this.#settings.closeTimeoutMs ?? CLOSE_TIMEOUT_MS)
     this.#closing.abort()
-    return this.closed
+    if (timeoutMs === undefined) return this.closed
+
+    this.limitClosing(timeoutMs)
+    const timer = setTimeout(() => this.cutOff(), timeoutMs)
+    return this.closed.finally(() => clearTimeout(timer)).then(() => throwIfAborted(this.abortedCount))
   }
 
   /** Closes it, at the end of a block with `await using`. */
@@ -241,7 +258,7 @@ export class Consumer extends EventEmitter<ConsumerEvents> {
     void this.close()
   }
 
-  /** @internal The log's time limit takes the place of the default. Its last part is kept for the last commit. */
+  /** @internal A call's time limit takes the place of the default. Its last part is kept for the last commit. */
   limitClosing(timeoutMs: number): void {
     const handlersMs = timeoutMs - Math.min(LAST_COMMIT_MS, timeoutMs / 2)
     const { closeTimeoutMs = Number.POSITIVE_INFINITY } = this.#settings
@@ -254,14 +271,18 @@ export class Consumer extends EventEmitter<ConsumerEvents> {
 
   /** @internal Ends a closing consumer now, whatever its handlers and its brokers do. */
   cutOff(): void {
+    if (!this.#hasEnded && !this.#givingUp.signal.aborted) this.abortedCount = this.#driver?.runningCount ?? 0
     this.#givingUp.abort()
     this.#overdue.abort()
   }
 
-  #giveUpAfter(ms: number, isLogsLimit = false): void {
+  #giveUpAfter(ms: number, isCallsLimit = false): void {
     clearTimeout(this.#timer)
     this.#timer = setTimeout(() => {
-      if (isLogsLimit) this.abortedCount = this.#driver?.runningCount ?? 0
+      const runningCount = this.#driver?.runningCount ?? 0
+      if (isCallsLimit) this.abortedCount = runningCount
+      else if (runningCount > 0)
+        this.reports.notify(`close has aborted handlers after ${ms} ms, and their records come again: ${runningCount}`)
       this.#givingUp.abort()
       this.#timer = setTimeout(() => this.#overdue.abort(), LAST_COMMIT_MS)
     }, ms)
@@ -306,10 +327,20 @@ export class Consumer extends EventEmitter<ConsumerEvents> {
 }
 
 /** @internal */
+export function throwIfAborted(abortedCount: number): void {
+  if (abortedCount > 0)
+    throw new HandlerTimeoutError(`the time limit of close has passed, and handlers were aborted: ${abortedCount}`)
+}
+
+/** kafkajs takes topics here. A listener, as in `process.on('SIGUSR2', pause)`, gets other arguments. */
+function refusePartitions(call: string, [given]: readonly unknown[]): void {
+  if (Array.isArray(given) || (typeof given === 'object' && given !== null && 'topic' in given))
+    throw new TypeError(`${call} applies to all partitions: for one, call ${call}Partition({ topic, partition })`)
+}
+
+/** @internal */
 export function notAssigned(name: string): Error {
-  return new RangeError(
-    `seek: ${name} is not assigned to this consumer: call it from the event assigned, or from a handler`,
-  )
+  return new RangeError(`seek: ${name} is not assigned to this consumer: call it from onAssigned, or from a handler`)
 }
 
 function startOf(to: ReadFrom | 'beginning' | 'end'): OffsetSpec {

@@ -2,22 +2,26 @@
 
 import { checkChoice, checkWholeNumber } from '../../base/config/options.ts'
 import { realClock } from '../../base/lib/real-env.ts'
-import type { AssignedPartition } from '../../client/consumer/assigned-partition.ts'
-import type { Task } from '../../client/consumer/partition-work.ts'
+import type { Attempt } from '../../client/consumer/handler-failures.ts'
 import type { Consumer, ConsumerContext } from './consumer.ts'
-import { type ConsumedRecord, Delivered } from './delivered.ts'
+import { type ConsumedRecord, Delivered, type DeliveredRecord } from './delivered.ts'
+import type { Delivery } from './delivery.ts'
 import { GROUP_OPTIONS, type GroupOptions, type Handling, joinGroup, type StoredOffsets } from './group-member.ts'
 import { type Handler, memberSettings } from './member-options.ts'
 import { handleChannel, traceHandler } from './tracing.ts'
+import type { Decode } from './values.ts'
 
-/** The fetched records of one partition. */
-export interface ConsumedBatch<Value = Buffer> {
+/**
+ * The fetched records of one partition. Its `release` and `reject` apply to all that are not finished. Each record has
+ * those words too: a rejected one is given up alone, and a released one comes again with all that follow it.
+ */
+export interface ConsumedBatch<Value = Buffer> extends Delivery {
   /** The topic's name. */
   readonly topic: string
   /** The partition's number. */
   readonly partition: number
   /** At least one record, in the order of their offsets. */
-  readonly records: readonly ConsumedRecord<Value>[]
+  readonly records: readonly DeliveredRecord<Value>[]
   /**
    * With `offsets`, what must be stored now: the result of `load`, or the last batch's `next`. Otherwise the first
    * record's offset.
@@ -27,7 +31,7 @@ export interface ConsumedBatch<Value = Buffer> {
   readonly next: number
   /**
    * Counts this record and all before it as finished, even if the handler throws later. They are committed while it
-   * runs.
+   * runs, and its time limit counts anew.
    */
   finish(record: ConsumedRecord<Value>): void
 }
@@ -35,79 +39,114 @@ export interface ConsumedBatch<Value = Buffer> {
 /** The options of `consume`. */
 export interface ConsumeOptions extends GroupOptions {
   /** The records that are handled one after the other: those of a partition, by default, or those of a key. */
-  readonly order?: 'partition' | 'key'
+  readonly order?: 'partition' | 'key' | undefined
 }
 
 /** The options of `consumeBatches`. */
 export interface BatchOptions extends GroupOptions {
   /** These take the place of the group's offsets, which then only show the lag. */
-  readonly offsets?: StoredOffsets
+  readonly offsets?: StoredOffsets | undefined
   /** The most records in one batch. By default a batch has all that is fetched of its partition. */
-  readonly maxRecords?: number
+  readonly maxRecords?: number | undefined
 }
 
 /** @internal */
-export function consume<Value>(
-  context: ConsumerContext,
-  options: ConsumeOptions,
-  given: Handler<ConsumedRecord<Value>>,
-): Consumer {
+export function consume(context: ConsumerContext, options: ConsumeOptions, given: Handler<never>): Consumer {
   const settings = memberSettings('consume', context.schemas, options, { ...GROUP_OPTIONS, order: null }, given)
   const { order = 'partition' } = options
   checkChoice('order', order, ['partition', 'key'])
-  const handler = given as Handler<ConsumedRecord<unknown>>
+  const { group, decode } = settings
+  const handler = given as Handler<Delivered>
+  const signalOf = signalSourceOf(handler)
   const traced = (record: Delivered, signal: AbortSignal) =>
-    traceHandler(settings.group, [record], () => handler(record, signal))
-  const call = (record: Delivered, signal: AbortSignal) =>
-    handleChannel.hasSubscribers ? traced(record, signal) : handler(record, signal)
-  const handle: Handling['handle'] = settings.schema
-    ? async (task, _, signal) => call(await decoded(context, task, task.index), signal)
-    : ({ records, index }, _, signal) => call(records[index]!, signal)
-  // A signal costs more than a record, so a handler that names only its record gets none of its own.
-  return joinGroup(context, settings, options, { order, handle, hasOwnSignals: handler.length !== 1 })
+    traceHandler(context, group, [record], false, () => handler(record, signal))
+
+  function run(attempt: Attempt<Delivered>, fetched: Delivered): unknown {
+    const record = Delivered.handTo(attempt.call, fetched, attempt.task.failureCount + 1)
+    return (handleChannel.hasSubscribers ? traced : handler)(record, signalOf(attempt))
+  }
+
+  const handle: Handling['handle'] =
+    decode === null
+      ? (attempt) => run(attempt, attempt.task.records[attempt.task.index]!)
+      : async (attempt) => run(attempt, await decoded(decode, attempt, attempt.task.index))
+  return joinGroup(context, settings, options, { order, handle })
 }
 
 /** @internal */
-export function consumeBatches<Value>(
-  context: ConsumerContext,
-  options: BatchOptions,
-  given: Handler<ConsumedBatch<Value>>,
-): Consumer {
+export function consumeBatches(context: ConsumerContext, options: BatchOptions, given: Handler<never>): Consumer {
   const kinds = { ...GROUP_OPTIONS, offsets: null, maxRecords: null }
   const settings = memberSettings('consumeBatches', context.schemas, options, kinds, given)
   const { offsets, maxRecords = Number.MAX_SAFE_INTEGER } = options
   if (offsets !== undefined) checkStoredOffsets(options)
   checkWholeNumber('maxRecords', maxRecords, 1, Number.MAX_SAFE_INTEGER)
-  const handler = given as Handler<ConsumedBatch<unknown>>
+  const { group, decode } = settings
+  const handler = given as Handler<ConsumedBatch>
+  const signalOf = signalSourceOf(handler)
 
-  const handle: Handling['handle'] = async (task, partition, signal, onFinished) => {
+  const handle: Handling['handle'] = async (attempt, passFinished) => {
+    const { task, partition, call } = attempt
     const first = task.index
     const isAlone = task.records[first]!.offset < partition.isolateUntilOffset
-    task.end = isAlone ? first + 1 : Math.min(first + maxRecords, task.records.length)
-    const records = settings.schema ? await decodedPart(context, task) : task.records.slice(first, task.end)
-    const next = task.records[task.end]?.offset ?? task.next
-    let isRunning = true
-    const batch: ConsumedBatch<unknown> = {
-      topic: partition.topic,
-      partition: partition.partition,
-      records,
-      from: partition.stored ?? records[0]!.offset,
-      next,
-      finish(record) {
-        if (isRunning) onFinished(finishUpTo(task, partition, record))
-      },
-    }
-    Delivered.endBatchWith(batch, records.at(-1)!)
-    try {
-      const run = () => handler(batch, signal)
-      await (handleChannel.hasSubscribers ? traceHandler(settings.group, records, run) : run())
-    } finally {
-      isRunning = false
-    }
-    if (partition.stored !== null) partition.stored = next
-    return task.end - task.index
+    const endMax = isAlone ? first + 1 : Math.min(first + maxRecords, task.records.length)
+    const records = decode === null ? task.records.slice(first, endMax) : await decodedPart(decode, attempt, endMax)
+    const end = first + records.length
+    for (let i = 0; i < records.length; i++) records[i] = Delivered.handTo(call, records[i]!, task.failureCount + 1)
+    call.lastOffset = records.at(-1)!.offset
+
+    const next = task.records[end]?.offset ?? task.next
+    const batch = batchOf(attempt, records, next, passFinished)
+    const signal = signalOf(attempt)
+    const run = () => handler(batch, signal)
+    await (handleChannel.hasSubscribers ? traceHandler(context, group, records, true, run) : run())
+    if (partition.stored !== null && call.isPlain && !call.isAbandoned) partition.stored = next
+    return end - task.index
   }
-  return joinGroup(context, settings, options, { order: 'batch', handle, hasOwnSignals: true, offsets })
+  return joinGroup(context, settings, options, { order: 'batch', handle, offsets })
+}
+
+/** A signal costs more than a record, so a handler that names only its first argument gets its partition's. */
+function signalSourceOf(handler: Handler<never>): (attempt: Attempt<Delivered>) => AbortSignal {
+  return handler.length === 1 ? ({ partition }) => partition.signal : ({ call }) => call.signal
+}
+
+function batchOf(
+  attempt: Attempt<Delivered>,
+  records: readonly Delivered[],
+  next: number,
+  passFinished: (attempt: Attempt<Delivered>) => void,
+): ConsumedBatch {
+  const { partition, call } = attempt
+  // The handler may reorder or empty the array that it gets.
+  const inOrder = [...records]
+  const first = inOrder[0]!
+  const unfinished = () => inOrder.filter(({ offset }) => offset > call.finishedOffset)
+  const batch: Omit<ConsumedBatch, 'stopping'> = {
+    topic: partition.topic,
+    partition: partition.partition,
+    records,
+    from: partition.stored ?? first.offset,
+    next,
+    deliveryCount: first.deliveryCount,
+    finish(record) {
+      if (!call.isRunning || !call.has(first.offset)) return
+      if (partition.stored !== null) throw new TypeError('with offsets, the stored offset says what is finished')
+      if (!Number.isInteger(record?.offset)) throw new TypeError('finish takes a record of the batch')
+      call.finish(record.offset)
+      passFinished(attempt)
+    },
+    release: (options) =>
+      unfinished()
+        .find(({ offset }) => !call.rejected?.has(offset))
+        ?.release(options),
+    reject(cause) {
+      for (const record of unfinished()) record.reject(cause)
+    },
+    renew: first.renew,
+  }
+  Delivered.endBatchWith(batch, inOrder.at(-1)!)
+  // It is not enumerable, so that a spread or a logger does not count as reading it.
+  return Object.defineProperty(batch, 'stopping', { get: () => first.stopping }) as ConsumedBatch
 }
 
 function checkStoredOffsets({ offsets, from, maxAttempts, deadLetterTopic }: BatchOptions): void {
@@ -120,41 +159,24 @@ function checkStoredOffsets({ offsets, from, maxAttempts, deadLetterTopic }: Bat
   }
 }
 
-/** Returns the number of records that are newly finished. */
-function finishUpTo(
-  task: Task<Delivered>,
-  partition: AssignedPartition<Delivered>,
-  { offset }: ConsumedRecord<unknown>,
-): number {
-  if (partition.stored !== null) throw new TypeError('with offsets, the stored offset says what is finished')
-  if (!Number.isInteger(offset)) throw new TypeError('finish takes a record of the batch')
-  const before = task.index
-  while (!partition.isLost && task.index < task.end && task.records[task.index]!.offset <= offset) {
-    task.index++
-    task.failureCount = 0
-  }
-  return task.index - before
-}
-
 /** The batch ends before a record that cannot be decoded. That one then fails in a call of its own. */
-async function decodedPart(context: ConsumerContext, task: Task<Delivered>): Promise<Delivered[]> {
+async function decodedPart(decode: Decode, attempt: Attempt<Delivered>, end: number): Promise<Delivered[]> {
   const records: Delivered[] = []
   try {
-    for (let index = task.index; index < task.end; index++) records.push(await decoded(context, task, index))
+    for (let index = attempt.task.index; index < end; index++) records.push(await decoded(decode, attempt, index))
   } catch (error) {
-    task.end = task.index + Math.max(1, records.length)
     if (records.length === 0) throw error
   }
   return records
 }
 
 /** The wait for the registry is not the handler's time. */
-async function decoded({ schemas }: ConsumerContext, task: Task<Delivered>, index: number): Promise<Delivered> {
+async function decoded(decode: Decode, { task, call }: Attempt<Delivered>, index: number): Promise<Delivered> {
   const record = task.records[index]!
-  task.beganMs = Number.POSITIVE_INFINITY
+  call.renewedMs = Number.POSITIVE_INFINITY
   try {
-    return Delivered.withValue(record, await schemas.decode(record.topic, record))
+    return Delivered.withValue(record, await decode(record.topic, record))
   } finally {
-    task.beganMs = realClock.nowMs()
+    call.renewedMs = realClock.nowMs()
   }
 }

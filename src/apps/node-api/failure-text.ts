@@ -2,18 +2,39 @@
 import { inspect } from 'node:util'
 import { FAILURE_CHARACTERS_MAX } from '../../base/model/open-records.ts'
 
-/** @internal Returns the message, as a dead letter and the console show it. */
+/** A chain of causes may be a circle. */
+const CAUSES_MAX = 5
+
+/** @internal Returns the message with those of its causes, as a dead letter and the console show it. */
 export function failureOf(error: unknown): string {
+  const messages = [messageOf(error)]
+  let each = error
+  for (let depth = 0; depth < CAUSES_MAX && Object(each).cause !== undefined; depth++) {
+    each = Object(each).cause
+    const message = messageOf(each)
+    if (!messages.some((earlier) => earlier.includes(message))) messages.push(message)
+  }
+
+  // Each message gets its share, so that a long one does not cut off its cause.
+  const shareCharacters = Math.floor(FAILURE_CHARACTERS_MAX / messages.length) - 2
+  const whole = messages.join(': ')
+  if (whole.length <= FAILURE_CHARACTERS_MAX || messages.length === 1) return whole.slice(0, FAILURE_CHARACTERS_MAX)
+  return messages.map((message) => message.slice(0, shareCharacters)).join(': ')
+}
+
+function messageOf(error: unknown): string {
   const { message, errors } = Object(error)
   // Node reports a refused connection to a name with several addresses as an AggregateError without a message.
   const text = message || (Array.isArray(errors) && errors[0]?.message)
-  return (typeof text === 'string' && text !== '' ? text : textOf(error)).slice(0, FAILURE_CHARACTERS_MAX)
+  return typeof text === 'string' && text !== '' ? text : textOf(error)
 }
 
 /** @internal Returns the stack, for a notice. */
 export function stackOf(error: unknown): string {
   const stack = (error as Error | null)?.stack
-  return typeof stack === 'string' ? stack : textOf(error)
+  if (typeof stack !== 'string') return textOf(error)
+  const { cause } = error as Error
+  return cause === undefined ? stack : `${stack}\ncaused by: ${failureOf(cause)}`
 }
 
 function textOf(error: unknown): string {

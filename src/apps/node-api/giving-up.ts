@@ -1,45 +1,86 @@
-// Skips a consumer's record that keeps failing, or copies it to a dead-letter topic first.
+// What a consumer does with a record that fails: how long it waits, and how it skips the record or makes it a dead
+// letter.
 
 import { DEAD_LETTER_HEADER } from '../../base/config/groups/dead-letter-topics.ts'
-import type { GivingUp } from '../../client/consumer/handler-failures.ts'
+import { backoffMsAfter } from '../../base/lib/backoff.ts'
+import type { FailurePolicy } from '../../client/consumer/handler-failures.ts'
 import { RecordTooLargeError } from '../../client/log/errors.ts'
+import { BACKOFF_MS, isTransient } from '../../client/routing/retries.ts'
 import type { ConsumerContext } from './consumer.ts'
 import type { Delivered } from './delivered.ts'
+import { backoffOf, givesUpUndecodable } from './failure-options.ts'
 import { failureOf } from './failure-text.ts'
 import type { MemberSettings } from './member-options.ts'
+import type { Opening } from './opening.ts'
 import type { Reports } from './reports.ts'
 
 /** A share group has as many deliveries by default. */
 const DEAD_LETTER_ATTEMPTS = 5
+/**
+ * By default the backoff of a record doubles up to this limit. It trades the load on a failing dependency against the
+ * delay after that has recovered, and was chosen, not measured.
+ */
+const BACKOFF_MS_MAX = 10_000
 
 interface Fact {
   readonly key: string
   readonly value: string
 }
 
-/** @internal Returns undefined if records are retried for ever. */
-export function givingUpOf(
+/** @internal */
+export function failurePolicyOf(
   context: ConsumerContext,
-  { group, maxAttempts, deadLetterTopic }: MemberSettings & { readonly maxAttempts: number | undefined },
+  settings: MemberSettings,
   reports: Reports,
-): GivingUp<Delivered> | undefined {
-  if (maxAttempts === undefined && deadLetterTopic === undefined) return undefined
+): FailurePolicy<Delivered> {
+  const { group, maxAttempts, deadLetterTopic } = settings
+  const doubling = (attemptCount: number) => backoffMsAfter(attemptCount - 1, BACKOFF_MS, BACKOFF_MS_MAX)
+  let isStalled = false
+
+  async function copy(name: string, record: Delivered, facts: Fact[]): Promise<void> {
+    const where = `${record.topic}-${record.partition}: offset ${record.offset}`
+    try {
+      const isCopied = await sendLetter(context, name, record, facts)
+      isStalled = false
+      if (!isCopied) reports.notify(`${where} is too large for ${name}, so its letter only names it`)
+    } catch (cause) {
+      const error = new Error(`its dead letter cannot be written to ${name}: ${failureOf(cause)}`, { cause })
+      // The program's `onError` may ignore the errors of handlers, and this is none.
+      if (!isStalled && settings.onError !== undefined) reports.notify(`${where} waits, because ${error.message}`)
+      isStalled = true
+      throw error
+    }
+  }
+
   return {
-    attemptsMax: maxAttempts ?? DEAD_LETTER_ATTEMPTS,
-    async giveUp(record, error, attempts) {
+    attemptsMax: maxAttempts ?? (deadLetterTopic === undefined ? Number.POSITIVE_INFINITY : DEAD_LETTER_ATTEMPTS),
+    givesUpUndecodable: givesUpUndecodable(settings),
+    backoffMsAfter: backoffOf(settings, doubling, (text) => reports.notify(text)),
+    async giveUp(record, error, attempts, isRejected) {
       const { topic, partition, offset } = record
-      let fate = 'and skipped'
-      if (deadLetterTopic !== undefined) {
-        const isCopied = await sendLetter(context, deadLetterTopic, record, factsOf(record, group, error, attempts))
-        fate = `and is in ${deadLetterTopic}`
-        if (!isCopied)
-          reports.notify(
-            `${topic}-${partition}: offset ${offset} is too large for ${deadLetterTopic}, so its letter only names it`,
-          )
-      }
-      reports.onGivenUp({ topic, partition, offset, attempts, error }, fate)
+      const why = error === undefined ? `its handler has ${isRejected ? 'rejected' : 'released'} it` : failureOf(error)
+      if (deadLetterTopic !== undefined) await copy(deadLetterTopic, record, factsOf(record, group, why, attempts))
+      const fate = deadLetterTopic === undefined ? 'and skipped' : `and is in ${deadLetterTopic}`
+      reports.onGivenUp({ topic, partition, offset, attempts, error }, isRejected ? null : fate)
     },
   }
+}
+
+/**
+ * @internal Creates the dead-letter topic, and gives a notice if letters will not be safe there. That ends no consumer,
+ * because its records may never fail.
+ */
+export async function prepareDeadLetters(name: string, opening: Opening, reports: Reports): Promise<void> {
+  try {
+    await opening.createIfMissing(name, {})
+  } catch (error) {
+    if (isTransient(error)) throw error
+    return reports.notify(`the dead-letter topic ${name} is missing, and cannot be created: ${failureOf(error)}`)
+  }
+
+  const configs = await opening.topicConfigs(name).catch(() => null)
+  if (configs?.get('cleanup.policy')?.includes('compact'))
+    reports.notify(`the dead-letter topic ${name} is compacted, so it keeps only the last letter of each key`)
 }
 
 /**
@@ -49,23 +90,19 @@ export function givingUpOf(
 async function sendLetter(context: ConsumerContext, name: string, record: Delivered, facts: Fact[]): Promise<boolean> {
   const { key, value } = record
   const headers = record.headers.filter((header) => !header.key.startsWith(DEAD_LETTER_HEADER))
+  const topic = await context.topic(name)
   try {
-    const topic = await context.topic(name)
-    try {
-      await topic.send({ key, value, headers: [...headers, ...facts] })
-      return true
-    } catch (error) {
-      if (!(error instanceof RecordTooLargeError)) throw error
-    }
-    await topic.send({ value: null, headers: facts })
-    return false
-  } catch (cause) {
-    throw new Error(`its dead letter cannot be written to ${name}: ${failureOf(cause)}`, { cause })
+    await topic.send({ key, value, headers: [...headers, ...facts] })
+    return true
+  } catch (error) {
+    if (!(error instanceof RecordTooLargeError)) throw error
   }
+  await topic.send({ value: null, headers: facts })
+  return false
 }
 
 /** The headers are those of a share group's dead letters (KIP-1191), so the same tools read both. */
-function factsOf({ topic, partition, offset }: Delivered, group: string, error: unknown, attempts: number): Fact[] {
-  const facts = { topic, partition, offset, group, 'delivery.count': attempts, message: failureOf(error) }
+function factsOf({ topic, partition, offset }: Delivered, group: string, message: string, attempts: number): Fact[] {
+  const facts = { topic, partition, offset, group, 'delivery.count': attempts, message }
   return Object.entries(facts).map(([name, fact]) => ({ key: DEAD_LETTER_HEADER + name, value: `${fact}` }))
 }

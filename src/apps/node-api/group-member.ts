@@ -1,14 +1,17 @@
 // Makes a program's handler a member of a consumer group.
 
-import { checkChoice, checkWholeNumber } from '../../base/config/options.ts'
+import { checkChoice, checkOptions, checkWholeNumber } from '../../base/config/options.ts'
 import { groupBy } from '../../base/lib/group-by.ts'
 import { TIMER_MS_MAX } from '../../base/lib/timers.ts'
+import { MIB } from '../../base/lib/units.ts'
 import { LATEST } from '../../base/model/offset-marks.ts'
 import { batchLeaderEpoch } from '../../base/wire/record-batch.ts'
 import { throwIfError } from '../../client/client.ts'
 import type { AssignedPartition } from '../../client/consumer/assigned-partition.ts'
+import { FETCH_SIZES, type FetchSizes } from '../../client/consumer/fetcher.ts'
 import { GroupReading } from '../../client/consumer/group-reading.ts'
-import type { HandlerOrder, Task } from '../../client/consumer/partition-work.ts'
+import type { Attempt } from '../../client/consumer/handler-failures.ts'
+import type { HandlerOrder } from '../../client/consumer/partition-work.ts'
 import { ISOLATION_LEVELS, type OffsetSpec } from '../../client/consumer/positions.ts'
 import { Reading } from '../../client/consumer/reading.ts'
 import { UnsupportedError } from '../../client/log/errors.ts'
@@ -16,38 +19,54 @@ import { forEachRecord } from '../../client/log/log-batch.ts'
 import { offsetsAt } from '../../client/offset-requests.ts'
 import { inOrder } from '../../client/partitions.ts'
 import { viewOf } from '../../client/records.ts'
+import { REQUEST_MS } from '../../client/routing/router.ts'
 import type { Topics } from '../../client/routing/topic-leaders.ts'
-import { validateTopicName } from '../../cluster/controller/topic-names.ts'
 import { Consumer, type ConsumerContext, type Driver, notAssigned, type PartitionLag } from './consumer.ts'
 import { Delivered } from './delivered.ts'
-import { givingUpOf } from './giving-up.ts'
+import { failurePolicyOf, prepareDeadLetters } from './giving-up.ts'
 import type { MemberOptions, MemberSettings } from './member-options.ts'
-import type { Reports } from './reports.ts'
+import type { PartitionName, Reports } from './reports.ts'
 import { type ReadFrom, timeOf } from './topic.ts'
 
 /** The options of a member of a consumer group. */
 export interface GroupOptions extends MemberOptions {
   /** Where a partition without a committed offset begins; `beginning` by default. */
-  readonly from?: 'beginning' | 'end' | Exclude<ReadFrom, number>
+  readonly from?: 'beginning' | 'end' | Exclude<ReadFrom, number> | undefined
   /** The default is `read_committed`. */
-  readonly isolation?: 'read_committed' | 'read_uncommitted'
+  readonly isolation?: 'read_committed' | 'read_uncommitted' | undefined
   /** By default `classic` is used only where the broker or the group refuses `consumer` (KIP-848). */
-  readonly protocol?: 'consumer' | 'classic'
+  readonly protocol?: 'consumer' | 'classic' | undefined
   /**
    * Makes it a static member: it keeps its partitions across a restart that is shorter than its session. Each process
    * needs its own.
    */
-  readonly instanceId?: string
+  readonly instanceId?: string | undefined
   /**
-   * A record is given up after this many failures. By default it is retried for ever, or five times with
-   * `deadLetterTopic`.
+   * The group gives the partitions of a silent member to others after this time. It needs the classic protocol, and
+   * selects that. The default is 30 s there, and the brokers' setting in the consumer protocol.
    */
-  readonly maxAttempts?: number
+  readonly sessionTimeoutMs?: number | undefined
+  /** What each Fetch request asks for. */
+  readonly fetch?: FetchOptions | undefined
+  /** It is awaited before the first handler of these partitions, and may seek. If it fails, it is called again. */
+  readonly onAssigned?: ((partitions: PartitionName[]) => unknown) | undefined
   /**
-   * A record that is given up is copied to this topic, with its error in the headers. Without it, the record is
-   * skipped.
+   * It is awaited after the last handler of these partitions and before their last commit, also at a close. With
+   * `isLost` they may have other owners already.
    */
-  readonly deadLetterTopic?: string
+  readonly onRevoked?: ((partitions: PartitionName[], revocation: { readonly isLost: boolean }) => unknown) | undefined
+}
+
+/** The sizes of a consumer's fetches. A single batch is fetched whole, however large it is. */
+export interface FetchOptions {
+  /** A leader waits until it has this many bytes; 1 by default. */
+  readonly minBytes?: number | undefined
+  /** It waits at most this long; 500 ms by default. */
+  readonly maxWaitMs?: number | undefined
+  /** A response has at most this many bytes, and fewer while memory is short; 4 MiB by default. */
+  readonly maxBytes?: number | undefined
+  /** A partition gets at most this many of them; 1 MiB by default. */
+  readonly partitionMaxBytes?: number | undefined
 }
 
 /** Offsets that a program stores with its results. */
@@ -62,15 +81,9 @@ export interface StoredOffsets {
 /** @internal How the records of a task get to the handler. */
 export interface Handling {
   readonly order: HandlerOrder
-  readonly hasOwnSignals: boolean
   readonly offsets?: StoredOffsets | undefined
-  /** `onFinished` counts records that a batch handler has finished before its end. */
-  handle(
-    task: Task<Delivered>,
-    partition: AssignedPartition<Delivered>,
-    signal: AbortSignal,
-    onFinished: (count: number) => void,
-  ): unknown
+  /** `passFinished` lets the commits pass what a batch handler has finished before its end. */
+  handle(attempt: Attempt<Delivered>, passFinished: (attempt: Attempt<Delivered>) => void): unknown
 }
 
 /** @internal */
@@ -79,12 +92,18 @@ export const GROUP_OPTIONS = {
   isolation: null,
   protocol: null,
   instanceId: ['string'],
-  maxAttempts: null,
-  deadLetterTopic: ['string'],
+  sessionTimeoutMs: null,
+  fetch: ['object'],
+  onAssigned: ['function'],
+  onRevoked: ['function'],
 } as const
 
 /** After its last handler a member has this long to commit and to give up a partition. */
 const REVOCATION_MS = 15_000
+/** A fetch must end well before its request times out. */
+const FETCH_WAIT_MS_MAX = REQUEST_MS - 10_000
+/** This is the default of Kafka's `fetch.max.bytes`. */
+const FETCH_BYTES_MAX = 50 * MIB
 
 /** @internal */
 export function joinGroup(
@@ -93,42 +112,51 @@ export function joinGroup(
   options: GroupOptions,
   handling: Handling,
 ): Consumer {
-  const {
-    from = 'beginning',
-    isolation = 'read_committed',
-    protocol,
-    instanceId,
-    maxAttempts,
-    deadLetterTopic,
-  } = options
+  const { from = 'beginning', isolation = 'read_committed', instanceId, sessionTimeoutMs } = options
+  const { protocol = sessionTimeoutMs === undefined ? undefined : 'classic', onAssigned, onRevoked } = options
   if (typeof from === 'string') checkChoice('from', from, ['beginning', 'end'])
   checkChoice('isolation', isolation, ['read_committed', 'read_uncommitted'])
   if (protocol !== undefined) checkChoice('protocol', protocol, ['consumer', 'classic'])
   if (instanceId === '') throw new TypeError('instanceId is empty')
-  if (maxAttempts !== undefined) checkWholeNumber('maxAttempts', maxAttempts, 1, Number.MAX_SAFE_INTEGER)
-  const problem = deadLetterTopic === undefined ? null : validateTopicName(deadLetterTopic)
-  if (problem !== null) throw new TypeError(`deadLetterTopic: ${problem}`)
-  if (given.topics.includes(deadLetterTopic!))
-    throw new TypeError(`deadLetterTopic is ${deadLetterTopic}, which is among topics`)
+  if (sessionTimeoutMs !== undefined) {
+    checkWholeNumber('sessionTimeoutMs', sessionTimeoutMs, 1, TIMER_MS_MAX)
+    if (protocol === 'consumer')
+      throw new TypeError('in the consumer protocol, the group config consumer.session.timeout.ms sets the session')
+  }
 
   const start = typeof from === 'string' ? from : { timestampMs: timeOf(from) }
-  const settings = { ...given, ...handling, start, isolation, protocol, instanceId, maxAttempts, deadLetterTopic }
+  const fetchSizes = fetchSizesOf(options.fetch ?? {})
+  const membership = { protocol, instanceId, sessionTimeoutMs, onAssigned, onRevoked }
+  const settings = { ...given, ...handling, ...membership, start, isolation, fetchSizes }
   return new Consumer(context, settings, {
     isShared: false,
     async start(topics, opening, reports) {
       const { router, beforeJoin } = context
+      if (given.deadLetterTopic !== undefined) await prepareDeadLetters(given.deadLetterTopic, opening, reports)
       if (beforeJoin !== undefined) await opening.retry(`group ${given.group}`, () => beforeJoin(router, given.group))
       return new GroupMember(context, settings, topics, reports)
     },
   })
 }
 
-interface GroupSettings extends MemberSettings, Handling {
+function fetchSizesOf(options: FetchOptions): FetchSizes {
+  checkOptions('fetch', options, { minBytes: null, maxWaitMs: null, maxBytes: null, partitionMaxBytes: null })
+  const { minBytes = FETCH_SIZES.minBytes, maxWaitMs = FETCH_SIZES.maxWaitMs } = options
+  const { partitionMaxBytes = FETCH_SIZES.partitionMaxBytes } = options
+  checkWholeNumber('fetch.partitionMaxBytes', partitionMaxBytes, 1, FETCH_BYTES_MAX)
+  const { maxBytes = Math.max(FETCH_SIZES.maxBytes, partitionMaxBytes) } = options
+  checkWholeNumber('fetch.maxBytes', maxBytes, 1, FETCH_BYTES_MAX)
+  checkWholeNumber('fetch.minBytes', minBytes, 1, maxBytes)
+  checkWholeNumber('fetch.maxWaitMs', maxWaitMs, 1, FETCH_WAIT_MS_MAX)
+  return { minBytes, maxWaitMs, maxBytes, partitionMaxBytes }
+}
+
+type Membership = Pick<GroupOptions, 'protocol' | 'instanceId' | 'sessionTimeoutMs' | 'onAssigned' | 'onRevoked'>
+
+interface GroupSettings extends MemberSettings, Handling, Membership {
   readonly start: OffsetSpec
   readonly isolation: NonNullable<GroupOptions['isolation']>
-  readonly protocol: GroupOptions['protocol']
-  readonly instanceId: string | undefined
-  readonly maxAttempts: number | undefined
+  readonly fetchSizes: FetchSizes
 }
 
 class GroupMember implements Driver {
@@ -137,10 +165,11 @@ class GroupMember implements Driver {
   readonly #group: GroupReading<Delivered>
 
   constructor(context: ConsumerContext, settings: GroupSettings, topics: Topics, reports: Reports) {
-    const { order, handle, offsets, handlerTimeoutMs } = settings
-    const onFinished = (count: number) => {
-      this.#reading.handledCount += count
-    }
+    const { order, handle, offsets, handlerTimeoutMs, onAssigned, onRevoked } = settings
+    const passFinished = (attempt: Attempt<Delivered>) =>
+      this.#reading.failures.pass(attempt, attempt.call.finishedOffset)
+    // A rebalance waits for the handlers, and then for the hook.
+    const revocationMs = handlerTimeoutMs * (onRevoked === undefined ? 1 : 2) + REVOCATION_MS
     this.#settings = settings
     this.#reading = new Reading<Delivered>({
       ...settings,
@@ -148,8 +177,8 @@ class GroupMember implements Driver {
       budget: context.budget,
       untilEnd: false,
       isBulk: order === 'batch',
-      givingUp: givingUpOf(context, settings, reports),
-      handle: (task, partition, signal) => handle(task, partition, signal, onFinished),
+      failurePolicy: failurePolicyOf(context, settings, reports),
+      handle: (attempt) => handle(attempt, passFinished),
       onError: (error, { topic, partition }, offset) => reports.onError(error, { topic, partition, offset }),
       decoderOf: (partition) => (records, batch) => this.#decode(partition, records, batch),
     })
@@ -158,7 +187,15 @@ class GroupMember implements Driver {
       instanceId: settings.instanceId,
       topics,
       protocol: settings.protocol,
-      rebalanceTimeoutMs: Math.min(handlerTimeoutMs + REVOCATION_MS, TIMER_MS_MAX),
+      rebalanceTimeoutMs: Math.min(revocationMs, TIMER_MS_MAX),
+      sessionTimeoutMs: settings.sessionTimeoutMs,
+      deadLetterTopic: settings.deadLetterTopic,
+      hooks: {
+        onAssigned,
+        onRevoked,
+        onHookError: (error, hook, { topic, partition }) =>
+          reports.onError(error, { topic, partition, offset: null }, hook),
+      },
       load: offsets && ((partition) => this.#load(offsets, partition)),
       onChange: (change, partitions) => reports.onChange(change, partitions),
     })
@@ -231,14 +268,17 @@ class GroupMember implements Driver {
 
   #decode(partition: AssignedPartition<Delivered>, records: Delivered[], batch: Uint8Array): void {
     const epoch = batchLeaderEpoch(viewOf(batch), 0)
-    const source = { group: this.#group, assigned: partition, isOrdered: this.#settings.order !== 'key', epoch }
+    const isOrdered = this.#settings.order !== 'key'
+    const source = { group: this.#group, reading: this.#reading, assigned: partition, isOrdered, epoch }
     forEachRecord(batch, (offset, timestamp, key, value, headers) => {
       records.push(new Delivered(source, offset, timestamp, key, value, headers))
     })
   }
 
   async #load(offsets: StoredOffsets, { name, topic, partition }: AssignedPartition<Delivered>): Promise<number> {
-    const offset: unknown = await this.#reading.withinTimeout(`${name}: offsets.load`, offsets.load(topic, partition))
+    const offset: unknown = await this.#reading.withinTimeout(`${name}: offsets.load`, () =>
+      offsets.load(topic, partition),
+    )
     // Database drivers return a 64-bit integer as a string or a bigint.
     if (!/^\d{1,15}$/.test(`${offset}`))
       this.fail(new TypeError(`offsets.load has returned ${offset} for ${name}, not an offset`))

@@ -20,5 +20,5 @@ export type { ClientTlsOptions, PasswordLogin, TokenLogin } from '../../client/s
 export type { Admin } from './admin/admin.ts'
 export type * from './admin/shapes.ts'
 export { type ConnectOptions, connect } from './connect.ts'
-export type { RemoteLog, RemoteTopicOptions } from './remote-log.ts'
+export type { BrokerFailure, ConnectionEvents, RemoteLog, RemoteTopicOptions } from './remote-log.ts'
 export * from './shared-exports.ts'

@@ -1,55 +1,57 @@
 // A share group's record as a worker's handler gets it.
 
-import { checkOptions, checkWholeNumber } from '../../base/config/options.ts'
-import { TIMER_MS_MAX } from '../../base/lib/timers.ts'
-import { AcknowledgeType } from '../../base/model/acknowledge-type.ts'
+import type { HandlerCall } from '../../client/handler-call.ts'
+import type { LogRecord } from '../../client/log/records.ts'
 import type { Acquired } from '../../client/share/share-session.ts'
-import type { ConsumedRecord } from './delivered.ts'
+import type { DeliveredRecord } from './delivered.ts'
+import { delayMsOf } from './delivery.ts'
 
-/** The options of `Job.release`. */
-export interface ReleaseOptions {
-  /** This worker keeps the job's lock for so long, or until it closes. Its handlers are free meanwhile. */
-  readonly delayMs?: number
-}
-
-/** A record that a share group has locked for this worker. `release` and `reject` take effect when the handler ends. */
-export interface Job<Value = Buffer> extends ConsumedRecord<Value> {
-  /** It is 1 for the first delivery. */
-  readonly deliveryCount: number
-  /** Has the job delivered again, up to the group's `share.delivery.count.limit`. */
-  release(options?: ReleaseOptions): void
-  /** Ends the job's deliveries. It goes to the group's dead-letter topic, if there is one. */
-  reject(): void
-}
+/** A record that a share group has locked for this worker. The worker renews the lock until the job is settled. */
+export interface Job<Value = Buffer> extends DeliveredRecord<Value> {}
 
 /** @internal */
 export type AcquiredJob = Acquired & { readonly topic: string; readonly partition: number }
 
-/** @internal What a handler has decided by `release` or `reject`. */
-export interface Verdict {
-  type: number | null
-  delayMs: number
+/** @internal */
+export function recordOf({ record: { offset, timestampMs, key, value, headers } }: AcquiredJob): LogRecord {
+  return {
+    offset,
+    timestamp: timestampMs,
+    key: bufferOf(key),
+    value: bufferOf(value),
+    headers: headers.map((header) => ({ key: header.key, value: bufferOf(header.value) })),
+  }
 }
 
-/** @internal */
-export function jobOf({ topic, partition, record }: AcquiredJob, verdict: Verdict): Job {
-  const { offset, timestampMs: timestamp, deliveryCount } = record
-  return {
-    topic,
-    partition,
-    offset,
-    timestamp,
-    deliveryCount,
-    key: bufferOf(record.key),
-    value: bufferOf(record.value),
-    headers: record.headers.map(({ key, value }) => ({ key, value: bufferOf(value) })),
-    release(options = {}) {
-      checkOptions('release', options, { delayMs: null })
-      const { delayMs = 0 } = options
-      checkWholeNumber('delayMs', delayMs, 0, TIMER_MS_MAX)
-      Object.assign(verdict, { type: AcknowledgeType.Release, delayMs })
-    },
-    reject: () => void Object.assign(verdict, { type: AcknowledgeType.Reject, delayMs: 0 }),
+/** @internal The calls are its own fields, so that a spread of the job has them too. */
+export class DeliveredJob implements Job<unknown> {
+  readonly topic: string
+  readonly partition: number
+  readonly offset: number
+  readonly timestamp: number
+  readonly deliveryCount: number
+  readonly key: Buffer | null
+  readonly value: unknown
+  readonly headers: Job['headers']
+  readonly release: Job['release'] = (options) => this.#call.release(this.offset, delayMsOf(options))
+  readonly reject: Job['reject'] = (cause) => this.#call.reject(this.offset, cause)
+  readonly renew: Job['renew'] = () => this.#call.renew(this.offset)
+  readonly #call: HandlerCall
+
+  constructor(acquired: AcquiredJob, record: LogRecord, value: unknown, call: HandlerCall) {
+    this.topic = acquired.topic
+    this.partition = acquired.partition
+    this.offset = record.offset
+    this.timestamp = record.timestamp
+    this.deliveryCount = acquired.record.deliveryCount
+    this.key = record.key
+    this.value = value
+    this.headers = record.headers
+    this.#call = call
+  }
+
+  get stopping(): AbortSignal {
+    return this.#call.stoppingOf(this.offset)
   }
 }
 

@@ -1,5 +1,8 @@
 // Turns the tracing channels into OpenTelemetry spans. The program passes the API in, so the package does not depend on
 // it.
+import { isUtf8 } from 'node:buffer'
+import { isNativeError, isUint8Array } from 'node:util/types'
+import { failureOf } from './failure-text.ts'
 import { type HandleTrace, handleChannel, type SendTrace, sendChannel } from './tracing.ts'
 
 /** The module `@opentelemetry/api`, as far as it is used. */
@@ -14,6 +17,7 @@ export interface OpenTelemetryApi {
 
 type Context = unknown
 type Carrier = Record<string, string>
+type Headers = readonly SendTrace['headers'][number][]
 
 interface Span {
   setAttributes(attributes: object): void
@@ -37,6 +41,7 @@ interface Api {
 }
 
 /** These are the numbers of the API's `SpanKind` and `SpanStatusCode`. */
+const CLIENT = 2
 const PRODUCER = 3
 const CONSUMER = 4
 const ERROR = 2
@@ -55,38 +60,42 @@ export function traceWithOpenTelemetry(given: OpenTelemetryApi): () => void {
     throw new TypeError('traceWithOpenTelemetry takes the module @opentelemetry/api')
   const tracer = trace.getTracer('millrace')
   const spans = new WeakMap<object, Span>()
-  const contextIn = (headers: SendTrace['headers'] | HandleTrace['records'][number]['headers']) =>
-    propagation.extract(ROOT_CONTEXT, Object.fromEntries(headers.map(({ key, value }) => [key, textOf(value)])))
+  const contextIn = (headers: Headers) => propagation.extract(ROOT_CONTEXT, carrierOf(headers))
 
+  /** A record that has a context keeps it, as one that is forwarded or comes from an outbox. Its span links to that. */
   function onSend(send: SendTrace): void {
-    const { topic, headers } = send
-    // A record that is passed on, as by `forward` or as a dead letter, stays in the trace that it came with.
+    const { topic, server, key, isTombstone, headers } = send
     const carried = contextIn(headers)
-    const traceId = trace.getSpanContext(carried)?.traceId
-    const isActive = traceId === undefined || traceId === trace.getSpanContext(context.active())?.traceId
+    const creation = trace.getSpanContext(carried)
+    const isActive = creation === undefined || trace.getSpanContext(context.active()) !== undefined
     const parent = isActive ? context.active() : carried
-    const span = tracer.startSpan(`send ${topic}`, { kind: PRODUCER, attributes: attributesOf('send', topic) }, parent)
+    const attributes = { ...attributesOf('send', topic, server), ...recordAttributesOf(key, isTombstone) }
+    const kind = creation === undefined ? PRODUCER : CLIENT
+    const links = creation === undefined ? [] : [{ context: creation }]
+    const span = tracer.startSpan(`send ${topic}`, { kind, attributes, links }, parent)
     spans.set(send, span)
+    if (creation !== undefined) return
 
     const carrier: Carrier = {}
     propagation.inject(trace.setSpan(parent, span), carrier)
-    const others = headers.filter(({ key }) => !Object.hasOwn(carrier, key))
+    const others = headers.filter((header) => !Object.hasOwn(carrier, header.key.toLowerCase()))
     headers.splice(0, headers.length, ...others, ...Object.entries(carrier).map(([key, value]) => ({ key, value })))
   }
 
-  /** A span has one parent, so that of a batch links to its sends instead. */
+  /** The span links to the contexts of its records. It has one parent, so only that of a single record is its child. */
   function onHandle(handle: HandleTrace): void {
-    const { group, topic, partition, records, run } = handle
+    const { group, topic, partition, server, isBatch, records, run } = handle
+    const { offset, key, value } = records[0]!
     const origins = records.slice(0, LINKS_MAX).map(({ headers }) => contextIn(headers))
     const parent = records.length === 1 ? origins[0] : ROOT_CONTEXT
-    const linked = records.length === 1 ? [] : origins.flatMap((origin) => trace.getSpanContext(origin) ?? [])
     const attributes = {
-      ...attributesOf('process', topic),
-      ...placeOf(partition, records[0]!.offset),
+      ...attributesOf('process', topic, server),
       'messaging.consumer.group.name': group,
-      ...(records.length > 1 && { 'messaging.batch.message_count': records.length }),
+      'messaging.destination.partition.id': `${partition}`,
+      ...(records.length === 1 && { 'messaging.kafka.offset': offset, ...recordAttributesOf(key, value === null) }),
+      ...(isBatch && { 'messaging.batch.message_count': records.length }),
     }
-    const links = linked.map((each) => ({ context: each }))
+    const links = origins.flatMap((origin) => trace.getSpanContext(origin) ?? []).map((each) => ({ context: each }))
     const span = tracer.startSpan(`process ${topic}`, { kind: CONSUMER, attributes, links }, parent)
     spans.set(handle, span)
     handle.run = () => context.with(trace.setSpan(parent, span), run)
@@ -100,8 +109,11 @@ export function traceWithOpenTelemetry(given: OpenTelemetryApi): () => void {
   function onEnd(ended: SendTrace | HandleTrace): void {
     const span = spans.get(ended)
     if ('error' in ended) {
-      span?.recordException(ended.error)
-      span?.setStatus({ code: ERROR, message: `${(ended.error as Error)?.message ?? ended.error}` })
+      const { error } = ended
+      const message = failureOf(error)
+      span?.setAttributes({ 'error.type': isNativeError(error) ? error.name : '_OTHER' })
+      span?.recordException(isNativeError(error) ? error : message)
+      span?.setStatus({ code: ERROR, message })
     }
     span?.end()
   }
@@ -119,13 +131,34 @@ export function traceWithOpenTelemetry(given: OpenTelemetryApi): () => void {
 }
 
 /** The names are those of OpenTelemetry's conventions for messaging. */
-function attributesOf(operation: 'send' | 'process', topic: string): object {
+function attributesOf(operation: 'send' | 'process', topic: string, server: SendTrace['server']): object {
   return {
     'messaging.system': 'kafka',
     'messaging.operation.name': operation,
     'messaging.operation.type': operation,
     'messaging.destination.name': topic,
+    ...(server !== undefined && { 'server.address': server.host, 'server.port': server.port }),
   }
+}
+
+/** Only a key that is text has a form that everybody agrees on. */
+function recordAttributesOf(key: SendTrace['key'], isTombstone: boolean): object {
+  const isText = typeof key === 'string' || (isUint8Array(key) && isUtf8(key))
+  return {
+    ...(isText && { 'messaging.kafka.message.key': textOf(key) }),
+    ...(isTombstone && { 'messaging.kafka.message.tombstone': true }),
+  }
+}
+
+/** W3C trace context allows any case in a header's name, and a list that is spread over several headers. */
+function carrierOf(headers: Headers): Carrier {
+  const carrier: Carrier = Object.create(null)
+  for (const { key, value } of headers) {
+    const name = key.toLowerCase()
+    const isContinued = (name === 'tracestate' || name === 'baggage') && name in carrier
+    carrier[name] = isContinued ? `${carrier[name]},${textOf(value)}` : textOf(value)
+  }
+  return carrier
 }
 
 function placeOf(partition: number, offset: number): object {

@@ -1,9 +1,18 @@
 // Finds and creates topics, and sets a group's configs, while brokers may be failing over.
 
+import {
+  DEAD_LETTERS_ENABLE,
+  DEAD_LETTERS_PREFIX,
+  takesDeadLetters,
+} from '../../base/config/groups/dead-letter-topics.ts'
+import { formatAddress } from '../../base/config/listeners.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import type { KeyHash } from '../../base/model/key-hashes.ts'
 import { configsOf, type NamedValue, type Resource, setConfigs } from '../../client/admin/configs.ts'
+import { grownTopicsAt } from '../../client/admin/growth/state.ts'
 import { createTopic, type NewTopic } from '../../client/admin/topics.ts'
-import { type Client, hasCode, throwIfError } from '../../client/client.ts'
+import { type Client, hasCode, RefusedError, throwIfError } from '../../client/client.ts'
+import type { Address } from '../../client/connection.ts'
 import { InvalidTopicError, TopicNotFoundError, UnsupportedError } from '../../client/log/errors.ts'
 import { metadataOf, NO_LEADER } from '../../client/routing/metadata.ts'
 import {
@@ -43,6 +52,7 @@ export class Opening {
     onLost: (error: unknown) => void,
   ): Promise<TopicLeaders> {
     const leaders = new TopicLeaders(this.#router, topic, role)
+    if (role === 'producer') leaders.lookUpHash = grownHashOf
     await this.retry(topic, () => {
       // A program may consume a topic in the turn in which it has created it.
       return leaders.open(onLost, true).catch((cause) => {
@@ -63,6 +73,23 @@ export class Opening {
       if (errors.length > 0 && errorCode !== ErrorCode.TopicAlreadyExists) throw new InvalidTopicError(errors.join())
       this.#router.createdTopics.add(topic)
     })
+  }
+
+  /**
+   * Creates the topic for a share group's dead letters. Rejects if the brokers would not write to it, because Apache
+   * Kafka would then drop the jobs without a word.
+   */
+  async prepareShareLetters(topic: string): Promise<void> {
+    const refuse = (why: string) => Promise.reject(new UnsupportedError(`deadLetterTopic ${topic}: ${why}`))
+    const { prefix, hasDeadLetters } = await this.#atAny(topic, deadLetterRulesAt)
+    if (!hasDeadLetters) return refuse('Apache Kafka writes dead letters only with share.version 2')
+    if (!topic.startsWith(prefix))
+      return refuse(`the brokers write dead letters only to names that begin with ${prefix}`)
+
+    await this.createIfMissing(topic, { config: [{ name: DEAD_LETTERS_ENABLE, value: 'true' }] })
+    const configs = await this.topicConfigs(topic).catch(ignoreRefusal)
+    if (configs !== undefined && !takesDeadLetters(configs))
+      return refuse(`it needs the config ${DEAD_LETTERS_ENABLE}=true`)
   }
 
   topicConfigs(topic: string): Promise<Map<string, string | null>> {
@@ -108,6 +135,33 @@ export class Opening {
   #atAny<Result>(subject: string, send: (broker: Client) => Promise<Result>): Promise<Result> {
     return this.retry(subject, () => this.#router.atAny(this.#turn++, send))
   }
+}
+
+/** A user who may only write to the topic gets no answer, and keeps the default hash. */
+async function grownHashOf(broker: Client, topic: string): Promise<KeyHash | null> {
+  const grown = await grownTopicsAt(broker, [topic]).catch(ignoreRefusal)
+  return grown?.[0]?.growth.hash ?? null
+}
+
+/** Without the right to read a broker's configs, millrace checks the prefix itself, and Kafka has the usual one. */
+async function deadLetterRulesAt(broker: Client): Promise<{ prefix: string; hasDeadLetters: boolean }> {
+  const isMillrace = broker.servesShareExtensions
+  const nodeId = await nodeIdOf(broker)
+  const configs =
+    nodeId === undefined ? undefined : await describe(broker, { broker: `${nodeId}` }).catch(ignoreRefusal)
+  const prefix = configs?.get(DEAD_LETTERS_PREFIX) ?? (isMillrace ? '' : 'dlq.')
+  return { prefix, hasDeadLetters: isMillrace || broker.finalizedLevelOf('share.version') >= 2 }
+}
+
+/** Only a broker itself describes its configs. It is not found if it advertises another address. */
+async function nodeIdOf(broker: Client): Promise<number | undefined> {
+  const { brokers } = await metadataOf(broker, [])
+  const isSelf = (each: Address) => brokers.length === 1 || formatAddress(each) === formatAddress(broker.address)
+  return brokers.find(isSelf)?.nodeId
+}
+
+function ignoreRefusal(error: unknown): undefined {
+  if (isTransient(error) || !(error instanceof RefusedError)) throw error
 }
 
 async function describe(broker: Client, resource: Resource): Promise<Map<string, string | null>> {

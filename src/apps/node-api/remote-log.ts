@@ -1,14 +1,16 @@
 // A `Log` behind Kafka's protocol: a cluster, or the engine's own shards for its groups and transactions.
 
-import { checkOptions, checkWholeNumber } from '../../base/config/options.ts'
+import { EventEmitter } from 'node:events'
+import { checkChoice, checkOptions, checkWholeNumber } from '../../base/config/options.ts'
 import { asyncDispose } from '../../base/lib/async-dispose.ts'
 import { clearTimeout, setTimeout } from '../../base/lib/timers.ts'
 import { untilAborted } from '../../base/lib/until-aborted.ts'
 import { Codec } from '../../base/model/codec.ts'
+import { KEY_HASHES } from '../../base/model/key-hashes.ts'
+import { ConnectionError } from '../../client/connection.ts'
 import {
   EngineClosedError,
   type EngineError,
-  HandlerTimeoutError,
   InvalidTopicError,
   inDoubt,
   SendTimeoutError,
@@ -22,21 +24,25 @@ import { accumulatorWithin, Sender, type SenderOptions } from '../../client/prod
 import type { SecuredAddress } from '../../client/routing/connect.ts'
 import type { Dial } from '../../client/routing/connections.ts'
 import { metadataOf } from '../../client/routing/metadata.ts'
+import { Failures } from '../../client/routing/retries.ts'
 import { Router } from '../../client/routing/router.ts'
 import type { TopicLeaders } from '../../client/routing/topic-leaders.ts'
 import { PLAINTEXT } from '../../client/security.ts'
 import { Admin } from './admin/admin.ts'
-import type { Consumer, ConsumerContext } from './consumer.ts'
+import { type CloseOptions, closeTimeoutOf } from './close-options.ts'
+import { type Consumer, type ConsumerContext, throwIfAborted } from './consumer.ts'
 import { type BatchOptions, type ConsumedBatch, type ConsumeOptions, consume, consumeBatches } from './consuming.ts'
-import type { ConsumedRecord } from './delivered.ts'
+import type { DeliveredRecord } from './delivered.ts'
 import type { Job } from './job.ts'
-import { type CloseOptions, closeTimeoutOf, type Log, type LogStats, type LogTopicOptions } from './log.ts'
+import type { Log, LogStats, LogTopicOptions } from './log.ts'
 import type { Handler } from './member-options.ts'
 import { namedValues, Opening } from './opening.ts'
 import { LeaderReads } from './partition-reads.ts'
+import { emitHarmlessly } from './reports.ts'
 import { Schemas } from './schemas.ts'
 import { Topic, type TopicParts } from './topic.ts'
 import { type Transaction, TransactionalProducer, type TransactionOptions } from './transaction.ts'
+import { type Decoded, encodeJson, type JsonOptions, jsonDecoderOf, type TopicArguments } from './values.ts'
 import { type WorkOptions, work } from './working.ts'
 
 /**
@@ -45,7 +51,27 @@ import { type WorkOptions, work } from './working.ts'
  */
 export interface RemoteTopicOptions extends LogTopicOptions {
   /** The replication factor of a new topic. The default is the brokers'. */
-  readonly replicas?: number
+  readonly replicas?: number | undefined
+}
+
+/** A broker, and why it cannot be reached. */
+export interface BrokerFailure {
+  /** Its `host:port`. */
+  readonly address: string
+  /** The error of the first attempt to connect that has failed. */
+  readonly error: Error
+}
+
+/** The events of a connection, with their arguments. It reconnects by itself, so they need no listener. */
+export interface ConnectionEvents {
+  /** No broker can be reached. */
+  disconnected: [error: Error]
+  /** A broker can be reached again, after `disconnected`. */
+  connected: []
+  /** One broker cannot be reached. */
+  brokerDown: [failure: BrokerFailure]
+  /** It can be reached again. */
+  brokerUp: [broker: Pick<BrokerFailure, 'address'>]
 }
 
 /** @internal */
@@ -53,18 +79,24 @@ export interface RemoteSettings {
   readonly bootstrap: readonly SecuredAddress[]
   readonly dial: Dial
   readonly clientId: string
-  readonly schemas?: Schemas
+  readonly schemas?: Schemas | undefined
   readonly memoryBytes: number
   readonly sendTimeoutMs: number
-  readonly codec?: number
+  readonly codec?: number | undefined
   readonly onNotice?: ((message: string) => void) | undefined
-  readonly beforeJoin?: ConsumerContext['beforeJoin']
+  readonly beforeJoin?: ConsumerContext['beforeJoin'] | undefined
   /** The engine appends through this one, and not through its client. */
-  readonly engineAccumulator?: Accumulator
+  readonly engineAccumulator?: Accumulator | undefined
 }
 
 /** @internal */
-export const TOPIC_OPTIONS = { partitions: null, config: ['object'], schema: ['boolean', 'object'] } as const
+export const TOPIC_OPTIONS = {
+  partitions: null,
+  config: ['object'],
+  schema: ['boolean', 'object'],
+  json: ['boolean', 'function'],
+  partitioner: null,
+} as const
 const TRANSACTIONAL_IDS_MAX = 1000
 const CLOSED = 'the log is closed'
 
@@ -72,7 +104,7 @@ const CLOSED = 'the log is closed'
  * A connection to a cluster of millrace or Apache Kafka; `connect` makes it. It keeps the process alive until it is
  * closed.
  */
-export class RemoteLog implements Log {
+export class RemoteLog extends EventEmitter<ConnectionEvents> implements Log {
   /** Manages the cluster's topics, configs, groups and offsets. */
   readonly admin: Admin
   /** @internal */
@@ -89,6 +121,7 @@ export class RemoteLog implements Log {
 
   /** @internal */
   constructor(settings: RemoteSettings) {
+    super()
     const { bootstrap, dial, clientId, memoryBytes, sendTimeoutMs, beforeJoin } = settings
     const { codec = Codec.None, onNotice = warn, schemas = new Schemas([], PLAINTEXT) } = settings
     const notify = harmless(onNotice)
@@ -107,7 +140,14 @@ export class RemoteLog implements Log {
     const accumulators = [accumulator, settings.engineAccumulator ?? []].flat()
     const budget = { bytesMax, usedBytes: 0 }
     const isRemote = settings.engineAccumulator === undefined
-    this.#context = { router, isRemote, schemas, accumulators, beforeJoin, topic, budget, open: new Set() }
+    const server = isRemote ? { host: bootstrap[0]!.host, port: bootstrap[0]!.port } : undefined
+    router.health.listener = {
+      onBroker: (address, error) =>
+        emitHarmlessly(this, notify, error ? 'brokerDown' : 'brokerUp', error ? { address, error } : { address }),
+      onCluster: (error) =>
+        error ? emitHarmlessly(this, notify, 'disconnected', error) : emitHarmlessly(this, notify, 'connected'),
+    }
+    this.#context = { router, server, isRemote, schemas, accumulators, beforeJoin, topic, budget, open: new Set() }
     this.#sending = { router, codec, timeoutMs: sendTimeoutMs, accumulator }
     this.#sender = new Sender(this.#sending, new IdempotentIdentity(router))
     this.opening = new Opening(router, router.closed, sendTimeoutMs)
@@ -115,35 +155,64 @@ export class RemoteLog implements Log {
     this.#unwatch = watchUntilClosed(this.#sending.accumulator)
   }
 
-  async topic<Value = Uint8Array | string>(name: string, options: RemoteTopicOptions = {}): Promise<Topic<Value>> {
+  /** It is false while no broker can be reached. */
+  get isConnected(): boolean {
+    return this.#context.router.health.isConnected && !this.#context.router.closed.aborted
+  }
+
+  topic<Value = unknown>(name: string, options: RemoteTopicOptions & JsonOptions<Value>): Promise<Topic<Value>>
+  topic<Value = Uint8Array | string>(
+    name: string,
+    ...options: TopicArguments<RemoteTopicOptions, Value>
+  ): Promise<Topic<Value>>
+  async topic(name: string, options: RemoteTopicOptions = {}): Promise<Topic<unknown>> {
     this.#check()
     checkTopic('log.topic', name, options, { ...TOPIC_OPTIONS, replicas: null })
-    const { partitions, replicas, config, schema } = options
+    const { partitions = 0, replicas, config, partitioner } = options
     if (replicas !== undefined) checkWholeNumber('replicas', replicas, 1, 32_767)
-    const encode = await this.#context.schemas.encoderOf(name, schema)
-    if ((partitions ?? replicas ?? config) !== undefined)
+    const chosen = await chosenPartsOf(this.#context.schemas, name, options)
+    if ((options.partitions ?? replicas ?? config) !== undefined)
       await this.opening.createIfMissing(name, {
-        partitions,
+        partitions: options.partitions,
         replicationFactor: replicas,
         config: namedValues(config ?? {}),
       })
-    const topic = new Topic<Value>({ ...(await this.partsOf(name)), encode })
+    const parts = await this.partsOf(name)
+    const topic = new Topic<unknown>({ ...parts, ...chosen })
     // The topic may have grown, or have been created again, since it was first opened.
-    if (partitions !== undefined && partitions !== topic.partitions) await this.#refresh(name)
-    if (partitions !== undefined && partitions !== topic.partitions)
+    if (partitions > 0 && partitions !== topic.partitions) await this.#refresh(name)
+    if (topic.partitions < partitions)
       throw new InvalidTopicError(`${name} has ${topic.partitions} partitions, not ${partitions}`)
+    const requiredHash = parts.targets.sinks.requiredHash?.() ?? partitioner
+    if (partitioner !== undefined && partitioner !== requiredHash)
+      throw new InvalidTopicError(`${name} has grown by the hash ${requiredHash}, and takes no keys by ${partitioner}`)
     return topic
   }
 
-  consume<Value = Buffer>(options: ConsumeOptions, handler: Handler<ConsumedRecord<Value>>): Consumer {
+  consume<Value = unknown>(
+    options: ConsumeOptions & JsonOptions<Value>,
+    handler: Handler<DeliveredRecord<Value>>,
+  ): Consumer
+  consume<Value = Buffer>(options: ConsumeOptions & Decoded<Value>, handler: Handler<DeliveredRecord<Value>>): Consumer
+  consume(options: ConsumeOptions, handler: Handler<never>): Consumer {
     return consume(this.#joining, options, handler)
   }
 
-  consumeBatches<Value = Buffer>(options: BatchOptions, handler: Handler<ConsumedBatch<Value>>): Consumer {
+  consumeBatches<Value = unknown>(
+    options: BatchOptions & JsonOptions<Value>,
+    handler: Handler<ConsumedBatch<Value>>,
+  ): Consumer
+  consumeBatches<Value = Buffer>(
+    options: BatchOptions & Decoded<Value>,
+    handler: Handler<ConsumedBatch<Value>>,
+  ): Consumer
+  consumeBatches(options: BatchOptions, handler: Handler<never>): Consumer {
     return consumeBatches(this.#joining, options, handler)
   }
 
-  work<Value = Buffer>(options: WorkOptions, handler: Handler<Job<Value>>): Consumer {
+  work<Value = unknown>(options: WorkOptions & JsonOptions<Value>, handler: Handler<Job<Value>>): Consumer
+  work<Value = Buffer>(options: WorkOptions & Decoded<Value>, handler: Handler<Job<Value>>): Consumer
+  work(options: WorkOptions, handler: Handler<never>): Consumer {
     return work(this.#joining, options, handler)
   }
 
@@ -191,10 +260,24 @@ export class RemoteLog implements Log {
     return this.close()
   }
 
-  /** @internal Resolves when a broker has responded. */
-  async reach(): Promise<void> {
+  /** @internal Resolves when a broker has responded. With a limit of 0 it makes one attempt. */
+  async reach(timeoutMs: number): Promise<void> {
     const { router } = this.#context
-    await router.atAny(0, async (broker, address) => router.learn(await metadataOf(broker, []), address))
+    let failure: unknown = new ConnectionError(`no bootstrap broker has responded in ${timeoutMs} ms`)
+    const attempt = () =>
+      router
+        .atAny(0, async (broker, address) => router.learn(await metadataOf(broker, []), address))
+        .catch((error) => {
+          failure = error
+          throw error
+        })
+    if (timeoutMs === 0) return attempt()
+
+    const overdue = new AbortController()
+    const timer = setTimeout(() => overdue.abort(), timeoutMs)
+    const reaching = new Failures('connect', router.notify, Number.POSITIVE_INFINITY).retry(overdue.signal, attempt)
+    const givingUp = untilAborted(overdue.signal).then(() => Promise.reject(failure))
+    await Promise.race([reaching, givingUp]).finally(() => clearTimeout(timer))
   }
 
   /** @internal Ends everything at once. */
@@ -216,6 +299,7 @@ export class RemoteLog implements Log {
     const leaders = await this.#leaders.get(name)!
     return {
       targets: sender.targetsOf(leaders),
+      cluster: { server: this.#context.server, isMillrace: this.#context.router.isMillrace },
       encode: null,
       decode: (record) => this.#context.schemas.decode(name, record),
       readsOf: ({ partition }, isolation) => new LeaderReads(leaders, partition, isolation, this.#check),
@@ -270,10 +354,7 @@ export class RemoteLog implements Log {
     if (unreported !== null) throw unreported
     if (hasTransaction) throw inDoubt(new TransactionError('the time limit of close has passed during a transaction'))
     for (const end of ends) if (end.status === 'rejected') throw end.reason
-    const abortedCount = consumers.reduce((sum, { abortedCount }) => sum + abortedCount, 0)
-    if (abortedCount > 0) {
-      throw new HandlerTimeoutError(`the time limit of close has passed, and handlers were aborted: ${abortedCount}`)
-    }
+    throwIfAborted(consumers.reduce((sum, { abortedCount }) => sum + abortedCount, 0))
   }
 }
 
@@ -298,6 +379,22 @@ export function checkTopic(
   if (typeof name !== 'string') throw new TypeError('the name of a topic is a string')
   checkOptions(call, options, kinds)
   if (options.partitions !== undefined) checkWholeNumber('partitions', options.partitions, 1, 100_000)
+  if (options.partitioner !== undefined) checkChoice('partitioner', options.partitioner, KEY_HASHES)
+}
+
+/** @internal Resolves to the parts of a topic that the program's options decide. It is empty with the defaults. */
+export async function chosenPartsOf(
+  schemas: Schemas,
+  name: string,
+  options: LogTopicOptions & Partial<JsonOptions>,
+): Promise<Partial<TopicParts>> {
+  const { partitioner, schema } = options
+  const decodeJson = jsonDecoderOf(options)
+  return {
+    ...(partitioner !== undefined && { partitioner }),
+    ...(schema && { encode: await schemas.encoderOf(name, schema) }),
+    ...(decodeJson !== null && { encode: encodeJson, decode: (record) => decodeJson(name, record) }),
+  }
 }
 
 /** @internal */

@@ -20,13 +20,15 @@ export interface GivenUp extends PartitionName {
   readonly offset: number
   /** How often it was tried. */
   readonly attempts: number
-  /** The last attempt has thrown this error. It is undefined if the handler has released or rejected its job. */
+  /** The last attempt has thrown this error, or has passed it to `reject`. It is undefined if there is none. */
   readonly error: unknown
 }
 
 /** The events of a consumer, with their arguments. */
 export interface ConsumerEvents {
-  /** A consumer group has given it these partitions. None of their handlers has run yet. */
+  /**
+   * A consumer group has given it these partitions. None of their handlers has run yet, and none waits for a listener.
+   */
   assigned: [partitions: PartitionName[]]
   /** It no longer has these partitions. Their handlers have ended, or are aborted. */
   revoked: [partitions: PartitionName[]]
@@ -59,13 +61,13 @@ export class Reports {
     this.#notify(`group ${this.#settings.group}: ${message}`)
   }
 
-  /** Throws, or rejects, if the consumer is to end. */
-  onError(error: unknown, place: FailurePlace): unknown {
+  /** Throws, or rejects, if the consumer is to end. `code` names what has failed, if the place has no offset. */
+  onError(error: unknown, place: FailurePlace, code = 'offsets.load'): unknown {
     this.failedCount++
     // No retry can succeed after this.
     if (error instanceof FencedError) throw error
     const { onError } = this.#settings
-    return onError === undefined ? this.#noteFailure(error, place) : onError(error, place)
+    return onError === undefined ? this.#noteFailure(error, place, code) : onError(error, place)
   }
 
   onChange(change: 'assigned' | 'revoked', partitions: PartitionName[]): void {
@@ -81,7 +83,7 @@ export class Reports {
       this.notify(`${topic}-${partition}: offset ${offset} is given up after attempt ${attempts}, ${fate}`)
   }
 
-  #noteFailure(error: unknown, { topic, partition, offset }: FailurePlace): void {
+  #noteFailure(error: unknown, { topic, partition, offset }: FailurePlace, code: string): void {
     if (realClock.nowMs() >= this.#windowEndMs) {
       this.#windowEndMs = realClock.nowMs() + FAILURE_WINDOW_MS
       this.#noticeCount = 0
@@ -90,18 +92,21 @@ export class Reports {
       this.#omittedCount++
       return
     }
-    const what = offset === null ? 'offsets.load' : `the handler of offset ${offset}`
+    const what = offset === null ? code : `the handler of offset ${offset}`
     const others = this.#omittedCount > 0 ? `, as have ${this.#omittedCount} without a notice` : ''
     this.#omittedCount = 0
     this.notify(`${topic}-${partition}: ${what} has failed${others}: ${stackOf(error)}`)
   }
 
-  /** A listener only watches, so neither its error nor its rejection ends the consumer. */
   #emit<Name extends keyof ConsumerEvents>(name: Name, argument: ConsumerEvents[Name][0]): void {
-    const events = this.#events as EventEmitter
-    for (const listener of events.rawListeners(name)) {
-      const call = async () => listener.call(events, argument)
-      call().catch((error) => this.notify(`a listener of ${name} has failed: ${stackOf(error)}`))
-    }
+    emitHarmlessly(this.#events, (message) => this.notify(message), name, argument)
+  }
+}
+
+/** @internal A listener only watches, so neither its error nor its rejection ends anything. */
+export function emitHarmlessly(emitter: object, notify: Notify, name: string, ...given: unknown[]): void {
+  for (const listener of (emitter as EventEmitter).rawListeners(name)) {
+    const call = async () => listener.call(emitter, ...given)
+    call().catch((error) => notify(`a listener of ${name} has failed: ${stackOf(error)}`))
   }
 }

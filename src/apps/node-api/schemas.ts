@@ -10,11 +10,11 @@ import type { GetSchema, RecordCodecs } from '../../services/registry/record-cod
 /** The schema that a topic's values are encoded by. */
 export interface SchemaChoice {
   /** The default is `TOPIC-value`. */
-  readonly subject?: string
+  readonly subject?: string | undefined
   /** The default is the version that is the latest when the topic is opened. */
-  readonly version?: number
+  readonly version?: number | undefined
   /** The Protobuf message. The default is the file's first. */
-  readonly message?: string
+  readonly message?: string | undefined
 }
 
 /** @internal */

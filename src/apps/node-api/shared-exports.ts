@@ -17,20 +17,35 @@ export {
   TransactionError,
   UnsupportedError,
 } from '../../client/log/errors.ts'
+export { headersOf } from '../../client/log/headers.ts'
 export type { LogBatch } from '../../client/log/log-batch.ts'
-export type { LogHeader, LogRecord, RecordInput, SentRecord } from '../../client/log/records.ts'
+export type {
+  HeaderValues,
+  LogHeader,
+  LogRecord,
+  NewRecord,
+  RecordInput,
+  SentRecord,
+} from '../../client/log/records.ts'
+export type { CloseOptions } from './close-options.ts'
 export type { Consumer, ConsumerStats, PartitionLag } from './consumer.ts'
 export type { BatchOptions, ConsumedBatch, ConsumeOptions } from './consuming.ts'
-export type { ConsumedRecord } from './delivered.ts'
-export type { GroupOptions, StoredOffsets } from './group-member.ts'
-export type { Job, ReleaseOptions } from './job.ts'
-export type { CloseOptions, Log, LogStats, LogTopicOptions } from './log.ts'
+export type { ConsumedRecord, DeliveredRecord } from './delivered.ts'
+export type { Delivery, ReleaseOptions } from './delivery.ts'
+export type { FailureOptions } from './failure-options.ts'
+export type { FetchOptions, GroupOptions, StoredOffsets } from './group-member.ts'
+export type { Job } from './job.ts'
+export type { Log, LogStats, LogTopicOptions } from './log.ts'
 export type { FailurePlace, Handler, MemberOptions } from './member-options.ts'
-export { type NestContext, type NestMessage, NestTransport, type NestTransportOptions } from './nest-transport.ts'
+export { nestClient } from './nest/client.ts'
+export type { NestMessageOptions, NestMicroservices } from './nest/nest-log.ts'
+export { type NestContext, type NestMessage, NestTransport, type NestTransportOptions } from './nest/stand-in.ts'
+export { type NestServerAdditions, type NestServerOptions, nestDeliveryOf, nestTransport } from './nest/transport.ts'
 export { type OpenTelemetryApi, traceWithOpenTelemetry } from './open-telemetry.ts'
 export type { ConsumerEvents, GivenUp, PartitionName } from './reports.ts'
 export type { SchemaChoice } from './schemas.ts'
 export type { AppendOptions, PartitionEnds, ReadFrom, ReadOptions, SendOptions, TailOptions, Topic } from './topic.ts'
 export type { HandleTrace, SendTrace } from './tracing.ts'
 export type { Transaction, TransactionOptions } from './transaction.ts'
+export type { Decoded, JsonOptions, TopicArguments } from './values.ts'
 export type { WorkOptions } from './working.ts'

@@ -14,23 +14,23 @@ export class Subscription {
   readonly topics = new Map<string, TopicLeaders>()
   readonly #names: readonly string[]
   readonly #patterns: readonly RegExp[]
-  /** The consumer writes to this topic, so no pattern takes it. */
-  readonly #excluded: string | undefined
   readonly #router: Router
   readonly #opening: Opening
   readonly #ending = new AbortController()
+  /** The group's dead letters go to this topic, so no pattern takes it. */
+  #excluded: string | undefined
   #turn = 0
 
-  constructor(wanted: readonly (string | RegExp)[], excluded: string | undefined, router: Router, opening: Opening) {
+  constructor(wanted: readonly (string | RegExp)[], router: Router, opening: Opening) {
     this.#names = wanted.filter((each) => typeof each === 'string')
     this.#patterns = wanted.filter((each) => typeof each !== 'string')
-    this.#excluded = excluded
     this.#router = router
     this.#opening = opening
   }
 
   /** Afterwards `onFailure` gets any error that ends the consumer, as the deletion of a named topic does. */
-  async open(onFailure: (error: unknown) => void): Promise<void> {
+  async open(excluded: string | undefined, onFailure: (error: unknown) => void): Promise<void> {
+    this.#excluded = excluded
     for (const name of this.#names) await this.#add(name, onFailure)
     if (this.#patterns.length === 0) return
     await this.#opening.retry('the list of topics', () => this.#addMatches())

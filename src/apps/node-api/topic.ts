@@ -4,18 +4,21 @@
 
 import { checkChoice, checkOptions, checkWholeNumber } from '../../base/config/options.ts'
 import { realClock } from '../../base/lib/real-env.ts'
-import { DELIVER_AT_HEADER } from '../../base/model/acknowledge-type.ts'
+import { DELAY_MS_MAX, DELIVER_AT_HEADER } from '../../base/model/acknowledge-type.ts'
+import type { KeyHash } from '../../base/model/key-hashes.ts'
 import { EARLIEST, LATEST } from '../../base/model/offset-marks.ts'
 import type { IsolationLevel } from '../../client/consumer/positions.ts'
-import { BufferFullError } from '../../client/log/errors.ts'
+import { BufferFullError, UnsupportedError } from '../../client/log/errors.ts'
+import { headerListOf, isByName } from '../../client/log/headers.ts'
 import type { LogBatch } from '../../client/log/log-batch.ts'
-import type { LogRecord, RecordInput, SentRecord } from '../../client/log/records.ts'
+import type { LogRecord, NewRecord, RecordInput, SentRecord } from '../../client/log/records.ts'
 import type { Accumulator } from '../../client/producer/accumulator.ts'
 import { AwaitedAppend } from '../../client/producer/awaited-append.ts'
 import type { AppendTarget, Batch } from '../../client/producer/batch.ts'
+import { checkShape } from '../../client/producer/batch-writer.ts'
 import type { TopicTargets } from '../../client/producer/topic-targets.ts'
 import type { PartitionReads } from './partition-reads.ts'
-import { sendChannel, traceSend } from './tracing.ts'
+import { sendChannel, type TracedServer, traceSend } from './tracing.ts'
 
 /** Where to begin to read: an offset, or the first record with this time or a later one. */
 export type ReadFrom =
@@ -63,17 +66,20 @@ export interface AppendOptions {
 
 /** The options of `send`. */
 export interface SendOptions extends AppendOptions {
-  /** By default the key chooses the partition, as in Kafka's Java client. */
+  /** By default the key chooses the partition, by the topic's `partitioner`. */
   readonly partition?: number | undefined
-  /** A share group delivers the record no sooner, within its `millrace.share.delay.max.ms`. */
+  /** A share group delivers the record no sooner. It needs millrace brokers, and is at most a year. */
   readonly delayMs?: number | undefined
 }
 
 /** @internal */
 export interface TopicParts {
   readonly targets: TopicTargets
-  readonly encode: ((value: unknown) => Uint8Array) | null
-  decode(record: LogRecord): Promise<unknown>
+  /** It is absent on the engine. */
+  readonly cluster?: TracedServer & { readonly isMillrace: boolean }
+  readonly partitioner?: KeyHash | undefined
+  readonly encode: ((value: unknown) => Uint8Array | string) | null
+  decode(record: LogRecord): unknown
   readsOf(target: AppendTarget, isolation: IsolationLevel): PartitionReads | Promise<PartitionReads>
 }
 
@@ -110,15 +116,35 @@ export class Topic<Value = Uint8Array | string> {
    * event loop share a request. A caller that does not await its sends awaits `ready()` between them, or gets a
    * `BufferFullError`.
    */
-  send(record: RecordInput<Value>, options?: SendOptions): Promise<SentRecord> {
-    return sendChannel.hasSubscribers ? this.#sendTraced(record, options) : this.#send(record, options)
+  send(record: NewRecord<Value>, options?: SendOptions): Promise<SentRecord> {
+    return this.sendBy(this.partitioner, record, options)
   }
 
-  #sendTraced(record: RecordInput<Value>, options: SendOptions | undefined): Promise<SentRecord> {
-    return traceSend(this.name, record, (traced) => this.#send(traced, options))
+  /** @internal It is null unless the program has chosen one. */
+  get partitioner(): KeyHash | null {
+    return this.#parts.partitioner ?? null
   }
 
-  #send(record: RecordInput<Value>, options: SendOptions | undefined): Promise<SentRecord> {
+  /** @internal A transaction has its own objects for topics, and passes the partitioner of the program's. */
+  sendBy(hash: KeyHash | null, record: NewRecord<Value>, options: SendOptions | undefined): Promise<SentRecord> {
+    return sendChannel.hasSubscribers ? this.#sendTraced(hash, record, options) : this.#send(hash, record, options)
+  }
+
+  /** Tracing copies the record, which would hide what is wrong with it. So such a record is sent as it is. */
+  #sendTraced(hash: KeyHash | null, given: NewRecord<Value>, options: SendOptions | undefined): Promise<SentRecord> {
+    const send = (record: NewRecord<Value>) => this.#send(hash, record, options)
+    let record: RecordInput<Value>
+    try {
+      record = withHeaderList(given)
+      checkNoOption(given)
+      checkShape(record)
+    } catch {
+      return send(given)
+    }
+    return traceSend(this.#parts.cluster, this.name, record, send)
+  }
+
+  #send(hash: KeyHash | null, record: NewRecord<Value>, options: SendOptions | undefined): Promise<SentRecord> {
     const accumulator = this.#accumulator
     try {
       if (!accumulator.isWithin(accumulator.options.bytesMax))
@@ -128,8 +154,8 @@ export class Topic<Value = Uint8Array | string> {
       checkNoOption(record)
       const batch =
         options === undefined
-          ? accumulator.put(this.#targets.ofKey(record?.key), this.encoded(record))
-          : this.#putWith(this.encoded(record), options)
+          ? accumulator.put(this.#targets.ofKey(record?.key, hash), this.encoded(record))
+          : this.#putWith(hash, this.encoded(record), options)
       return accumulator.awaitRecords(batch, 1).promiseSentRecord(batch.recordCount - 1)
     } catch (error) {
       return Promise.reject(error)
@@ -143,7 +169,7 @@ export class Topic<Value = Uint8Array | string> {
    * itself never waits. Throws a `RecordTooLargeError`, a `TypeError` for an invalid record, or the error that ended
    * the log.
    */
-  append(partition: number, record: RecordInput<Value>): boolean {
+  append(partition: number, record: NewRecord<Value>): boolean {
     const accumulator = this.#accumulator
     const target = this.#targets.at(partition)
     if (!accumulator.isWithin(accumulator.options.roomBytes)) return false
@@ -165,7 +191,7 @@ export class Topic<Value = Uint8Array | string> {
    * when all are acknowledged. Other appends may come in between only while it waits for room. With `expectedOffset`
    * the records are one batch, which is stored whole or not at all.
    */
-  async appendMany(partition: number, records: Iterable<RecordInput<Value>>, options?: AppendOptions): Promise<number> {
+  async appendMany(partition: number, records: Iterable<NewRecord<Value>>, options?: AppendOptions): Promise<number> {
     const accumulator = this.#accumulator
     accumulator.check()
     const target = this.#targets.at(partition)
@@ -256,7 +282,7 @@ export class Topic<Value = Uint8Array | string> {
     }
   }
 
-  /** Decodes the value of a record from `read` or `tail` by the schema that it names. */
+  /** Decodes the value of a record from `read` or `tail`: as JSON if the topic is, and otherwise by its schema. */
   async decode(record: LogRecord): Promise<Value | null> {
     return (await this.#parts.decode(record)) as Value | null
   }
@@ -267,17 +293,22 @@ export class Topic<Value = Uint8Array | string> {
   }
 
   /** @internal */
-  encoded(record: RecordInput<Value>): RecordInput {
+  encoded(given: NewRecord<Value>): RecordInput {
     const { encode } = this.#parts
+    const record = withHeaderList(given)
     if (encode === null || record?.value === null || record?.value === undefined) return record as RecordInput
-    return { ...record, value: encode(record.value) }
+    return changed(record, { value: encode(record.value) }) as RecordInput
   }
 
-  #putWith(given: RecordInput, options: SendOptions): Batch {
+  #putWith(hash: KeyHash | null, given: RecordInput, options: SendOptions): Batch {
     const expectedOffset = expectedOffsetOf('send', options, SEND_OPTIONS)
     const { partition, delayMs } = options
     const record = delayMs === undefined ? given : delayed(given, delayMs)
-    const target = partition === undefined ? this.#targets.ofKey(record?.key) : this.#targets.at(partition)
+    if (delayMs !== undefined && delayMs > 0 && this.#parts.cluster?.isMillrace === false)
+      throw new UnsupportedError(
+        'send: delayMs needs millrace brokers, since Apache Kafka would deliver the job at once',
+      )
+    const target = partition === undefined ? this.#targets.ofKey(record?.key, hash) : this.#targets.at(partition)
     if (expectedOffset === undefined) return this.#accumulator.put(target, record)
     if ((partition ?? record?.key ?? null) === null && this.partitions > 1)
       throw new TypeError(`send: expectedOffset needs a key or a partition, since ${this.name} has several`)
@@ -315,9 +346,24 @@ function checkNoOption(record: unknown): void {
 }
 
 function delayed(record: RecordInput, delayMs: number): RecordInput {
-  checkWholeNumber('delayMs', delayMs, 0, 2 ** 45)
+  checkWholeNumber('delayMs', delayMs, 0, DELAY_MS_MAX)
+  checkShape(record)
   const others = (record.headers ?? []).filter(({ key }) => key !== DELIVER_AT_HEADER)
-  return { ...record, headers: [...others, { key: DELIVER_AT_HEADER, value: `${realClock.wallMs() + delayMs}` }] }
+  const due = { key: DELIVER_AT_HEADER, value: `${Math.ceil(realClock.wallMs()) + delayMs}` }
+  return changed(record, { headers: [...others, due] })
+}
+
+function withHeaderList<Value>(record: NewRecord<Value>): RecordInput<Value> {
+  const headers = record?.headers
+  if (headers === undefined || !isByName(headers)) return record as RecordInput<Value>
+  if (record.value === undefined) checkShape({ ...record, headers: undefined })
+  return changed(record as RecordInput<Value>, { headers: headerListOf(headers) })
+}
+
+/** The record's class may have its fields as getters, which a spread leaves out. */
+function changed<Value>(record: RecordInput<Value>, change: RecordInput<unknown>): RecordInput<Value> {
+  const { key, value, headers, timestamp } = record
+  return { key, value, headers, timestamp, ...change } as RecordInput<Value>
 }
 
 async function firstOffset(reads: PartitionReads, from: ReadFrom | undefined, byDefault: number): Promise<number> {

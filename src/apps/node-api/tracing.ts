@@ -1,12 +1,19 @@
 // Publishes sends and handlers on `diagnostics_channel`. Callers ask `hasSubscribers` first, so nothing is built while
 // nobody listens.
 import { type TracingChannel, tracingChannel } from 'node:diagnostics_channel'
+import type { Address } from '../../client/connection.ts'
 import type { LogHeader, RecordInput, SentRecord } from '../../client/log/records.ts'
 
 /** The context of the tracing channel `millrace:send`. */
 export interface SendTrace {
   /** The topic's name. */
   readonly topic: string
+  /** The first bootstrap address. The engine has none. */
+  readonly server: Address | undefined
+  /** The record's key, as it was given. */
+  readonly key: RecordInput['key']
+  /** The record has no value. */
+  readonly isTombstone: boolean
   /** The record's headers. A subscriber of `start` may change the array, for example to add `traceparent`. */
   readonly headers: NonNullable<RecordInput['headers']>[number][]
   /** Where the record is stored, once it is. */
@@ -23,10 +30,18 @@ export interface HandleTrace {
   readonly topic: string
   /** The partition's number. */
   readonly partition: number
+  /** The first bootstrap address. The engine has none. */
+  readonly server: Address | undefined
+  /** The handler is one of `consumeBatches`. */
+  readonly isBatch: boolean
   /** The record or the job, or all records of a batch. */
   readonly records: readonly {
     /** The record's offset. */
     readonly offset: number
+    /** Its key. */
+    readonly key: Buffer | null
+    /** Its value, which is null for a tombstone. */
+    readonly value: unknown
     /** Its headers. */
     readonly headers: readonly LogHeader[]
   }[]
@@ -42,28 +57,32 @@ export const sendChannel: TracingChannel<unknown, SendTrace> = tracingChannel('m
 export const handleChannel: TracingChannel<unknown, HandleTrace> = tracingChannel('millrace:handle')
 
 /** @internal */
-export async function traceSend<Given extends RecordInput<unknown>>(
+export interface TracedServer {
+  readonly server: Address | undefined
+}
+
+/** @internal The record's shape must have been checked. */
+export function traceSend<Value>(
+  cluster: TracedServer | undefined,
   topic: string,
-  record: Given,
-  send: (record: Given) => Promise<SentRecord>,
+  { key, value, timestamp, headers = [] }: RecordInput<Value>,
+  send: (record: RecordInput<Value>) => Promise<SentRecord>,
 ): Promise<SentRecord> {
-  // A malformed record gets its error from the send.
-  const headers = record?.headers ?? []
-  if (typeof record !== 'object' || record === null || !Array.isArray(headers)) return send(record)
-  const trace: SendTrace = { topic, headers: [...headers] }
-  // The record's class may have these as getters, which a spread leaves out.
-  const { key, value, timestamp } = record
-  const sendTraced = () => send({ ...record, key, value, timestamp, headers: trace.headers })
+  const isTombstone = value === null || value === undefined
+  const trace: SendTrace = { topic, server: cluster?.server, key, isTombstone, headers: [...headers] }
+  const sendTraced = () => send({ key, value, timestamp, headers: trace.headers })
   return sendChannel.tracePromise(sendTraced, trace) as unknown as Promise<SentRecord>
 }
 
 /** @internal */
 export async function traceHandler(
+  { server }: TracedServer,
   group: string,
   records: readonly (HandleTrace['records'][number] & Pick<HandleTrace, 'topic' | 'partition'>)[],
+  isBatch: boolean,
   run: () => unknown,
 ): Promise<unknown> {
   const { topic, partition } = records[0]!
-  const trace: HandleTrace = { group, topic, partition, records, run }
+  const trace: HandleTrace = { group, topic, partition, server, isBatch, records, run }
   return handleChannel.tracePromise(async () => trace.run(), trace)
 }

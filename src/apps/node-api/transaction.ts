@@ -6,20 +6,19 @@ import { Limited } from '../../base/lib/limited.ts'
 import { clearTimeout, setTimeout } from '../../base/lib/timers.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { hasCode } from '../../client/client.ts'
-import type { OffsetAndEpoch } from '../../client/consumer/positions.ts'
 import { type EngineError, FencedError, inDoubt, TransactionError } from '../../client/log/errors.ts'
-import type { RecordInput, SentRecord } from '../../client/log/records.ts'
+import type { NewRecord, SentRecord } from '../../client/log/records.ts'
 import { Sender, type SenderOptions } from '../../client/producer/sender.ts'
 import { TransactionSession } from '../../client/producer/transaction-session.ts'
 import { onAbort, retrying } from '../../client/routing/retries.ts'
 import type { ConsumedBatch } from './consuming.ts'
-import { type ConsumedRecord, Delivered, type DeliveryOrigin } from './delivered.ts'
+import { type ConsumedRecord, Delivered, type DeliveryEnd, prepareCommit } from './delivered.ts'
 import type { SendOptions, Topic } from './topic.ts'
 
 /** The options of `transaction`. */
 export interface TransactionOptions {
   /** A transaction that is not ready to commit after this time is aborted. The default is a minute. */
-  readonly timeoutMs?: number
+  readonly timeoutMs?: number | undefined
 }
 
 /** An open transaction. */
@@ -30,7 +29,7 @@ export interface Transaction {
    */
   send<Value = Uint8Array | string>(
     topic: string | Topic<Value>,
-    record: RecordInput<Value>,
+    record: NewRecord<Value>,
     options?: SendOptions,
   ): Promise<SentRecord>
   /**
@@ -93,10 +92,10 @@ export class TransactionalProducer {
     try {
       const result = await Promise.race([overdue, body(tx)])
       await Promise.race([overdue, tx.end().catch(fail)])
-      await this.#addOffsets(tx).catch(fail)
-      await session
-        .commit()
-        .catch((error) => (session.isEndInDoubt ? Promise.reject(inDoubt(this.#failure(error))) : fail(error)))
+      // A handler may hang beyond its limit here. Its records must not be handled again before the outcome is known.
+      const ends = [...tx.offsets.values()]
+      const commit = this.#commit(ends)
+      await Promise.all([commit, ...ends.map(({ reading, assigned }) => reading.whileRunning(assigned, () => commit))])
       return result
     } catch (error) {
       tx.isOpen = false
@@ -108,8 +107,18 @@ export class TransactionalProducer {
     }
   }
 
-  async #addOffsets({ offsets }: OpenTransaction): Promise<void> {
-    for (const [group, all] of groupBy(offsets.values(), (each) => each.group)) {
+  async #commit(ends: readonly DeliveryEnd[]): Promise<void> {
+    const session = this.#session
+    await this.#addOffsets(ends).catch((error) => Promise.reject(this.#failure(error)))
+    await session.commit().catch((error) => {
+      throw session.isEndInDoubt ? inDoubt(this.#failure(error)) : this.#failure(error)
+    })
+    for (const { assigned, offset } of ends) assigned.transactionOffset = offset
+  }
+
+  async #addOffsets(ends: readonly DeliveryEnd[]): Promise<void> {
+    await Promise.all(ends.map(prepareCommit))
+    for (const [group, all] of groupBy(ends, (each) => each.group)) {
       const identity = () => {
         const lost = all.find(({ assigned }) => assigned.isLost)
         if (lost !== undefined)
@@ -120,7 +129,7 @@ export class TransactionalProducer {
         group.heartbeatSoon()
         return hasCode(error, ErrorCode.IllegalGeneration, ErrorCode.StaleMemberEpoch)
       }
-      const owner = { groupId: group.groupId, coordinator: group.coordinator, identity }
+      const owner = { groupId: group.groupId, coordinator: group.coordinator, metadata: group.metadataAt(0), identity }
       const rows = all.map(({ assigned: { topic, partition }, offset, epoch }) => ({ topic, partition, offset, epoch }))
       await group.waitForCommit()
       await retrying({ timeoutMs: STALE_EPOCH_MS, mayRetry }, () => this.#session.addOffsets(owner, rows))
@@ -140,7 +149,7 @@ class OpenTransaction implements Transaction {
   isOpen = true
   /** The error of the first send that has failed. */
   failure: unknown = null
-  readonly offsets = new Map<DeliveryOrigin['assigned'], DeliveryOrigin & OffsetAndEpoch>()
+  readonly offsets = new Map<DeliveryEnd['assigned'], DeliveryEnd>()
   readonly #openTopic: (name: string) => Promise<Topic>
   readonly #topics = new Map<string, Promise<Topic>>()
   #pendingCount = 0
@@ -150,7 +159,7 @@ class OpenTransaction implements Transaction {
     this.#openTopic = openTopic
   }
 
-  send<Value>(topic: string | Topic<Value>, record: RecordInput<Value>, options?: SendOptions): Promise<SentRecord> {
+  send<Value>(topic: string | Topic<Value>, record: NewRecord<Value>, options?: SendOptions): Promise<SentRecord> {
     this.#requireOpen()
     const sent = this.#send(topic, record, options)
     this.#pendingCount++
@@ -178,13 +187,14 @@ class OpenTransaction implements Transaction {
 
   async #send<Value>(
     topic: string | Topic<Value>,
-    given: RecordInput<Value>,
+    given: NewRecord<Value>,
     options?: SendOptions,
   ): Promise<SentRecord> {
-    const [name, record] =
-      typeof topic === 'string' ? [topic, given as RecordInput] : [topic.name, topic.encoded(given)]
+    const isName = typeof topic === 'string'
+    const name = isName ? topic : topic.name
+    const record = isName ? (given as NewRecord) : topic.encoded(given)
     if (!this.#topics.has(name)) this.#topics.set(name, this.#openTopic(name))
-    return (await this.#topics.get(name)!).send(record, options)
+    return (await this.#topics.get(name)!).sendBy(isName ? null : topic.partitioner, record, options)
   }
 
   #requireOpen(): void {

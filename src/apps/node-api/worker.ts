@@ -6,9 +6,11 @@
 import { Queue } from '../../base/lib/queue.ts'
 import { realClock } from '../../base/lib/real-env.ts'
 import { clearTimeout, setTimeout } from '../../base/lib/timers.ts'
-import { AcknowledgeType, DELIVER_AT_HEADER } from '../../base/model/acknowledge-type.ts'
+import { AcknowledgeType } from '../../base/model/acknowledge-type.ts'
 import { Cooling } from '../../client/cooling.ts'
-import { HandlerTimeoutError, RegistryUnavailableError } from '../../client/log/errors.ts'
+import { HandlerCall, type Thrown } from '../../client/handler-call.ts'
+import { HandlerTimeoutError, RegistryUnavailableError, UndecodableError } from '../../client/log/errors.ts'
+import type { LogRecord } from '../../client/log/records.ts'
 import { inOrder } from '../../client/partitions.ts'
 import { pause } from '../../client/routing/retries.ts'
 import type { Topics } from '../../client/routing/topic-leaders.ts'
@@ -17,26 +19,29 @@ import type { Acquired } from '../../client/share/share-session.ts'
 import { TimeSlice } from '../../client/time-slice.ts'
 import type { ConsumerContext, Driver, PartitionLag } from './consumer.ts'
 import { type DeliveryLimit, USUAL_DELIVERY_LIMIT } from './delivery-limit.ts'
+import { EarlyJobs } from './early-jobs.ts'
+import { type Backoff, backoffOf, givesUpUndecodable, growingBackoff } from './failure-options.ts'
 import { failureOf } from './failure-text.ts'
-import { type AcquiredJob, type Job, jobOf, type Verdict } from './job.ts'
+import { type AcquiredJob, DeliveredJob, type Job, recordOf } from './job.ts'
 import type { Handler, MemberSettings } from './member-options.ts'
 import type { QueueStart } from './queue-start.ts'
 import type { Reports } from './reports.ts'
 import { handleChannel, traceHandler } from './tracing.ts'
 
-/** A job that comes this much too early has not merely met two clocks. */
-const EARLY_MS = 1000
-/** With the default backoff, the five deliveries of a job span 85 s, which outlasts the failover of a database. */
-const BACKOFF_FACTOR = 4
-const BACKOFF_MS_MAX = 300_000
+const BACKOFF_MS = 1000
 const REGISTRY_RETRY_MS = 1000
+const CLOSING = 'the worker closes'
 
 export interface WorkerSettings extends MemberSettings {
   readonly prefetch: number
-  readonly backoffMs: number
+  /** The group's leaders keep delays, up to a limit that its operator has chosen. */
+  readonly keepsDelays: boolean
   readonly queueStart: QueueStart | null
   readonly deliveryLimit: DeliveryLimit
 }
+
+/** How an attempt has ended. The handler of one that is overdue may still be running. */
+type Outcome = 'returned' | 'not run' | (Thrown & { readonly isOverdue: boolean })
 
 export class Worker implements Driver, ShareTaker {
   handledCount = 0
@@ -48,17 +53,18 @@ export class Worker implements Driver, ShareTaker {
   readonly #handler: Handler<Job<unknown>>
   readonly #reading: ShareReading
   readonly #waiting = new Queue<AcquiredJob>()
-  readonly #running = new Set<AbortController>()
+  readonly #running = new Set<HandlerCall>()
   readonly #slice: TimeSlice
   readonly #cooling: Cooling
   readonly #stopping = new AbortController()
   readonly #limit: DeliveryLimit
+  readonly #backoffMsAfter: Backoff
+  readonly #early: EarlyJobs
   #isPaused = false
   /** No further handler begins, whatever that costs the waiting jobs. */
   #isHalted = false
   /** The program waits for the group's start offsets, so even a paused worker fetches. It runs no job for that. */
   #needsStart = false
-  #hasReportedEarly = false
   #onDrained: (() => void) | null = null
 
   constructor(
@@ -74,6 +80,12 @@ export class Worker implements Driver, ShareTaker {
     this.#reports = reports
     this.#handler = handler
     this.#limit = settings.deliveryLimit
+    const notify = (text: string) => reports.notify(text)
+    this.#backoffMsAfter = backoffOf(settings, growingBackoff(BACKOFF_MS), notify)
+    this.#early = new EarlyJobs(settings.keepsDelays, notify, (job) => {
+      this.#waiting.push(job)
+      this.#dispatch()
+    })
     this.#slice = new TimeSlice(context.router)
     this.#cooling = new Cooling(settings.concurrency, () => this.#dispatch())
     this.#reading = new ShareReading(context.router, settings.group, topics, this)
@@ -87,11 +99,13 @@ export class Worker implements Driver, ShareTaker {
     return this.#reading.run()
   }
 
-  /** A group without a start offset gets one with its first fetch. */
+  /**
+   * A group without a start offset gets one with its first fetch. Apache Kafka shows it only after a job is settled.
+   */
   async isReady(): Promise<boolean> {
     if (this.#topics.size === 0) return true
     if (!this.#reading.isAssigned) return false
-    const lacksStart = (await this.lag()).some(({ offset }) => offset === null)
+    const lacksStart = !this.#reading.hasFetchedFromKafka && (await this.lag()).some(({ offset }) => offset === null)
     // A paused worker that holds a job cannot fetch again.
     this.#needsStart = lacksStart && !(this.#isPaused && this.#waiting.length > 0)
     this.#reading.wake()
@@ -118,6 +132,8 @@ export class Worker implements Driver, ShareTaker {
   stop(): void {
     this.#stopping.abort()
     this.#reading.stop()
+    for (const job of this.#early.takeAll()) this.#giveBack(job)
+    for (const call of this.#running) call.stop(CLOSING, true)
     this.#dispatch()
   }
 
@@ -128,7 +144,7 @@ export class Worker implements Driver, ShareTaker {
   }
 
   abandon(reason: unknown): void {
-    for (const each of this.#running) each.abort(reason)
+    for (const call of this.#running) call.abandon(reason)
     this.#running.clear()
     this.#isHalted = true
     this.stop()
@@ -146,10 +162,12 @@ export class Worker implements Driver, ShareTaker {
   take(topic: string, partition: number, acquired: readonly Acquired[]): void {
     for (const each of acquired) {
       this.#context.budget.usedBytes += bytesOf(each)
-      this.#waiting.push({ ...each, topic, partition })
+      const job = { ...each, topic, partition }
+      if (!this.#early.holds(job)) this.#waiting.push(job)
     }
     this.#slice.begin()
-    this.#dispatch()
+    if (this.#stopping.signal.aborted) this.stop()
+    else this.#dispatch()
   }
 
   startOf(topicId: string, partition: number): number | undefined {
@@ -183,90 +201,100 @@ export class Worker implements Driver, ShareTaker {
   }
 
   async #run(acquired: AcquiredJob): Promise<void> {
-    const aborting = new AbortController()
-    const { signal } = aborting
-    const verdict: Verdict = { type: null, delayMs: 0 }
-    this.#running.add(aborting)
-    acquired.lock.onLost = () => aborting.abort()
-    try {
-      const given = jobOf(acquired, verdict)
-      const job = this.#settings.schema ? await this.#decoded(given, signal) : given
-      if (realClock.nowMs() > this.#slice.endMs) await this.#slice.next()
-      if (job !== null && !signal.aborted) await this.#handle(job, acquired, signal)
-      if (verdict.type === AcknowledgeType.Release) await this.#limit.refresh()
-      // A handler may return early when it is aborted.
-      if (job === null || signal.aborted) this.#giveBack(acquired)
-      else this.#onReturned(acquired, verdict)
-    } catch (error) {
-      if (signal.aborted) this.#giveBack(acquired)
-      else await this.#onThrown(acquired, verdict, error)
-    }
-    this.#running.delete(aborting)
+    const call = new HandlerCall(this.#context.router.notify)
+    this.#running.add(call)
+    acquired.lock.onLost = () => call.abandon(undefined)
+    if (this.#stopping.signal.aborted) call.stop(CLOSING, true)
+
+    const outcome = await this.#attempt(acquired, call).catch((error): Outcome => ({ error, isOverdue: false }))
+    const isObeying = outcome === 'returned' || (outcome !== 'not run' && call.isObeying(outcome.error))
+    const isDecided = call.released !== null || call.rejected !== null
+    const hasHung = typeof outcome === 'object' && outcome.isOverdue
+    // A handler may return early when it is aborted or told to stop.
+    if (outcome === 'not run' || (call.isAbandoned && !hasHung)) this.#giveBack(acquired)
+    else if (call.isInterrupted && isObeying && !isDecided && !hasHung) this.#giveBack(acquired)
+    else await this.#onEnded(acquired, call, outcome === 'returned' ? null : outcome)
+    this.#running.delete(call)
     this.#dispatch()
   }
 
+  /** Rejects with the handler's error, or with that of a value that cannot be decoded. */
+  async #attempt(acquired: AcquiredJob, call: HandlerCall): Promise<Outcome> {
+    const record = recordOf(acquired)
+    const decoded = this.#settings.decode === null ? record : await this.#decoded(acquired, record, call)
+    if (realClock.nowMs() > this.#slice.endMs) await this.#slice.next()
+    if (decoded === null || call.isAbandoned) return 'not run'
+    return this.#handle(new DeliveredJob(acquired, record, decoded.value, call), call)
+  }
+
   /** Waits for the registry while the job stays locked. Resolves to null if the worker stops first. */
-  async #decoded(job: Job, signal: AbortSignal): Promise<Job<unknown> | null> {
+  async #decoded({ topic, partition }: AcquiredJob, record: LogRecord, call: HandlerCall) {
     const stopped = this.#stopping.signal
     do {
       try {
-        return { ...job, value: await this.#context.schemas.decode(job.topic, job) }
+        return { value: await this.#settings.decode!(topic, record) }
       } catch (error) {
         if (!(error instanceof RegistryUnavailableError)) throw error
-        await this.#report(error, job)
+        await this.#report(error, { topic, partition, offset: record.offset })
       }
-      await pause(REGISTRY_RETRY_MS, signal)
-    } while (!signal.aborted && !stopped.aborted)
+      await pause(REGISTRY_RETRY_MS, stopped)
+    } while (!call.isAbandoned && !stopped.aborted)
     return null
   }
 
-  async #handle(job: Job<unknown>, acquired: AcquiredJob, signal: AbortSignal): Promise<void> {
+  /** Code that hangs cannot be ended. So this resolves at its time limit, and ignores its end. */
+  #handle(job: Job<unknown>, call: HandlerCall): Promise<Outcome> {
     const { group, handlerTimeoutMs } = this.#settings
-    this.#noteIfEarly(job)
-    const timer = setTimeout(() => this.#timeOut(acquired), handlerTimeoutMs).unref()
-    try {
-      const run = () => this.#handler(job, signal)
-      await (handleChannel.hasSubscribers ? traceHandler(group, [job], run) : run())
-    } finally {
-      clearTimeout(timer)
-    }
-  }
+    let timer: NodeJS.Timeout | undefined
+    return new Promise<Outcome>((resolve, reject) => {
+      const watch = () => {
+        const leftMs = call.renewedMs + handlerTimeoutMs - realClock.nowMs()
+        if (leftMs > 0) {
+          timer = setTimeout(watch, Math.ceil(Math.min(leftMs, handlerTimeoutMs))).unref()
+          return
+        }
+        const where = `${job.topic}-${job.partition}: the handler of offset ${job.offset}`
+        const error = new HandlerTimeoutError(`${where} has run for over ${handlerTimeoutMs} ms`)
+        resolve({ error, isOverdue: !call.isAbandoned })
+        call.abandon(error)
+      }
+      call.begin(job.offset, realClock.nowMs())
+      timer = setTimeout(watch, handlerTimeoutMs).unref()
 
-  #onReturned(acquired: AcquiredJob, verdict: Verdict): void {
-    this.handledCount++
-    this.#cooling.failureStreak = 0
-    this.#settle(acquired, verdict.type ?? AcknowledgeType.Accept, verdict.delayMs, undefined)
+      const run = () => this.#handler(job, call.signal)
+      const running = handleChannel.hasSubscribers ? traceHandler(this.#context, group, [job], false, run) : run()
+      Promise.resolve(running).then(() => resolve('returned'), reject)
+    }).finally(() => {
+      call.end()
+      clearTimeout(timer)
+    })
   }
 
   /** A handler that has released or rejected its job before it threw has the last word. */
-  async #onThrown(acquired: AcquiredJob, verdict: Verdict, error: unknown): Promise<void> {
+  async #onEnded(acquired: AcquiredJob, call: HandlerCall, thrown: Thrown | null): Promise<void> {
     const { topic, partition, record } = acquired
-    this.#cooling.onFailure()
-    await this.#report(error, { topic, partition, offset: record.offset })
-    await this.#limit.refresh()
-    const { backoffMs } = this.#settings
-    const waitMs = Math.min(
-      backoffMs * BACKOFF_FACTOR ** (record.deliveryCount - 1),
-      Math.max(backoffMs, BACKOFF_MS_MAX),
-    )
-    this.#settle(
-      acquired,
-      verdict.type ?? AcknowledgeType.Release,
-      verdict.type === null ? waitMs : verdict.delayMs,
-      error,
-    )
-  }
+    const { offset, deliveryCount } = record
+    const rejection = call.rejected?.get(offset)
+    const error = rejection?.cause ?? thrown?.error
+    if (thrown === null) {
+      this.handledCount++
+      this.#cooling.failureStreak = 0
+    } else {
+      await this.#report(thrown.error, { topic, partition, offset })
+    }
+    if (rejection !== undefined) return this.#settle(acquired, AcknowledgeType.Reject, 0, error)
+    if (thrown === null && call.released === null) return this.#settle(acquired, AcknowledgeType.Accept, 0, undefined)
 
-  /** The job of a handler that hangs counts as tried, or it would end one worker after another. */
-  #timeOut(acquired: AcquiredJob): void {
-    const { topic, partition, record } = acquired
-    const { handlerTimeoutMs } = this.#settings
-    const error = new HandlerTimeoutError(
-      `${topic}-${partition}: the handler of offset ${record.offset} has run for over ${handlerTimeoutMs} ms`,
-    )
-    this.#settle(acquired, AcknowledgeType.Release, 0, error)
-    this.fail(error)
-    this.abandon(error)
+    await this.#limit.refresh()
+    const isUndecodable = error instanceof UndecodableError
+    const { maxAttempts = Number.POSITIVE_INFINITY } = this.#settings
+    if (deliveryCount >= maxAttempts || (isUndecodable && givesUpUndecodable(this.#settings)))
+      return this.#settle(acquired, AcknowledgeType.Reject, 0, error, true)
+
+    // A job that is given up, or that never reaches its handler, is no sign of an outage behind the handler.
+    if (thrown !== null && !isUndecodable && !this.#limit.isReachedBy(deliveryCount)) this.#cooling.onFailure()
+    const delayMs = call.released?.delayMs ?? this.#backoffMsAfter(deliveryCount, error)
+    this.#settle(acquired, AcknowledgeType.Release, delayMs, error)
   }
 
   async #report(
@@ -287,7 +315,8 @@ export class Worker implements Driver, ShareTaker {
     this.#settle(acquired, AcknowledgeType.Release, 0, undefined)
   }
 
-  #settle(acquired: AcquiredJob, type: number, delayMs: number, error: unknown): void {
+  /** `isExhausted` marks a rejection that the worker has decided on, and not the handler. */
+  #settle(acquired: AcquiredJob, type: number, delayMs: number, error: unknown, isExhausted = false): void {
     const { topic, partition, record, lock } = acquired
     this.#context.budget.usedBytes -= bytesOf(acquired)
     lock.onLost = null
@@ -302,18 +331,12 @@ export class Worker implements Driver, ShareTaker {
     }
     if (!isLast && type !== AcknowledgeType.Reject) return
 
-    const unless = this.#limit.isKnown ? '' : `, unless the group allows more than ${USUAL_DELIVERY_LIMIT}`
-    const fate = isLast ? `and is dropped if the group has no dead-letter topic${unless}` : null
+    const { deadLetterTopic } = this.#settings
+    const unless =
+      isExhausted || this.#limit.isKnown ? '' : `, unless the group allows more than ${USUAL_DELIVERY_LIMIT}`
+    const destiny = deadLetterTopic ? `goes to ${deadLetterTopic}` : 'is dropped if the group has no dead-letter topic'
+    const fate = isLast || isExhausted ? `and ${destiny}${unless}` : null
     this.#reports.onGivenUp({ topic, partition, offset: record.offset, attempts: record.deliveryCount, error }, fate)
-  }
-
-  #noteIfEarly({ headers }: Job<unknown>): void {
-    const dueMs = Number(`${headers.find(({ key }) => key === DELIVER_AT_HEADER)?.value}`)
-    if (this.#hasReportedEarly || !(dueMs > realClock.wallMs() + EARLY_MS)) return
-    this.#hasReportedEarly = true
-    this.#reports.notify(
-      "a delayed job has come early: a delay needs millrace brokers, and ends at the group's millrace.share.delay.max.ms",
-    )
   }
 }
 

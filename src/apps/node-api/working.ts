@@ -1,7 +1,7 @@
 // `work`: its options, and what has to be settled before its worker joins the share group.
 
+import { DEAD_LETTERS_COPY, DEAD_LETTERS_TOPIC } from '../../base/config/groups/dead-letter-topics.ts'
 import { checkWholeNumber } from '../../base/config/options.ts'
-import { TIMER_MS_MAX } from '../../base/lib/timers.ts'
 import { SHARE_OFFSET_RESET } from '../../base/model/protocol-values.ts'
 import { RefusedError } from '../../client/client.ts'
 import { isTransient } from '../../client/routing/retries.ts'
@@ -10,7 +10,7 @@ import { Consumer, type ConsumerContext } from './consumer.ts'
 import { DeliveryLimit } from './delivery-limit.ts'
 import type { Job } from './job.ts'
 import { type Handler, type MemberOptions, memberSettings } from './member-options.ts'
-import { namedValues, type Opening } from './opening.ts'
+import { type GivenConfigs, namedValues, type Opening } from './opening.ts'
 import { QueueStart } from './queue-start.ts'
 import type { Reports } from './reports.ts'
 import { Worker } from './worker.ts'
@@ -18,27 +18,26 @@ import { Worker } from './worker.ts'
 /** The options of `work`. */
 export interface WorkOptions extends MemberOptions {
   /** Jobs that are acquired before a handler is free; 0 by default. Short jobs go much faster with some hundreds. */
-  readonly prefetch?: number
-  /**
-   * A job whose handler has thrown waits this long, and four times as long after each further failure. The default is a
-   * second.
-   */
-  readonly backoffMs?: number
+  readonly prefetch?: number | undefined
   /** Group configs that are set before the worker joins, such as `share.auto.offset.reset`. */
-  readonly config?: Readonly<Record<string, string | number | boolean>>
+  readonly config?: Readonly<Record<string, string | number | boolean>> | undefined
 }
 
-const WORK_OPTIONS = { prefetch: null, backoffMs: null, config: ['object'] } as const
+const WORK_OPTIONS = { prefetch: null, config: ['object'] } as const
 const DELIVERY_LIMIT = 'share.delivery.count.limit'
+const DELAY_MS_MAX = 'millrace.share.delay.max.ms'
+/** No group takes a lower limit. A worker rejects its job itself at a lower `maxAttempts`. */
+const DELIVERY_LIMIT_MIN = 2
 
 /** @internal */
-export function work<Value>(context: ConsumerContext, options: WorkOptions, handler: Handler<Job<Value>>): Consumer {
+export function work(context: ConsumerContext, options: WorkOptions, handler: Handler<never>): Consumer {
   const settings = memberSettings('work', context.schemas, options, WORK_OPTIONS, handler)
-  const { prefetch = 0, backoffMs = 1000, config } = options
+  const { prefetch = 0 } = options
   checkWholeNumber('prefetch', prefetch, 0, 10_000)
-  checkWholeNumber('backoffMs', backoffMs, 0, TIMER_MS_MAX)
-  const { group } = settings
+  const config = groupConfigsOf(options)
+  const { group, deadLetterTopic } = settings
   const queueStart = new QueueStart(context, settings)
+  const readConfigs = (opening: Opening) => opening.groupConfigs(group).catch((error) => void refusalOf(error))
 
   async function beginWithCall(reset: string | null | undefined, topics: Topics, opening: Opening, reports: Reports) {
     if (reset !== 'latest' && reset !== undefined) return null
@@ -54,19 +53,44 @@ export function work<Value>(context: ConsumerContext, options: WorkOptions, hand
   return new Consumer(context, settings, {
     isShared: true,
     afterStart: () => queueStart.endWatch(),
+    async deadLetterTopicOf(opening) {
+      const named = config[DEAD_LETTERS_TOPIC]
+      // Only a pattern could take the topic by mistake.
+      if (named !== undefined || settings.topics.every((each) => typeof each === 'string')) return named?.toString()
+      return (await readConfigs(opening))?.get(DEAD_LETTERS_TOPIC) ?? undefined
+    },
     async start(topics, opening, reports) {
-      if (config !== undefined) await opening.configureGroup(group, config, [...topics.values()])
-      const readConfigs = () => opening.groupConfigs(group).catch((error) => void refusalOf(error))
-      const configs = await readConfigs()
+      if (deadLetterTopic !== undefined) await opening.prepareShareLetters(deadLetterTopic)
+      if (Object.keys(config).length > 0) await opening.configureGroup(group, config, [...topics.values()])
+      const configs = await readConfigs(opening)
       // The broker that has responded may not have the worker's own configs yet, and `latest` would then skip the
       // backlog.
-      for (const { name, value } of namedValues(config ?? {})) configs?.set(name, value)
+      for (const { name, value } of namedValues(config)) configs?.set(name, value)
       const start = await beginWithCall(configs?.get(SHARE_OFFSET_RESET), topics, opening, reports)
-      const deliveryLimit = new DeliveryLimit(limitIn(configs), async () => limitIn(await readConfigs()))
-      const all = { ...settings, prefetch, backoffMs, deliveryLimit, queueStart: start }
+      const deliveryLimit = new DeliveryLimit(limitIn(configs), async () => limitIn(await readConfigs(opening)))
+      const keepsDelays = Number(configs?.get(DELAY_MS_MAX)) > 0
+      const all = { ...settings, prefetch, keepsDelays, deliveryLimit, queueStart: start }
       return new Worker(context, all, topics, reports, handler as Handler<Job<unknown>>)
     },
   })
+}
+
+/**
+ * The brokers count a job's deliveries and write its dead letter, so that both also happen when its worker is killed.
+ * So the options for failures become configs of the group.
+ */
+function groupConfigsOf({ config = {}, maxAttempts, deadLetterTopic }: WorkOptions): GivenConfigs {
+  if (maxAttempts === Number.POSITIVE_INFINITY)
+    throw new RangeError("maxAttempts is Infinity, but a share group limits a job's deliveries")
+  const implied = {
+    ...(maxAttempts !== undefined && { [DELIVERY_LIMIT]: Math.max(maxAttempts, DELIVERY_LIMIT_MIN) }),
+    ...(deadLetterTopic !== undefined && { [DEAD_LETTERS_TOPIC]: deadLetterTopic, [DEAD_LETTERS_COPY]: true }),
+  }
+  for (const { name, value } of namedValues(implied)) {
+    if (name in config && `${config[name]}` !== value)
+      throw new TypeError(`config has ${name}=${config[name]}, but maxAttempts and deadLetterTopic need ${value}`)
+  }
+  return { ...config, ...implied }
 }
 
 function limitIn(configs: ReadonlyMap<string, string | null> | undefined): number | null {

@@ -16,6 +16,10 @@ export class Queue<Item> {
     this.#items.push(item)
   }
 
+  *[Symbol.iterator](): Generator<Item> {
+    for (let index = this.#first; index < this.#items.length; index++) yield this.#items[index]!
+  }
+
   peek(): Item | undefined {
     return this.#items[this.#first]
   }

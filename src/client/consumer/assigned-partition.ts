@@ -4,7 +4,8 @@
 // A partition goes through these states, and never back:
 // 1. It waits for its origin, such as the group's committed offset. `position` is null.
 // 2. It is fetched and handled.
-// 3. It is *stopping*: nothing more is fetched, and no handler begins.
+// 3. It is *stopping*: nothing more is fetched, and no handler begins. It is also *leaving* if that is for a rebalance
+//    or a close.
 // 4. It is *drained*: its handlers have ended too, so its offset can be committed for the last time.
 // 5. It is *lost*: the result of a handler no longer counts. Every released partition ends here, and one whose member
 //    is fenced comes here at once.
@@ -14,6 +15,7 @@
 
 import { setMaxListeners } from 'node:events'
 import { NO_OFFSET } from '../../base/model/ids.ts'
+import type { FinishedRange } from '../commit-metadata.ts'
 import { nameOf, type TopicPartition } from '../partitions.ts'
 import type { TopicLeaders } from '../routing/topic-leaders.ts'
 import type { PartitionPosition } from './partition-position.ts'
@@ -36,6 +38,10 @@ export class AssignedPartition<Decoded extends DecodedRecord> implements TopicPa
 
   /** This is the group's committed offset, as this member has last read or written it. */
   committedOffset = NO_OFFSET
+  /** This is what `work.finishedCount` was at the member's last commit. */
+  committedCount = 0
+  /** A transaction of the program has last committed this offset. */
+  transactionOffset = NO_OFFSET
   /** This is the offset that the program has stored with its results, or null if it relies on the group's offsets. */
   stored: number | null = null
   /**
@@ -46,7 +52,10 @@ export class AssignedPartition<Decoded extends DecodedRecord> implements TopicPa
   /** This becomes true when a transaction of the program first takes on one of the partition's offsets. */
   isTransactional = false
 
+  /** The program has asked for a seek whose offset is not known yet. Until then, progress means nothing. */
+  isSeeking = false
   isStopping = false
+  isLeaving = false
   isLost = false
   /** A paused partition is neither fetched nor handled, but keeps the records that it has. */
   isPaused = false
@@ -57,7 +66,7 @@ export class AssignedPartition<Decoded extends DecodedRecord> implements TopicPa
   isolateUntilOffset = 0
   /** This is true while the partition is in `Reading`'s queue of partitions that may have a task to run. */
   isQueued = false
-  /** This counts the running tasks, and the records that are just being given up. */
+  /** This counts the running tasks, those whose dead letters are being written, and transactions that commit. */
   runningCount = 0
   /** The fetcher has added this much to the memory budget for the partition. */
   chargedBytes = 0
@@ -93,6 +102,7 @@ export class AssignedPartition<Decoded extends DecodedRecord> implements TopicPa
    * passed on purpose. It is null while there is no such offset yet.
    */
   get resumePoint(): OffsetAndEpoch | null {
+    if (this.isSeeking) return null
     if (this.resumeOverride !== null) return this.resumeOverride
     if (this.position === null) return null
 
@@ -108,12 +118,20 @@ export class AssignedPartition<Decoded extends DecodedRecord> implements TopicPa
     if (isLeftToTransactions) return null
 
     const { resumePoint } = this
-    return resumePoint?.offset === this.committedOffset ? null : resumePoint
+    const isCommitted = resumePoint?.offset === this.committedOffset && this.work.finishedCount === this.committedCount
+    return isCommitted ? null : resumePoint
+  }
+
+  /** These records after the resume point are finished too. After a seek they are to be handled again. */
+  get finishedAhead(): FinishedRange[] {
+    const { resumePoint } = this
+    return resumePoint === null || this.resumeOverride !== null ? [] : this.work.finishedAhead(resumePoint.offset)
   }
 
   lose(reason?: unknown): void {
     this.isLost = true
     this.isStopping = true
+    this.isLeaving = true
     this.#lossController.abort(reason)
   }
 }

@@ -66,6 +66,7 @@ export class ClassicMember implements Member {
   isJoining = false
   readonly #options: MembershipOptions
   readonly #coordinator: CoordinatorConnection
+  readonly #sessionTimeoutMs: number
   /** The member has subscribed to these topics in its last JoinGroup request. */
   #joinedTopics: readonly string[] = []
   /** This is null unless the member is the group's leader. */
@@ -74,6 +75,7 @@ export class ClassicMember implements Member {
   constructor(options: MembershipOptions) {
     this.#options = options
     this.#coordinator = options.coordinator
+    this.#sessionTimeoutMs = options.sessionTimeoutMs ?? SESSION_TIMEOUT_MS
   }
 
   /** SyncGroup delivers the whole assignment at once, so any assignment is complete. */
@@ -91,7 +93,7 @@ export class ClassicMember implements Member {
 
     // The caller releases the partitions of a fenced member at once, so such a member need not wait to join either.
     const canJoinNow = this.assignment === null && (owned.length === 0 || !isMember)
-    this.heartbeatIntervalMs = canJoinNow ? 0 : HEARTBEAT_INTERVAL_MS
+    this.heartbeatIntervalMs = canJoinNow ? 0 : Math.min(HEARTBEAT_INTERVAL_MS, this.#sessionTimeoutMs / 3)
     return isMember
   }
 
@@ -167,7 +169,7 @@ export class ClassicMember implements Member {
     this.#joinedTopics = [...this.#options.topics.keys()]
     const joined = await coordinator.request(joinGroup, {
       ...this.#identity,
-      sessionTimeoutMs: SESSION_TIMEOUT_MS,
+      sessionTimeoutMs: this.#sessionTimeoutMs,
       rebalanceTimeoutMs: this.#options.rebalanceTimeoutMs,
       protocolType: PROTOCOL_TYPE,
       protocols: ASSIGNOR_NAMES.map((name) => ({ name, metadata: encodeSubscription(this.#joinedTopics) })),

@@ -40,16 +40,22 @@ import type { PartitionPosition } from './partition-position.ts'
 import type { DecodedRecord } from './partition-work.ts'
 import { boundsOf, ISOLATION_LEVELS, type ReadRange } from './positions.ts'
 
-/** A leader waits at most this long for records. It equals the default of Kafka's `fetch.max.wait.ms`. */
-const FETCH_WAIT_MS_MAX = 500
-/** A partition gets this much of a response. It equals the default of Kafka's `max.partition.fetch.bytes`. */
-const PARTITION_BYTES_MAX = MIB
+/** This says what a Fetch request asks for. */
+export interface FetchSizes {
+  /** A leader waits for this many bytes, up to `maxWaitMs`. */
+  readonly minBytes: number
+  readonly maxWaitMs: number
+  readonly maxBytes: number
+  readonly partitionMaxBytes: number
+}
+
 /**
- * A request asks for a size between these two. The lower limit keeps a request worth its round trip when the budget is
- * nearly used up. The upper one limits what is allocated and checked in one go. Both were chosen, not measured.
+ * These equal the defaults of Kafka's consumer, except `maxBytes`. That limits what is allocated and checked in one go,
+ * and was chosen, not measured.
  */
+export const FETCH_SIZES: FetchSizes = { minBytes: 1, maxWaitMs: 500, maxBytes: 4 * MIB, partitionMaxBytes: MIB }
+/** This keeps a request worth its round trip when the budget is nearly used up. It was chosen, not measured. */
 const RESPONSE_BYTES_MIN = 64 * KIB
-const RESPONSE_BYTES_MAX = 4 * MIB
 /**
  * One request reserves this share of the free budget, which leaves room for the requests to other leaders. The value
  * was chosen, not measured.
@@ -80,6 +86,7 @@ export interface FetcherOptions<Decoded extends DecodedRecord> {
   readonly router: Router
   readonly range: ReadRange
   readonly budget: FetchBudget
+  readonly sizes: FetchSizes
   /** If a partition has had retriable errors for this long, the fetcher fails. */
   readonly outageMs: number
   /** This is called after each round, with the partitions that may have new records. */
@@ -172,12 +179,13 @@ export class Fetcher<Decoded extends DecodedRecord> {
    * metadata refresh, and a request is abandoned once the metadata names another leader.
    */
   checkRequestsInFlight(nowMs: number): void {
+    const overdueMs = OVERDUE_MS + Math.max(0, this.#options.sizes.maxWaitMs - FETCH_SIZES.maxWaitMs)
     for (const state of this.#statesByName.values()) {
       const { assigned, inFlightBrokerId, lastRequestMs } = state
       if (inFlightBrokerId === null) continue
 
       if (inFlightBrokerId !== leaderOf(state)) this.#disconnect(inFlightBrokerId, 'it is no longer the leader')
-      else if (nowMs - lastRequestMs > OVERDUE_MS) assigned.leaders.refreshSoon()
+      else if (nowMs - lastRequestMs > overdueMs) assigned.leaders.refreshSoon()
     }
   }
 
@@ -208,7 +216,7 @@ export class Fetcher<Decoded extends DecodedRecord> {
     if (assigned.isPaused && !position.needsBounds) return false
 
     const shareBytes = (this.#options.budget.bytesMax * PREFETCH_SHARE_OF_BUDGET) / this.#statesByName.size
-    return assigned.work.heldBytes < Math.min(PARTITION_BYTES_MAX, shareBytes)
+    return assigned.work.heldBytes < Math.min(this.#options.sizes.partitionMaxBytes, shareBytes)
   }
 
   /** Backs the partitions off after a retriable error. Any other error is thrown, and ends the consumer. */
@@ -219,7 +227,7 @@ export class Fetcher<Decoded extends DecodedRecord> {
   ): Promise<void> {
     const { leaderId } = lane
     const nowMs = realClock.nowMs()
-    const maxWaitMs = fetchWaitMsOf(resting, nowMs)
+    const maxWaitMs = fetchWaitMsOf(resting, nowMs, this.#options.sizes.maxWaitMs)
 
     // A round either locates or fetches. Located partitions are left to the next round, which follows at once.
     const unlocated = due.filter(({ position }) => position.needsBounds)
@@ -286,11 +294,11 @@ export class Fetcher<Decoded extends DecodedRecord> {
     states: readonly FetchState<Decoded>[],
     maxWaitMs: number,
   ): Promise<void> {
-    const { budget, range } = this.#options
+    const { budget, range, sizes } = this.#options
     const shareBytes = Math.floor((budget.bytesMax - budget.usedBytes) * REQUEST_SHARE_OF_FREE_BUDGET)
-    const maxBytes = Math.max(RESPONSE_BYTES_MIN, Math.min(shareBytes, RESPONSE_BYTES_MAX))
-    const limits = { maxWaitMs, maxBytes, isolationLevel: ISOLATION_LEVELS[range.isolation] }
-    const wanted = states.map(wantedOf)
+    const maxBytes = Math.min(Math.max(RESPONSE_BYTES_MIN, shareBytes), sizes.maxBytes)
+    const limits = { maxWaitMs, minBytes: sizes.minBytes, maxBytes, isolationLevel: ISOLATION_LEVELS[range.isolation] }
+    const wanted = states.map((state) => wantedOf(state, sizes.partitionMaxBytes))
 
     // The size of the response is reserved while the request is in flight.
     budget.usedBytes += maxBytes
@@ -404,7 +412,7 @@ export class Fetcher<Decoded extends DecodedRecord> {
   #onUnreadable(state: FetchState<Decoded>, cause: unknown): void {
     const { assigned, position } = state
     if (assigned.work.heldBytes === 0) throw unreadable(assigned.name, position.locatedOffset, cause)
-    state.retryAtMs = realClock.nowMs() + FETCH_WAIT_MS_MAX
+    state.retryAtMs = realClock.nowMs() + FETCH_SIZES.maxWaitMs
   }
 
   /** Delays the partition and refreshes its metadata. Throws if the error is not retriable, or has lasted too long. */
@@ -446,8 +454,12 @@ export class Fetcher<Decoded extends DecodedRecord> {
  * broker for as long as one partition is paused or stuck. So the wait grows with the time that a partition has rested:
  * the longer that is, the less likely it is to want records soon. The factor of one half was chosen, not measured.
  */
-function fetchWaitMsOf<Decoded extends DecodedRecord>(resting: readonly FetchState<Decoded>[], nowMs: number): number {
-  let waitMs = FETCH_WAIT_MS_MAX
+function fetchWaitMsOf<Decoded extends DecodedRecord>(
+  resting: readonly FetchState<Decoded>[],
+  nowMs: number,
+  maxWaitMs: number,
+): number {
+  let waitMs = maxWaitMs
   for (const { lastRequestMs } of resting) {
     const restedMs = nowMs - lastRequestMs
     waitMs = Math.min(waitMs, restedMs / 2)
@@ -459,7 +471,10 @@ function isFetchable<Decoded extends DecodedRecord>(state: FetchState<Decoded>):
   return state.inFlightBrokerId === null && !state.assigned.isStopping && !state.position.isDone
 }
 
-function wantedOf<Decoded extends DecodedRecord>(state: FetchState<Decoded>): Wanted<FetchState<Decoded>> {
+function wantedOf<Decoded extends DecodedRecord>(
+  state: FetchState<Decoded>,
+  maxBytes: number,
+): Wanted<FetchState<Decoded>> {
   const { topic, topicId, partition, leaders } = state.assigned
   return {
     source: state,
@@ -469,7 +484,7 @@ function wantedOf<Decoded extends DecodedRecord>(state: FetchState<Decoded>): Wa
     leaderEpoch: leaders.leadershipOf(partition).leaderEpoch,
     offset: state.position.locatedOffset,
     lastEpoch: state.position.lastEpoch,
-    maxBytes: PARTITION_BYTES_MAX,
+    maxBytes,
   }
 }
 

@@ -6,7 +6,7 @@
 // 1. It drops the partitions of deleted topics.
 // 2. It commits, and releases the partitions that are drained: they are stopping, and their handlers have ended.
 // 3. It sends a heartbeat, stops the partitions that are no longer assigned, and adds the new ones.
-// 4. It fetches the committed offsets of the new partitions, and begins them.
+// 4. It fetches the committed offsets of the new partitions, and begins them, unless a hook of the program runs.
 //
 // A partition that is released while it is still assigned is added again at once. That is a *restart*, which seeks and
 // some failures of handlers bring about by setting `isStopping`.
@@ -20,6 +20,7 @@
 import { realClock } from '../../base/lib/real-env.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { type Client, hasCode, throwIfError } from '../client.ts'
+import { type FinishedRange, metadataOfNotes, notesOfMetadata } from '../commit-metadata.ts'
 import { ConnectionError } from '../connection.ts'
 import { stableOffsetsOf } from '../offset-requests.ts'
 import { nameOf } from '../partitions.ts'
@@ -30,12 +31,14 @@ import type { AssignedPartition } from './assigned-partition.ts'
 import { AssignmentEvents, type AssignmentListener } from './assignment-events.ts'
 import { ClassicMember } from './classic-member.ts'
 import { ConsumerMember } from './consumer-member.ts'
+import { FIXED_BACKOFF_MS } from './handler-failures.ts'
 import type { Member, MemberPartition } from './member.ts'
 import { commitAsMember, type OffsetToCommit } from './member-commits.ts'
 import { PartitionOrigins } from './partition-origins.ts'
 import type { DecodedRecord } from './partition-work.ts'
 import type { OffsetSpec } from './positions.ts'
 import type { Reading } from './reading.ts'
+import { type Hooks, RebalanceHooks } from './rebalance-hooks.ts'
 import { PendingSeeks } from './seeks.ts'
 
 /**
@@ -65,6 +68,11 @@ export interface GroupReadingOptions<Decoded extends DecodedRecord> {
   /** By default the member tries the consumer protocol, and falls back if the broker or the group refuses that. */
   readonly protocol?: 'consumer' | 'classic' | undefined
   readonly rebalanceTimeoutMs: number
+  /** Only a member of the classic protocol chooses its own. */
+  readonly sessionTimeoutMs?: number | undefined
+  /** The commits name this topic, so that tools find the group's dead letters. */
+  readonly deadLetterTopic?: string | undefined
+  readonly hooks?: Hooks
   /** If this is set, partitions begin at the program's stored offsets. The group's offsets then only show the lag. */
   readonly load?: OffsetLoader<Decoded> | undefined
   /** It hears of revoked partitions after their last commit, and of assigned ones before their first handler. */
@@ -75,6 +83,7 @@ export interface GroupReadingOptions<Decoded extends DecodedRecord> {
 
 interface PartitionCommit<Decoded extends DecodedRecord> extends OffsetToCommit {
   readonly assigned: AssignedPartition<Decoded>
+  readonly finishedCount: number
 }
 
 export class GroupReading<Decoded extends DecodedRecord> {
@@ -90,6 +99,11 @@ export class GroupReading<Decoded extends DecodedRecord> {
   readonly #seeks: PendingSeeks<Decoded>
   readonly #origins: PartitionOrigins<Decoded>
   readonly #events: AssignmentEvents
+  readonly #hooks: RebalanceHooks<Decoded>
+  /** The stored offsets of these partitions are being loaded, or have been. */
+  readonly #loading = new WeakSet<AssignedPartition<Decoded>>()
+  /** This becomes false if the coordinator finds the metadata of a commit too large. */
+  #mayCommitNotes = true
   #lastCommit: Promise<unknown> = Promise.resolve()
   /** Setting one of these two times to 0 makes the next step commit, or send a heartbeat. */
   #nextCommitMs = 0
@@ -102,6 +116,7 @@ export class GroupReading<Decoded extends DecodedRecord> {
     this.#seeks = new PendingSeeks(reading.options.isolation)
     this.#origins = new PartitionOrigins(topics)
     this.#events = new AssignmentEvents({ onChange, beforeRevoked: (name) => this.#dropSeek(name) })
+    this.#hooks = new RebalanceHooks(reading, options.hooks ?? { onHookError() {} })
 
     this.groupId = groupId
     this.instanceId = options.instanceId ?? null
@@ -121,7 +136,7 @@ export class GroupReading<Decoded extends DecodedRecord> {
       if (this.member.isJoining) this.coordinator.abandon()
     })
 
-    while (!reading.isOver) {
+    while (!this.#isOver(closeDeadline)) {
       try {
         await this.#stepOrBackOff(failures)
       } catch (error) {
@@ -133,13 +148,20 @@ export class GroupReading<Decoded extends DecodedRecord> {
       // A reading without partitions counts as done, which means nothing while the member waits for an assignment.
       const hasReachedEnd = this.member.assignment !== null && reading.isDone
       if (hasReachedEnd && !reading.stopped.aborted && !(await this.#expectsMore())) reading.stop()
-      if (!reading.isOver) await reading.alarm.wait(this.#msUntilNextStep())
+      if (!this.#isOver(closeDeadline)) await reading.alarm.wait(this.#msUntilNextStep())
     }
 
     await this.#commitAndLeave(closeDeadline).catch(reading.fail)
     this.coordinator.abandon()
     this.#events.announce([])
     reading.end()
+  }
+
+  /** The hook for the last partitions runs within the loop, because it may outlast a session. */
+  #isOver(closeDeadline: AbortSignal): boolean {
+    if (!this.#reading.isOver) return false
+    this.#hooks.update()
+    return !this.#hooks.isBusy || closeDeadline.aborted
   }
 
   /** After a transient error the next step asks again. */
@@ -180,12 +202,23 @@ export class GroupReading<Decoded extends DecodedRecord> {
    * own it. `seeks.ts` explains the stages that follow.
    */
   seek(name: string, target: OffsetSpec): boolean {
-    const partition = this.#reading.partitions.get(name)
+    const reading = this.#reading
+    const partition = reading.partitions.get(name)
     if (partition === undefined) return false
 
-    this.#seeks.request(partition, target)
-    this.#reading.alarm.ring()
+    const offset = typeof target === 'object' && 'offset' in target ? target.offset : null
+    const isRepeat =
+      reading.options.order === 'key' && reading.attemptsOf(partition).some(({ call }) => call.firstOffset === offset)
+    this.#seeks.request(partition, isRepeat ? this.#seeks.targetToRepeat(partition) : target)
+    if (partition.isSeeking) reading.stopPartition(partition, `${name} seeks`, false)
+    reading.alarm.ring()
     return true
+  }
+
+  /** Returns the metadata for a commit of `offset`. A transaction passes no ranges. */
+  metadataAt(offset: number, finished: readonly FinishedRange[] = []): string {
+    const deadLetterTopic = this.#options.deadLetterTopic ?? null
+    return this.#mayCommitNotes ? metadataOfNotes(offset, { deadLetterTopic, finished }) : ''
   }
 
   /** Returns an error that gives `reason` if finished records are not committed, and otherwise null. */
@@ -219,10 +252,11 @@ export class GroupReading<Decoded extends DecodedRecord> {
     return [...this.#reading.partitions.values()]
   }
 
-  /** These partitions cannot begin until the group's committed offset is fetched. */
+  /** These partitions need only their committed or stored offset to begin, and nobody is getting that. */
   get #partitionsAwaitingOffset(): AssignedPartition<Decoded>[] {
-    if (this.#options.load !== undefined) return []
-    return this.#ownedPartitions.filter(({ position, isStopping }) => position === null && !isStopping)
+    if (this.#hooks.isBusy) return []
+    const isWaiting = (each: AssignedPartition<Decoded>) => each.position === null && !each.isStopping
+    return this.#ownedPartitions.filter((each) => isWaiting(each) && !this.#loading.has(each))
   }
 
   /** Returns whether every assigned partition knows its offset, and no seek is about to change one. */
@@ -258,7 +292,11 @@ export class GroupReading<Decoded extends DecodedRecord> {
       // Commits that keep failing must not cost the member its session.
       if (realClock.nowMs() >= this.#nextHeartbeatMs) await this.#heartbeat()
     }
-    await this.#beginAtCommittedOffsets()
+
+    const { load } = this.#options
+    if (load === undefined) return this.#beginAtCommittedOffsets()
+    // The loads are not awaited, so that the program's database cannot delay a heartbeat.
+    for (const partition of this.#partitionsAwaitingOffset) this.#beginAtStoredOffset(partition, load)
   }
 
   /**
@@ -285,7 +323,9 @@ export class GroupReading<Decoded extends DecodedRecord> {
   /** Commits if the interval has passed or a partition is drained, and then releases the drained partitions. */
   async #commitAndRelease(): Promise<void> {
     // A reading that has stopped keeps its partitions for `#commitAndLeave`.
-    const drained = this.#reading.stopped.aborted ? [] : this.#ownedPartitions.filter(({ isDrained }) => isDrained)
+    const candidates = this.#reading.stopped.aborted ? [] : this.#ownedPartitions
+    if (candidates.length > 0) this.#hooks.update()
+    const drained = candidates.filter(({ isDrained, isLeaving }) => isDrained && !(isLeaving && this.#hooks.isBusy))
     if (drained.length === 0 && realClock.nowMs() < this.#nextCommitMs) return
     this.#nextCommitMs = realClock.nowMs() + COMMIT_INTERVAL_MS
 
@@ -311,7 +351,7 @@ export class GroupReading<Decoded extends DecodedRecord> {
 
   async #heartbeat(): Promise<void> {
     try {
-      if (this.#reading.isOver) return
+      if (this.#reading.isOver && !this.#hooks.isBusy) return
       // A group accepts no member without topics, and a pattern may match none yet. So the join is put off.
       const hasJoined = this.member.epoch > 0
       if (this.#options.topics.size === 0 && !hasJoined) {
@@ -350,25 +390,20 @@ export class GroupReading<Decoded extends DecodedRecord> {
   /** Stops the partitions that are no longer assigned, adds those that are missing, and tells the program. */
   #reconcile(): void {
     const reading = this.#reading
-    const { topics, load } = this.#options
+    const { topics } = this.#options
     const assignedByName = this.#readableAssignment()
 
     for (const partition of this.#ownedPartitions) {
-      if (assignedByName.has(partition.name) || partition.isStopping) continue
-      partition.isStopping = true
-      reading.alarm.ring()
+      const isRevoked = !assignedByName.has(partition.name) && !partition.isLeaving
+      if (isRevoked) reading.stopPartition(partition, `${partition.name} is revoked`, true)
     }
 
     // An assigned partition that is still stopping is added by a later call, after its release.
-    const added: AssignedPartition<Decoded>[] = []
     for (const [name, { topic, partition }] of assignedByName) {
-      if (!reading.partitions.has(name)) added.push(reading.add(topics.get(topic)!, partition))
+      if (!reading.partitions.has(name)) reading.add(topics.get(topic)!, partition)
     }
     this.#events.announce(this.#ownedPartitions)
-
-    if (load === undefined) return
-    // The loads are not awaited, so that the program's database cannot delay a heartbeat.
-    for (const partition of added) this.#beginAtStoredOffset(partition, load)
+    if (!reading.stopped.aborted) this.#hooks.update()
   }
 
   /** Returns the assignment by name, without topics that have since left the subscription or were created again. */
@@ -402,13 +437,15 @@ export class GroupReading<Decoded extends DecodedRecord> {
 
   /** Retries until the program has returned the offset, or the partition stops. It never rejects. */
   async #beginAtStoredOffset(partition: AssignedPartition<Decoded>, load: OffsetLoader<Decoded>): Promise<void> {
+    this.#loading.add(partition)
     while (!partition.isStopping) {
       try {
         partition.stored = await load(partition)
         this.#reading.begin(partition, { committed: partition.stored, storedFor: partition.name })
         return
       } catch (error) {
-        await this.#reading.reportAndBackOff(error, partition)
+        await this.#reading.report(error, partition, null)
+        await pause(FIXED_BACKOFF_MS, partition.signal)
       }
     }
   }
@@ -428,7 +465,8 @@ export class GroupReading<Decoded extends DecodedRecord> {
       if (partition.isStopping) continue
 
       const seekTarget = this.#seeks.take(partition.name)
-      const origin = this.#origins.choose(partition, committed, seekTarget)
+      const { finished } = notesOfMetadata(committed.offset, committed.metadata)
+      const origin = this.#origins.choose(partition, { ...committed, finished }, seekTarget)
       this.#reading.begin(partition, origin)
     }
   }
@@ -437,8 +475,10 @@ export class GroupReading<Decoded extends DecodedRecord> {
   async #commit(): Promise<boolean> {
     const commits: PartitionCommit<Decoded>[] = []
     for (const assigned of this.#ownedPartitions) {
-      const { topic, topicId, partition, dueCommit } = assigned
-      if (dueCommit !== null) commits.push({ assigned, topic, topicId, partition, ...dueCommit })
+      const { topic, topicId, partition, dueCommit, work } = assigned
+      if (dueCommit === null) continue
+      const metadata = this.metadataAt(dueCommit.offset, assigned.finishedAhead)
+      commits.push({ assigned, topic, topicId, partition, ...dueCommit, metadata, finishedCount: work.finishedCount })
     }
     if (commits.length === 0) return true
 
@@ -456,12 +496,22 @@ export class GroupReading<Decoded extends DecodedRecord> {
     }
     const errorCodes = await commitAsMember(coordinator, member, commits)
 
-    for (const [index, { assigned, offset }] of commits.entries()) {
+    if (errorCodes.includes(ErrorCode.OffsetMetadataTooLarge) && commits.some(({ metadata }) => metadata !== '')) {
+      this.#mayCommitNotes = false
+      this.#notify(
+        'offset.metadata.max.bytes is too low to commit which later records are finished, so they may repeat',
+      )
+      const bare = commits.map((commit) => ({ ...commit, metadata: '' }))
+      return this.#sendCommit(coordinator, bare)
+    }
+
+    for (const [index, { assigned, offset, finishedCount }] of commits.entries()) {
       const errorCode = errorCodes[index]!
       if (OUTDATED_MEMBER_ERRORS.has(errorCode)) return false
 
       if (errorCode === ErrorCode.None) {
         assigned.committedOffset = offset
+        assigned.committedCount = finishedCount
       } else if (DELETED_TOPIC_ERRORS.has(errorCode)) {
         // A deleted topic must not hold up the commits of the others, so this is no error.
         assigned.leaders.refreshSoon()

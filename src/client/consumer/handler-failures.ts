@@ -1,48 +1,60 @@
-// Decides what follows when a handler throws. `Reading` calls it on the consumer's thread, and holds the failed task
-// back until the decision is carried out. Meanwhile the task takes none of the consumer's concurrency.
+// Decides what follows when a handler has not simply returned: it has thrown, hung, released or rejected a record, or
+// was told to stop. `Reading` calls it on the consumer's thread, and holds the task back until the decision is carried
+// out. Meanwhile the task takes none of the consumer's concurrency.
 //
-// The error is reported to the program first. Then one of these follows:
-// - **Retry.** The same record is handled again after a backoff. This is the default, and has no limit.
+// An error is reported to the program first. Then the task passes the records that are finished or rejected. For the
+// record after those, one of these follows:
+// - **Retry.** It is handled again after a backoff, or after the delay of its release. By default that has no limit.
 // - **Restart.** If the program stores or commits its offsets itself, the handler may have done so before it threw. A
 //   retry could then apply a record twice. So the partition is stopped, and `GroupReading` begins it again at the
 //   offset that is really stored or committed.
-// - **Give up.** If the program has set a limit on attempts, the record is skipped or becomes a dead letter.
+// - **Give up.** If the program has set a limit on attempts, the record is rejected: it is skipped, or becomes a dead
+//   letter.
 // - **Isolate.** If a call with several records reaches that limit, it is unknown which of them fails. Each then gets a
 //   call of its own, so that the good ones are not given up with it.
-import { backoffMsAfter } from '../../base/lib/backoff.ts'
+//
+// Invariant: a task passes a rejected record only after its dead letter is stored.
 import { NO_EPOCH } from '../../base/model/ids.ts'
 import type { Cooling } from '../cooling.ts'
+import type { HandlerCall, Rejection, Thrown } from '../handler-call.ts'
 import { type EngineError, RegistryUnavailableError, UndecodableError } from '../log/errors.ts'
-import { BACKOFF_MS, pause } from '../routing/retries.ts'
+import { pause } from '../routing/retries.ts'
 import type { AssignedPartition } from './assigned-partition.ts'
 import type { DecodedRecord, Task } from './partition-work.ts'
 
 /**
- * The backoff of a record doubles up to this limit. It trades the load on a failing dependency against the delay after
- * that has recovered, and was chosen, not measured.
- */
-const RETRY_BACKOFF_MS_MAX = 10_000
-/**
  * This wait does not grow. It comes before a restart, and before another attempt at the schema registry, at a dead
- * letter or at loading a stored offset. It keeps those from spinning, and was chosen, not measured.
+ * letter, at a hook or at loading a stored offset. It keeps those from spinning, and was chosen, not measured.
  */
 export const FIXED_BACKOFF_MS = 1000
 
-/** This says when and how a record that keeps failing is given up. */
-export interface GivingUp<Decoded> {
+/** This says when a record that has failed is tried again, and how it is given up. */
+export interface FailurePolicy<Decoded> {
+  /** It is infinite if only a handler's `reject` gives a record up. */
   readonly attemptsMax: number
+  /** A record that cannot be decoded is given up at once, because further attempts cannot help it. */
+  readonly givesUpUndecodable: boolean
+  backoffMsAfter(attemptCount: number, error: unknown): number
   /** Resolves when the consumer may pass the record. If it rejects, it is called again. */
-  giveUp(record: Decoded, error: unknown, attemptCount: number): Promise<void>
+  giveUp(record: Decoded, error: unknown, attemptCount: number, isRejected: boolean): Promise<void>
+}
+
+/** A task with the call that handles it. */
+export interface Attempt<Decoded extends DecodedRecord> {
+  readonly task: Task<Decoded>
+  readonly partition: AssignedPartition<Decoded>
+  readonly call: HandlerCall
 }
 
 export interface HandlerFailuresOptions<Decoded extends DecodedRecord> {
-  /** This is true if one call of the handler gets several records. */
-  readonly isBulk: boolean
-  readonly givingUp?: GivingUp<Decoded> | undefined
-  /** This lowers the concurrency while all handlers fail. */
-  readonly cooling: Cooling
+  readonly policy: FailurePolicy<Decoded>
+  /**
+   * This lowers the concurrency while all handlers fail. It is null where a failure frees no place for a new record.
+   */
+  readonly cooling: Cooling | null
   /** Tells the program of an error. Resolves to false if the consumer ends for it, or has lost the partition. */
   report(error: unknown, partition: AssignedPartition<Decoded>, offset: number): Promise<boolean>
+  onHandled(count: number): void
 }
 
 /** A restart replaces the partition's object and its tasks. This state has to survive, or no limit would be reached. */
@@ -63,99 +75,132 @@ export class HandlerFailures<Decoded extends DecodedRecord> {
     this.#options = options
   }
 
-  /** Returns `isolateUntilOffset` for a new object of the partition, so that it goes on isolating after a restart. */
-  isolateUntilOffsetOf(partition: AssignedPartition<Decoded>): number {
-    return this.#stateBeforeRestartOf(partition)?.isolateUntilOffset ?? 0
+  /** Lets the first task after a restart go on counting and isolating. */
+  resume(task: Task<Decoded>, partition: AssignedPartition<Decoded>): void {
+    const state = this.#restartsByName.get(partition.name)
+    if (state === undefined) return
+    this.#restartsByName.delete(partition.name)
+    if (state.topicId !== partition.topicId) return
+
+    partition.isolateUntilOffset = state.isolateUntilOffset
+    if (state.offset === task.offsetToReport) task.failureCount = state.failureCount
   }
 
-  /** Resolves when the task may be scheduled again. If its record was given up, `task.index` has moved past it. */
-  async handle(task: Task<Decoded>, partition: AssignedPartition<Decoded>, error: unknown): Promise<void> {
-    const { cooling, report, givingUp } = this.#options
-    // A record that cannot be decoded never reaches the handler, so it is no sign of an outage behind the handler.
-    const isUndecodable = error instanceof UndecodableError
-    if (!isUndecodable) cooling.onFailure()
+  /** Passes the records up to `lastOffset` that have succeeded or are given up, but no released one. */
+  pass({ task, partition, call }: Attempt<Decoded>, lastOffset: number): void {
+    const endOffset = Math.min(lastOffset + 1, call.released?.offset ?? Number.POSITIVE_INFINITY)
+    for (; task.index < task.records.length && !partition.isLost; task.index++) {
+      const { offset } = task.records[task.index]!
+      const rejection = call.rejected?.get(offset)
+      if (offset >= endOffset || rejection?.isGivenUp === false) return
+      if (rejection === undefined) this.#options.onHandled(1)
+      task.failureCount = 0
+    }
+  }
 
-    const record = task.records[task.index]
-    const mayGoOn = await report(error, partition, task.offsetToReport)
-    // There is no record to retry if a batch handler has marked all of them as finished before it threw.
-    if (!mayGoOn || record === undefined) return
+  /** Makes one attempt to give up the rejected records up to `lastOffset`. Their letters are sent together. */
+  async giveUpRejected({ task, call }: Attempt<Decoded>, lastOffset: number, isRejected = true): Promise<void> {
+    const giveUp = async (record: Decoded, rejection: Rejection) => {
+      await this.#options.policy.giveUp(record, rejection.cause, task.failureCount + 1, isRejected)
+      rejection.isGivenUp = true
+    }
+    const givingUp = task.records.slice(task.index).flatMap((record) => {
+      const rejection = call.rejected?.get(record.offset)
+      return record.offset <= lastOffset && rejection?.isGivenUp === false ? [giveUp(record, rejection)] : []
+    })
+    for (const result of await Promise.allSettled(givingUp)) if (result.status === 'rejected') throw result.reason
+  }
 
-    // An outage of the schema registry says nothing about the record, so it does not count as an attempt.
-    if (error instanceof RegistryUnavailableError) return pause(FIXED_BACKOFF_MS, partition.signal)
-    this.#countFailure(task, partition, record.offset)
+  /**
+   * Carries out what the call has left, and resolves to the wait before the task's next turn. The caller counts this as
+   * running, or the partition's next owner would repeat the records and their dead letters.
+   */
+  async settle(attempt: Attempt<Decoded>, thrown: Thrown | null): Promise<Retry | null> {
+    const { task, partition, call } = attempt
+    const { policy, report, cooling } = this.#options
+    const error = thrown?.error
+    const hasFailed = thrown !== null && (call.isAbandoned || !call.isObeying(error))
+    if (hasFailed && !(await report(error, partition, task.offsetToReport))) return null
 
     // If the outcome of a transaction is unknown, it may have committed the record's offset. Only a restart can tell.
     const mayBeCommitted = partition.isTransactional && (error as EngineError)?.mayBeWritten === true
-    // Further attempts cannot help a record that cannot be decoded.
-    const isExhausted = givingUp !== undefined && (isUndecodable || task.failureCount >= givingUp.attemptsMax)
-    if (isExhausted && !mayBeCommitted) await this.#isolateOrGiveUp(givingUp, task, partition, error)
-    else await this.#retryOrRestart(task, partition)
-  }
+    const isStopped = call.isInterrupted && !call.isAbandoned
+    const doneOffset = thrown === null && !isStopped ? call.lastOffset : lastDecidedOf(attempt)
+    if (!(await this.#passAll(attempt, doneOffset, true))) return null
 
-  #stateBeforeRestartOf({ name, topicId }: AssignedPartition<Decoded>): StateBeforeRestart | undefined {
-    const state = this.#restartsByName.get(name)
-    return state?.topicId === topicId ? state : undefined
-  }
+    const record = task.records[task.index]
+    if (record === undefined || !call.has(record.offset) || isStopped) return null
+    // An outage of the schema registry says nothing about the record, so it does not count as an attempt.
+    if (error instanceof RegistryUnavailableError) return { waitMs: FIXED_BACKOFF_MS, needsRestart: false }
 
-  /** Counts this failure, on top of those that the same record had before a restart. */
-  #countFailure(task: Task<Decoded>, partition: AssignedPartition<Decoded>, offset: number): void {
-    const beforeRestart = this.#stateBeforeRestartOf(partition)
-    this.#restartsByName.delete(partition.name)
-    if (beforeRestart?.offset === offset) task.failureCount = Math.max(task.failureCount, beforeRestart.failureCount)
-    task.failureCount++
-  }
-
-  async #retryOrRestart(task: Task<Decoded>, partition: AssignedPartition<Decoded>): Promise<void> {
-    const { failureCount, records, index } = task
-    const needsRestart = partition.isTransactional || partition.stored !== null
-    if (!needsRestart) {
-      await pause(backoffMsAfter(failureCount - 1, BACKOFF_MS, RETRY_BACKOFF_MS_MAX), partition.signal)
-      return
+    const isUndecodable = error instanceof UndecodableError
+    const isHopeless = isUndecodable && policy.givesUpUndecodable
+    const isExhausted = (isHopeless || task.failureCount + 1 >= policy.attemptsMax) && !mayBeCommitted
+    if (isExhausted && record.offset === call.lastOffset) {
+      call.released = null
+      call.rejected = new Map([[record.offset, { cause: error, isGivenUp: false }]])
+      await this.#passAll(attempt, record.offset, false)
+      return null
     }
 
-    await pause(FIXED_BACKOFF_MS, partition.signal)
-    const { offset } = records[index]!
+    task.failureCount++
+    if (isExhausted) partition.isolateUntilOffset = call.lastOffset + 1
+    // A record that cannot be decoded never reaches the handler, so it is no sign of an outage behind the handler.
+    else if (hasFailed && !isUndecodable) cooling?.onFailure()
+    const waitMs = isExhausted ? 0 : (call.released?.delayMs ?? policy.backoffMsAfter(task.failureCount, error))
+    const needsRestart = partition.isTransactional || partition.stored !== null
+    return { waitMs: needsRestart ? Math.max(waitMs, FIXED_BACKOFF_MS) : waitMs, needsRestart }
+  }
+
+  /** Resolves when the task may be scheduled again. The partition may be released meanwhile. */
+  async wait({ task, partition }: Attempt<Decoded>, { waitMs, needsRestart }: Retry): Promise<void> {
+    await pause(waitMs, partition.signal)
+    if (!needsRestart) return
+
     const { name, topicId, isolateUntilOffset } = partition
+    const { offsetToReport: offset, failureCount } = task
     this.#restartsByName.set(name, { topicId, offset, failureCount, isolateUntilOffset })
     partition.isStopping = true
   }
 
-  async #isolateOrGiveUp(
-    givingUp: GivingUp<Decoded>,
-    task: Task<Decoded>,
-    partition: AssignedPartition<Decoded>,
-    error: unknown,
-  ): Promise<void> {
-    const { isBulk, report } = this.#options
-    const hadSeveralRecords = isBulk && task.end - task.index > 1
-    if (hadSeveralRecords) {
-      const lastRecord = task.records[task.end - 1]!
-      partition.isolateUntilOffset = lastRecord.offset + 1
-      // Transactions may have committed some of those records, which must not be handled again.
-      if (partition.isTransactional) await this.#retryOrRestart(task, partition)
-      return
-    }
-
-    const record = task.records[task.index]!
-    while (!partition.isStopping) {
+  /** Resolves to false if the partition has stopped before the dead letters could be written. */
+  async #passAll(attempt: Attempt<Decoded>, doneOffset: number, isRejected: boolean): Promise<boolean> {
+    const { task, partition, call } = attempt
+    const lastOffset = Math.min(doneOffset, (call.released?.offset ?? Number.POSITIVE_INFINITY) - 1)
+    const indexBefore = task.index
+    let isWritten = false
+    do {
       try {
-        // Counting as running keeps the partition from being released, or its next owner would write the dead letter
-        // again.
-        partition.runningCount++
-        await givingUp.giveUp(record, error, task.failureCount).finally(() => {
-          partition.runningCount--
-        })
-
-        task.index++
-        task.failureCount = 0
-        if (partition.isTransactional) restartAfter(partition, record)
-        return
-      } catch (giveUpError) {
-        const mayGoOn = await report(giveUpError, partition, record.offset)
-        if (mayGoOn) await pause(FIXED_BACKOFF_MS, partition.signal)
+        if (call.rejected !== null && !partition.isLost) await this.giveUpRejected(attempt, lastOffset, isRejected)
+        isWritten = true
+      } catch (error) {
+        const mayGoOn = await this.#options.report(error, partition, task.offsetToReport)
+        if (mayGoOn && !partition.isStopping) await pause(FIXED_BACKOFF_MS, partition.signal)
       }
-    }
+    } while (!isWritten && !partition.isStopping)
+    this.pass(attempt, lastOffset)
+
+    const passed = task.records.slice(indexBefore, task.index)
+    const isUncommitted = ({ offset }: Decoded) => offset >= partition.transactionOffset && call.rejected?.has(offset)
+    if (partition.isTransactional && passed.some(isUncommitted)) restartAfter(partition, passed.at(-1)!)
+    return isWritten && !partition.isLost
   }
+}
+
+export interface Retry {
+  readonly waitMs: number
+  readonly needsRestart: boolean
+}
+
+/** Returns the last offset up to which the handler has finished or rejected every record. */
+function lastDecidedOf<Decoded extends DecodedRecord>({ task, call }: Attempt<Decoded>): number {
+  let decidedOffset = call.finishedOffset
+  for (let index = task.index; index < task.records.length; index++) {
+    const { offset } = task.records[index]!
+    if (offset > decidedOffset && !call.rejected?.has(offset)) break
+    decidedOffset = Math.max(decidedOffset, offset)
+  }
+  return decidedOffset
 }
 
 /**
@@ -163,6 +208,6 @@ export class HandlerFailures<Decoded extends DecodedRecord> {
  * handler runs, or its commit could overwrite a transaction's later one. So the partition is stopped for that commit.
  */
 function restartAfter<Decoded extends DecodedRecord>(partition: AssignedPartition<Decoded>, record: Decoded): void {
-  partition.resumeOverride = { offset: record.offset + 1, epoch: NO_EPOCH }
+  partition.resumeOverride = { offset: Math.max(record.offset + 1, partition.transactionOffset), epoch: NO_EPOCH }
   partition.isStopping = true
 }

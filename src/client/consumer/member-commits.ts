@@ -27,7 +27,7 @@ export interface CommittingMember {
   readonly generationIdOrMemberEpoch: number
 }
 
-export type OffsetToCommit = Required<MemberPartition> & OffsetAndEpoch
+export type OffsetToCommit = Required<MemberPartition> & OffsetAndEpoch & { readonly metadata: string }
 
 /**
  * Resolves to an error code for each of `offsets`, in their order. An offset that was not sent because its topic is
@@ -63,10 +63,10 @@ export async function commitAsMember(
 /** Each topic gets both its name and its id. The codec writes the one that the request's version has. */
 function requestTopicsOf(offsets: readonly OffsetToCommit[]) {
   const topicIdsByName = new Map(offsets.map(({ topic, topicId }) => [topic, topicId]))
-  const topics = topicRows(offsets, ({ offset, epoch }) => ({
+  const topics = topicRows(offsets, ({ offset, epoch, metadata }) => ({
     committedOffset: offset,
     committedLeaderEpoch: epoch,
-    committedMetadata: '',
+    committedMetadata: metadata,
   }))
   return topics.map((topic) => ({ ...topic, topicId: topicIdsByName.get(topic.name)! }))
 }

@@ -15,6 +15,7 @@ export interface MembershipOptions {
   /** This is the subscription. With a pattern, its owner adds and removes topics while the member runs. */
   readonly topics: Topics
   readonly rebalanceTimeoutMs: number
+  readonly sessionTimeoutMs?: number | undefined
 }
 
 export interface MemberPartition extends TopicPartition {

@@ -10,17 +10,22 @@
 // 4. The log start, if the partition was added while the consumer ran. A consumer that begins at the end would
 //    otherwise miss what was written before it noticed the partition.
 // 5. The start of the consumer's range, which corresponds to Kafka's `auto.offset.reset`.
+import type { FinishedRange } from '../commit-metadata.ts'
 import type { Topics } from '../routing/topic-leaders.ts'
 import type { AssignedPartition } from './assigned-partition.ts'
 import type { Origin } from './partition-position.ts'
 import type { DecodedRecord } from './partition-work.ts'
 import type { OffsetAndEpoch, OffsetSpec } from './positions.ts'
 
+export interface Progress extends OffsetAndEpoch {
+  readonly finished: readonly FinishedRange[]
+}
+
 /** This is the state of a partition at the time of its release. */
 interface ReleasedPartition {
   readonly topicId: string
   readonly committedOffset: number
-  readonly resumePoint: OffsetAndEpoch
+  readonly progress: Progress
 }
 
 export class PartitionOrigins<Decoded extends DecodedRecord> {
@@ -33,20 +38,25 @@ export class PartitionOrigins<Decoded extends DecodedRecord> {
   }
 
   /** Remembers how far a partition has come that is being released, in case it returns. */
-  rememberProgress({ name, topicId, committedOffset, resumePoint }: AssignedPartition<Decoded>): void {
-    if (resumePoint !== null) this.#releasedByName.set(name, { topicId, committedOffset, resumePoint })
+  rememberProgress(partition: AssignedPartition<Decoded>): void {
+    const { name, topicId, committedOffset, resumePoint } = partition
+    if (resumePoint === null) return
+    const progress = { ...resumePoint, finished: partition.finishedAhead }
+    this.#releasedByName.set(name, { topicId, committedOffset, progress })
   }
 
   /** Returns the origin, and forgets the partition's earlier progress. `committed.offset` is -1 if there is none. */
-  choose(partition: AssignedPartition<Decoded>, committed: OffsetAndEpoch, seekTarget: OffsetSpec | undefined): Origin {
+  choose(partition: AssignedPartition<Decoded>, committed: Progress, seekTarget: OffsetSpec | undefined): Origin {
     const { name, topicId } = partition
     const released = this.#releasedByName.get(name)
     this.#releasedByName.delete(name)
     if (seekTarget !== undefined) return { seekTarget }
 
     const isProgressValid = released?.committedOffset === committed.offset && released.topicId === topicId
-    const { offset, epoch } = isProgressValid ? released.resumePoint : committed
-    if (offset >= 0) return { committed: offset, epoch }
+    // At the same offset, another member may have finished more of the later records meanwhile.
+    const isOwn = isProgressValid && released.progress.offset !== committed.offset
+    const { offset, epoch, finished } = isOwn ? released.progress : committed
+    if (offset >= 0) return { committed: offset, epoch, finished }
 
     // All partitions count as added if their topic is new, or was created again.
     const initialPartitionCount = this.#initialPartitionCounts.get(topicId) ?? 0

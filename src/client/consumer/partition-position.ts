@@ -11,6 +11,7 @@
 // consumer never skips a record silently.
 import { assert } from '../../base/lib/assert.ts'
 import { NO_EPOCH } from '../../base/model/ids.ts'
+import type { FinishedRange } from '../commit-metadata.ts'
 import type { BatchesEnd } from '../fetched-batches.ts'
 import { OffsetOutOfRangeError } from '../log/errors.ts'
 import type { Notify } from '../routing/retries.ts'
@@ -40,6 +41,8 @@ interface CommittedOrigin {
    * offset is not reset if it is past the end, because only the program can change what it has stored.
    */
   readonly storedFor?: string
+  /** These records after the offset are finished already. */
+  readonly finished?: readonly FinishedRange[]
 }
 
 export class PartitionPosition {

@@ -9,10 +9,12 @@
 // Invariants:
 // - Every record before `firstUnfinished` is finished, so that offset is safe to commit.
 // - With the order `key`, the tasks of one key run one after the other. With the other orders, all tasks do.
+// - `finishedAhead` has only finished records, so the partition's next owner may pass them.
 import { Queue } from '../../base/lib/queue.ts'
 import { MIB } from '../../base/lib/units.ts'
 import { NO_EPOCH } from '../../base/model/ids.ts'
 import { batchBaseOffset, batchLastOffset, batchLeaderEpoch } from '../../base/wire/record-batch.ts'
+import type { FinishedRange } from '../commit-metadata.ts'
 import { plainBatch, viewOf } from '../records.ts'
 import type { OffsetAndEpoch } from './positions.ts'
 
@@ -23,8 +25,8 @@ import type { OffsetAndEpoch } from './positions.ts'
 const DECODED_TOGETHER_RECORDS = 256
 /**
  * With the order `key`, handlers get about this many records past an unfinished one. More would let other keys go on
- * for longer behind a stuck record, but those records stay in memory, and are handled again after a crash. The value
- * was chosen, not measured.
+ * for longer behind a stuck record, but those records stay in memory, and a commit's metadata has to say which are
+ * finished. At about a bit for each, this many always fit.
  */
 const KEY_ORDER_AHEAD_RECORDS = 10_000
 /**
@@ -77,14 +79,8 @@ export class Task<Decoded extends DecodedRecord> {
 
   /** This is the index of the first unfinished record. */
   index = 0
-  /** With the order `batch`, the current call of the handler has the records from `index` to before this index. */
-  end = 0
   /** The handler has failed this many times in a row at `index`. */
   failureCount = 0
-  /** This aborts the current call of the handler, if that call has a signal of its own. */
-  abortController: AbortController | null = null
-  /** The handler's timeout counts from this time. It is infinite while the task waits for something else. */
-  beganMs = 0
 
   // `PartitionWork` writes the following fields.
 
@@ -120,6 +116,8 @@ export class Task<Decoded extends DecodedRecord> {
 export class PartitionWork<Decoded extends DecodedRecord> {
   /** This is the memory of the chunks and decompressed batches that are still needed. It is 0 when all is finished. */
   heldBytes = 0
+  /** With the order `key`, this counts the finished tasks. It tells that `finishedAhead` may have changed. */
+  finishedCount = 0
   readonly #order: HandlerOrder
   readonly #decode: BatchDecoder<Decoded>
   /** Each of these chunks has a batch that is not decoded yet. */
@@ -134,6 +132,8 @@ export class PartitionWork<Decoded extends DecodedRecord> {
   readonly #lastTaskByKey = new Map<string, Task<Decoded>>()
   /** This is the part of `heldBytes` that decompressed batches take. */
   #decompressedBytes = 0
+  /** An earlier owner has finished these records, and they are not decoded yet. The first range comes last. */
+  #inherited: FinishedRange[] = []
 
   constructor(order: HandlerOrder, decode: BatchDecoder<Decoded>) {
     this.#order = order
@@ -154,6 +154,33 @@ export class PartitionWork<Decoded extends DecodedRecord> {
     if (chunk === undefined) return null
     const view = viewOf(chunk.batches[this.#batchIndex]!)
     return { offset: Math.max(chunk.startOffset, batchBaseOffset(view, 0)), epoch: batchLeaderEpoch(view, 0) }
+  }
+
+  /** Returns the ranges of finished records after `offset`, before which all records are finished. */
+  finishedAhead(offset: number): FinishedRange[] {
+    const ranges: { start: number; end: number; epoch: number }[] = []
+    let end = offset
+    let isInRange = false
+    for (const { records, epoch, isFinished } of this.#order === 'key' ? this.#tasks : []) {
+      const start = records[0]?.offset
+      if (start === undefined) continue
+      // The log was truncated, so the later tasks have offsets that these had too.
+      if (start < end) return []
+
+      end = start + 1
+      const last = ranges.at(-1)
+      if (isFinished && isInRange && last?.epoch === epoch) last.end = end
+      else if (isFinished) ranges.push({ start, end, epoch })
+      isInRange = isFinished
+    }
+
+    const ahead = this.#inherited.filter((range) => range.end > end).reverse()
+    return [...ranges, ...ahead.map((range) => ({ ...range, start: Math.max(range.start, end) }))]
+  }
+
+  /** With the order `key`, no handler will get these records. It is called before the first `add`. */
+  inherit(finished: readonly FinishedRange[]): void {
+    if (this.#order === 'key') this.#inherited = finished.toReversed()
   }
 
   add(chunk: FetchedChunk): void {
@@ -180,8 +207,12 @@ export class PartitionWork<Decoded extends DecodedRecord> {
     task.isFinished = true
     if (task.successor !== null) this.#readyTasks.push(task.successor)
     else if (task.key !== null) this.#lastTaskByKey.delete(task.key)
+    if (this.#order === 'key') this.finishedCount++
+    this.#dropFinished()
+  }
 
-    // Records share the memory of their chunk, so it becomes free only in the order of offsets.
+  /** Records share the memory of their chunk, so it becomes free only in the order of offsets. */
+  #dropFinished(): void {
     while (this.#tasks.peek()?.isFinished) {
       const { chunkBytes, decompressedBytes } = this.#tasks.shift()!
       this.heldBytes -= chunkBytes + decompressedBytes
@@ -233,7 +264,8 @@ export class PartitionWork<Decoded extends DecodedRecord> {
     lastTask.chunkBytes = chunkBytes
     lastTask.decompressedBytes = decompressedBytes
     // The batches may have had no wanted record. Their empty task only frees their memory in its turn.
-    if (records.length === 0) this.finish(lastTask)
+    if (records.length === 0) lastTask.isFinished = true
+    this.#dropFinished()
   }
 
   /**
@@ -282,6 +314,10 @@ export class PartitionWork<Decoded extends DecodedRecord> {
     let task: Task<Decoded> | undefined
     for (const record of records) {
       task = new Task([record], epoch)
+      this.#tasks.push(task)
+      task.isFinished = this.#inherited.length > 0 && this.#isInherited(record.offset, epoch)
+      if (task.isFinished) continue
+
       // Latin-1 maps each byte to one character, so keys that are not text stay distinct.
       task.key = record.key === null ? null : (record.key as Buffer).toString('latin1')
 
@@ -290,8 +326,15 @@ export class PartitionWork<Decoded extends DecodedRecord> {
       else predecessor.successor = task
 
       if (task.key !== null) this.#lastTaskByKey.set(task.key, task)
-      this.#tasks.push(task)
     }
     return task!
+  }
+
+  /** Offsets are asked for in ascending order, so the ranges before this one are forgotten. */
+  #isInherited(offset: number, epoch: number): boolean {
+    const inherited = this.#inherited
+    while (inherited.length > 0 && inherited.at(-1)!.end <= offset) inherited.pop()
+    const range = inherited.at(-1)
+    return range !== undefined && range.start <= offset && range.epoch === epoch
   }
 }

@@ -8,29 +8,30 @@
 //    `concurrency` tasks run.
 // 3. `#runTask` calls the handler for the task's records. Its loop runs for every record, and must not allocate or
 //    await more than it has to.
-// 4. If the handler throws, `HandlerFailures` decides how the task goes on.
+// 4. If the handler does anything but return, `HandlerFailures` decides how the task goes on.
 //
 // assigned-partition.ts defines when a partition is *drained*, *done* or *lost*.
 //
-// There are three ways to stop. `stop` lets the running handlers end, `fail` does the same and keeps an error for `end`
-// to throw, and `abandon` aborts the handlers and does not wait for them.
+// There are three ways to stop. `stop` tells the running handlers and lets them end, `fail` does the same and keeps an
+// error for `end` to throw, and `abandon` aborts the handlers and does not wait for them.
 //
-// Invariant: a handler that returns after its partition is lost finishes no record, because it may have returned early
-// for its aborted signal.
+// Invariant: a handler that is abandoned finishes no record, and its late end changes nothing. That happens when its
+// partition is lost, and when its time limit has passed.
 import { Alarm } from '../../base/lib/alarm.ts'
 import { Queue } from '../../base/lib/queue.ts'
 import { realClock } from '../../base/lib/real-env.ts'
 import { clearInterval, clearTimeout, setInterval, setTimeout } from '../../base/lib/timers.ts'
 import { Cooling } from '../cooling.ts'
+import { HandlerCall, type Thrown } from '../handler-call.ts'
 import { HandlerTimeoutError } from '../log/errors.ts'
-import { BACKOFF_MS, pause, RETRY_TIMEOUT_MS } from '../routing/retries.ts'
+import { BACKOFF_MS, RETRY_TIMEOUT_MS } from '../routing/retries.ts'
 import type { Router } from '../routing/router.ts'
 import type { TopicLeaders } from '../routing/topic-leaders.ts'
 import { TimeSlice } from '../time-slice.ts'
 import { unreadable } from '../unreadable.ts'
 import { AssignedPartition } from './assigned-partition.ts'
-import { type FetchBudget, Fetcher } from './fetcher.ts'
-import { FIXED_BACKOFF_MS, type GivingUp, HandlerFailures } from './handler-failures.ts'
+import { FETCH_SIZES, type FetchBudget, Fetcher, type FetchSizes } from './fetcher.ts'
+import { type Attempt, type FailurePolicy, FIXED_BACKOFF_MS, HandlerFailures } from './handler-failures.ts'
 import { type Origin, PartitionPosition } from './partition-position.ts'
 import type { BatchDecoder, DecodedRecord, HandlerOrder, Task } from './partition-work.ts'
 import type { ReadRange } from './positions.ts'
@@ -41,38 +42,41 @@ const TIMER_INTERVAL_MS = BACKOFF_MS
 export interface ReadingOptions<Decoded extends DecodedRecord> extends ReadRange {
   readonly router: Router
   readonly budget: FetchBudget
+  readonly fetchSizes?: FetchSizes
   /** If this is true, each partition is read up to the end that it has at first. Otherwise new records are awaited. */
   readonly untilEnd: boolean
   /** This says how records form tasks: in order for each `partition`, in order for each `key`, or as one `batch`. */
   readonly order: HandlerOrder
   /** At most this many tasks run at once, over all partitions. */
   readonly concurrency: number
-  /** If one call of the handler takes longer, the whole reading fails. */
+  /** A call of the handler that shows no progress for this long is abandoned, and has failed. */
   readonly handlerTimeoutMs: number
   /**
    * If this is true, `handle` may take several records, and returns or resolves to how many it has finished. Otherwise
    * each call finishes one record.
    */
   readonly isBulk: boolean
-  /**
-   * If this is true, each call of `handle` gets an abort signal of its own. That costs more than a short handler does,
-   * so by default all calls share their partition's signal.
-   */
-  readonly hasOwnSignals?: boolean
-  /** Without this, a record that fails is retried for ever. */
-  readonly givingUp?: GivingUp<Decoded> | undefined
+  /** Without this, `onError` has to throw. */
+  readonly failurePolicy?: FailurePolicy<Decoded>
   decoderOf(partition: AssignedPartition<Decoded>): BatchDecoder<Decoded>
   /**
-   * Handles the record at `task.index`, or with `isBulk` the records from there on. It may return a promise. While it
-   * runs, it may report records as finished by advancing `task.index` and `handledCount`. It may also set
-   * `task.beganMs`, so that a wait for the schema registry does not count towards the timeout.
+   * Handles the record at `task.index`, or with `isBulk` the records from there on. It may return a promise. It may set
+   * `call.renewedMs`, so that a wait for the schema registry does not count towards the timeout.
    */
-  handle(task: Task<Decoded>, partition: AssignedPartition<Decoded>, signal: AbortSignal): unknown
+  handle(attempt: Attempt<Decoded>): unknown
   /**
    * Hears of each error of the program's code. `offset` is null if the error belongs to no record. Its result is
    * awaited. If this throws or rejects, the reading fails, and otherwise it goes on.
    */
   onError(error: unknown, partition: AssignedPartition<Decoded>, offset: number | null): unknown
+}
+
+/** A reading whose errors all end it needs no policy. */
+const NO_POLICY: FailurePolicy<DecodedRecord> = {
+  attemptsMax: Number.POSITIVE_INFINITY,
+  givesUpUndecodable: false,
+  backoffMsAfter: () => FIXED_BACKOFF_MS,
+  giveUp: async () => undefined,
 }
 
 export class Reading<Decoded extends DecodedRecord> {
@@ -89,20 +93,20 @@ export class Reading<Decoded extends DecodedRecord> {
   /** This counts the records that handlers have finished. */
   handledCount = 0
 
+  readonly failures: HandlerFailures<Decoded>
   readonly #fetcher: Fetcher<Decoded>
-  readonly #handlerFailures: HandlerFailures<Decoded>
   /** This makes handlers yield to the event loop, so that heartbeats and commits get their turn. */
   readonly #timeSlice: TimeSlice
   /** This lowers the concurrency while all handlers fail. */
   readonly #cooling: Cooling
   /** These partitions may have a task to run. Each is in the queue at most once. */
   readonly #dispatchQueue = new Queue<AssignedPartition<Decoded>>()
-  readonly #runningTasks = new Map<Task<Decoded>, AssignedPartition<Decoded>>()
+  readonly #attempts = new Set<Attempt<Decoded>>()
   /** The program has paused these partitions. They are kept by name, because a pause outlasts the assignment. */
   readonly #pausedNames = new Set<string>()
   readonly #timer = setInterval(() => this.#onTimer(), TIMER_INTERVAL_MS)
-  /** This has the first fatal error. It is wrapped, because a program can throw null or undefined too. */
-  #failure: { readonly error: unknown } | null = null
+  /** This has the first fatal error. */
+  #failure: Thrown | null = null
   #isPaused = false
   #isDispatching = false
   #isFetchScheduled = false
@@ -113,16 +117,20 @@ export class Reading<Decoded extends DecodedRecord> {
     this.outageMs = options.untilEnd ? RETRY_TIMEOUT_MS : Number.POSITIVE_INFINITY
     this.#timeSlice = new TimeSlice(options.router)
     this.#cooling = new Cooling(options.concurrency, () => this.#dispatch())
-    this.#handlerFailures = new HandlerFailures({
-      isBulk: options.isBulk,
-      givingUp: options.givingUp,
-      cooling: this.#cooling,
-      report: (error, partition, offset) => this.#report(error, partition, offset),
+    this.failures = new HandlerFailures({
+      policy: options.failurePolicy ?? NO_POLICY,
+      // With the other orders a failed record holds up its whole partition, so its own backoff is all that is needed.
+      cooling: options.order === 'key' ? this.#cooling : null,
+      report: (error, partition, offset) => this.report(error, partition, offset),
+      onHandled: (count) => {
+        this.handledCount += count
+      },
     })
     this.#fetcher = new Fetcher({
       router: options.router,
       range: options,
       budget: options.budget,
+      sizes: options.fetchSizes ?? FETCH_SIZES,
       outageMs: this.outageMs,
       onFetched: (partitions) => this.#onFetched(partitions),
       onFailure: this.fail,
@@ -145,7 +153,7 @@ export class Reading<Decoded extends DecodedRecord> {
   }
 
   get runningCount(): number {
-    return this.#runningTasks.size
+    return this.#attempts.size
   }
 
   /**
@@ -168,8 +176,8 @@ export class Reading<Decoded extends DecodedRecord> {
   add(leaders: TopicLeaders, partitionIndex: number): AssignedPartition<Decoded> {
     const partition = new AssignedPartition(leaders, partitionIndex, this.options.order, this.options.decoderOf)
     partition.isStopping = this.stopped.aborted
+    partition.isLeaving = this.stopped.aborted
     partition.isPaused = this.#pausedNames.has(partition.name)
-    partition.isolateUntilOffset = this.#handlerFailures.isolateUntilOffsetOf(partition)
     this.partitions.set(partition.name, partition)
     return partition
   }
@@ -184,6 +192,7 @@ export class Reading<Decoded extends DecodedRecord> {
     const { untilEnd, router } = this.options
     const notify = (message: string) => router.notify(`${partition.name}: ${message}`)
     partition.position = new PartitionPosition(origin, untilEnd, notify)
+    if (typeof origin === 'object' && 'finished' in origin) partition.work.inherit(origin.finished ?? [])
     this.#fetcher.add(partition, partition.position)
     this.#fetchSoon()
   }
@@ -212,9 +221,33 @@ export class Reading<Decoded extends DecodedRecord> {
     this.#reschedule(partition)
   }
 
-  /** Begins no further handler, and lets the running ones end. */
+  /** Begins no further handler of the partition, and tells the running ones why they should end soon. */
+  stopPartition(partition: AssignedPartition<Decoded>, why: string, isLeaving: boolean): void {
+    partition.isStopping = true
+    partition.isLeaving ||= isLeaving
+    for (const { call } of this.attemptsOf(partition)) call.stop(why, isLeaving)
+    this.alarm.ring()
+  }
+
+  /** Returns the partition's tasks that are running. */
+  attemptsOf(partition: AssignedPartition<Decoded>): Attempt<Decoded>[] {
+    return partition.runningCount === 0 ? [] : [...this.#attempts].filter((each) => each.partition === partition)
+  }
+
+  /** Keeps the partition from being released until `work` has ended. */
+  async whileRunning<Result>(partition: AssignedPartition<Decoded>, work: () => Promise<Result>): Promise<Result> {
+    partition.runningCount++
+    try {
+      return await work()
+    } finally {
+      partition.runningCount--
+      this.#onProgress(partition)
+    }
+  }
+
+  /** Begins no further handler, and tells the running ones to end soon. */
   readonly stop = (): void => {
-    for (const partition of this.partitions.values()) partition.isStopping = true
+    for (const partition of this.partitions.values()) this.stopPartition(partition, 'the consumer closes', true)
     this.#stopController.abort()
     this.alarm.ring()
   }
@@ -239,23 +272,17 @@ export class Reading<Decoded extends DecodedRecord> {
     if (this.#failure !== null) throw this.#failure.error
   }
 
-  /** Reports an error of the program's code outside of a handler, and resolves when that code may be called again. */
-  async reportAndBackOff(error: unknown, partition: AssignedPartition<Decoded>): Promise<void> {
-    await this.#report(error, partition, null)
-    await pause(FIXED_BACKOFF_MS, partition.signal)
-  }
-
-  /**
-   * Applies the handlers' timeout to other code of the program, which `subject` names in the error. A timeout fails the
-   * reading, but does not settle the returned promise.
-   */
-  withinTimeout<Result>(subject: string, running: Result | Promise<Result>): Promise<Result> {
-    const timer = setTimeout(() => this.#failForTimeout(subject), this.options.handlerTimeoutMs).unref()
-    return Promise.resolve(running).finally(() => clearTimeout(timer))
+  /** Applies the handlers' timeout to other code of the program, which `subject` names in the error. */
+  withinTimeout<Result>(subject: string, run: () => Result | Promise<Result>): Promise<Result> {
+    let timer: NodeJS.Timeout | undefined
+    return new Promise<Result>((resolve, reject) => {
+      timer = setTimeout(() => reject(this.#timeoutError(subject)), this.options.handlerTimeoutMs).unref()
+      Promise.resolve(run()).then(resolve, reject)
+    }).finally(() => clearTimeout(timer))
   }
 
   /** Tells the program of an error. Resolves to false if the reading fails for it, or has lost the partition. */
-  async #report(error: unknown, partition: AssignedPartition<Decoded>, offset: number | null): Promise<boolean> {
+  async report(error: unknown, partition: AssignedPartition<Decoded>, offset: number | null): Promise<boolean> {
     try {
       // The error of a lost partition is not reported, because it is most likely the abort itself.
       if (!partition.isLost) await this.options.onError(error, partition, offset)
@@ -266,14 +293,10 @@ export class Reading<Decoded extends DecodedRecord> {
     }
   }
 
-  /** Aborts the partition's signal, and the signals that its running handlers have to themselves. */
+  /** Aborts the partition's signal, and abandons its running handlers. They keep their places until their limit. */
   #lose(partition: AssignedPartition<Decoded>, reason?: unknown): void {
     partition.lose(reason)
-    if (partition.runningCount === 0) return
-
-    for (const [task, taskPartition] of this.#runningTasks) {
-      if (taskPartition === partition) task.abortController?.abort(reason)
-    }
+    for (const { call } of this.attemptsOf(partition)) call.abandon(reason)
   }
 
   #onFetched(partitions: readonly AssignedPartition<Decoded>[]): void {
@@ -313,7 +336,7 @@ export class Reading<Decoded extends DecodedRecord> {
   }
 
   #mayStartTask(): boolean {
-    const usedConcurrency = this.#runningTasks.size + this.#cooling.emptyPlaceCount
+    const usedConcurrency = this.#attempts.size + this.#cooling.emptyPlaceCount
     return usedConcurrency < this.options.concurrency && !this.#isPaused
   }
 
@@ -336,33 +359,33 @@ export class Reading<Decoded extends DecodedRecord> {
   }
 
   /**
-   * Calls the handler until the task is finished, the handler throws, or the partition is stopped or paused. The loop
+   * Calls the handler until the task is finished, a call is not plain, or the partition is stopped or paused. The loop
    * is one function on purpose, because an async helper would cost a promise for every record.
    */
   async #runTask(task: Task<Decoded>, partition: AssignedPartition<Decoded>): Promise<void> {
-    const { handle, isBulk, hasOwnSignals } = this.options
-    this.#runningTasks.set(task, partition)
+    const { handle, isBulk, router } = this.options
+    const call = new HandlerCall(router.notify)
+    const attempt = { task, partition, call }
+    let thrown: Thrown | null = null
+    this.failures.resume(task, partition)
+    this.#attempts.add(attempt)
     partition.runningCount++
 
     try {
       while (task.index < task.records.length && this.#mayCallHandler(partition)) {
-        task.beganMs = realClock.nowMs()
-        if (task.beganMs > this.#timeSlice.endMs) {
-          // The wait for the next time slice does not count towards the handler's timeout.
-          task.beganMs = Number.POSITIVE_INFINITY
+        let nowMs = realClock.nowMs()
+        if (nowMs > this.#timeSlice.endMs) {
           await this.#timeSlice.next()
           if (!this.#mayCallHandler(partition)) break
-          task.beganMs = realClock.nowMs()
+          nowMs = realClock.nowMs()
         }
 
-        if (hasOwnSignals) task.abortController = new AbortController()
-        const signal = task.abortController?.signal ?? partition.signal
-        let result = handle(task, partition, signal)
+        call.begin(task.records[task.index]!.offset, nowMs)
+        let result = handle(attempt)
         // Only an object is awaited, because it may be a promise. That spares a synchronous handler the microtask.
         if (typeof result === 'object') result = await result
-        task.abortController = null
-        // The handler may have returned early because it was aborted, so its records do not count as finished.
-        if (partition.isLost) break
+        call.end()
+        if (call.isAbandoned || !call.isPlain) break
 
         const finishedCount = isBulk ? (result as number) : 1
         task.index += finishedCount
@@ -370,23 +393,37 @@ export class Reading<Decoded extends DecodedRecord> {
         task.failureCount = 0
         this.#cooling.failureStreak = 0
       }
-      this.#finishOrGiveBack(task, partition)
     } catch (error) {
-      task.abortController = null
-      // The recovery is not awaited, so that other tasks can run during this one's backoff. The partition can become
-      // drained meanwhile, except while a record is being given up: `HandlerFailures` counts that as running.
-      this.#recover(task, partition, error).catch(this.fail)
+      call.end()
+      thrown = { error }
     }
+    if (this.#attempts.has(attempt)) this.#end(attempt, thrown)
+  }
 
+  /** Frees the attempt's place, whether its handler has ended or hangs. */
+  #end(attempt: Attempt<Decoded>, thrown: Thrown | null): void {
+    const { task, partition, call } = attempt
+    // The recovery is not awaited, so that other tasks can run during this one's backoff.
+    if (partition.isLost || (thrown === null && call.isPlain)) this.#finishOrGiveBack(task, partition)
+    else this.#recover(attempt, thrown).catch(this.fail)
     partition.runningCount--
-    this.#runningTasks.delete(task)
+    this.#attempts.delete(attempt)
     this.#reschedule(partition)
   }
 
-  /** The failed task is held back until this ends, and so are the records that have to come after it. */
-  async #recover(task: Task<Decoded>, partition: AssignedPartition<Decoded>, error: unknown): Promise<void> {
-    await this.#handlerFailures.handle(task, partition, error)
-    this.#finishOrGiveBack(task, partition)
+  /** The task is held back until this ends, and so are the records that have to come after it. */
+  async #recover(attempt: Attempt<Decoded>, thrown: Thrown | null): Promise<void> {
+    const { task, partition } = attempt
+    const retry = await this.whileRunning(partition, async () => {
+      const retry = await this.failures.settle(attempt, thrown)
+      // The partition's last commit may follow at once, and has to know whether the task is finished.
+      if (retry === null) this.#finishOrGiveBack(task, partition)
+      return retry
+    })
+    if (retry !== null) {
+      await this.failures.wait(attempt, retry)
+      partition.work.giveBack(task)
+    }
     this.#reschedule(partition)
   }
 
@@ -430,16 +467,17 @@ export class Reading<Decoded extends DecodedRecord> {
     this.#fetcher.checkRequestsInFlight(nowMs)
     this.#fetcher.run()
 
-    for (const [task, partition] of this.#runningTasks) {
-      const isOverdue = nowMs - task.beganMs > handlerTimeoutMs
-      if (isOverdue) this.#failForTimeout(`${partition.name}: the handler of offset ${task.offsetToReport}`)
+    const overdue = [...this.#attempts].filter(({ call }) => nowMs - call.renewedMs > handlerTimeoutMs)
+    for (const attempt of overdue) {
+      const { task, partition, call } = attempt
+      const error = this.#timeoutError(`${partition.name}: the handler of offset ${task.offsetToReport}`)
+      // Code that hangs cannot be ended. So nobody waits for it, and `#runTask` ignores its end.
+      call.abandon(error)
+      this.#end(attempt, { error })
     }
   }
 
-  /** Code that hangs cannot be ended, and a retry would run beside it. So the whole reading fails. */
-  #failForTimeout(subject: string): void {
-    const error = new HandlerTimeoutError(`${subject} has run for over ${this.options.handlerTimeoutMs} ms`)
-    this.fail(error)
-    this.abandon(error)
+  #timeoutError(subject: string): Error {
+    return new HandlerTimeoutError(`${subject} has run for over ${this.options.handlerTimeoutMs} ms`)
   }
 }

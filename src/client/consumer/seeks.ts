@@ -17,7 +17,9 @@
 // objects that end with the assignment, so `keepUnfinished` puts the seek back into stage 1 when those are released. If
 // the partition is revoked then, `drop` ends the seek, and the program gets a notice.
 //
-// Invariant: a partition's latest seek wins. Stage 1 always has the latest, so it is consulted first.
+// Invariants:
+// - A partition's latest seek wins. Stage 1 always has the latest, so it is consulted first.
+// - In stage 1 nothing is committed for the partition. A handler that seeks back and returns has not done its records.
 import { NO_EPOCH, NO_OFFSET } from '../../base/model/ids.ts'
 import { ignoreTransient } from '../routing/retries.ts'
 import type { AssignedPartition } from './assigned-partition.ts'
@@ -40,7 +42,20 @@ export class PendingSeeks<Decoded extends DecodedRecord> {
   /** Begins stage 1. A partition that has no position yet needs no restart, because it will begin at the target. */
   request(partition: AssignedPartition<Decoded>, target: OffsetSpec): void {
     this.#targetsByName.set(partition.name, target)
-    if (partition.position !== null) partition.isStopping = true
+    if (partition.position === null && partition.resumeOverride === null) return
+    partition.isSeeking = true
+    partition.isStopping = true
+  }
+
+  /**
+   * Returns the target for a seek to a record whose handler is running, which means "again". With the order `key`,
+   * earlier records may be unfinished, or their handlers may have asked for the same. None of those is passed.
+   */
+  targetToRepeat({ name, work }: AssignedPartition<Decoded>): OffsetSpec {
+    const { offset } = work.firstUnfinished!
+    const pending = this.#targetsByName.get(name)
+    const isEarlier = typeof pending === 'object' && 'offset' in pending && pending.offset < offset
+    return isEarlier ? pending : { offset }
   }
 
   /** Removes and returns the target of a partition that is about to begin. The caller passes it on to stage 2. */
@@ -82,8 +97,9 @@ export class PendingSeeks<Decoded extends DecodedRecord> {
     partition.committedOffset = NO_OFFSET
 
     // The program may have asked for another seek during the look-up. That one stays in stage 1.
-    const isLatest = this.#targetsByName.get(partition.name) === target
-    if (isLatest) this.#targetsByName.delete(partition.name)
+    const latest = this.#targetsByName.get(partition.name) ?? target
+    partition.isSeeking = latest !== target
+    if (!partition.isSeeking) this.#targetsByName.delete(partition.name)
   }
 
   /** Returns the target of the partition's seek, in whichever stage that is, or undefined if none is unfinished. */

@@ -10,6 +10,9 @@ export interface HeaderInput {
   readonly value: Uint8Array | string | null
 }
 
+/** Headers by name. A header whose value is undefined is left out. */
+export type HeaderValues = Readonly<Record<string, Uint8Array | string | null | undefined>>
+
 /** A record to append. Its bytes may be reused once the call has returned, or `appendMany` has settled. */
 export interface RecordInput<Value = Uint8Array | string> {
   /** The key, by which compaction works. Text is written as UTF-8. The default is null. */
@@ -20,6 +23,12 @@ export interface RecordInput<Value = Uint8Array | string> {
   readonly headers?: readonly HeaderInput[] | undefined
   /** The timestamp in milliseconds since 1970. The default is a time in the call's turn of the event loop. */
   readonly timestamp?: number | undefined
+}
+
+/** A record as the calls of a topic take it. */
+export interface NewRecord<Value = Uint8Array | string> extends Omit<RecordInput<Value>, 'headers'> {
+  /** The headers, as an array or as an object; none by default. */
+  readonly headers?: readonly HeaderInput[] | HeaderValues | undefined
 }
 
 /** Where a record is stored. */

@@ -71,7 +71,7 @@ export class BatchWriter {
       throw new TypeError('a timestamp is a whole number of milliseconds')
     }
     const timestampMs = timestamp ?? this.nowMs
-    const headersBytes = headers === undefined || headers.length === 0 ? 1 : headersLength(headers)
+    const headersBytes = headers === undefined || headers?.length === 0 ? 1 : headersLength(headers)
     const delta = header.recordCount === 0 ? 0 : timestampMs - header.baseTimestamp
     let end = this.#put(key, guessedLength(key), value, guessedLength(value), headers, headersBytes, delta)
     if (end === IS_LONGER) {
@@ -162,7 +162,8 @@ function exactLength(field: Field): number {
 }
 
 function headersLength(headers: readonly HeaderInput[]): number {
-  if (!Array.isArray(headers)) throw new TypeError('headers are an array of objects with key and value')
+  if (!Array.isArray(headers))
+    throw new TypeError('headers are an array of objects with key and value, or an object of values by name')
   let length = varintLength(headers.length)
   for (const header of headers) {
     const { key, value } = header
@@ -247,4 +248,10 @@ function putVarlong(bytes: Uint8Array, start: number, value: number): number {
 /** The result is exact for timestamp deltas below 2^52, some 140,000 years. */
 function zigzagOf(value: number): number {
   return value >= 0 ? value * 2 : -value * 2 - 1
+}
+
+/** Throws what `BatchWriter.add` throws for a record of the wrong shape. Its value may still have to be encoded. */
+export function checkShape(record: RecordInput<unknown>): void {
+  if (record === null || record?.value === undefined) checkValueless('a record', record, RECORD_FIELDS)
+  if (record.headers !== undefined && record.headers?.length !== 0) headersLength(record.headers)
 }

@@ -75,6 +75,7 @@ export class Sender implements LinkOwner {
       name: leaders.topic,
       batchBytesMax: Math.min(accumulator.options.bytesMax / 2, BATCH_BYTES_MAX),
       partitionCount: () => leaders.partitionCount,
+      requiredHash: () => leaders.requiredHash,
       hasLeader: (partition) => leaders.leadershipOf(partition).leaderId !== NO_LEADER,
       sinkOf: (partition) => {
         const writer = new PartitionWriter(leaders, partition, this.#settle)

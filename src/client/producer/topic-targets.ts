@@ -1,5 +1,6 @@
 // The partitions of one topic that a producer appends to, and the choice among them.
 import { realRandom } from '../../base/lib/real-env.ts'
+import { type KeyHash, UNPLACED } from '../../base/model/key-hashes.ts'
 import { type EngineError, TopicNotFoundError } from '../log/errors.ts'
 import type { RecordInput } from '../log/records.ts'
 import { partitionOfKey } from '../partitioner.ts'
@@ -12,6 +13,8 @@ export interface TopicSinks {
   readonly name: string
   readonly batchBytesMax: number
   partitionCount(): number
+  /** A topic that has grown in order takes a key only where this hash puts it. */
+  requiredHash?(): KeyHash | null
   hasLeader(partition: number): boolean
   sinkOf(partition: number): BatchSink
 }
@@ -41,8 +44,12 @@ export class TopicTargets implements AppendLog {
   }
 
   /** Records without a key stay with one partition until its batch closes. */
-  ofKey(key: RecordInput['key']): AppendTarget {
-    if (key !== null && key !== undefined) return this.at(partitionOfKey(key, this.sinks.partitionCount()))
+  ofKey(key: RecordInput['key'], chosenHash: KeyHash | null = null): AppendTarget {
+    const { sinks } = this
+    if (key !== null && key !== undefined) {
+      const partition = partitionOfKey(key, sinks.partitionCount(), chosenHash ?? sinks.requiredHash?.() ?? 'murmur2')
+      if (partition !== UNPLACED) return this.at(partition)
+    }
     if (this.#sticky === null || this.#sticky.open === null) this.#sticky = this.at(this.#leastLoaded())
     return this.#sticky
   }

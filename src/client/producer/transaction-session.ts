@@ -30,6 +30,7 @@ const BACKOFF_MS_MIN = 2
 export interface OffsetOwner {
   readonly groupId: string
   readonly coordinator: CoordinatorConnection
+  readonly metadata: string
   /** Throws if the member no longer has the partitions. */
   identity(): { readonly memberId: string; readonly generationId: number; readonly groupInstanceId: string | null }
 }
@@ -98,7 +99,7 @@ export class TransactionSession implements Identity {
   async addOffsets(owner: OffsetOwner, offsets: readonly (TopicPartition & { offset: number; epoch: number })[]) {
     const request = { transactionalId: this.transactionalId, ...this.#producer, groupId: owner.groupId }
     const topics = topicRows(offsets, ({ offset, epoch }) => {
-      return { committedOffset: offset, committedLeaderEpoch: epoch, committedMetadata: '' }
+      return { committedOffset: offset, committedLeaderEpoch: epoch, committedMetadata: owner.metadata }
     })
     this.#ending = 'abort'
     await this.#call(async (at) => throwIfError((await at.request(ADD_OFFSETS, request)).errorCode))

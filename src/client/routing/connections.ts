@@ -20,6 +20,8 @@ const SECURED_HEAD_START_MS = 600
 /** Opens a connection, which the options' signal closes. */
 export type Dial = (address: Address, options: ClientOptions) => Promise<Client>
 
+export class NoResponseError extends ConnectionError {}
+
 interface Pooled {
   readonly lane: string
   readonly client: Promise<Client>
@@ -166,7 +168,7 @@ async function within<Response>(
   throttle: () => Throttle | undefined = () => undefined,
 ): Promise<Response> {
   const giveUp = () =>
-    ending.abort(new ConnectionError(`no response from ${formatAddress(address)} in ${timeoutMs} ms`))
+    ending.abort(new NoResponseError(`no response from ${formatAddress(address)} in ${timeoutMs} ms`))
   const cancelTimeout = Number.isFinite(timeoutMs) ? startTimeout(timeoutMs, throttle, giveUp) : undefined
   try {
     return await response

@@ -9,7 +9,8 @@ import type { MetadataResponse } from '../../base/wire/generated/03-metadata.ts'
 import { type Client, RefusedError } from '../client.ts'
 import { type Address, ConnectionError } from '../connection.ts'
 import { connectTo, type SecuredAddress } from './connect.ts'
-import { Connections, type Dial, firstToRespond, joinedFailure } from './connections.ts'
+import { Connections, type Dial, firstToRespond, joinedFailure, NoResponseError } from './connections.ts'
+import { Health } from './health.ts'
 import { addressesIn, metadataOf } from './metadata.ts'
 import { isTransient, type Notify } from './retries.ts'
 
@@ -44,6 +45,9 @@ export class Router {
   readonly createdTopics = new Set<string>()
   /** These are called when a connection of `atAny` has ended. A broker closes it when a topic grows. */
   readonly onHangUp = new Set<() => void>()
+  readonly health = new Health(() => this.knownAddresses())
+  /** Some broker that has responded is millrace, and not Apache Kafka. */
+  isMillrace = false
   readonly #watched = new WeakSet<Client>()
   #laneCount = 0
   readonly #bootstrap: readonly Address[]
@@ -62,9 +66,9 @@ export class Router {
     this.notify = notify
     this.#bootstrap = bootstrap
     const checkedDial: Dial = async (address, options) => this.#checked(await dial(address, options))
-    this.#connections = new Connections(
-      { clientId, security: bootstrap[0]?.security },
-      options.checksCluster ? checkedDial : dial,
+    const chosenDial = options.checksCluster ? checkedDial : dial
+    this.#connections = new Connections({ clientId, security: bootstrap[0]?.security }, (address, options) =>
+      this.#observed(chosenDial(address, options), address, options.signal),
     )
     this.#closedMessage = closedMessage
     // Every topic waits for its next refresh at once.
@@ -182,6 +186,21 @@ export class Router {
   close(): void {
     this.#closing.abort()
     this.#connections.close()
+  }
+
+  /** An attempt that the client has called off says nothing about the broker, unless that was for its timeout. */
+  #observed(dialing: Promise<Client>, address: Address, signal: AbortSignal | undefined): Promise<Client> {
+    dialing.then(
+      (broker) => {
+        this.isMillrace ||= broker.servesConditionalAppend
+        this.health.onDialed(address, null)
+      },
+      (error) => {
+        if (!signal?.aborted) this.health.onDialed(address, error)
+        else if (signal.reason instanceof NoResponseError) this.health.onDialed(address, signal.reason)
+      },
+    )
+    return dialing
   }
 
   /** A response that has failed as a whole names no cluster. */

@@ -1,6 +1,7 @@
 import { Alarm } from '../../base/lib/alarm.ts'
 import { realClock } from '../../base/lib/real-env.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import type { KeyHash } from '../../base/model/key-hashes.ts'
 import type { MetadataResponse } from '../../base/wire/generated/03-metadata.ts'
 import { type Client, hasCode, RefusedError, throwIfError } from '../client.ts'
 import { UnreadableError } from '../unreadable.ts'
@@ -29,6 +30,10 @@ export class TopicLeaders {
   #formerTopicId: string | null = null
   /** The error of the last refresh, if another one would fail too. */
   refusal: Error | null = null
+  /** If this is set, it is asked whenever the topic is new or has more partitions, and before those are used. */
+  lookUpHash: ((broker: Client, topic: string) => Promise<KeyHash | null>) | null = null
+  /** The topic takes a key only in the partition that this hash gives it. */
+  requiredHash: KeyHash | null = null
   #turn = 0
   /** Only a writer's failure since the last refresh brings a deleted topic back, and no reader's or idle producer's. */
   #isWanted = true
@@ -160,11 +165,13 @@ export class TopicLeaders {
   async refresh(): Promise<void> {
     const mayCreate = this.#isProducer && this.#isWanted
     this.#isWanted = false
-    const { response, address } = await this.router
+    const { response, address, hash } = await this.router
       .atAny(this.#turn++, async (broker, address) => {
         const response = await watchedMetadataOf(broker, this.topic, mayCreate)
         this.#check(response)
-        return { response, address }
+        const { topicId, partitions } = response.topics[0]!
+        const isKnown = topicId === this.#topicId && partitions.length <= this.partitionCount
+        return { response, address, hash: isKnown ? undefined : await this.lookUpHash?.(broker, this.topic) }
       })
       .catch((error) => {
         this.#isMissing = hasCode(error, ErrorCode.UnknownTopicOrPartition)
@@ -182,6 +189,7 @@ export class TopicLeaders {
       this.#leaderships.length = 0
     }
     this.#topicId = topicId
+    if (hash !== undefined) this.requiredHash = hash
     this.router.learn(response, address)
     for (const { partitionIndex, leaderId, leaderEpoch } of partitions) {
       const known = this.leadershipOf(partitionIndex)

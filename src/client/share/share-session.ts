@@ -46,7 +46,8 @@ export class ShareSession {
   #partitions: readonly SharePartitionRequest[] = []
   #lockMs = Number.POSITIVE_INFINITY
   #renews = true
-  #servesShareExtensions = false
+  /** It is null until the broker has responded to a fetch. */
+  #servesShareExtensions: boolean | null = null
   #hasReportedStart = false
 
   constructor(
@@ -60,6 +61,10 @@ export class ShareSession {
     this.#leaderId = leaderId
     this.#lane = router.newLane()
     this.#onUnacknowledged = onUnacknowledged
+  }
+
+  get hasFetchedFromKafka(): boolean {
+    return this.#servesShareExtensions === false
   }
 
   fetch(partitions: readonly SharePartitionRequest[], options: ShareFetchOptions): Promise<readonly ShareFetched[]> {
@@ -84,7 +89,7 @@ export class ShareSession {
     for (const { firstOffset, lastOffset } of fetched.acquired) {
       for (let offset = firstOffset; offset <= lastOffset; ) {
         const lock = this.held.add(new Lock(fetched, offset, nowMs))
-        lock.mayBeUncounted = this.#servesShareExtensions
+        lock.mayBeUncounted = this.#servesShareExtensions === true
         const record = records[acquired.length]
         if (record?.offset === offset) acquired.push({ record, lock })
         else {

@@ -4,6 +4,7 @@ import { removeDirectory, temporaryDirectory } from '../../kit/directories.ts'
 import { WITH_KAFKA } from '../../kit/kafka.ts'
 import { startKafka } from '../../kit/kafka-process.ts'
 import { testAdmin } from './admin-suite.ts'
+import { testHandlers } from './handler-suite.ts'
 import { connect, QUICK_GROUPS } from './package.ts'
 import { testSteering } from './steering-suite.ts'
 import { testLog } from './suite.ts'
@@ -18,5 +19,6 @@ describe('on Apache Kafka', WITH_KAFKA, () => {
   })
   testLog(() => log, { isKafka: true })
   testSteering(() => log, { isKafka: true })
+  testHandlers(() => log, { isKafka: true })
   testAdmin(() => log)
 })

@@ -1,4 +1,5 @@
 // One suite for every `Log`: the engine, a secured millrace cluster, and Apache Kafka.
+import { once } from 'node:events'
 import { setTimeout as work } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
 import type { Job, Log } from '../../../src/index.ts'
@@ -112,7 +113,7 @@ export function testLog(logOf: () => Log, { isKafka = false } = {}): void {
       await expect(topic.send({ value: 'a' }, { expectedOffset: 0 })).rejects.toThrow('needs a key or a partition')
       await expect(topic.send({ value: 'a' }, { partition: 2 })).rejects.toThrow('has 2 partitions')
       await expect(topic.send({ key: 7, value: 'a' } as never)).rejects.toThrow('a string or null')
-      await expect(topic.send({ value: 'a', headers: { a: 'b' } } as never)).rejects.toThrow('headers are an array')
+      await expect(topic.send({ value: 'a', headers: new Map() } as never)).rejects.toThrow('headers are an array')
       await expect(log.topic(topic.name, { partitions: 3 })).rejects.toThrow('has 2 partitions, not 3')
       expect(() => log.consume({ ...member, order: 'keys' as never }, () => {})).toThrow('not one of partition, key')
       await expect(log.consume({ ...member, topics: ['absent'] }, () => {}).closed).rejects.toThrow(
@@ -172,23 +173,26 @@ export function testLog(logOf: () => Log, { isKafka = false } = {}): void {
       ])
     })
 
-    test('a handler that never returns loses its partition; with 19 unfinished and 34 finished the commit is 19', async () => {
+    test('with 19 unfinished and 34 finished the commit is 19, and the next member gets only that', async () => {
       const { log, topic, member } = await fresh()
       await fill(topic, 35)
       const signals: AbortSignal[] = []
-      const consumer = log.consume(
-        { ...member, order: 'key', concurrency: 4, handlerTimeoutMs: 1500 },
-        ({ offset }, signal) => {
-          signals[offset] = signal
-          return offset === 19 && gate().opened
-        },
-      )
-      await expect(consumer.closed).rejects.toMatchObject({ code: 'ERR_HANDLER_TIMEOUT' })
-      expect([signals.filter(Boolean).length, signals[19]!.aborted, await resumesAt(log, member)]).toEqual([
-        35,
-        true,
-        19,
-      ])
+      const byKey = { ...member, order: 'key', concurrency: 4, closeTimeoutMs: 0 } as const
+      const consumer = log.consume(byKey, ({ offset }, signal) => {
+        signals[offset] = signal
+        return offset === 19 && once(signal, 'abort')
+      })
+      await until(() => consumer.stats().handled === 34)
+      expect(await consumer.lag()).toMatchObject([{ offset: 19 }])
+      await consumer.close()
+      expect(signals.flatMap(({ aborted }, offset) => (aborted ? offset : []))).toEqual([19])
+
+      await fill(topic, 1)
+      const seen: number[] = []
+      const next = log.consume(byKey, ({ offset }) => seen.push(offset))
+      await until(() => seen.includes(35))
+      await next.close()
+      expect(seen).toEqual([19, 35])
     })
 
     test('records of one key keep their order, also when their handlers fail', async () => {
@@ -290,9 +294,9 @@ export function testLog(logOf: () => Log, { isKafka = false } = {}): void {
     test('workers share many jobs, and one whose handler hangs loses none', async () => {
       const { log, topic, queue } = await fresh(3)
       await fill(topic, 1)
-      await expect(log.work({ ...queue, handlerTimeoutMs: 200 }, () => gate().opened).closed).rejects.toThrow(
-        'has run for over',
-      )
+      const onError = (error: unknown) => Promise.reject(error)
+      const hanging = log.work({ ...queue, handlerTimeoutMs: 200, onError }, () => gate().opened)
+      await expect(hanging.closed).rejects.toThrow('has run for over')
       for (const partition of upTo(3)) await fill(topic, 60, partition)
       const seen = new Set<string>()
       const workers = [0, 200].map((prefetch) =>
@@ -302,18 +306,18 @@ export function testLog(logOf: () => Log, { isKafka = false } = {}): void {
       await Promise.all(workers.map((each) => each.close()))
     })
 
-    test('a delayed job comes after its time; Apache Kafka refuses the config', async () => {
+    test('a delayed job comes after its time; for Apache Kafka the send is refused', async () => {
       const { log, topic, queue } = await fresh()
-      const seenMs: number[] = []
-      const worker = log.work({ ...queue, config: { ...EARLIEST, 'millrace.share.delay.max.ms': 60_000 } }, () =>
-        seenMs.push(Date.now()),
-      )
-      if (isKafka) return expect(worker.closed).rejects.toThrow('millrace.share.delay.max.ms')
       const sentMs = Date.now()
-      await topic.send({ value: 'a' }, { delayMs: 2000 })
+      const sending = topic.send({ value: 'a' }, { delayMs: 2000 })
+      if (isKafka) await expect(sending).rejects.toThrow('delayMs needs millrace')
+      // Another client may write the header all the same.
+      if (isKafka) await topic.send({ value: 'a', headers: { 'millrace-deliver-at': `${sentMs + 2000}` } })
+      const seenMs: number[] = []
+      const worker = log.work(queue, () => seenMs.push(Date.now()))
       await until(() => seenMs.length > 0)
       await worker.close()
-      expect(seenMs[0]).toBeGreaterThanOrEqual(sentMs + 2000)
+      expect(seenMs[0]).toBeGreaterThanOrEqual(sentMs + (isKafka ? 1000 : 2000))
     })
   })
 
@@ -360,11 +364,13 @@ export function testLog(logOf: () => Log, { isKafka = false } = {}): void {
       await fill(topic, 2)
       const lost = gate()
       let late!: Promise<void>
-      const consumer = log.consume({ ...member, handlerTimeoutMs: 200 }, (record) => {
+      const consumer = log.consume({ ...member, closeTimeoutMs: 0 }, (record) => {
         late = log.transaction(topic.name, (tx) => lost.opened.then(() => tx.consumed(record)))
         return late
       })
-      await consumer.closed.catch(lost.open)
+      await until(() => late !== undefined)
+      await consumer.close()
+      lost.open()
       await expect(late).rejects.toThrow('no longer has')
       expect(await resumesAt(log, member)).toBe(0)
     })

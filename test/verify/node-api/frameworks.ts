@@ -20,12 +20,13 @@ const PACKAGES = [
 export async function frameworks({ directory, check }: Report): Promise<void> {
   cpSync(join(ROOT, 'test/verify/node-api/programs'), directory, { recursive: true })
   await installTarball(directory, PACKAGES)
-  const broker = await startBroker({ directory: join(directory, 'broker') })
-  async function expectOutput(program: string, expected: object, claim: string): Promise<void> {
-    const output = await runToEnd([process.execPath, program, `127.0.0.1:${broker.port}`], {
+  async function expectOutput(program: string, variant: string, expected: object, claim: string): Promise<void> {
+    const broker = await startBroker({ directory: join(directory, `broker-${variant}`) })
+    const output = await runToEnd([process.execPath, program, `127.0.0.1:${broker.port}`, variant], {
       cwd: directory,
       timeoutSeconds: 90,
     })
+    await broker.stop()
     const last = output.trim().split('\n').at(-1)!
     check(isDeepStrictEqual(JSON.parse(last), expected), `${claim}: ${last}`)
   }
@@ -33,22 +34,29 @@ export async function frameworks({ directory, check }: Report): Promise<void> {
   const handlers = ['process traced in send traced', 'query in process traced'].flatMap((link) => [link, link])
   await expectOutput(
     'traced.mjs',
+    'traced',
     { traceCount: 1, links: ['checkout in nothing', ...handlers, 'send traced in checkout'] },
     'one trace leads from a send into its handlers',
   )
   const order = 'nest-orders customer-7 a kettle'
-  await expectOutput(
-    'nest.mjs',
-    {
-      seen: [order, order],
-      price: { cents: 300 },
-      retried: { cents: 100 },
-      refusal: 'no such count',
-      members: [],
-      lags: [0, 0],
-    },
-    'NestJS gets a failed event again, replies to requests, and commits when it closes',
-  )
+  for (const variant of ['own', 'deprecated']) {
+    await expectOutput(
+      'nest.mjs',
+      variant,
+      {
+        seen: [order, order],
+        price: { cents: 300 },
+        retried: { cents: 100 },
+        refusal: 'no such count',
+        priceCount: 5,
+        bytes: '089601',
+        letters: variant === 'own' ? ['no such sensor', 'not wanted'] : [],
+        members: [],
+        lags: [0, 0, 0],
+      },
+      `on the ${variant} transport, NestJS gets a failed event again, replies to requests, and commits when it closes`,
+    )
+  }
   const needed = Object.keys({ ...MANIFEST.dependencies, ...MANIFEST.peerDependencies })
   check(!needed.some((name) => /^@(nestjs|opentelemetry)/.test(name)), 'the package depends on neither')
 }

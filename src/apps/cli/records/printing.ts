@@ -33,7 +33,7 @@ export function readingOf({ topics, output, untilEnd, stopped }: Printing, range
     handlerTimeoutMs: Number.POSITIVE_INFINITY,
     isBulk: true,
     decoderOf: () => addRecords,
-    handle: ({ records }, { topic, partition }) => output.take(topic, partition, records),
+    handle: ({ task, partition: { topic, partition } }) => output.take(topic, partition, task.records),
     onError(error) {
       throw error
     },

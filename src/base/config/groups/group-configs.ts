@@ -1,5 +1,7 @@
 // The configs of a group. Most override a setting of the broker. They need no group, and outlive it. Pure.
+
 import { type KeyFacts, parseValue, type Value, type ValueOf } from '../values.ts'
+import { DEAD_LETTERS_PREFIX } from './dead-letter-topics.ts'
 import { offsetResetOf } from './offset-reset.ts'
 import { OWN_SHARE_DEFINITIONS } from './share-definitions.ts'
 
@@ -16,8 +18,6 @@ interface GroupConfig extends KeyFacts {
   /** Returns the problem of a well-typed value, as the end of a sentence, or null. */
   readonly rule?: (text: string, settingOf: SettingOf) => string | null
 }
-
-const PREFIX_SETTING = 'errors.deadletterqueue.topic.name.prefix'
 
 const count = (name: string) => ({ type: 'INT', default: null, min: 0, setting: `group.${name}` }) as const
 
@@ -105,7 +105,7 @@ export const GROUP_CONFIGS = new Map(Object.entries(DEFINITIONS)) as ReadonlyMap
 
 /** Returns whether group configs depend on this setting of the broker. */
 export function isGroupSetting(name: string): boolean {
-  return name.startsWith('group.') || name === PREFIX_SETTING || name in OWN_SHARE_DEFINITIONS
+  return name.startsWith('group.') || name === DEAD_LETTERS_PREFIX || name in OWN_SHARE_DEFINITIONS
 }
 
 /** A stored number is clamped, since the broker's bounds may have changed after it was set. */
@@ -157,6 +157,6 @@ export function validateGroupConfigs(configs: ReadonlyMap<string, string>, setti
 function deadLetterTopicProblem(name: string, settingOf: SettingOf): string | null {
   if (name === '') return null
   if (!/^(?!__|\.\.?$)[\w.-]{1,249}$/.test(name)) return 'is not a valid name of an ordinary topic'
-  const prefix = settingOf(PREFIX_SETTING)
-  return name.startsWith(prefix) ? null : `must begin with ${PREFIX_SETTING}, which is ${prefix}`
+  const prefix = settingOf(DEAD_LETTERS_PREFIX)
+  return name.startsWith(prefix) ? null : `must begin with ${DEAD_LETTERS_PREFIX}, which is ${prefix}`
 }

@@ -4,7 +4,12 @@
 //
 // Owner: the shard. Each share partition has one append in flight.
 
-import { DEAD_LETTERS_ENABLE, settersOf, takesDeadLetters } from '../../../base/config/groups/dead-letter-topics.ts'
+import {
+  DEAD_LETTERS_ENABLE,
+  DEAD_LETTERS_PREFIX,
+  settersOf,
+  takesDeadLetters,
+} from '../../../base/config/groups/dead-letter-topics.ts'
 import type { TopicSettings } from '../../../base/config/topic-configs.ts'
 import { nextBackoffMs } from '../../../base/lib/backoff.ts'
 import type { Clock } from '../../../base/lib/env.ts'
@@ -21,7 +26,6 @@ import { missingRight } from '../../api/dead-letter-rights.ts'
 import type { InternalProducer } from '../produce/internal-producer.ts'
 import { deadLetterBatch, type Origin } from './dead-letter-records.ts'
 
-const PREFIX = 'errors.deadletterqueue.topic.name.prefix'
 const AUTO_CREATE = 'errors.deadletterqueue.auto.create.topics.enable'
 const RETRY_MS_MIN = 50
 const RETRY_MS_MAX = 2000
@@ -46,7 +50,7 @@ export interface DeadLetterSource extends Origin {
 export interface DeadLettersOptions {
   settings: Readonly<{
     'node.id': number
-    [PREFIX]: string
+    [DEAD_LETTERS_PREFIX]: string
     [AUTO_CREATE]: boolean
     'millrace.log.client.lines.max': number
   }>
@@ -106,8 +110,9 @@ export class DeadLetters {
       return queue.reduce((sum, { firstOffset, lastOffset }) => sum + lastOffset - firstOffset + 1, 0)
     const { topic, copiesRecords } = target
     if (topic.startsWith('__')) return 'the name of a dead-letter topic must not begin with two underscores'
-    const prefix = dynamicSetting(image.configs, settings, PREFIX)
-    if (!topic.startsWith(prefix)) return `the topic's name does not begin with ${PREFIX}, which is ${prefix}`
+    const prefix = dynamicSetting(image.configs, settings, DEAD_LETTERS_PREFIX)
+    if (!topic.startsWith(prefix))
+      return `the topic's name does not begin with ${DEAD_LETTERS_PREFIX}, which is ${prefix}`
     if (topic === source.topic) return 'the group reads that topic, so the letters would come back for ever'
     for (const caller of settersOf(image.configs.of(RESOURCE_GROUP, source.groupId))) {
       const missing = missingRight({ authorizer, caller }, source.topic, topic, copiesRecords)

@@ -1,24 +1,21 @@
-// A NestJS microservice on the transport, called by Nest's own Kafka client. It prints what its handlers and the client
+// A NestJS microservice on the transport, called by a Kafka client. With `own` both are built on Nest's classes.
+// Otherwise it is the deprecated transport, and Nest's client on kafkajs. It prints what its handlers and the client
 // have seen.
 //
 // The decorators are applied by hand, so that no compiler is needed.
 import 'reflect-metadata'
 import { Controller, Module } from '@nestjs/common'
 import { NestFactory } from '@nestjs/core'
-import {
-  ClientKafka,
-  Ctx,
-  EventPattern,
-  KafkaRetriableException,
-  MessagePattern,
-  Payload,
-  RpcException,
-  Transport,
-} from '@nestjs/microservices'
-import { connect, NestTransport } from 'millrace/client'
+import * as nest from '@nestjs/microservices'
+import { connect, headersOf, NestTransport, nestClient, nestDeliveryOf, nestTransport } from 'millrace/client'
 import { lastValueFrom } from 'rxjs'
 
-const bootstrap = process.argv[2]
+const { ClientKafka, Ctx, EventPattern, KafkaRetriableException, MessagePattern, Payload, RpcException, Transport } =
+  nest
+const [bootstrap, variant] = process.argv.slice(2)
+const isOwn = variant === 'own'
+let priceCount = 0
+let bytes
 const seen = []
 let hasRetried = false
 let onHandled
@@ -33,7 +30,14 @@ class Orders {
     onHandled()
   }
 
+  onReading(value, context) {
+    if (value === 'malformed') throw new RangeError('no such sensor')
+    if (value === 'unwanted') return nestDeliveryOf(context).reject('not wanted')
+    bytes = value.toString('hex')
+  }
+
   onPrice({ count }) {
+    priceCount++
     if (count < 0) throw new RpcException('no such count')
     if (count === 1 && !hasRetried) {
       hasRetried = true
@@ -45,6 +49,7 @@ class Orders {
 }
 for (const [method, pattern] of [
   ['onOrder', EventPattern('nest-orders', Transport.KAFKA)],
+  ['onReading', EventPattern('nest-readings')],
   ['onPrice', MessagePattern('nest-prices')],
 ]) {
   Reflect.defineMetadata('design:paramtypes', [Object, Object], Orders.prototype, method)
@@ -57,26 +62,40 @@ class Application {}
 Module({ controllers: [Orders] })(Application)
 
 const log = await connect({ bootstrap })
-for (const topic of ['nest-orders', 'nest-prices', 'nest-prices.reply'])
+for (const topic of ['nest-orders', 'nest-readings', 'nest-prices', 'nest-prices.reply'])
   await log.admin.createTopic(topic, { partitions: 1 })
-const strategy = new NestTransport({ bootstrap }, { group: 'nest', onError() {} })
+const options = { group: 'nest', maxAttempts: 2, deadLetterTopic: 'nest-dead', onError() {} }
+const strategy = isOwn ? nestTransport(nest, { bootstrap }, options) : new NestTransport({ bootstrap }, options)
 const app = await NestFactory.createMicroservice(Application, { strategy, logger: false })
+if (isOwn) app.useGlobalInterceptors(strategy.errorInterceptor)
 await app.listen()
 
-const client = new ClientKafka({
-  client: { brokers: [bootstrap], logLevel: 0 },
-  consumer: { groupId: 'caller', maxWaitTimeInMs: 100 },
-})
+const client = isOwn
+  ? nestClient(nest, { bootstrap })
+  : new ClientKafka({
+      client: { brokers: [bootstrap], logLevel: 0 },
+      consumer: { groupId: 'caller', maxWaitTimeInMs: 100 },
+    })
 client.subscribeToResponseOf('nest-prices')
 await client.connect()
 await lastValueFrom(client.emit('nest-orders', { key: 'customer-7', value: { item: 'a kettle' } }))
 await handled
+for (const value of [...(isOwn ? ['malformed', 'unwanted'] : []), Buffer.from('089601', 'hex')])
+  await lastValueFrom(client.emit('nest-readings', { value }))
+// The reply to this request cannot be sent, because its topic has no such partition.
+const headers = { kafka_correlationId: 'c', kafka_replyTopic: 'nest-prices.reply', kafka_replyPartition: '7' }
+await (await log.topic('nest-prices')).send({ value: '{"count":2}', headers })
 const price = await lastValueFrom(client.send('nest-prices', { count: 3 }))
 const retried = await lastValueFrom(client.send('nest-prices', { count: 1 }))
 const refusal = await lastValueFrom(client.send('nest-prices', { count: -1 })).catch((error) => error.message)
+while (bytes === undefined) await new Promise((resolve) => setTimeout(resolve, 20))
 await client.close()
 await app.close()
 
 const { members, offsets } = await log.admin.describeGroup('nest')
+const letters = []
+for await (const batch of (await log.topic('nest-dead')).read(0))
+  for (const letter of batch) letters.push(headersOf(letter)['__dlq.errors.message'])
 await log.close()
-console.log(JSON.stringify({ seen, price, retried, refusal, members, lags: offsets.map(({ lag }) => lag) }))
+const lags = offsets.map(({ lag }) => lag)
+console.log(JSON.stringify({ seen, price, retried, refusal, priceCount, bytes, letters, members, lags }))

@@ -1,12 +1,15 @@
-// A transport for NestJS microservices, in place of its Kafka transport. It has the methods that Nest calls on a custom
-// strategy, and imports nothing of Nest.
+// The NestJS transport of programs that do not pass Nest's module in. It stands in for Nest's server class, with the
+// methods that Nest calls on a custom strategy. New programs use transport.ts.
+import { isUtf8 } from 'node:buffer'
 import { isRegExp, isUint8Array } from 'node:util/types'
-import type { LogHeader } from '../../client/log/records.ts'
-import { type ConnectOptions, connect } from './connect.ts'
-import type { Consumer } from './consumer.ts'
-import type { ConsumeOptions } from './consuming.ts'
-import type { ConsumedRecord } from './delivered.ts'
-import type { Log } from './log.ts'
+import type { LogHeader } from '../../../client/log/records.ts'
+import type { ConnectOptions } from '../connect.ts'
+import type { Consumer } from '../consumer.ts'
+import type { ConsumeOptions } from '../consuming.ts'
+import type { ConsumedRecord, DeliveredRecord } from '../delivered.ts'
+import { failureOf } from '../failure-text.ts'
+import type { Log } from '../log.ts'
+import { NestLog } from './nest-log.ts'
 
 /** The options of `consume`. The topics are those of the application's handlers. */
 export type NestTransportOptions = Omit<ConsumeOptions, 'topics'>
@@ -29,7 +32,7 @@ export interface NestMessage {
   readonly headers: Readonly<Record<string, unknown>>
 }
 
-/** A handler gets this context through `@Ctx()`. Its first three methods are those of Nest's `KafkaContext`. */
+/** A handler gets this context through `@Ctx()`. Its first four methods are those of Nest's `KafkaContext`. */
 export interface NestContext {
   /** Returns the record. */
   getMessage(): NestMessage
@@ -37,6 +40,8 @@ export interface NestContext {
   getTopic(): string
   /** Returns the partition's number. */
   getPartition(): number
+  /** Returns a function that makes `handlerTimeoutMs` count anew. */
+  getHeartbeat(): () => Promise<void>
   /** Returns the signal that aborts when the handler's result no longer counts. */
   getSignal(): AbortSignal
 }
@@ -65,20 +70,21 @@ const REPLY_IS_LAST = 'kafka_nest-is-disposed'
 /**
  * Calls a NestJS application's `@EventPattern` and `@MessagePattern` handlers for the records of their topics.
  * Give it to `NestFactory.createMicroservice` as the option `strategy`.
+ *
+ * @deprecated `nestTransport` builds on Nest's own server class.
  */
 export class NestTransport {
   /** Nest gives it the handlers that name no transport, and those that name Kafka's. */
   transportId = KAFKA_TRANSPORT
-  readonly #source: Log | ConnectOptions
+  readonly #log: NestLog
   readonly #options: NestTransportOptions
   readonly #routes: Route[] = []
-  #ownLog: Promise<Log> | null = null
   #consumer: Consumer | null = null
   #isClosed = false
 
   /** Given the options of `connect`, it has a connection of its own. It never closes a log that it is given. */
   constructor(source: Log | ConnectOptions, options: NestTransportOptions) {
-    this.#source = source
+    this.#log = new NestLog(source)
     this.#options = options
   }
 
@@ -98,8 +104,11 @@ export class NestTransport {
   /** Nest calls this to stop. It waits for the running handlers, and commits their records. */
   async close(): Promise<void> {
     this.#isClosed = true
-    const ownLog = await this.#ownLog?.catch(() => null)
-    await (ownLog ?? this.#consumer)?.close()
+    try {
+      await this.#consumer?.close()
+    } finally {
+      await this.#log.close()
+    }
   }
 
   /** Returns the consumer, for its lag and its events. `app.unwrap()` calls this. */
@@ -109,10 +118,8 @@ export class NestTransport {
   }
 
   async #start(): Promise<void> {
-    const source = this.#source
     if (this.#routes.length === 0) throw new Error('the application has no @EventPattern or @MessagePattern handler')
-    if (!('consume' in source)) this.#ownLog = connect(source)
-    const log = (await this.#ownLog) ?? (source as Log)
+    const log = await this.#log.open()
     if (this.#isClosed) return
     const topics = this.#routes.map(({ pattern }) => pattern)
     try {
@@ -126,21 +133,40 @@ export class NestTransport {
   }
 
   /** A record is finished when all its handlers have succeeded. After a failure they are all called again. */
-  async #handle(log: Log, record: ConsumedRecord, signal: AbortSignal): Promise<void> {
+  async #handle(log: Log, record: DeliveredRecord, signal: AbortSignal): Promise<void> {
     const message = messageOf(record, this.#options.schema === true)
     const context: NestContext = {
       getMessage: () => message,
       getTopic: () => record.topic,
       getPartition: () => record.partition,
+      getHeartbeat: () => async () => record.renew(),
       getSignal: () => signal,
     }
-    for (const { pattern, handler, isEvent } of this.#routes) {
-      if (typeof pattern === 'string' ? pattern !== record.topic : record.topic.search(pattern) < 0) continue
-      const results = resultsOf(handler(message.value, context))
-      const isRequest = !isEvent && REPLY_TOPIC in message.headers && CORRELATION_ID in message.headers
-      await (isRequest ? reply(log, record, results) : results)
+    const hasCorrelation = CORRELATION_ID in message.headers
+    const isRequest = hasCorrelation && REPLY_TOPIC in message.headers
+    const routes = this.#routesOf(record.topic)
+    // A pattern may cover the reply topic of its own handler.
+    const requestTopic = record.topic.replace(/\.reply$/, '')
+    const isOwnReply = hasCorrelation && !isRequest && requestTopic !== record.topic
+    if (isOwnReply && routes.some(({ pattern }) => isRegExp(pattern) && matches(pattern, requestTopic))) return
+
+    for (const { handler, isEvent } of routes) {
+      const returned = handler(message.value, context)
+      if (isRequest && !isEvent) await reply(log, record, returned, (text) => this.#consumer!.reports.notify(text))
+      else await forEachResult(returned, () => undefined)
     }
   }
+
+  /** As in Nest, a topic's name wins over a regular expression, and the first of those over the later ones. */
+  #routesOf(topic: string): Route[] {
+    const matching = this.#routes.filter(({ pattern }) => matches(pattern, topic))
+    const first = matching.find(({ pattern }) => pattern === topic) ?? matching[0]
+    return matching.filter(({ pattern }) => `${pattern}` === `${first!.pattern}`)
+  }
+}
+
+function matches(pattern: string | RegExp, topic: string): boolean {
+  return typeof pattern === 'string' ? pattern === topic : topic.search(pattern) >= 0
 }
 
 function messageOf({ topic, partition, offset, timestamp, key, value, headers }: ConsumedRecord, isDecoded: boolean) {
@@ -155,9 +181,9 @@ function messageOf({ topic, partition, offset, timestamp, key, value, headers }:
   }
 }
 
-/** Bytes that begin with a zero have a schema id, and stay bytes. */
+/** Bytes that begin with a zero have a schema id. They stay bytes, as do those that are no text. */
 function parsed(bytes: Buffer | null): unknown {
-  if (bytes === null || bytes[0] === 0) return bytes
+  if (bytes === null || bytes[0] === 0 || !isUtf8(bytes)) return bytes
   const text = bytes.toString()
   try {
     return /^[{[]/.test(text) ? JSON.parse(text) : text
@@ -167,37 +193,55 @@ function parsed(bytes: Buffer | null): unknown {
 }
 
 /** Nest wraps a handler's error, and the results of its interceptors, in an RxJS observable. */
-async function resultsOf(returned: Promise<unknown>): Promise<unknown[]> {
+async function forEachResult(returned: Promise<unknown>, next: (value: unknown) => void): Promise<void> {
   const result = await returned
-  if (typeof (result as Observable | null)?.subscribe !== 'function') return [result]
-  const values: unknown[] = []
-  return new Promise((resolve, reject) => {
-    const observer = { next: (value: unknown) => values.push(value), error: reject, complete: () => resolve(values) }
-    ;(result as Observable).subscribe(observer)
-  })
+  if (typeof (result as Observable | null)?.subscribe !== 'function') return next(result)
+  await new Promise<void>((complete, error) => (result as Observable).subscribe({ next, error, complete }))
 }
 
-/** A request's error is its reply, unless the handler asks for a retry. */
-async function reply(log: Log, request: ConsumedRecord, results: Promise<unknown[]>): Promise<void> {
+/**
+ * Sends each result of a request, and then its end or its error. A handler may ask for a retry before its first result.
+ * A reply that cannot be sent is no reason to repeat its work.
+ */
+async function reply(log: Log, request: ConsumedRecord, returned: Promise<unknown>, notify: (text: string) => void) {
   const headerOf = (name: string) => request.headers.findLast(({ key }) => key === name)?.value ?? null
-  const correlation: LogHeader = { key: CORRELATION_ID, value: headerOf(CORRELATION_ID) }
-  const ending: LogHeader[] = [{ key: REPLY_IS_LAST, value: Buffer.alloc(1) }]
-  const values = await results.catch((error) => {
-    if (isRetriable(error)) throw error
-    ending.push({ key: REPLY_ERROR, value: Buffer.from(textOf(error) ?? '') })
-    return [] as unknown[]
-  })
-  if (values.length === 0) values.push(null)
-
-  const topic = await log.topic(`${headerOf(REPLY_TOPIC)}`)
   const partition = headerOf(REPLY_PARTITION)
-  for (const [i, value] of values.entries()) {
-    const message = outgoingOf(value)
-    const own = Object.entries(message.headers ?? {}).map(([key, each]) => ({ key, value: bytesOf(each) }))
-    const headers = [...own, correlation, ...(i === values.length - 1 ? ending : [])]
-    const record = { key: bytesOf(message.key), value: bytesOf(message.value), headers }
-    await topic.send(record, partition === null ? {} : { partition: Number(`${partition}`) })
+  const correlation: LogHeader = { key: CORRELATION_ID, value: headerOf(CORRELATION_ID) }
+  const last: LogHeader = { key: REPLY_IS_LAST, value: Buffer.alloc(1) }
+  let sending = Promise.resolve()
+
+  function send(result: unknown, ending: LogHeader[]): void {
+    const sendOne = async () => {
+      const { key, value, headers = {} } = outgoingOf(result)
+      const own = Object.entries(headers).map(([name, each]) => ({ key: name, value: bytesOf(each) }))
+      const record = { key: bytesOf(key), value: bytesOf(value), headers: [...own, correlation, ...ending] }
+      const topic = await log.topic(`${headerOf(REPLY_TOPIC)}`)
+      await topic.send(record, partition === null ? {} : { partition: Number(`${partition}`) })
+    }
+    const where = `${request.topic}-${request.partition}: offset ${request.offset}`
+    sending = sending.then(sendOne).catch((error) => notify(`${where} gets no reply: ${failureOf(error)}`))
   }
+
+  // A result waits for the end of its turn, so that the last one can carry the mark of the end.
+  const waiting: unknown[] = []
+  let hasResult = false
+  const flush = () => {
+    for (const result of waiting.splice(0)) send(result, [])
+  }
+  try {
+    await forEachResult(returned, (result) => {
+      hasResult = true
+      if (waiting.push(result) === 1) setImmediate(flush)
+    })
+    const [result = null] = waiting.splice(-1)
+    flush()
+    send(result, [last])
+  } catch (error) {
+    if (isRetriable(error) && !hasResult) throw error
+    flush()
+    send(null, [last, { key: REPLY_ERROR, value: Buffer.from(textOf(error) ?? '') }])
+  }
+  await sending
 }
 
 /** The class is known by its name, since nothing of Nest is imported. */

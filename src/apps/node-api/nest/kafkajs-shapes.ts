@@ -1,0 +1,76 @@
+// Nest's Kafka classes are written for kafkajs. This gives them its shapes of a message and of a producer, on a `Log`.
+import { isUtf8 } from 'node:buffer'
+import type { HeaderInput, LogRecord } from '../../../client/log/records.ts'
+import type { Log } from '../log.ts'
+
+type Bytes = Uint8Array | string | null | undefined
+
+/** @internal */
+export interface OutgoingMessage {
+  readonly key?: Bytes
+  readonly value?: Bytes
+  readonly headers?: Readonly<Record<string, Bytes | readonly Bytes[]>>
+  readonly partition?: number
+  readonly timestamp?: string
+}
+
+interface TopicMessages {
+  readonly topic: string
+  readonly messages: readonly OutgoingMessage[]
+}
+
+/** @internal */
+export interface NestParser {
+  decode(value: unknown): unknown
+}
+
+/** @internal Offsets and times are digits, and a header whose name occurs several times is an array. */
+export function messageOf({ offset, timestamp, key, value, headers }: LogRecord<unknown>) {
+  const byName = new Map<string, unknown>()
+  for (const header of headers) {
+    byName.set(header.key, byName.has(header.key) ? [byName.get(header.key), header.value].flat() : header.value)
+  }
+  return { offset: `${offset}`, timestamp: `${timestamp}`, key, value, headers: Object.fromEntries(byName) }
+}
+
+/** @internal Nest's parser would turn bytes that are no text into replacement characters. */
+export function keepBytes(parser: NestParser): void {
+  const decode = parser.decode.bind(parser)
+  parser.decode = (value) => (Buffer.isBuffer(value) && !isUtf8(value) ? value : decode(value))
+}
+
+/** @internal */
+export function producerOf(log: Log) {
+  async function send({ topic: name, messages }: TopicMessages) {
+    const topic = await log.topic(name)
+    const sending = messages.map(({ key, value, headers = {}, partition, timestamp }) => {
+      const record = {
+        key,
+        value,
+        headers: headerListOf(headers),
+        timestamp: timestamp ? Number(timestamp) : undefined,
+      }
+      return topic.send(record, { partition })
+    })
+
+    const firstOffsets = new Map<number, number>()
+    for (const { partition, offset } of await Promise.all(sending)) {
+      if (!firstOffsets.has(partition)) firstOffsets.set(partition, offset)
+    }
+    return Array.from(firstOffsets, ([partition, offset]) => {
+      return { topicName: name, partition, errorCode: 0, baseOffset: `${offset}` }
+    })
+  }
+
+  async function sendBatch({ topicMessages }: { readonly topicMessages: readonly TopicMessages[] }) {
+    return (await Promise.all(topicMessages.map(send))).flat()
+  }
+
+  return { send, sendBatch }
+}
+
+function headerListOf(headers: NonNullable<OutgoingMessage['headers']>): HeaderInput[] {
+  return Object.entries(headers).flatMap(([key, values]) =>
+    [values].flat().flatMap((value) => (value === undefined ? [] : { key, value })),
+  )
+}
