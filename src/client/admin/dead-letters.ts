@@ -1,4 +1,4 @@
-// Tracks which dead letters of a share group have been returned, and finds the record that a letter stands for. Both
+// Tracks which dead letters of a group have been returned, and finds the record that a letter stands for. Both
 // `millrace group redrive` and the console's retry use this.
 //
 // The consumer group GROUP.redrive has an offset for each partition of the dead-letter topic, before which all letters
@@ -6,6 +6,7 @@
 import { DEAD_LETTER_HEADER, DEAD_LETTERS_TOPIC } from '../../base/config/groups/dead-letter-topics.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { type Client, throwIfError } from '../client.ts'
+import { notesOfMetadata } from '../commit-metadata.ts'
 import { letterNumber } from '../dead-letter-headers.ts'
 import { commitOffsets, fetchOffsets } from '../offset-requests.ts'
 import { nameOf, type TopicPartition } from '../partitions.ts'
@@ -13,6 +14,7 @@ import type { FetchedRecord } from '../records.ts'
 import type { Cluster } from './cluster.ts'
 import { configsOf } from './configs.ts'
 import { throwIfGroupError } from './errors.ts'
+import { shareOffsetsOf } from './share-groups.ts'
 
 /** A record that is this much younger than its letter is another one, in a new topic of the same name. */
 const CLOCK_SKEW_MS_MAX = 60_000
@@ -26,8 +28,28 @@ export function keeperOf(group: string): string {
   return `${group}.redrive`
 }
 
-/** Resolves to null if the group has none. */
+/** Resolves to the partitions that a group reads. Anybody who may write a dead letter could name another one in it. */
+export async function letterSourcesOf(cluster: Cluster, group: string): Promise<TopicPartition[]> {
+  const committed = await committedOffsetsOf(cluster, group)
+  if (committed.length > 0) return committed
+  return cluster.callGroupCoordinator(group, (coordinator) => shareOffsetsOf(coordinator, group))
+}
+
+/** A share group has none. */
+async function committedOffsetsOf(cluster: Cluster, group: string) {
+  return cluster.callGroupCoordinator(group, async (coordinator) => {
+    const { errorCode, offsets } = (await fetchOffsets(coordinator, [group]))[0]!
+    if (errorCode !== ErrorCode.GroupIdNotFound) throwIfGroupError(errorCode)
+    return offsets.filter(({ offset }) => offset >= 0)
+  })
+}
+
+/** A consumer group names the topic in its commits, and a share group in its configs. Resolves to null without one. */
 export async function deadLetterTopicOf(cluster: Cluster, group: string): Promise<string | null> {
+  const committed = await committedOffsetsOf(cluster, group)
+  const named = committed.map(({ offset, metadata }) => notesOfMetadata(offset, metadata).deadLetterTopic)
+  if (committed.length > 0) return named.find((topic) => topic !== null) ?? null
+
   const [result] = await cluster.callGroupCoordinator(group, (broker) =>
     configsOf(broker, [{ group }], [DEAD_LETTERS_TOPIC]),
   )
@@ -68,9 +90,16 @@ export async function recordOfLetter<Found extends FetchedRecord>(
   letter: Found,
   recordAt: (offset: number) => Promise<Found | undefined>,
 ): Promise<Found | null> {
-  const headers = letter.headers.filter(({ key }) => !key.startsWith(DEAD_LETTER_HEADER))
-  if (letter.key !== null || letter.value !== null || headers.length > 0) return { ...letter, headers }
+  if (hasCopy(letter)) return { ...letter, headers: ownHeadersOf(letter) }
   const offset = letterNumber(letter, 'offset')
   const original = offset === null ? undefined : await recordAt(offset)
   return original === undefined || original.timestampMs > letter.timestampMs + CLOCK_SKEW_MS_MAX ? null : original
+}
+
+export function hasCopy(letter: FetchedRecord): boolean {
+  return letter.key !== null || letter.value !== null || ownHeadersOf(letter).length > 0
+}
+
+function ownHeadersOf({ headers }: FetchedRecord) {
+  return headers.filter(({ key }) => !key.startsWith(DEAD_LETTER_HEADER))
 }

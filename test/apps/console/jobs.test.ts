@@ -120,3 +120,27 @@ test.each([true, false])(
     expect(await jobsOf(name, 'dead')).toEqual([])
   },
 )
+
+test("a consumer's dead letters are listed with their cause, and one is returned", async () => {
+  const topic = await log.topic('consumed', { partitions: 1 })
+  await fill(topic, 2)
+  const member = { group: 'consumed', topics: ['consumed'], deadLetterTopic: 'consumed.dead' }
+  const consumer = log.consume(member, ({ reject }) => reject(new Error('fetch failed', { cause: 'ECONNREFUSED' })))
+  await until(() => consumer.stats().givenUp === 2)
+  await consumer.close()
+  expect(await jobsOf('consumed', 'dead')).toMatchObject(upTo(2).map(() => ({ error: 'fetch failed: ECONNREFUSED' })))
+
+  expect(await api('retry-job', { group: 'consumed', partition: 0, offset: 1 })).toMatchObject({ status: 200 })
+  expect([await valuesOf('consumed', 'dead'), await valuesIn(topic)]).toEqual([['0'], ['0', '1', '1']])
+})
+
+test('a dead letter without a copy shows the job that it stands for', async () => {
+  await fill(await log.topic('uncopied', { partitions: 1 }), 1)
+  await log.topic('dlq.uncopied', { partitions: 1, config: { 'errors.deadletterqueue.group.enable': true } })
+  const config = { ...EARLIEST, 'errors.deadletterqueue.topic.name': 'dlq.uncopied' }
+  const worker = log.work({ group: 'uncopied', topics: ['uncopied'], config }, ({ reject }) => reject())
+  await expect
+    .poll(() => jobsOf('uncopied', 'dead').catch(() => []))
+    .toMatchObject([{ original: { topic: 'uncopied', message: { key: { text: 'k0' }, value: { text: '0' } } } }])
+  await worker.close()
+})

@@ -112,9 +112,9 @@ export function addGroupCommands(parent: Command, terminal: Terminal): void {
         resultOf(await resetOffsets(cluster, groupId, topic, to, dryRun, share), resetTable),
       )
     })
-  changing(group.command('redrive').description("Return a share group's dead letters to their topics and partitions."))
+  changing(group.command('redrive').description("Return a group's dead letters to their topics and partitions."))
     .argument('<group>')
-    .option('--from <topic>', "the dead-letter topic (default: the one in the group's configs)")
+    .option('--from <topic>', "the dead-letter topic (default: the one in the group's configs or commits)")
     .option('--skip-lost', 'pass over dead letters that cannot be returned')
     .action((groupId: string, options: RedriveOptions) =>
       runInCluster(options, terminal, (cluster) =>

@@ -1,4 +1,4 @@
-// `millrace group redrive`: returns the dead letters of a share group to the topics and partitions that they came from.
+// `millrace group redrive`: returns the dead letters of a group to the topics and partitions that they came from.
 //
 // The consumer group GROUP.redrive keeps its place in the dead-letter topic. Invariant: that place passes a letter only
 // once its record is written, so a run that fails may return a record twice, and loses none.
@@ -10,10 +10,10 @@ import {
   deadLetterTopicOf,
   keeperOf,
   keepRedrivePlace,
+  letterSourcesOf,
   recordOfLetter,
   redrivePlacesOf,
 } from '../../../client/admin/dead-letters.ts'
-import { shareOffsetsOf } from '../../../client/admin/share-groups.ts'
 import { type Client, throwIfError } from '../../../client/client.ts'
 import { letterText } from '../../../client/dead-letter-headers.ts'
 import { inOrder, nameOf, type TopicPartition } from '../../../client/partitions.ts'
@@ -46,7 +46,7 @@ export class Redrive {
   readonly #router: Router
   readonly #keeperCoordinator: CoordinatorConnection
   readonly #topics = new Map<string, RedriveTopic>()
-  /** The group's partitions by name. Anybody who may write a dead letter could name another one. */
+  /** The group's partitions by name. */
   readonly #sources = new Map<string, TopicPartition & { records: number }>()
   readonly #errors: string[] = []
   #skipped = 0
@@ -66,11 +66,9 @@ export class Redrive {
   async run(): Promise<Result> {
     const cluster = this.#cluster
     const group = this.#group
-    for (const { topic, partition } of await cluster.callGroupCoordinator(group, (broker) =>
-      shareOffsetsOf(broker, group),
-    ))
+    for (const { topic, partition } of await letterSourcesOf(cluster, group))
       this.#sources.set(nameOf({ topic, partition }), { topic, partition, records: 0 })
-    if (this.#sources.size === 0) throw new InputError(`${group} is not a share group that has read a topic`)
+    if (this.#sources.size === 0) throw new InputError(`${group} is not a group that has read a topic`)
     const from = this.#options.from ?? (await this.#configuredTopic())
     try {
       for (const stretch of await this.#stretchesOf(from)) await this.#returnAll(stretch)
@@ -90,7 +88,8 @@ export class Redrive {
   async #configuredTopic(): Promise<string> {
     const group = this.#group
     const topic = await deadLetterTopicOf(this.#cluster, group)
-    if (!topic) throw new InputError(`${group} has no ${DEAD_LETTERS_TOPIC}: name the topic with --from`)
+    if (!topic)
+      throw new InputError(`${group} has no ${DEAD_LETTERS_TOPIC} or deadLetterTopic: name the topic with --from`)
     return topic
   }
 

@@ -58,7 +58,9 @@ export function showGroup(context: ViewContext): void {
     fill(
       state,
       element('p', { class: 'quiet' }, parts.join(' · ')),
-      group.isShareGroup ? element('p', {}, element('a', { href: linkTo('jobs', { name }) }, 'Show its jobs')) : null,
+      group.isShareGroup
+        ? element('p', {}, element('a', { href: linkTo('jobs', { name }) }, 'Show its jobs'))
+        : element('p', {}, element('a', { href: linkTo('jobs', { name, tab: 'letters' }) }, 'Show its dead letters')),
       problemList([...group.problems, ...group.dataLoss]),
       group.waits === undefined ? null : element('h2', {}, 'Waits for parents'),
       group.waits === undefined ? null : waitTable(group.waits, 'topic', access.mayChange ? () => pollNow() : null),

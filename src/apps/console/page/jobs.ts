@@ -1,4 +1,5 @@
-// The jobs of one share group: those that wait, that workers hold, that are delayed, and that are dead.
+// The jobs of one share group: those that wait, that workers hold, that are delayed, and that are dead. A
+// consumer group has only the last list.
 import type { JobKind, JobRow, Jobs } from '../queues/responses.ts'
 import type { Message, Written } from '../records/responses.ts'
 import { change, get } from './api.ts'
@@ -21,7 +22,8 @@ export function showJobs(context: ViewContext): void {
   const { main, signal, values, access } = context
   const name = values.get('name') ?? ''
   const tab = values.get('tab') ?? ''
-  const kind = Object.hasOwn(TITLES, tab) ? (tab as JobKind) : 'waiting'
+  const isConsumerGroup = tab === 'letters'
+  const kind = isConsumerGroup ? 'dead' : Object.hasOwn(TITLES, tab) ? (tab as JobKind) : 'waiting'
   const at = values.get('at') ?? ''
   const status = element('p', { role: 'status' })
   const list = element('section')
@@ -29,15 +31,17 @@ export function showJobs(context: ViewContext): void {
   fill(
     main,
     element('p', { class: 'trail' }, element('a', { href: linkTo('group', { name }) }, name)),
-    element('h1', {}, `Jobs of ${name}`),
-    tabs('jobs', { name }, TITLES, kind),
+    element('h1', {}, `${isConsumerGroup ? 'Dead letters' : 'Jobs'} of ${name}`),
+    isConsumerGroup ? null : tabs('jobs', { name }, TITLES, kind),
     status,
     list,
     detail,
   )
 
-  const open = ({ topic, message: { partition, offset } }: JobRow) =>
+  const open = (job: JobRow) =>
     loadOnce(context, async () => {
+      const { topic, message: shown } = job.original ?? job
+      const { partition, offset } = shown
       const message = await get<Message>('message', { topic, partition, offset }, signal)
       fill(detail, element('h2', {}, `${topic}-${partition}, offset ${count(offset)}`), whole(message))
       detail.scrollIntoView({ block: 'nearest' })
@@ -48,7 +52,7 @@ export function showJobs(context: ViewContext): void {
   }
   const retryColumn: Column<JobRow> = {
     title: 'Action',
-    cell: (job) => button('Retry', () => retry(name, job, onRetried)),
+    cell: (job) => button('Retry', () => retry(name, job, onRetried), { class: 'word' }),
   }
   const columns = [...columnsOf(kind, open), ...(kind === 'dead' && access.mayChange ? [retryColumn] : [])]
 
@@ -62,8 +66,10 @@ export function showJobs(context: ViewContext): void {
       element(
         'div',
         { class: 'pager' },
-        at === '' ? null : element('a', { href: linkTo('jobs', { name, tab: kind }) }, 'First page'),
-        next === null ? null : element('a', { href: linkTo('jobs', { name, tab: kind, at: next }) }, 'Next page'),
+        at === '' ? null : element('a', { href: linkTo('jobs', { name, tab: tab || kind }) }, 'First page'),
+        next === null
+          ? null
+          : element('a', { href: linkTo('jobs', { name, tab: tab || kind, at: next }) }, 'Next page'),
       ),
     )
   })
@@ -84,15 +90,22 @@ function columnsOf(kind: JobKind, open: (job: JobRow) => void): Column<JobRow>[]
     { title: 'Job', cell: (job) => button(placeOf(job), () => open(job), { title: 'Show the whole message' }) },
     timeColumn,
     { title: 'Key', isMinor: true, cell: keyOf },
-    { title: 'Value', cell: ({ message }) => short(message.value) },
+    { title: 'Value', cell: (job) => fieldOf(job, 'value') },
     { title: 'Deliveries', isNumber: true, cell: ({ deliveryCount }) => count(deliveryCount) },
     { title: 'Last error', cell: ({ error }) => error ?? NONE },
   ]
 }
 
-function keyOf({ message, isBlocked }: JobRow): HTMLElement {
-  const mark = isBlocked ? element('mark', { title: 'An earlier job with this key is not settled.' }, 'in line') : null
-  return element('span', {}, mark, short(message.key))
+function fieldOf({ message, original }: JobRow, name: 'key' | 'value') {
+  if (original === null) return element('span', { class: 'quiet' }, 'not in the letter')
+  return short((original?.message ?? message)[name])
+}
+
+function keyOf(job: JobRow): HTMLElement {
+  const mark = job.isBlocked
+    ? element('mark', { title: 'An earlier job with this key is not settled.' }, 'in line')
+    : null
+  return element('span', {}, mark, fieldOf(job, 'key'))
 }
 
 function retry(group: string, { message: { partition, offset }, origin }: JobRow, onDone: (written: Written) => void) {

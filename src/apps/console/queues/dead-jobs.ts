@@ -1,4 +1,4 @@
-// Lists a share group's dead letters that have not been returned, and returns a single one.
+// Lists a group's dead letters that have not been returned, and returns a single one.
 
 import { DEAD_LETTERS_TOPIC } from '../../../base/config/groups/dead-letter-topics.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
@@ -6,13 +6,14 @@ import { EARLIEST, LATEST } from '../../../base/model/offset-marks.ts'
 import { FAILURE_CHARACTERS_MAX } from '../../../base/model/open-records.ts'
 import {
   deadLetterTopicOf,
+  hasCopy,
   keeperOf,
   keepRedrivePlace,
+  letterSourcesOf,
   recordOfLetter,
   redrivePlacesOf,
 } from '../../../client/admin/dead-letters.ts'
-import { shareOffsetsOf } from '../../../client/admin/share-groups.ts'
-import { hasCode, throwIfError } from '../../../client/client.ts'
+import { hasCode, isRequestFailure, throwIfError } from '../../../client/client.ts'
 import { letterNumber, letterText } from '../../../client/dead-letter-headers.ts'
 import { nameOf } from '../../../client/partitions.ts'
 import type { Link } from '../broker-link.ts'
@@ -25,7 +26,7 @@ import { writeOne } from '../records/writes.ts'
 import type { JobPage } from './job-page.ts'
 import type { Jobs } from './responses.ts'
 
-const NO_TOPIC = `The group has no dead-letter topic, so a job that is given up is dropped: set ${DEAD_LETTERS_TOPIC}.`
+const NO_TOPIC = `The group has no dead-letter topic, so what it gives up is dropped: set deadLetterTopic in the Node client, or the share group's ${DEAD_LETTERS_TOPIC}.`
 
 export async function deadJobsOf(link: Link, group: string, page: JobPage): Promise<Jobs> {
   const { cluster, registry } = link
@@ -42,18 +43,33 @@ export async function deadJobsOf(link: Link, group: string, page: JobPage): Prom
     return { ...each, offset: Math.max(offset, starts[i]!.offset), end: ends[i]!.offset, returned, errorCode }
   })
 
+  const sources = new Map((await letterSourcesOf(cluster, group)).map((each) => [nameOf(each), each]))
+
+  /** Resolves to null if it is gone, or if the user may not read it. */
+  async function originalOf(letter: StoredRecord) {
+    const source = sources.get(originOf(letter))
+    if (source === undefined) return null
+    const record = await recordOfLetter(letter, (offset) => recordAt(link, source, offset)).catch((error) =>
+      isRequestFailure(error) ? null : Promise.reject(error),
+    )
+    return record && { topic: source.topic, record }
+  }
+
   return page.fill(stretches, async ({ partition, offset, end, returned, errorCode }) => {
     throwIfError(errorCode)
     const reader = new PartitionReader({ ...leaders.require(partition), registry }, null)
+    const uncopied = new Map<number, StoredRecord>()
     const next = await page.read(reader, offset, end, (letter) => {
       if (letterText(letter, 'group') !== group || returned.includes(letter.offset)) return
       const error = letterText(letter, 'failure') || letterText(letter, 'message')
-      page.add(topic, letter, {
+      const row = page.add(topic, letter, {
         deliveryCount: letterNumber(letter, 'delivery.count'),
         error: error.slice(0, FAILURE_CHARACTERS_MAX),
         origin: `${originOf(letter)}, offset ${letterText(letter, 'offset')}`.slice(0, FAILURE_CHARACTERS_MAX),
       })
+      if (!hasCopy(letter)) uncopied.set(row, letter)
     })
+    for (const [row, letter] of uncopied) page.setOriginal(row, page.isOverdue ? null : await originalOf(letter))
     return next < end ? next : null
   })
 }
@@ -82,9 +98,7 @@ async function returnLetter(given: Link, body: Body): Promise<{ value: Written; 
   if (topic === null) throw new BadRequest(NO_TOPIC)
   const letter = (await readChosen(link, topic, `${partition}:${offset}`)).records[0]!
 
-  // Anybody who may write a dead letter could name another topic in it.
-  const read = await cluster.callGroupCoordinator(group, (coordinator) => shareOffsetsOf(coordinator, group))
-  const origin = read.find((each) => nameOf(each) === originOf(letter))
+  const origin = (await letterSourcesOf(cluster, group)).find((each) => nameOf(each) === originOf(letter))
   if (origin === undefined || letterText(letter, 'group') !== group) {
     throw new BadRequest(`the letter is not from a partition that ${group} reads`)
   }

@@ -26,11 +26,21 @@ export class JobPage {
   }
 
   get isFull(): boolean {
-    return this.#jobs.length >= JOBS_MAX || this.#bytes >= BYTES_MAX || performance.now() > this.#endMs
+    return this.#jobs.length >= JOBS_MAX || this.#bytes >= BYTES_MAX || this.isOverdue
   }
 
-  add(topic: string, record: StoredRecord, facts: Omit<JobRow, 'topic' | 'message'>): void {
-    this.#jobs.push({ topic, message: messageFrom(record, IN_ROW), ...facts })
+  get isOverdue(): boolean {
+    return performance.now() > this.#endMs
+  }
+
+  /** Returns the number of the new row. */
+  add(topic: string, record: StoredRecord, facts: Omit<JobRow, 'topic' | 'message'>): number {
+    return this.#jobs.push({ topic, message: messageFrom(record, IN_ROW), ...facts }) - 1
+  }
+
+  setOriginal(row: number, found: { readonly topic: string; readonly record: StoredRecord } | null): void {
+    const original = found && { topic: found.topic, message: messageFrom(found.record, IN_ROW) }
+    this.#jobs[row] = { ...this.#jobs[row]!, original }
   }
 
   /**

@@ -18,6 +18,8 @@ export interface JobRow {
   readonly isBlocked?: boolean
   /** Where a dead job comes from, in words. */
   readonly origin?: string
+  /** A dead letter without a copy has the record that it stands for here. It is null if that could not be read. */
+  readonly original?: Pick<JobRow, 'topic' | 'message'> | null
 }
 
 export interface Jobs {
