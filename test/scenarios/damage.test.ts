@@ -1,6 +1,6 @@
 // The disk of a single node loses records. The node serves the rest, names what is lost, and goes on when it is told
 // to.
-import { readdirSync, readFileSync, rmSync, statSync, truncateSync } from 'node:fs'
+import { readdirSync, readFileSync, renameSync, rmSync, statSync, symlinkSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, expect, test } from 'vitest'
 import { connect } from '../../src/apps/node-api/index.ts'
@@ -8,11 +8,14 @@ import { ErrorCode } from '../../src/base/model/error-codes.ts'
 import { millrace } from '../apps/cli/millrace.ts'
 import { parseBlocks, patternOf } from '../docs/manual.ts'
 import { batchOf, recordsIn } from '../kit/batches.ts'
+import { millraceCommand } from '../kit/broker-process.ts'
 import { type Client, createTopic, fetch, produce } from '../kit/client.ts'
 import { FIELD, flipBit, segmentsIn, storedBatchAt } from '../kit/damage.ts'
 import { commit, committed, findCoordinators } from '../kit/group-client.ts'
+import { run } from '../kit/run.ts'
 import type { NodeSettings } from '../kit/settings.ts'
 import { TestBroker } from '../kit/test-broker.ts'
+import { initProducer, write } from '../kit/transaction-client.ts'
 import { until } from '../kit/until.ts'
 
 const COUNT = 250
@@ -179,6 +182,59 @@ test('a flipped bit in the index of aborted transactions shows no aborted record
   flipBit(join(directory(), '00000000000000000000.txnindex'), 9, 1)
   await start()
   expect(await command('consume orders --until-end')).toBe('exit 0\ncommitted')
+})
+
+test('no aborted record is served while the segment with its marker is away', async () => {
+  broker = await TestBroker.start(SETTINGS)
+  await createTopic(await broker.connect(), 'orders', 1, { 'segment.bytes': 1 << 20 })
+  const connection = await connect({ bootstrap: `127.0.0.1:${broker.port}` })
+  const orders = await connection.topic('orders')
+  const fillSegment = async () => {
+    for (const _ of offsetsFrom(0, 15)) await orders.send({ value: 'plain'.padEnd(100_000) })
+  }
+  const aborting = connection.transaction('writer', async (open) => {
+    await open.send(orders, { value: 'aborted' })
+    await fillSegment()
+    throw new Error('no')
+  })
+  await expect(aborting).rejects.toThrow('no')
+  await fillSegment()
+  await connection.transaction('writer', (open) => open.send(orders, { value: 'committed' }))
+  await connection.close()
+  await broker.stop()
+
+  const second = segmentsIn(directory())[1]!
+  rmSync(second)
+  rmSync(second.replace(/log$/, 'txnindex'))
+  await start()
+  expect(await command('consume orders --until-end --format %o\\n')).toMatch(/^exit 0\n! .*before it, at offset 0$/)
+})
+
+test('a transaction is not called hanging while its coordinator lacks a file', async () => {
+  const settings = { 'transaction.state.log.num.partitions': 1 }
+  broker = await TestBroker.start({ ...SETTINGS, ...settings })
+  const client = await broker.connect()
+  await createTopic(client, 'orders', 1)
+  await write(client, await initProducer(client, 'writer'), 'orders', [[0, 'open']])
+  await broker.stop()
+
+  renameSync(segmentsIn(join(broker.directory, '__transaction_state-0'))[0]!, join(broker.directory, 'away'))
+  await start(settings)
+  await expect.poll(() => command('status')).toContain('it is unknown whether transactions hang')
+  expect(await command('transaction abort --topic orders:0 --start-offset 0')).toMatch(/^exit 1.*COORDINATOR/s)
+})
+
+test('the built log check passes a file that it cannot read, and names a lost metadata log', async () => {
+  await fill()
+  const check = async () => (await run(millraceCommand(['log', 'check', broker.directory]))).stdout
+  const path = join(directory(), 'partition.metadata')
+  rmSync(path)
+  symlinkSync(path, path)
+  expect(await check()).toMatch(/orders-0\/partition.metadata: damaged.*\d whole/s)
+
+  const metadata = join(broker.directory, '__cluster_metadata-0')
+  for (const name of readdirSync(metadata)) if (name.includes('.log')) rmSync(join(metadata, name))
+  expect(await check()).toMatch(/^__cluster_metadata: damaged: its files are missing/)
 })
 
 test('a lost abort marker is made anew, and costs no record', async () => {

@@ -1,6 +1,6 @@
 // Replicas move between the log directories of a single node: by request, by the command, and by an operator's `mv`.
 // The storage simulation has the crashes at each step.
-import { cp, mkdir, readdir, rename } from 'node:fs/promises'
+import { cp, mkdir, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ErrorCode } from '../../src/base/model/error-codes.ts'
@@ -115,6 +115,18 @@ test('a tiered partition is read from its first offset after a move, and goes on
   for (const value of values) await produce(client, 'tiered', 0, batchOf([value]))
   await until(async () => Number.parseInt((await segmentsIn(SECOND))[0]!, 10) > values.length)
   expect(await readAll(client, 'tiered', 0)).toEqual([...values, ...values])
+})
+
+test('a move leaves no copy behind, although the tier has lost some of the records', async () => {
+  const values = await filled('lossy', FIRST, { 'remote.storage.enable': 'true' })
+  const objects = async () =>
+    (await readdir(join(root, 'tier'), { recursive: true })).filter((key) => /^lossy.*\.log$/.test(key))
+  await until(async () => (await objects()).length > 1)
+  await rm(join(root, 'tier', (await objects()).sort()[0]!))
+  await moveOn(admin, 'lossy')
+  await expect.poll(() => entriesOf('lossy')).toEqual([join(SECOND, 'lossy-0')])
+  expect(await readAll(client, 'lossy', 0)).toEqual(values)
+  await deleteTopic(client, 'lossy')
 })
 
 test('a request is refused as by Apache Kafka, and a replica that comes later goes where it was wanted', async () => {

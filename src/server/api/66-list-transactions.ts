@@ -5,6 +5,7 @@
 
 import { Operation } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { TRANSACTIONS_TOPIC } from '../../base/model/ids.ts'
 import { listTransactionsCodec } from '../../base/wire/generated/66-list-transactions.ts'
 import { defineShardApi } from './define-api.ts'
 import { isTransactionalIdAllowed, silently } from './permissions.ts'
@@ -26,6 +27,11 @@ export const listTransactions = defineShardApi(listTransactionsCodec, async (req
   // Other brokers list what they coordinate. Any other error would leave the list incomplete, so it fails the request.
   const error = results.find((result) => result.error !== null && result.error !== ErrorCode.NotCoordinator)?.error
   if (error) return { errorCode: error, unknownStateFilters: [], transactionStates: [] }
+  // A coordinator of this broker that has failed, or is moving, says the same. Its transactions would seem to hang.
+  const partitions = context.image.topics.internalPartitions(TRANSACTIONS_TOPIC)
+  const isIncomplete = partitions.some(({ leader }, i) => leader === context.nodeId && !results[i]?.response)
+  if (isIncomplete)
+    return { errorCode: ErrorCode.CoordinatorNotAvailable, unknownStateFilters: [], transactionStates: [] }
   const failed = results.find(({ response }) => response !== null && response.errorCode !== ErrorCode.None)?.response
   if (failed) return failed
   const states = results.flatMap(({ response }) => response?.transactionStates ?? [])

@@ -356,7 +356,7 @@ export class LogManager implements ImageListener {
   /** Closes a log of which a shard of another log directory has a copy, and removes its files here. */
   release(route: PartitionRoute, shard: number): void {
     this.#options.routes.move(route, shard)
-    this.#drop(route, ErrorCode.NotLeaderOrFollower)
+    this.#drop(route, ErrorCode.NotLeaderOrFollower, true)
     this.removeLeaving()
   }
 
@@ -454,7 +454,7 @@ export class LogManager implements ImageListener {
   }
 
   /** Drops a partition that has left this broker: waiting requests get the error, and its files are removed. */
-  #drop(route: PartitionRoute, error: ErrorCode): void {
+  #drop(route: PartitionRoute, error: ErrorCode, isCopied = false): void {
     const { log } = route
     route.log = null
     if (log === null) return
@@ -465,7 +465,7 @@ export class LogManager implements ImageListener {
     this.#compacted.delete(log)
     this.#held.delete(log)
     this.#tiered.delete(log)
-    this.#removals.add(log)
+    this.#removals.add(log, isCopied)
   }
 
   #beginEpoch(log: PartitionLog): void {

@@ -105,7 +105,7 @@ export async function rebuildTransactions(disk: Disk, options: RebuildOptions): 
     if (segment !== segments.at(-1)) unload(segment)
   }
   scan.transactions.settle(endOffset)
-  if (damage.firstOffset < endOffset) damage.apply({ type: 'state-in-doubt', offset: damage.firstOffset })
+  if (damage.firstOffset < endOffset) damage.apply({ type: 'state-in-doubt', offset: scan.doubtedOffset() })
   return scan.transactions
 }
 
@@ -116,10 +116,21 @@ export class TransactionScan {
   readonly transactions = new Transactions()
   readonly #disk: Disk
   readonly #options: ScanOptions
+  #doubtedOffset: number | null = null
 
   constructor(disk: Disk, options: ScanOptions) {
     this.#disk = disk
     this.#options = options
+  }
+
+  /**
+   * Returns the offset from which on the outcomes of transactions are unknown, once the scan has reached the damage. A
+   * transaction that is open there may have its marker among the missing records, and would seem to end with the next.
+   */
+  doubtedOffset(): number {
+    const firstOpenOffset = () => this.transactions.firstUnstableOffset(Number.POSITIVE_INFINITY)
+    this.#doubtedOffset ??= Math.min(this.#options.damage.firstOffset, firstOpenOffset())
+    return Math.min(this.#doubtedOffset, this.#options.damage.firstOffset)
   }
 
   async abortedIn(segment: Segment): Promise<AbortedTransaction[]> {
@@ -136,6 +147,7 @@ export class TransactionScan {
     const visitor: ScanVisitor = {
       onBatch: (batch, view, at) => {
         if (!batchIsTransactional(view, at)) return
+        if (batchBaseOffset(view, at) >= damage.firstOffset) this.doubtedOffset()
         const aborted = this.transactions.add(batch, new DataView(batch.buffer, batch.byteOffset, batch.length), 0)
         if (aborted !== null) found.push(aborted)
         // A mirrored producer's epochs would fence the local one with its id.

@@ -20,10 +20,13 @@ import { MetadataImage } from '../../../cluster/metadata/image.ts'
 import { mendIdentities } from '../../../cluster/raft/store/copies/identity-copy.ts'
 import { mendFromCopies } from '../../../cluster/raft/store/copies/mending.ts'
 import { readLogDirectory } from '../../../cluster/raft/store/log-directory.ts'
+import { hasLostLog } from '../../../cluster/raft/store/lost-log.ts'
 import { metadataDirectory } from '../../../cluster/raft/store/metadata-log.ts'
 import { recoverMetadata } from '../../../cluster/raft/store/recovery.ts'
+import { hasRunIn } from '../../../server/broker/directories/earlier-runs.ts'
 import { type Checkpoint, SHARD_FILE } from '../../../storage/journal/checkpoint.ts'
 import type { PartitionKey } from '../../../storage/journal/checkpoint-part.ts'
+import { settleLastRun } from '../../../storage/journal/files.ts'
 import { Incarnations, incarnationFilesIn } from '../../../storage/journal/incarnations.ts'
 import type { LogIdentity } from '../../../storage/log/identity.ts'
 import { readRecoveryPoints } from '../../../storage/shard-storage/checkpoint/clean-shutdown.ts'
@@ -191,6 +194,7 @@ class DirectoryCheck {
       this.#surroundings = { ...this.#surroundings, recoveryPoints }
       return []
     }
+    await this.#requireJournals()
     const checkpoints = await trustedCheckpoints(this.#disk, this.#directory, this.#native)
     for (const { corruptPath, generation } of checkpoints) {
       if (corruptPath === null) continue
@@ -198,6 +202,17 @@ class DirectoryCheck {
       this.#report({ log: corruptPath.slice(this.#directory.length + 1), verdict: 'damaged', detail })
     }
     return checkpoints
+  }
+
+  async #requireJournals(): Promise<void> {
+    const names = await this.#disk.list(this.#directory)
+    try {
+      await settleLastRun(this.#disk, this.#directory, () => undefined)
+      for (const name of names.filter((each) => SHARD_FILE.test(each) && each.includes('.journal-')))
+        await this.#disk.requireWritable(`${this.#directory}/${name}`)
+    } catch (error) {
+      throw new Error(`${(error as Error).message}: the node cannot use this log directory until that is mended`)
+    }
   }
 
   /**
@@ -221,6 +236,12 @@ class DirectoryCheck {
     if (mended.length > 0) {
       throw new Error(
         `${mended.join(', ')}: missing or damaged. The next start mends that from its copy. Check the rest afterwards`,
+      )
+    }
+    const hasRunBefore = await hasRunIn(this.#disk, [this.#metadataLogDir, this.#firstDirectory, this.#directory])
+    if (await hasLostLog(this.#disk, metadataDirectory(this.#metadataLogDir), hasRunBefore)) {
+      throw new Error(
+        'its files are missing. A node of a cluster fetches them at its next start, and a single node refuses to start. Check the rest afterwards',
       )
     }
     const metadata = await recoverMetadata({ disk: this.#disk, logDirectory: this.#metadataLogDir, crc32c })
@@ -292,7 +313,10 @@ class DirectoryCheck {
     }
     for (const { path, topicId, sinceMs } of await listStrays(this.#disk, this.#directory)) {
       const until = sinceMs === null ? 'a day after the next start' : new Date(sinceMs + STRAYS_KEPT_MS).toISOString()
-      const detail = `metadata had no topic with its id, ${topicId}: it is kept until ${until}`
+      const isOfKnownTopic = this.#image.topics.byId(topicId) !== undefined
+      const detail = isOfKnownTopic
+        ? `its replica has left this directory: it is kept until ${until}, and for as long as the tier lacks its records`
+        : `metadata had no topic with its id, ${topicId}: it is kept until ${until}`
       this.#report({ log: path.slice(this.#directory.length + 1), verdict: 'stray', detail })
     }
     for (const name of await this.#disk.list(this.#directory)) {

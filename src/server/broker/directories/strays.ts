@@ -9,7 +9,7 @@ import type { Env } from '../../../base/lib/env.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
-import { removeDirectory } from '../../../storage/shard-storage/disk/renamed-directories.ts'
+import { isDeletedName, removeDirectory } from '../../../storage/shard-storage/disk/renamed-directories.ts'
 import {
   bytesIn,
   firstOffsetIn,
@@ -26,10 +26,12 @@ import type { DataDirectories } from './data-directories.ts'
 const CHECK_INTERVAL_MS = 3_600_000
 const NAMED_MAX = 20
 
+const LEFTOVERS = 'the files of these deleted partitions cannot be removed: remove them by hand'
 const ADVICE =
   'the metadata does not have these partitions, and records no deletion of them: is the metadata log an older copy? They are ' +
   'kept until the time in `until`. To restore them, stop the broker and put the newer copy of __cluster_metadata-0 in place; or move ' +
-  'them elsewhere to keep them longer. If their replicas were moved to other brokers while this one was down, nothing is to be done'
+  'them elsewhere to keep them longer. If their replicas were moved to other brokers while this one was down, nothing is to be done. ' +
+  'A moved replica of a tiered topic is also kept if it has records that the tier has lost: see docs/tiered-storage.md'
 
 export interface StraysOptions {
   readonly env: Env
@@ -101,6 +103,8 @@ export class Strays {
           this.#foundInThisRun.add(kept.at(-1)!.path)
         }
       }
+      const leftovers = (await env.disk.list(directory)).filter(isDeletedName).slice(0, NAMED_MAX)
+      if (leftovers.length > 0) log.warn({ directory, names: leftovers }, LEFTOVERS)
       if (kept.length === 0) return
       hasStrays = true
       let bytes = 0

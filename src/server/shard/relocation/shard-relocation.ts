@@ -19,7 +19,7 @@ import type { ShardCore } from '../shard-core.ts'
 import type { ShardOptions } from '../shard-options.ts'
 import type { HandedLog, Obstacle, RelocatingShard } from './relocating-shard.ts'
 
-const GONE: Obstacle = { reason: 'the replica is no longer on this broker', isFinal: true }
+const GONE: Obstacle = { reason: 'the replica is offline, or no longer on this broker', isFinal: true }
 const LOST: Obstacle = { reason: 'a log directory has failed', isFinal: true }
 const DAMAGED: Obstacle = { reason: 'the replica is damaged, and can move after its repair', isFinal: true }
 const BUSY: Obstacle = { reason: 'other work on its files has to end', isFinal: false }

@@ -2,10 +2,10 @@
 // knows at startup what to do: `topic-0.id-delete` is removed, and `topic-0.id-stray` is kept for a while
 // (stray-directories.ts).
 import { crc32 } from 'node:zlib'
-import type { Disk } from '../../../base/lib/env.ts'
+import { type Disk, DiskError } from '../../../base/lib/env.ts'
 import { readSmallFile } from '../../../base/lib/files.ts'
 import { dirname } from '../../../base/lib/paths.ts'
-import { ifUnreadable } from '../../../base/lib/unreadable.ts'
+import { ifUnreadable, isUnreadable } from '../../../base/lib/unreadable.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 
 export const METADATA_FILE = 'partition.metadata'
@@ -19,8 +19,12 @@ const NAME_BYTES_MAX = 255
  */
 export async function removeDeletedDirectories(disk: Disk, root: string): Promise<void> {
   for (const name of await disk.list(root)) {
-    if (/-\d+\.[0-9A-Za-z]+-delete$/.test(name)) await disk.remove(`${root}/${name}`).catch(() => undefined)
+    if (isDeletedName(name)) await disk.remove(`${root}/${name}`).catch(() => undefined)
   }
+}
+
+export function isDeletedName(name: string): boolean {
+  return /-\d+\.[0-9A-Za-z]+-delete$/.test(name)
 }
 
 /** Apache Kafka reads only the first two lines, and writes no checksum. */
@@ -58,7 +62,10 @@ export function isOtherTopicId(written: string, topicId: Uuid): boolean {
   return !isOneBit
 }
 
-/** Renames the directory first, so that a crash leaves either all of it under its name or nothing. */
+/**
+ * Renames the directory first, so that a crash leaves either all of it under its name or nothing. If its files belong
+ * to another user or are damaged, it stays under the new name, and each start warns of it.
+ */
 export async function removeDirectory(
   disk: Disk,
   directory: string,
@@ -68,7 +75,9 @@ export async function removeDirectory(
   const renamed = renamedDirectory(directory, topicId.replaceAll(/[-_]/g, ''), DELETE_SUFFIX)
   await disk.rename(directory, renamed)
   onRenamed()
-  await disk.remove(renamed)
+  await disk.remove(renamed).catch((error) => {
+    if (!isUnreadable(error instanceof DiskError ? new DiskError('open', renamed, error.code) : error)) throw error
+  })
 }
 
 /** Builds Kafka's name `topic-0.id-suffix`. A long topic name is shortened to fit. */

@@ -47,6 +47,7 @@ export class LogRemovals {
   readonly #options: LogRemovalsOptions
   /** Closed logs with batches that the journal still reads. */
   readonly #waiting = new Set<PartitionLog>()
+  readonly #copied = new WeakSet<PartitionLog>()
   /** The partitions whose directories are being removed or made, by path. */
   readonly #busy = new Map<string, Uuid>()
 
@@ -67,8 +68,9 @@ export class LogRemovals {
     return this.#busy.has(directory)
   }
 
-  /** Queues a closed log. `run` removes its files. */
-  add(log: PartitionLog): void {
+  /** Queues a closed log. `run` removes its files. With `isCopied`, another log directory has all of them. */
+  add(log: PartitionLog, isCopied = false): void {
+    if (isCopied) this.#copied.add(log)
     this.#options.directories.leave(log.identity)
     this.#busy.set(log.identity.directory, log.identity.topicId)
     this.#waiting.add(log)
@@ -113,7 +115,7 @@ export class LogRemovals {
     await fileChanges.whenIdle(log)
     for (const segment of log.segments) await files.forget(segment)
     const { topic, partition, directory } = log.identity
-    const keptPath = mayReturn && log.tier !== null ? await keptPathOf(log) : null
+    const keptPath = mayReturn && log.tier !== null && !this.#copied.has(log) ? await keptPathOf(log) : null
     const isStored = log.checkpoint.logStart > 0 || log.cleanOffset > 0
     // On a full disk the writes below wait for space, which removing these files may free.
     if (isStored && keptPath === null)
