@@ -150,6 +150,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   'cluster connections': ['millrace cluster connections'],
   'cluster remove': ['millrace cluster remove 3'],
   'cluster rescue': ['millrace cluster rescue server.properties'],
+  'cluster reassign': ['millrace cluster reassign orders:0 2,3,1'],
   'cluster moves': ['millrace cluster moves', 'millrace cluster moves --wait'],
   disk: ['millrace disk list', 'millrace disk empty /disk2/millrace --broker 3'],
   'disk list': ['millrace disk list --broker 3'],

@@ -173,7 +173,7 @@ test('a move keeps what the tier has lost and a follower cannot upload, and the 
   await until(() => cluster.processOf(2).log.includes('the tier has lost records at offsets 100 to 199'))
 
   await cluster.stop(2)
-  await reassign(cluster.anyClient, 'events', [1, 2])
+  expect(await millrace('cluster reassign events:0 1,2', cluster.addressOf(1))).toContain('exit 0')
   await cluster.start(2)
   await cluster.untilReplicas('events', [1, 2])
   expect(strays()).toEqual([])

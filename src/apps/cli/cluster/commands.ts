@@ -7,7 +7,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Argument, type Command, InvalidArgumentError, Option } from 'commander'
 import type { SettingsError } from '../../../base/config/settings.ts'
-import { collect, integerParser } from '../arguments.ts'
+import type { TopicPartition } from '../../../client/partitions.ts'
+import { collect, integerParser, parseTopicChoice } from '../arguments.ts'
 import { Polling } from '../polling.ts'
 import { type Amount, showingProgress } from '../progress.ts'
 import { type RemoteOptions, type Result, remote, runInView, runRemote } from '../remote.ts'
@@ -16,7 +17,7 @@ import { timeoutOption } from '../timeout-option.ts'
 import { drain, pauseBalancer, resumeBalancer, showBalance, undrain } from './balance.ts'
 import { canStop } from './can-stop.ts'
 import { listConnections } from './connections.ts'
-import { awaitMoves, cancelMoves, listMoves } from './moves.ts'
+import { awaitMoves, beginMove, cancelMoves, listMoves } from './moves.ts'
 import { type RunOptions, runReassignments } from './reassignment-run.ts'
 import { removeNode } from './remove-node.ts'
 
@@ -107,6 +108,12 @@ export function addReplicaCommands(cluster: Command, terminal: Terminal): void {
     .argument('<server.properties>', 'the settings file of the controller')
     .option('-o, --override <key=value>', 'override a setting of the file; may be repeated', collect, [])
     .action((file: string, { override }: { override: readonly string[] }) => rescueNode(file, override, terminal))
+  remote(cluster.command('reassign').description('Begin to move one partition to these brokers, which may be stopped.'))
+    .argument('<partition>', 'as topic:partition', parsePartition)
+    .argument('<nodes>', 'their ids, separated by commas; the first is the preferred leader', parseNodes)
+    .action((partition: TopicPartition, nodes: number[], options: RemoteOptions) =>
+      runRemote(options, terminal, (client) => beginMove(client, partition, nodes)),
+    )
   remote(cluster.command('moves').description('List the partition reassignments in progress.'))
     .addOption(new Option('--cancel', 'cancel all reassignments').conflicts('wait'))
     .option('--wait', 'wait until all reassignments are complete')
@@ -148,6 +155,16 @@ function parseCount(text: string): number {
   const count = Number(text)
   if (!/^\d+$/.test(text) || count < 1 || count > 32_767) throw new InvalidArgumentError('It must be 1 to 32767.')
   return count
+}
+
+function parsePartition(text: string): TopicPartition {
+  const { topic, partitions } = parseTopicChoice(text)
+  if (partitions?.length !== 1) throw new InvalidArgumentError('It is not topic:partition.')
+  return { topic, partition: partitions[0]! }
+}
+
+function parseNodes(text: string): number[] {
+  return text.split(',').map(parseNode)
 }
 
 function parseNode(text: string): number {

@@ -1,4 +1,5 @@
 // `millrace cluster moves`: lists the reassignments in progress, waits for them, or cancels them.
+// `millrace cluster reassign` begins one.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { alterPartitionReassignmentsApi } from '../../../base/wire/generated/45-alter-partition-reassignments.ts'
@@ -7,7 +8,7 @@ import { errorLines } from '../../../client/admin/errors.ts'
 import { pauseAdvice } from '../../../client/admin/health/judgement.ts'
 import type { Balance } from '../../../client/admin/health/report.ts'
 import type { Client } from '../../../client/client.ts'
-import { nameOf, topicRows } from '../../../client/partitions.ts'
+import { nameOf, type TopicPartition, topicRows } from '../../../client/partitions.ts'
 import { NO_TIMEOUT } from '../../../client/routing/brokers.ts'
 import { type Amount, showingProgress } from '../progress.ts'
 import { type Result, usingCluster } from '../remote.ts'
@@ -86,8 +87,8 @@ export async function cancelMoves(client: Client): Promise<Result> {
   let cancelled = 0
   const errors: string[] = []
   for (let pass = 0; pass < CANCEL_PASSES && reassigning.length > 0; pass++) {
-    const outcome = await cancel(client, reassigning)
-    cancelled += outcome.cancelled
+    const outcome = await reassign(client, reassigning, null)
+    cancelled += outcome.count
     errors.push(...outcome.errors)
     const tried = new Set(reassigning.map(nameOf))
     reassigning = (await findReassigning(client)).filter((each) => !tried.has(nameOf(each)))
@@ -98,19 +99,27 @@ export async function cancelMoves(client: Client): Promise<Result> {
   return { json: { cancelled }, text, errors }
 }
 
-async function cancel(client: Client, reassigning: readonly FoundPartition[]) {
+/** Unlike Apache Kafka's tool, this also takes a broker that is stopped. */
+export async function beginMove(client: Client, where: TopicPartition, replicas: readonly number[]): Promise<Result> {
+  const { errors } = await reassign(client, [where], replicas)
+  if (errors.length > 0) return { json: null, text: '', errors }
+  const text = `${nameOf(where)} is being reassigned to ${replicas.join()}: see millrace cluster moves`
+  return { json: { ...where, replicas }, text }
+}
+
+/** With null, it cancels. */
+async function reassign(client: Client, partitions: readonly TopicPartition[], replicas: readonly number[] | null) {
   const { errorCode, errorMessage, responses } = await client.request(alterPartitionReassignmentsApi, {
     timeoutMs: TIMEOUT_MS,
     allowReplicationFactorChange: true,
-    topics: topicRows(reassigning, () => ({ replicas: null })),
+    topics: topicRows(partitions, () => ({ replicas: replicas && [...replicas] })),
   })
-  if (errorCode !== ErrorCode.None)
-    return { cancelled: 0, errors: errorLines('the controller', errorCode, errorMessage) }
+  if (errorCode !== ErrorCode.None) return { count: 0, errors: errorLines('the controller', errorCode, errorMessage) }
 
-  const errors = responses.flatMap(({ name, partitions }) =>
-    partitions.flatMap((each) => errorLines(`${name}-${each.partitionIndex}`, each.errorCode, each.errorMessage)),
+  const errors = responses.flatMap(({ name, partitions: results }) =>
+    results.flatMap((each) => errorLines(`${name}-${each.partitionIndex}`, each.errorCode, each.errorMessage)),
   )
-  return { cancelled: reassigning.length - errors.length, errors }
+  return { count: partitions.length - errors.length, errors }
 }
 
 /**
