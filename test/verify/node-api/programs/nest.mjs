@@ -62,7 +62,7 @@ class Application {}
 Module({ controllers: [Orders] })(Application)
 
 const log = await connect({ bootstrap })
-for (const topic of ['nest-orders', 'nest-readings', 'nest-prices', 'nest-prices.reply'])
+for (const topic of ['nest-orders', 'nest-readings', 'nest-dead', 'nest-prices', 'nest-prices.reply'])
   await log.admin.createTopic(topic, { partitions: 1 })
 const options = { group: 'nest', maxAttempts: 2, deadLetterTopic: 'nest-dead', onError() {} }
 const strategy = isOwn ? nestTransport(nest, { bootstrap }, options) : new NestTransport({ bootstrap }, options)
