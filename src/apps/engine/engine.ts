@@ -7,6 +7,7 @@
 import { EventEmitter } from 'node:events'
 import type { Duplex } from 'node:stream'
 import { formatAddress } from '../../base/config/listeners.ts'
+import { checkWholeNumber } from '../../base/config/options.ts'
 import type { Settings } from '../../base/config/settings.ts'
 import { effectiveTopicConfig, topicConfigs, topicSettings } from '../../base/config/topic-configs.ts'
 import { asyncDispose } from '../../base/lib/async-dispose.ts'
@@ -37,6 +38,7 @@ import { ScratchDirectory } from '../../server/broker/directories/scratch-direct
 import type { EngineBroker } from '../../server/broker/engine-broker.ts'
 import { advertisedOf } from '../../server/broker/listeners.ts'
 import { Routes, type TopicRoute } from '../../storage/shard-storage/routes.ts'
+import type { LogAdmin } from '../node-api/admin/admin.ts'
 import { type CloseOptions, closeTimeoutOf } from '../node-api/close-options.ts'
 import { type ConnectOptions, SEND_TIMEOUT_MS } from '../node-api/connect.ts'
 import type { Consumer } from '../node-api/consumer.ts'
@@ -53,6 +55,7 @@ import type { Decoded, JsonOptions, TopicArguments } from '../node-api/values.ts
 import type { WorkOptions } from '../node-api/working.ts'
 import { Appends } from './appends.ts'
 import { CallerChannels } from './caller-channels.ts'
+import { engineAdmin } from './engine-admin.ts'
 import { type ForwardOptions, forward } from './forward.ts'
 import { localLog } from './local-log.ts'
 import {
@@ -106,6 +109,11 @@ export interface LostRecords {
  * closed.
  */
 export class Engine extends EventEmitter<EngineEvents> implements Log {
+  /** Manages the engine's topics, configs, groups and offsets. */
+  readonly admin: LogAdmin = engineAdmin({
+    clientAdmin: () => this.#local.admin,
+    noteReplicas: (topic, replicas) => this.#noteReplicas(topic, replicas),
+  })
   readonly #setup: EngineSetup
   readonly #scratch: ScratchDirectory | null
   readonly #settings: Settings
@@ -113,6 +121,8 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
   readonly #native: Native = loadNative()
   readonly #image = new MetadataImage()
   readonly #logs = new WeakMap<TopicRoute, { readonly parts: TopicParts; readonly log: TopicLog }>()
+  /** The topics of which the program has been told that they have one copy. */
+  readonly #unreplicated = new Set<string>()
   #routes = new Routes(1)
   #broker!: EngineBroker
   #caller!: CallerChannels
@@ -167,7 +177,7 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
 
   /**
    * Returns the topic of this name, and creates it if needed. Rejects with an `InvalidTopicError` if it can't be
-   * created, or if it exists with other partitions or another durability than the options name.
+   * created, or if it exists with fewer partitions or another durability than the options name.
    */
   topic<Value = unknown>(name: string, options: TopicOptions & JsonOptions<Value>): Promise<TopicLog<Value>>
   topic<Value = Uint8Array | string>(
@@ -178,12 +188,13 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
     this.#check()
     checkTopic('engine.topic', name, options, ENGINE_TOPIC_OPTIONS)
     if (isInternalTopic(name)) throw new InvalidTopicError(`${name} is an internal topic`)
+    this.#noteReplicas(name, options.replicas)
     const chosen = await chosenPartsOf(this.#schemas, name, options)
     if (this.#routes.topicByName(name) === undefined) await this.#create(name, options)
     const route = this.#routes.topicByName(name)
     if (route === undefined) throw new TopicNotFoundError(`${name} was deleted`)
     const { partitions = route.partitions.length, durability } = options
-    if (partitions !== route.partitions.length) {
+    if (partitions > route.partitions.length) {
       throw new InvalidTopicError(`${name} has ${route.partitions.length} partitions, not ${partitions}`)
     }
     const { log, parts } = this.#logs.get(route) ?? this.#open(route)
@@ -341,6 +352,7 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
       topicCreated: (topic) => this.#routes.addTopic(topic),
       partitionAdded: (topic, partition) => void this.#routes.addPartition(topic, partition),
       topicDeleted: (topic) => void this.#routes.removeTopic(topic),
+      configsChanged: (_, name) => this.#onConfigsChanged(name),
     })
     const onImage = (copy: ImageCopy) => this.#image.begin(copy)
     const onMetadata = (batch: MetadataBatch) => this.#image.apply(batch)
@@ -384,8 +396,7 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
     }
     const targets = new TopicTargets(this.#appends.accumulator, {
       name,
-      // A batch needs contiguous memory, which a fragmented arena must still have.
-      batchBytesMax: Math.min(topicSettings(configs(), server).maxMessageBytes, this.#setup.arenaBytes / 2),
+      batchBytesMax: this.#batchBytesMaxOf(name),
       partitionCount: () => route.partitions.length,
       hasLeader: () => true,
       // With acks=all the shard responds after the fsync, and with acks=1 after the write.
@@ -405,7 +416,30 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
     return opened
   }
 
-  async #create(name: string, { partitions = 1, durability = 'durable', config = {} }: TopicOptions): Promise<void> {
+  /** A batch needs contiguous memory, which a fragmented arena must still have. */
+  #batchBytesMaxOf(name: string): number {
+    const server = (property: string) => this.#settings.given[property]
+    const { maxMessageBytes } = topicSettings(this.#image.configs.ofTopic(name), server)
+    return Math.min(maxMessageBytes, this.#setup.arenaBytes / 2)
+  }
+
+  /** A topic that is open follows its `max.message.bytes`. Another resource of the same name does no harm here. */
+  #onConfigsChanged(name: string): void {
+    const route = this.#routes.topicByName(name)
+    const limits: { batchBytesMax: number } | undefined = route && this.#logs.get(route)?.parts.targets
+    if (limits !== undefined) limits.batchBytesMax = this.#batchBytesMaxOf(name)
+  }
+
+  /** Code for a cluster runs here unchanged. An engine in memory promises nothing, so only one on a disk warns. */
+  #noteReplicas(topic: string, replicas = 1): void {
+    checkWholeNumber('replicas', replicas, 1, 32_767)
+    if (replicas === 1 || this.#setup.memory || this.#unreplicated.has(topic)) return
+    this.#unreplicated.add(topic)
+    this.#setup.onNotice(`${topic} has one copy, not ${replicas}: an engine does not replicate`)
+  }
+
+  async #create(name: string, options: TopicOptions): Promise<void> {
+    const { partitions = 1, config = {}, durability = config['millrace.durability'] ?? 'durable' } = options
     const configs = Object.entries({ ...config, 'millrace.durability': durability })
     const topic = {
       name,

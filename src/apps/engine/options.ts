@@ -30,7 +30,7 @@ const ENGINE_OPTIONS: Record<keyof EngineOptions, readonly OptionKind[] | null> 
   settings: ['object'],
 }
 /** @internal */
-export const ENGINE_TOPIC_OPTIONS = { ...TOPIC_OPTIONS, durability: ['string'] } as const
+export const ENGINE_TOPIC_OPTIONS = { ...TOPIC_OPTIONS, replicas: null, durability: ['string'] } as const
 
 /** The options of `Engine.open`. It needs `dir` or `memory`. */
 export interface EngineOptions extends Pick<ConnectOptions, 'registry' | 'onNotice'> {

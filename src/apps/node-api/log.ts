@@ -1,5 +1,7 @@
 // The calls that the engine and a connected cluster share.
+
 import type { KeyHash } from '../../base/model/key-hashes.ts'
+import type { LogAdmin } from './admin/admin.ts'
 import type { CloseOptions } from './close-options.ts'
 import type { Consumer } from './consumer.ts'
 import type { BatchOptions, ConsumedBatch, ConsumeOptions } from './consuming.ts'
@@ -24,8 +26,10 @@ export interface LogStats {
 
 /** The options of `Log.topic`. */
 export interface LogTopicOptions {
-  /** The number of partitions of a new topic. An existing topic must have as many, or more. */
+  /** The number of partitions of a new topic. An existing topic must have at least as many. */
   readonly partitions?: number | undefined
+  /** The replication factor of a new topic. The default is the brokers'. An engine always keeps one copy. */
+  readonly replicas?: number | undefined
   /** The configs of a new topic, by Kafka's names: `retention.ms`, `cleanup.policy` … */
   readonly config?: Readonly<Record<string, string | number | boolean>> | undefined
   /** Encodes values by a schema of the registry. `true` takes the latest version of the subject `TOPIC-value`. */
@@ -39,6 +43,8 @@ export interface LogTopicOptions {
 
 /** An `Engine`, or what `connect` returns. Code that takes a `Log` runs on both. */
 export interface Log {
+  /** Manages topics, configs, groups and offsets. */
+  readonly admin: LogAdmin
   /** The same call with the option `json`. */
   topic<Value = unknown>(name: string, options: LogTopicOptions & JsonOptions<Value>): Promise<Topic<Value>>
   /** Opens a topic, and creates it if needed. */
@@ -78,6 +84,8 @@ export interface Log {
   ): Promise<Result>
   /** Resolves when there is room for more records. */
   ready(): Promise<void>
+  /** Returns the counters of the records that were sent or appended. */
+  stats(): LogStats
   /** Closes the consumers, and waits for transactions and unacknowledged records. It is safe to call this twice. */
   close(options?: CloseOptions): Promise<void>
 }

@@ -1,4 +1,6 @@
 // The exports that `millrace` and `millrace/client` both have.
+export type { ParentWait } from '../../client/admin/growth/waits.ts'
+export { RefusedError } from '../../client/client.ts'
 export {
   AppendRefusedError,
   BufferFullError,
@@ -27,6 +29,19 @@ export type {
   RecordInput,
   SentRecord,
 } from '../../client/log/records.ts'
+export type { LogAdmin } from './admin/admin.ts'
+export type {
+  ConfigResource,
+  GroupDescription,
+  GroupListing,
+  GroupOffset,
+  MemberDescription,
+  MovedOffset,
+  NewTopicOptions,
+  PartitionDescription,
+  PartitionOffsets,
+  TopicSelection,
+} from './admin/shapes.ts'
 export type { CloseOptions } from './close-options.ts'
 export type { Consumer, ConsumerStats, PartitionLag } from './consumer.ts'
 export type { BatchOptions, ConsumedBatch, ConsumeOptions } from './consuming.ts'

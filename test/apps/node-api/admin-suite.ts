@@ -1,10 +1,10 @@
-// The typed admin calls, on a millrace cluster and on Apache Kafka.
+// The typed admin calls, on a millrace cluster, on the engine and on Apache Kafka.
 import { describe, expect, test } from 'vitest'
-import type { RemoteLog } from '../../../src/apps/node-api/index.ts'
+import type { Log } from '../../../src/apps/node-api/index.ts'
 import { until } from '../../kit/until.ts'
 import { fill } from './package.ts'
 
-export function testAdmin(logOf: () => RemoteLog): void {
+export function testAdmin(logOf: () => Log, clientId: unknown = 'millrace'): void {
   describe.concurrent('admin calls', () => {
     test('a topic is created, configured, grown, trimmed and deleted', async ({ expect }) => {
       const log = logOf()
@@ -23,7 +23,7 @@ export function testAdmin(logOf: () => RemoteLog): void {
       await expect(admin.setConfig({ topic }, { 'segment.ms': 'soon' })).rejects.toThrow('segment.ms')
 
       expect(await admin.deleteRecords({ topic }, 2)).toEqual([{ topic, partition: 0, offset: 2 }])
-      await admin.growTopic(topic, 2)
+      await admin.addPartitions(topic, 2)
       await expect.poll(() => admin.describeTopic(topic)).toMatchObject([{ partition: 0 }, { partition: 1 }])
       await expect
         .poll(() => admin.topicOffsets(topic))
@@ -46,7 +46,7 @@ export function testAdmin(logOf: () => RemoteLog): void {
       const consumer = log.consume({ group, topics: [topic] }, () => {})
       await until(async () => (await admin.describeGroup(group).catch(() => null))?.offsets[0]?.offset === 5)
       expect(await admin.describeGroup(group)).toMatchObject({
-        members: [{ clientId: 'millrace', partitions: [{ topic, partition: 0 }] }],
+        members: [{ clientId, partitions: [{ topic, partition: 0 }] }],
         offsets: [{ topic, partition: 0, lag: 0 }],
       })
       expect(await admin.listGroups()).toContainEqual({ group, type: 'consumer', state: 'Stable' })

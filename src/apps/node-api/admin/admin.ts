@@ -40,6 +40,9 @@ import type {
 
 type Operation<Result> = (cluster: Cluster, broker: Client) => Promise<Result>
 
+/** The admin calls that every `Log` has. Only a cluster grows a topic with its keys in order. */
+export type LogAdmin = Omit<Admin, 'growTopicInOrder' | 'describeGrowth' | 'releaseGroup'>
+
 /**
  * Manages topics, configs, groups and offsets; `log.admin` is one. A call resolves only if all of it has succeeded. A
  * refusal rejects with a `RefusedError`. Calls are repeated during an outage of up to 30 s, except for those that
@@ -160,8 +163,8 @@ export class Admin {
   }
 
   /** Adds partitions until the topic has `count`. Keys then go to other partitions, and may be read out of order. */
-  async growTopic(topic: string, count: number): Promise<void> {
-    checkName('growTopic', topic)
+  async addPartitions(topic: string, count: number): Promise<void> {
+    checkName('addPartitions', topic)
     checkWholeNumber('count', count, 1, 100_000)
     resultOf(await this.#once((_, broker) => addPartitions(broker, topic, count, false)))
     await this.#retry(async (_, broker) => {
@@ -170,6 +173,15 @@ export class Admin {
         throw new RefusedError(ErrorCode.LeaderNotAvailable, `${topic} does not show its new partitions yet`)
     })
     await this.#onPartitionsChanged(topic)
+  }
+
+  /**
+   * Does what `addPartitions` does.
+   *
+   * @deprecated Use `addPartitions`. Unlike `millrace topic grow`, this call does not keep the order of keys.
+   */
+  growTopic(topic: string, count: number): Promise<void> {
+    return this.addPartitions(topic, count)
   }
 
   /** Deletes a topic and its records. */

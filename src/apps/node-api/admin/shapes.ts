@@ -7,7 +7,7 @@ import type { PartitionName } from '../reports.ts'
 export interface NewTopicOptions {
   /** The number of partitions. */
   readonly partitions?: number
-  /** The replication factor. */
+  /** The replication factor. An engine keeps one copy, whatever this says. */
   readonly replicas?: number
   /** Its configs, by Kafka's names. */
   readonly config?: Readonly<Record<string, string | number | boolean>>

@@ -1,0 +1,55 @@
+// The admin calls of an engine. They are a connection's calls, made through the engine's own client.
+
+import { UnsupportedError } from '../../client/log/errors.ts'
+import type { Admin, LogAdmin } from '../node-api/admin/admin.ts'
+import type { NewTopicOptions } from '../node-api/admin/shapes.ts'
+
+export interface EngineAdminParts {
+  /** Makes the engine's client if needed. It throws once the engine is closed, or has failed. */
+  clientAdmin(): Admin
+  /** Validates the number of replicas that a program wants for a topic. */
+  noteReplicas(topic: string, replicas: number | undefined): void
+}
+
+export function engineAdmin({ clientAdmin, noteReplicas }: EngineAdminParts): LogAdmin {
+  const passed = <Name extends keyof LogAdmin>(name: Name) =>
+    (async (...given: unknown[]) => {
+      const admin = clientAdmin()
+      return Reflect.apply(admin[name], admin, given)
+    }) as LogAdmin[Name]
+
+  // The type lacks these calls, so only a program without types gets to them.
+  const refused = (name: string) => async () => {
+    throw new UnsupportedError(`${name} needs a cluster: no topic of an engine grows in order. Use addPartitions`)
+  }
+
+  async function createTopic(topic: string, options: NewTopicOptions = {}): Promise<boolean> {
+    const admin = clientAdmin()
+    if (options?.replicas === undefined) return admin.createTopic(topic, options)
+    noteReplicas(topic, options.replicas)
+    return admin.createTopic(topic, { ...options, replicas: 1 })
+  }
+
+  const calls: Record<keyof Admin, unknown> & LogAdmin = {
+    listTopics: passed('listTopics'),
+    createTopic,
+    describeTopic: passed('describeTopic'),
+    topicOffsets: passed('topicOffsets'),
+    addPartitions: passed('addPartitions'),
+    growTopic: passed('growTopic'),
+    deleteTopic: passed('deleteTopic'),
+    deleteRecords: passed('deleteRecords'),
+    describeConfig: passed('describeConfig'),
+    setConfig: passed('setConfig'),
+    deleteConfig: passed('deleteConfig'),
+    listGroups: passed('listGroups'),
+    describeGroup: passed('describeGroup'),
+    resetOffsets: passed('resetOffsets'),
+    deleteOffsets: passed('deleteOffsets'),
+    deleteGroup: passed('deleteGroup'),
+    growTopicInOrder: refused('growTopicInOrder'),
+    describeGrowth: refused('describeGrowth'),
+    releaseGroup: refused('releaseGroup'),
+  }
+  return calls
+}
