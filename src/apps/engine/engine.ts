@@ -15,6 +15,7 @@ import { DirectoryInUseError as LockedError } from '../../base/lib/directory-loc
 import { realClock, realEnv } from '../../base/lib/real-env.ts'
 import { setImmediate } from '../../base/lib/timers.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { OFFSETS_TOPIC } from '../../base/model/ids.ts'
 import { isInternalTopic } from '../../base/model/internal-topics.ts'
 import { randomUuid } from '../../base/model/uuid.ts'
 import type { Native } from '../../base/native/contract.ts'
@@ -57,7 +58,8 @@ import { Appends } from './appends.ts'
 import { CallerChannels } from './caller-channels.ts'
 import { engineAdmin } from './engine-admin.ts'
 import { type ForwardOptions, forward } from './forward.ts'
-import { localLog } from './local-log.ts'
+import { Leftovers } from './leftovers.ts'
+import { localLog, newClientId } from './local-log.ts'
 import {
   ENGINE_TOPIC_OPTIONS,
   type EngineOptions,
@@ -68,6 +70,7 @@ import {
 } from './options.ts'
 import { REPAIR_POLL_MS, Reads } from './reads.ts'
 import { type Durability, TopicLog } from './topic-log.ts'
+import { TransactionalIds } from './transactional-ids.ts'
 
 /** The events of an engine, with their arguments. */
 export interface EngineEvents {
@@ -123,6 +126,9 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
   readonly #logs = new WeakMap<TopicRoute, { readonly parts: TopicParts; readonly log: TopicLog }>()
   /** The topics of which the program has been told that they have one copy. */
   readonly #unreplicated = new Set<string>()
+  readonly #clientId = newClientId('engine')
+  readonly #transactionalIds: TransactionalIds
+  #leftovers!: Leftovers
   #routes = new Routes(1)
   #broker!: EngineBroker
   #caller!: CallerChannels
@@ -142,6 +148,7 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
     this.#setup = setup
     this.#scratch = scratch
     this.#schemas = new Schemas(setup.registry, PLAINTEXT)
+    this.#transactionalIds = new TransactionalIds(this.#env.disk, settings['log.dirs'][0]!, setup.onNotice)
   }
 
   /**
@@ -236,18 +243,24 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
     body: (tx: Transaction) => Result | Promise<Result>,
     options?: TransactionOptions,
   ): Promise<Result> {
-    return this.#local.transaction(id, body, options)
+    const noted = async (tx: Transaction) => {
+      await this.#transactionalIds.add(id)
+      return body(tx)
+    }
+    // The client refuses a body that is no function.
+    return this.#local.transaction(id, typeof body === 'function' ? noted : body, options)
   }
 
   /**
    * Copies a topic's records to a cluster, at least once, and resumes after outages and restarts. Given the options of
    * `connect`, it also begins while the cluster is down. A record that the cluster refuses for what it is gets passed,
-   * and counted as given up.
+   * and counted as given up. Records that the disk has lost are passed with a notice.
    */
   forward(topic: string, remote: Log | ConnectOptions, options: ForwardOptions = {}): Consumer {
     if (remote === this && (options?.to ?? topic) === topic)
       throw new TypeError(`${topic} cannot be forwarded to itself`)
-    return forward(this, topic, remote, options, this.#setup.onNotice)
+    const source = { log: this, connect: () => this.openConnection(), notify: this.#setup.onNotice }
+    return forward(source, topic, remote, options)
   }
 
   /** @internal */
@@ -332,7 +345,10 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
   get #local(): RemoteLog {
     this.#check()
     const { arenaBytes: memoryBytes, onNotice } = this.#setup
-    this.#client ??= localLog(() => this.openConnection(), {
+    // A member that joined beside dead ones would get only its share of the partitions.
+    const connect = () => this.#leftovers.cleared.then(() => this.openConnection())
+    this.#client ??= localLog(connect, {
+      clientId: this.#clientId,
       schemas: this.#schemas,
       memoryBytes,
       sendTimeoutMs: SEND_TIMEOUT_MS,
@@ -375,6 +391,14 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
     this.#reads = new Reads(this.#caller, crc32c)
     if (registry.length === 0 && this.schemaRegistryUrl !== null)
       this.#schemas = new Schemas([this.schemaRegistryUrl], PLAINTEXT)
+    await this.#transactionalIds.load()
+    this.#leftovers = new Leftovers({
+      connect: () => this.openConnection(),
+      clientId: this.#clientId,
+      hasGroups: this.#routes.topicByName(OFFSETS_TOPIC) !== undefined,
+      transactionalIds: this.#transactionalIds,
+      notify: this.#setup.onNotice,
+    })
     this.#broker.failed.then((error) => this.#fail(error))
   }
 
@@ -477,6 +501,7 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
     const closing = new EngineClosedError()
     this.#failure ??= closing
     appends.accumulator.refuse(closing)
+    await this.#leftovers.close()
     // The shards respond to all requests in flight. Only readers that wait for new records are rejected.
     if (!this.#hasFailed) await Promise.race([appends.accumulator.settled(), this.#broker.failed])
     await reads.settle(closing)
@@ -507,6 +532,7 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
     this.#failure ??= failure
     this.#appends.fail(failure)
     this.#client?.abort(failure)
+    void this.#leftovers.close()
     this.#caller.fail(failure)
     // The event is emitted outside the tick. Without a listener, an `error` event would end the host process.
     setImmediate(() => {

@@ -11,6 +11,8 @@ import type { Consumer } from '../node-api/consumer.ts'
 import type { ConsumedBatch } from '../node-api/consuming.ts'
 import type { ConsumedRecord } from '../node-api/delivered.ts'
 import type { Log } from '../node-api/log.ts'
+import type { Connect } from './local-log.ts'
+import { passLostRanges } from './lost-ranges.ts'
 
 /** The options of `Engine.forward`. */
 export interface ForwardOptions {
@@ -20,6 +22,13 @@ export interface ForwardOptions {
    * The local group that has the position. The default is `millrace-forward.TOPIC.TO`. Each destination needs its own.
    */
   readonly group?: string | undefined
+}
+
+/** @internal The engine whose records are forwarded. */
+export interface ForwardSource {
+  readonly log: Log
+  readonly connect: Connect
+  readonly notify: (message: string) => void
 }
 
 const PARTITIONS_AT_ONCE = 8
@@ -33,11 +42,10 @@ const groupsInUse = new WeakMap<Log, Set<string>>()
 
 /** @internal */
 export function forward(
-  local: Log,
+  { log: local, connect, notify }: ForwardSource,
   topic: string,
   remote: Log | ConnectOptions,
   options: ForwardOptions,
-  notify: (message: string) => void,
 ): Consumer {
   checkOptions('forward', options, { to: ['string'], group: ['string'] })
   const { to = topic, group = `millrace-forward.${topic}.${to}` } = options
@@ -58,6 +66,7 @@ export function forward(
   const consumer: Consumer = local.consumeBatches({ ...limits, group, topics: [topic], onError }, (batch) =>
     copy(batch, own ?? (remote as Log), to, giveUp),
   )
+  passLostRanges(consumer, connect)
   groupsInUse.set(local, groups.add(group))
   consumer.onEnd = () => {
     groups.delete(group)

@@ -6,7 +6,7 @@ import { loadSettings, requireLoneNode, type Settings } from '../../base/config/
 import { memorySettings, withDefaultTier } from '../../server/broker/embedded-settings.ts'
 import { type ConnectOptions, listIn } from '../node-api/connect.ts'
 import type { LogTopicOptions } from '../node-api/log.ts'
-import { TOPIC_OPTIONS, warn } from '../node-api/remote-log.ts'
+import { harmless, TOPIC_OPTIONS, warn } from '../node-api/remote-log.ts'
 import type { Durability } from './topic-log.ts'
 
 const MEMORY_BYTES = 64 << 20
@@ -92,7 +92,7 @@ export function setupOf(options: EngineOptions) {
     shards,
     batchBytes,
     lingerMs,
-    onNotice,
+    onNotice: harmless(onNotice),
     registry: listIn('registry', registry),
     arenaBytes: memoryBytes - (memoryBytes % LIMITS.arenaBlockBytes),
     hasListeners: options.listeners !== undefined,

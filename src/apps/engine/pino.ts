@@ -16,7 +16,7 @@ import type { RemoteLog } from '../node-api/remote-log.ts'
 import type { Topic } from '../node-api/topic.ts'
 import type { Engine } from './engine.ts'
 import type { ForwardOptions } from './forward.ts'
-import { localLog } from './local-log.ts'
+import { localLog, newClientId } from './local-log.ts'
 import { checkDir, type EngineOptions } from './options.ts'
 import { SharedDirectory } from './shared-directory.ts'
 import { SharedForwarding } from './shared-forwarding.ts'
@@ -203,7 +203,11 @@ class LineStream extends Writable {
 
   async #openAsGuest(): Promise<Topic> {
     const { topic, durability } = this.#options
-    this.#guest = localLog(this.#directory.connect, { memoryBytes: GUEST_MEMORY_BYTES, sendTimeoutMs: TIMER_MS_MAX })
+    this.#guest = localLog(this.#directory.connect, {
+      clientId: newClientId('transport'),
+      memoryBytes: GUEST_MEMORY_BYTES,
+      sendTimeoutMs: TIMER_MS_MAX,
+    })
     const { opening } = this.#guest
     const config = namedValues({ 'millrace.durability': durability ?? 'os' })
     await opening.createIfMissing(topic, { partitions: this.#partition + 1, config })

@@ -29,7 +29,7 @@ export class SharedForwarding {
       .slice(0, 16)
     this.#start = async () => {
       if (!(await directory.tryToLock(`.forward-${destination}`)) || this.#ending.signal.aborted) return false
-      this.#consumer = forward(log, topic, remote, { to, group }, warn)
+      this.#consumer = forward({ log, connect: directory.connect, notify: warn }, topic, remote, { to, group })
       // The lines are still stored here, and the next run tries again.
       this.#consumer.closed.catch((error) => warn(`forwarding ${topic} has ended: ${error.message}`))
       return true

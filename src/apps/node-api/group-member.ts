@@ -180,6 +180,7 @@ class GroupMember implements Driver {
       failurePolicy: failurePolicyOf(context, settings, reports),
       handle: (attempt) => handle(attempt, passFinished),
       onError: (error, { topic, partition }, offset) => reports.onError(error, { topic, partition, offset }),
+      onUnreadable: (...where) => reports.onUnreadable(...where),
       decoderOf: (partition) => (records, batch) => this.#decode(partition, records, batch),
     })
     this.#group = new GroupReading(this.#reading, {

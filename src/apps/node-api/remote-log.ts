@@ -358,8 +358,8 @@ export class RemoteLog extends EventEmitter<ConnectionEvents> implements Log {
   }
 }
 
-/** A logger that fails must not take a consumer with it, and the notice must not be lost. */
-function harmless(onNotice: (message: string) => void): (message: string) => void {
+/** @internal A logger that fails must not take a consumer with it, and the notice must not be lost. */
+export function harmless(onNotice: (message: string) => void): (message: string) => void {
   return (message) => {
     try {
       onNotice(message)

@@ -44,6 +44,10 @@ const FAILURE_WINDOW_MS = 10_000
 export class Reports {
   failedCount = 0
   givenUpCount = 0
+  /** A batch that cannot be read ends the consumer. The engine's `forward` replaces this, and seeks past a loss. */
+  onUnreadable: (error: Error, partition: PartitionName, offset: number) => void = (error) => {
+    throw error
+  }
   readonly #settings: MemberSettings
   readonly #events: EventEmitter<ConsumerEvents>
   readonly #notify: Notify

@@ -1,5 +1,5 @@
 // A group member in the consumer protocol (KIP-848). `GroupReading` drives it through the `Member` interface, on the
-// consumer's thread. The embedded engine also uses the two exported functions, to remove members from a group.
+// consumer's thread.
 //
 // One request, ConsumerGroupHeartbeat, joins the group, keeps the membership alive and leaves. The coordinator assigns,
 // and a rebalance stops only the partitions that move. The member confirms that it has given up a partition by no
@@ -161,7 +161,7 @@ export class ConsumerMember implements Member {
 }
 
 /** Resolves to the group's description. A group that does not exist is no error, and is described without members. */
-export async function describeMembers(coordinator: Client, groupId: string) {
+async function describeMembers(coordinator: Client, groupId: string) {
   const request = { groupIds: [groupId], includeAuthorizedOperations: false, onlyHistory: false, onlyForecasts: false }
   const { groups } = await coordinator.request(consumerGroupDescribeApi, request)
   const group = groups[0]!
@@ -170,7 +170,7 @@ export async function describeMembers(coordinator: Client, groupId: string) {
 }
 
 /** Sends the heartbeat with which a member leaves. It is no error if the member is gone already. */
-export async function removeMember(
+async function removeMember(
   coordinator: Client,
   groupId: string,
   memberId: string,

@@ -33,7 +33,7 @@ import { BACKOFF_MS, Failures, isTransient } from '../routing/retries.ts'
 import type { Router } from '../routing/router.ts'
 import { OVERDUE_MS } from '../routing/topic-leaders.ts'
 import { isDamagedAt, plausiblePartOf } from '../suspect-batches.ts'
-import { unreadable } from '../unreadable.ts'
+import { lostOnBroker, unreadable } from '../unreadable.ts'
 import type { AssignedPartition } from './assigned-partition.ts'
 import { Gaps } from './gaps.ts'
 import type { PartitionPosition } from './partition-position.ts'
@@ -93,6 +93,8 @@ export interface FetcherOptions<Decoded extends DecodedRecord> {
   onFetched(partitions: readonly AssignedPartition<Decoded>[]): void
   /** This is called with an error that the consumer cannot get past. */
   onFailure(error: unknown): void
+  /** This is called for a batch that cannot be read, again and again unless it throws. Without it the fetcher fails. */
+  readonly onUnreadable?: ((error: Error, partition: AssignedPartition<Decoded>, offset: number) => void) | undefined
 }
 
 /** The fetcher keeps this state for each partition. The fetch loop hands it back as `Wanted.source`. */
@@ -354,7 +356,7 @@ export class Fetcher<Decoded extends DecodedRecord> {
         state.retryAtMs = realClock.nowMs() + BACKOFF_MS
         break
       case ErrorCode.CorruptMessage:
-        this.#onUnreadable(state, new Error('it is corrupt on the broker, and no replica has it: see millrace status'))
+        this.#onUnreadable(state, lostOnBroker(state.assigned))
         break
       case ErrorCode.TopicAuthorizationFailed:
         this.#backOff(state, new RefusedError(errorCode, state.assigned.topic))
@@ -411,7 +413,11 @@ export class Fetcher<Decoded extends DecodedRecord> {
    */
   #onUnreadable(state: FetchState<Decoded>, cause: unknown): void {
     const { assigned, position } = state
-    if (assigned.work.heldBytes === 0) throw unreadable(assigned.name, position.locatedOffset, cause)
+    if (assigned.work.heldBytes === 0) {
+      const error = unreadable(assigned.name, position.locatedOffset, cause)
+      if (this.#options.onUnreadable === undefined) throw error
+      this.#options.onUnreadable(error, assigned, position.locatedOffset)
+    }
     state.retryAtMs = realClock.nowMs() + FETCH_SIZES.maxWaitMs
   }
 

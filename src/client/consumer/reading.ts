@@ -30,7 +30,7 @@ import type { TopicLeaders } from '../routing/topic-leaders.ts'
 import { TimeSlice } from '../time-slice.ts'
 import { unreadable } from '../unreadable.ts'
 import { AssignedPartition } from './assigned-partition.ts'
-import { FETCH_SIZES, type FetchBudget, Fetcher, type FetchSizes } from './fetcher.ts'
+import { FETCH_SIZES, type FetchBudget, Fetcher, type FetcherOptions, type FetchSizes } from './fetcher.ts'
 import { type Attempt, type FailurePolicy, FIXED_BACKOFF_MS, HandlerFailures } from './handler-failures.ts'
 import { type Origin, PartitionPosition } from './partition-position.ts'
 import type { BatchDecoder, DecodedRecord, HandlerOrder, Task } from './partition-work.ts'
@@ -56,6 +56,7 @@ export interface ReadingOptions<Decoded extends DecodedRecord> extends ReadRange
    * each call finishes one record.
    */
   readonly isBulk: boolean
+  readonly onUnreadable?: FetcherOptions<Decoded>['onUnreadable']
   /** Without this, `onError` has to throw. */
   readonly failurePolicy?: FailurePolicy<Decoded>
   decoderOf(partition: AssignedPartition<Decoded>): BatchDecoder<Decoded>
@@ -134,6 +135,7 @@ export class Reading<Decoded extends DecodedRecord> {
       outageMs: this.outageMs,
       onFetched: (partitions) => this.#onFetched(partitions),
       onFailure: this.fail,
+      onUnreadable: options.onUnreadable,
     })
   }
 
