@@ -2,37 +2,36 @@
 //
 // It runs on pino's transport worker, with the whole engine (`shards: 0`), so the program that logs does none of the
 // work. A line is stored as it is, without its newline.
+//
+// Every process writes as an idempotent producer, also the one that has the engine. So lines that meet a full disk, or
+// the end of that process, are sent again in their order, and stored once.
 import { Writable } from 'node:stream'
 import { StringDecoder } from 'node:string_decoder'
-import { checkOptions, type OptionKind } from '../../base/config/options.ts'
+import { checkOptions, checkWholeNumber, type OptionKind } from '../../base/config/options.ts'
 import { realClock } from '../../base/lib/real-env.ts'
 import { clearTimeout, setTimeout, TIMER_MS_MAX } from '../../base/lib/timers.ts'
-import { type EngineError, InvalidTopicError, RecordTooLargeError, unstoredInWords } from '../../client/log/errors.ts'
+import { isInternalTopic } from '../../base/model/internal-topics.ts'
+import { EngineClosedError, InvalidTopicError } from '../../client/log/errors.ts'
 import { writeNotice } from '../../client/producer/exit-notice.ts'
 import type { ConnectOptions } from '../node-api/connect.ts'
-import type { Log } from '../node-api/log.ts'
 import { namedValues } from '../node-api/opening.ts'
-import type { RemoteLog } from '../node-api/remote-log.ts'
-import type { Topic } from '../node-api/topic.ts'
-import type { Engine } from './engine.ts'
+import { checkTopic, type RemoteLog } from '../node-api/remote-log.ts'
 import type { ForwardOptions } from './forward.ts'
+import { LineQueue } from './line-queue.ts'
 import { localLog, newClientId } from './local-log.ts'
 import { checkDir, type EngineOptions } from './options.ts'
 import { SharedDirectory } from './shared-directory.ts'
 import { SharedForwarding } from './shared-forwarding.ts'
 import type { Durability } from './topic-log.ts'
 
-/** This much of a line is kept if it is too long for a record. */
-const SHOWN_CHARACTERS = 1000
 /** A batch with one line is at most this much longer than the line. */
 const BATCH_OVERHEAD_BYTES = 80
-const GUEST_MEMORY_BYTES = 64 << 20
+/** A client keeps unacknowledged appends in a quarter of its memory, so 32 MiB of lines can wait for the disk. */
+const MEMORY_BYTES = 128 << 20
 /** Pino waits ten seconds for a transport to end, and then gives it up without a word. */
 const END_MS = 8000
 /** This leaves a host time to close its engine within those ten seconds. */
 const LINGER_MS_MAX = 6000
-/** While lines come, the stream looks this often whether any have failed, as on a full disk. */
-const CHECK_MS = 10_000
 
 /** The `options` of the transport. */
 export interface PinoTransportOptions extends Pick<EngineOptions, 'settings' | 'listeners'> {
@@ -79,6 +78,9 @@ export default async function pinoTransport(options: PinoTransportOptions): Prom
   // Pino adds options of its own, so unknown ones are allowed.
   checkOptions('the transport', options, OPTIONS, true)
   checkDir(options.dir)
+  checkTopic('the transport', options.topic, {}, {})
+  if (isInternalTopic(options.topic)) throw new InvalidTopicError(`${options.topic} is an internal topic`)
+  checkWholeNumber('partition', options.partition ?? 0, 0, 99_999)
   const stream = new LineStream(options)
   try {
     await stream.open()
@@ -94,17 +96,10 @@ class LineStream extends Writable {
   readonly #directory: SharedDirectory
   readonly #partition: number
   readonly #decoder = new StringDecoder('utf8')
-  #log!: Log
-  #topic!: Topic
-  /** The client of a process that has found the directory open. */
-  #guest: RemoteLog | null = null
+  readonly #log: RemoteLog
+  /** It is null until the topic is open. */
+  #lines: LineQueue | null = null
   #forwarding: SharedForwarding | null = null
-  /** The first failure that the program has only had a notice of. Its next flush gets it. */
-  #failure: Error | null = null
-  #checkMs = 0
-  /** The lines of the present chunk that wait for room. */
-  #waitingCount = 0
-  #lineBytesMax = Number.POSITIVE_INFINITY
   /** The start of a line whose newline has not come yet. */
   #rest = ''
 
@@ -116,14 +111,19 @@ class LineStream extends Writable {
     this.#directory = new SharedDirectory({ dir, shards, settings, ...(listeners && { listeners }) }, (error) =>
       this.destroy(error),
     )
+    this.#log = localLog(this.#directory.connect, {
+      clientId: newClientId('transport'),
+      memoryBytes: MEMORY_BYTES,
+      sendTimeoutMs: TIMER_MS_MAX,
+      onNotice: writeNotice,
+    })
   }
 
   async open(): Promise<void> {
-    const engine = await this.#directory.host()
-    this.#topic = await (engine === null ? this.#openAsGuest() : this.#openAsHost(engine))
-    this.#log = engine ?? this.#guest!
+    await this.#directory.host()
+    this.#lines = await this.#openTopic()
     if (this.#options.forward === undefined) return
-    this.#forwarding = new SharedForwarding(this.#directory, this.#log, this.#topic.name, this.#options.forward)
+    this.#forwarding = new SharedForwarding(this.#directory, this.#log, this.#options.topic, this.#options.forward)
     await this.#forwarding.open()
   }
 
@@ -134,17 +134,16 @@ class LineStream extends Writable {
     // The empty chunk waits behind those that the stream has buffered.
     this.write('', (error) => {
       if (error) callback(error)
-      else this.#store().then(() => callback(), callback)
+      else this.#lines!.store().then(() => callback(), callback)
     })
   }
 
   async release(): Promise<void> {
     await this.#forwarding?.close()
-    try {
-      await this.#guest?.close()
-    } finally {
-      await this.#directory.close()
-    }
+    // Lines are left only if the stream has failed, and then nothing would ever store them.
+    this.#lines?.tellUnstored()
+    this.#log.abort(new EngineClosedError('the transport has ended'))
+    await this.#directory.close()
   }
 
   override _write(chunk: Buffer | string, _encoding: BufferEncoding, callback: (error?: Error | null) => void): void {
@@ -165,84 +164,35 @@ class LineStream extends Writable {
 
   async #end(): Promise<void> {
     const deadlineMs = realClock.nowMs() + LINGER_MS_MAX
-    const overdue = setTimeout(() => {
-      const count = this.#topic.pendingCount + this.#waitingCount
-      writeNotice(`${this.#topic.name}: the transport is ending, and at least ${unstoredInWords(count)}`)
-    }, END_MS)
+    const overdue = setTimeout(() => this.#lines!.tellUnstored(), END_MS)
     try {
       await this.#append(`${this.#decoder.end()}\n`)
-      await this.#store()
+      await this.#lines!.store()
     } finally {
       clearTimeout(overdue)
       await Promise.all([this.#forwarding?.close(), this.#directory.linger(deadlineMs)])
     }
   }
 
-  /** Rejects if a line has failed since the last call. */
-  async #store(): Promise<void> {
-    await this.#check()
-    const failure = this.#failure
-    this.#failure = null
-    if (failure !== null) throw failure
-  }
-
-  /** A process that exits gets no error event any more, so each failure is written to standard error too. */
-  async #check(): Promise<void> {
-    this.#checkMs = realClock.nowMs() + CHECK_MS
-    await this.#topic.flush().catch((error: EngineError) => {
-      this.#failure ??= error
-      writeNotice(`lines are lost: ${error.message}`)
-    })
-  }
-
-  #openAsHost(engine: Engine): Promise<Topic> {
+  async #openTopic(): Promise<LineQueue> {
     const { topic, durability } = this.#options
-    const made = { partitions: this.#partition + 1, durability: durability ?? 'os' }
-    return engine.topic(topic, engine.topics().includes(topic) ? { ...(durability && { durability }) } : made)
-  }
-
-  async #openAsGuest(): Promise<Topic> {
-    const { topic, durability } = this.#options
-    this.#guest = localLog(this.#directory.connect, {
-      clientId: newClientId('transport'),
-      memoryBytes: GUEST_MEMORY_BYTES,
-      sendTimeoutMs: TIMER_MS_MAX,
-    })
-    const { opening } = this.#guest
+    const { opening } = this.#log
     const config = namedValues({ 'millrace.durability': durability ?? 'os' })
-    await opening.createIfMissing(topic, { partitions: this.#partition + 1, config })
+    await opening.createIfMissing(topic, { partitions: this.#partition + 1, replicationFactor: 1, config })
     const configs = await opening.topicConfigs(topic)
     const found = configs.get('millrace.durability')
     if (durability !== undefined && durability !== found)
       throw new InvalidTopicError(`the durability of ${topic} is ${found}, not ${durability}`)
-    this.#lineBytesMax = Number(configs.get('max.message.bytes')) - BATCH_OVERHEAD_BYTES
-    const opened = await this.#guest.topic(topic)
-    if (opened.partitions > this.#partition) return opened
-    throw new InvalidTopicError(`${topic} has ${opened.partitions} partitions, and no partition ${this.#partition}`)
+    const opened = await this.#log.topic(topic)
+    if (opened.partitions <= this.#partition)
+      throw new InvalidTopicError(`${topic} has ${opened.partitions} partitions, and no partition ${this.#partition}`)
+    const lineBytesMax = Number(configs.get('max.message.bytes')) - BATCH_OVERHEAD_BYTES
+    return new LineQueue(this.#log, opened, this.#partition, lineBytesMax)
   }
 
-  async #append(text: string): Promise<void> {
+  #append(text: string): Promise<void> {
     const lines = (this.#rest + text).split('\n')
     this.#rest = lines.pop()!
-    this.#waitingCount = lines.length
-    for (const line of lines) {
-      while (line !== '' && !this.#appendLine(line)) await this.#log.ready()
-      this.#waitingCount--
-    }
-    if (realClock.nowMs() >= this.#checkMs) void this.#check()
-  }
-
-  #appendLine(value: string): boolean {
-    try {
-      if (value.length * 3 <= this.#lineBytesMax || Buffer.byteLength(value) <= this.#lineBytesMax)
-        return this.#topic.append(this.#partition, { value })
-    } catch (error) {
-      // An error of the stream would end the program that logs.
-      if (!(error instanceof RecordTooLargeError)) throw error
-    }
-    const msg = `a line of ${value.length} characters is longer than the topic takes`
-    return this.#topic.append(this.#partition, {
-      value: JSON.stringify({ msg, begins: value.slice(0, SHOWN_CHARACTERS) }),
-    })
+    return this.#lines!.add(lines)
   }
 }

@@ -1,7 +1,7 @@
 // Lets several processes write to one directory. The first opens the engine, and serves Kafka's protocol on a Unix
 // socket there.
 //
-// The others are idempotent producers. When the host ends, however it ends, the next that has to write takes its place.
+// All of them are idempotent producers. When the host ends, however it ends, the next that has to write takes its place.
 import { once } from 'node:events'
 import { closeSync, mkdirSync, openSync, rmSync } from 'node:fs'
 import { connect, createServer, type Server, type Socket } from 'node:net'
@@ -9,6 +9,7 @@ import { resolve } from 'node:path'
 import { type Duplex, pipeline } from 'node:stream'
 import { DirectoryInUseError as LockedError, lockDirectory } from '../../base/lib/directory-lock.ts'
 import { listenLocally, localSocketPath } from '../../base/lib/local-sockets.ts'
+import { isWithoutRoom } from '../../base/lib/patient-disk.ts'
 import { isLinux } from '../../base/lib/platform.ts'
 import { realClock } from '../../base/lib/real-env.ts'
 import { loadNative } from '../../base/native/load.ts'
@@ -35,6 +36,7 @@ export class SharedDirectory {
   readonly #socketPath: string
   readonly #guests = new Set<Socket>()
   #hosting: Promise<Engine | null> | null = null
+  #hasHostLock = false
   #server: Server | null = null
   readonly #unlocks: (() => void)[] = []
   #guestLeftMs = 0
@@ -76,14 +78,20 @@ export class SharedDirectory {
   /** Resolves to the engine if this process is the host, or can become it. */
   async host(): Promise<Engine | null> {
     this.#hosting ??= this.#tryToHost()
-    const engine = await this.#hosting
-    if (engine === null) this.#hosting = null
-    return engine
+    let engine: Engine | null = null
+    try {
+      engine = await this.#hosting
+      return engine
+    } finally {
+      if (engine === null) this.#hosting = null
+    }
   }
 
   readonly connect = async (): Promise<Duplex> => {
     if (this.#isClosed) throw new ConnectionError('the directory is closed')
     const engine = await this.host().catch((error) => {
+      // The lines wait in memory, and their producer tries again.
+      if (isWithoutRoom(error.cause ?? error)) throw new ConnectionError(error.message)
       this.#onFailure(error)
       throw error
     })
@@ -111,7 +119,8 @@ export class SharedDirectory {
   }
 
   async #tryToHost(): Promise<Engine | null> {
-    if (!(await this.tryToLock('.writers'))) return null
+    this.#hasHostLock ||= await this.tryToLock('.writers')
+    if (!this.#hasHostLock) return null
     const policy = { timeoutMs: RELEASE_MS, mayRetry: (error: unknown) => error instanceof DirectoryInUseError }
     const engine = await retrying(policy, () => Engine.open(this.#options))
     engine.once('error', this.#onFailure)
