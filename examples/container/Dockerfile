@@ -2,9 +2,9 @@
 #
 # KAFKA_… variables are settings, as with Apache Kafka's image: KAFKA_LOG_RETENTION_MS is log.retention.ms.
 FROM node:24-slim
-COPY millrace-*.tgz examples/container/start.sh /opt/millrace/
-RUN npm install --global /opt/millrace/millrace-*.tgz \
-  && rm -r /opt/millrace/millrace-*.tgz ~/.npm \
+COPY millrace-[0-9]*.tgz examples/container/start.sh /opt/millrace/
+RUN npm install --global /opt/millrace/millrace-[0-9]*.tgz \
+  && rm -r /opt/millrace/millrace-[0-9]*.tgz ~/.npm \
   && install --directory --owner=node --group=node /var/lib/millrace
 ENV KAFKA_LOG_DIRS=/var/lib/millrace \
     KAFKA_LISTENERS=PLAINTEXT://:9092 \

@@ -33,6 +33,7 @@ const OF_FOUR_NODES = ['Add a node', 'Balancing and self-healing', 'Drain a node
  */
 const RUNNERS: readonly (readonly [runner: string, matches: (block: Block) => boolean])[] = [
   ['test/docs/programs.test.ts', ({ language }) => language === 'ts'],
+  ['test/verify/client-package.ts', ({ heading }) => heading === 'The client alone'],
   ['test/verify/clone.ts', ({ lines }) => lines[0]!.startsWith('npm ')],
   ['test/docs/sessions.test.ts', ({ heading }) => heading === 'Restore a deleted topic'],
   ['test/multi-node/added-node.test.ts', ({ heading }) => OF_FOUR_NODES.includes(heading)],

@@ -159,6 +159,7 @@ export const LONG_PARTS: readonly LongPart[] = [
   script('node-api', CLIENT),
   script('test-runners', ['src/apps/testing']),
   script('install', PACKAGE),
+  script('client-package', PACKAGE, CLIENT, ['docs/install.md']),
   script('container', BROKER),
   script('container-files', ['examples/container']),
   script('simulations', ['test/simulation']),
