@@ -5,7 +5,6 @@ import { TIMER_MS_MAX } from '../../base/lib/timers.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { hasCode } from '../../client/client.ts'
 import { AppendRefusedError, EngineClosedError, RecordTooLargeError } from '../../client/log/errors.ts'
-import { partitionOfKey } from '../../client/partitioner.ts'
 import { type ConnectOptions, remoteLogOf } from '../node-api/connect.ts'
 import type { Consumer } from '../node-api/consumer.ts'
 import type { ConsumedBatch } from '../node-api/consuming.ts'
@@ -85,7 +84,7 @@ async function copy(
   const target = await remote.topic(to)
   const { partitions } = target
   const send = (record: ConsumedRecord) => {
-    const partition = record.key === null ? batch.partition % partitions : partitionOfKey(record.key, partitions)
+    const partition = record.key === null ? batch.partition % partitions : undefined
     return target.send(record, { partition }).then(succeeded, failed)
   }
 
