@@ -191,9 +191,11 @@ export class BatchCursor {
 
   async #readRun(offset: number, withBytes: boolean): Promise<Run | null> {
     const { runs } = this.#options
-    // Delayed records come due anywhere in the log. Only a reader that goes on where a run has ended gets a long one.
+    // Delayed records come due anywhere in the log. Only the first read, and a reader that goes on where a run has
+    // ended, get a long one.
     const isLone = withBytes && ![...this.#runs].some(({ from, to }) => offset >= to && offset < 2 * to - from)
-    const run = await runs.read(this.#log, offset, withBytes, isLone && offset !== this.#readEnd)
+    const goesOn = this.#readEnd === offset || this.#readEnd === -1
+    const run = await runs.read(this.#log, offset, withBytes, isLone && !goesOn)
     this.#readEnd = run?.to ?? -1
     if (run === null || this.#isClosed) return run
     if (this.#runs.size >= RUNS_MAX) runs.forget(this.#runs.values().next().value!)
