@@ -1,9 +1,9 @@
 // How does millrace's Node client compare with the others, on the same broker?
 //
 //   node --import ./scripts/typescript.mjs bench/node-clients.ts [--samples 3] [--seconds 2] [--clients A,B]
-//     [--before DIR] [--keep]
+//     [--before DIR|COMMIT] [--keep]
 //
-// With --before, a second table compares the client with that of another built checkout.
+// With --before, a second table compares the client with that of another built checkout, or of a release.
 // The broker's directory is in memory, so that the clients are the limit and not the disk. All run on Node 24.
 import { basename, dirname, join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
@@ -13,6 +13,7 @@ import { connect } from '../src/apps/node-api/index.ts'
 import { millraceCommand, startBroker } from '../test/kit/broker-process.ts'
 import { removeDirectory, temporaryDirectory } from '../test/kit/directories.ts'
 import { runToEnd } from '../test/kit/run.ts'
+import { installRelease, RELEASES } from '../test/verify/lib/releases.ts'
 import { describeMachine } from './compare/machine.ts'
 import { keepPage, machineLines, say, tableHead, tableRow } from './compare/page.ts'
 import { spreadOf, spreadText } from './compare/statistics.ts'
@@ -48,7 +49,8 @@ const { values: given } = parseArgs({
     keep: { type: 'boolean', default: false },
   },
 })
-const before = given.before === undefined ? null : resolve(given.before)
+const release = RELEASES.find(({ commit }) => commit.startsWith(given.before ?? '?'))
+const before = given.before === undefined ? null : release ? installRelease(release.commit) : resolve(given.before)
 const names = given.clients.split(',')
 const packages = installPeers()
 const directory = temporaryDirectory('node-clients', '/dev/shm')
