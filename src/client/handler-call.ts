@@ -14,7 +14,8 @@ import { NO_OFFSET } from '../base/model/ids.ts'
 export interface Release {
   /** The records from this offset on are delivered again. */
   readonly offset: number
-  readonly delayMs: number
+  /** It is null if the handler has named none. */
+  readonly delayMs: number | null
 }
 
 export interface Rejection {
@@ -39,10 +40,14 @@ export class HandlerCall {
   isAbandoned = false
   /** A batch handler has marked the records up to this offset as finished. */
   finishedOffset = NO_OFFSET
+  /** This is the first of the released records. */
   released: Release | null = null
   /** The key is the record's offset. */
   rejected: Map<number, Rejection> | null = null
+  /** Tracing sets this, to end the span of a handler that may never end. */
+  onAbandoned: ((reason: unknown) => void) | null = null
   readonly #notify: (message: string) => void
+  #releases: Map<number, Release> | null = null
   #abortController: AbortController | null = null
   #stopController: AbortController | null = null
   #abandonReason: unknown
@@ -103,22 +108,30 @@ export class HandlerCall {
   }
 
   /** Of `release` and `reject`, the last one for a record counts. */
-  release(offset: number, delayMs: number): void {
+  release(offset: number, delayMs: number | null): void {
     if (!this.#mayDecide('release', offset)) return
+    const release = { offset, delayMs }
     this.rejected?.delete(offset)
-    this.released = { offset: Math.min(offset, this.released?.offset ?? offset), delayMs }
+    this.#releases ??= new Map()
+    this.#releases.set(offset, release)
+    if (this.released === null || offset <= this.released.offset) this.released = release
   }
 
   reject(offset: number, cause: unknown): void {
     if (!this.#mayDecide('reject', offset)) return
-    if (this.released?.offset === offset) this.released = null
     this.rejected ??= new Map()
     if (!this.rejected.has(offset)) this.rejected.set(offset, { cause, isGivenUp: false })
+
+    this.#releases?.delete(offset)
+    if (this.released?.offset !== offset) return
+    this.released = null
+    for (const release of this.#releases!.values()) {
+      if (this.released === null || release.offset < this.released.offset) this.released = release
+    }
   }
 
-  /** A handler that is told to leave cannot extend its limit, because its group waits only that long. */
   renew(offset: number): void {
-    if (this.isRunning && this.has(offset) && !this.#isLeaving) this.renewedMs = realClock.nowMs()
+    if (this.isRunning && this.has(offset)) this.renewedMs = realClock.nowMs()
   }
 
   finish(offset: number): void {
@@ -147,6 +160,7 @@ export class HandlerCall {
     this.isRunning = false
     this.#stopController?.abort(reason)
     this.#abortController?.abort(reason)
+    this.onAbandoned?.(reason)
   }
 
   /** Returns whether the error is only the handler's way of obeying a signal. */

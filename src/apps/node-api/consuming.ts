@@ -3,6 +3,7 @@
 import { checkChoice, checkWholeNumber } from '../../base/config/options.ts'
 import { realClock } from '../../base/lib/real-env.ts'
 import type { Attempt } from '../../client/consumer/handler-failures.ts'
+import type { HandlerCall } from '../../client/handler-call.ts'
 import type { Consumer, ConsumerContext } from './consumer.ts'
 import { type ConsumedRecord, Delivered, type DeliveredRecord } from './delivered.ts'
 import type { Delivery } from './delivery.ts'
@@ -58,12 +59,13 @@ export function consume(context: ConsumerContext, options: ConsumeOptions, given
   const { group, decode } = settings
   const handler = given as Handler<Delivered>
   const signalOf = signalSourceOf(handler)
-  const traced = (record: Delivered, signal: AbortSignal) =>
-    traceHandler(context, group, [record], false, () => handler(record, signal))
+  const traced = (call: HandlerCall, record: Delivered, signal: AbortSignal) =>
+    traceHandler(context, call, { group, records: [record], isBatch: false, run: () => handler(record, signal) })
 
   function run(attempt: Attempt<Delivered>, fetched: Delivered): unknown {
     const record = Delivered.handTo(attempt.call, fetched, attempt.task.failureCount + 1)
-    return (handleChannel.hasSubscribers ? traced : handler)(record, signalOf(attempt))
+    const signal = signalOf(attempt)
+    return handleChannel.hasSubscribers ? traced(attempt.call, record, signal) : handler(record, signal)
   }
 
   const handle: Handling['handle'] =
@@ -98,7 +100,7 @@ export function consumeBatches(context: ConsumerContext, options: BatchOptions, 
     const batch = batchOf(attempt, records, next, passFinished)
     const signal = signalOf(attempt)
     const run = () => handler(batch, signal)
-    await (handleChannel.hasSubscribers ? traceHandler(context, group, records, true, run) : run())
+    await (handleChannel.hasSubscribers ? traceHandler(context, call, { group, records, isBatch: true, run }) : run())
     if (partition.stored !== null && call.isPlain && !call.isAbandoned) partition.stored = next
     return end - task.index
   }
@@ -135,10 +137,9 @@ function batchOf(
       call.finish(record.offset)
       passFinished(attempt)
     },
-    release: (options) =>
-      unfinished()
-        .find(({ offset }) => !call.rejected?.has(offset))
-        ?.release(options),
+    release(options) {
+      for (const record of unfinished()) if (!call.rejected?.has(record.offset)) record.release(options)
+    },
     reject(cause) {
       for (const record of unfinished()) record.reject(cause)
     },

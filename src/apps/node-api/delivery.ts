@@ -4,7 +4,10 @@ import { TIMER_MS_MAX } from '../../base/lib/timers.ts'
 
 /** The options of `release`. */
 export interface ReleaseOptions {
-  /** The wait before the next attempt, during which the handler's place is free. It ends with this member. */
+  /**
+   * The wait before the next attempt, during which the handler's place is free. It ends with this member. By default a
+   * job comes again at once, and a record after its backoff.
+   */
   readonly delayMs?: number | undefined
 }
 
@@ -25,10 +28,11 @@ export interface Delivery {
   renew(): void
 }
 
-/** @internal */
-export function delayMsOf(options: ReleaseOptions = {}): number {
-  checkOptions('release', options, { delayMs: null })
-  const { delayMs = 0 } = options
+/** @internal Returns null without the option. A delay with jitter may have a fraction. */
+export function delayMsOf(options: ReleaseOptions = {}): number | null {
+  checkOptions('release', options, { delayMs: ['number'] })
+  if (options.delayMs === undefined) return null
+  const delayMs = Math.ceil(options.delayMs)
   checkWholeNumber('delayMs', delayMs, 0, TIMER_MS_MAX)
   return delayMs
 }

@@ -1,7 +1,11 @@
 // What a consumer does with a record that fails: how long it waits, and how it skips the record or makes it a dead
 // letter.
 
-import { DEAD_LETTER_HEADER } from '../../base/config/groups/dead-letter-topics.ts'
+import {
+  DEAD_LETTER_HEADER,
+  DEAD_LETTERS_ENABLE,
+  USUAL_DEAD_LETTERS_PREFIX,
+} from '../../base/config/groups/dead-letter-topics.ts'
 import { backoffMsAfter } from '../../base/lib/backoff.ts'
 import type { FailurePolicy } from '../../client/consumer/handler-failures.ts'
 import { RecordTooLargeError } from '../../client/log/errors.ts'
@@ -72,6 +76,10 @@ export function failurePolicyOf(
  */
 export async function prepareDeadLetters(name: string, opening: Opening, reports: Reports): Promise<void> {
   try {
+    // Workers may share the topic. Apache Kafka before 4.4 does not know the config that they need.
+    const forWorkers = { config: [{ name: DEAD_LETTERS_ENABLE, value: 'true' }] }
+    if (name.startsWith(USUAL_DEAD_LETTERS_PREFIX))
+      await opening.createIfMissing(name, forWorkers).catch(() => undefined)
     await opening.createIfMissing(name, {})
   } catch (error) {
     if (isTransient(error)) throw error

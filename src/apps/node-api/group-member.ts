@@ -24,7 +24,7 @@ import type { Topics } from '../../client/routing/topic-leaders.ts'
 import { Consumer, type ConsumerContext, type Driver, notAssigned, type PartitionLag } from './consumer.ts'
 import { Delivered } from './delivered.ts'
 import { failurePolicyOf, prepareDeadLetters } from './giving-up.ts'
-import type { MemberOptions, MemberSettings } from './member-options.ts'
+import { HANDLER_TIMEOUT_MS, type MemberOptions, type MemberSettings } from './member-options.ts'
 import type { PartitionName, Reports } from './reports.ts'
 import { type ReadFrom, timeOf } from './topic.ts'
 
@@ -169,7 +169,8 @@ class GroupMember implements Driver {
     const passFinished = (attempt: Attempt<Delivered>) =>
       this.#reading.failures.pass(attempt, attempt.call.finishedOffset)
     // A rebalance waits for the handlers, and then for the hook.
-    const revocationMs = handlerTimeoutMs * (onRevoked === undefined ? 1 : 2) + REVOCATION_MS
+    const handlersWaitMs = Math.max(handlerTimeoutMs, HANDLER_TIMEOUT_MS)
+    const revocationMs = handlersWaitMs + (onRevoked === undefined ? 0 : handlerTimeoutMs) + REVOCATION_MS
     this.#settings = settings
     this.#reading = new Reading<Delivered>({
       ...settings,
@@ -189,6 +190,7 @@ class GroupMember implements Driver {
       topics,
       protocol: settings.protocol,
       rebalanceTimeoutMs: Math.min(revocationMs, TIMER_MS_MAX),
+      handlersWaitMs,
       sessionTimeoutMs: settings.sessionTimeoutMs,
       deadLetterTopic: settings.deadLetterTopic,
       hooks: {

@@ -48,6 +48,9 @@ export interface MemberSettings extends MemberOptions {
   readonly decode: Decode | null
 }
 
+/** @internal This is the default of Kafka's `max.poll.interval.ms`. */
+export const HANDLER_TIMEOUT_MS = 300_000
+
 const MEMBER_OPTIONS: OptionKinds = {
   group: null,
   topics: null,
@@ -70,7 +73,7 @@ export function memberSettings(
 ): MemberSettings {
   checkOptions(call, options, { ...MEMBER_OPTIONS, ...kinds })
   const { group, topics, onError, concurrency = 1, schema = false } = options
-  const { handlerTimeoutMs = 300_000, closeTimeoutMs, maxAttempts, backoffMs, deadLetterTopic } = options
+  const { handlerTimeoutMs = HANDLER_TIMEOUT_MS, closeTimeoutMs, maxAttempts, backoffMs, deadLetterTopic } = options
   if (typeof group !== 'string' || group === '') throw new TypeError(`${call}: group is the id of a group`)
   const isTopic = (each: unknown) => typeof each === 'string' || isRegExp(each)
   if (!Array.isArray(topics) || topics.length === 0 || !topics.every(isTopic)) {

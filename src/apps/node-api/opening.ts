@@ -4,6 +4,7 @@ import {
   DEAD_LETTERS_ENABLE,
   DEAD_LETTERS_PREFIX,
   takesDeadLetters,
+  USUAL_DEAD_LETTERS_PREFIX,
 } from '../../base/config/groups/dead-letter-topics.ts'
 import { formatAddress } from '../../base/config/listeners.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
@@ -149,7 +150,7 @@ async function deadLetterRulesAt(broker: Client): Promise<{ prefix: string; hasD
   const nodeId = await nodeIdOf(broker)
   const configs =
     nodeId === undefined ? undefined : await describe(broker, { broker: `${nodeId}` }).catch(ignoreRefusal)
-  const prefix = configs?.get(DEAD_LETTERS_PREFIX) ?? (isMillrace ? '' : 'dlq.')
+  const prefix = configs?.get(DEAD_LETTERS_PREFIX) ?? (isMillrace ? '' : USUAL_DEAD_LETTERS_PREFIX)
   return { prefix, hasDeadLetters: isMillrace || broker.finalizedLevelOf('share.version') >= 2 }
 }
 

@@ -42,7 +42,7 @@ import { emitHarmlessly } from './reports.ts'
 import { Schemas } from './schemas.ts'
 import { Topic, type TopicParts } from './topic.ts'
 import { type Transaction, TransactionalProducer, type TransactionOptions } from './transaction.ts'
-import { type Decoded, encodeJson, type JsonOptions, jsonDecoderOf, type TopicArguments } from './values.ts'
+import { type Decoded, type JsonOptions, jsonDecoderOf, jsonEncoderOf, type TopicArguments } from './values.ts'
 import { type WorkOptions, work } from './working.ts'
 
 /**
@@ -393,7 +393,7 @@ export async function chosenPartsOf(
   return {
     ...(partitioner !== undefined && { partitioner }),
     ...(schema && { encode: await schemas.encoderOf(name, schema) }),
-    ...(decodeJson !== null && { encode: encodeJson, decode: (record) => decodeJson(name, record) }),
+    ...(decodeJson !== null && { encode: jsonEncoderOf(options.json!), decode: (record) => decodeJson(name, record) }),
   }
 }
 

@@ -1,6 +1,7 @@
 // Tells a program what happens to its consumer: by its `onError`, by events, and otherwise by notices.
 import type { EventEmitter } from 'node:events'
 import { realClock } from '../../base/lib/real-env.ts'
+import { clearTimeout, setTimeout } from '../../base/lib/timers.ts'
 import { FencedError } from '../../client/log/errors.ts'
 import type { Notify } from '../../client/routing/retries.ts'
 import { stackOf } from './failure-text.ts'
@@ -71,7 +72,17 @@ export class Reports {
     // No retry can succeed after this.
     if (error instanceof FencedError) throw error
     const { onError } = this.#settings
-    return onError === undefined ? this.#noteFailure(error, place, code) : onError(error, place)
+    return onError === undefined ? this.#noteFailure(error, place, code) : this.#withinTimeout(onError(error, place))
+  }
+
+  /** An `onError` may hang for the same cause as its handler, and must not hold up the next attempt for ever. */
+  async #withinTimeout(running: unknown): Promise<void> {
+    const { handlerTimeoutMs } = this.#settings
+    let timer: NodeJS.Timeout | undefined
+    const overdue = new Promise<void>((resolve) => {
+      timer = setTimeout(resolve, handlerTimeoutMs).unref()
+    }).then(() => this.notify(`onError has run for over ${handlerTimeoutMs} ms, and is no longer waited for`))
+    await Promise.race([running, overdue]).finally(() => clearTimeout(timer))
   }
 
   onChange(change: 'assigned' | 'revoked', partitions: PartitionName[]): void {

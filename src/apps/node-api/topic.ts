@@ -349,7 +349,10 @@ function delayed(record: RecordInput, delayMs: number): RecordInput {
   checkWholeNumber('delayMs', delayMs, 0, DELAY_MS_MAX)
   checkShape(record)
   const others = (record.headers ?? []).filter(({ key }) => key !== DELIVER_AT_HEADER)
-  const due = { key: DELIVER_AT_HEADER, value: `${Math.ceil(realClock.wallMs()) + delayMs}` }
+  const dueMs = Math.ceil(realClock.wallMs()) + delayMs
+  if (delayMs > 0 && record.timestamp !== undefined && dueMs - record.timestamp > DELAY_MS_MAX)
+    throw new RangeError("send: a delay ends at the latest a year after the record's timestamp")
+  const due = { key: DELIVER_AT_HEADER, value: `${dueMs}` }
   return changed(record, { headers: [...others, due] })
 }
 

@@ -2,6 +2,7 @@
 // nobody listens.
 import { type TracingChannel, tracingChannel } from 'node:diagnostics_channel'
 import type { Address } from '../../client/connection.ts'
+import type { HandlerCall } from '../../client/handler-call.ts'
 import type { LogHeader, RecordInput, SentRecord } from '../../client/log/records.ts'
 
 /** The context of the tracing channel `millrace:send`. */
@@ -74,15 +75,25 @@ export function traceSend<Value>(
   return sendChannel.tracePromise(sendTraced, trace) as unknown as Promise<SentRecord>
 }
 
-/** @internal */
+interface TracedHandler extends Pick<HandleTrace, 'group' | 'isBatch' | 'run'> {
+  readonly records: readonly (HandleTrace['records'][number] & Pick<HandleTrace, 'topic' | 'partition'>)[]
+}
+
+/** @internal Settles as the handler does. The trace of a handler that is aborted ends at once, with that error. */
 export async function traceHandler(
   { server }: TracedServer,
-  group: string,
-  records: readonly (HandleTrace['records'][number] & Pick<HandleTrace, 'topic' | 'partition'>)[],
-  isBatch: boolean,
-  run: () => unknown,
+  call: HandlerCall,
+  traced: TracedHandler,
 ): Promise<unknown> {
-  const { topic, partition } = records[0]!
-  const trace: HandleTrace = { group, topic, partition, server, isBatch, records, run }
-  return handleChannel.tracePromise(async () => trace.run(), trace)
+  const { topic, partition } = traced.records[0]!
+  const trace: HandleTrace = { ...traced, topic, partition, server }
+  let running: Promise<unknown> | undefined
+  const run = () =>
+    new Promise((resolve, reject) => {
+      call.onAbandoned = (reason) => reject(reason ?? new DOMException('its result no longer counts', 'AbortError'))
+      running = (async () => trace.run())()
+      running.then(resolve, reject)
+    })
+  await (handleChannel.tracePromise(run, trace) as unknown as Promise<unknown>).catch(() => undefined)
+  return running
 }

@@ -28,6 +28,12 @@ export interface Transaction {
    * transaction is aborted, so the caller need not await it.
    */
   send<Value = Uint8Array | string>(
+    topic: Topic<Value>,
+    record: NewRecord<Value>,
+    options?: SendOptions,
+  ): Promise<SentRecord>
+  /** The same call with a topic's name, which takes only bytes and text. */
+  send<Value extends Uint8Array | string = Uint8Array | string>(
     topic: string | Topic<Value>,
     record: NewRecord<Value>,
     options?: SendOptions,

@@ -1,5 +1,5 @@
 // Values as JSON, and the types that keep a program from claiming that bytes are anything else.
-import { isMap, isSet } from 'node:util/types'
+import { isAnyArrayBuffer, isDate, isMap, isNativeError, isPromise, isRegExp, isSet } from 'node:util/types'
 import { UndecodableError } from '../../client/log/errors.ts'
 import type { LogRecord } from '../../client/log/records.ts'
 
@@ -29,6 +29,8 @@ export type Decode = (topic: string, record: LogRecord) => unknown
 /** JSON is UTF-8, and a byte order mark is dropped. Other bytes must not turn into replacement characters. */
 const UTF_8 = new TextDecoder('utf-8', { fatal: true })
 
+const LOSING = [isMap, isSet, isPromise, isNativeError, isRegExp, isAnyArrayBuffer]
+
 /** @internal Returns null without the option. */
 export function jsonDecoderOf({ json = false, schema }: Partial<JsonOptions> & { schema?: unknown }): Decode | null {
   if (json === false) return null
@@ -45,13 +47,24 @@ export function jsonDecoderOf({ json = false, schema }: Partial<JsonOptions> & {
   }
 }
 
-/** @internal Throws a TypeError for what JSON would silently turn into something else. */
-export function encodeJson(value: unknown): string {
-  const text = JSON.stringify(value, (name, each) => {
-    const isLost = isMap(each) || isSet(each) || (typeof each === 'number' && !Number.isFinite(each))
-    if (isLost) throw new TypeError(`JSON cannot represent ${name || 'the value'}, which is ${each}`)
-    return each
-  })
-  if (text === undefined) throw new TypeError(`JSON cannot represent a ${typeof value}`)
-  return text
+/** @internal With a function, the encoder also refuses a value that its consumers would. */
+export function jsonEncoderOf(json: JsonOptions['json']): (value: unknown) => string {
+  return (value) => {
+    const text = JSON.stringify(value, refuseLosses)
+    if (text === undefined) throw new TypeError(`JSON cannot represent a ${typeof value}`)
+    if (typeof json === 'function') json(JSON.parse(text))
+    return text
+  }
+}
+
+/** Throws for what JSON would silently turn into `null`, `{}` or a list of numbers. `each` has passed its `toJSON`. */
+function refuseLosses(this: Record<string, unknown>, name: string, each: unknown): unknown {
+  const given = this[name]
+  const isLost =
+    typeof given === 'object'
+      ? ArrayBuffer.isView(given) || (isDate(given) && each === null) || LOSING.some((isOfKind) => isOfKind(each))
+      : typeof given === 'number' && !Number.isFinite(given)
+  if (!isLost) return each
+  const what = typeof given === 'number' ? given : `of the class ${(given as object).constructor?.name}`
+  throw new TypeError(`JSON cannot represent ${name || 'the value'}, which is ${what}`)
 }

@@ -262,7 +262,9 @@ export class Worker implements Driver, ShareTaker {
       timer = setTimeout(watch, handlerTimeoutMs).unref()
 
       const run = () => this.#handler(job, call.signal)
-      const running = handleChannel.hasSubscribers ? traceHandler(this.#context, group, [job], false, run) : run()
+      const running = handleChannel.hasSubscribers
+        ? traceHandler(this.#context, call, { group, records: [job], isBatch: false, run })
+        : run()
       Promise.resolve(running).then(() => resolve('returned'), reject)
     }).finally(() => {
       call.end()
@@ -293,7 +295,7 @@ export class Worker implements Driver, ShareTaker {
 
     // A job that is given up, or that never reaches its handler, is no sign of an outage behind the handler.
     if (thrown !== null && !isUndecodable && !this.#limit.isReachedBy(deliveryCount)) this.#cooling.onFailure()
-    const delayMs = call.released?.delayMs ?? this.#backoffMsAfter(deliveryCount, error)
+    const delayMs = call.released === null ? this.#backoffMsAfter(deliveryCount, error) : (call.released.delayMs ?? 0)
     this.#settle(acquired, AcknowledgeType.Release, delayMs, error)
   }
 

@@ -56,6 +56,8 @@ export class AssignedPartition<Decoded extends DecodedRecord> implements TopicPa
   isSeeking = false
   isStopping = false
   isLeaving = false
+  /** Its group waits until this time for the running handlers. */
+  revocationEndMs = Number.POSITIVE_INFINITY
   isLost = false
   /** A paused partition is neither fetched nor handled, but keeps the records that it has. */
   isPaused = false

@@ -147,7 +147,10 @@ export class Fetcher<Decoded extends DecodedRecord> {
   }
 
   add(assigned: AssignedPartition<Decoded>, position: PartitionPosition): void {
-    const { router, outageMs } = this.#options
+    const { router, outageMs, sizes } = this.#options
+    // The partition would wait for the leader's fetch in flight, which a program may have made long.
+    if (sizes.maxWaitMs > FETCH_SIZES.maxWaitMs)
+      this.#disconnect(assigned.leaders.leadershipOf(assigned.partition).leaderId, 'a partition was added')
     this.#statesByName.set(assigned.name, {
       assigned,
       position,

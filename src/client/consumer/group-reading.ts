@@ -68,6 +68,8 @@ export interface GroupReadingOptions<Decoded extends DecodedRecord> {
   /** By default the member tries the consumer protocol, and falls back if the broker or the group refuses that. */
   readonly protocol?: 'consumer' | 'classic' | undefined
   readonly rebalanceTimeoutMs: number
+  /** A rebalance waits this long for running handlers. It is shorter than `rebalanceTimeoutMs`. */
+  readonly handlersWaitMs?: number
   /** Only a member of the classic protocol chooses its own. */
   readonly sessionTimeoutMs?: number | undefined
   /** The commits name this topic, so that tools find the group's dead letters. */
@@ -395,7 +397,9 @@ export class GroupReading<Decoded extends DecodedRecord> {
 
     for (const partition of this.#ownedPartitions) {
       const isRevoked = !assignedByName.has(partition.name) && !partition.isLeaving
-      if (isRevoked) reading.stopPartition(partition, `${partition.name} is revoked`, true)
+      if (!isRevoked) continue
+      partition.revocationEndMs = realClock.nowMs() + (this.#options.handlersWaitMs ?? Number.POSITIVE_INFINITY)
+      reading.stopPartition(partition, `${partition.name} is revoked`, true)
     }
 
     // An assigned partition that is still stopping is added by a later call, after its release.

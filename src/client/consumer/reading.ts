@@ -405,8 +405,9 @@ export class Reading<Decoded extends DecodedRecord> {
   /** Frees the attempt's place, whether its handler has ended or hangs. */
   #end(attempt: Attempt<Decoded>, thrown: Thrown | null): void {
     const { task, partition, call } = attempt
+    const isVoid = partition.isLost || (call.isAbandoned && thrown === null)
     // The recovery is not awaited, so that other tasks can run during this one's backoff.
-    if (partition.isLost || (thrown === null && call.isPlain)) this.#finishOrGiveBack(task, partition)
+    if (isVoid || (thrown === null && call.isPlain)) this.#finishOrGiveBack(task, partition)
     else this.#recover(attempt, thrown).catch(this.fail)
     partition.runningCount--
     this.#attempts.delete(attempt)
@@ -476,6 +477,12 @@ export class Reading<Decoded extends DecodedRecord> {
       // Code that hangs cannot be ended. So nobody waits for it, and `#runTask` ignores its end.
       call.abandon(error)
       this.#end(attempt, { error })
+    }
+
+    // A handler that keeps renewing has not failed. But the group would expel the member, with all of its partitions.
+    for (const attempt of [...this.#attempts].filter(({ partition }) => nowMs > partition.revocationEndMs)) {
+      attempt.call.abandon(new DOMException(`${attempt.partition.name} is revoked`, 'AbortError'))
+      this.#end(attempt, null)
     }
   }
 

@@ -81,6 +81,25 @@ export function testHandlers(logOf: () => Log, { isKafka = false } = {}): void {
       await consumer.close()
     })
 
+    test('goes on renewing during a close, and is not given up for that', async ({ expect }) => {
+      const { join } = await fresh(1)
+      const options = { handlerTimeoutMs: 2000, maxAttempts: 1, closeTimeoutMs: 600_000 }
+      const consumer = join(kind, options, async ({ renew }) => {
+        for (const _ of upTo(60)) await work(50).then(renew)
+      })
+      await until(() => consumer.stats().running === 1)
+      await consumer.close()
+      expect(consumer.stats()).toMatchObject({ handled: 1, givenUp: 0 })
+    })
+
+    test('is tried again although onError hangs too', async ({ expect }) => {
+      const { join } = await fresh(1)
+      const options = { handlerTimeoutMs: 500, onError: () => gate().opened }
+      const consumer = join(kind, options, ({ deliveryCount }) => deliveryCount === 1 && JSON.parse('{'))
+      await expect.poll(() => consumer.stats()).toMatchObject({ handled: 1, failed: 1 })
+      await consumer.close()
+    })
+
     test('that has hung cannot speak for the next attempt', async ({ expect }) => {
       const { join } = await fresh(1)
       let hung!: Item
@@ -143,6 +162,19 @@ export function testHandlers(logOf: () => Log, { isKafka = false } = {}): void {
         [upTo(6), [4, 5]],
         [{ key: 'k1', value: '1', error: 'it is malformed' }],
       ])
+    })
+
+    test('releases its batch and then rejects the first record; the others come again', async ({ expect }) => {
+      const { log, member } = await fresh(3)
+      const froms: number[] = []
+      const consumer = log.consumeBatches(member, (batch) => {
+        if (froms.push(batch.from) > 1) return
+        batch.release({ delayMs: 0.5 })
+        batch.records[0]!.reject()
+      })
+      await expect.poll(() => consumer.stats()).toMatchObject({ handled: 2, givenUp: 1, failed: 0 })
+      await consumer.close()
+      expect(froms).toEqual([0, 1])
     })
 
     test('finishes no record after a rejected one before its letter is stored', async ({ expect }) => {
@@ -274,7 +306,8 @@ export function testHandlers(logOf: () => Log, { isKafka = false } = {}): void {
       await orders.send({ value: { cents: 250 }, headers: { tenant: 'a', absent: undefined } })
       for (const value of ['not JSON', Buffer.from([0x22, 0xff, 0x22]), '{"cents":"free"}', '\ufeff{"cents":1}', null])
         await topic.send({ value })
-      await expect(orders.send({ value: { cents: Number.NaN } })).rejects.toThrow('cannot represent cents')
+      for (const cents of [Number.NaN, new Map(), Buffer.alloc(1), new Date(Number.NaN), Promise.resolve(1)])
+        await expect(orders.send({ value: { cents } })).rejects.toThrow('cannot represent cents')
 
       function centsOf(parsed: unknown): number {
         const { cents } = parsed as { cents: unknown }

@@ -129,6 +129,32 @@ test('with tracing on, a bad record fails as it does without', async () => {
   expect([await errorsOf(), await valuesIn(topic)]).toEqual([plain, []])
 })
 
+test('the trace of a handler that hangs ends at its time limit', async () => {
+  const { member } = await fresh('spanned', 1)
+  const errors: unknown[] = []
+  const { asyncStart } = tracingChannel('millrace:handle')
+  const listener = (trace: unknown) => errors.push((trace as { error?: Error }).error?.name)
+  asyncStart.subscribe(listener)
+  onTestFinished(() => void asyncStart.unsubscribe(listener))
+  const consumer = log.consume(
+    { ...member, handlerTimeoutMs: 500 },
+    ({ deliveryCount }) => deliveryCount === 1 && gate().opened,
+  )
+  await expect.poll(() => errors).toEqual(['HandlerTimeoutError', undefined])
+  await consumer.close()
+})
+
+test('a worker can share the dead-letter topic that a consumer has created', async () => {
+  const { member } = await fresh('shared', 1)
+  const consumer = log.consume({ ...member, deadLetterTopic: 'dlq.shared' }, ({ reject }) => reject())
+  await consumer.ready()
+  const queue = { ...member, group: 'shared-jobs', config: EARLIEST, deadLetterTopic: 'dlq.shared' }
+  const worker = log.work(queue, ({ reject }) => reject())
+  await worker.ready()
+  await expect.poll(async () => valuesIn(await log.topic('dlq.shared'))).toEqual(['0', '0'])
+  await Promise.all([consumer.close(), worker.close()])
+})
+
 test('a producer takes the hash by which its topic has grown', async () => {
   await log.topic('grown', { partitions: 1 })
   await log.admin.growTopicInOrder('grown', { times: 7, hash: 'crc32' })

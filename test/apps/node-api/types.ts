@@ -40,6 +40,8 @@ export function lies(log: Log, engine: Engine): unknown[] {
     log.consume({ ...member, json: true }, ({ value }) => value?.readUInt8()),
     // @ts-expect-error The topic would refuse objects.
     log.topic<Order>('orders', { partitions: 3 }),
+    // @ts-expect-error So would one that a transaction only names.
+    log.transaction('id', (tx) => tx.send<Order>('orders', { value: { cents: 1 } })),
     // @ts-expect-error The same holds without options.
     engine.topic<Order>('orders'),
   ]

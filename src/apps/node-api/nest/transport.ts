@@ -7,11 +7,12 @@ import type { ConsumeOptions } from '../consuming.ts'
 import type { DeliveredRecord } from '../delivered.ts'
 import type { Delivery } from '../delivery.ts'
 import type { Log } from '../log.ts'
+import type { JsonOptions } from '../values.ts'
 import { keepBytes, messageOf, type NestParser, producerOf } from './kafkajs-shapes.ts'
 import { checkModule, NestLog, type NestMessageOptions, type NestMicroservices } from './nest-log.ts'
 
 /** The options of `consume`, whose topics are those of the application's handlers, and those of Nest's messages. */
-export interface NestServerOptions extends Omit<ConsumeOptions, 'topics'>, NestMessageOptions {}
+export interface NestServerOptions extends Omit<ConsumeOptions, 'topics'>, Partial<JsonOptions>, NestMessageOptions {}
 
 /** A transport has this besides what Nest's own has. */
 export interface NestServerAdditions {
@@ -33,6 +34,7 @@ interface ServerKafka {
   consumer: Consumer | null
   producer: object | null
   handleMessage(payload: object): Promise<unknown>
+  getPublisher(topic: unknown, partition: unknown, id: unknown, context?: object): (packet: object) => unknown
   /** Earlier releases of Nest lack it. */
   waitForHandlersInFlight?(): Promise<void>
 }
@@ -52,6 +54,9 @@ interface Handling {
   readonly signal: AbortSignal
   /** The handler has thrown this, before Nest's filters have replaced it. */
   error: unknown
+  isReleased: boolean
+  /** It is null unless the handler has read it. */
+  stopping: AbortSignal | null
 }
 
 /** Nest copies a message with its symbols, and a logger leaves them out. */
@@ -62,9 +67,21 @@ export function nestDeliveryOf(context: { getMessage(): object }): Delivery & { 
   const handling = handlingOf(context)
   if (handling === undefined) throw new TypeError('nestDeliveryOf takes the context of a handler of nestTransport')
   const { record, signal } = handling
-  const { deliveryCount, release, reject, renew } = record
+  const { deliveryCount, renew } = record
+  const release: Delivery['release'] = (options) => {
+    record.release(options)
+    handling.isReleased = true
+  }
+  const reject: Delivery['reject'] = (cause) => {
+    record.reject(cause)
+    handling.isReleased = false
+  }
+  const stopping = () => {
+    handling.stopping ??= record.stopping
+    return handling.stopping
+  }
   const words = { deliveryCount, release, reject, renew, signal }
-  return Object.defineProperty(words, 'stopping', { get: () => record.stopping }) as typeof words & Delivery
+  return Object.defineProperty(words, 'stopping', { get: stopping }) as typeof words & Delivery
 }
 
 /**
@@ -101,6 +118,14 @@ export function nestTransport<Nest extends NestMicroservices>(
       }
     }
 
+    /** A request that will be delivered again gets its reply then. The caller would take the first for final. */
+    override getPublisher(topic: unknown, partition: unknown, id: unknown, context?: object) {
+      const publish = super.getPublisher(topic, partition, id, context)
+      const handling = handlingOf(context)
+      const comesAgain = () => handling?.isReleased || handling?.stopping?.aborted || handling?.signal.aborted
+      return (packet: object) => (comesAgain() ? undefined : publish(packet))
+    }
+
     unwrap(): Consumer {
       if (this.consumer === null) throw new Error('the transport has no consumer before app.listen()')
       return this.consumer
@@ -129,7 +154,7 @@ export function nestTransport<Nest extends NestMicroservices>(
      */
     async #handle(record: DeliveredRecord, signal: AbortSignal): Promise<void> {
       const { topic, partition, renew } = record
-      const handling: Handling = { record, signal, error: undefined }
+      const handling: Handling = { record, signal, error: undefined, isReleased: false, stopping: null }
       const message = { ...messageOf(record), [HANDLING]: handling }
       try {
         await this.handleMessage({ topic, partition, message, heartbeat: async () => renew() })
@@ -139,8 +164,8 @@ export function nestTransport<Nest extends NestMicroservices>(
     }
   }
 
-  // A value that a schema has decoded must pass the parser unchanged.
-  const parsing = consuming.schema ? { ...parser, keepBinary: true } : parser
+  // A value that is decoded already must pass the parser unchanged.
+  const parsing = consuming.schema || consuming.json ? { ...parser, keepBinary: true } : parser
   const transport = new Transport({ parser: parsing, serializer, deserializer })
   keepBytes(transport.parser)
   return transport as never

@@ -5,6 +5,7 @@ import { listOf } from '../config-value.ts'
 export const DEAD_LETTERS_TOPIC = 'errors.deadletterqueue.topic.name'
 export const DEAD_LETTERS_COPY = 'errors.deadletterqueue.copy.record.enable'
 export const DEAD_LETTERS_PREFIX = 'errors.deadletterqueue.topic.name.prefix'
+export const USUAL_DEAD_LETTERS_PREFIX = 'dlq.'
 /** A topic takes dead letters only with this config. */
 export const DEAD_LETTERS_ENABLE = 'errors.deadletterqueue.group.enable'
 /** The names of the headers that a dead letter adds to those of its record begin with this. */

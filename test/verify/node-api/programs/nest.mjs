@@ -36,7 +36,9 @@ class Orders {
     bytes = value.toString('hex')
   }
 
-  onPrice({ count }) {
+  onPrice({ count }, context) {
+    // Its caller must get the result of the second attempt, and nothing of the first.
+    if (isOwn && count === 3 && nestDeliveryOf(context).deliveryCount === 1) return nestDeliveryOf(context).release()
     priceCount++
     if (count < 0) throw new RpcException('no such count')
     if (count === 1 && !hasRetried) {
