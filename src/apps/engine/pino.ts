@@ -100,6 +100,7 @@ class LineStream extends Writable {
   /** It is null until the topic is open. */
   #lines: LineQueue | null = null
   #forwarding: SharedForwarding | null = null
+  #overdue: NodeJS.Timeout | undefined
   /** The start of a line whose newline has not come yet. */
   #rest = ''
 
@@ -138,7 +139,14 @@ class LineStream extends Writable {
     })
   }
 
+  /** Pino's ten seconds count from this call. `_final` comes later if a chunk still waits for room. */
+  override end(...given: unknown[]): this {
+    this.#overdue ??= setTimeout(() => this.#lines!.tellUnstored(), END_MS)
+    return Reflect.apply(super.end, this, given)
+  }
+
   async release(): Promise<void> {
+    clearTimeout(this.#overdue)
     await this.#forwarding?.close()
     // Lines are left only if the stream has failed, and then nothing would ever store them.
     this.#lines?.tellUnstored()
@@ -164,12 +172,10 @@ class LineStream extends Writable {
 
   async #end(): Promise<void> {
     const deadlineMs = realClock.nowMs() + LINGER_MS_MAX
-    const overdue = setTimeout(() => this.#lines!.tellUnstored(), END_MS)
     try {
       await this.#append(`${this.#decoder.end()}\n`)
       await this.#lines!.store()
     } finally {
-      clearTimeout(overdue)
       await Promise.all([this.#forwarding?.close(), this.#directory.linger(deadlineMs)])
     }
   }

@@ -1,7 +1,7 @@
 // Lets several processes write to one directory. The first opens the engine, and serves Kafka's protocol on a Unix
 // socket there.
 //
-// All of them are idempotent producers. When the host ends, however it ends, the next that has to write takes its place.
+// All are idempotent producers. When the host ends, however it ends, the next that has to write takes its place.
 import { once } from 'node:events'
 import { closeSync, mkdirSync, openSync, rmSync } from 'node:fs'
 import { connect, createServer, type Server, type Socket } from 'node:net'
