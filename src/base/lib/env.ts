@@ -89,6 +89,6 @@ export class DiskError extends Error {
 
   /** The build has a copy of this class in each bundle, and a disk of one is passed to the code of another. */
   static override [Symbol.hasInstance](error: unknown): error is DiskError {
-    return error instanceof Error && error.name === 'DiskError' && 'operation' in error
+    return (error as Error | null)?.name === 'DiskError' && 'operation' in (error as Error)
   }
 }
