@@ -40,14 +40,15 @@ export class HandlerCall {
   isAbandoned = false
   /** A batch handler has marked the records up to this offset as finished. */
   finishedOffset = NO_OFFSET
-  /** This is the first of the released records. */
-  released: Release | null = null
   /** The key is the record's offset. */
   rejected: Map<number, Rejection> | null = null
   /** Tracing sets this, to end the span of a handler that may never end. */
   onAbandoned: ((reason: unknown) => void) | null = null
   readonly #notify: (message: string) => void
-  #releases: Map<number, Release> | null = null
+  /** This has the delay of each released record, by offset. */
+  #delaysMs: Map<number, number | null> | null = null
+  /** It is undefined while it has to be computed anew. */
+  #released: Release | null | undefined = null
   #abortController: AbortController | null = null
   #stopController: AbortController | null = null
   #abandonReason: unknown
@@ -62,6 +63,19 @@ export class HandlerCall {
     this.#abortController ??= new AbortController()
     if (this.isAbandoned) this.#abortController.abort(this.#abandonReason)
     return this.#abortController.signal
+  }
+
+  /** All records from the first released one on come again together, so they wait for the longest of the delays. */
+  get released(): Release | null {
+    if (this.#released !== undefined) return this.#released
+    let offset = Number.POSITIVE_INFINITY
+    let delayMs: number | null = null
+    for (const [eachOffset, eachMs] of this.#delaysMs!) {
+      offset = Math.min(offset, eachOffset)
+      if (eachMs !== null) delayMs = Math.max(delayMs ?? 0, eachMs)
+    }
+    this.#released = this.#delaysMs!.size === 0 ? null : { offset, delayMs }
+    return this.#released
   }
 
   /** This is true if the handler may have ended early because it was told to. */
@@ -110,24 +124,23 @@ export class HandlerCall {
   /** Of `release` and `reject`, the last one for a record counts. */
   release(offset: number, delayMs: number | null): void {
     if (!this.#mayDecide('release', offset)) return
-    const release = { offset, delayMs }
     this.rejected?.delete(offset)
-    this.#releases ??= new Map()
-    this.#releases.set(offset, release)
-    if (this.released === null || offset <= this.released.offset) this.released = release
+    this.#delaysMs ??= new Map()
+    this.#delaysMs.set(offset, delayMs)
+    this.#released = undefined
   }
 
   reject(offset: number, cause: unknown): void {
     if (!this.#mayDecide('reject', offset)) return
     this.rejected ??= new Map()
     if (!this.rejected.has(offset)) this.rejected.set(offset, { cause, isGivenUp: false })
+    if (this.#delaysMs?.delete(offset)) this.#released = undefined
+  }
 
-    this.#releases?.delete(offset)
-    if (this.released?.offset !== offset) return
-    this.released = null
-    for (const release of this.#releases!.values()) {
-      if (this.released === null || release.offset < this.released.offset) this.released = release
-    }
+  /** Rejects the record of a call that has ended and was its last attempt, whatever the handler has said. */
+  exhaust(offset: number, cause: unknown): void {
+    this.#released = null
+    this.rejected = new Map([[offset, { cause, isGivenUp: false }]])
   }
 
   renew(offset: number): void {

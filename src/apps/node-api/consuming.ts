@@ -58,13 +58,14 @@ export function consume(context: ConsumerContext, options: ConsumeOptions, given
   checkChoice('order', order, ['partition', 'key'])
   const { group, decode } = settings
   const handler = given as Handler<Delivered>
-  const signalOf = signalSourceOf(handler)
+  // A signal costs more than a record, so a handler that names only its record gets its partition's.
+  const hasOwnSignal = handler.length !== 1
   const traced = (call: HandlerCall, record: Delivered, signal: AbortSignal) =>
     traceHandler(context, call, { group, records: [record], isBatch: false, run: () => handler(record, signal) })
 
   function run(attempt: Attempt<Delivered>, fetched: Delivered): unknown {
     const record = Delivered.handTo(attempt.call, fetched, attempt.task.failureCount + 1)
-    const signal = signalOf(attempt)
+    const signal = hasOwnSignal ? attempt.call.signal : attempt.partition.signal
     return handleChannel.hasSubscribers ? traced(attempt.call, record, signal) : handler(record, signal)
   }
 
@@ -84,7 +85,6 @@ export function consumeBatches(context: ConsumerContext, options: BatchOptions, 
   checkWholeNumber('maxRecords', maxRecords, 1, Number.MAX_SAFE_INTEGER)
   const { group, decode } = settings
   const handler = given as Handler<ConsumedBatch>
-  const signalOf = signalSourceOf(handler)
 
   const handle: Handling['handle'] = async (attempt, passFinished) => {
     const { task, partition, call } = attempt
@@ -98,18 +98,13 @@ export function consumeBatches(context: ConsumerContext, options: BatchOptions, 
 
     const next = task.records[end]?.offset ?? task.next
     const batch = batchOf(attempt, records, next, passFinished)
-    const signal = signalOf(attempt)
+    const { signal } = call
     const run = () => handler(batch, signal)
     await (handleChannel.hasSubscribers ? traceHandler(context, call, { group, records, isBatch: true, run }) : run())
     if (partition.stored !== null && call.isPlain && !call.isAbandoned) partition.stored = next
     return end - task.index
   }
   return joinGroup(context, settings, options, { order: 'batch', handle, offsets })
-}
-
-/** A signal costs more than a record, so a handler that names only its first argument gets its partition's. */
-function signalSourceOf(handler: Handler<never>): (attempt: Attempt<Delivered>) => AbortSignal {
-  return handler.length === 1 ? ({ partition }) => partition.signal : ({ call }) => call.signal
 }
 
 function batchOf(

@@ -7,6 +7,7 @@ import {
   USUAL_DEAD_LETTERS_PREFIX,
 } from '../../base/config/groups/dead-letter-topics.ts'
 import { formatAddress } from '../../base/config/listeners.ts'
+import { realClock } from '../../base/lib/real-env.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { KeyHash } from '../../base/model/key-hashes.ts'
 import { configsOf, type NamedValue, type Resource, setConfigs } from '../../client/admin/configs.ts'
@@ -28,6 +29,8 @@ import type { Router } from '../../client/routing/router.ts'
 import { TopicLeaders } from '../../client/routing/topic-leaders.ts'
 
 const PROPAGATION_MS = 5000
+/** A sender of delayed jobs notices a new retention after this time. It was chosen, not measured. */
+const RETENTION_AGE_MS_MAX = 5000
 
 export type GivenConfigs = Readonly<Record<string, string | number | boolean>>
 
@@ -39,6 +42,7 @@ export class Opening {
   readonly #router: Router
   readonly #signal: AbortSignal
   readonly #timeoutMs: number
+  readonly #retentions = new Map<string, { keptMs: number | Promise<number>; readMs: number }>()
   #turn = 0
 
   constructor(router: Router, signal: AbortSignal, timeoutMs = RETRY_TIMEOUT_MS) {
@@ -97,6 +101,24 @@ export class Opening {
     return this.#atAny(topic, (broker) => describe(broker, { topic }))
   }
 
+  /**
+   * Returns how long the topic keeps a record, or Infinity if that has no known limit. Only the first call waits, and
+   * later ones have the value read again in the background.
+   */
+  keptMsOf(topic: string): number | Promise<number> {
+    const known = this.#retentions.get(topic)
+    if (known !== undefined && realClock.nowMs() < known.readMs + RETENTION_AGE_MS_MAX) return known.keptMs
+
+    const retention = { keptMs: known?.keptMs ?? 0, readMs: Number.POSITIVE_INFINITY }
+    const reading = this.#router
+      .atAny(this.#turn++, (broker) => describe(broker, { topic }))
+      .then(keptMsIn, () => Number.POSITIVE_INFINITY)
+      .then((keptMs) => Object.assign(retention, { keptMs, readMs: realClock.nowMs() }).keptMs)
+    retention.keptMs = known?.keptMs ?? reading
+    this.#retentions.set(topic, retention)
+    return retention.keptMs
+  }
+
   groupConfigs(group: string): Promise<Map<string, string | null>> {
     return this.#atAny(`group ${group}`, (broker) => describe(broker, { group }))
   }
@@ -136,6 +158,13 @@ export class Opening {
   #atAny<Result>(subject: string, send: (broker: Client) => Promise<Result>): Promise<Result> {
     return this.retry(subject, () => this.#router.atAny(this.#turn++, send))
   }
+}
+
+/** A retention hold keeps the jobs of its groups for longer. */
+function keptMsIn(configs: ReadonlyMap<string, string | null>): number {
+  const retentionMs = Number(configs.get('retention.ms') ?? -1)
+  const expires = configs.get('cleanup.policy')?.includes('delete') && !configs.get('millrace.retention.hold.groups')
+  return expires && retentionMs >= 0 ? retentionMs : Number.POSITIVE_INFINITY
 }
 
 /** A user who may only write to the topic gets no answer, and keeps the default hash. */

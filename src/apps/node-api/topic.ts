@@ -8,7 +8,7 @@ import { DELAY_MS_MAX, DELIVER_AT_HEADER } from '../../base/model/acknowledge-ty
 import type { KeyHash } from '../../base/model/key-hashes.ts'
 import { EARLIEST, LATEST } from '../../base/model/offset-marks.ts'
 import type { IsolationLevel } from '../../client/consumer/positions.ts'
-import { BufferFullError, UnsupportedError } from '../../client/log/errors.ts'
+import { AppendRefusedError, BufferFullError, inDoubt, UnsupportedError } from '../../client/log/errors.ts'
 import { headerListOf, isByName } from '../../client/log/headers.ts'
 import type { LogBatch } from '../../client/log/log-batch.ts'
 import type { LogRecord, NewRecord, RecordInput, SentRecord } from '../../client/log/records.ts'
@@ -78,6 +78,8 @@ export interface TopicParts {
   /** It is absent on the engine. */
   readonly cluster?: TracedServer & { readonly isMillrace: boolean }
   readonly partitioner?: KeyHash | undefined
+  /** Returns how long the topic keeps a delayed job. It is a promise only until that is first known. */
+  keptMs(): number | Promise<number>
   readonly encode: ((value: unknown) => Uint8Array | string) | null
   decode(record: LogRecord): unknown
   readsOf(target: AppendTarget, isolation: IsolationLevel): PartitionReads | Promise<PartitionReads>
@@ -127,7 +129,24 @@ export class Topic<Value = Uint8Array | string> {
 
   /** @internal A transaction has its own objects for topics, and passes the partitioner of the program's. */
   sendBy(hash: KeyHash | null, record: NewRecord<Value>, options: SendOptions | undefined): Promise<SentRecord> {
-    return sendChannel.hasSubscribers ? this.#sendTraced(hash, record, options) : this.#send(hash, record, options)
+    const sent = sendChannel.hasSubscribers
+      ? this.#sendTraced(hash, record, options)
+      : this.#send(hash, record, options)
+    return options?.delayMs ? this.#onceKept(sent, options.delayMs) : sent
+  }
+
+  /** The first delayed jobs cannot wait for the topic's retention without losing their place among the other sends. */
+  async #onceKept(sending: Promise<SentRecord>, delayMs: number): Promise<SentRecord> {
+    // An engine that is closed throws, and then the send's own result is all that counts.
+    const lookUp = async () => this.#parts.keptMs()
+    const [sent, keptMs] = await Promise.all([sending, lookUp().catch(() => Number.POSITIVE_INFINITY)])
+    if (delayMs > keptMs) throw inDoubt(this.#overlongDelayError(delayMs, keptMs))
+    return sent
+  }
+
+  #overlongDelayError(delayMs: number, keptMs: number): AppendRefusedError {
+    const problem = `${this.name} keeps records for ${keptMs} ms, so a job with a delay of ${delayMs} ms would be lost`
+    return new AppendRefusedError(`${problem}: raise its retention.ms`)
   }
 
   /** Tracing copies the record, which would hide what is wrong with it. So such a record is sent as it is. */
@@ -308,6 +327,8 @@ export class Topic<Value = Uint8Array | string> {
       throw new UnsupportedError(
         'send: delayMs needs millrace brokers, since Apache Kafka would deliver the job at once',
       )
+    const keptMs = delayMs ? this.#parts.keptMs() : null
+    if (typeof keptMs === 'number' && delayMs! > keptMs) throw this.#overlongDelayError(delayMs!, keptMs)
     const target = partition === undefined ? this.#targets.ofKey(record?.key, hash) : this.#targets.at(partition)
     if (expectedOffset === undefined) return this.#accumulator.put(target, record)
     if ((partition ?? record?.key ?? null) === null && this.partitions > 1)

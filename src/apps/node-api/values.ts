@@ -9,7 +9,7 @@ export interface JsonOptions<Value = unknown> {
    * A function also checks each parsed value, and its result is what the handler gets. If it throws, the record cannot
    * be decoded.
    */
-  readonly json: boolean | ((parsed: unknown) => Value)
+  readonly json: boolean | ((parsed: unknown) => Value | Promise<Value>)
 }
 
 /** It is `Then` if a value of this type needs no decoding, or if the type claims nothing. Otherwise it is `never`. */
@@ -37,12 +37,16 @@ export function jsonDecoderOf({ json = false, schema }: Partial<JsonOptions> & {
   if (schema) throw new TypeError('json and schema exclude each other')
   return (topic, { value, offset }) => {
     if (value === null) return null
-    try {
-      const parsed: unknown = JSON.parse(UTF_8.decode(value))
-      return json === true ? parsed : json(parsed)
-    } catch (cause) {
+    const refuse = (cause: unknown): never => {
       const why = (cause as Error | null)?.message ?? cause
       throw new UndecodableError(`${topic}: the value at offset ${offset} cannot be decoded: ${why}`, { cause })
+    }
+    try {
+      const parsed: unknown = JSON.parse(UTF_8.decode(value))
+      const checked = json === true ? parsed : json(parsed)
+      return isPromise(checked) ? checked.catch(refuse) : checked
+    } catch (cause) {
+      return refuse(cause)
     }
   }
 }
@@ -52,8 +56,10 @@ export function jsonEncoderOf(json: JsonOptions['json']): (value: unknown) => st
   return (value) => {
     const text = JSON.stringify(value, refuseLosses)
     if (text === undefined) throw new TypeError(`JSON cannot represent a ${typeof value}`)
-    if (typeof json === 'function') json(JSON.parse(text))
-    return text
+    const checked = typeof json === 'function' ? json(JSON.parse(text)) : null
+    if (!isPromise(checked)) return text
+    checked.catch(() => undefined)
+    throw new TypeError("a send cannot wait for the topic's json function, so that must not be async")
   }
 }
 

@@ -137,8 +137,7 @@ export class HandlerFailures<Decoded extends DecodedRecord> {
     const isHopeless = isUndecodable && policy.givesUpUndecodable
     const isExhausted = (isHopeless || task.failureCount + 1 >= policy.attemptsMax) && !mayBeCommitted
     if (isExhausted && record.offset === call.lastOffset) {
-      call.released = null
-      call.rejected = new Map([[record.offset, { cause: error, isGivenUp: false }]])
+      call.exhaust(record.offset, error)
       await this.#passAll(attempt, record.offset, false)
       return null
     }

@@ -102,6 +102,14 @@ test('a worker keeps a delay that its group ignores', async () => {
   await worker.close()
 })
 
+test('a delay that outlasts the retention fails, and is not even sent once that is known', async () => {
+  const topic = await log.topic('brief', { partitions: 1, config: { 'retention.ms': 60_000 } })
+  const send = () => topic.send({ value: 'a' }, { delayMs: 61_000 })
+  await expect(send()).rejects.toMatchObject({ message: expect.stringContaining('retention.ms'), mayBeWritten: true })
+  await expect(send()).rejects.toMatchObject({ code: 'ERR_APPEND_REFUSED', mayBeWritten: false })
+  expect(await topic.send({ value: 'b' }, { delayMs: 1000 })).toMatchObject({ offset: 1 })
+})
+
 test('a close that aborts a handler after the default time says so', async () => {
   const { member } = await fresh('aborted', 1)
   const consumer = log.consume({ ...member, closeTimeoutMs: 1 }, () => gate().opened)

@@ -26,7 +26,7 @@ import { writeOne } from '../records/writes.ts'
 import type { JobPage } from './job-page.ts'
 import type { Jobs } from './responses.ts'
 
-const NO_TOPIC = `The group has no dead-letter topic, so what it gives up is dropped: set deadLetterTopic in the Node client, or the share group's ${DEAD_LETTERS_TOPIC}.`
+const NO_TOPIC = `The group has no dead-letter topic in its configs or in its last commits. Without one, what it gives up is dropped: set deadLetterTopic in the Node client, or the share group's ${DEAD_LETTERS_TOPIC}.`
 
 export async function deadJobsOf(link: Link, group: string, page: JobPage): Promise<Jobs> {
   const { cluster, registry } = link

@@ -6,6 +6,7 @@ import type { Consumer } from '../consumer.ts'
 import type { ConsumeOptions } from '../consuming.ts'
 import type { DeliveredRecord } from '../delivered.ts'
 import type { Delivery } from '../delivery.ts'
+import { failureOf } from '../failure-text.ts'
 import type { Log } from '../log.ts'
 import type { JsonOptions } from '../values.ts'
 import { keepBytes, messageOf, type NestParser, producerOf } from './kafkajs-shapes.ts'
@@ -55,6 +56,8 @@ interface Handling {
   /** The handler has thrown this, before Nest's filters have replaced it. */
   error: unknown
   isReleased: boolean
+  /** If the handler has rejected a request, this is the error of its reply. */
+  refusal: string | null
   /** It is null unless the handler has read it. */
   stopping: AbortSignal | null
 }
@@ -75,6 +78,7 @@ export function nestDeliveryOf(context: { getMessage(): object }): Delivery & { 
   const reject: Delivery['reject'] = (cause) => {
     record.reject(cause)
     handling.isReleased = false
+    handling.refusal = cause === undefined ? 'the request is rejected' : failureOf(cause)
   }
   const stopping = () => {
     handling.stopping ??= record.stopping
@@ -123,7 +127,12 @@ export function nestTransport<Nest extends NestMicroservices>(
       const publish = super.getPublisher(topic, partition, id, context)
       const handling = handlingOf(context)
       const comesAgain = () => handling?.isReleased || handling?.stopping?.aborted || handling?.signal.aborted
-      return (packet: object) => (comesAgain() ? undefined : publish(packet))
+      return (packet: object) => {
+        if (comesAgain()) return undefined
+        return publish(
+          handling?.refusal ? { err: { status: 'error', message: handling.refusal }, isDisposed: true } : packet,
+        )
+      }
     }
 
     unwrap(): Consumer {
@@ -154,7 +163,7 @@ export function nestTransport<Nest extends NestMicroservices>(
      */
     async #handle(record: DeliveredRecord, signal: AbortSignal): Promise<void> {
       const { topic, partition, renew } = record
-      const handling: Handling = { record, signal, error: undefined, isReleased: false, stopping: null }
+      const handling: Handling = { record, signal, error: undefined, isReleased: false, refusal: null, stopping: null }
       const message = { ...messageOf(record), [HANDLING]: handling }
       try {
         await this.handleMessage({ topic, partition, message, heartbeat: async () => renew() })
