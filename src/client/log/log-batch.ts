@@ -61,6 +61,16 @@ export class LogBatch implements Iterable<LogRecord> {
   }
 }
 
+/**
+ * Node makes its own views of a Buffer with this class. `Buffer.from` gets there only after it has sorted out its
+ * arguments, which a consumer would pay twice for each record.
+ */
+const BufferView = (Buffer as unknown as Record<symbol, unknown>)[Symbol.species] as new (
+  buffer: ArrayBufferLike,
+  byteOffset: number,
+  length: number,
+) => Buffer
+
 /** @internal Decodes an uncompressed batch. Keys and values share its memory. */
 export function forEachRecord(
   batch: Uint8Array,
@@ -73,7 +83,7 @@ export function forEachRecord(
   ) => void,
 ): void {
   const { buffer, byteOffset } = batch
-  const part = (at: number, length: number) => (length < 0 ? null : Buffer.from(buffer, byteOffset + at, length))
+  const part = (at: number, length: number) => (length < 0 ? null : new BufferView(buffer, byteOffset + at, length))
   const view = viewOf(batch)
   const cursor = new RecordCursor()
   const baseOffset = batchBaseOffset(view, 0)
