@@ -1,8 +1,9 @@
 // How does millrace's Node client compare with the others, on the same broker?
 //
 //   node --import ./scripts/typescript.mjs bench/node-clients.ts [--samples 3] [--seconds 2] [--clients A,B]
-//     [--before DIR|COMMIT] [--keep]
+//     [--loads TEXT] [--before DIR|COMMIT] [--keep]
 //
+// With --loads, only the loads run whose row has this text, such as 'consume 100 B'.
 // With --before, a second table compares the client with that of another built checkout, or of a release.
 // The broker's directory is in memory, so that the clients are the limit and not the disk. All run on Node 24.
 import { basename, dirname, join, resolve } from 'node:path'
@@ -45,6 +46,7 @@ const { values: given } = parseArgs({
     samples: { type: 'string', default: '3' },
     seconds: { type: 'string', default: '2' },
     clients: { type: 'string', default: ['millrace', ...Object.keys(PEERS)].join() },
+    loads: { type: 'string', default: '' },
     before: { type: 'string' },
     keep: { type: 'boolean', default: false },
   },
@@ -52,7 +54,10 @@ const { values: given } = parseArgs({
 const release = RELEASES.find(({ commit }) => commit.startsWith(given.before ?? '?'))
 const before = given.before === undefined ? null : release ? installRelease(release.commit) : resolve(given.before)
 const names = given.clients.split(',')
-const packages = installPeers()
+const loads = LOADS.filter(({ rows }) => rows.some((row) => row.includes(given.loads)))
+if (loads.length === 0) throw new Error(`no load has a row with '${given.loads}'`)
+// Building librdkafka takes minutes, which a comparison of two builds does not need.
+const packages = names.some((name) => name in PEERS) ? installPeers() : import.meta.dirname
 const directory = temporaryDirectory('node-clients', '/dev/shm')
 const settings = { 'group.initial.rebalance.delay.ms': 0, 'log.segment.delete.delay.ms': 0 }
 const broker = await startBroker({ directory: join(directory, 'broker'), shards: 1, settings })
@@ -74,7 +79,7 @@ try {
 
 async function compareClients(): Promise<void> {
   say(tableHead('load', ...names))
-  for (const { rows, ...load } of LOADS) {
+  for (const { rows, ...load } of loads) {
     const backlog = load.count === undefined ? null : await newTopic(load.count, load.recordBytes)
     const samples = names.map((): number[][] => [])
     for (let round = 0; round < Number(given.samples); round++) {
@@ -94,7 +99,7 @@ async function compareBuilds(): Promise<void> {
     `\nBeside ${basename(before!)}, in ${Number(given.samples) * TURNS} pairs of turns. A ratio above 1 favours this build.\n`,
   )
   say(tableHead('load', 'median ratio', 'middle half of the ratios'))
-  for (const { rows, ...load } of LOADS) {
+  for (const { rows, ...load } of loads) {
     const backlog = load.count === undefined ? null : await newTopic(load.count, load.recordBytes)
     const order = { ...load, seconds: TURN_SECONDS }
     const pairs: number[][] = []
