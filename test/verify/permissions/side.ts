@@ -5,6 +5,8 @@ import { ZERO_UUID } from '../../../src/base/model/uuid.ts'
 import { apiVersionsApi } from '../../../src/base/wire/generated/18-api-versions.ts'
 import { createTopicsApi } from '../../../src/base/wire/generated/19-create-topics.ts'
 import { createDelegationTokenApi } from '../../../src/base/wire/generated/38-create-delegation-token.ts'
+import { updateFeaturesApi } from '../../../src/base/wire/generated/57-update-features.ts'
+import { METADATA_VERSION_MAX, VERSION_FEATURE } from '../../../src/cluster/controller/features.ts'
 import type { ListenerKind } from '../../../src/server/api/table.ts'
 import { loadCodecs, type Plain } from '../../base/wire/support/messages.ts'
 import { startNode } from '../../kit/broker-process.ts'
@@ -105,6 +107,11 @@ export class Side {
 
   /** The topics come last, so that a broker which leads them has every ACL. */
   async #prepare(client: Client, trials: readonly Trial[]): Promise<void> {
+    // Kafka starts at the last level and millrace at an earlier one, at which both refuse UnregisterController.
+    const level = { feature: VERSION_FEATURE, maxVersionLevel: METADATA_VERSION_MAX, allowDowngrade: false }
+    const featureUpdates = [{ ...level, upgradeType: 1 }]
+    const raised = await client.call(updateFeaturesApi, { featureUpdates, timeoutMs: 60_000, validateOnly: false })
+    if (raised.errorCode !== 0) throw new Error(`${VERSION_FEATURE} cannot be raised: ${raised.errorMessage}`)
     await createAcls(
       client,
       trials.flatMap(({ acls }) => acls),
