@@ -1,4 +1,4 @@
-// Ready records pass a backlog's waiting ones, on three nodes. The usual rate is that of a group with default configs
+// Ready records pass a backlog's waiting ones, on three nodes. The usual rate is that of a group that ignores delays,
 // on the same backlog. The workers accept offsets without decoding their records, so that the rates are the broker's
 // and not their own.
 
@@ -25,6 +25,7 @@ const DISTINCT_BATCHES = 100
 const WORKERS = 4
 const SILENT_MS_MAX = 120_000
 const DELAYS = { 'millrace.share.delay.max.ms': DAY_MS }
+const NO_DELAYS = { 'millrace.share.delay.max.ms': 0 }
 
 export async function passing({ directory, say, check }: Report, records: number, isSmall: boolean): Promise<void> {
   const count = BATCH_RECORDS * Math.ceil(records / BATCH_RECORDS)
@@ -41,8 +42,8 @@ export async function passing({ directory, say, check }: Report, records: number
     say(`${group}: the brokers have used ${(cpuOf() - before).toFixed(1)} s of CPU`)
     return rate
   }
-  await rateOf('warming', {}, () => true)
-  const usual = await rateOf('usual', {}, () => true)
+  await rateOf('warming', NO_DELAYS, () => true)
+  const usual = await rateOf('usual', NO_DELAYS, () => true)
   const groups = { delayed: DELAYS, blocked: { ...DELAYS, 'millrace.share.ordering': 'key' } }
   for (const [group, configs] of Object.entries(groups)) {
     const rate = await rateOf(group, configs, isReady)
