@@ -1,4 +1,4 @@
-// What millrace's consumers write into the metadata of a committed offset. Pure. Other clients ignore it.
+// This encodes the metadata that millrace's consumers commit with an offset. Other clients ignore it. Pure.
 //
 // It is empty, or a JSON object with these fields:
 //   millrace         1, the version of this format

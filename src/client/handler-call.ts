@@ -1,4 +1,4 @@
-// One call of a program's handler: what the handler has said, and what it has been told. Consumers and workers share
+// This holds the state of one call of a program's handler: its decisions and its signals. Consumers and workers share
 // this model, on the thread of their client. It does no I/O.
 //
 // A handler says "later" by `release`, "never" by `reject`, and "still working" by `renew`. It hears "stop soon" by
@@ -121,7 +121,7 @@ export class HandlerCall {
     return this.#stopController.signal
   }
 
-  /** Of `release` and `reject`, the last one for a record counts. */
+  /** The last call of `release` or `reject` for a record counts. */
   release(offset: number, delayMs: number | null): void {
     if (!this.#mayDecide('release', offset)) return
     this.rejected?.delete(offset)

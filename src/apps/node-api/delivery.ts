@@ -11,7 +11,7 @@ export interface ReleaseOptions {
   readonly delayMs?: number | undefined
 }
 
-/** What a handler can say and hear while it runs. `release` and `reject` take effect when it ends. */
+/** A running handler has these calls and fields. `release` and `reject` take effect when it ends. */
 export interface Delivery {
   /** It is 1 for the first attempt. A consumer counts anew after a rebalance or a restart, and a worker does not. */
   readonly deliveryCount: number

@@ -4,7 +4,7 @@ import { TIMER_MS_MAX } from '../../base/lib/timers.ts'
 import { validateTopicName } from '../../cluster/controller/topic-names.ts'
 import { failureOf } from './failure-text.ts'
 
-/** What happens to a record or a job whose handler throws, hangs or releases it. */
+/** These options apply to a record or a job whose handler throws, hangs or releases it. */
 export interface FailureOptions {
   /**
    * It is given up after this many attempts. A worker's default is its group's `share.delivery.count.limit`. A
@@ -16,7 +16,7 @@ export interface FailureOptions {
    * each wait itself. A worker's default is a second. A consumer's default doubles from 0.1 s up to 10 s.
    */
   readonly backoffMs?: number | ((attempts: number, error: unknown) => number) | undefined
-  /** What is given up is copied to this topic, with its error in the headers. The topic is created if it is missing. */
+  /** This topic gets each record that is given up, with its error in the headers. It is created if it is missing. */
   readonly deadLetterTopic?: string | undefined
 }
 

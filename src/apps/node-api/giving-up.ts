@@ -1,5 +1,4 @@
-// What a consumer does with a record that fails: how long it waits, and how it skips the record or makes it a dead
-// letter.
+// A consumer's failure policy sets the backoff of a failing record, and then skips it or writes its dead letter.
 
 import {
   DEAD_LETTER_HEADER,

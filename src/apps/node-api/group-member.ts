@@ -46,7 +46,7 @@ export interface GroupOptions extends MemberOptions {
    * selects that. The default is 30 s there, and the brokers' setting in the consumer protocol.
    */
   readonly sessionTimeoutMs?: number | undefined
-  /** What each Fetch request asks for. */
+  /** These options set the sizes and the wait of each Fetch request. */
   readonly fetch?: FetchOptions | undefined
   /** It is awaited before the first handler of these partitions, and may seek. If it fails, it is called again. */
   readonly onAssigned?: ((partitions: PartitionName[]) => unknown) | undefined

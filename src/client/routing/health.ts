@@ -1,4 +1,4 @@
-// Which brokers a client can reach, as its attempts to connect show. The router owns it. It does no I/O.
+// This tracks which brokers a client can reach, by its attempts to connect. The router owns it. It does no I/O.
 //
 // A connection that ends proves nothing, because brokers close idle ones. The next request connects again, and only the
 // result of that counts.

@@ -46,7 +46,7 @@ export class Records {
   lostCount = 0
   /** A member has renewed the lock of a record that it will release, so it waits out backoffs of its own. */
   hasMemberBackoff = false
-  /** Of the records that have entered, this is the longest time that one had yet to wait for its delay. */
+  /** This is the longest delay that any record had left when it entered the window. */
   longestDelayMs = 0
   /** The stored ranges from the window's end on. */
   readonly ahead: StateBatches
