@@ -428,7 +428,7 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
     })
     const parts: TopicParts = {
       targets,
-      keptMs: () => this.#local.opening.keptMsOf(name),
+      retentionMs: () => this.#local.opening.retentionMsOf(name),
       encode: null,
       decode: (record) => this.#schemas.decode(name, record),
       readsOf: (target, isolation) =>

@@ -42,7 +42,7 @@ export class Opening {
   readonly #router: Router
   readonly #signal: AbortSignal
   readonly #timeoutMs: number
-  readonly #retentions = new Map<string, { keptMs: number | Promise<number>; readMs: number }>()
+  readonly #retentions = new Map<string, { retentionMs: number | Promise<number>; readMs: number }>()
   #turn = 0
 
   constructor(router: Router, signal: AbortSignal, timeoutMs = RETRY_TIMEOUT_MS) {
@@ -105,18 +105,18 @@ export class Opening {
    * Returns how long the topic keeps a record, or Infinity if that has no known limit. Only the first call waits, and
    * later ones have the value read again in the background.
    */
-  keptMsOf(topic: string): number | Promise<number> {
+  retentionMsOf(topic: string): number | Promise<number> {
     const known = this.#retentions.get(topic)
-    if (known !== undefined && realClock.nowMs() < known.readMs + RETENTION_AGE_MS_MAX) return known.keptMs
+    if (known !== undefined && realClock.nowMs() < known.readMs + RETENTION_AGE_MS_MAX) return known.retentionMs
 
-    const retention = { keptMs: known?.keptMs ?? 0, readMs: Number.POSITIVE_INFINITY }
+    const retention = { retentionMs: known?.retentionMs ?? 0, readMs: Number.POSITIVE_INFINITY }
     const reading = this.#router
       .atAny(this.#turn++, (broker) => describe(broker, { topic }))
-      .then(keptMsIn, () => Number.POSITIVE_INFINITY)
-      .then((keptMs) => Object.assign(retention, { keptMs, readMs: realClock.nowMs() }).keptMs)
-    retention.keptMs = known?.keptMs ?? reading
+      .then(retentionMsIn, () => Number.POSITIVE_INFINITY)
+      .then((retentionMs) => Object.assign(retention, { retentionMs, readMs: realClock.nowMs() }).retentionMs)
+    retention.retentionMs = known?.retentionMs ?? reading
     this.#retentions.set(topic, retention)
-    return retention.keptMs
+    return retention.retentionMs
   }
 
   groupConfigs(group: string): Promise<Map<string, string | null>> {
@@ -161,7 +161,7 @@ export class Opening {
 }
 
 /** A retention hold keeps the jobs of its groups for longer. */
-function keptMsIn(configs: ReadonlyMap<string, string | null>): number {
+function retentionMsIn(configs: ReadonlyMap<string, string | null>): number {
   const retentionMs = Number(configs.get('retention.ms') ?? -1)
   const expires = configs.get('cleanup.policy')?.includes('delete') && !configs.get('millrace.retention.hold.groups')
   return expires && retentionMs >= 0 ? retentionMs : Number.POSITIVE_INFINITY

@@ -300,7 +300,7 @@ export class RemoteLog extends EventEmitter<ConnectionEvents> implements Log {
     return {
       targets: sender.targetsOf(leaders),
       cluster: { server: this.#context.server, isMillrace: this.#context.router.isMillrace },
-      keptMs: () => this.opening.keptMsOf(name),
+      retentionMs: () => this.opening.retentionMsOf(name),
       encode: null,
       decode: (record) => this.#context.schemas.decode(name, record),
       readsOf: ({ partition }, isolation) => new LeaderReads(leaders, partition, isolation, this.#check),

@@ -79,7 +79,7 @@ export interface TopicParts {
   readonly cluster?: TracedServer & { readonly isMillrace: boolean }
   readonly partitioner?: KeyHash | undefined
   /** Returns how long the topic keeps a delayed job. It is a promise only until that is first known. */
-  keptMs(): number | Promise<number>
+  retentionMs(): number | Promise<number>
   readonly encode: ((value: unknown) => Uint8Array | string) | null
   decode(record: LogRecord): unknown
   readsOf(target: AppendTarget, isolation: IsolationLevel): PartitionReads | Promise<PartitionReads>
@@ -138,14 +138,14 @@ export class Topic<Value = Uint8Array | string> {
   /** The first delayed jobs cannot wait for the topic's retention without losing their place among the other sends. */
   async #onceKept(sending: Promise<SentRecord>, delayMs: number): Promise<SentRecord> {
     // An engine that is closed throws, and then the send's own result is all that counts.
-    const lookUp = async () => this.#parts.keptMs()
-    const [sent, keptMs] = await Promise.all([sending, lookUp().catch(() => Number.POSITIVE_INFINITY)])
-    if (delayMs > keptMs) throw inDoubt(this.#overlongDelayError(delayMs, keptMs))
+    const lookUp = async () => this.#parts.retentionMs()
+    const [sent, retentionMs] = await Promise.all([sending, lookUp().catch(() => Number.POSITIVE_INFINITY)])
+    if (delayMs > retentionMs) throw inDoubt(this.#overlongDelayError(delayMs, retentionMs))
     return sent
   }
 
-  #overlongDelayError(delayMs: number, keptMs: number): AppendRefusedError {
-    const problem = `${this.name} keeps records for ${keptMs} ms, so a job with a delay of ${delayMs} ms would be lost`
+  #overlongDelayError(delayMs: number, retentionMs: number): AppendRefusedError {
+    const problem = `${this.name} keeps records for ${retentionMs} ms, so a job with a delay of ${delayMs} ms would be lost`
     return new AppendRefusedError(`${problem}: raise its retention.ms`)
   }
 
@@ -327,8 +327,8 @@ export class Topic<Value = Uint8Array | string> {
       throw new UnsupportedError(
         'send: delayMs needs millrace brokers, since Apache Kafka would deliver the job at once',
       )
-    const keptMs = delayMs ? this.#parts.keptMs() : null
-    if (typeof keptMs === 'number' && delayMs! > keptMs) throw this.#overlongDelayError(delayMs!, keptMs)
+    const retentionMs = delayMs ? this.#parts.retentionMs() : null
+    if (typeof retentionMs === 'number' && delayMs! > retentionMs) throw this.#overlongDelayError(delayMs!, retentionMs)
     const target = partition === undefined ? this.#targets.ofKey(record?.key, hash) : this.#targets.at(partition)
     if (expectedOffset === undefined) return this.#accumulator.put(target, record)
     if ((partition ?? record?.key ?? null) === null && this.partitions > 1)

@@ -25,7 +25,7 @@ export interface WorkOptions extends MemberOptions {
 
 const WORK_OPTIONS = { prefetch: null, config: ['object'] } as const
 const DELIVERY_LIMIT = 'share.delivery.count.limit'
-const DELAY_MS_MAX = 'millrace.share.delay.max.ms'
+const DELAY_LIMIT = 'millrace.share.delay.max.ms'
 /** No group takes a lower limit. A worker rejects its job itself at a lower `maxAttempts`. */
 const DELIVERY_LIMIT_MIN = 2
 
@@ -68,7 +68,7 @@ export function work(context: ConsumerContext, options: WorkOptions, handler: Ha
       for (const { name, value } of namedValues(config)) configs?.set(name, value)
       const start = await beginWithCall(configs?.get(SHARE_OFFSET_RESET), topics, opening, reports)
       const deliveryLimit = new DeliveryLimit(limitIn(configs), async () => limitIn(await readConfigs(opening)))
-      const keepsDelays = Number(configs?.get(DELAY_MS_MAX)) > 0
+      const keepsDelays = Number(configs?.get(DELAY_LIMIT)) > 0
       const all = { ...settings, prefetch, keepsDelays, deliveryLimit, queueStart: start }
       return new Worker(context, all, topics, reports, handler as Handler<Job<unknown>>)
     },
