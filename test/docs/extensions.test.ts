@@ -6,7 +6,7 @@ import { DEFINITIONS } from '../../src/base/config/definitions.ts'
 import { SETTER_CONFIGS } from '../../src/base/config/groups/dead-letter-topics.ts'
 import { topicConfigs } from '../../src/base/config/topic-configs.ts'
 import * as marks from '../../src/base/model/offset-marks.ts'
-import { GROWTH_PREFIX } from '../../src/cluster/metadata/growths.ts'
+import { GROWTH_PREFIX } from '../../src/features/growth/metadata/growths.ts'
 import { ROOT, readPage } from './manual.ts'
 
 /** Kafka counts its tags and its special timestamps from 0, and stays far below this. */

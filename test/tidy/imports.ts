@@ -8,7 +8,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
   cluster: ['replication', 'metadata', 'raft', 'controller', 'balance', 'security', 'quota'],
   groups: ['share', 'coordinator'],
   storage: ['log', 'journal', 'cleaner', 'shard-storage', 'upkeep'],
-  services: ['telemetry', 'registry', 'backup', 'tier', 'mirror'],
+  services: ['telemetry', 'registry', 'backup', 'tier', 'mirror', 'service'],
   server: ['api', 'shard', 'net', 'broker'],
   apps: ['node-api', 'engine', 'testing', 'console', 'cli'],
 }
@@ -19,6 +19,23 @@ const LAYERS = [
   ),
   'src',
 ]
+
+/** Each part of a feature follows the rules of the core's folder that it joins: it imports only what that one may. */
+const FEATURE_PARTS: Readonly<Record<string, string>> = {
+  model: 'src/base/model',
+  config: 'src/base/config',
+  admin: 'src/client',
+  metadata: 'src/cluster/metadata',
+  controller: 'src/cluster/controller',
+  coordinator: 'src/groups/coordinator',
+  service: 'src/services/service',
+  api: 'src/server/api',
+  shard: 'src/server/shard',
+  control: 'src/server/broker',
+  console: 'src/apps/console',
+  page: 'src/apps/console',
+  cli: 'src/apps/cli',
+}
 
 /** From the bottom up. A subfolder may import those before it; the files of the folder itself may import any. */
 const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
@@ -40,7 +57,6 @@ const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
     'transactions',
     'reports',
     'share',
-    'growth',
     'mirror',
     'relocation',
   ],
@@ -57,6 +73,7 @@ const PURE_MAY_IMPORT = new Set([...PURE_FOLDERS, 'lib', 'model', 'config', 'wir
 /** Splits a path into that of its folder, such as `src/storage/log`, and the names below that. */
 function split(path: string): { readonly folderPath: string; readonly below: string[] } {
   const parts = path.split('/')
+  if (parts[1] === 'features') return { folderPath: FEATURE_PARTS[parts[3]!] ?? path, below: [] }
   const depth = Math.min(parts[1] === 'client' ? 2 : 3, parts.length - 1)
   return { folderPath: parts.slice(0, depth).join('/'), below: parts.slice(depth) }
 }

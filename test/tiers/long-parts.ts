@@ -30,7 +30,7 @@ const BALANCE = ['src/cluster/balance']
 const GROUPS = ['src/groups/coordinator/groups']
 const TRANSACTIONS = ['src/groups/coordinator/transactions', 'src/storage/log/producers']
 const SHARE = ['src/groups/share', 'src/groups/coordinator/share']
-const GROWTH = ['src/server/shard/growth', 'src/groups/coordinator/groups/growth', 'src/cluster/controller/growth']
+const GROWTH = ['src/features/growth']
 const MIRROR = ['src/services/mirror', 'src/server/shard/mirror']
 const TIER = ['src/services/tier', 'src/services/backup', 'src/server/shard/tier']
 const COMPRESSION = ['src/base/compression']
@@ -44,6 +44,12 @@ const HISTORIES_TIMES = '20'
 /** Runs every test of the files whose paths begin so. */
 function files(name: string, paths: readonly string[], ...folders: (readonly string[])[]): LongPart {
   return { name, command: vitestCommand(...paths.map((path) => `test/${path}`)), folders: folders.flat() }
+}
+
+/** A feature's simulation is a part of its own. */
+function featureFiles(name: string): LongPart {
+  const paths = TEST_FILES.filter((path) => path.startsWith(`features/${name}/`) && !path.includes('/simulation/'))
+  return files(`files/${name}`, paths, [`src/features/${name}`])
 }
 
 function slowFiles(name: string, pattern: RegExp, ...folders: (readonly string[])[]): LongPart {
@@ -181,7 +187,7 @@ export const LONG_PARTS: readonly LongPart[] = [
   longTests('peers', /^import .*\bWITH_(KAFKA|MINIO)\b/m, BROKER, REPLICATION, CLIENT, TIER, MIRROR),
   longTests('scenarios', /^import .*\binEveryWorld\b/m, API, SHARD, NET),
   longTests('slow', /^import \{ LONG \}/m, COMMAND, CLIENT, ['src/apps/testing', 'src/services/registry']),
-  files('files/growth', ['growth/'], GROWTH),
+  featureFiles('growth'),
   files('files/mirror', ['services/mirror/'], MIRROR),
   files('files/tier', ['services/tier/'], TIER),
   slowFiles('registry', /^services\/registry\//, ['src/services/registry']),
@@ -211,7 +217,7 @@ export const LONG_PARTS: readonly LongPart[] = [
   ),
   simulation('cluster', ['simulation/cluster/cluster.test.ts'], SHARD, REPLICATION),
   simulation('damage', ['simulation/cluster/damage.test.ts'], REPAIR),
-  simulation('growth', ['simulation/cluster/growth/'], GROWTH),
+  simulation('growth', ['features/growth/simulation/'], GROWTH),
   simulation(
     'groups',
     ['groups', 'consumer-groups', 'conversions'].map((name) => `simulation/${name}.test.ts`),

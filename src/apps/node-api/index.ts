@@ -1,10 +1,6 @@
 // The exports of `millrace/client`.
 
-export type { RefusedProducer } from '../../base/model/growth.ts'
 export type { KeyHash } from '../../base/model/key-hashes.ts'
-export type { GrowthDescription, GrowthStepDescription } from '../../client/admin/growth/describe.ts'
-export type { MoveState } from '../../client/admin/growth/moves.ts'
-export type { GrowthOptions, GrowthPlan, UnheldReader } from '../../client/admin/growth/plan.ts'
 export * as apis from '../../client/apis.ts'
 export { Client, type ClientOptions } from '../../client/client.ts'
 export { type Address, AuthenticationError, ConnectionError } from '../../client/connection.ts'
@@ -16,6 +12,10 @@ export {
   type RecordToProduce,
 } from '../../client/records.ts'
 export type { ClientTlsOptions, PasswordLogin, TokenLogin } from '../../client/security.ts'
+export type { GrowthDescription, GrowthStepDescription } from '../../features/growth/admin/describe.ts'
+export type { MoveState } from '../../features/growth/admin/moves.ts'
+export type { GrowthOptions, GrowthPlan, UnheldReader } from '../../features/growth/admin/plan.ts'
+export type { RefusedProducer } from '../../features/growth/model/growth.ts'
 export type { Admin } from './admin/admin.ts'
 export type { GrowInOrderOptions } from './admin/shapes.ts'
 export { type ConnectOptions, connect } from './connect.ts'

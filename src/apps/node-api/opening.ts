@@ -11,7 +11,6 @@ import { realClock } from '../../base/lib/real-env.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { KeyHash } from '../../base/model/key-hashes.ts'
 import { configsOf, type NamedValue, type Resource, setConfigs } from '../../client/admin/configs.ts'
-import { grownTopicsAt } from '../../client/admin/growth/state.ts'
 import { createTopic, type NewTopic } from '../../client/admin/topics.ts'
 import { type Client, hasCode, RefusedError, throwIfError } from '../../client/client.ts'
 import type { Address } from '../../client/connection.ts'
@@ -27,6 +26,7 @@ import {
 } from '../../client/routing/retries.ts'
 import type { Router } from '../../client/routing/router.ts'
 import { TopicLeaders } from '../../client/routing/topic-leaders.ts'
+import { grownTopicsAt } from '../../features/growth/admin/state.ts'
 
 const PROPAGATION_MS = 5000
 /** A sender of delayed jobs notices a new retention after this time. It was chosen, not measured. */

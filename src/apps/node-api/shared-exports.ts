@@ -1,5 +1,5 @@
 // The exports that `millrace` and `millrace/client` both have.
-export type { ParentWait } from '../../client/admin/growth/waits.ts'
+
 export { RefusedError } from '../../client/client.ts'
 export {
   AppendRefusedError,
@@ -29,6 +29,7 @@ export type {
   RecordInput,
   SentRecord,
 } from '../../client/log/records.ts'
+export type { ParentWait } from '../../features/growth/admin/waits.ts'
 export type { LogAdmin } from './admin/admin.ts'
 export type {
   ConfigResource,

@@ -2,8 +2,8 @@
 // default (`log.retention.ms` for `retention.ms`). millrace's own begin with `millrace.`. Pure data; the controller
 // validates by it, DescribeConfigs reports it, and a partition's log reads it through `topicSettings`.
 
+import type { Growth } from '../../features/growth/model/growth.ts'
 import { codecNamed } from '../model/codec.ts'
-import type { Growth } from '../model/growth.ts'
 import { NO_HASH_ID } from '../model/key-hashes.ts'
 import type { MirrorState } from '../model/mirror.ts'
 import { BALANCE_EXCLUDE } from './balance-definitions.ts'

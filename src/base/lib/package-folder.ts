@@ -33,9 +33,10 @@ export function threadProgram(name: string): URL {
   return pathToFileURL(join(installedPackage().folder, path))
 }
 
-/** A program's bundle lies at the path of its source, without the group: `apps/cli/millrace` becomes `cli/millrace`. */
+/** A program's bundle lies in the folder below its group: `apps/cli/millrace` becomes `cli/millrace`. */
 export function builtNameOf(name: string): string {
-  return name.slice(name.indexOf('/') + 1)
+  const parts = name.split('/')
+  return `${parts[1]}/${parts.at(-1)}`
 }
 
 function readManifest(): Installed & { readonly name: string } {

@@ -1,9 +1,9 @@
 // Defines the calls that millrace's tools and brokers make to the active controller, beyond Kafka's protocol. Each
 // travels as JSON in one tagged field of an IncrementalAlterConfigs request without resources, which every broker
 // forwards. Any other controller responds with no result.
-import type { CutReport, Growth } from './growth.ts'
+import type { CutReport, Growth } from '../../features/growth/model/growth.ts'
+import type { MoveReport } from '../../features/growth/model/key-moves.ts'
 import type { KeyHash } from './key-hashes.ts'
-import type { MoveReport } from './key-moves.ts'
 
 export interface ControllerCalls {
   growTopic: {

@@ -1,6 +1,6 @@
 // The stored state of mirrors, and what nodes and commands tell each other about it. All of it travels as JSON. Pure.
 
-import type { Growth } from './growth.ts'
+import type { Growth } from '../../features/growth/model/growth.ts'
 
 /** mirror/README.md has the transitions. Only a `writable` topic takes records from producers. */
 export const PHASES = [

@@ -1,8 +1,8 @@
 // Defines the calls that millrace's tools make to one broker, beyond Kafka's protocol. Each travels as JSON in one
 // tagged field of a DescribeProducers request without topics, to which any other broker responds with no result.
 
+import type { RefusedProducer, TopicGrowth, TopicUser } from '../../features/growth/model/growth.ts'
 import type { DamageReport, LossAcceptance, LossRefusal } from './damage.ts'
-import type { RefusedProducer, TopicGrowth, TopicUser } from './growth.ts'
 import type { LinkReport } from './links.ts'
 
 export interface PrivateCalls {

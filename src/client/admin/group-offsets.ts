@@ -1,6 +1,7 @@
 // Resets and deletes the committed offsets of a group, which must not be consuming them.
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { EARLIEST, LATEST } from '../../base/model/offset-marks.ts'
+import { requireChildrenInReset } from '../../features/growth/admin/resets.ts'
 import { offsetDelete } from '../apis.ts'
 import { type Client, RefusedError } from '../client.ts'
 import { commitOffsets } from '../offset-requests.ts'
@@ -8,7 +9,6 @@ import { nameOf, type TopicChoice, type TopicPartition, topicRows } from '../par
 import { type Cluster, chosenPartitions } from './cluster.ts'
 import { groupErrorLines, throwIfGroupError } from './errors.ts'
 import { committedOffsetsAt, describeAt } from './groups.ts'
-import { requireChildrenInReset } from './growth/resets.ts'
 import { alterShareOffsets, deleteShareOffsets, shareOffsetsOf } from './share-groups.ts'
 
 /** `timestamp` is a time, or a special value of ListOffsets such as EARLIEST. */

@@ -20,6 +20,8 @@ import {
   streamsGroupDescribeApi,
 } from '../../base/wire/generated/89-streams-group-describe.ts'
 import type { NamedPartitions } from '../../base/wire/generated/consumer-protocol.ts'
+import { groupWaitsOf, type Place } from '../../features/growth/admin/group-waits.ts'
+import type { ParentWait } from '../../features/growth/admin/waits.ts'
 import { describeGroups, listGroups } from '../apis.ts'
 import { type Client, RefusedError, throwIfError } from '../client.ts'
 import { fetchOffsets } from '../offset-requests.ts'
@@ -27,8 +29,6 @@ import { inOrder, nameOf, type TopicPartition } from '../partitions.ts'
 import { type Cluster, causeOf, type FoundOffset } from './cluster.ts'
 import { configsOf } from './configs.ts'
 import { throwIfGroupError } from './errors.ts'
-import { groupWaitsOf, type Place } from './growth/group-waits.ts'
-import type { ParentWait } from './growth/waits.ts'
 import {
   type ShareOffset,
   type ShareRecordCounts,

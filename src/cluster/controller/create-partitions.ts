@@ -4,7 +4,8 @@ import { ErrorCode } from '../../base/model/error-codes.ts'
 import { isInternalTopic } from '../../base/model/internal-topics.ts'
 import { isReadOnly, readOnlyMessage } from '../../base/model/mirror.ts'
 import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
-import { additionRecord } from '../metadata/growths.ts'
+import { validatePlainAddition } from '../../features/growth/controller/obstacles.ts'
+import { additionRecord } from '../../features/growth/metadata/growths.ts'
 import { mirrorStateOf } from '../metadata/mirrors.ts'
 import type { TopicImage } from '../metadata/topics.ts'
 import {
@@ -16,7 +17,6 @@ import {
 } from './assignment.ts'
 import type { ApiError, CommandOf, MorePartitions, ResultOf } from './commands.ts'
 import { DirectoryChoice } from './directory-choice.ts'
-import { validatePlainAddition } from './growth/obstacles.ts'
 import type { ControllerState, Outcome } from './state.ts'
 
 export function createPartitions(

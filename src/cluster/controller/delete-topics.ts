@@ -2,7 +2,7 @@
 
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
-import { growthDeletionRecords } from '../metadata/growths.ts'
+import { growthDeletionRecords } from '../../features/growth/metadata/growths.ts'
 import type { TopicImage } from '../metadata/topics.ts'
 import type { ApiError, CommandOf, DeletedTopic, ResultOf, TopicReference } from './commands.ts'
 import { validateDeletion } from './deletion-protection.ts'

@@ -18,6 +18,7 @@ import {
 } from '../../base/model/mirror.ts'
 import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
 import type { AnyMetadataRecord } from '../../base/wire/metadata-record.ts'
+import { mirroredGrowthRecords } from '../../features/growth/controller/mirrored-growth.ts'
 import { RESOURCE_TOPIC } from '../metadata/configs.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import {
@@ -37,7 +38,6 @@ import { configRecords } from './configs/config-changes.ts'
 import { addedPartitions } from './create-partitions.ts'
 import { createTopics } from './create-topics.ts'
 import { validateProtecting } from './deletion-protection.ts'
-import { mirroredGrowthRecords } from './growth/mirrored-growth.ts'
 import { noChange } from './partition-change.ts'
 import { type ControllerState, type Outcome, PAUSE, type Parts } from './state.ts'
 

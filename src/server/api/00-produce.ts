@@ -14,7 +14,6 @@ import { Operation, ResourceType } from '../../base/model/acl.ts'
 import type { Caller } from '../../base/model/caller.ts'
 import { PRODUCER_BIT, topicBitOf, UNACKNOWLEDGED_BIT } from '../../base/model/connection-bits.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
-import { isLibrdkafka } from '../../base/model/growth.ts'
 import { readOnlyMessage } from '../../base/model/mirror.ts'
 import { QuotaKey } from '../../base/model/quota.ts'
 import {
@@ -32,6 +31,7 @@ import type { BrokersImage } from '../../cluster/metadata/brokers.ts'
 import { type PartitionImage, partitionOf } from '../../cluster/metadata/topics.ts'
 import type { Quotas } from '../../cluster/quota/quotas.ts'
 import type { Authorizer } from '../../cluster/security/authorizer.ts'
+import { isLibrdkafka } from '../../features/growth/model/growth.ts'
 import type { PartitionRoute, Routes, TopicRoute } from '../../storage/shard-storage/routes.ts'
 import { Call } from './call.ts'
 import type { CallPool } from './call-pool.ts'
@@ -50,7 +50,7 @@ import {
 const TOPIC_IDS_FROM = 13
 const RECORD_ERRORS_FROM = 8
 const CURRENT_LEADER_FROM = 10
-/** This is the last version that kafkajs has: see server/shard/growth/whole-nudges.ts. */
+/** This is the last version that kafkajs has: see features/growth/shard/whole-nudges.ts. */
 export const WHOLE_NUDGES_VERSION_MAX = 7
 /**
  * The limit for one response. A record takes 7 bytes of a request, and its error would take about 70 bytes of the

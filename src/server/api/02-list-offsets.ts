@@ -7,7 +7,6 @@
 
 import { Operation } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
-import { readerOf } from '../../base/model/growth.ts'
 import {
   arrivalMinutesOf,
   BEGINNING,
@@ -34,7 +33,8 @@ import {
   type ListOffsetsTopic,
   listOffsetsCodec,
 } from '../../base/wire/generated/02-list-offsets.ts'
-import { growthOf } from '../../cluster/metadata/growths.ts'
+import { growthOf } from '../../features/growth/metadata/growths.ts'
+import { readerOf } from '../../features/growth/model/growth.ts'
 import {
   type FetchIsolation,
   HIGH_WATERMARK,

@@ -13,7 +13,7 @@ const SEVERAL_SHARDS = -2
 export interface CallOwner {
   /** This is unique among the node's open connections, except after very many others. */
   readonly id: number
-  /** See `topicBitOf` in base/model/growth.ts. */
+  /** See `topicBitOf` in features/growth/model/growth.ts. */
   topicBits: number
   /** The number of requests without a response. */
   readonly inFlight?: number

@@ -4,7 +4,7 @@
 // Owner: the shard's loop. A connection is closed once at most, and only while it has nothing in flight.
 
 import { CONSUMER_BIT, PRODUCER_BIT, UNACKNOWLEDGED_BIT } from '../../base/model/connection-bits.ts'
-import { isLibrdkafka } from '../../base/model/growth.ts'
+import { isLibrdkafka } from '../../features/growth/model/growth.ts'
 import type { HangUps } from '../shard/shard-options.ts'
 import type { Connection } from './connection.ts'
 import type { Connections } from './connections.ts'

@@ -4,9 +4,9 @@
 
 import type { Clock } from '../../base/lib/env.ts'
 import { PRODUCER_BIT, topicBitOf } from '../../base/model/connection-bits.ts'
-import type { TopicUser } from '../../base/model/growth.ts'
 import type { Uuid } from '../../base/model/uuid.ts'
 import type { TopicView } from '../../cluster/metadata/topics.ts'
+import type { TopicUser } from '../../features/growth/model/growth.ts'
 import { ProduceCall } from '../api/00-produce.ts'
 import { FetchCall } from '../api/01-fetch.ts'
 import type { Call } from '../api/call.ts'

@@ -1,9 +1,9 @@
 // A shard's background thread. Each shard has its own, so that short work never waits behind that of other shards.
 import { WorkerPool } from '../../base/lib/worker-pool.ts'
 import type { Log } from '../../base/observe/log.ts'
+import type { ChildBatchesJob } from '../../features/growth/shard/moves/child-batches.ts'
 import type { RecordSearch, TimedOffset } from '../../storage/log/read/record-search.ts'
 import type { Background } from './background.ts'
-import type { ChildBatchesJob } from './growth/moves/child-batches.ts'
 import type { Recompressed, RecompressionJob } from './produce/recompress.ts'
 
 export class BackgroundPool implements Background {

@@ -1,8 +1,8 @@
 // The entry file of a background thread: see background.ts.
 
 import { loadNative } from '../../base/native/load.ts'
+import { type ChildBatchesJob, childBatches } from '../../features/growth/shard/moves/child-batches.ts'
 import { findRecord } from '../../storage/log/read/record-search.ts'
-import { type ChildBatchesJob, childBatches } from './growth/moves/child-batches.ts'
 import { type Recompressed, type RecompressionJob, recompressAll } from './produce/recompress.ts'
 
 const { crc32c } = loadNative()

@@ -1,6 +1,7 @@
 // Slow work that a shard leaves to another thread. It needs only bytes, and none of the shard's state.
+
+import type { ChildBatchesJob } from '../../features/growth/shard/moves/child-batches.ts'
 import type { RecordSearch, TimedOffset } from '../../storage/log/read/record-search.ts'
-import type { ChildBatchesJob } from './growth/moves/child-batches.ts'
 import type { Recompressed, RecompressionJob } from './produce/recompress.ts'
 
 export interface Background {

@@ -2,11 +2,11 @@
 
 import type { Arena, ArenaView } from '../../base/memory/arena.ts'
 import type { DamageMark } from '../../base/model/damage.ts'
-import type { CutReport } from '../../base/model/growth.ts'
-import type { MoveReport } from '../../base/model/key-moves.ts'
 import type { Native } from '../../base/native/contract.ts'
 import type { IsrChange } from '../../cluster/replication/isr-tracker.ts'
 import type { Authorizer } from '../../cluster/security/authorizer.ts'
+import type { CutReport } from '../../features/growth/model/growth.ts'
+import type { MoveReport } from '../../features/growth/model/key-moves.ts'
 import type { RelayToTier } from '../../services/tier/contract.ts'
 import type { OffsetChange, PartitionOffset } from '../../storage/shard-storage/disk/offset-checkpoint.ts'
 import type { ShardDirectories } from '../../storage/shard-storage/disk/shard-directory.ts'

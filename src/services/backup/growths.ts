@@ -1,9 +1,9 @@
 // Saves and restores the growths of topics, so that the groups of a restored topic wait for the same cuts.
-// server/shard/growth/README.md explains the terms.
+// features/growth/README.md explains the terms.
 
-import { isWellFormed, lastStepOf, SPENT, UNSEALED } from '../../base/model/growth.ts'
-import { callController, grownTopicsAt } from '../../client/admin/growth/state.ts'
 import type { Client } from '../../client/client.ts'
+import { callController, grownTopicsAt } from '../../features/growth/admin/state.ts'
+import { isWellFormed, lastStepOf, SPENT, UNSEALED } from '../../features/growth/model/growth.ts'
 import { type RestoreContext, retryUntilReady } from './session.ts'
 import type { SavedGrowth, SavedTopic } from './state.ts'
 

@@ -6,9 +6,9 @@
 // file. Later releases read those documents, so the names of the properties here are a stored format.
 
 import type { Acl } from '../../base/model/acl.ts'
-import type { Growth } from '../../base/model/growth.ts'
 import type { QuotaEntity } from '../../base/model/quota.ts'
 import type { TopicPartition } from '../../client/partitions.ts'
+import type { Growth } from '../../features/growth/model/growth.ts'
 import type { StoredRecord } from '../registry/state/records.ts'
 
 /** These are the parts of a state that an operator can leave out of a restore, with `--skip`. */

@@ -1,13 +1,19 @@
 // Decides which growth a mirror topic gets, so that its groups wait for the same cuts as those of the source. A mirror
-// keeps the offsets of records, so a cut needs no translation. server/shard/growth/README.md explains the terms.
+// keeps the offsets of records, so a cut needs no translation. features/growth/README.md explains the terms.
 //
 // Invariant: a mirror topic gets a child only in the same change as the growth that has added it.
 //
 // Thread: the mirror's. topics.ts calls these functions in every pass.
 
 import { isDeepStrictEqual } from 'node:util'
-import { type Growth, type GrowthStep, isUnfinished, lastStepOf, type TopicGrowth } from '../../base/model/growth.ts'
 import { callBroker } from '../../client/admin/private-calls.ts'
+import {
+  type Growth,
+  type GrowthStep,
+  isUnfinished,
+  lastStepOf,
+  type TopicGrowth,
+} from '../../features/growth/model/growth.ts'
 import type { PassContext } from './pass-context.ts'
 
 /** The part of a topic's change that follows the source's partitions. */

@@ -15,7 +15,6 @@
 import { compressedBatch, decompressedBatch } from '../../base/compression/record-batches.ts'
 import { LIMITS } from '../../base/config/limits.ts'
 import type { Crc32c } from '../../base/lib/crc32c.ts'
-import type { RecordFilter } from '../../base/model/key-moves.ts'
 import { Reader } from '../../base/wire/reader.ts'
 import {
   BATCH_CRC_FROM,
@@ -46,6 +45,7 @@ import {
 } from '../../base/wire/record-batch.ts'
 import { RecordCursor } from '../../base/wire/record-cursor.ts'
 import { Writer } from '../../base/wire/writer.ts'
+import type { RecordFilter } from '../../features/growth/model/key-moves.ts'
 import type { TombstoneHold } from '../log/retention-hold.ts'
 import type { OffsetMap } from './offset-map.ts'
 import type { AbortedTransactions } from './transactions.ts'

@@ -9,7 +9,6 @@ import { decompressedBatch } from '../../base/compression/record-batches.ts'
 import { LIMITS } from '../../base/config/limits.ts'
 import type { Crc32c } from '../../base/lib/crc32c.ts'
 import type { Disk, DiskFile } from '../../base/lib/env.ts'
-import { withoutMovedKeys } from '../../base/model/key-moves.ts'
 import {
   BATCH_MAGIC,
   batchBaseOffset,
@@ -23,6 +22,7 @@ import {
   isBatchIntact,
 } from '../../base/wire/record-batch.ts'
 import { RecordCursor } from '../../base/wire/record-cursor.ts'
+import { withoutMovedKeys } from '../../features/growth/model/key-moves.ts'
 import { readWholeBatches } from '../log/read/whole-batches.ts'
 import { TombstoneHold, type TombstoneReport } from '../log/retention-hold.ts'
 import { segmentPath } from '../log/segment/segment.ts'

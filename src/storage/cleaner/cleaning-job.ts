@@ -1,5 +1,5 @@
 // Everything that a cleaner thread needs for one compaction pass. The log's shard builds it and posts it to the thread.
-import type { MovedKeys } from '../../base/model/key-moves.ts'
+import type { MovedKeys } from '../../features/growth/model/key-moves.ts'
 import type { LogIdentity } from '../log/identity.ts'
 import { NOTHING_HELD, type TombstoneLimits } from '../log/retention-hold.ts'
 import type { ProducerLastRecord } from './batch-cleaner.ts'

@@ -1,7 +1,7 @@
 // The order to one replica of a grown topic's parent to drop the keys that have moved to its children.
 //
-// Owner: the shard. server/shard/growth/moves/parent-drop.ts gives it, and the cleaners mark their parts as done.
-import type { MovedKeys } from '../../base/model/key-moves.ts'
+// Owner: the shard. features/growth/shard/moves/parent-drop.ts gives it, and the cleaners mark their parts as done.
+import type { MovedKeys } from '../../features/growth/model/key-moves.ts'
 
 export interface KeyDrop {
   readonly keys: MovedKeys

@@ -1,11 +1,11 @@
 // Adds what the logs of a grown topic need to know of its growth to their settings. Pure.
 import type { TopicSettings } from '../../base/config/topic-configs.ts'
-import { type Growth, hasCuts, isUnfinished } from '../../base/model/growth.ts'
 import { hashIdOf } from '../../base/model/key-hashes.ts'
-import { isMoving } from '../../base/model/key-moves.ts'
 import type { Uuid } from '../../base/model/uuid.ts'
-import { growthOf, storedGrowthOf } from '../../cluster/metadata/growths.ts'
 import type { ImageView } from '../../cluster/metadata/image.ts'
+import { growthOf, storedGrowthOf } from '../../features/growth/metadata/growths.ts'
+import { type Growth, hasCuts, isUnfinished } from '../../features/growth/model/growth.ts'
+import { isMoving } from '../../features/growth/model/key-moves.ts'
 
 export function withGrowth(config: TopicSettings, image: ImageView, topic: string): TopicSettings {
   const topicId = image.topics.byName(topic)?.topicId

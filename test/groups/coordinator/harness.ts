@@ -1,10 +1,10 @@
 // A group machine whose clock, log and clients are the test's. Appends are durable at once unless they are held.
 
 import { type GroupMetadataValue, readGroupMetadataValue } from '../../../src/base/wire/generated/group-records.ts'
+import type { GroupGrowths, OffsetLookUp } from '../../../src/features/growth/coordinator/contract.ts'
 import type { CoordinatorRecord, Marker, TransactionProducer } from '../../../src/groups/coordinator/contract.ts'
 import type { GroupEffects, GroupSettings } from '../../../src/groups/coordinator/groups/contract.ts'
 import { GroupMachine } from '../../../src/groups/coordinator/groups/group-machine.ts'
-import type { GroupGrowths, OffsetLookUp } from '../../../src/groups/coordinator/groups/growth/contract.ts'
 import { CoordinatorMemory } from '../../../src/groups/coordinator/memory.ts'
 import type { SharePartitionKey } from '../../../src/groups/coordinator/share/state-apis.ts'
 import { callerNamed } from '../../base/model/callers.ts'

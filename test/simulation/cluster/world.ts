@@ -10,6 +10,12 @@ import type { MetadataRecord } from '../../../src/base/wire/generated/metadata-r
 import { RESOURCE_BROKER } from '../../../src/cluster/metadata/configs.ts'
 import type { PartitionLog } from '../../../src/storage/log/partition-log.ts'
 import { uuid } from '../../cluster/metadata/records.ts'
+import {
+  GROUP_SETTINGS,
+  type GrowthClimate,
+  type GrowthOutcome,
+  GrowthPlay,
+} from '../../features/growth/simulation/play.ts'
 import { ClientHistory } from '../../kit/client-history.ts'
 import { seededRandom } from '../../kit/random.ts'
 import { Agenda } from '../agenda.ts'
@@ -20,7 +26,6 @@ import { BROKERS } from './control-thread.ts'
 import { Controllers } from './controllers.ts'
 import { type DamageClimate, Damages } from './damage.ts'
 import { Faults, SYNC_MS_MAX } from './faults.ts'
-import { GROUP_SETTINGS, type GrowthClimate, type GrowthOutcome, GrowthPlay } from './growth/play.ts'
 import { Network } from './network.ts'
 import { KIND_NAMES, SimulatedTopic } from './topics.ts'
 

@@ -2,8 +2,8 @@
 import type { Cluster } from '../../../client/admin/cluster.ts'
 import { dataLossLines } from '../../../client/admin/data-loss.ts'
 import { describeGroup, type GroupDescription } from '../../../client/admin/groups.ts'
-import { waitInWords } from '../../../client/admin/growth/waits.ts'
 import { connectionFailuresOf, UNKNOWN, unknownLines } from '../../../client/admin/unknown-offsets.ts'
+import { waitInWords } from '../../../features/growth/admin/waits.ts'
 import { forEachNamed, type Result } from '../remote.ts'
 import { NONE, shownText, table } from '../table.ts'
 

@@ -9,7 +9,7 @@ import { BACKOFF_MS, onAbort } from '../../../client/routing/retries.ts'
 import { type TopicLeaders, topicsByName } from '../../../client/routing/topic-leaders.ts'
 import { ShareReading, type ShareTaker } from '../../../client/share/share-reading.ts'
 import type { Acquired } from '../../../client/share/share-session.ts'
-import { expectsChildren } from './held-partitions.ts'
+import { expectsChildren } from '../../../features/growth/cli/held-partitions.ts'
 import type { RecordOutput } from './record-output.ts'
 
 const FETCHED_BYTES_MAX = 32 << 20

@@ -12,6 +12,7 @@ import {
 } from '../../../client/admin/topics.ts'
 import type { Client } from '../../../client/client.ts'
 import type { TopicChoice } from '../../../client/partitions.ts'
+import { addGrowCommand } from '../../../features/growth/cli/grow.ts'
 import { collectConfig, parseOffset, parseTopicChoice } from '../arguments.ts'
 import {
   changing,
@@ -28,7 +29,6 @@ import type { Terminal } from '../terminal.ts'
 import { acceptLossesOf } from './accept-loss.ts'
 import { deleteRecordsOf, expectedDeletion } from './delete-records.ts'
 import { describeTopics } from './describe.ts'
-import { addGrowCommand } from './grow.ts'
 import { showHotSpots } from './hot.ts'
 
 const IF_EXISTS = ['--if-exists', 'skip a topic that does not exist'] as const

@@ -4,12 +4,12 @@ import { DURABLE, LATEST, LOG_END_TIMESTAMP } from '../../../base/model/offset-m
 import type { MetadataResponsePartition, MetadataResponseTopic } from '../../../base/wire/generated/03-metadata.ts'
 import { type Cluster, causeOf, type FoundOffset } from '../../../client/admin/cluster.ts'
 import { errorLines } from '../../../client/admin/errors.ts'
-import { describeGrowths, growthInWords } from '../../../client/admin/growth/describe.ts'
 import { topicsOf } from '../../../client/admin/topics.ts'
 import { connectionFailuresOf, UNKNOWN, unknownLines } from '../../../client/admin/unknown-offsets.ts'
 import type { Client } from '../../../client/client.ts'
 import { nameOf } from '../../../client/partitions.ts'
 import { VIEW_TIMEOUT_MS } from '../../../client/routing/connections.ts'
+import { describeGrowths, growthInWords } from '../../../features/growth/admin/describe.ts'
 import { type Result, usingCluster } from '../remote.ts'
 import { shownText, table } from '../table.ts'
 

@@ -1,10 +1,11 @@
 // The view of one group: its consumer lag over time, its committed offsets, its members, and its rebalances.
+
+import { waitTable } from '../../../features/growth/page/growth.ts'
 import type { GroupResponse } from '../responses.ts'
 import { get, isDenied } from './api.ts'
 import { resetOffsets } from './changes.ts'
 import { button, element, fill, linkTo, problemList } from './dom.ts'
 import { count, NONE, plural, rounded, UNKNOWN } from './format.ts'
-import { waitTable } from './growth.ts'
 import { Plot } from './plot.ts'
 import { Samples } from './samples.ts'
 import { type Column, table } from './table.ts'

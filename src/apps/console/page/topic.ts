@@ -1,4 +1,6 @@
 // The view of one topic: its messages, partitions, groups, hot keys, growth and configs.
+
+import { showGrowth } from '../../../features/growth/page/growth.ts'
 import type { ConfigRow, HotSpots, Page, PartitionRow, TopicResponse } from '../responses.ts'
 import { get } from './api.ts'
 import { alterConfig, deleteTopic } from './changes.ts'
@@ -6,7 +8,6 @@ import { showConfigs } from './configs.ts'
 import { button, element, fill, linkTo, problemList, tabs } from './dom.ts'
 import { bytes, count, plural, UNKNOWN } from './format.ts'
 import { showTopicGroups } from './groups.ts'
-import { showGrowth } from './growth.ts'
 import { showMessages } from './records/messages.ts'
 import { pager, table } from './table.ts'
 import type { ViewContext } from './view.ts'

@@ -1,6 +1,6 @@
 // The arguments and results of `Admin`.
-import type { GrowthOptions } from '../../../client/admin/growth/plan.ts'
-import type { ParentWait } from '../../../client/admin/growth/waits.ts'
+import type { GrowthOptions } from '../../../features/growth/admin/plan.ts'
+import type { ParentWait } from '../../../features/growth/admin/waits.ts'
 import type { PartitionName } from '../reports.ts'
 
 /** The options of `createTopic`. The defaults are the brokers'. */

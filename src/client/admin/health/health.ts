@@ -5,12 +5,12 @@
 
 import { Operation } from '../../../base/model/acl.ts'
 import type { MetadataResponseTopic } from '../../../base/wire/generated/03-metadata.ts'
+import { growthAdvice } from '../../../features/growth/admin/health.ts'
 import type { Client } from '../../client.ts'
 import { describeBrokers, unknownOf } from '../../routing/brokers.ts'
 import type { Cluster } from '../cluster.ts'
 import { surveyBrokers } from './brokers.ts'
 import { surveyControllers } from './controllers.ts'
-import { growthAdvice } from './growths.ts'
 import { judge } from './judgement.ts'
 import { surveyMirrors } from './mirrors.ts'
 import { isTimeout, type OwnDelay, withOwnDelay } from './own-delay.ts'

@@ -2,9 +2,9 @@
 import type { Caller } from '../../../base/model/caller.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { Rebalance } from '../../../base/wire/generated/69-consumer-group-describe.ts'
+import type { GroupGrowths, OffsetLookUp } from '../../../features/growth/coordinator/contract.ts'
 import type { CoordinatorEffects, CoordinatorEvent, Marker, SharePartitionKey, Token } from '../contract.ts'
 import type { CoordinatorMemory } from '../memory.ts'
-import type { GroupGrowths, OffsetLookUp } from './growth/contract.ts'
 
 /** A request names one group, except for ListGroups, which covers all groups of the machine. */
 export type GroupEvent =

@@ -10,13 +10,13 @@ import type {
   OffsetFetchResponsePartitions,
   OffsetFetchResponseTopics,
 } from '../../../base/wire/generated/09-offset-fetch.ts'
+import type { OfferedStarts } from '../../../features/growth/coordinator/offered-starts.ts'
+import type { StartOffsets } from '../../../features/growth/coordinator/start-offsets.ts'
 import type { RequestEvent } from '../contract.ts'
 import type { Turn } from '../turn.ts'
 import type { CommittedPosition, GroupTopics } from './contract.ts'
 import type { Group } from './group.ts'
 import type { Groups } from './groups.ts'
-import type { OfferedStarts } from './growth/offered-starts.ts'
-import type { StartOffsets } from './growth/start-offsets.ts'
 import type { CommittedOffset } from './offsets.ts'
 
 const GROUPS_FROM = 8

@@ -25,7 +25,7 @@ import type { TransactionalIds } from './transactional-ids.ts'
 
 const BROKER_VERSIONS_FROM = 4
 const PRODUCER_FENCED_FROM = 2
-/** This is the last version that kafkajs has: see server/shard/growth/whole-nudges.ts. */
+/** This is the last version that kafkajs has: see features/growth/shard/whole-nudges.ts. */
 const DEFERRED_VERSION_MAX = 1
 
 export class AddPartitions {

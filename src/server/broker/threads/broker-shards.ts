@@ -14,7 +14,6 @@ import {
   type LossAcceptance,
   type LossRefusal,
 } from '../../../base/model/damage.ts'
-import type { RefusedProducer, TopicUser } from '../../../base/model/growth.ts'
 import type { StrandedPartition } from '../../../base/model/links.ts'
 import { warnOfDamagedFile } from '../../../base/observe/damaged-file.ts'
 import type { Log } from '../../../base/observe/log.ts'
@@ -24,6 +23,7 @@ import type { ImageCopy, MetadataBatch } from '../../../cluster/metadata/image.t
 import { ShardFeed } from '../../../cluster/metadata/shard-feed.ts'
 import { type PackedMetadata, packMetadata } from '../../../cluster/raft/packed-metadata.ts'
 import type { IsrChange } from '../../../cluster/replication/isr-tracker.ts'
+import type { RefusedProducer, TopicUser } from '../../../features/growth/model/growth.ts'
 import type { ConnectTier } from '../../../services/tier/tier-port.ts'
 import { CleanerPool } from '../../../storage/cleaner/cleaner-pool.ts'
 import type { PartitionOffset } from '../../../storage/shard-storage/disk/offset-checkpoint.ts'

@@ -6,6 +6,7 @@
 import type { Caller } from '../../../base/model/caller.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { type TxnOffsetCommitRequest, txnOffsetCommitApi } from '../../../base/wire/generated/28-txn-offset-commit.ts'
+import type { OffsetLookUp } from '../../../features/growth/coordinator/contract.ts'
 import type {
   CommittedPosition,
   GroupEffects,
@@ -13,7 +14,6 @@ import type {
   ReceivedMarker,
 } from '../../../groups/coordinator/groups/contract.ts'
 import type { GroupMachine } from '../../../groups/coordinator/groups/group-machine.ts'
-import type { OffsetLookUp } from '../../../groups/coordinator/groups/growth/contract.ts'
 import type { SharePartitionKey } from '../../../groups/coordinator/share/state-apis.ts'
 import { markerBatch } from '../../../storage/log/producers/transaction-marker.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'

@@ -10,7 +10,6 @@ import { fromWords, highWord, lowWord } from '../../../base/lib/int64.ts'
 import { Pool } from '../../../base/lib/pool.ts'
 import { Codec } from '../../../base/model/codec.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
-import { awaitsCopy, isCopiedProducer } from '../../../base/model/key-moves.ts'
 import {
   BATCH_ATTRIBUTES,
   BATCH_BASE_SEQUENCE,
@@ -53,6 +52,7 @@ import {
   NO_TIMESTAMP,
   TRANSACTIONAL,
 } from '../../../base/wire/record-batch.ts'
+import { awaitsCopy, isCopiedProducer } from '../../../features/growth/model/key-moves.ts'
 import type { Batch } from '../../../storage/log/batch.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import { SEQUENCE_DUPLICATE, SEQUENCE_OK } from '../../../storage/log/producers/producer-state.ts'

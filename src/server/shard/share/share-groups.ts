@@ -1,4 +1,6 @@
 // Assembles a shard's parts for share groups. The first request, call or coordinator of a share group builds them.
+
+import type { ParentHoldOptions } from '../../../features/growth/shard/parent-hold.ts'
 import type { Coordination } from '../coordination.ts'
 import type { Reading } from '../fetch/reading.ts'
 import type { LocalLogs } from '../local-logs.ts'
@@ -6,7 +8,6 @@ import type { ShardCore } from '../shard-core.ts'
 import type { ShardOptions } from '../shard-options.ts'
 import { DeadLetters } from './dead-letters.ts'
 import { OvertakenQueues } from './overtaken-queues.ts'
-import type { ParentHoldOptions } from './parent-hold.ts'
 import { ShareStates } from './share-state.ts'
 import { Shares } from './shares.ts'
 

@@ -11,7 +11,6 @@
 
 import { assert } from '../../../base/lib/assert.ts'
 import type { OffsetRange } from '../../../base/model/damage.ts'
-import type { Growth } from '../../../base/model/growth.ts'
 import {
   batchAttributes,
   batchBaseOffset,
@@ -20,6 +19,7 @@ import {
   batchRecordCount,
   DELETE_HORIZON,
 } from '../../../base/wire/record-batch.ts'
+import type { Growth } from '../../../features/growth/model/growth.ts'
 import type { EpochStarts, TieredRun } from '../../../storage/log/tier-state.ts'
 
 /** Every error about a log that contradicts its tier ends with these words. */

@@ -17,7 +17,6 @@
 // - A run that a repair has left incomplete keeps its offsets and its `isPartial`. The replicas that still have all its
 //   records keep them only because of that flag, and only if the whole run is on their disk.
 
-import { type MovedKeys, withoutMovedKeys } from '../../../base/model/key-moves.ts'
 import {
   batchBaseOffset,
   batchIsControl,
@@ -25,6 +24,7 @@ import {
   batchProducerId,
 } from '../../../base/wire/record-batch.ts'
 import { RecordCursor } from '../../../base/wire/record-cursor.ts'
+import { type MovedKeys, withoutMovedKeys } from '../../../features/growth/model/key-moves.ts'
 import { BatchCleaner, type CleaningRules } from '../../../storage/cleaner/batch-cleaner.ts'
 import { type CleaningMemory, mapKeys, newOffsetMap } from '../../../storage/cleaner/clean-log.ts'
 import type { KeyHash } from '../../../storage/cleaner/key-hash.ts'

@@ -8,11 +8,11 @@ import type {
   LeaveGroupResponse,
   MemberIdentity,
 } from '../../../../base/wire/generated/13-leave-group.ts'
+import type { HeldAssignments } from '../../../../features/growth/coordinator/held-assignments.ts'
 import type { RequestEvent } from '../../contract.ts'
 import type { Turn } from '../../turn.ts'
 import { HANG_UP } from '../contract.ts'
 import type { Groups } from '../groups.ts'
-import type { HeldAssignments } from '../growth/held-assignments.ts'
 import type { Cause } from '../history.ts'
 import type { ClassicGroup } from './group.ts'
 import { causeBy, type Rebalances } from './rebalance.ts'

@@ -2,11 +2,11 @@
 
 import { ErrorCode } from '../../../../base/model/error-codes.ts'
 import type { SyncGroupRequest, SyncGroupResponse } from '../../../../base/wire/generated/14-sync-group.ts'
+import type { HeldAssignments } from '../../../../features/growth/coordinator/held-assignments.ts'
 import { appendError } from '../../append-error.ts'
 import type { RequestEvent } from '../../contract.ts'
 import type { Turn } from '../../turn.ts'
 import type { Groups } from '../groups.ts'
-import type { HeldAssignments } from '../growth/held-assignments.ts'
 import type { ClassicGroup } from './group.ts'
 import { type GroupMember, NO_ASSIGNMENT } from './member.ts'
 import type { Rebalances } from './rebalance.ts'

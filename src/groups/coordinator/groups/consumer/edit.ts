@@ -1,8 +1,8 @@
 // The steps by which a consumer group changes, beyond those in modern/edit.ts.
 import type { Uuid } from '../../../../base/model/uuid.ts'
+import type { HeldAssignments } from '../../../../features/growth/coordinator/held-assignments.ts'
 import type { Change } from '../change.ts'
 import type { GroupMachineOptions, TopicShape } from '../contract.ts'
-import type { HeldAssignments } from '../growth/held-assignments.ts'
 import { ModernEdit } from '../modern/edit.ts'
 import { isReconciled } from '../modern/member.ts'
 import type { Partitions } from '../modern/partitions.ts'

@@ -1,11 +1,11 @@
 // The membership of consumer groups: what causes a new epoch, and when a group becomes classic again.
 import { isSameValue } from '../../../../base/lib/same-value.ts'
 import { ErrorCode } from '../../../../base/model/error-codes.ts'
+import type { HeldAssignments } from '../../../../features/growth/coordinator/held-assignments.ts'
 import type { Turn } from '../../turn.ts'
 import { Change } from '../change.ts'
 import type { ConsumerGroupSettings, GroupMachineOptions } from '../contract.ts'
 import type { GroupWrites } from '../group-writes.ts'
-import type { HeldAssignments } from '../growth/held-assignments.ts'
 import { type Cause, type Historian, rebalanceMember } from '../history.ts'
 import { ModernMembership } from '../modern/membership.ts'
 import type { Conversions } from './conversions.ts'

@@ -1,0 +1,100 @@
+// Works out which children of a grown topic a group waits for, by the rule that its coordinator applies.
+
+import { NEXT_RECORD } from '../../../base/model/offset-marks.ts'
+import type { Cluster, FoundOffset } from '../../../client/admin/cluster.ts'
+import { offsetsAt } from '../../../client/offset-requests.ts'
+import { type Cut, childrenOf, cutsBefore } from '../model/growth.ts'
+import { movingStepOf } from '../model/key-moves.ts'
+import type { GrownTopic } from './state.ts'
+
+/** A group's place in one topic. */
+export interface Positions {
+  readonly group: string
+  /** The committed offsets, or the start offsets of a share group, by partition. */
+  readonly offsets: ReadonlyMap<number, number>
+  /** The partitions that members of a consumer group have. */
+  readonly assigned: ReadonlySet<number>
+}
+
+/** A group does not get some partitions of a grown topic until it has read an older one up to its cut. */
+export interface ParentWait {
+  /** The group's id. */
+  readonly group: string
+  /** The topic's name. */
+  readonly topic: string
+  /** The partitions that the group does not get yet. */
+  readonly partitions: readonly number[]
+  /** The partition that has earlier records of their keys. */
+  readonly parent: number
+  /** The group's offset in the parent, or null if it has none. */
+  readonly offset: number | null
+  /** The offset that the group must reach there. It is null while the topic is still growing. */
+  readonly cut: number | null
+  /** The number of offsets that the group has yet to read before the cut, or null if that is unknown. */
+  readonly behind: number | null
+}
+
+export async function waitsOf(cluster: Cluster, grown: GrownTopic, positions: Positions): Promise<ParentWait[]> {
+  const { topic, growth, released } = grown
+  const { group, offsets, assigned } = positions
+  const releasedUpTo = released.find((each) => each.group === group)?.upTo ?? 0
+
+  // The first offset that the group has yet to read, for each cut that it has not passed. It is -1 if unknown.
+  const left = new Map<string, number>()
+  for (const { from, cuts } of growth.steps.filter((step) => step.from >= releasedUpTo)) {
+    for (const [partition, cut] of cuts.entries()) if (cut < 0) left.set(keyOf({ from, parent: partition }), -1)
+    const ranges = cuts
+      .map((toOffset, partition) => ({ topic, partition, fromOffset: offsets.get(partition) ?? 0, toOffset }))
+      .filter(({ fromOffset, toOffset }) => fromOffset < toOffset)
+    const found = await cluster.callLeaders<FoundOffset>(ranges, { offset: -1 }, (leader, partitions) => {
+      const wanted = new Set(partitions.map(({ partition }) => partition))
+      const ofLeader = ranges.filter(({ partition }) => wanted.has(partition))
+      return offsetsAt(leader, ofLeader, NEXT_RECORD)
+    })
+    for (const { partition, offset } of found)
+      if (offset < cuts[partition]!) left.set(keyOf({ from, parent: partition }), offset)
+  }
+
+  const waits = new Map<string, ParentWait & { partitions: number[] }>()
+  for (const child of childrenOf(growth).filter((each) => !assigned.has(each))) {
+    const awaited = cutsBefore(growth, child).find((cut) => left.has(keyOf(cut)))
+    if (awaited === undefined) continue
+    const { parent, cut } = awaited
+    const next = left.get(keyOf(awaited))!
+    const offset = offsets.get(parent) ?? null
+    const place = { offset, cut: cut < 0 ? null : cut, behind: next < 0 ? null : cut - next }
+    const wait = waits.get(keyOf(awaited)) ?? { group, topic, partitions: [], parent, ...place }
+    wait.partitions.push(child)
+    waits.set(keyOf(awaited), wait)
+  }
+  return [...waits.values()]
+}
+
+/** Says what a group waits for, as a sentence without a full stop. */
+export function waitInWords({ group, topic, partitions, parent, offset, cut, behind }: ParentWait): string {
+  const head = `group ${group} does not get ${topic}:${partitions.join(',')}`
+  if (cut === null) return `${head} until ${topic}-${parent} is cut`
+  const distance = behind === null ? '' : `, and is ${behind} behind`
+  const place = offset === null ? 'it has committed nothing there' : `it is at ${offset}${distance}`
+  return `${head} until it has committed offset ${cut} of ${topic}-${parent}: ${place}`
+}
+
+/** Names the children that a group lacks only because its coordinator has yet to move it behind their copy. */
+export function skipsInWords(grown: GrownTopic, positions: Positions, waits: readonly ParentWait[]): string[] {
+  const { topic, growth, released } = grown
+  const { group, offsets } = positions
+  const releasedUpTo = released.find((each) => each.group === group)?.upTo ?? 0
+  const awaited = new Set(waits.flatMap(({ partitions }) => partitions))
+  const children = childrenOf(growth).filter((child) => {
+    const step = movingStepOf(growth, child)
+    if (step === undefined || step.from < releasedUpTo || awaited.has(child)) return false
+    const parent = child % step.from
+    return step.moves![parent]!.phase === 'copied' && (offsets.get(child) ?? -1) < step.cuts[parent]!
+  })
+  if (children.length === 0) return []
+  return [`group ${group} gets ${topic}:${children.join(',')} when it has skipped their copy, which needs a controller`]
+}
+
+function keyOf({ from, parent }: Pick<Cut, 'from' | 'parent'>): string {
+  return `${from} ${parent}`
+}

@@ -1,0 +1,238 @@
+// Keeps the held children out of the assignments of groups, and rebalances a group when one of them may be read. Pure.
+//
+// A Fetch names no group, so the assignment is the only place for this. Nothing is stored: a child that is neither held
+// nor assigned calls for a rebalance, and a new coordinator finds that out in the same way.
+
+import type { Uuid } from '../../../base/model/uuid.ts'
+import { readAssignment, withoutPartitions } from '../../../base/wire/consumer-protocol.ts'
+import { ClassicGroup } from '../../../groups/coordinator/groups/classic/group.ts'
+import { PROVISIONAL } from '../../../groups/coordinator/groups/classic/rebalance.ts'
+import type { ConsumerGroup } from '../../../groups/coordinator/groups/consumer/group.ts'
+import type { GroupTopics } from '../../../groups/coordinator/groups/contract.ts'
+import type { Group, GroupHome } from '../../../groups/coordinator/groups/group.ts'
+import type { Groups } from '../../../groups/coordinator/groups/groups.ts'
+import type { Cause } from '../../../groups/coordinator/groups/history.ts'
+import { filter, type Partitions } from '../../../groups/coordinator/groups/modern/partitions.ts'
+import { Timer, type Turn } from '../../../groups/coordinator/turn.ts'
+import type { GroupGrowths } from './contract.ts'
+import type { CurrentMetadata } from './current-metadata.ts'
+import type { Holds } from './holds.ts'
+import { canBeHeld, ownersOf } from './owners.ts'
+
+/** A commit frees a child this much later at most, which is little beside the rebalance that follows. */
+const REVIEW_MS = 250
+/** The children of many parents open one after another. Each rebalance takes all that have opened in this time. */
+const REBALANCE_INTERVAL_MS = 3000
+/**
+ * A leader that omits children probably knows the old number of partitions. The interval doubles with each try, so
+ * these take about as long as `metadata.max.age.ms`. After that its assignor is taken to omit them on purpose.
+ */
+const STALE_LEADER_TRIES_MAX = 7
+
+const OPENED: Cause = {
+  kind: 'topics',
+  member: null,
+  reason: 'it may now read more partitions of a topic that has grown',
+}
+
+export interface HeldAssignmentsParts {
+  readonly turn: Turn
+  readonly groups: Groups
+  readonly topics: GroupTopics
+  readonly growths: GroupGrowths
+  readonly holds: Holds
+  readonly metadata: CurrentMetadata
+  readonly rebalance: (group: ClassicGroup | ConsumerGroup, cause: Cause) => void
+}
+
+/** The assignments of a classic group's leader, by member id. */
+type Assignments = ReadonlyMap<string, Uint8Array>
+
+interface Pacing {
+  lastRebalanceMs: number
+  /** The number of assignments in a row that have omitted partitions of a grown topic. */
+  staleCount: number
+  mustRefreshLeader: boolean
+}
+
+export class HeldAssignments {
+  readonly #parts: HeldAssignmentsParts
+  /** By group id, the grown topics of which the group may still lack partitions. */
+  readonly #watched = new Map<string, Set<string>>()
+  readonly #pacings = new WeakMap<GroupHome, Pacing>()
+  readonly #timer = new Timer(() => this.#reviewAll())
+
+  constructor(parts: HeldAssignmentsParts) {
+    this.#parts = parts
+  }
+
+  /** Watches the groups that read these topics. Those that have not grown in order are skipped. */
+  watchReaders(topics: readonly string[]): void {
+    const { groups, growths } = this.#parts
+    for (const topic of topics.filter((each) => growths.hasGrown(each))) {
+      for (const group of groups.all())
+        if (canBeHeld(group) && group.members.size > 0 && group.isSubscribedTo(topic)) this.#watch(group, topic)
+    }
+  }
+
+  /** Takes the held children out of the targets of a consumer group (KIP-848). */
+  restrictTargets(group: ConsumerGroup, targets: readonly Partitions[]): readonly Partitions[] {
+    const held = new Map<Uuid, ReadonlySet<number>>()
+    for (const topic of group.topicNames()) {
+      const partitions = this.#heldAndWatched(group, topic)
+      if (partitions !== null && partitions.size > 0) held.set(this.#parts.topics.idOf(topic)!, partitions)
+    }
+    if (held.size === 0) return targets
+    return targets.map((target) => filter(target, (topicId, partition) => !held.get(topicId)?.has(partition)))
+  }
+
+  /**
+   * Takes the held children out of the assignments of a classic group's leader. The leader may know of partitions that
+   * this broker has not heard of, and those may be children. `onRestricted` then waits until the metadata is proven to
+   * be current. A partition that is still unknown then does not exist, and stays in the assignment as in Kafka.
+   *
+   * Without a proof, the group goes on with the known partitions, and rebalances when there is one.
+   */
+  restrictAssignments(group: ClassicGroup, given: Assignments, onRestricted: (assignments: Assignments) => void): void {
+    if (!canBeHeld(group)) {
+      onRestricted(given)
+      return
+    }
+    const { topics, metadata } = this.#parts
+    const { generation } = group
+    const assigned = partitionsByTopic(given)
+    const isUnknown = (topic: string, partition: number) => partition >= (topics.shapeOf(topic)?.partitionCount ?? 0)
+    const hasUnknown = [...assigned].some(([topic, partitions]) =>
+      [...partitions].some((partition) => isUnknown(topic, partition)),
+    )
+
+    const make = () => onRestricted(this.#withoutHeld(group, given, assigned))
+    const isWanted = () => group.state === 'CompletingRebalance' && group.generation === generation
+    const onUnproven = () => {
+      this.#makeProvisional(group)
+      onRestricted(without(this.#withoutHeld(group, given, assigned), isUnknown))
+    }
+    if (hasUnknown) metadata.decide(group.home, { isWanted, make, onUnproven })
+    else make()
+  }
+
+  /** Returns true once after the group's leader has omitted partitions. A lost connection makes a client refresh. */
+  takeRefresh(group: ClassicGroup, memberId: string): boolean {
+    const pacing = this.#pacings.get(group.home)
+    if (pacing?.mustRefreshLeader !== true || memberId !== group.leaderId) return false
+    pacing.mustRefreshLeader = false
+    return true
+  }
+
+  #makeProvisional(group: ClassicGroup): void {
+    const { groups, metadata, rebalance } = this.#parts
+    group.isProvisional = true
+    metadata.decide(group.home, {
+      isWanted: () => group.isProvisional && group.state !== 'PreparingRebalance' && groups.find(group.id) === group,
+      make: () => rebalance(group, PROVISIONAL),
+    })
+  }
+
+  #withoutHeld(group: ClassicGroup, given: Assignments, assigned: Map<string, Set<number>>): Assignments {
+    const held = new Map<string, ReadonlySet<number>>()
+    let isStale = false
+    for (const [topic, partitions] of assigned) {
+      const ofTopic = this.#heldAndWatched(group, topic)
+      if (ofTopic === null) continue
+      held.set(topic, ofTopic)
+      isStale ||= partitions.size < this.#parts.topics.shapeOf(topic)!.partitionCount
+    }
+    if (held.size === 0) return given
+
+    const pacing = this.#pacingOf(group)
+    pacing.staleCount = isStale ? pacing.staleCount + 1 : 0
+    pacing.mustRefreshLeader = isStale && pacing.staleCount <= STALE_LEADER_TRIES_MAX
+    return without(given, (topic, partition) => held.get(topic)?.has(partition) === true)
+  }
+
+  /** Returns null for a topic that has not grown in order. */
+  #heldAndWatched(group: Group, topic: string): ReadonlySet<number> | null {
+    const { topics, growths, holds } = this.#parts
+    const topicId = growths.hasGrown(topic) ? topics.idOf(topic) : undefined
+    if (topicId === undefined) return null
+    this.#watch(group, topic)
+    return holds.heldIn(group, topic, topicId)
+  }
+
+  #watch({ id }: Group, topic: string): void {
+    if (this.#watched.size === 0) this.#parts.turn.schedule(this.#timer, REVIEW_MS)
+    this.#watched.set(id, (this.#watched.get(id) ?? new Set<string>()).add(topic))
+  }
+
+  #reviewAll(): void {
+    const { turn, groups, holds } = this.#parts
+    for (const [id, topics] of this.#watched) {
+      const group = groups.find(id)
+      if (canBeHeld(group) && group.members.size > 0) this.#review(group, topics)
+      else topics.clear()
+      if (topics.size > 0) continue
+      this.#watched.delete(id)
+      if (group !== undefined) holds.onIdle(group)
+    }
+    if (this.#watched.size > 0) turn.schedule(this.#timer, REVIEW_MS)
+  }
+
+  /** Removes the topics of which the group has every partition, or none. */
+  #review(group: ClassicGroup | ConsumerGroup, watched: Set<string>): void {
+    const { turn, topics, growths, holds, rebalance } = this.#parts
+    const isSettled =
+      group instanceof ClassicGroup ? group.state === 'Stable' : group.epoch === group.epochs.targetEpoch
+    const pacing = this.#pacingOf(group)
+    const hasMoves = (topic: string) => growths.growthOf(topic)?.steps.some(({ moves }) => moves) === true
+    const opened: string[] = []
+    for (const topic of watched) {
+      const shape = topics.shapeOf(topic)
+      const held = shape && holds.heldIn(group, topic, shape.id)
+      if (held !== undefined && !isSettled) continue
+
+      const owners = shape && ownersOf(group, topic, shape.id)
+      // Only of a compacted topic may all partitions be held. Otherwise the group's assignor leaves the topic out.
+      const isRead = owners !== undefined && (owners.size > 0 || (hasMoves(topic) && group.isSubscribedTo(topic)))
+      const lacking = isRead ? range(shape!.partitionCount).filter((partition) => !owners.has(partition)) : []
+      if (lacking.length === 0 || pacing.staleCount > STALE_LEADER_TRIES_MAX) watched.delete(topic)
+      else if (lacking.some((partition) => !held!.has(partition))) opened.push(topic)
+    }
+
+    if (opened.length === 0 || turn.nowMs < pacing.lastRebalanceMs + REBALANCE_INTERVAL_MS * 2 ** pacing.staleCount)
+      return
+    pacing.lastRebalanceMs = turn.nowMs
+    // The next assignment that has the topic is watched again, so an assignor that leaves it out is asked only once.
+    for (const topic of opened) if (ownersOf(group, topic, topics.idOf(topic)!).size === 0) watched.delete(topic)
+    rebalance(group, OPENED)
+  }
+
+  #pacingOf({ home }: Group): Pacing {
+    const pacing = this.#pacings.get(home) ?? {
+      lastRebalanceMs: Number.NEGATIVE_INFINITY,
+      staleCount: 0,
+      mustRefreshLeader: false,
+    }
+    this.#pacings.set(home, pacing)
+    return pacing
+  }
+}
+
+function without(assignments: Assignments, isLeftOut: (topic: string, partition: number) => boolean): Assignments {
+  return new Map(Array.from(assignments, ([memberId, bytes]) => [memberId, withoutPartitions(bytes, isLeftOut)]))
+}
+
+function partitionsByTopic(assignments: Assignments): Map<string, Set<number>> {
+  const byTopic = new Map<string, Set<number>>()
+  for (const bytes of assignments.values()) {
+    for (const { topic, partitions } of readAssignment(bytes)?.assignedPartitions ?? []) {
+      const known = byTopic.get(topic) ?? new Set<number>()
+      for (const partition of partitions) if (partition >= 0) known.add(partition)
+      byTopic.set(topic, known)
+    }
+  }
+  return byTopic
+}
+
+function range(count: number): number[] {
+  return Array.from({ length: count }, (_, i) => i)
+}

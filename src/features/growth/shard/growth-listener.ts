@@ -1,0 +1,39 @@
+// Watches the metadata for topics that grow with their keys in order. It is all of this folder that a shard has until
+// there is one.
+//
+// Owner: the shard.
+
+import type { Uuid } from '../../../base/model/uuid.ts'
+import type { ImageView } from '../../../cluster/metadata/image.ts'
+import type { ImageListener } from '../../../cluster/metadata/listener.ts'
+import { grownTopicIdOf, grownTopicIds } from '../metadata/growths.ts'
+import type { GrownTopics } from './grown-topics.ts'
+
+export class GrowthListener implements ImageListener {
+  readonly #image: ImageView
+  readonly #grownTopics: () => GrownTopics
+  /** The topics that the current batch has changed. It is null until the shard is open. */
+  #changed: Set<Uuid> | null = null
+
+  constructor(image: ImageView, grownTopics: () => GrownTopics) {
+    this.#image = image
+    this.#grownTopics = grownTopics
+  }
+
+  /** The logs are recovered, and the journal is open. */
+  open(): void {
+    this.#changed = new Set()
+    for (const topicId of grownTopicIds(this.#image)) this.#grownTopics().onChanged(topicId, false)
+  }
+
+  hiddenConfigChanged(name: string): void {
+    const topicId = grownTopicIdOf(name)
+    if (topicId !== undefined) this.#changed?.add(topicId)
+  }
+
+  batchApplied(): void {
+    if (this.#changed === null || this.#changed.size === 0) return
+    for (const topicId of this.#changed) this.#grownTopics().onChanged(topicId, true)
+    this.#changed.clear()
+  }
+}
