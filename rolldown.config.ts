@@ -22,7 +22,7 @@ const PROGRAMS = [
   'apps/console/console-worker',
   'services/registry/registry-worker',
   'services/tier/tier-worker',
-  'services/mirror/mirror-worker',
+  'features/mirror/service/mirror-worker',
   'apps/testing/node-worker',
 ]
 /** What programs load when they need it, from dist/esm/ if it is no program. */
@@ -34,7 +34,7 @@ const LOADED_APART = [
   'base/native/load',
   'services/registry/record-codecs',
   'server/broker/threads/shard-thread',
-  'server/shard/mirror/mirror-leader',
+  'features/mirror/shard/mirror-leader',
 ]
 
 /** What the package exports, by its name in dist/esm/ and dist/cjs/. */

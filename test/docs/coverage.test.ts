@@ -12,9 +12,9 @@ import { DEFAULT_MODE, REMOVED_PREFIX, SLOW_BROKER } from '../../src/cluster/met
 import { GROUP_COPY_PREFIX, TOPIC_COPY_PREFIX } from '../../src/cluster/metadata/config-copies.ts'
 import { decoyKeyRecord } from '../../src/cluster/metadata/decoy-key.ts'
 import { LEASE_PREFIX } from '../../src/cluster/metadata/leader-leases.ts'
-import { DELETED_PREFIX, LINK_PREFIX, TOPIC_PREFIX } from '../../src/cluster/metadata/mirrors.ts'
 import { MOVE_PREFIX } from '../../src/cluster/metadata/move-notes.ts'
 import { ADDED_PREFIX, GROWTH_PREFIX } from '../../src/features/growth/metadata/growths.ts'
+import { DELETED_PREFIX, LINK_PREFIX, TOPIC_PREFIX } from '../../src/features/mirror/metadata/mirrors.ts'
 import { type Block, PAGES, parseBlocks, ROOT, readPage, runnerOf } from './manual.ts'
 
 /** sessions.test.ts and command.test.ts run all of their blocks. A script must name each of its own. */

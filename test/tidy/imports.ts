@@ -8,7 +8,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
   cluster: ['replication', 'metadata', 'raft', 'controller', 'balance', 'security', 'quota'],
   groups: ['share', 'coordinator'],
   storage: ['log', 'journal', 'cleaner', 'shard-storage', 'upkeep'],
-  services: ['telemetry', 'registry', 'backup', 'tier', 'mirror', 'service'],
+  services: ['telemetry', 'registry', 'backup', 'tier', 'service'],
   server: ['api', 'shard', 'net', 'broker'],
   apps: ['node-api', 'engine', 'testing', 'console', 'cli'],
 }
@@ -57,10 +57,9 @@ const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
     'transactions',
     'reports',
     'share',
-    'mirror',
     'relocation',
   ],
-  broker: ['directories', 'security', 'control', 'threads', 'lifecycle', 'relocation', 'tier', 'mirror', 'http'],
+  broker: ['directories', 'security', 'control', 'threads', 'lifecycle', 'relocation', 'tier', 'http'],
 }
 
 /**

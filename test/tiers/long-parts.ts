@@ -31,7 +31,7 @@ const GROUPS = ['src/groups/coordinator/groups']
 const TRANSACTIONS = ['src/groups/coordinator/transactions', 'src/storage/log/producers']
 const SHARE = ['src/groups/share', 'src/groups/coordinator/share']
 const GROWTH = ['src/features/growth']
-const MIRROR = ['src/services/mirror', 'src/server/shard/mirror']
+const MIRROR = ['src/features/mirror']
 const TIER = ['src/services/tier', 'src/services/backup', 'src/server/shard/tier']
 const COMPRESSION = ['src/base/compression']
 const CLIENT = ['src/client', 'src/apps/node-api']
@@ -188,7 +188,7 @@ export const LONG_PARTS: readonly LongPart[] = [
   longTests('scenarios', /^import .*\binEveryWorld\b/m, API, SHARD, NET),
   longTests('slow', /^import \{ LONG \}/m, COMMAND, CLIENT, ['src/apps/testing', 'src/services/registry']),
   featureFiles('growth'),
-  files('files/mirror', ['services/mirror/'], MIRROR),
+  featureFiles('mirror'),
   files('files/tier', ['services/tier/'], TIER),
   slowFiles('registry', /^services\/registry\//, ['src/services/registry']),
   slowFiles('command', /^apps\/(cli|console)\//, COMMAND, ['src/apps/console']),
@@ -226,7 +226,7 @@ export const LONG_PARTS: readonly LongPart[] = [
   simulation('transactions', ['simulation/transactions/'], TRANSACTIONS),
   simulation('share-groups', ['simulation/share-groups/'], SHARE),
   simulation('balance', ['simulation/balance/'], BALANCE),
-  simulation('mirror', ['simulation/mirror/'], MIRROR),
+  simulation('mirror', ['features/mirror/simulation/'], MIRROR),
   simulation('tiering', ['simulation/tiering/', 'services/tier/damaged-restore.test.ts'], TIER),
   simulation('client', ['simulation/client/'], CLIENT),
 ]

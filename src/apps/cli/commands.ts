@@ -1,6 +1,7 @@
 // Registers every command except `millrace start`.
 
 import type { Command } from 'commander'
+import { addMirrorCommands } from '../../features/mirror/cli/commands.ts'
 import { addApplyCommand } from './apply/command.ts'
 import { addBundleCommand } from './bundle.ts'
 import { addClusterCommands } from './cluster/try.ts'
@@ -12,7 +13,6 @@ import { addExamples } from './examples.ts'
 import { addFeatureCommands } from './feature.ts'
 import { addFormatCommand } from './format.ts'
 import { addGroupCommands } from './group/commands.ts'
-import { addMirrorCommands } from './mirror/commands.ts'
 import { addLogCommands } from './offline/commands.ts'
 import { addPerfCommands } from './perf/commands.ts'
 import { addProfileCommands } from './profile/commands.ts'

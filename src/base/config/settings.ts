@@ -3,6 +3,13 @@
 // The main thread reads them once, at the start. They are plain data, so that they can be posted to the shards.
 // `settings['num.partitions']` is a value of its type, and dependent settings are resolved (log.dirs from log.dir,
 // log.roll.ms from hours).
+
+import {
+  type MirrorOrigin,
+  type MirrorSource,
+  mirrorOriginOf,
+  takeMirrorSources,
+} from '../../features/mirror/config/sources.ts'
 import { type Machine, thisMachine } from '../lib/machine.ts'
 import type { Definition, SettingName, Values } from './definitions.ts'
 import { DEFINITIONS } from './definitions.ts'
@@ -10,7 +17,6 @@ import { addEnvironment, type Environment } from './environment.ts'
 import { factsOf, type Given, KNOWN_NAMES, PROVIDER_SETTING, quote, withoutUrlPassword } from './given.ts'
 import { assertLimits } from './limits.ts'
 import type { Listener } from './listeners.ts'
-import { type MirrorOrigin, type MirrorSource, mirrorOriginOf, takeMirrorSources } from './mirror-sources.ts'
 import { validateIgnoredSetting } from './protective-settings.ts'
 import type { Report } from './report.ts'
 import type { ResolvedValues } from './resolve.ts'

@@ -3,9 +3,9 @@
 // validates by it, DescribeConfigs reports it, and a partition's log reads it through `topicSettings`.
 
 import type { Growth } from '../../features/growth/model/growth.ts'
+import type { MirrorState } from '../../features/mirror/model/mirror.ts'
 import { codecNamed } from '../model/codec.ts'
 import { NO_HASH_ID } from '../model/key-hashes.ts'
-import type { MirrorState } from '../model/mirror.ts'
 import { BALANCE_EXCLUDE } from './balance-definitions.ts'
 import {
   atLeast,

@@ -4,7 +4,6 @@ import type { Acl, AclFilter } from '../../base/model/acl.ts'
 import type { ControllerCalls } from '../../base/model/controller-calls.ts'
 import type { ErrorCode } from '../../base/model/error-codes.ts'
 import type { KeyHash } from '../../base/model/key-hashes.ts'
-import type { MirrorChanges, TopicChange } from '../../base/model/mirror.ts'
 import type { QuotaEntity } from '../../base/model/quota.ts'
 import type { Uuid } from '../../base/model/uuid.ts'
 import type { AlterClientQuotasRequest } from '../../base/wire/generated/49-alter-client-quotas.ts'
@@ -29,6 +28,7 @@ import type {
 import type { AnyMetadataRecord } from '../../base/wire/metadata-record.ts'
 import type { CutReport, Growth } from '../../features/growth/model/growth.ts'
 import type { MoveReport } from '../../features/growth/model/key-moves.ts'
+import type { MirrorChanges, TopicChange } from '../../features/mirror/model/mirror.ts'
 import type { Goal, MoveNote } from '../metadata/move-notes.ts'
 
 /** A move of the balancer. A `leader` move sets the order of the replicas, and holds a preferred election. */

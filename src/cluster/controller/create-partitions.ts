@@ -2,11 +2,11 @@
 
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { isInternalTopic } from '../../base/model/internal-topics.ts'
-import { isReadOnly, readOnlyMessage } from '../../base/model/mirror.ts'
 import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
 import { validatePlainAddition } from '../../features/growth/controller/obstacles.ts'
 import { additionRecord } from '../../features/growth/metadata/growths.ts'
-import { mirrorStateOf } from '../metadata/mirrors.ts'
+import { mirrorStateOf } from '../../features/mirror/metadata/mirrors.ts'
+import { isReadOnly, readOnlyMessage } from '../../features/mirror/model/mirror.ts'
 import type { TopicImage } from '../metadata/topics.ts'
 import {
   type Assignment,

@@ -3,10 +3,10 @@
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
 import { growthDeletionRecords } from '../../features/growth/metadata/growths.ts'
+import { mirrorDeletionRecords } from '../../features/mirror/controller/mirrors.ts'
 import type { TopicImage } from '../metadata/topics.ts'
 import type { ApiError, CommandOf, DeletedTopic, ResultOf, TopicReference } from './commands.ts'
 import { validateDeletion } from './deletion-protection.ts'
-import { mirrorDeletionRecords } from './mirrors.ts'
 import type { ControllerState, Outcome } from './state.ts'
 
 /** A topic that the request names twice, by name or by id, is not deleted: its author may have meant another one. */

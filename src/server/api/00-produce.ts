@@ -14,7 +14,6 @@ import { Operation, ResourceType } from '../../base/model/acl.ts'
 import type { Caller } from '../../base/model/caller.ts'
 import { PRODUCER_BIT, topicBitOf, UNACKNOWLEDGED_BIT } from '../../base/model/connection-bits.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
-import { readOnlyMessage } from '../../base/model/mirror.ts'
 import { QuotaKey } from '../../base/model/quota.ts'
 import {
   type PartitionProduceResponse,
@@ -32,6 +31,7 @@ import { type PartitionImage, partitionOf } from '../../cluster/metadata/topics.
 import type { Quotas } from '../../cluster/quota/quotas.ts'
 import type { Authorizer } from '../../cluster/security/authorizer.ts'
 import { isLibrdkafka } from '../../features/growth/model/growth.ts'
+import { readOnlyMessage } from '../../features/mirror/model/mirror.ts'
 import type { PartitionRoute, Routes, TopicRoute } from '../../storage/shard-storage/routes.ts'
 import { Call } from './call.ts'
 import type { CallPool } from './call-pool.ts'

@@ -11,8 +11,8 @@ import {
   describeLogDirsCodec,
 } from '../../base/wire/generated/35-describe-log-dirs.ts'
 import { metadataNotices } from '../../cluster/metadata/notices.ts'
+import { serveMirrorQuery } from '../../features/mirror/api/mirrors.ts'
 import { defineControlApi, type LogSize } from './define-api.ts'
-import { serveMirrorQuery } from './mirrors.ts'
 
 const PROBLEM_LENGTH_MAX = 1000
 

@@ -5,11 +5,11 @@ import {
   type IncrementalAlterConfigsRequest,
   incrementalAlterConfigsCodec,
 } from '../../base/wire/generated/44-incremental-alter-configs.ts'
+import { serveMirrorChanges } from '../../features/mirror/api/mirrors.ts'
 import { alterConfigs, rejectProtective } from './alter-configs.ts'
 import { alterLoggers, isLogger } from './broker-loggers.ts'
 import { serveControllerCall } from './controller-calls.ts'
 import { type ControlContext, defineControlApi } from './define-api.ts'
-import { serveMirrorChanges } from './mirrors.ts'
 
 export const incrementalAlterConfigs = defineControlApi(
   incrementalAlterConfigsCodec,

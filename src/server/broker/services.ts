@@ -1,7 +1,8 @@
 // The list of a broker's services. One that is off is null: nothing of it is built, and no thread loads its program.
+
+import { NodeMirrors } from '../../features/mirror/control/node-mirrors.ts'
 import { MetricsPort } from './http/metrics-port.ts'
 import { RegistryThread } from './http/registry-thread.ts'
-import { NodeMirrors } from './mirror/node-mirrors.ts'
 import type { NodeSecurity } from './security/node-security.ts'
 import type { Service } from './service.ts'
 import { NodeTier } from './tier/node-tier.ts'

@@ -14,8 +14,8 @@ import type { TopicSettings } from '../../base/config/topic-configs.ts'
 import { assert, broken } from '../../base/lib/assert.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { NO_OFFSET } from '../../base/model/ids.ts'
-import { localProducersFrom } from '../../base/model/mirror.ts'
 import type { LeaderEpochs } from '../../cluster/replication/leader-epochs.ts'
+import { localProducersFrom } from '../../features/mirror/model/mirror.ts'
 import type { AppendedBatch } from './appended-batch.ts'
 import { type Arrivals, forgetArrivals, newArrivals, noteArrival } from './arrivals.ts'
 import { ENTRY_APPEND_SPARSE } from './entry-kinds.ts'
@@ -270,7 +270,7 @@ export class PartitionLog extends LogGaps {
     forgetArrivals(this.arrivals, this.#rolls)
   }
 
-  /** See base/model/mirror.ts. */
+  /** See features/mirror/model/mirror.ts. */
   get localProducersFrom(): number {
     return localProducersFrom(this.config.mirror, this.identity.partition)
   }

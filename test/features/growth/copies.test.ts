@@ -2,13 +2,13 @@
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { SPENT, UNSEALED } from '../../../src/features/growth/model/growth.ts'
-import { changedGrowth } from '../../../src/services/mirror/growths.ts'
+import { changedGrowth } from '../../../src/features/mirror/service/growths.ts'
 import { SavedStates } from '../../../src/services/tier/cluster/saved-states.ts'
 import { millrace } from '../../apps/cli/millrace.ts'
 import { storeOf } from '../../kit/object-store.ts'
 import { until } from '../../kit/until.ts'
-import { startSites, stopSites } from '../../services/mirror/sites.ts'
 import { scratch, start } from '../../services/tier/node.ts'
+import { startSites, stopSites } from '../mirror/sites.ts'
 import { numbered, ordersIn } from './keys.ts'
 
 afterAll(stopSites)

@@ -2,13 +2,13 @@
 
 import { tmpdir } from 'node:os'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
-import { NEVER_MIRRORED, type PartitionReport } from '../../../src/base/model/mirror.ts'
 import { Counters, createCountersMemory } from '../../../src/base/observe/counters.ts'
 import { createErrorCountsMemory, ErrorCounts } from '../../../src/base/observe/error-counts.ts'
 import { createHistogramsMemory, Histograms } from '../../../src/base/observe/histograms.ts'
 import { MetadataImage } from '../../../src/cluster/metadata/image.ts'
+import { mirrorMetrics } from '../../../src/features/mirror/control/metrics.ts'
+import { NEVER_MIRRORED, type PartitionReport } from '../../../src/features/mirror/model/mirror.ts'
 import { BrokerMetrics, type BrokerMetricsOptions } from '../../../src/server/broker/http/broker-metrics.ts'
-import { mirrorMetrics } from '../../../src/server/broker/http/mirror-metrics.ts'
 import type { ScrapedLags } from '../../../src/server/shard/reports/lag-scrapes.ts'
 import { totalOf } from '../../../src/services/tier/contract.ts'
 

@@ -8,7 +8,7 @@
 // `tiers` has the state of tiered storage.
 // `queueNotices` says what holds up share groups, and what they have lost.
 // With `onlyConnections` it returns the busiest connections, and how many there are.
-// `mirrorQuery` and `mirrorResult` are JSON: see base/model/mirror.ts.
+// `mirrorQuery` and `mirrorResult` are JSON: see features/mirror/model/mirror.ts.
 // `metadataNotices` names the stored ACLs and configs that the broker does not understand.
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'

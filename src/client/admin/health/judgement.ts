@@ -4,6 +4,7 @@
 // the next node on this verdict.
 
 import type { MetadataResponseTopic } from '../../../base/wire/generated/03-metadata.ts'
+import { judgeMirrors } from '../../../features/mirror/admin/health.ts'
 import { nameOf } from '../../partitions.ts'
 import type { Unknown } from '../../routing/brokers.ts'
 import type { SurveyedBroker } from './brokers.ts'
@@ -11,7 +12,6 @@ import { type Controllers, heardIdsOf } from './controllers.ts'
 import { judgeDamage } from './damage.ts'
 import { ELR_ADVICE } from './elr-advice.ts'
 import { brokenLinksOf, linkDoubtOf, linkProblems, strandedProblem } from './links.ts'
-import { judgeMirrors } from './mirrors.ts'
 import { isTimeout } from './own-delay.ts'
 import { queueAdvice } from './queues.ts'
 import type {

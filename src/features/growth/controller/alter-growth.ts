@@ -1,13 +1,13 @@
 // Decides what an operator may change in a topic that has grown, and takes over the state of a restored one. Pure.
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
-import { isReadOnly } from '../../../base/model/mirror.ts'
 import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
 import type { ApiError, CommandOf, GrowthChange, ResultOf } from '../../../cluster/controller/commands.ts'
 import type { ControllerState, Outcome } from '../../../cluster/controller/state.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
-import { mirrorStateOf } from '../../../cluster/metadata/mirrors.ts'
 import type { TopicImage } from '../../../cluster/metadata/topics.ts'
+import { mirrorStateOf } from '../../mirror/metadata/mirrors.ts'
+import { isReadOnly } from '../../mirror/model/mirror.ts'
 import { forgettingRecords, growthRecords, releasedGroups, releaseRecord, storedGrowthOf } from '../metadata/growths.ts'
 import { type Growth, isWellFormed, lastStepOf } from '../model/growth.ts'
 import { inherited, willMoveKeys } from '../model/key-moves.ts'

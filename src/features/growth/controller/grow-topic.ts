@@ -4,13 +4,13 @@
 // The children of a compacted topic stay hidden until they have caught up with their parents: see key-moves.ts.
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
-import { isReadOnly, readOnlyMessage } from '../../../base/model/mirror.ts'
 import type { ApiError, CommandOf, ResultOf } from '../../../cluster/controller/commands.ts'
 import { addedPartitions } from '../../../cluster/controller/create-partitions.ts'
 import type { ControllerState, Outcome } from '../../../cluster/controller/state.ts'
 import { hidingRecord } from '../../../cluster/metadata/hidden-partitions.ts'
-import { mirrorStateOf } from '../../../cluster/metadata/mirrors.ts'
 import type { TopicImage } from '../../../cluster/metadata/topics.ts'
+import { mirrorStateOf } from '../../mirror/metadata/mirrors.ts'
+import { isReadOnly, readOnlyMessage } from '../../mirror/model/mirror.ts'
 import { additionRecord, growthRecords, storedGrowthOf } from '../metadata/growths.ts'
 import {
   type Growth,

@@ -1,9 +1,9 @@
 // Decides what becomes of a mirror topic's growth when its source's partitions or cuts change. Pure.
 
-import type { TopicChange } from '../../../base/model/mirror.ts'
 import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
 import type { ApiError } from '../../../cluster/controller/commands.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
+import type { TopicChange } from '../../mirror/model/mirror.ts'
 import { additionRecord, forgettingRecords, growthOf, growthRecords } from '../metadata/growths.ts'
 import { type GrowthStep, isWellFormed, SPENT } from '../model/growth.ts'
 import { inherited } from '../model/key-moves.ts'

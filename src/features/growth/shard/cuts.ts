@@ -2,11 +2,11 @@
 //
 // Owner: the shard. Everything that matters is in the metadata, so a new leader goes on where the last one has stopped.
 
-import { isReadOnly } from '../../../base/model/mirror.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { ShardCore } from '../../../server/shard/shard-core.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
+import { isReadOnly } from '../../mirror/model/mirror.ts'
 import { type CutReport, type Growth, SEALED, SPENT, UNSEALED } from '../model/growth.ts'
 import { ANNOUNCED_MS, GracePeriod, HANG_UPS_FROM_MS } from './grace-period.ts'
 import type { KeyGate } from './key-gate.ts'

@@ -4,12 +4,12 @@
 // Owner: the shard of the log.
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
-import { isReadOnly } from '../../../base/model/mirror.ts'
 import { batchIsControl } from '../../../base/wire/record-batch.ts'
 import type { OwnerArgument, OwnerResult } from '../../../server/api/owner-calls.ts'
 import type { BatchCursor, BatchCursorOptions } from '../../../server/shard/share/batch-cursor.ts'
 import { isCompacted, offsetsIn, viewOf } from '../../../server/shard/share/batch-records.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
+import { isReadOnly } from '../../mirror/model/mirror.ts'
 import { AwaitedCursor } from './awaited-cursor.ts'
 
 /** The search lets the shard turn to other work after this many batches. */

@@ -9,7 +9,7 @@ import { installedPackage, threadProgram } from '../../../base/lib/package-folde
 import { setTimeout } from '../../../base/lib/timers.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../../../base/model/acl.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
-import { mirroredTopicOf, mirrorStateOf } from '../../../cluster/metadata/mirrors.ts'
+import { mirroredTopicOf, mirrorStateOf } from '../../../features/mirror/metadata/mirrors.ts'
 import type { RegistryApi, RegistryHost, RegistryLinks, RegistryStart } from '../../../services/registry/contract.ts'
 import { schemasTopic } from '../internal-topics.ts'
 import type { NodeSecurity } from '../security/node-security.ts'

@@ -3,9 +3,9 @@
 // Owner: the shard. storage/upkeep/log-starts.ts advances the log start offset.
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
-import { isReadOnly } from '../../../base/model/mirror.ts'
 import { UP_TO_HIGH_WATERMARK } from '../../../base/model/protocol-values.ts'
 import { willMoveKeys } from '../../../features/growth/model/key-moves.ts'
+import { isReadOnly } from '../../../features/mirror/model/mirror.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { LogStarts } from '../../../storage/upkeep/log-starts.ts'
 import type { DeletionResult, OwnerArgument } from '../../api/owner-calls.ts'

@@ -5,7 +5,6 @@
 import { fromWords } from '../../../base/lib/int64.ts'
 import type { Pool } from '../../../base/lib/pool.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
-import { isReadOnly } from '../../../base/model/mirror.ts'
 import {
   BATCH_BASE_OFFSET,
   BATCH_CRC,
@@ -35,6 +34,7 @@ import {
   batchProducerId,
 } from '../../../base/wire/record-batch.ts'
 import { emptyBatchAt } from '../../../base/wire/record-batch-builder.ts'
+import { isReadOnly } from '../../../features/mirror/model/mirror.ts'
 import type { Batch } from '../../../storage/log/batch.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import { countProducer } from '../../../storage/log/read/segment-walk.ts'

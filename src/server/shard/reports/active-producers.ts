@@ -2,8 +2,8 @@
 //
 // Owner: the shard.
 
-import { isReadOnly } from '../../../base/model/mirror.ts'
 import { isCopiedProducer } from '../../../features/growth/model/key-moves.ts'
+import { isReadOnly } from '../../../features/mirror/model/mirror.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import { snapshotOf } from '../../../storage/log/segment/producer-snapshot.ts'
 import type { Routes } from '../../../storage/shard-storage/routes.ts'

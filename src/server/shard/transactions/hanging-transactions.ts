@@ -8,12 +8,12 @@
 // Owner: the shard that leads the partition. Age counts from when the shard first saw the transaction, because clients
 // choose the timestamps of their records.
 
-import { isReadOnly } from '../../../base/model/mirror.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import type { TransactionState } from '../../../base/wire/generated/65-describe-transactions.ts'
 import type { ImageView } from '../../../cluster/metadata/image.ts'
 import { partitionOf } from '../../../cluster/metadata/topics.ts'
 import { isCopiedProducer } from '../../../features/growth/model/key-moves.ts'
+import { isReadOnly } from '../../../features/mirror/model/mirror.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { TransactionOwners } from './transaction-owners.ts'
 

@@ -42,7 +42,10 @@ export interface Upload extends Span {
   readonly aborted: readonly Aborted[]
   /** Whether the log has any producer state. */
   readonly hasProducers: boolean
-  /** In a mirrored partition, the producers before this offset are the source cluster's: see base/model/mirror.ts. */
+  /**
+   * In a mirrored partition, the producers before this offset are the source cluster's: see
+   * features/mirror/model/mirror.ts.
+   */
   readonly localProducersFrom: number
   /** Whether offsets may be missing between batches, as they are after compaction. */
   readonly hasGaps: boolean

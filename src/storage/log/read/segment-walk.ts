@@ -11,7 +11,6 @@ import type { Disk, DiskFile } from '../../../base/lib/env.ts'
 import { readAround } from '../../../base/lib/read-around.ts'
 import { ReadablePart } from '../../../base/lib/readable-part.ts'
 import { type EvictFile, settleFile } from '../../../base/lib/settle-file.ts'
-import { localProducersFrom } from '../../../base/model/mirror.ts'
 import {
   BATCH_HEADER_BYTES,
   batchBaseOffset,
@@ -29,6 +28,7 @@ import {
   isBatchIntact,
 } from '../../../base/wire/record-batch.ts'
 import type { LeaderEpochs } from '../../../cluster/replication/leader-epochs.ts'
+import { localProducersFrom } from '../../../features/mirror/model/mirror.ts'
 import { type Damage, UNKNOWN_END } from '../damage.ts'
 import type { LogIdentity } from '../identity.ts'
 import type { ProducerState } from '../producers/producer-state.ts'

@@ -1,5 +1,6 @@
 // The overview: the health of the cluster, its nodes, and their load.
 import type { NodeStatus } from '../../../../client/admin/health/report.ts'
+import { mirrorParts } from '../../../../features/mirror/page/mirrors.ts'
 import type { Status } from '../../responses.ts'
 import { get, isDenied } from '../api.ts'
 import { element, facts, fill, linkTo, problemList } from '../dom.ts'
@@ -8,7 +9,6 @@ import { table } from '../table.ts'
 import { keepPolling, type ViewContext } from '../view.ts'
 import { balanceParts } from './balance.ts'
 import { LoadPlots } from './load-plots.ts'
-import { mirrorParts } from './mirrors.ts'
 
 const POLL_MS = 5000
 /** The last state is not shown for longer than this while the node does not respond. */

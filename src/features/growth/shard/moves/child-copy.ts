@@ -9,7 +9,6 @@
 
 import type { Limited } from '../../../../base/lib/limited.ts'
 import { ErrorCode, errorName } from '../../../../base/model/error-codes.ts'
-import { isReadOnly } from '../../../../base/model/mirror.ts'
 import { CHILD_RECORDS } from '../../../../base/model/offset-marks.ts'
 import { CONSUMER_REPLICA_ID } from '../../../../base/model/protocol-values.ts'
 import { type ListOffsetsPartitionResponse, listOffsetsCodec } from '../../../../base/wire/generated/02-list-offsets.ts'
@@ -23,6 +22,7 @@ import {
   setBatchBaseOffset,
 } from '../../../../base/wire/record-batch.ts'
 import { emptyBatchAt } from '../../../../base/wire/record-batch-builder.ts'
+import { isWholeBatch } from '../../../../base/wire/whole-batches.ts'
 import { partitionOf } from '../../../../cluster/metadata/topics.ts'
 import type { Brokers } from '../../../../server/shard/inter-broker/broker-requests.ts'
 import {
@@ -33,10 +33,10 @@ import {
 } from '../../../../server/shard/replica/copied-batches.ts'
 import { viewOf } from '../../../../server/shard/share/batch-records.ts'
 import { headerAt } from '../../../../server/shard/tier/comparison.ts'
-import { isWholeBatch } from '../../../../services/mirror/whole-batches.ts'
 import type { PartitionLog } from '../../../../storage/log/partition-log.ts'
 import type { TransactionalProducer } from '../../../../storage/log/producers/transactions.ts'
 import type { PartitionRoute } from '../../../../storage/shard-storage/routes.ts'
+import { isReadOnly } from '../../../mirror/model/mirror.ts'
 import { awaitsCopy, isCopiedProducer, movingStepOf } from '../../model/key-moves.ts'
 
 /** Producers wait for the child, and this adds to their wait. */

@@ -2,9 +2,9 @@
 //
 // Owner: the shard of the replica. It counts for one partition epoch: see features/growth/controller/key-moves.ts.
 
-import { isReadOnly } from '../../../../base/model/mirror.ts'
 import type { KeyDrop } from '../../../../storage/log/key-drop.ts'
 import type { PartitionLog } from '../../../../storage/log/partition-log.ts'
+import { isReadOnly } from '../../../mirror/model/mirror.ts'
 import type { MovedKeys } from '../../model/key-moves.ts'
 
 export class ParentDrop {

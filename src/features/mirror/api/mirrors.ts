@@ -1,0 +1,90 @@
+// Serves the private tags of mirrors: queries in DescribeLogDirs, and changes in IncrementalAlterConfigs. Runs on the
+// control thread.
+
+import { Operation } from '../../../base/model/acl.ts'
+import { ErrorCode } from '../../../base/model/error-codes.ts'
+import type { ApiError } from '../../../cluster/controller/commands.ts'
+import { RESOURCE_TOPIC } from '../../../cluster/metadata/configs.ts'
+import { GROWTH_EXAMPLE, OPTIONAL_IN_GROWTH } from '../../../server/api/controller-calls.ts'
+import type { ControlContext } from '../../../server/api/define-api.ts'
+import { errorFields } from '../../../server/api/errors.ts'
+import { isLike, parsedJson } from '../../../server/api/json-shapes.ts'
+import { clusterDenied, isClusterAllowed } from '../../../server/api/permissions.ts'
+import {
+  type MirrorChanges,
+  type MirrorState,
+  NEVER_MIRRORED,
+  NEW_LINK,
+  NO_QUERY,
+  PHASES,
+  QUERY_TYPES,
+} from '../model/mirror.ts'
+
+const STATE: MirrorState = {
+  ...NEVER_MIRRORED,
+  targets: [0],
+  keptStarts: [0],
+  copiedEnds: [0],
+  localStarts: [0],
+  aborted: [{ partition: 0, producerId: 0, firstOffset: 0 }],
+  findings: [{ partition: 0, isStop: false, text: '' }],
+}
+
+const CHANGES: MirrorChanges = {
+  links: [{ ...NEW_LINK, acls: [''], ignoresSchemas: true }],
+  removedLinks: [{ name: '', version: 0 }],
+  forgottenTopics: [{ source: '', name: '' }],
+  topics: [
+    {
+      name: '',
+      topicId: '',
+      partitionCount: 0,
+      state: STATE,
+      configs: [{ name: '', value: '' }],
+      leaderEpochs: [0],
+      growth: GROWTH_EXAMPLE,
+    },
+  ],
+}
+
+/** These members of the examples may be missing. */
+const OPTIONAL_MEMBERS = ['ignoresSchemas', 'removedLinks', 'forgottenTopics', 'growth', ...OPTIONAL_IN_GROWTH]
+
+/** The result is JSON, with either `result` or `error`. */
+export async function serveMirrorQuery(bytes: Uint8Array, context: ControlContext): Promise<Uint8Array> {
+  const result = async () => {
+    const query = parsedLike(bytes, { ...NO_QUERY, names: [''] })
+    if (query === null || !QUERY_TYPES.includes(query.type) || context.mirrors === undefined)
+      throw new Error('this node serves no such query')
+    // The broker reads a source with its own credentials.
+    if (query.type !== 'stored' && query.type !== 'broker' && !isClusterAllowed(context, Operation.Alter))
+      throw new Error('this needs Alter on the cluster')
+    return { result: await context.mirrors.query(query) }
+  }
+  return Buffer.from(JSON.stringify(await result().catch(({ message }: Error) => ({ error: message }))))
+}
+
+export async function serveMirrorChanges(bytes: Uint8Array, validateOnly: boolean, context: ControlContext) {
+  const row = (resourceName: string, error: ApiError | null) => ({
+    ...errorFields(error),
+    resourceType: RESOURCE_TOPIC,
+    resourceName,
+  })
+  if (!isClusterAllowed(context, Operation.Alter)) return [row('mirrors', clusterDenied)]
+  const changes = parsedLike(bytes, CHANGES)
+  const isValid =
+    changes?.links.every(({ name }) => /^[\w-]{1,64}$/.test(name)) &&
+    changes.topics.every(({ state }) => PHASES.includes(state.phase))
+  if (!isValid || validateOnly)
+    return [row('mirrors', { code: ErrorCode.InvalidRequest, message: 'The changes are malformed.' })]
+  // This comes first, so that no broker learns of a mirror before it has learnt to give up its old block of ids.
+  await context.submit('ensure-site-range', { seed: context.newUuid() })
+  const topics = changes!.topics.map((each) => ({ ...each, newId: context.newUuid(), wallMs: context.wallMs() }))
+  return (await context.submit('alter-mirrors', { ...changes!, topics })).map(({ name, error }) => row(name, error))
+}
+
+/** Returns null unless the JSON has the members and types of the example. Every shard will read what is stored. */
+function parsedLike<Value>(bytes: Uint8Array, example: Value): Value | null {
+  const value = parsedJson(bytes)
+  return isLike(value, example, OPTIONAL_MEMBERS) ? value : null
+}

@@ -1,0 +1,96 @@
+// Asks the mirror coordinator whether a promotion would succeed. The coordinator is the unfenced broker with the lowest
+// id. It regularly goes over the source to copy offsets, configs and ACLs, which is called a pass, and it ends a
+// promotion with a final pass. A rehearsal is that final pass without a change of phase. If all topics are mirroring,
+// it copies offsets, configs and ACLs as a regular pass does, even for a dry run.
+//
+// The command could check groups and schemas by itself, but its rules could then drift from the coordinator's. With a
+// rehearsal, the dry run and the real promotion get the same verdict. promote.ts calls this file on the command's main
+// thread. The checks of the records are in promotion-obstacles.ts.
+//
+// A rehearsal has three lists. `refusals` would call the promotion off, `failures` are errors that may pass by
+// themselves, and `notices` only inform.
+
+import { type Client, RefusedError } from '../../../client/client.ts'
+import { pause } from '../../../client/routing/retries.ts'
+import { REQUEST_MS } from '../../../client/routing/router.ts'
+import { queryMirrors } from '../admin/mirrors.ts'
+import type { Rehearsal } from '../model/mirror.ts'
+import { type Local, namesOf } from '../service/local.ts'
+import { activeLine } from '../service/promotion.ts'
+import { servesQuery } from './earlier-releases.ts'
+import { ELECTION_GRACE_MS, type MirrorOperation } from './operation.ts'
+import { FOLLOWING_PHASES } from './switching.ts'
+
+/**
+ * A rehearsal is a whole pass over the source, so it is repeated less often than the other polls of a command. The time
+ * was chosen, not measured.
+ */
+const RETRY_INTERVAL_MS = 250
+
+/** A coordinator of an earlier release reports with these words that it skips share groups. */
+const SKIPPED_SHARE_GROUPS_NOTICE = 'the state of share groups is not copied'
+
+/** Repeats the rehearsal while it has failures and no refusal, but for no longer than an election takes. */
+export async function rehearsePromotion(operation: MirrorOperation): Promise<Rehearsal> {
+  const deadlineMs = performance.now() + ELECTION_GRACE_MS
+  while (true) {
+    const rehearsal = await operation.withCluster((local) => rehearseOnce(operation, local))
+    const isDecided = rehearsal.refusals.length > 0 || rehearsal.failures.length === 0
+    if (isDecided || performance.now() > deadlineMs) return rehearsal
+
+    await pause(RETRY_INTERVAL_MS)
+  }
+}
+
+async function rehearseOnce(operation: MirrorOperation, local: Local): Promise<Rehearsal> {
+  const { cluster, view } = local
+  const names = namesOf(operation.selectTopics(view, FOLLOWING_PHASES))
+  if (names.length === 0) return { refusals: [], failures: [], notices: [] }
+
+  // The view has an entry for each of the cluster's brokers: its response, or why it gave none.
+  const coordinatorId = Math.min(...cluster.brokerIds)
+  const coordinator = view.brokers.get(coordinatorId)!
+  if ('unknown' in coordinator) return failedRehearsal(`broker ${coordinatorId}: ${coordinator.unknown}`)
+  if (!servesQuery(coordinator, 'rehearsal')) return approximateRehearsal(operation, local, names, coordinatorId)
+
+  const rehearse = (broker: Client) => queryMirrors(broker, 'rehearsal', { source: operation.source, names })
+  try {
+    // A pass can take longer than the timeout of the command's other queries.
+    return await cluster.call(coordinatorId, rehearse, { timeoutMs: REQUEST_MS })
+  } catch (error) {
+    if (!(error instanceof RefusedError)) throw error
+    return failedRehearsal(error.message)
+  }
+}
+
+function failedRehearsal(failure: string): Rehearsal {
+  return { refusals: [], failures: [failure], notices: [] }
+}
+
+/**
+ * A coordinator of an earlier release cannot rehearse. The command then refuses for the two things that such a release
+ * does tell: groups that have members in the source, and share groups whose state it does not copy.
+ */
+async function approximateRehearsal(
+  operation: MirrorOperation,
+  { client, view }: Local,
+  names: readonly string[],
+  coordinatorId: number,
+): Promise<Rehearsal> {
+  const { source } = operation
+  const { groups } = operation.requireLink(view)
+  const { activeGroups } = await queryMirrors(client, 'survey', { source, names, groups })
+
+  const passNotices = operation.lastPass(view)?.notices ?? []
+  const shareGroupNotices = passNotices.filter((notice) => notice.startsWith(SKIPPED_SHARE_GROUPS_NOTICE))
+  const cause = `broker ${coordinatorId} coordinates the mirror, and runs an earlier release`
+
+  return {
+    refusals: [
+      ...activeGroups.map((groupId) => activeLine(groupId, source)),
+      ...shareGroupNotices.map((notice) => `${notice}. Upgrade first: ${cause}`),
+    ],
+    failures: [],
+    notices: [`retention holds do not follow, and schemas are not checked: ${cause}`, ...passNotices],
+  }
+}

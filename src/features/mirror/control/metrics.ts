@@ -1,0 +1,72 @@
+// The metrics of mirrors, for the partitions that this broker leads.
+
+import { groupBy } from '../../../base/lib/group-by.ts'
+import { counter, type Family, gauge } from '../../../base/observe/prometheus.ts'
+import { currentLagOf, type MirrorState, type PartitionReport } from '../model/mirror.ts'
+import type { MirrorFacts } from './node-mirrors.ts'
+
+export function mirrorMetrics({ topics, partitions, passes, fetchedBytes }: MirrorFacts): Family[] {
+  const reportsOf = groupBy(partitions, ({ topicId }) => topicId)
+  const ofTopics = (figure: (reports: readonly PartitionReport[], state: MirrorState) => number) =>
+    topics.flatMap(({ name: topic, topicId, state }) => {
+      const reports = reportsOf.get(topicId)
+      return reports === undefined ? [] : { labels: { source: state.source, topic }, value: figure(reports, state) }
+    })
+  const found = (isStop: boolean) =>
+    ofTopics(
+      (reports, state) =>
+        reports.filter((report) =>
+          [...state.findings, ...report.findings].some(
+            (each) => each.partition === report.partition && each.isStop === isStop,
+          ),
+        ).length,
+    )
+  const bytes = groupBy(
+    fetchedBytes.flatMap((ofShard) => [...ofShard]),
+    ([source]) => source,
+  )
+  return [
+    gauge(
+      'mirror_lag_records',
+      'Offsets that the source had at its last response, and the mirror lacks. NaN is unknown, as while a partition fails.',
+      ofTopics((all) => all.reduce((sum, each) => sum + (currentLagOf(each) ?? Number.NaN), 0)),
+    ),
+    gauge(
+      'mirror_lag_seconds',
+      'Age of the newest state of the source that the mirror has in full. NaN is unknown.',
+      ofTopics((all) => all.reduce((most, each) => Math.max(most, each.lagMs ?? Number.NaN), 0) / 1000),
+    ),
+    gauge('mirror_stopped_partitions', 'Partitions that differ from their source, and copy no more.', found(true)),
+    gauge(
+      'mirror_incomplete_partitions',
+      'Partitions that have skipped deleted records, or may lack tombstones.',
+      found(false),
+    ),
+    gauge(
+      'mirror_failing_partitions',
+      'Partitions that are retrying after an error.',
+      ofTopics((all) => all.filter(({ problem }) => problem !== null).length),
+    ),
+    gauge(
+      'mirror_problems',
+      'Errors in copying topics, configs, committed offsets and ACLs. One broker has it.',
+      passes.map(({ source, problems }) => ({ labels: { source }, value: problems.length })),
+    ),
+    gauge(
+      'mirror_gaps',
+      'Protections that do not follow from the source, such as hidden groups or missing schemas. One broker has it.',
+      passes.map(({ source, lastKnown = [] }) => ({
+        labels: { source },
+        value: lastKnown.filter(({ kind }) => kind === 'gap').length,
+      })),
+    ),
+    counter(
+      'mirror_fetched_bytes_total',
+      'Bytes of records fetched from the source.',
+      Array.from(bytes, ([source, all]) => ({
+        labels: { source },
+        value: all.reduce((sum, [, count]) => sum + count, 0),
+      })),
+    ),
+  ]
+}

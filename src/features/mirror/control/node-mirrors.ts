@@ -1,0 +1,214 @@
+// A broker's part in mirrors outside its shards: their queries, their rates, and the coordinator if this is the first
+// unfenced broker.
+//
+// Thread: control. The mirror's thread starts with the first query about a source, or when there is something to
+// coordinate.
+
+import { isDeepStrictEqual } from 'node:util'
+import { Limited } from '../../../base/lib/limited.ts'
+import { threadProgram } from '../../../base/lib/package-folder.ts'
+import { realClock } from '../../../base/lib/real-env.ts'
+import { isInSiteRange } from '../../../base/model/producer-ids.ts'
+import { clientSecurityOf } from '../../../client/security.ts'
+import type { NodeSecurity } from '../../../server/broker/security/node-security.ts'
+import type { Service, ServingNode } from '../../../server/broker/service.ts'
+import { ServiceThread } from '../../../server/broker/threads/service-thread.ts'
+import type { MirrorSource } from '../config/sources.ts'
+import { allMirrors, deletedTopics, isMirrorConfig } from '../metadata/mirrors.ts'
+import {
+  type BrokerMirrors,
+  isReadOnly,
+  type MirrorLink,
+  type MirrorQuery,
+  type MirrorResults,
+  type MirrorTopic,
+  type Pass,
+  QUERY_TYPES,
+  type SourceSurvey,
+  type StoredMirrors,
+} from '../model/mirror.ts'
+import type { MirrorThreadApi, MirrorThreadHost } from '../service/contract.ts'
+import type { ChargeMirror } from '../shard/mirror-leader.ts'
+
+const RESTART_MS = 1000
+/** The changes of this time share one reading of all mirrors. */
+const REVIEW_MS = 50
+const NO_ROUTE =
+  'a broker needs a listener and a login of its own for mirrors: set sasl.mechanism.inter.broker.protocol, and the username and password of its sasl.jaas.config'
+
+export interface MirrorFacts extends BrokerMirrors {
+  readonly topics: readonly MirrorTopic[]
+  readonly fetchedBytes: readonly ReadonlyMap<string, number>[]
+}
+
+type Options = NodeSecurity['options']
+
+export class NodeMirrors implements Service {
+  readonly #options: Options
+  readonly #thread: ServiceThread<MirrorThreadApi, MirrorThreadHost>
+  readonly #passes = new Map<string, Pass>()
+  /** By source: the time until which its rate is used up. */
+  readonly #spent = new Map<string, { readonly rate: number; readonly untilMs: number }>()
+  /** Reloads take turns, so that older settings never overtake newer ones. */
+  readonly #reloads = new Limited(1)
+  #sources: readonly MirrorSource[]
+  #node: ServingNode | null = null
+  #stored: Omit<StoredMirrors, 'clusterId'> = { links: [], topics: [] }
+  #isCoordinating = false
+
+  constructor(options: Options) {
+    this.#options = options
+    this.#sources = options.settings.mirrorSources
+    this.#thread = new ServiceThread<MirrorThreadApi, MirrorThreadHost>({
+      name: 'the mirror',
+      program: threadProgram('features/mirror/service/mirror-worker'),
+      workerData: () => ({ ...options.settings, mirrorSources: this.#sources }),
+      host: {
+        route: () => this.#node?.ownRoute?.() ?? null,
+        onPass: (pass) => void this.#passes.set(pass.source, pass),
+        log: (level, message) => options.log[level]({ component: 'mirror' }, message),
+      },
+      onDeath: (error) => {
+        options.log.error({ err: error }, "the mirror's thread has failed")
+        setTimeout(() => this.#review(true), RESTART_MS).unref()
+      },
+    })
+  }
+
+  get isActive(): boolean {
+    return (
+      this.#stored.links.some(({ isFollowing }) => isFollowing) ||
+      this.#stored.topics.some(({ state }) => isReadOnly(state))
+    )
+  }
+
+  /** A store that cannot be read fails the start, as a listener's does. */
+  load(): void {
+    for (const { name, security } of this.#options.settings.mirrorSources) {
+      try {
+        clientSecurityOf(security)
+      } catch (error) {
+        throw new Error(`the mirror source ${name}: ${(error as Error).message}`)
+      }
+    }
+  }
+
+  open(node: ServingNode): void {
+    this.#node = node
+    let isDue = false
+    const onChanged = () => {
+      isDue = false
+      this.#review(true)
+    }
+    node.plane.image.listen({
+      hiddenConfigChanged: (name) => {
+        if (isDue || !isMirrorConfig(name)) return
+        isDue = true
+        setTimeout(onChanged, REVIEW_MS).unref()
+      },
+      batchApplied: () => this.#review(false),
+    })
+    this.#review(true)
+  }
+
+  close(): Promise<void> {
+    this.#node = null
+    return this.#thread.close()
+  }
+
+  /** Returns the sources that mirror topics copy from, and that this node's settings lack. */
+  missingSources(): string[] {
+    const needed = new Set(this.#stored.topics.flatMap(({ state }) => (isReadOnly(state) ? state.source : [])))
+    return [...needed].filter((source) => !this.#sources.some(({ name }) => name === source))
+  }
+
+  async query(query: MirrorQuery): Promise<unknown> {
+    if (this.#node === null) throw new Error('the broker is starting or stopping')
+    const { plane, directories, ownRoute } = this.#node
+    const { image } = plane
+    if (query.type === 'stored')
+      return { ...allMirrors(image), deletedTopics: deletedTopics(image), clusterId: directories.metadata.clusterId }
+    if (query.type === 'broker') {
+      const { sources, partitions, passes } = await this.facts()
+      const hasRegistry = this.#options.settings['millrace.schema.registry.listener'] !== null
+      const hasSiteRange = isInSiteRange(image.nextProducerId)
+      return { sources, partitions, passes, queries: QUERY_TYPES, hasRegistry, hasSiteRange } satisfies BrokerMirrors
+    }
+    if (query.type === 'reload') return this.#reloads.run(() => this.#reload(query.source))
+    if (!ownRoute?.()) throw new Error(NO_ROUTE)
+
+    const result = await this.#thread.use().call.querySource(query)
+    if (query.type !== 'survey') return result
+    // A pattern does not match a promoted topic that was deleted, so no command waits for it or takes it over.
+    const survey = result as SourceSurvey
+    const hidden = new Set(deletedTopics(image).flatMap(({ source, name }) => (source === query.source ? name : [])))
+    for (const name of query.names) hidden.delete(name)
+    return { ...survey, topics: survey.topics.filter(({ name }) => !hidden.has(name)) }
+  }
+
+  /** A scrape leaves out the shards that hang. */
+  async facts(isAsked: (shard: number) => boolean = () => true): Promise<MirrorFacts> {
+    const shards = this.#node?.shards.filter((_, shard) => isAsked(shard)) ?? []
+    const reports = (await Promise.all(shards.map(({ shared }) => shared.mirrors()))).filter((each) => each !== null)
+    const isLoginMissing = this.#isCoordinating && !this.#node?.ownRoute?.()
+    const passOf = ({ name: source, version: linkVersion }: MirrorLink) =>
+      isLoginMissing ? { source, linkVersion, problems: [NO_ROUTE], notices: [] } : (this.#passes.get(source) ?? [])
+    return {
+      sources: this.#sources.map(({ name }) => name),
+      topics: this.#stored.topics,
+      partitions: reports.flatMap(({ partitions }) => partitions),
+      fetchedBytes: reports.map(({ fetchedBytes }) => fetchedBytes),
+      passes: this.#isCoordinating ? this.#stored.links.flatMap(passOf) : [],
+    }
+  }
+
+  charge: ChargeMirror = async (source, bytes) => {
+    const nowMs = realClock.nowMs()
+    const rate = this.#stored.links.find(({ name }) => name === source)?.bytesPerSecond ?? -1
+    if (rate <= 0) return 0
+    const spent = this.#spent.get(source)
+    // The time that the fetch took counts, up to a second.
+    const untilMs = Math.max(spent?.rate === rate ? spent.untilMs : nowMs, nowMs - 1000) + (bytes * 1000) / rate
+    this.#spent.set(source, { rate, untilMs })
+    return untilMs - nowMs
+  }
+
+  /** Secrets come only from this node's own files, and never pass through the metadata log or a request. */
+  async #reload(name: string): Promise<MirrorResults['reload']> {
+    const thread = this.#thread.use()
+    const isInUse = this.#stored.topics.some(({ state }) => state.source === name && isReadOnly(state))
+    const link = this.#stored.links.find((each) => each.name === name)
+    const before = this.#sources.find((each) => each.name === name) ?? null
+    const after = await thread.call.readSource(name, isInUse ? (link?.clusterId ?? null) : null)
+    if (after === null && (before === null || link !== undefined))
+      throw new Error(`its settings have no millrace.mirror.source.${name}.bootstrap.servers`)
+
+    // The connections are opened anew even for the same settings, because a store that they name may have changed.
+    this.#sources = [...this.#sources.filter((each) => each !== before), ...(after === null ? [] : [after])]
+    const shards = this.#node?.shards ?? []
+    await Promise.all([
+      thread.call.useSources(this.#sources, name),
+      ...shards.map(({ call }) => call.useMirrorSources(this.#sources, name)),
+    ])
+    if (after === null) return 'removed'
+    return isDeepStrictEqual(before, after) ? 'unchanged' : 'changed'
+  }
+
+  #review(hasChanged: boolean): void {
+    if (this.#node === null) return
+    const { image } = this.#node.plane
+    if (hasChanged) this.#stored = allMirrors(image)
+    const isFirst = () =>
+      Math.min(...[...image.brokers.all()].flatMap(({ id, fenced }) => (fenced ? [] : id))) ===
+      this.#options.settings['node.id']
+    const was = this.#isCoordinating
+    const is = this.isActive && isFirst()
+    this.#isCoordinating = is
+    if (is !== was) this.#passes.clear()
+    // A new mirror with the name of a removed one must not show that one's last pass.
+    if (hasChanged)
+      for (const source of this.#passes.keys())
+        if (!this.#stored.links.some(({ name }) => name === source)) this.#passes.delete(source)
+    if (is !== was || (is && hasChanged)) this.#thread.use().notify.coordinate(is)
+  }
+}

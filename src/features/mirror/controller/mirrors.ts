@@ -1,0 +1,162 @@
+// Decides changes of mirrors. A topic's state changes at once with its partitions and configs. Pure.
+//
+// Invariant: a topic becomes writable, and begins or ends a truncation, only with new leader epochs. So no replica
+// fetches a later batch before it knows the state, and no offset is used twice in one epoch.
+
+import { validateTopicConfigs } from '../../../base/config/topic-configs.ts'
+import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { isInternalTopic } from '../../../base/model/internal-topics.ts'
+import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
+import type { AnyMetadataRecord } from '../../../base/wire/metadata-record.ts'
+import type { ApiError, CommandOf, ResultOf } from '../../../cluster/controller/commands.ts'
+import { configRecords } from '../../../cluster/controller/configs/config-changes.ts'
+import { addedPartitions } from '../../../cluster/controller/create-partitions.ts'
+import { createTopics } from '../../../cluster/controller/create-topics.ts'
+import { validateProtecting } from '../../../cluster/controller/deletion-protection.ts'
+import { noChange } from '../../../cluster/controller/partition-change.ts'
+import { type ControllerState, type Outcome, PAUSE, type Parts } from '../../../cluster/controller/state.ts'
+import { RESOURCE_TOPIC } from '../../../cluster/metadata/configs.ts'
+import type { MetadataImage } from '../../../cluster/metadata/image.ts'
+import type { TopicImage } from '../../../cluster/metadata/topics.ts'
+import { mirroredGrowthRecords } from '../../growth/controller/mirrored-growth.ts'
+import {
+  allMirrors,
+  deletedTopicRecord,
+  forgettingRecords,
+  isDeletedTopic,
+  linkOf,
+  linkRecords,
+  linkRemovalRecords,
+  mirrorStateOf,
+  mirrorStateRecords,
+} from '../metadata/mirrors.ts'
+import {
+  isCopying,
+  isReadOnly,
+  keptStartsWith,
+  type MirrorLink,
+  type MirrorState,
+  NEVER_MIRRORED,
+  type Phase,
+  type TopicChange,
+} from '../model/mirror.ts'
+
+type Change = CommandOf<'alter-mirrors'>['topics'][number]
+type Decided = readonly AnyMetadataRecord[] | ApiError
+
+const STALE: ApiError = { code: ErrorCode.InvalidUpdateVersion, message: 'The mirror has changed meanwhile.' }
+
+/** A topic in one of these phases belongs to this cluster, or is about to. */
+const OWNED: readonly Phase[] = ['stopping', 'aborting', 'writable', 'fenced']
+
+export function alterMirrors(
+  state: ControllerState,
+  { links, topics, removedLinks = [], forgottenTopics = [] }: CommandOf<'alter-mirrors'>,
+): Outcome<ResultOf<'alter-mirrors'>> {
+  const result: { name: string; error: ApiError | null }[] = []
+  function* take({ name }: { readonly name: string }, decided: Decided) {
+    result.push({ name, error: 'code' in decided ? decided : null })
+    if (!('code' in decided)) yield decided
+  }
+  function* parts(): Parts {
+    const seen = new Set<string>()
+    for (const link of links) yield* [...take(link, alterLink(state, link)), PAUSE]
+    for (const link of removedLinks) yield* [...take(link, removeLink(state, link)), PAUSE]
+    for (const topic of forgottenTopics) yield* [...take(topic, forgettingRecords(state.image, topic)), PAUSE]
+    for (const change of topics) {
+      const grows = change.partitionCount !== state.image.topics.byId(change.topicId)?.partitions.length
+      yield* take(change, seen.has(change.name) ? STALE : (change.topicId === '' ? create : alterTopic)(state, change))
+      seen.add(change.name)
+      // The next topic is validated and placed with these partitions in the image.
+      if (grows) yield PAUSE
+    }
+  }
+  return { records: parts(), result }
+}
+
+/** Returns the records that go with a topic's deletion. A promoted topic leaves its name, so that it stays deleted. */
+export function mirrorDeletionRecords(image: MetadataImage, { name, topicId }: TopicImage): MetadataRecord[] {
+  const state = mirrorStateOf(image, name)
+  const records = mirrorStateRecords(image, topicId, null)
+  if (state !== null && OWNED.includes(state.phase) && linkOf(image, state.source) !== null)
+    records.push(deletedTopicRecord({ source: state.source, name }))
+  return records
+}
+
+/** Promoted topics keep their states, which say where this cluster's own producers begin. */
+function removeLink({ image }: ControllerState, { name, version }: Pick<MirrorLink, 'name' | 'version'>): Decided {
+  if (linkOf(image, name)?.version !== version) return STALE
+  const mirror = allMirrors(image).topics.find(({ state }) => state.source === name && isReadOnly(state))
+  if (mirror === undefined) return linkRemovalRecords(image, name)
+  return { code: ErrorCode.PolicyViolation, message: `The topic ${mirror.name} still mirrors it.` }
+}
+
+function alterLink({ image }: ControllerState, link: MirrorLink): Decided {
+  return link.version === (linkOf(image, link.name)?.version ?? 0) + 1 ? linkRecords(image, link) : STALE
+}
+
+function create(state: ControllerState, change: Change): Decided {
+  const link = linkOf(state.image, change.state.source)
+  if (!link?.isFollowing || isInternalTopic(change.name)) return STALE
+  if (isDeletedTopic(state.image, { source: link.name, name: change.name })) return STALE
+  const topic = { ...change, topicId: change.newId, replicationFactor: link.replicationFactor, assignments: [] }
+  const growth = mirroredGrowthRecords(state.image, topic, null)
+  if ('code' in growth) return growth
+  const { records, result } = createTopics(state, { topics: [topic], validateOnly: false })
+  const created = (records as Parts).next().value
+  return result[0]!.error ?? [...growth, ...created, ...mirrorStateRecords(state.image, topic.topicId, change.state)]
+}
+
+function alterTopic(state: ControllerState, change: Change): Decided {
+  const { image } = state
+  const { name, topicId, leaderEpochs, partitionCount } = change
+  const topic = image.topics.byName(name)
+  const before = mirrorStateOf(image, name) ?? NEVER_MIRRORED
+  if (topic?.topicId !== topicId || change.state.version !== before.version + 1 || isInternalTopic(name)) return STALE
+  if (partitionCount < topic.partitions.length) return STALE
+  if (leaderEpochs.length > 0 && topic.partitions.some(({ leaderEpoch }, i) => leaderEpoch !== leaderEpochs[i]))
+    return STALE
+  // A new topic with a deleted one's name is this cluster's. Only a reversal, which fences it first, may take it.
+  const deleted = { source: change.state.source, name }
+  if (before.version === 0 && change.state.phase === 'mirroring' && isDeletedTopic(image, deleted))
+    return { code: ErrorCode.PolicyViolation, message: 'A promoted topic of this name was deleted here.' }
+  const configs = new Map(change.configs.map((each) => [each.name, each.value]))
+  const message = validateTopicConfigs(configs)
+  if (message !== null) return { code: ErrorCode.InvalidConfig, message }
+  const refusal = validateProtecting(state, change.configs)
+  if (refusal !== null) return refusal
+  const added = partitionCount === topic.partitions.length ? [] : addedPartitions(state, name, partitionCount)
+  if ('code' in added) return added
+  const growth = mirroredGrowthRecords(image, change, topic.partitions.length)
+  if ('code' in growth) return growth
+  return [
+    ...mirrorStateRecords(image, topicId, withAddedPartitions(before, change, topic.partitions.length)),
+    ...forgettingRecords(image, deleted),
+    ...configRecords(RESOURCE_TOPIC, name, new Map(), configs),
+    ...(needsEpoch(before.phase, change.state.phase) ? newEpochs(topic) : []),
+    ...growth,
+    ...added,
+  ]
+}
+
+/** Partitions that the source adds to a mirrored topic start at offset 0, however late the mirror learns of them. */
+function withAddedPartitions(
+  before: MirrorState,
+  { state, partitionCount }: TopicChange,
+  oldCount: number,
+): MirrorState {
+  if (!isCopying(before) || partitionCount === oldCount) return state
+  const added = Array.from({ length: partitionCount - oldCount }, (_, i) => oldCount + i)
+  // A reversal has stored the starts of all partitions that the source had then.
+  const unknown = added.filter((partition) => partition >= state.keptStarts.length)
+  return { ...state, keptStarts: keptStartsWith(state, unknown, 0) }
+}
+
+function needsEpoch(from: Phase, to: Phase): boolean {
+  return from !== to && (to === 'writable' || to === 'truncating' || from === 'truncating')
+}
+
+/** A partition without a leader gets its new epoch with the next one. */
+function newEpochs({ topicId, partitions }: TopicImage): AnyMetadataRecord[] {
+  return partitions.flatMap(({ leader }, i) => (leader < 0 ? [] : { ...noChange(topicId, i), leader }))
+}
