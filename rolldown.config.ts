@@ -21,7 +21,7 @@ const PROGRAMS = [
   'server/shard/background-thread',
   'apps/console/console-worker',
   'services/registry/registry-worker',
-  'services/tier/tier-worker',
+  'features/tier/service/tier-worker',
   'features/mirror/service/mirror-worker',
   'apps/testing/node-worker',
 ]

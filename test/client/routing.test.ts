@@ -10,8 +10,8 @@ import { NodeLink } from '../../src/client/routing/node-link.ts'
 import { pause, retrying } from '../../src/client/routing/retries.ts'
 import { Router } from '../../src/client/routing/router.ts'
 import { TopicLeaders } from '../../src/client/routing/topic-leaders.ts'
-import { SavedStates } from '../../src/services/tier/cluster/saved-states.ts'
-import { MemoryStore } from '../../src/services/tier/stores/memory-store.ts'
+import { SavedStates } from '../../src/features/tier/service/cluster/saved-states.ts'
+import { MemoryStore } from '../../src/features/tier/service/stores/memory-store.ts'
 import { TestBroker } from '../kit/test-broker.ts'
 
 const HOUR_MS = 3_600_000

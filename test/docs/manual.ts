@@ -37,7 +37,7 @@ const RUNNERS: readonly (readonly [runner: string, matches: (block: Block) => bo
   ['test/verify/clone.ts', ({ lines }) => lines[0]!.startsWith('npm ')],
   ['test/docs/sessions.test.ts', ({ heading }) => heading === 'Restore a deleted topic'],
   ['test/multi-node/added-node.test.ts', ({ heading }) => OF_FOUR_NODES.includes(heading)],
-  ['test/services/tier/drill.test.ts', ({ page }) => page === 'docs/restore.md'],
+  ['test/features/tier/drill.test.ts', ({ page }) => page === 'docs/restore.md'],
   ['test/multi-node/unasked-moves.test.ts', ({ page }) => page === 'docs/balancing.md'],
   ['test/verify/hosts/cluster.ts', ({ page }) => page === 'docs/cluster.md'],
   ['test/verify/hosts/listeners.ts', ({ page }) => page === 'docs/listeners.md'],

@@ -8,7 +8,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
   cluster: ['replication', 'metadata', 'raft', 'controller', 'balance', 'security', 'quota'],
   groups: ['share', 'coordinator'],
   storage: ['log', 'journal', 'cleaner', 'shard-storage', 'upkeep'],
-  services: ['telemetry', 'registry', 'backup', 'tier', 'service'],
+  services: ['telemetry', 'registry', 'backup', 'service'],
   server: ['api', 'shard', 'net', 'broker'],
   apps: ['node-api', 'engine', 'testing', 'console', 'cli'],
 }
@@ -44,13 +44,11 @@ const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
   raft: ['machine', 'messages', 'store'],
   coordinator: ['groups', 'transactions', 'share'],
   registry: ['format', 'avro', 'protobuf', 'json-schema', 'state', 'rest'],
-  tier: ['stores', 'format', 'partition', 'cluster', 'repair'],
   'shard-storage': ['disk', 'write', 'checkpoint', 'removal', 'recovery', 'relocation'],
   shard: [
     'cross-shard',
     'inter-broker',
     'produce',
-    'tier',
     'replica',
     'fetch',
     'coordinators',
@@ -59,7 +57,7 @@ const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
     'share',
     'relocation',
   ],
-  broker: ['directories', 'security', 'control', 'threads', 'lifecycle', 'relocation', 'tier', 'http'],
+  broker: ['directories', 'security', 'control', 'threads', 'lifecycle', 'relocation', 'http'],
 }
 
 /**

@@ -1,6 +1,13 @@
 import { describe, expect, test } from 'vitest'
 import { bannedUses } from './banned.ts'
-import { folderCycles, importCycles, impureImports, upwardImports, upwardImportsOfSubfolders } from './imports.ts'
+import {
+  folderCycles,
+  folderOf,
+  importCycles,
+  impureImports,
+  upwardImports,
+  upwardImportsOfSubfolders,
+} from './imports.ts'
 import { missingImports } from './script-imports.ts'
 import { type Files, parseSources, projectFiles } from './source-files.ts'
 import {
@@ -41,7 +48,7 @@ describe('the project', () => {
     const importers = [...files].filter(
       ([path, text]) => path.startsWith('src/') && text.includes("'node:fs/promises'"),
     )
-    expect(importers.map(([path]) => path).filter((path) => !path.startsWith('src/apps/cli/'))).toEqual([])
+    expect(importers.map(([path]) => path).filter((path) => folderOf(path) !== 'cli')).toEqual([])
   })
   test('only the client asks brokers for leaders and coordinators', () => {
     const asking = /\.request\(\s*(metadata|findCoordinator)(Api)?\b/

@@ -22,7 +22,7 @@ export const MANUAL_FILES = [
   'examples/vitest.test.ts',
   'multi-node/added-node.test.ts',
   'multi-node/unasked-moves.test.ts',
-  'services/tier/drill.test.ts',
+  'features/tier/drill.test.ts',
 ]
 
 /**
@@ -69,10 +69,10 @@ export const SLOW_FILES = [
   'services/registry/cluster.test.ts',
   'services/registry/takeover.test.ts',
   'services/registry/tools.test.ts',
-  'services/tier/cluster.test.ts',
-  'services/tier/damaged-restore.test.ts',
-  'services/tier/embedded.test.ts',
-  'services/tier/state.test.ts',
+  'features/tier/cluster.test.ts',
+  'features/tier/damaged-restore.test.ts',
+  'features/tier/embedded.test.ts',
+  'features/tier/state.test.ts',
 ]
 
 const LEFT_OUT = new Set([...QUICK_FILES, ...MANUAL_FILES, ...SLOW_FILES])

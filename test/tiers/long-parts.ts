@@ -32,7 +32,7 @@ const TRANSACTIONS = ['src/groups/coordinator/transactions', 'src/storage/log/pr
 const SHARE = ['src/groups/share', 'src/groups/coordinator/share']
 const GROWTH = ['src/features/growth']
 const MIRROR = ['src/features/mirror']
-const TIER = ['src/services/tier', 'src/services/backup', 'src/server/shard/tier']
+const TIER = ['src/features/tier', 'src/services/backup']
 const COMPRESSION = ['src/base/compression']
 const CLIENT = ['src/client', 'src/apps/node-api']
 const COMMAND = ['src/apps/cli']
@@ -189,7 +189,7 @@ export const LONG_PARTS: readonly LongPart[] = [
   longTests('slow', /^import \{ LONG \}/m, COMMAND, CLIENT, ['src/apps/testing', 'src/services/registry']),
   featureFiles('growth'),
   featureFiles('mirror'),
-  files('files/tier', ['services/tier/'], TIER),
+  featureFiles('tier'),
   slowFiles('registry', /^services\/registry\//, ['src/services/registry']),
   slowFiles('command', /^apps\/(cli|console)\//, COMMAND, ['src/apps/console']),
   slowFiles('libraries', /^apps\/(engine|node-api|testing)\//, CLIENT, ['src/apps/engine', 'src/apps/testing']),
@@ -227,6 +227,6 @@ export const LONG_PARTS: readonly LongPart[] = [
   simulation('share-groups', ['simulation/share-groups/'], SHARE),
   simulation('balance', ['simulation/balance/'], BALANCE),
   simulation('mirror', ['features/mirror/simulation/'], MIRROR),
-  simulation('tiering', ['simulation/tiering/', 'services/tier/damaged-restore.test.ts'], TIER),
+  simulation('tiering', ['features/tier/simulation/', 'features/tier/damaged-restore.test.ts'], TIER),
   simulation('client', ['simulation/client/'], CLIENT),
 ]

@@ -2,6 +2,7 @@
 
 import type { Command } from 'commander'
 import { addMirrorCommands } from '../../features/mirror/cli/commands.ts'
+import { addTierCommands } from '../../features/tier/cli/commands.ts'
 import { addApplyCommand } from './apply/command.ts'
 import { addBundleCommand } from './bundle.ts'
 import { addClusterCommands } from './cluster/try.ts'
@@ -25,7 +26,6 @@ import { addTlsCommands } from './security/tls.ts'
 import { addUserCommands } from './security/user.ts'
 import { addStatusCommand } from './status.ts'
 import type { Terminal } from './terminal.ts'
-import { addTierCommands } from './tier/commands.ts'
 import { addTopicCommands } from './topic/commands.ts'
 import { addTransactionCommands } from './transactions/commands.ts'
 

@@ -3,12 +3,12 @@
 // Pure data. Kafka's facts (type, bounds, default) come from kafka-keys.ts; a default stands here only where ours
 // differs.
 
+import { OWN_TIER_DEFINITIONS, TIER_DEFINITIONS } from '../../features/tier/config/tier-definitions.ts'
 import { BALANCE_DEFINITIONS } from './balance-definitions.ts'
 import { OWN_SHARE_DEFINITIONS, SHARE_DEFINITIONS } from './groups/share-definitions.ts'
 import { KAFKA_KEYS } from './kafka-keys.ts'
 import { MILLRACE_DEFINITIONS } from './millrace-definitions.ts'
 import { OWN_SECURITY_DEFINITIONS, QUOTA_DEFINITIONS, SECURITY_DEFINITIONS } from './security/definitions.ts'
-import { OWN_TIER_DEFINITIONS, TIER_DEFINITIONS } from './tier/tier-definitions.ts'
 import type { KeyFacts, ValueOf } from './values.ts'
 
 const KAFKA_DEFINITIONS = {

@@ -3,6 +3,7 @@
 //
 // It is pure, except for the directories. It reports every problem, not only the first.
 
+import { resolveTier, type StoreSettings } from '../../features/tier/config/resolve-tier.ts'
 import type { Machine } from '../lib/machine.ts'
 import { type AddressOverride, parseOverrides } from './connection-limits.ts'
 import type { Values } from './definitions.ts'
@@ -15,7 +16,6 @@ import type { Report } from './report.ts'
 import { type ClusterSettings, resolveCluster, resolveRoles } from './resolve/cluster.ts'
 import { resolveDirectories, resolveMetadataDirectory } from './resolve/directories.ts'
 import { resolveInterBrokerName, resolveListeners } from './resolve/listeners.ts'
-import { resolveTier, type StoreSettings } from './tier/resolve-tier.ts'
 
 /** The settings whose resolved value has another type than the written one. */
 export interface Resolved {

@@ -4,6 +4,15 @@
 
 import type { Growth } from '../../features/growth/model/growth.ts'
 import type { MirrorState } from '../../features/mirror/model/mirror.ts'
+import {
+  AS_TOTAL,
+  TIER_FIRST_EPOCH,
+  TIER_FOLDER,
+  TIER_PAUSED,
+  TIERED,
+  type TopicTiering,
+  validateTiering,
+} from '../../features/tier/config/topic-tiering.ts'
 import { codecNamed } from '../model/codec.ts'
 import { NO_HASH_ID } from '../model/key-hashes.ts'
 import { BALANCE_EXCLUDE } from './balance-definitions.ts'
@@ -19,15 +28,6 @@ import {
 } from './config-value.ts'
 import { PROTECTED_CONFIG } from './deletion-protection.ts'
 import { validateDeadLetterTopic } from './groups/dead-letter-topics.ts'
-import {
-  AS_TOTAL,
-  TIER_FIRST_EPOCH,
-  TIER_FOLDER,
-  TIER_PAUSED,
-  TIERED,
-  type TopicTiering,
-  validateTiering,
-} from './tier/topic-tiering.ts'
 import { DECOMPRESSED_LIMIT, NO_DECOMPRESSED_LIMIT, TOPIC_LIMITS } from './topic-limits.ts'
 import { canonicalText } from './values.ts'
 

@@ -1,10 +1,11 @@
 // Decides CreateTopics: names, partition counts, assignments and configs. One topic's error does not affect the others.
 // Pure.
-import { TIER_FIRST_EPOCH } from '../../base/config/tier/topic-tiering.ts'
+
 import { validateTopicConfigs } from '../../base/config/topic-configs.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { METADATA_TOPIC } from '../../base/model/ids.ts'
 import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
+import { TIER_FIRST_EPOCH } from '../../features/tier/config/topic-tiering.ts'
 import { RESOURCE_TOPIC } from '../metadata/configs.ts'
 import {
   type Assignment,

@@ -2,11 +2,12 @@
 //
 // Those of a restore name objects of any topic in the store. Tiering on a broker without a store makes the cluster
 // unhealthy, and only that broker knows it, so it checks before it forwards a request.
-import { isTrue, TIERED } from '../../base/config/tier/topic-tiering.ts'
+
 import { topicConfigs } from '../../base/config/topic-configs.ts'
 import { Operation } from '../../base/model/acl.ts'
 import type { ApiError } from '../../cluster/controller/commands.ts'
 import { validateAwareNodes } from '../../cluster/controller/deletion-protection.ts'
+import { isTrue, TIERED } from '../../features/tier/config/topic-tiering.ts'
 import type { ForwardingContext } from './define-api.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
 

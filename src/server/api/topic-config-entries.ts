@@ -1,9 +1,9 @@
 // A topic's configs as DescribeConfigs and CreateTopics report them: the effective value and its source.
 
-import { RESTORE_CONFIGS } from '../../base/config/tier/topic-tiering.ts'
 import { effectiveTopicConfig, type TopicConfig, topicConfigs } from '../../base/config/topic-configs.ts'
 import { canonicalText } from '../../base/config/values.ts'
 import type { ResourceConfigs } from '../../cluster/metadata/configs.ts'
+import { RESTORE_CONFIGS } from '../../features/tier/config/topic-tiering.ts'
 import type { BrokerConfig } from './broker-config.ts'
 
 /** Kafka's numbers for config sources. */

@@ -32,6 +32,7 @@ import type { MetadataBatch, MetadataImage } from '../../cluster/metadata/image.
 import { isUnknownConfig } from '../../cluster/metadata/notices.ts'
 import { mendIdentities } from '../../cluster/raft/store/copies/identity-copy.ts'
 import { hasMetadataLog, locateMetadata } from '../../cluster/raft/store/metadata-location.ts'
+import { tierReport } from '../../features/tier/control/node-tier.ts'
 import { untornTopicsOf } from '../../storage/shard-storage/recovery/last-run.ts'
 import type { RequestFaults } from '../net/requests.ts'
 import { LeaseMemory } from '../shard/produce/lease-memory.ts'
@@ -68,7 +69,6 @@ import { type Services, servicesOf } from './services.ts'
 import { storedSettingsWarner, warnOfMetadataElsewhere } from './stored-settings.ts'
 import { BrokerShards, type ShardsPlace } from './threads/broker-shards.ts'
 import { shardCount } from './threads/shard-handle.ts'
-import { tierReport } from './tier/node-tier.ts'
 
 type WantedTopic = ReturnType<typeof newTopics>[number]
 

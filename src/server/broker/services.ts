@@ -1,11 +1,11 @@
 // The list of a broker's services. One that is off is null: nothing of it is built, and no thread loads its program.
 
 import { NodeMirrors } from '../../features/mirror/control/node-mirrors.ts'
+import { NodeTier } from '../../features/tier/control/node-tier.ts'
 import { MetricsPort } from './http/metrics-port.ts'
 import { RegistryThread } from './http/registry-thread.ts'
 import type { NodeSecurity } from './security/node-security.ts'
 import type { Service } from './service.ts'
-import { NodeTier } from './tier/node-tier.ts'
 
 export type Services = ReturnType<typeof servicesOf>
 

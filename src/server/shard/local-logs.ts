@@ -7,6 +7,7 @@
 import { Lazy } from '../../base/lib/lazy.ts'
 import type { LossAcceptance, LossRefusal } from '../../base/model/damage.ts'
 import { partitionOf } from '../../cluster/metadata/topics.ts'
+import { assembleTier, type ShardTier } from '../../features/tier/shard/shard-tier.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import type { Segment } from '../../storage/log/segment/segment.ts'
 import type { RollSource } from '../../storage/log/segment/segment-list.ts'
@@ -34,7 +35,6 @@ import type { FollowedLogs } from './replica/follower-changes.ts'
 import { ReplicaRecords } from './replica/replica-records.ts'
 import type { ShardCore } from './shard-core.ts'
 import type { ShardOptions } from './shard-options.ts'
-import { assembleTier, type ShardTier } from './tier/shard-tier.ts'
 
 export interface LocalLogsOptions {
   shard: ShardOptions

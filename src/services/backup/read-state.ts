@@ -1,14 +1,14 @@
 // Reads the state of a cluster (see state.ts), as one of its admin clients. The tier thread of one broker calls it
-// periodically, to save the state in the store (services/tier/cluster/saved-states.ts). `millrace state export` calls
-// it to write the state to a file.
+// periodically, to save the state in the store (features/tier/service/cluster/saved-states.ts). `millrace state export`
+// calls it to write the state to a file.
 //
 // Invariant: if any part cannot be read, the whole read rejects. A new state replaces the saved one, so a state with a
 // missing part would destroy the only copy of that part. The dynamic configs of a fenced broker are the exception: they
 // are left out, so that offsets are still saved while a broker is down.
 
-import { inheritedConfigs } from '../../base/config/tier/inherited-configs.ts'
 import { realClock } from '../../base/lib/real-env.ts'
 import { describeBrokers } from '../../client/routing/brokers.ts'
+import { inheritedConfigs } from '../../features/tier/config/inherited-configs.ts'
 import { readAcls } from './acls.ts'
 import { readBrokerSettings, readResources } from './configs.ts'
 import { readGroups } from './offsets.ts'

@@ -1,4 +1,4 @@
-// Defines the report in which a restore collects its lines for the operator. The commands in apps/cli/tier create a
+// Defines the report in which a restore collects its lines for the operator. The commands in features/tier/cli create a
 // report, pass it to each step, and print it at the end. This file is pure.
 
 export interface Report {

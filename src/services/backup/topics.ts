@@ -1,11 +1,9 @@
 // Reads the definitions of a cluster's topics for a saved state, and creates topics from such definitions.
 // read-state.ts and restore-state.ts call it, on the thread that owns their connections.
 //
-// Nothing here touches records. apps/cli/tier/restore-folder.ts creates a tiered topic with `createSavedTopic`, and
+// Nothing here touches records. features/tier/cli/restore-folder.ts creates a tiered topic with `createSavedTopic`, and
 // then gives it the records that are in the store.
 
-import { pinnedConfigs } from '../../base/config/tier/inherited-configs.ts'
-import { defaultFolder, RESTORE_CONFIGS, TIER_FOLDER, TIERED } from '../../base/config/tier/topic-tiering.ts'
 import { groupBy } from '../../base/lib/group-by.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { EARLIEST, LATEST_TIERED } from '../../base/model/offset-marks.ts'
@@ -16,6 +14,8 @@ import { createTopic, topicsOf } from '../../client/admin/topics.ts'
 import { throwIfError } from '../../client/client.ts'
 import type { TopicPartition } from '../../client/partitions.ts'
 import { RESOURCE_TOPIC } from '../../cluster/metadata/configs.ts'
+import { pinnedConfigs } from '../../features/tier/config/inherited-configs.ts'
+import { defaultFolder, RESTORE_CONFIGS, TIER_FOLDER, TIERED } from '../../features/tier/config/topic-tiering.ts'
 import { describeResources, listResources, ownConfigs, readBrokerSettings } from './configs.ts'
 import { withGrowths } from './growths.ts'
 import { someOf } from './report.ts'

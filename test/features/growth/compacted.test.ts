@@ -12,8 +12,8 @@ import { type Client, produce } from '../../kit/client.ts'
 import { TestBroker } from '../../kit/test-broker.ts'
 import { addPartitions, endTransaction, initProducer, readCommitted } from '../../kit/transaction-client.ts'
 import { retry, until } from '../../kit/until.ts'
-import { start } from '../../services/tier/node.ts'
 import { startSites, stopSites } from '../mirror/sites.ts'
+import { start } from '../tier/node.ts'
 import { keyFor, misplacedIn, numbered, ordersIn } from './keys.ts'
 
 const QUICK = { 'group.initial.rebalance.delay.ms': 0, 'transaction.state.log.num.partitions': 1 }

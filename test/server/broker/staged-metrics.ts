@@ -8,9 +8,9 @@ import { createHistogramsMemory, Histograms } from '../../../src/base/observe/hi
 import { MetadataImage } from '../../../src/cluster/metadata/image.ts'
 import { mirrorMetrics } from '../../../src/features/mirror/control/metrics.ts'
 import { NEVER_MIRRORED, type PartitionReport } from '../../../src/features/mirror/model/mirror.ts'
+import { totalOf } from '../../../src/features/tier/service/contract.ts'
 import { BrokerMetrics, type BrokerMetricsOptions } from '../../../src/server/broker/http/broker-metrics.ts'
 import type { ScrapedLags } from '../../../src/server/shard/reports/lag-scrapes.ts'
-import { totalOf } from '../../../src/services/tier/contract.ts'
 
 const never = new Promise<never>(() => undefined)
 export const NO_LAGS: ScrapedLags = { lags: [], leftOut: 0, sums: [], sumsLeftOut: 0, ageMs: 0 }

@@ -5,6 +5,7 @@
 
 import type { MetadataResponseTopic } from '../../../base/wire/generated/03-metadata.ts'
 import { judgeMirrors } from '../../../features/mirror/admin/health.ts'
+import { judgeTier, tierAdvice } from '../../../features/tier/admin/health.ts'
 import { nameOf } from '../../partitions.ts'
 import type { Unknown } from '../../routing/brokers.ts'
 import type { SurveyedBroker } from './brokers.ts'
@@ -24,7 +25,6 @@ import type {
   Status,
   UnhealthyPartition,
 } from './report.ts'
-import { judgeTier, tierAdvice } from './tier.ts'
 import { DENIED, type StuckTransaction } from './transactions.ts'
 import { summaryOf, unhealthyTopics } from './unhealthy-partitions.ts'
 

@@ -1,7 +1,6 @@
 // Decides AlterConfigs and IncrementalAlterConfigs for topics. A topic's resulting configs are validated as a whole. An
 // error leaves that topic unchanged, and does not affect the others. Pure.
 import { PROTECTED } from '../../../base/config/deletion-protection.ts'
-import { isTrue, RESTORE_CONFIGS, TIERED, validateTieringChange } from '../../../base/config/tier/topic-tiering.ts'
 import { topicConfigs, validateTopicConfigs } from '../../../base/config/topic-configs.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { isInternalTopic } from '../../../base/model/internal-topics.ts'
@@ -9,6 +8,7 @@ import type { MetadataRecord } from '../../../base/wire/generated/metadata-recor
 import { validateGrownConfigs } from '../../../features/growth/controller/obstacles.ts'
 import { mirrorStateOf } from '../../../features/mirror/metadata/mirrors.ts'
 import { isLocalConfig, isReadOnly, readOnlyMessage } from '../../../features/mirror/model/mirror.ts'
+import { isTrue, RESTORE_CONFIGS, TIERED, validateTieringChange } from '../../../features/tier/config/topic-tiering.ts'
 import { RESOURCE_TOPIC, type ResourceConfigs } from '../../metadata/configs.ts'
 import type { ApiError, CommandOf, ConfigChanges, ResultOf } from '../commands.ts'
 import { validateProtecting } from '../deletion-protection.ts'

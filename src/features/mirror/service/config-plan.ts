@@ -10,10 +10,10 @@
 // Pure. topics.ts reads the configs of both clusters, calls this, and sends the result to the controller.
 
 import { PROTECTED } from '../../../base/config/deletion-protection.ts'
-import { TIER_PAUSED, TIERED } from '../../../base/config/tier/topic-tiering.ts'
 import { topicConfigs, validateTopicConfigs } from '../../../base/config/topic-configs.ts'
 import { canonicalText } from '../../../base/config/values.ts'
 import { someOf } from '../../../services/backup/report.ts'
+import { TIER_PAUSED, TIERED } from '../../tier/config/topic-tiering.ts'
 import { isLocalConfig } from '../model/mirror.ts'
 import type { DescribedConfig } from './describe-configs.ts'
 import { localOnlyHolds, missingHolds } from './holds.ts'

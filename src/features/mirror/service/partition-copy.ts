@@ -26,7 +26,7 @@ import {
   batchMaxTimestamp,
 } from '../../../base/wire/record-batch.ts'
 import { isWholeBatch, lacksOffsets } from '../../../base/wire/whole-batches.ts'
-import { fingerprintOf } from '../../../services/tier/format/manifest.ts'
+import { fingerprintOf } from '../../tier/service/format/manifest.ts'
 import { MarkerWatch, type WatchedLog } from './marker-watch.ts'
 
 /**

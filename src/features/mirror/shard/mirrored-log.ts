@@ -17,10 +17,10 @@ import {
   onCommitted,
 } from '../../../server/shard/replica/copied-batches.ts'
 import type { FollowerChanges } from '../../../server/shard/replica/follower-changes.ts'
-import { headerAt } from '../../../server/shard/tier/comparison.ts'
-import { fingerprintOf } from '../../../services/tier/format/manifest.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
+import { fingerprintOf } from '../../tier/service/format/manifest.ts'
+import { headerAt } from '../../tier/shard/comparison.ts'
 import {
   BELOW_MIN_ISR,
   isCopying,

@@ -25,7 +25,7 @@ import { type PackedMetadata, packMetadata } from '../../../cluster/raft/packed-
 import type { IsrChange } from '../../../cluster/replication/isr-tracker.ts'
 import type { RefusedProducer, TopicUser } from '../../../features/growth/model/growth.ts'
 import type { ChargeMirror } from '../../../features/mirror/shard/mirror-leader.ts'
-import type { ConnectTier } from '../../../services/tier/tier-port.ts'
+import type { ConnectTier } from '../../../features/tier/service/tier-port.ts'
 import { CleanerPool } from '../../../storage/cleaner/cleaner-pool.ts'
 import type { PartitionOffset } from '../../../storage/shard-storage/disk/offset-checkpoint.ts'
 import { holdEvidence, releaseEvidence } from '../../../storage/shard-storage/recovery/held-evidence.ts'

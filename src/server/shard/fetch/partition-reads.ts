@@ -8,6 +8,7 @@ import { Codec } from '../../../base/model/codec.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { COUNTER } from '../../../base/observe/counters.ts'
 import type { EpochEnd } from '../../../cluster/replication/leader-epochs.ts'
+import type { ShardTier } from '../../../features/tier/shard/shard-tier.ts'
 import type { GrowthWatchers } from '../../../storage/log/growth-watchers.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { AbortedSearch } from '../../../storage/log/read/aborted-search.ts'
@@ -29,7 +30,6 @@ import type { PartitionData, PartitionFetch } from '../cross-shard/partition-fet
 import { countReplica, missedNewCopy, validateReplica } from '../replica/replica-fetches.ts'
 import type { Replication } from '../replica/replication.ts'
 import type { ShardCore } from '../shard-core.ts'
-import type { ShardTier } from '../tier/shard-tier.ts'
 
 export interface PartitionReadsOptions
   extends Pick<ShardCore, 'image' | 'routes' | 'tables' | 'counters' | 'onReadFailure'> {

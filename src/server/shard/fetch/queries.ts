@@ -23,6 +23,7 @@ import {
   timestampOfLoss,
   timestampOfLossAge,
 } from '../../../base/model/offset-marks.ts'
+import { type ShardTier, TierTimeout } from '../../../features/tier/shard/shard-tier.ts'
 import { firstArrival } from '../../../storage/log/arrivals.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import {
@@ -35,7 +36,6 @@ import {
 import type { TimedOffset } from '../../../storage/log/read/record-search.ts'
 import type { TimeLookup } from '../../../storage/log/read/time-lookup.ts'
 import type { OffsetResult, OwnerArgument, OwnerResult } from '../../api/owner-calls.ts'
-import { type ShardTier, TierTimeout } from '../tier/shard-tier.ts'
 import type { CommitWaits } from './commit-waits.ts'
 
 export interface QueriesOptions {

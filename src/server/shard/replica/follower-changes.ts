@@ -10,13 +10,13 @@ import {
   batchIsControl,
   batchLastOffset,
 } from '../../../base/wire/record-batch.ts'
+import type { ShardTier } from '../../../features/tier/shard/shard-tier.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { Truncations } from '../../../storage/shard-storage/removal/truncations.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
 import type { DirectWrites } from '../../../storage/shard-storage/write/direct-writes.ts'
 import type { LogStarts } from '../../../storage/upkeep/log-starts.ts'
 import type { ShardCore } from '../shard-core.ts'
-import type { ShardTier } from '../tier/shard-tier.ts'
 import type { FollowedPartition } from './followed-partition.ts'
 import type { FollowerAppends } from './follower-appends.ts'
 import type { ReplicaRecords } from './replica-records.ts'

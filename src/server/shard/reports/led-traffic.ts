@@ -5,8 +5,8 @@ import { nextTurn } from '../../../base/lib/timers.ts'
 import type { ReportedCopy } from '../../../base/wire/generated/63-broker-heartbeat.ts'
 import type { ImageView } from '../../../cluster/metadata/image.ts'
 import { partitionOf } from '../../../cluster/metadata/topics.ts'
+import { bytesFrom, evictableBytesOf } from '../../../features/tier/shard/plans.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
-import { bytesFrom, evictableBytesOf } from '../tier/plans.ts'
 
 const LOGS_PER_TURN = 1000
 /** A report names this many of the busiest partitions, as many of the largest, and as many copies. */

@@ -1,9 +1,9 @@
 // The current state of a shard, for metrics and the health check. server/net/frame-loop.ts fills it in.
 
 import type { DamageReport } from '../../../base/model/damage.ts'
+import type { TierReport } from '../../../features/tier/service/contract.ts'
 import type { RejectedMarker } from '../../../groups/coordinator/transactions/contract.ts'
 import type { QueueNotice } from '../../../groups/share/contract.ts'
-import type { TierReport } from '../../../services/tier/contract.ts'
 import type { CleaningState } from '../../../storage/upkeep/cleaning.ts'
 import type { HeldState } from '../../../storage/upkeep/retention-holds.ts'
 import type { HeldPartition } from '../transactions/hanging-transactions.ts'

@@ -12,13 +12,13 @@ import type { DescriptorHolds } from '../../../base/memory/descriptor-holds.ts'
 import type { SliceTables } from '../../../base/memory/slices.ts'
 import type { OffsetRange } from '../../../base/model/damage.ts'
 import { BATCH_HEADER_BYTES, isBatchIntact } from '../../../base/wire/record-batch.ts'
+import type { ChunkLease, ShardTier } from '../../../features/tier/shard/shard-tier.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import { UnreadableOffsetError } from '../../../storage/log/read/reader.ts'
 import { type BatchHeader, batchHeaders } from '../../../storage/log/segment/index-files.ts'
 import type { LoadedIndexes } from '../../../storage/log/segment/loaded-indexes.ts'
 import type { Segment } from '../../../storage/log/segment/segment.ts'
 import type { SegmentFiles } from '../../../storage/log/segment/segment-files.ts'
-import type { ChunkLease, ShardTier } from '../tier/shard-tier.ts'
 
 /** A run ends after this many batches or bytes. */
 const RUN_BATCHES = 2048

@@ -19,7 +19,7 @@ import {
 import { CopiedCommits } from '../../../../src/features/mirror/service/commits.ts'
 import { PartitionCopy } from '../../../../src/features/mirror/service/partition-copy.ts'
 import { hasReachedTargets, newState, nextChange } from '../../../../src/features/mirror/service/phases.ts'
-import { fingerprintOf } from '../../../../src/services/tier/format/manifest.ts'
+import { fingerprintOf } from '../../../../src/features/tier/service/format/manifest.ts'
 import { SEQUENCE_DUPLICATE, SEQUENCE_OK } from '../../../../src/storage/log/producers/producer-state.ts'
 import { lastEpochOf } from '../../../../src/storage/log/producers/transaction-marker.ts'
 import { ClusterPlay } from '../../../cluster/controller/cluster-play.ts'

@@ -32,11 +32,11 @@ import {
   onCommitted,
 } from '../../../../server/shard/replica/copied-batches.ts'
 import { viewOf } from '../../../../server/shard/share/batch-records.ts'
-import { headerAt } from '../../../../server/shard/tier/comparison.ts'
 import type { PartitionLog } from '../../../../storage/log/partition-log.ts'
 import type { TransactionalProducer } from '../../../../storage/log/producers/transactions.ts'
 import type { PartitionRoute } from '../../../../storage/shard-storage/routes.ts'
 import { isReadOnly } from '../../../mirror/model/mirror.ts'
+import { headerAt } from '../../../tier/shard/comparison.ts'
 import { awaitsCopy, isCopiedProducer, movingStepOf } from '../../model/key-moves.ts'
 
 /** Producers wait for the child, and this adds to their wait. */
