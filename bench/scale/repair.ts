@@ -20,8 +20,8 @@ import { NO_BROKER } from '../../src/base/model/ids.ts'
 import { randomUuid } from '../../src/base/model/uuid.ts'
 import type { LoadReport } from '../../src/base/wire/generated/63-broker-heartbeat.ts'
 import { registeredFeatures } from '../../src/cluster/controller/features.ts'
-import { hiddenConfigs, slowBrokerOf } from '../../src/cluster/metadata/balance-state.ts'
-import { MOVE_PREFIX } from '../../src/cluster/metadata/move-notes.ts'
+import { slowBrokerOf } from '../../src/cluster/metadata/balance-state.ts'
+import { MOVE_NOTE } from '../../src/cluster/metadata/move-notes.ts'
 import type { DataDirectories } from '../../src/server/broker/directories/data-directories.ts'
 import { LedTraffic } from '../../src/server/shard/reports/led-traffic.ts'
 import { removeDirectory, temporaryDirectory } from '../../test/kit/directories.ts'
@@ -170,7 +170,7 @@ const reportCost = await measure(() => hasReportedFullDisk)
 await beginFullRound()
 reportBeforeFilling = null
 void beat(FILLING_ID)
-const moveCost = await measure(() => [...hiddenConfigs(image).keys()].some((name) => name.startsWith(MOVE_PREFIX)))
+const moveCost = await measure(() => MOVE_NOTE.keys(image).length > 0)
 
 // A leader that finds a slow broker sends a heartbeat at once.
 await beginFullRound()

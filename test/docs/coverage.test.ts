@@ -8,14 +8,7 @@ import { DEFINITIONS } from '../../src/base/config/definitions.ts'
 import { isSetterConfig } from '../../src/base/config/groups/dead-letter-topics.ts'
 import { topicConfigs } from '../../src/base/config/topic-configs.ts'
 import { GENERATION } from '../../src/cluster/controller/features.ts'
-import { DEFAULT_MODE, REMOVED_PREFIX, SLOW_BROKER } from '../../src/cluster/metadata/balance-state.ts'
-import { GROUP_COPY_PREFIX, TOPIC_COPY_PREFIX } from '../../src/cluster/metadata/config-copies.ts'
-import { decoyKeyRecord } from '../../src/cluster/metadata/decoy-key.ts'
-import { LEASE_PREFIX } from '../../src/cluster/metadata/leader-leases.ts'
-import { MOVE_PREFIX } from '../../src/cluster/metadata/move-notes.ts'
-import { ADDED_PREFIX, GROWTH_PREFIX } from '../../src/features/growth/metadata/growths.ts'
-import { DELETED_PREFIX, LINK_PREFIX, TOPIC_PREFIX } from '../../src/features/mirror/metadata/mirrors.ts'
-import { type Block, PAGES, parseBlocks, ROOT, readPage, runnerOf } from './manual.ts'
+import { type Block, hiddenConfigNames, PAGES, parseBlocks, ROOT, readPage, runnerOf } from './manual.ts'
 
 /** sessions.test.ts and command.test.ts run all of their blocks. A script must name each of its own. */
 function untaken(blocks: readonly Block[]): string[] {
@@ -68,17 +61,15 @@ test('npm scripts, settings and metrics in the prose exist', () => {
   const stateFiles = readdirSync(`${ROOT}src/server/broker/directories`).map((name) =>
     readPage(`src/server/broker/directories/${name}`),
   )
+  const hiddenPrefixes = hiddenConfigNames().map((name) => name.replace(/<.*/, ''))
   const unknown = spans.filter(({ span }) => {
     const [, script, setting, metric] = /^(?:npm run ([\w:]+)|(millrace\.[a-z\d.-]+)|(millrace_\w+))/.exec(span) ?? []
     if (setting !== undefined)
       return (
         !DEFINITIONS.has(setting) &&
         !topicConfigs.has(setting) &&
-        ![TOPIC_COPY_PREFIX, GROUP_COPY_PREFIX].includes(setting) &&
         !isSetterConfig(setting) &&
-        ![LINK_PREFIX, TOPIC_PREFIX, DELETED_PREFIX, GROWTH_PREFIX, ADDED_PREFIX].includes(setting) &&
-        ![decoyKeyRecord('').name, BROKER_STATE, DEFAULT_MODE, SLOW_BROKER].includes(setting) &&
-        ![MOVE_PREFIX, LEASE_PREFIX, REMOVED_PREFIX, GENERATION.name].includes(setting) &&
+        ![...hiddenPrefixes, BROKER_STATE, GENERATION.name].includes(setting) &&
         !stateFiles.some((text) => text.includes(`'${setting}'`))
       )
     if (metric !== undefined) return !metrics.includes(`| \`${metric}\` |`)

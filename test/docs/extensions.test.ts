@@ -2,12 +2,9 @@
 import { readdirSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { parseSchema, type Struct } from '../../scripts/codecs/schema.mjs'
-import { DEFINITIONS } from '../../src/base/config/definitions.ts'
 import { SETTER_CONFIGS } from '../../src/base/config/groups/dead-letter-topics.ts'
-import { topicConfigs } from '../../src/base/config/topic-configs.ts'
 import * as marks from '../../src/base/model/offset-marks.ts'
-import { GROWTH_PREFIX } from '../../src/features/growth/metadata/growths.ts'
-import { ROOT, readPage } from './manual.ts'
+import { hiddenConfigNames, ROOT, readPage } from './manual.ts'
 
 /** Kafka counts its tags and its special timestamps from 0, and stays far below this. */
 const PRIVATE_MIN = 100
@@ -42,25 +39,13 @@ test('the page has exactly the private timestamps of ListOffsets', () => {
 /** Drops the variable parts of a config's name, whether the source or the page has written them. */
 function fixedWordsOf(name: string): string {
   return name
-    .split(/\$\{.*?\}|<.*?>|[./]/)
+    .split(/<.*?>|[./]/)
     .filter(Boolean)
     .join('.')
 }
 
-/** Returns the names of hidden configs that this file of the source spells out. */
-function hiddenConfigsIn(source: string): string[] {
-  if (!source.includes('hiddenRecord(') && !source.includes('hiddenConfigs(')) return []
-  const code = source.replace(/^\s*(\/\/|\/\*\*|\*).*$/gm, '').replace(/\$\{headerKey\(\w+\)\}/g, GROWTH_PREFIX)
-  return Array.from(code.matchAll(/['`](millrace\.[a-z][^'`\s]*)['`]/g), ([, name]) => name!).filter(
-    (name) => !DEFINITIONS.has(name) && !topicConfigs.has(name),
-  )
-}
-
 test('the page has exactly the hidden configs of the source', () => {
-  const sources = readdirSync(`${ROOT}src`, { recursive: true, encoding: 'utf8' }).filter((path) =>
-    path.endsWith('.ts'),
-  )
-  const defined = [...SETTER_CONFIGS.values(), ...sources.flatMap((path) => hiddenConfigsIn(readPage(`src/${path}`)))]
+  const defined = [...SETTER_CONFIGS.values(), ...hiddenConfigNames()]
   const firstCells = page.slice(page.indexOf('## Hidden configs')).match(/^\| `[^|]+/gm)!
   const listed = firstCells.flatMap((cell) => cell.match(/millrace[^`]+/g)!)
   expect(new Set(listed.map(fixedWordsOf))).toEqual(new Set(defined.map(fixedWordsOf)))

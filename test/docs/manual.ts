@@ -104,3 +104,11 @@ export class Page {
     return block.lines
   }
 }
+
+/** Returns the names of all typed state, as the source defines them: `millrace.balance.lease.<brokerId>`. */
+export function hiddenConfigNames(): string[] {
+  return readdirSync(`${ROOT}src`, { recursive: true, encoding: 'utf8' })
+    .filter((path) => path.endsWith('.ts'))
+    .flatMap((path) => [...readPage(`src/${path}`).matchAll(/new TypedState[^(]*\(\{\s*name: '([^']+)'/g)])
+    .map(([, name]) => name!)
+}

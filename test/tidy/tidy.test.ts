@@ -56,6 +56,10 @@ describe('the project', () => {
     // The dry run of a deletion asks for the user's rights.
     expect(askers.sort()).toEqual(['src/client/admin/topics.ts', 'src/client/routing/metadata.ts'])
   })
+  test('only the typed state reads and writes hidden configs', () => {
+    const users = sources.map(({ path }) => path).filter((path) => files.get(path)!.includes('HIDDEN_BROKER'))
+    expect(users.sort()).toEqual(['src/base/wire/metadata-record.ts', 'src/cluster/metadata/typed-state.ts'])
+  })
   test('no file is two nouns', () => expect(longFiles(files)).toEqual([]))
   test('comments wrap as code does', () => expect(longComments(files)).toEqual([]))
   test('each declaration has its own line', () => expect(packedLines(files)).toEqual([]))

@@ -4,9 +4,8 @@
 // The metadata may change while a round is planned. So each move names the partition epoch that it was planned for, and
 // the controller skips it if the partition has changed since.
 import type { BalanceHints, CommandOf, PlannedMove } from '../controller/commands.ts'
-import { hiddenConfigs } from '../metadata/balance-state.ts'
-import type { MetadataImage } from '../metadata/image.ts'
-import { MOVE_PREFIX, type MoveNote, noteNameOf } from '../metadata/move-notes.ts'
+import type { NotedPartition } from '../metadata/move-notes.ts'
+import { MOVE_NOTE, type MoveNote } from '../metadata/move-notes.ts'
 import type { BrokerReadiness } from './broker-states.ts'
 import type { BalancerMove, Plan } from './plan.ts'
 import type { Schedule } from './schedule.ts'
@@ -22,20 +21,15 @@ export function commandOf(
   return {
     moves: begun.map((move) => plannedMoveOf(move, wallMs)),
     hints: hintsOf(plan, readiness, restraint, recalledIds),
-    endedNotes: endedNoteNames(plan),
+    endedNotes: endedNotes(plan),
   }
 }
 
-/** Returns the names of all move notes in the metadata. A note marks a reassignment as the balancer's own. */
-export function storedNoteNames(image: MetadataImage): string[] {
-  return [...hiddenConfigs(image).keys()].filter((name) => name.startsWith(MOVE_PREFIX))
-}
-
 /** Returns the notes to delete, because their reassignment has completed, or has been cancelled or replaced. */
-function endedNoteNames({ image, runningMoves }: Plan): string[] {
+function endedNotes({ image, runningMoves }: Plan): NotedPartition[] {
   const notedMoves = runningMoves.filter(({ note }) => note !== null)
-  const namesInUse = new Set(notedMoves.map(({ partition }) => noteNameOf(partition.topicId, partition.partition)))
-  return storedNoteNames(image).filter((name) => !namesInUse.has(name))
+  const namesInUse = new Set(notedMoves.map(({ partition }) => MOVE_NOTE.nameOf(partition)))
+  return MOVE_NOTE.keys(image).filter((key) => !namesInUse.has(MOVE_NOTE.nameOf(key)))
 }
 
 function plannedMoveOf(move: BalancerMove, wallMs: number): PlannedMove {

@@ -16,9 +16,9 @@ import type { BalancedBroker, BalanceReport } from '../../base/wire/generated/46
 import type { CommandOf } from '../controller/commands.ts'
 import { avoidanceOf, type BalanceSettings } from '../metadata/balance-state.ts'
 import type { MetadataImage } from '../metadata/image.ts'
-import { UNHURRIED_GOALS } from '../metadata/move-notes.ts'
+import { MOVE_NOTE, UNHURRIED_GOALS } from '../metadata/move-notes.ts'
 import { type BrokerReadiness, BrokerStates, type Heartbeat } from './broker-states.ts'
-import { commandOf, storedNoteNames } from './command.ts'
+import { commandOf } from './command.ts'
 import { needsRelief, relieveDisks } from './disks.ts'
 import { Durations } from './durations.ts'
 import type { Broker } from './layout.ts'
@@ -122,7 +122,7 @@ export class Planner {
    */
   get hasWorkWhileOff(): boolean {
     const image = this.#image
-    if (this.#leaderships.hasDisplacedBrokers || storedNoteNames(image).length > 0) return true
+    if (this.#leaderships.hasDisplacedBrokers || MOVE_NOTE.keys(image).length > 0) return true
     return [...image.brokers.all()].some(({ id }) => avoidanceOf(image, id) !== null)
   }
 

@@ -5,7 +5,6 @@ import { ELR_FEATURE } from '../../base/model/ids.ts'
 import type { AnyMetadataRecord } from '../../base/wire/metadata-record.ts'
 import { DEFAULT_MODE } from '../metadata/balance-state.ts'
 import { copyRepairs } from '../metadata/config-copies.ts'
-import { hiddenRecord } from '../metadata/configs.ts'
 import type { CommandOf } from './commands.ts'
 import { commonInSyncMin, isElrEnabled } from './eligible-replicas.ts'
 import {
@@ -76,7 +75,7 @@ function firstRecords(state: ControllerState, command: CommandOf<'bootstrap'>): 
     record.type === 'FeatureLevelRecord' && record.name === ELR_FEATURE && record.featureLevel > 0
   if (isElrEnabled(state) || records.some(enablesElr)) records.push(...commonInSyncMin(state))
   if (state.settings.cluster?.hasBalancer && (isNew || hasServedAlone(state)))
-    records.push(hiddenRecord(DEFAULT_MODE, 'auto'))
+    records.push(DEFAULT_MODE.record({}, 'auto'))
   return [...records, ...skipLostProducerIds(state, command)]
 }
 

@@ -29,7 +29,7 @@ import type { AnyMetadataRecord } from '../../base/wire/metadata-record.ts'
 import type { CutReport, Growth } from '../../features/growth/model/growth.ts'
 import type { MoveReport } from '../../features/growth/model/key-moves.ts'
 import type { MirrorChanges, TopicChange } from '../../features/mirror/model/mirror.ts'
-import type { Goal, MoveNote } from '../metadata/move-notes.ts'
+import type { Goal, MoveNote, NotedPartition } from '../metadata/move-notes.ts'
 
 /** A move of the balancer. A `leader` move sets the order of the replicas, and holds a preferred election. */
 export interface PlannedMove {
@@ -307,7 +307,7 @@ export interface Commands {
   'apply-moves': {
     command: {
       readonly moves: readonly PlannedMove[]
-      readonly endedNotes: readonly string[]
+      readonly endedNotes: readonly NotedPartition[]
       readonly hints: BalanceHints
     }
     result: readonly boolean[]

@@ -1,9 +1,13 @@
 // Decides DeleteTopics. Pure.
 
+import { groupBy } from '../../base/lib/group-by.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import type { Uuid } from '../../base/model/uuid.ts'
 import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
-import { growthDeletionRecords } from '../../features/growth/metadata/growths.ts'
+import { GROWTH_STATES } from '../../features/growth/metadata/growths.ts'
 import { mirrorDeletionRecords } from '../../features/mirror/controller/mirrors.ts'
+import { MIRROR_STATES } from '../../features/mirror/metadata/mirrors.ts'
+import { HIDING } from '../metadata/hidden-partitions.ts'
 import type { TopicImage } from '../metadata/topics.ts'
 import type { ApiError, CommandOf, DeletedTopic, ResultOf, TopicReference } from './commands.ts'
 import { validateDeletion } from './deletion-protection.ts'
@@ -24,6 +28,7 @@ export function deleteTopics(
     const topic = topicOf(state, reference)
     if (topic !== undefined) references.set(topic, (references.get(topic) ?? 0) + 1)
   }
+  const removals = stateRemovals(state, new Set(Array.from(references.keys(), ({ topicId }) => topicId)))
   const records: MetadataRecord[] = []
   const result = Array.from(distinct.values(), ({ reference, isRepeated }): DeletedTopic => {
     const error = validateReference(state, reference, isRepeated)
@@ -37,10 +42,19 @@ export function deleteTopics(
     const refusal = validateDeletion(state.image, name)
     if (refusal !== null) return { name, topicId, error: refusal }
     records.push({ type: 'RemoveTopicRecord', topicId }, ...mirrorDeletionRecords(state.image, topic))
-    for (const record of growthDeletionRecords(state.image, topicId)) records.push(record)
+    for (const { record } of removals.get(topicId) ?? []) records.push(record)
     return { name, topicId, error: null }
   })
   return { records, result }
+}
+
+/** Returns the removals of the typed state that goes with these topics, by topic id. */
+function stateRemovals({ image }: ControllerState, topicIds: ReadonlySet<Uuid>) {
+  const states = [HIDING, ...GROWTH_STATES, ...MIRROR_STATES]
+  return groupBy(
+    states.flatMap((each) => each.removalsFor(image, topicIds)),
+    ({ topicId }) => topicId,
+  )
 }
 
 /** Rejects a reference that is invalid whichever topics exist. */

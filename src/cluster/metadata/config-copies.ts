@@ -11,16 +11,15 @@
 import type { Uuid } from '../../base/model/uuid.ts'
 import type { ConfigRecord } from '../../base/wire/generated/metadata-records.ts'
 import type { AnyMetadataRecord } from '../../base/wire/metadata-record.ts'
-import { hiddenConfigs } from './balance-state.ts'
-import { HIDDEN_BROKER, hiddenRecord, RESOURCE_BROKER, RESOURCE_GROUP, RESOURCE_TOPIC } from './configs.ts'
+import { RESOURCE_GROUP, RESOURCE_TOPIC } from './configs.ts'
 import type { MetadataImage } from './image.ts'
-
-export const TOPIC_COPY_PREFIX = 'millrace.copy.topic.'
-export const GROUP_COPY_PREFIX = 'millrace.copy.group.'
+import { isHiddenResource, TEXT, TypedState } from './typed-state.ts'
 
 const OWN_PREFIX = 'millrace.'
+const KEY = { config: { ...TEXT, pattern: '[^/]+' }, resource: TEXT }
 /** A topic goes by its id, because a controller of Kafka's may delete it and leave the copies behind. */
-const COPY_NAME = /^millrace\.copy\.(topic|group)\.([^/]+)\/(.+)$/s
+const TOPIC_COPY = new TypedState({ name: 'millrace.copy.topic.<config>/<resource>', key: KEY, value: TEXT })
+const GROUP_COPY = new TypedState({ name: 'millrace.copy.group.<config>/<resource>', key: KEY, value: TEXT })
 /** A record holds a name of 32,767 bytes, and a character takes up to four. A group with a longer id gets no copies. */
 const COPY_NAME_LENGTH_MAX = 8000
 
@@ -35,10 +34,7 @@ export function copyRecordsFor(image: MetadataImage, records: readonly AnyMetada
   for (const record of records) {
     if (record.type === 'TopicRecord') newTopicIds.set(record.name, record.topicId)
     else if (record.type === 'RemoveTopicRecord') copies.push(...removalsOfCopies(image, record.topicId))
-    else if (record.type === 'ConfigRecord') {
-      const copyName = copyNameOf(record, topicIdOf)
-      if (copyName !== null) copies.push(hiddenRecord(copyName, record.value))
-    }
+    else if (record.type === 'ConfigRecord') copies.push(...copyOf(record, topicIdOf))
   }
   return copies
 }
@@ -48,20 +44,23 @@ export function copyRecordsFor(image: MetadataImage, records: readonly AnyMetada
  * copy, and reaches the nodes that have already lost the config.
  */
 export function copyRepairs(image: MetadataImage): AnyMetadataRecord[] {
-  const copies = new Map([...hiddenConfigs(image)].filter(([name]) => COPY_NAME.test(name)))
+  const stored = [TOPIC_COPY, GROUP_COPY].flatMap((state) =>
+    state.keys(image).map((key) => state.record(key, state.get(image, key))),
+  )
+  const copies = new Map(stored.map((copy) => [copy.name, copy]))
   const topicIdOf: TopicIdOf = (name) => image.topics.byName(name)?.topicId
   const repairs: AnyMetadataRecord[] = []
 
   for (const { type: resourceType, name: resourceName, configs } of image.configs.all()) {
     for (const [name, value] of configs) {
       const record: ConfigRecord = { type: 'ConfigRecord', resourceType, resourceName, name, value }
-      const copyName = copyNameOf(record, topicIdOf)
-      if (copyName === null) continue
-      if (copies.get(copyName) !== value) repairs.push(record)
-      copies.delete(copyName)
+      const [copy] = copyOf(record, topicIdOf)
+      if (copy === undefined) continue
+      if (copies.get(copy.name)?.value !== value) repairs.push(record)
+      copies.delete(copy.name)
     }
   }
-  for (const orphan of copies.keys()) repairs.push(hiddenRecord(orphan, null))
+  for (const orphan of copies.values()) repairs.push({ ...orphan, value: null })
   return repairs
 }
 
@@ -73,12 +72,12 @@ export function droppedConfigsOf(records: readonly AnyMetadataRecord[]): ConfigR
   for (const record of records) if (record.type === 'TopicRecord') topicNames.set(record.topicId, record.name)
 
   return records.flatMap((record) => {
-    if (record.type !== 'ConfigRecord') return []
-    const isHidden = record.resourceType === RESOURCE_BROKER && record.resourceName === HIDDEN_BROKER
-    const [, kind, name, resource] = (isHidden && COPY_NAME.exec(record.name)) || []
-    const resourceName = kind === 'topic' ? topicNames.get(resource!) : resource
-    if (name === undefined || resourceName === undefined) return []
-    return { ...record, resourceType: kind === 'topic' ? RESOURCE_TOPIC : RESOURCE_GROUP, resourceName, name }
+    if (record.type !== 'ConfigRecord' || !isHiddenResource(record.resourceType, record.resourceName)) return []
+    const ofTopic = TOPIC_COPY.keyOf(record.name)
+    const key = ofTopic ?? GROUP_COPY.keyOf(record.name)
+    const resourceName = ofTopic ? topicNames.get(ofTopic.resource) : key?.resource
+    if (key === undefined || resourceName === undefined) return []
+    return { ...record, resourceType: ofTopic ? RESOURCE_TOPIC : RESOURCE_GROUP, resourceName, name: key.config }
   })
 }
 
@@ -93,21 +92,20 @@ function isOwnConfig({ resourceType, name }: ConfigRecord): boolean {
   return (resourceType === RESOURCE_TOPIC || resourceType === RESOURCE_GROUP) && name.startsWith(OWN_PREFIX)
 }
 
-/** Returns null for a config that gets no copy. */
-function copyNameOf(record: ConfigRecord, topicIdOf: TopicIdOf): string | null {
-  if (!isOwnConfig(record)) return null
+/** Returns no record for a config that gets no copy. */
+function copyOf(record: ConfigRecord, topicIdOf: TopicIdOf): ConfigRecord[] {
+  if (!isOwnConfig(record)) return []
   const isOfTopic = record.resourceType === RESOURCE_TOPIC
   const resource = isOfTopic ? topicIdOf(record.resourceName) : record.resourceName
-  if (resource === undefined) return null
-  const copyName = `${isOfTopic ? TOPIC_COPY_PREFIX : GROUP_COPY_PREFIX}${record.name}/${resource}`
-  return copyName.length <= COPY_NAME_LENGTH_MAX ? copyName : null
+  if (resource === undefined) return []
+  const copy = (isOfTopic ? TOPIC_COPY : GROUP_COPY).record({ config: record.name, resource }, record.value)
+  return copy.name.length <= COPY_NAME_LENGTH_MAX ? [copy] : []
 }
 
 function removalsOfCopies(image: MetadataImage, topicId: Uuid): AnyMetadataRecord[] {
   const resourceName = image.topics.byId(topicId)?.name ?? ''
   return [...(image.configs.ofTopic(resourceName)?.keys() ?? [])].flatMap((name) => {
     const record: ConfigRecord = { type: 'ConfigRecord', resourceType: RESOURCE_TOPIC, resourceName, name, value: null }
-    const copyName = copyNameOf(record, () => topicId)
-    return copyName === null ? [] : hiddenRecord(copyName, null)
+    return copyOf(record, () => topicId)
   })
 }

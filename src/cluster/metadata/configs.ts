@@ -1,7 +1,6 @@
 // Holds the dynamic configs of the metadata image, which AlterConfigs and CreateTopics set. image.ts says who may
 // change it and when.
 import type { ConfigRecord } from '../../base/wire/generated/metadata-records.ts'
-import { HIDDEN_BROKER } from '../../base/wire/metadata-record.ts'
 
 /** These are Kafka's numbers for the types of config resource. */
 export const RESOURCE_TOPIC = 2
@@ -10,8 +9,6 @@ export const RESOURCE_BROKER = 4
 export const RESOURCE_BROKER_LOGGER = 8
 export const RESOURCE_CLIENT_METRICS = 16
 export const RESOURCE_GROUP = 32
-
-export { HIDDEN_BROKER }
 
 export type ResourceConfigs = ReadonlyMap<string, string>
 
@@ -65,9 +62,4 @@ export class ConfigsImage {
 
 function keyOf(type: number, name: string): string {
   return `${type}:${name}`
-}
-
-/** Returns the record that sets a config of the hidden broker, or removes it with null. */
-export function hiddenRecord(name: string, value: string | null): ConfigRecord {
-  return { type: 'ConfigRecord', resourceType: RESOURCE_BROKER, resourceName: HIDDEN_BROKER, name, value }
 }

@@ -3,15 +3,15 @@
 // Such a salt must be the same on every node and after every restart, as a real one is. The key is a config of a broker
 // that cannot exist. So Apache Kafka and earlier releases keep it, no request describes it, and dumps hide it.
 import type { ConfigRecord } from '../../base/wire/generated/metadata-records.ts'
-import { HIDDEN_BROKER, hiddenRecord, RESOURCE_BROKER } from './configs.ts'
 import type { MetadataImage } from './image.ts'
+import { TEXT, TypedState } from './typed-state.ts'
 
-const NAME = 'millrace.scram.decoy.key'
+const DECOY_KEY = new TypedState({ name: 'millrace.scram.decoy.key', key: {}, value: TEXT })
 
-export function decoyKeyOf({ configs }: Pick<MetadataImage, 'configs'>): string | undefined {
-  return configs.of(RESOURCE_BROKER, HIDDEN_BROKER)?.get(NAME)
+export function decoyKeyOf(image: Pick<MetadataImage, 'configs'>): string | undefined {
+  return DECOY_KEY.get(image, {}) ?? undefined
 }
 
 export function decoyKeyRecord(value: string): ConfigRecord {
-  return hiddenRecord(NAME, value)
+  return DECOY_KEY.record({}, value)
 }

@@ -13,17 +13,19 @@
 // the last one: see `TopicsImage.partitionCountOf`.
 
 import { assert } from '../../base/lib/assert.ts'
+import type { Uuid } from '../../base/model/uuid.ts'
 import { type AboutPartition, alikeRecord } from '../../base/wire/alike-records.ts'
 import type { RegisterControllerRecord } from '../../base/wire/generated/metadata-records.ts'
 import type { AnyMetadataRecord, KeptRecord } from '../../base/wire/metadata-record.ts'
 import { type BrokerImage, BrokersImage } from './brokers.ts'
-import { ConfigsImage, type ConfiguredResource, HIDDEN_BROKER, RESOURCE_BROKER, RESOURCE_TOPIC } from './configs.ts'
+import { ConfigsImage, type ConfiguredResource, RESOURCE_TOPIC } from './configs.ts'
 import { ForeignStates, type ForeignTopics } from './foreign-states.ts'
-import { hidingOf, hidingTopicIdOf } from './hidden-partitions.ts'
+import { HIDING } from './hidden-partitions.ts'
 import { type ImageListener, Notices } from './listener.ts'
 import { MetadataError } from './metadata-error.ts'
 import { isSecurityRecord, SecurityImage, type SecurityRecord } from './security.ts'
 import { type TopicImage, TopicsImage, type TopicsView } from './topics.ts'
+import { isHiddenResource } from './typed-state.ts'
 
 /** Committed records as they pass between threads. This is plain data, fit for postMessage. */
 export interface MetadataBatch {
@@ -178,7 +180,7 @@ export class MetadataImage {
     this.topics.isFiltered = copy.foreign !== undefined
     for (const each of copy.topics) this.topics.addCopy(each)
     if (copy.foreign) this.addForeign(copy.foreign)
-    for (const name of this.configs.of(RESOURCE_BROKER, HIDDEN_BROKER)?.keys() ?? []) this.followHiding(name)
+    for (const key of HIDING.keys(this)) this.followHiding(key)
     this.copyTargets = copy.copyTargets ?? []
     for (const record of copy.security) this.security.apply(record)
     this.transaction = copy.transaction === null ? null : [...copy.transaction]
@@ -211,9 +213,8 @@ export class MetadataImage {
     this.notices.deliver(this.appliedOffset)
   }
 
-  private followHiding(configName: string): void {
-    const topicId = hidingTopicIdOf(configName)
-    if (topicId !== undefined) this.topics.setShownCount(topicId, hidingOf(this.configs, topicId)?.shownCount ?? null)
+  private followHiding(key: { readonly topicId: Uuid }): void {
+    this.topics.setShownCount(key.topicId, HIDING.get(this, key)?.shownCount ?? null)
   }
 
   private addForeign({ memory, topics }: ForeignTopics): void {
@@ -273,8 +274,9 @@ export class MetadataImage {
       case 'ConfigRecord':
         this.configs.set(record)
         this.notices.configsChanged(record.resourceType, record.resourceName)
-        if (record.resourceType === RESOURCE_BROKER && record.resourceName === HIDDEN_BROKER) {
-          this.followHiding(record.name)
+        if (isHiddenResource(record.resourceType, record.resourceName)) {
+          const hidden = HIDING.keyOf(record.name)
+          if (hidden !== undefined) this.followHiding(hidden)
           this.notices.hiddenConfigChanged(record.name)
         }
         break

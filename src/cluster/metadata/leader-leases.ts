@@ -4,19 +4,22 @@
 // So a leadership can be taken from a broker without a lease at any moment, even from a frozen one, and nothing that it
 // has acknowledged is lost. server/broker/lifecycle/leader-lease.ts has the broker's side.
 import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
-import { hiddenConfigs } from './balance-state.ts'
-import { hiddenRecord } from './configs.ts'
 import type { MetadataImage } from './image.ts'
+import { INTEGER, separated, TypedState } from './typed-state.ts'
 
 /** The value is the broker's epoch and the sequence of its claim, so a lease ends with the process that held it. */
-export const LEASE_PREFIX = 'millrace.balance.lease.'
+const LEASE = new TypedState({
+  name: 'millrace.balance.lease.<brokerId>',
+  key: { brokerId: INTEGER },
+  value: separated(':', INTEGER),
+})
 
 /** Returns the sequence of the claim for which the lease was granted, or null if the broker holds none. */
 export function leaseSequenceOf(image: MetadataImage, brokerId: number): number | null {
-  const value = hiddenConfigs(image).get(`${LEASE_PREFIX}${brokerId}`)
-  if (value === undefined) return null
+  const value = LEASE.get(image, { brokerId })
+  if (value === null) return null
 
-  const [brokerEpoch, sequence = 0] = value.split(':').map(Number)
+  const [brokerEpoch, sequence = 0] = value
   return image.brokers.get(brokerId)?.epoch === brokerEpoch ? sequence : null
 }
 
@@ -25,11 +28,10 @@ export function holdsLease(image: MetadataImage, brokerId: number): boolean {
 }
 
 export function leaseGrant(brokerId: number, brokerEpoch: number, sequence: number): MetadataRecord {
-  return hiddenRecord(`${LEASE_PREFIX}${brokerId}`, `${brokerEpoch}:${sequence}`)
+  return LEASE.record({ brokerId }, [brokerEpoch, sequence])
 }
 
 /** Returns no record if nothing is stored for the broker. */
 export function leaseEnd(image: MetadataImage, brokerId: number): MetadataRecord[] {
-  const name = `${LEASE_PREFIX}${brokerId}`
-  return hiddenConfigs(image).has(name) ? [hiddenRecord(name, null)] : []
+  return LEASE.changes(image, { brokerId }, null)
 }

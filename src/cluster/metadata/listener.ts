@@ -18,7 +18,7 @@ export interface ImageListener {
   partitionChanged?(topic: TopicImage, partition: number): void
   /** This may be called several times for one resource. */
   configsChanged?(resourceType: number, resourceName: string): void
-  /** This is called for each changed config of the hidden broker. */
+  /** This is called for each changed entry of a `TypedState`, whose `keyOf` reads the name. */
   hiddenConfigChanged?(name: string): void
   /** This is called once for a batch that has changed ACLs. */
   aclsChanged?(): void

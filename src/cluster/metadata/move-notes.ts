@@ -4,13 +4,9 @@
 // each may end. Its text is `<target replicas> <goal> <reason> [<copies> in sync at <wall-clock time>]`. An earlier
 // release wrote no brackets, and reads them as a part of the reason.
 import type { Uuid } from '../../base/model/uuid.ts'
-import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
-import { hiddenConfigs } from './balance-state.ts'
-import { hiddenRecord } from './configs.ts'
 import type { ImageView } from './image.ts'
 import type { PartitionImage } from './topics.ts'
-
-export const MOVE_PREFIX = 'millrace.balance.move.'
+import { INTEGER, TypedState, WORD } from './typed-state.ts'
 
 export type Goal = 'lost' | 'leaving' | 'avoided' | 'racks' | 'disk' | 'traffic' | 'counts' | 'returned' | 'cancelled'
 
@@ -27,17 +23,23 @@ export interface MoveNote {
   readonly beganWallMs: number | null
 }
 
-const NOTE = /^(\S+) (\S+) (.*?)(?: \[(\d+) in sync at (\d+)\])?$/
-
-export function noteNameOf(topicId: Uuid, partition: number): string {
-  return `${MOVE_PREFIX}${topicId}.${partition}`
+export interface NotedPartition {
+  readonly topicId: Uuid
+  readonly partition: number
 }
 
-export function noteRecord(topicId: Uuid, partition: number, note: MoveNote): MetadataRecord {
-  const { replicas, goal, reason, inSyncCount, beganWallMs } = note
-  const text = `${replicas} ${goal} ${reason} [${inSyncCount} in sync at ${beganWallMs}]`
-  return hiddenRecord(noteNameOf(topicId, partition), text)
-}
+const NOTE = /^(\S+) (\S+) (.*?)(?: \[(\d+) in sync at (\d+)\])?$/s
+
+export const MOVE_NOTE = new TypedState<NotedPartition, MoveNote>({
+  name: 'millrace.balance.move.<topicId>.<partition>',
+  key: { topicId: WORD, partition: INTEGER },
+  value: {
+    pattern: '\\S+ \\S+ .*',
+    parse: parseNote,
+    format: ({ replicas, goal, reason, inSyncCount, beganWallMs }) =>
+      `${replicas} ${goal} ${reason} [${inSyncCount} in sync at ${beganWallMs}]`,
+  },
+})
 
 /** Returns null for an operator's reassignment, which has no note, or one with other target replicas. */
 export function moveNoteOf(
@@ -46,13 +48,15 @@ export function moveNoteOf(
   partition: number,
   state: Pick<PartitionImage, 'replicas' | 'removingReplicas'>,
 ): MoveNote | null {
-  const match = NOTE.exec(hiddenConfigs(image).get(noteNameOf(topicId, partition)) ?? '')
-  if (match === null) return null
+  const note = MOVE_NOTE.get(image, { topicId, partition })
+  if (note === null) return null
+  const target = state.replicas.filter((id) => !state.removingReplicas.includes(id))
+  return note.replicas.join() === target.join() ? note : null
+}
 
-  const [, target, goalText, reason = '', inSyncText, beganText] = match
-  const replicas = state.replicas.filter((id) => !state.removingReplicas.includes(id))
-  if (target !== replicas.join()) return null
-
+function parseNote(text: string): MoveNote {
+  const [, target = '', goalText, reason = '', inSyncText, beganText] = NOTE.exec(text)!
+  const replicas = target.split(',').map(Number)
   const goal = goalText as Goal
   // A move that evens out begins only with all replicas in sync, so its count is known even without the brackets.
   const impliedCount = UNHURRIED_GOALS.has(goal) ? replicas.length : 0

@@ -13,8 +13,9 @@ import { topicConfigs } from '../../base/config/topic-configs.ts'
 import { type KeyFacts, parseValue } from '../../base/config/values.ts'
 import { formatAcl } from '../../base/model/acl.ts'
 import type { AnyMetadataRecord } from '../../base/wire/metadata-record.ts'
-import { HIDDEN_BROKER, RESOURCE_BROKER, RESOURCE_CLIENT_METRICS, RESOURCE_GROUP, RESOURCE_TOPIC } from './configs.ts'
+import { RESOURCE_BROKER, RESOURCE_CLIENT_METRICS, RESOURCE_GROUP, RESOURCE_TOPIC } from './configs.ts'
 import type { MetadataImage } from './image.ts'
+import { isHiddenResource } from './typed-state.ts'
 
 /** ACLs and configs get this many notices each, so that neither hides the other. */
 const NOTICES_MAX = 10
@@ -67,7 +68,7 @@ function unknownPartOf(type: number, resource: string, name: string, value: stri
       return validateConfigValue(name, config.type, config.rule, value) === null ? null : 'value'
     }
     case RESOURCE_BROKER:
-      return resource === HIDDEN_BROKER ? null : byFacts(changeableDefaults.get(name) ?? factsOf(name))
+      return isHiddenResource(type, resource) ? null : byFacts(changeableDefaults.get(name) ?? factsOf(name))
     case RESOURCE_GROUP:
       if (name === 'share.auto.offset.reset' && offsetResetOf(value.trim()) === null) return 'value'
       return isSetterConfig(name) ? null : byFacts(GROUP_CONFIGS.get(name as GroupConfigName))

@@ -9,8 +9,9 @@ import { validateStoredSecurity } from '../../base/config/security/stored-stores
 import type { Settings } from '../../base/config/settings.ts'
 import type { AnyMetadataRecord } from '../../base/wire/metadata-record.ts'
 import { isTrue, TIERED } from '../../features/tier/config/topic-tiering.ts'
-import { HIDDEN_BROKER, RESOURCE_BROKER, RESOURCE_TOPIC } from './configs.ts'
+import { RESOURCE_BROKER, RESOURCE_TOPIC } from './configs.ts'
 import type { MetadataImage } from './image.ts'
+import { isHiddenResource } from './typed-state.ts'
 
 export type JudgedSettings = Pick<
   Settings,
@@ -23,7 +24,10 @@ export type JudgedSettings = Pick<
  */
 export function mayProtect(record: AnyMetadataRecord): boolean {
   if (record.type === 'ConfigRecord')
-    return (record.resourceType === RESOURCE_BROKER && record.resourceName !== HIDDEN_BROKER) || record.name === TIERED
+    return (
+      (record.resourceType === RESOURCE_BROKER && !isHiddenResource(RESOURCE_BROKER, record.resourceName)) ||
+      record.name === TIERED
+    )
   return record.type.endsWith('AccessControlEntryRecord') || record.type === 'EndTransactionRecord'
 }
 

@@ -4,10 +4,10 @@ import { describe, expect, test } from 'vitest'
 import { BALANCE_PAUSED } from '../../../src/base/config/balance-definitions.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { avoidanceOf } from '../../../src/cluster/metadata/balance-state.ts'
-import { hiddenRecord, RESOURCE_BROKER } from '../../../src/cluster/metadata/configs.ts'
-import { moveNoteOf, noteNameOf } from '../../../src/cluster/metadata/move-notes.ts'
+import { RESOURCE_BROKER } from '../../../src/cluster/metadata/configs.ts'
+import { moveNoteOf } from '../../../src/cluster/metadata/move-notes.ts'
 import { ClusterModel, GB, MINUTE, type ModelPartition } from '../../simulation/balance/model.ts'
-import { uuid } from '../metadata/records.ts'
+import { hiddenRecord, uuid } from '../metadata/records.ts'
 
 const UNCLEAN = { 'unclean.leader.election.enable': true }
 /** At the default rate this takes ten minutes to copy. */
@@ -144,7 +144,9 @@ describe('a move', () => {
   test('that an earlier release has noted is still known', () => {
     const { model, partition } = moving([1, 2, 3])
     const { topicId, state } = partition
-    model.play.commit([hiddenRecord(noteNameOf(topicId, 0), '1,2,4 counts broker 4 has fewer replicas than broker 3')])
+    model.play.commit([
+      hiddenRecord(`millrace.balance.move.${topicId}.0`, '1,2,4 counts broker 4 has fewer replicas than broker 3'),
+    ])
     expect(moveNoteOf(model.play.committed, topicId, 0, state)).toEqual({
       replicas: [1, 2, 4],
       goal: 'counts',

@@ -1,11 +1,11 @@
 // The copies from which millrace's own configs come back after a snapshot of Apache Kafka's.
 import { expect, test } from 'vitest'
 import type { AnyMetadataRecord } from '../../../src/base/wire/metadata-record.ts'
-import { hiddenConfigs } from '../../../src/cluster/metadata/balance-state.ts'
 import { droppedConfigsOf } from '../../../src/cluster/metadata/config-copies.ts'
 import { RESOURCE_TOPIC } from '../../../src/cluster/metadata/configs.ts'
 import { imageRecords } from '../../../src/cluster/metadata/image-records.ts'
 import { ClusterPlay } from '../controller/cluster-play.ts'
+import { hiddenConfigs } from './records.ts'
 
 const DURABILITY = 'millrace.durability'
 

@@ -1,11 +1,15 @@
 // Short forms of metadata records for histories.
 import { ZERO_UUID } from '../../../src/base/model/uuid.ts'
 import type {
+  ConfigRecord,
   MetadataRecord,
   PartitionChangeRecord,
   PartitionRecord,
   RegisterBrokerRecord,
 } from '../../../src/base/wire/generated/metadata-records.ts'
+import { HIDDEN_BROKER } from '../../../src/base/wire/metadata-record.ts'
+import { RESOURCE_BROKER } from '../../../src/cluster/metadata/configs.ts'
+import type { MetadataImage } from '../../../src/cluster/metadata/image.ts'
 
 /** A distinct, valid id for a number. */
 export function uuid(number: number): string {
@@ -89,3 +93,11 @@ export const configRecord = (topic: string, name: string, value: string | null):
   name,
   value,
 })
+
+export function hiddenConfigs({ configs }: Pick<MetadataImage, 'configs'>): ReadonlyMap<string, string> {
+  return configs.of(RESOURCE_BROKER, HIDDEN_BROKER) ?? new Map()
+}
+
+export function hiddenRecord(name: string, value: string | null): ConfigRecord {
+  return { type: 'ConfigRecord', resourceType: RESOURCE_BROKER, resourceName: HIDDEN_BROKER, name, value }
+}

@@ -1,12 +1,11 @@
 // What the controller decides about a topic that grows with its keys in order.
 import { expect, test } from 'vitest'
 import { GENERATION, registeredFeatures } from '../../../src/cluster/controller/features.ts'
-import { hiddenConfigs } from '../../../src/cluster/metadata/balance-state.ts'
 import { growthOf, releasedUpTo } from '../../../src/features/growth/metadata/growths.ts'
 import { SEALED, SPENT, UNSEALED } from '../../../src/features/growth/model/growth.ts'
 import type { MoveEvent } from '../../../src/features/growth/model/key-moves.ts'
 import { ClusterPlay } from '../../cluster/controller/cluster-play.ts'
-import { configRecord, uuid } from '../../cluster/metadata/records.ts'
+import { configRecord, hiddenConfigs, uuid } from '../../cluster/metadata/records.ts'
 
 const TOPIC_ID = uuid(1)
 const rangesOf = (features: typeof registeredFeatures) =>

@@ -5,12 +5,8 @@ import { realEnv } from '../../../src/base/lib/real-env.ts'
 import { ALL_OPERATIONS, Operation, Permission, ResourceType } from '../../../src/base/model/acl.ts'
 import { crc32c } from '../../../src/base/native/stand-in/crc32c.ts'
 import { alterConfigsApi } from '../../../src/base/wire/generated/33-alter-configs.ts'
-import {
-  HIDDEN_BROKER,
-  RESOURCE_BROKER,
-  RESOURCE_GROUP,
-  RESOURCE_TOPIC,
-} from '../../../src/cluster/metadata/configs.ts'
+import { HIDDEN_BROKER } from '../../../src/base/wire/metadata-record.ts'
+import { RESOURCE_BROKER, RESOURCE_GROUP, RESOURCE_TOPIC } from '../../../src/cluster/metadata/configs.ts'
 import { writeBootstrapCheckpoint } from '../../../src/cluster/raft/store/bootstrap-checkpoint.ts'
 import { millrace } from '../../apps/cli/millrace.ts'
 import { uuid } from '../../cluster/metadata/records.ts'

@@ -1,7 +1,7 @@
 // One history of the balancer: a skewed cluster meets faults and operators, comes to rest, and must then move nothing
 // for a day.
-import { avoidanceOf, hiddenConfigs } from '../../../src/cluster/metadata/balance-state.ts'
-import { MOVE_PREFIX } from '../../../src/cluster/metadata/move-notes.ts'
+import { avoidanceOf } from '../../../src/cluster/metadata/balance-state.ts'
+import { MOVE_NOTE } from '../../../src/cluster/metadata/move-notes.ts'
 import { Random } from '../../kit/random.ts'
 import { ClusterModel, GB, MINUTE, type ModelPartition } from './model.ts'
 
@@ -127,10 +127,7 @@ export class World {
     const isFull = model.diskShares().some((share, i) => share > 0.8 && model.brokers.get(i + 1)!.isUp)
     const isUnfinished =
       isFull || model.partitions.some(({ state }) => state.replicas.some(isGone) || state.addingReplicas.length > 0)
-    if (
-      model.report.obstacles.length === 0 &&
-      (isUnfinished || [...hiddenConfigs(image).keys()].some((name) => name.startsWith(MOVE_PREFIX)))
-    )
+    if (model.report.obstacles.length === 0 && (isUnfinished || MOVE_NOTE.keys(image).length > 0))
       throw new Error('work is left, and no obstacle is named')
     for (let hour = 0; hour < 24; hour++) {
       model.tide = hour < 8 ? 0.001 : 1

@@ -11,7 +11,6 @@ import { balanceLeaders, electUncleanLeaders } from '../../../src/cluster/contro
 import { MetadataImage } from '../../../src/cluster/metadata/image.ts'
 import { noQuotas } from '../../../src/cluster/quota/quotas.ts'
 import { allowAll } from '../../../src/cluster/security/authorizer.ts'
-import { ADDED_PREFIX } from '../../../src/features/growth/metadata/growths.ts'
 import type { ControlContext, ShardContext } from '../../../src/server/api/define-api.ts'
 import { controllerApis } from '../../../src/server/api/table.ts'
 import { encoded, type KafkaController, readerOf, recordText } from './kafka-controller.ts'
@@ -256,7 +255,8 @@ export class ControllerPair {
     const textsOf = (records: Records) => records.map((record) => this.#textOf(record)).sort()
     const expected = textsOf(theirs.filter((record) => !isRepeated(record) && !isDefault(record)))
     // Only millrace notes when partitions were added.
-    const isNote = (record: AnyMetadataRecord) => record.type === 'ConfigRecord' && record.name.startsWith(ADDED_PREFIX)
+    const isNote = (record: AnyMetadataRecord) =>
+      record.type === 'ConfigRecord' && record.name.startsWith('millrace.added.')
     const found = textsOf(ours.filter((record) => !isNote(record)))
     if (expected.join('\n') === found.join('\n')) return
     const only = (from: string[], others: string[]) =>

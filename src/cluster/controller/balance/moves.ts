@@ -7,9 +7,8 @@
 import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
 import { isPaused, storedPause } from '../../metadata/balance-pause.ts'
 import { avoidanceOf, SLOW_BROKER } from '../../metadata/balance-state.ts'
-import { hiddenRecord } from '../../metadata/configs.ts'
 import { holdsLease } from '../../metadata/leader-leases.ts'
-import { noteRecord } from '../../metadata/move-notes.ts'
+import { MOVE_NOTE } from '../../metadata/move-notes.ts'
 import type { PartitionImage } from '../../metadata/topics.ts'
 import type { CommandOf, PlannedMove, ResultOf } from '../commands.ts'
 import { DirectoryChoice } from '../directory-choice.ts'
@@ -28,7 +27,7 @@ export function applyMoves(
   const result: boolean[] = []
   Object.assign(state.hints, hints)
   function* changes(): Changes {
-    yield endedNotes.map((name) => hiddenRecord(name, null))
+    yield endedNotes.map((key) => MOVE_NOTE.record(key, null))
     for (const move of moves) {
       const records = recordsOf(state, move, directories)
       result.push(records.length > 0)
@@ -60,7 +59,10 @@ function recordsOf(state: ControllerState, move: PlannedMove, directories: Direc
   const movesLeader = record !== null && record.leader >= 0 && record.leader !== before.leader
   if (movesLeader && holdsLease(image, before.leader)) return []
 
-  return [...(record === null ? [] : [record]), ...(note === null ? [] : [noteRecord(topicId, partition, note)])]
+  return [
+    ...(record === null ? [] : [record]),
+    ...(note === null ? [] : [MOVE_NOTE.record({ topicId, partition }, note)]),
+  ]
 }
 
 function changeFor(move: PlannedMove, before: PartitionImage, added: number | undefined): RequestedChange {
@@ -83,7 +85,7 @@ function changeFor(move: PlannedMove, before: PartitionImage, added: number | un
 export function markSlow(state: ControllerState, { brokerId }: CommandOf<'mark-slow'>): Outcome<null> {
   const broker = state.image.brokers.get(brokerId)
   function* changes(): Changes {
-    yield [hiddenRecord(SLOW_BROKER, broker === undefined ? null : `${brokerId}:${broker.epoch}`)]
+    yield [SLOW_BROKER.record({}, broker === undefined ? null : [brokerId, broker.epoch])]
     if (broker === undefined) return
     if (holdsLease(state.image, brokerId)) state.hints.recalled = [...state.hints.recalled, brokerId]
     yield PAUSE

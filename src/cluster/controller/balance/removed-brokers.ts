@@ -4,9 +4,9 @@
 import { BROKER_STATE, brokerStates } from '../../../base/config/balance-definitions.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
-import { avoidanceOf, hiddenConfigs, REMOVED_PREFIX } from '../../metadata/balance-state.ts'
+import { avoidanceOf, REMOVED_BROKER } from '../../metadata/balance-state.ts'
 import type { BrokerImage } from '../../metadata/brokers.ts'
-import { hiddenRecord, RESOURCE_BROKER } from '../../metadata/configs.ts'
+import { RESOURCE_BROKER } from '../../metadata/configs.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { configRecords } from '../configs/config-changes.ts'
 
@@ -16,17 +16,16 @@ export function forgetState(image: MetadataImage, { id, logDirs }: BrokerImage):
   const kept = new Map([...stored].filter(([name]) => !brokerStates.has(name)))
   const records: MetadataRecord[] = [...configRecords(RESOURCE_BROKER, `${id}`, stored, kept)]
 
-  if (avoidanceOf(image, id) === 'leaving') records.push(hiddenRecord(`${REMOVED_PREFIX}${id}`, logDirs.join()))
+  if (avoidanceOf(image, id) === 'leaving') records.push(REMOVED_BROKER.record({ brokerId: id }, logDirs))
   return records
 }
 
 /** Returns the records that go with a broker's registration. */
 export function restoreState(image: MetadataImage, brokerId: number, logDirs: readonly Uuid[]): MetadataRecord[] {
-  const name = `${REMOVED_PREFIX}${brokerId}`
-  const removedDirs = hiddenConfigs(image).get(name)?.split(',')
-  if (removedDirs === undefined) return []
+  const removedDirs = REMOVED_BROKER.get(image, { brokerId })
+  if (removedDirs === null) return []
 
-  const records = [hiddenRecord(name, null)]
+  const records = [REMOVED_BROKER.record({ brokerId }, null)]
   if (logDirs.some((directory) => removedDirs.includes(directory))) {
     const resourceName = `${brokerId}`
     records.push({

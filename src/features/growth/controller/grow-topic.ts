@@ -7,7 +7,7 @@ import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { ApiError, CommandOf, ResultOf } from '../../../cluster/controller/commands.ts'
 import { addedPartitions } from '../../../cluster/controller/create-partitions.ts'
 import type { ControllerState, Outcome } from '../../../cluster/controller/state.ts'
-import { hidingRecord } from '../../../cluster/metadata/hidden-partitions.ts'
+import { HIDING } from '../../../cluster/metadata/hidden-partitions.ts'
 import type { TopicImage } from '../../../cluster/metadata/topics.ts'
 import { mirrorStateOf } from '../../mirror/metadata/mirrors.ts'
 import { isReadOnly, readOnlyMessage } from '../../mirror/model/mirror.ts'
@@ -52,7 +52,7 @@ export function growTopic(state: ControllerState, command: Command): Outcome<Res
   const growth = growthRecords(image, topicId, { hash, steps: [...(before?.steps ?? []), step] })
   const addition = { from, to, atMs: wallMs, ...(awaitsReconnects && { awaitsReconnects }) }
   const records = movesKeys
-    ? [hidingRecord(topicId, { shownCount: from, awaitsReconnects }), ...growth, ...added]
+    ? [HIDING.record({ topicId }, { shownCount: from, awaitsReconnects }), ...growth, ...added]
     : [...growth, additionRecord(image, topicId, addition), ...added]
   return { records: validateOnly ? [] : records, result: { error: null } }
 }

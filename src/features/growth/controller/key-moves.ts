@@ -9,7 +9,7 @@ import type { MetadataRecord } from '../../../base/wire/generated/metadata-recor
 import type { CommandOf, ResultOf } from '../../../cluster/controller/commands.ts'
 import { inSyncMinOf } from '../../../cluster/controller/partition-updates.ts'
 import type { ControllerState, Outcome } from '../../../cluster/controller/state.ts'
-import { hidingOf, hidingRecord } from '../../../cluster/metadata/hidden-partitions.ts'
+import { HIDING } from '../../../cluster/metadata/hidden-partitions.ts'
 import type { PartitionImage } from '../../../cluster/metadata/topics.ts'
 import { additionRecord, growthRecords, storedGrowthOf } from '../metadata/growths.ts'
 import { type GrowthStep, type KeyMove, lastStepOf, SPENT } from '../model/growth.ts'
@@ -39,7 +39,7 @@ function recordsOf(
   const { partitions } = topic
   const growth = { ...stored, steps: stored.steps.map((step) => stepAfter(step, reports, partitions)) }
   const records = growthRecords(image, topicId, growth)
-  const hiding = hidingOf(image.configs, topicId)
+  const hiding = HIDING.get(image, { topicId })
   const { from, to, moves = [] } = lastStepOf(growth)
   if (hiding === null || moves.some(({ phase }) => phase === 'copying')) return records
 
@@ -48,8 +48,13 @@ function recordsOf(
   if (partitions.slice(from).some(({ leader, isr }) => leader < 0 || isr.length < inSyncMin)) return []
 
   // Every child has caught up, so the growth goes on like that of any other topic.
-  const addition = { from, to, atMs: wallMs, ...(hiding.awaitsReconnects && { awaitsReconnects: true as const }) }
-  return [...records, additionRecord(image, topicId, addition), hidingRecord(topicId, null)]
+  const addition = {
+    from,
+    to,
+    atMs: wallMs,
+    ...(hiding.awaitsReconnects === true && { awaitsReconnects: true as const }),
+  }
+  return [...records, additionRecord(image, topicId, addition), HIDING.record({ topicId }, null)]
 }
 
 function stepAfter(

@@ -75,12 +75,10 @@ export function alterMirrors(
 }
 
 /** Returns the records that go with a topic's deletion. A promoted topic leaves its name, so that it stays deleted. */
-export function mirrorDeletionRecords(image: MetadataImage, { name, topicId }: TopicImage): MetadataRecord[] {
+export function mirrorDeletionRecords(image: MetadataImage, { name }: TopicImage): MetadataRecord[] {
   const state = mirrorStateOf(image, name)
-  const records = mirrorStateRecords(image, topicId, null)
-  if (state !== null && OWNED.includes(state.phase) && linkOf(image, state.source) !== null)
-    records.push(deletedTopicRecord({ source: state.source, name }))
-  return records
+  const isKept = state !== null && OWNED.includes(state.phase) && linkOf(image, state.source) !== null
+  return isKept ? [deletedTopicRecord({ source: state.source, name })] : []
 }
 
 /** Promoted topics keep their states, which say where this cluster's own producers begin. */

@@ -1,52 +1,69 @@
 // Reads and writes the state of mirrors in the metadata. Pure.
 //
-// Each link and each topic is JSON in configs of the hidden broker, so every release and Apache Kafka can replay it.
-// The JSON is cut into pieces, whose names end in .0, .1 and so on.
+// Each link and each topic is JSON, which may be longer than a config's value. So it is cut into numbered pieces.
 
 import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
-import { hiddenConfigs } from '../../../cluster/metadata/balance-state.ts'
-import { hiddenRecord } from '../../../cluster/metadata/configs.ts'
 import type { ImageView } from '../../../cluster/metadata/image.ts'
 import type { TopicView } from '../../../cluster/metadata/topics.ts'
+import { INTEGER, TEXT, TypedState, WORD } from '../../../cluster/metadata/typed-state.ts'
 import type { DeletedTopic, MirrorLink, MirrorState, MirrorTopic } from '../model/mirror.ts'
 
-export const LINK_PREFIX = 'millrace.mirror.link.'
-export const TOPIC_PREFIX = 'millrace.mirror.topic.'
-/** The source's name and the topic's follow, with a dot between them. A source's name has no dot. */
-export const DELETED_PREFIX = 'millrace.mirror.deleted.'
+const LINK = new TypedState({
+  name: 'millrace.mirror.link.<name>.<piece>',
+  key: { name: WORD, piece: INTEGER },
+  value: TEXT,
+})
+const TOPIC = new TypedState({
+  name: 'millrace.mirror.topic.<topicId>.<piece>',
+  key: { topicId: WORD, piece: INTEGER },
+  value: TEXT,
+  goesWithTopic: true,
+})
+/** The value is always `true`. */
+const DELETED = new TypedState({
+  name: 'millrace.mirror.deleted.<source>.<name>',
+  key: { source: WORD, name: TEXT },
+  value: TEXT,
+})
+
+export const MIRROR_STATES = [LINK, TOPIC, DELETED]
+
 /** A value holds 32,767 bytes, and a character takes up to four. */
 const PIECE = /.{1,8000}/gsu
 
 export function isMirrorConfig(name: string): boolean {
-  return name.startsWith(LINK_PREFIX) || name.startsWith(TOPIC_PREFIX)
+  return (LINK.keyOf(name) ?? TOPIC.keyOf(name)) !== undefined
 }
 
 /** Promoted topics count too. */
 export function hasMirrorState(image: ImageView): boolean {
-  return [...hiddenConfigs(image).keys()].some(isMirrorConfig)
+  return LINK.keys(image).length + TOPIC.keys(image).length > 0
 }
 
 /** Returns the topic whose state the hidden config is a piece of, if that exists. */
 export function mirroredTopicOf({ topics }: ImageView, name: string): TopicView | undefined {
-  return name.startsWith(TOPIC_PREFIX) ? topics.byId(name.slice(TOPIC_PREFIX.length, name.lastIndexOf('.'))) : undefined
+  const key = TOPIC.keyOf(name)
+  return key && topics.byId(key.topicId)
 }
 
 export function linkOf(image: ImageView, name: string): MirrorLink | null {
-  return parsed(image, LINK_PREFIX + name)
+  return parsed(image, LINK, { name })
 }
 
 export function mirrorStateOf(image: ImageView, topic: string): MirrorState | null {
-  return parsed(image, TOPIC_PREFIX + image.topics.byName(topic)?.topicId)
+  const topicId = image.topics.byName(topic)?.topicId
+  return topicId === undefined ? null : parsed(image, TOPIC, { topicId })
 }
 
 export function allMirrors(image: ImageView): { links: MirrorLink[]; topics: MirrorTopic[] } {
-  const firsts = [...hiddenConfigs(image).keys()].filter((name) => name.endsWith('.0'))
+  const isFirst = ({ piece }: Piece) => piece === 0
   return {
-    links: firsts
-      .filter((name) => name.startsWith(LINK_PREFIX))
-      .map((name) => parsed(image, name.slice(0, -'.0'.length))!),
-    topics: firsts
-      .flatMap((name) => mirroredTopicOf(image, name) ?? [])
+    links: LINK.keys(image)
+      .filter(isFirst)
+      .map(({ name }) => linkOf(image, name)!),
+    topics: TOPIC.keys(image)
+      .filter(isFirst)
+      .flatMap(({ topicId }) => image.topics.byId(topicId) ?? [])
       .map((topic) => ({
         name: topic.name,
         topicId: topic.topicId,
@@ -57,57 +74,56 @@ export function allMirrors(image: ImageView): { links: MirrorLink[]; topics: Mir
 }
 
 export function linkRecords(image: ImageView, link: MirrorLink): MetadataRecord[] {
-  return recordsOf(image, LINK_PREFIX + link.name, link)
+  return recordsOf(image, LINK, { name: link.name }, link)
 }
 
 /** Returns the records that remove a link, and the names of its deleted topics. */
 export function linkRemovalRecords(image: ImageView, name: string): MetadataRecord[] {
   const deleted = deletedTopics(image).filter(({ source }) => source === name)
-  return [...recordsOf(image, LINK_PREFIX + name, null), ...deleted.flatMap((topic) => forgettingRecords(image, topic))]
+  return [...recordsOf(image, LINK, { name }, null), ...deleted.flatMap((topic) => forgettingRecords(image, topic))]
 }
 
 export function deletedTopics(image: ImageView): DeletedTopic[] {
-  const keys = [...hiddenConfigs(image).keys()].filter((key) => key.startsWith(DELETED_PREFIX))
-  return keys.map((key) => {
-    const dotAt = key.indexOf('.', DELETED_PREFIX.length)
-    return { source: key.slice(DELETED_PREFIX.length, dotAt), name: key.slice(dotAt + 1) }
-  })
+  return DELETED.keys(image)
 }
 
 export function isDeletedTopic(image: ImageView, topic: DeletedTopic): boolean {
-  return hiddenConfigs(image).has(deletedKey(topic))
+  return DELETED.has(image, topic)
 }
 
 export function deletedTopicRecord(topic: DeletedTopic): MetadataRecord {
-  return hiddenRecord(deletedKey(topic), 'true')
+  return DELETED.record(topic, 'true')
 }
 
 export function forgettingRecords(image: ImageView, topic: DeletedTopic): MetadataRecord[] {
-  return isDeletedTopic(image, topic) ? [hiddenRecord(deletedKey(topic), null)] : []
+  return DELETED.changes(image, topic, null)
 }
 
-function deletedKey({ source, name }: DeletedTopic): string {
-  return `${DELETED_PREFIX}${source}.${name}`
+export function mirrorStateRecords(image: ImageView, topicId: string, state: MirrorState): MetadataRecord[] {
+  return recordsOf(image, TOPIC, { topicId }, state)
 }
 
-/** Null removes the state. */
-export function mirrorStateRecords(image: ImageView, topicId: string, state: MirrorState | null): MetadataRecord[] {
-  return recordsOf(image, TOPIC_PREFIX + topicId, state)
+interface Piece {
+  readonly piece: number
 }
 
-function piecesOf(image: ImageView, name: string): string[] {
-  const configs = hiddenConfigs(image)
-  const pieces = [] as string[]
-  while (configs.has(`${name}.${pieces.length}`)) pieces.push(configs.get(`${name}.${pieces.length}`)!)
-  return pieces
+type InPieces<Key> = Pick<TypedState<NoInfer<Key> & Piece, string>, 'get' | 'record'>
+
+function piecesOf<Key>(image: ImageView, state: InPieces<Key>, key: Key): string[] {
+  const pieces: string[] = []
+  for (;;) {
+    const text = state.get(image, { ...key, piece: pieces.length })
+    if (text === null) return pieces
+    pieces.push(text)
+  }
 }
 
-function parsed<Value>(image: ImageView, name: string): Value | null {
-  return JSON.parse(piecesOf(image, name).join('') || 'null')
+function parsed<Key, Value>(image: ImageView, state: InPieces<Key>, key: Key): Value | null {
+  return JSON.parse(piecesOf(image, state, key).join('') || 'null')
 }
 
-function recordsOf(image: ImageView, name: string, value: object | null): MetadataRecord[] {
+function recordsOf<Key>(image: ImageView, state: InPieces<Key>, key: Key, value: object | null): MetadataRecord[] {
   const pieces = value === null ? [] : JSON.stringify(value).match(PIECE)!
-  const length = Math.max(pieces.length, piecesOf(image, name).length)
-  return Array.from({ length }, (_, i) => hiddenRecord(`${name}.${i}`, pieces[i] ?? null))
+  const length = Math.max(pieces.length, piecesOf(image, state, key).length)
+  return Array.from({ length }, (_, piece) => state.record({ ...key, piece }, pieces[piece] ?? null))
 }

@@ -25,7 +25,6 @@ import {
   avoidanceOf,
   type BalanceSettings,
   balanceSettings,
-  hiddenConfigs,
   SLOW_BROKER,
 } from '../../../cluster/metadata/balance-state.ts'
 import { holdsLease } from '../../../cluster/metadata/leader-leases.ts'
@@ -217,7 +216,7 @@ export class BalanceDriver {
     }
 
     // The mark ends with the broker's backoff, or as soon as the balancer may no longer act unasked.
-    if (!hiddenConfigs(plane.image).has(SLOW_BROKER)) return
+    if (!SLOW_BROKER.has(plane.image, {})) return
     if (planner.restraint(settings) !== null || planner.slow.hasEnded(clock.nowMs())) {
       void this.#changeSlowMark(term, NO_BROKER)
     }
