@@ -18,23 +18,21 @@ import { produceApi } from '../../src/base/wire/generated/00-produce.ts'
 import { Writer } from '../../src/base/wire/writer.ts'
 import type { ImageCopy, MetadataBatch } from '../../src/cluster/metadata/image.ts'
 import type { IsrChange } from '../../src/cluster/replication/isr-tracker.ts'
-import type { CutReport } from '../../src/features/growth/model/growth.ts'
-import type { MoveReport } from '../../src/features/growth/model/key-moves.ts'
-import { childBatches } from '../../src/features/growth/shard/moves/child-batches.ts'
 import type { ProduceCall } from '../../src/server/api/00-produce.ts'
 import { openGate } from '../../src/server/api/gate.ts'
 import type { DeletionResult, OffsetResult } from '../../src/server/api/owner-calls.ts'
 import { movePartition } from '../../src/server/broker/threads/partition-mover.ts'
+import { clientsOf } from '../../src/server/net/clients.ts'
 import { ShardRequests } from '../../src/server/net/cold-requests.ts'
 import { connectionLimits } from '../../src/server/net/connection-limits.ts'
 import { FrameLoop } from '../../src/server/net/frame-loop.ts'
-import { hangUpsOf } from '../../src/server/net/hang-ups.ts'
 import { Requests } from '../../src/server/net/requests.ts'
 import type { Background } from '../../src/server/shard/background.ts'
 import { recompressAll } from '../../src/server/shard/produce/recompress.ts'
 import { Shard } from '../../src/server/shard/shard.ts'
 import { createSharedMemory, type SharedMemory } from '../../src/server/shard/shared-memory.ts'
 import { cleanLog } from '../../src/storage/cleaner/clean-log.ts'
+import { withKeysOf } from '../../src/storage/cleaner/keep-keys.ts'
 import { KeyHash } from '../../src/storage/cleaner/key-hash.ts'
 import { removeOldJournals } from '../../src/storage/journal/files.ts'
 import { removeNeededRun, storeNeededRun } from '../../src/storage/journal/needed-run.ts'
@@ -63,7 +61,7 @@ const RETENTION_NEVER = ['log.initial.task.delay.ms=9000000000000']
 const background: Background = {
   recompress: async (job) => recompressAll(job, standIn.crc32c),
   findRecord: async (search) => findRecord(search),
-  childBatches: async (job) => childBatches(job, standIn.crc32c),
+  keepKeys: async (job) => withKeysOf(job, standIn.crc32c),
 }
 
 /** Caches of discarded nodes' memory and of settings, which take longer to create than a node takes to start. */
@@ -80,8 +78,8 @@ export interface Place {
   alterIsr(changes: readonly IsrChange[], shard: Shard): void
   markDamaged(marks: readonly DamageMark[]): void
   confirmMetadata(): Promise<boolean>
-  reportCuts(reports: readonly CutReport[]): Promise<void>
-  reportMoves(reports: readonly MoveReport[]): Promise<void>
+  /** Returns the methods that a feature's service would serve. */
+  controlOf(feature: string): object | undefined
 }
 
 /** The log directories of a node that has several, and what a start has found in them. */
@@ -164,6 +162,7 @@ export class SmallNode {
   #batchesAhead = 0
   #truncations = 0
   #moves = 0
+  readonly #requests = new Map<FrameLoop, Requests>()
   readonly #shared: SharedMemory
   /** The shards' frame loops, if the node has a `Place`. */
   readonly #loops: { readonly loop: FrameLoop; readonly reactor: SimulatedReactor }[] = []
@@ -208,11 +207,14 @@ export class SmallNode {
         shardIndex,
         nodeId: place?.nodeId ?? 1,
         hasFollowers: this.hasFollowers,
-        ...(loop !== null && { links: loop.links, hangUpsOf: (topicBit) => hangUpsOf(loop.connections, topicBit) }),
+        ...(loop !== null && {
+          links: loop.links,
+          clients: clientsOf(loop.connections, () => this.#requests.get(loop)!),
+        }),
         ...(place !== null && { directories: directoriesOf(place, shared.shards) }),
         ...(disks !== null && { directories: directoriesAmong(disks, number, shared.shards) }),
         ...(place !== null && { confirmMetadata: place.confirmMetadata }),
-        ...(place !== null && { reportCuts: place.reportCuts, reportMoves: place.reportMoves }),
+        ...(place !== null && { controlOf: place.controlOf }),
         alterIsr: (changes) => {
           if (place === null) this.isrChanges.push(...changes)
           else place.alterIsr(changes, shard)
@@ -318,7 +320,8 @@ export class SmallNode {
       return new Promise<never>(() => undefined)
     }
     const cold = new ShardRequests(shard, data, openGate, { handleRequest: fail, createTopics: fail })
-    loop.attach(shard, new Requests({ shard, cold, gate: openGate, log: clientLog }))
+    this.#requests.set(loop, new Requests({ shard, cold, gate: openGate, log: clientLog }))
+    loop.attach(shard, this.#requests.get(loop)!)
   }
 
   /** Accepts a connection, on the shards in turn. */

@@ -2,6 +2,7 @@
 // bytes are copied out, and the holds are released at once.
 //
 // Owner: the calling thread.
+
 import { read as readDescriptor } from 'node:fs'
 import { promisify } from 'node:util'
 import type { Crc32c } from '../../base/lib/crc32c.ts'
@@ -15,8 +16,9 @@ import { type EngineError, LogReadError, readError } from '../../client/log/erro
 import { batchesOf } from '../../client/log/log-batch.ts'
 import type { AppendTarget } from '../../client/producer/batch.ts'
 import { plausiblePartOf } from '../../client/suspect-batches.ts'
+import type { OffsetResult } from '../../server/api/owner-calls.ts'
 import { FetchMessage, FetchResponseMessage } from '../../server/shard/cross-shard/messages/fetch.ts'
-import { OwnerCallMessage, OwnerResultMessage } from '../../server/shard/cross-shard/messages/owner-call.ts'
+import { OFFSET_FOR, OwnerCallMessage, OwnerResultMessage } from '../../server/shard/cross-shard/messages/owner-call.ts'
 import { HIGH_WATERMARK } from '../../storage/log/read/commit-limit.ts'
 import type { PartitionRoute } from '../../storage/shard-storage/routes.ts'
 import type { PartitionReads } from '../node-api/partition-reads.ts'
@@ -186,12 +188,13 @@ export class Reads {
   }
 
   async #offsetFor({ route, name }: ReadTarget, timestamp: number): Promise<number> {
-    const request = new OwnerCallMessage<'offsetFor'>()
+    const request = new OwnerCallMessage()
     request.handle = route.handle
-    request.method = 'offsetFor'
+    request.method = OFFSET_FOR.method
+    request.example = OFFSET_FOR.argument
     request.argument = { timestamp, currentLeaderEpoch: NO_EPOCH, isolation: HIGH_WATERMARK, timeoutMs: 0 }
     const { result } = await this.#track(() =>
-      this.#caller.request(route.shard, request, new OwnerResultMessage<'offsetFor'>()),
+      this.#caller.request(route.shard, request, new OwnerResultMessage<OffsetResult>(OFFSET_FOR.result)),
     )
     if (result.error !== ErrorCode.None) throw readError(result.error, name, timestamp)
     return result.offset

@@ -2,19 +2,15 @@
 // default (`log.retention.ms` for `retention.ms`). millrace's own begin with `millrace.`. Pure data; the controller
 // validates by it, DescribeConfigs reports it, and a partition's log reads it through `topicSettings`.
 
-import type { Growth } from '../../features/growth/model/growth.ts'
-import type { MirrorState } from '../../features/mirror/model/mirror.ts'
 import {
-  AS_TOTAL,
   TIER_FIRST_EPOCH,
   TIER_FOLDER,
   TIER_PAUSED,
-  TIERED,
-  type TopicTiering,
   validateTiering,
 } from '../../features/tier/config/topic-tiering.ts'
 import { codecNamed } from '../model/codec.ts'
 import { NO_HASH_ID } from '../model/key-hashes.ts'
+import { NO_TIERING, type TopicTiering } from '../model/tiering.ts'
 import { BALANCE_EXCLUDE } from './balance-definitions.ts'
 import {
   atLeast,
@@ -471,8 +467,6 @@ export interface HoldLimits {
 
 /** The parsed configs that a partition's log needs. Times and sizes beyond 2^53 mean "never", and become Infinity. */
 export interface TopicSettings {
-  /** A grown topic takes a record whose key belongs in another partition. */
-  readonly acceptsStrays: boolean
   /** Compressed batches are decompressed and validated when they are appended. */
   readonly checksRecords: boolean
   readonly cleanupPolicy: { readonly compact: boolean; readonly delete: boolean }
@@ -487,26 +481,16 @@ export interface TopicSettings {
   readonly flushMessages: number
   /** Such a topic is also fsynced at most this long after a write. */
   readonly flushMs: number
-  /** It is no config: `LogManager` adds it. It is null for a topic that has not grown with its keys in order. */
-  readonly growth: Growth | null
   readonly indexIntervalBytes: number
-  /** `LogManager` sets this while a key may have records in two partitions, where a tombstone removes only one. */
-  readonly hasUnspentCuts: boolean
-  /** `LogManager` sets the hash by which the keys of a grown topic are checked. */
-  readonly keyHashId: number
   readonly maxCompactionLagMs: number
   readonly maxDecompressedMessageBytes: number
   readonly maxMessageBytes: number
-  /** `LogManager` sets this while keys move to new partitions. It includes a step whose partitions are hidden. */
-  readonly movingGrowth: Growth | null
   readonly messageTimestampAfterMaxMs: number
   readonly messageTimestampBeforeMaxMs: number
   readonly logAppendTime: boolean
   readonly minCleanableDirtyRatio: number
   readonly minCompactionLagMs: number
   readonly minInSyncReplicas: number
-  /** It is no config: `LogManager` adds it. It is null for a topic that was never a mirror. */
-  readonly mirror: MirrorState | null
   readonly retentionBytes: number
   readonly retentionHold: HoldLimits & { readonly groups: readonly string[] }
   readonly retentionMs: number
@@ -517,29 +501,49 @@ export interface TopicSettings {
   readonly segmentJitterMs: number
   /** In a compacted topic this is capped by max.compaction.lag.ms, since the active segment is not compacted. */
   readonly segmentMs: number
+
+  // No config sets the rest. Only a policy does: see storage/log/log-policy.ts.
+
+  /** The records, their producers and their transactions come from another cluster, and no client may write. */
+  readonly isCopy: boolean
+  /** Producers of another cluster may write, or retry what they have written there. */
+  readonly hasForeignProducers: boolean
+  /** By partition, the offset from which on the producer ids are this cluster's. */
+  readonly localProducerStarts: readonly number[]
+  /** No tombstone expires, because its key may have records in another partition too. */
+  readonly keepsTombstones: boolean
+  /** The keys of each batch are hashed with this when it is validated: see `OfferedBatch`. */
+  readonly keyHashId: number
   readonly tiering: TopicTiering
 }
 
-export function topicSettings(
-  own: ReadonlyMap<string, string> | undefined,
-  server: BrokerSettingLookup,
-): TopicSettings {
+/** Producer ids before this offset were another cluster's. It is -1 if there is no such offset. */
+export function localProducersFrom({ localProducerStarts }: TopicSettings, partition: number): number {
+  return partition < localProducerStarts.length ? localProducerStarts[partition]! : -1
+}
+
+/** Reads a topic's effective configs. A negative `limit` means none, and becomes Infinity. */
+export function topicValues(own: ReadonlyMap<string, string> | undefined, server: BrokerSettingLookup) {
   const text = (name: string): string => effectiveTopicConfig(topicConfigs.get(name)!, own, server).value
   const number = (name: string): number => {
     const value = Number(text(name))
     return value > Number.MAX_SAFE_INTEGER ? Number.POSITIVE_INFINITY : value
   }
   const limit = (name: string): number => (number(name) < 0 ? Number.POSITIVE_INFINITY : number(name))
-  const localLimit = (name: string): number => limit(number(`local.${name}`) === AS_TOTAL ? name : `local.${name}`)
-  const isTiered = text(TIERED) === 'true'
-  const isPaused = text(TIER_PAUSED) === 'true' && isTiered
+  return { text, number, limit }
+}
+
+export function topicSettings(
+  own: ReadonlyMap<string, string> | undefined,
+  server: BrokerSettingLookup,
+): TopicSettings {
+  const { text, number, limit } = topicValues(own, server)
   const policies = listOf(text('cleanup.policy'))
   const compact = policies.includes('compact')
   const compressionType = text('compression.type')
   const schemaParts = RECORD_PARTS.filter((part) => text(`confluent.${part}.schema.validation`) === 'true')
   const hasLevel = topicConfigs.has(`compression.${compressionType}.level`)
   return {
-    acceptsStrays: text('millrace.growth.strays') === 'accept',
     // Compaction needs a key in every record, so a compacted topic is always validated in full.
     checksRecords:
       compact || text('millrace.records.check') !== 'header' || number(DECOMPRESSED_LIMIT) < NO_DECOMPRESSED_LIMIT,
@@ -550,45 +554,33 @@ export function topicSettings(
     durable: text('millrace.durability') !== 'os',
     flushMessages: number('flush.messages'),
     flushMs: number('flush.ms'),
-    growth: null,
     indexIntervalBytes: number('index.interval.bytes'),
-    hasUnspentCuts: false,
-    keyHashId: NO_HASH_ID,
     maxCompactionLagMs: number('max.compaction.lag.ms'),
     maxDecompressedMessageBytes: number(DECOMPRESSED_LIMIT),
     maxMessageBytes: number('max.message.bytes'),
-    movingGrowth: null,
     messageTimestampAfterMaxMs: number('message.timestamp.after.max.ms'),
     messageTimestampBeforeMaxMs: number('message.timestamp.before.max.ms'),
     logAppendTime: text('message.timestamp.type') === 'LogAppendTime',
     minCleanableDirtyRatio: number('min.cleanable.dirty.ratio'),
     minCompactionLagMs: number('min.compaction.lag.ms'),
     minInSyncReplicas: number('min.insync.replicas'),
-    mirror: null,
-    retentionBytes: isPaused ? Number.POSITIVE_INFINITY : limit('retention.bytes'),
+    retentionBytes: limit('retention.bytes'),
     retentionHold: {
       groups: [...new Set(listOf(text('millrace.retention.hold.groups')))],
       bytes: number('millrace.retention.hold.bytes'),
       ms: number('millrace.retention.hold.ms'),
     },
-    retentionMs: isPaused ? Number.POSITIVE_INFINITY : limit('retention.ms'),
+    retentionMs: limit('retention.ms'),
     schemaParts: schemaParts.length === 0 ? null : schemaParts,
     segmentBytes: number('segment.bytes'),
     segmentIndexBytes: number('segment.index.bytes'),
     segmentJitterMs: number('segment.jitter.ms'),
     segmentMs: Math.min(number('segment.ms'), compact ? number('max.compaction.lag.ms') : Number.POSITIVE_INFINITY),
-    tiering: {
-      isOn: isTiered,
-      copies: text('remote.log.copy.disable') !== 'true' && isTiered,
-      isCleared: !isTiered && text('remote.log.delete.on.disable') === 'true',
-      isPaused,
-      mayTruncate: !isPaused && text('unclean.leader.election.enable') === 'true',
-      localRetentionBytes: localLimit('retention.bytes'),
-      localRetentionMs: localLimit('retention.ms'),
-      copyLagBytes: Math.min(limit('remote.copy.lag.bytes'), localLimit('retention.bytes')),
-      copyLagMs: Math.min(limit('remote.copy.lag.ms'), localLimit('retention.ms')),
-      folder: text(TIER_FOLDER),
-      firstEpoch: number(TIER_FIRST_EPOCH),
-    },
+    isCopy: false,
+    hasForeignProducers: false,
+    localProducerStarts: [],
+    keepsTombstones: false,
+    keyHashId: NO_HASH_ID,
+    tiering: NO_TIERING,
   }
 }

@@ -126,7 +126,8 @@ export class ThreadCalls<Remote, Local = object> {
   }
 }
 
-function proxy<Methods extends object>(send: (method: string, args: unknown[]) => unknown): Methods {
+/** Returns an object each of whose methods calls `send` with its name. */
+export function proxy<Methods extends object>(send: (method: string, args: unknown[]) => unknown): Methods {
   const methodOf =
     (name: string) =>
     (...args: unknown[]) =>

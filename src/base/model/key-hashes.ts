@@ -20,6 +20,10 @@ export function hashIdOf(hash: KeyHash): number {
   return KEY_HASHES.indexOf(hash) + 1
 }
 
+export function hashOfId(hashId: number): KeyHash {
+  return KEY_HASHES[hashId - 1]!
+}
+
 /** This stands for the hash of a key that a client sends to any partition. */
 export const UNPLACED = -1
 

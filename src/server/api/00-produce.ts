@@ -11,7 +11,6 @@
 import type { TopicSettings } from '../../base/config/topic-configs.ts'
 import { List } from '../../base/lib/list.ts'
 import { Operation, ResourceType } from '../../base/model/acl.ts'
-import type { Caller } from '../../base/model/caller.ts'
 import { PRODUCER_BIT, topicBitOf, UNACKNOWLEDGED_BIT } from '../../base/model/connection-bits.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { QuotaKey } from '../../base/model/quota.ts'
@@ -30,38 +29,22 @@ import type { BrokersImage } from '../../cluster/metadata/brokers.ts'
 import { type PartitionImage, partitionOf } from '../../cluster/metadata/topics.ts'
 import type { Quotas } from '../../cluster/quota/quotas.ts'
 import type { Authorizer } from '../../cluster/security/authorizer.ts'
-import { isLibrdkafka } from '../../features/growth/model/growth.ts'
-import { readOnlyMessage } from '../../features/mirror/model/mirror.ts'
 import type { PartitionRoute, Routes, TopicRoute } from '../../storage/shard-storage/routes.ts'
 import { Call } from './call.ts'
 import type { CallPool } from './call-pool.ts'
 import { setCurrentLeader } from './current-leader.ts'
 import type { Gate } from './gate.ts'
-import {
-  addRecordErrors,
-  errorOnWire,
-  GROWTH_ERRORS,
-  isRecordError,
-  MISPLACED_KEYS,
-  OLD_PARTITION_COUNT,
-  STILL_GROWING,
-} from './record-errors.ts'
+import { addRecordErrors, errorOnWire, isRecordError, isRefusal } from './record-errors.ts'
+import type { ProduceScreen, RequestPolicy } from './request-policy.ts'
 
 const TOPIC_IDS_FROM = 13
 const RECORD_ERRORS_FROM = 8
 const CURRENT_LEADER_FROM = 10
-/** This is the last version that kafkajs has: see features/growth/shard/whole-nudges.ts. */
-export const WHOLE_NUDGES_VERSION_MAX = 7
 /**
  * The limit for one response. A record takes 7 bytes of a request, and its error would take about 70 bytes of the
  * response.
  */
 const RECORD_ERRORS_MAX = 1024
-
-export interface RequestNudges {
-  /** Returns true if a request with the topic is to be refused, a promise that its response must wait for, or false. */
-  judge(topicId: string, connectionId: number, lastPartition: number, isTransactional: boolean): boolean | Promise<void>
-}
 
 export interface ProduceContext {
   readonly routes: Routes
@@ -74,10 +57,9 @@ export interface ProduceContext {
   readonly arena: { readonly bytes: Uint8Array; readonly view: DataView }
   /** Looks up a topic's configs. It is too slow to call for every batch. */
   settingsOf(topic: string): TopicSettings
-  /** It returns null until the cluster has a topic that has grown. */
-  wholeNudges(): RequestNudges | null
-  /** A grown topic has refused the caller's batch for good. */
-  onMisplaced(topic: string, partition: number, caller: Caller): void
+  readonly requestPolicies: readonly RequestPolicy[]
+  /** There is none until a feature needs one. */
+  readonly screens: readonly ProduceScreen[]
   /**
    * Appends the records at `[offset, offset + length)` of this shard's arena to the partition, on whichever shard owns
    * it. Then calls `call.onAppended(rowIndex, …)` once, possibly before this returns.
@@ -104,8 +86,8 @@ export class ProduceCall extends Call {
   #pending = 0
   #recordErrors = 0
   #notLedCount = 0
-  /** A topic of the request has grown, and the client is to refresh its metadata before it sends any of this. */
-  #isNudged = false
+  /** A screen has refused the whole request with this. */
+  #screenError: number = ErrorCode.None
   /** The arena block that holds the frame, and so the records. */
   block = 0
   /** The arena offset of the request body, which begins with the transactional id. */
@@ -147,7 +129,8 @@ export class ProduceCall extends Call {
     this.#pending = 1
     if (this.#quotas.isActive) this.#quotas.charge(this.caller!, QuotaKey.Produce, this.frameBytes)
     const isIdAllowed = this.#isTransactionalIdAllowed()
-    this.#isNudged = this.apiVersion <= WHOLE_NUDGES_VERSION_MAX && !this.isSilent && this.#nudgeWhole(context)
+    this.#screenError = ErrorCode.None
+    for (let i = 0; i < context.screens.length; i++) this.#screenError ||= context.screens[i]!(this)
     for (let i = 0; i < request.topicData.count; i++) this.#startTopic(context, request.topicData.at(i), isIdAllowed)
     this.#onPartitionDone()
   }
@@ -157,8 +140,7 @@ export class ProduceCall extends Call {
     row.errorCode = errorOnWire(error)
     if (isRecordError(error) && this.apiVersion >= RECORD_ERRORS_FROM)
       this.#addRecordErrors(rowIndex, error, appendTimeMs)
-    if (error < ErrorCode.UnknownServerError && GROWTH_ERRORS.has(error)) this.#explainGrowth(rowIndex, error)
-    if (error === ErrorCode.PolicyViolation) this.#nameMirror(rowIndex)
+    if (error !== ErrorCode.None) this.#explain(rowIndex, error)
     if (error === ErrorCode.NotLeaderOrFollower) this.#notLedCount++
     if (error === ErrorCode.NotLeaderOrFollower && this.apiVersion >= CURRENT_LEADER_FROM)
       this.#setCurrentLeader(rowIndex)
@@ -251,7 +233,7 @@ export class ProduceCall extends Call {
     if (topic.isInternal) return ErrorCode.InvalidTopicException
     if (!context.isCandidate(image)) return ErrorCode.NotLeaderOrFollower
     if (recordsLength <= 0) return ErrorCode.InvalidRecord
-    return this.#isNudged ? OLD_PARTITION_COUNT : ErrorCode.None
+    return this.#screenError
   }
 
   #addRecordErrors(rowIndex: number, error: number, validatedAtMs: number): void {
@@ -265,55 +247,25 @@ export class ProduceCall extends Call {
     this.#recordErrors += row.recordErrors.count
   }
 
-  #nudgeWhole(context: ProduceContext): boolean {
-    const nudges = context.wholeNudges()
-    if (nudges === null) return false
-
-    const { topicData, transactionalId } = this.request
-    let isNudged = false
-    for (let i = 0; i < topicData.count; i++) {
-      const { name, partitionData } = topicData.at(i)
-      const topic = context.routes.topicByName(name)
-      if (topic === undefined) continue
-      let lastPartition = 0
-      for (let j = 0; j < partitionData.count; j++) lastPartition = Math.max(lastPartition, partitionData.at(j).index)
-      const verdict = nudges.judge(topic.image.topicId, this.connectionId, lastPartition, transactionalId !== null)
-      if (typeof verdict === 'boolean') isNudged ||= verdict
-      else this.#respondAfter(verdict)
-    }
-    return isNudged
-  }
-
-  #respondAfter(wait: Promise<void>): void {
+  respondAfter(wait: Promise<void>): void {
     this.#pending++
     void wait.then(() => this.#onPartitionDone())
   }
 
-  /**
-   * After any other retriable error, franz-go stops the partition for up to five seconds, until it has new metadata. So
-   * a client that knows KIP-951 is told that the leader is still the same. franz-go then retries after its backoff, and
-   * refreshes meanwhile. librdkafka is not told with a nudge, because it would never ask for the new number of
-   * partitions. At a closed child it is, since its backoff would otherwise grow to a second.
-   */
-  #explainGrowth(rowIndex: number, error: number): void {
+  #explain(rowIndex: number, error: number): void {
+    if (error !== ErrorCode.PolicyViolation && !isRefusal(error)) return
+    const { name, route, data } = this.#requestedAt(rowIndex)
+    const clientSoftware = this.owner?.clientSoftware ?? ''
+    const batch = { topic: route?.image.name ?? name, partition: data.index, caller: this.caller!, clientSoftware }
     const row = this.#rows.at(rowIndex)
-    row.errorMessage = GROWTH_ERRORS.get(error)!.message
-    if (error === MISPLACED_KEYS) {
-      const { name, route, data } = this.#requestedAt(rowIndex)
-      this.#context.onMisplaced(route?.image.name ?? name, data.index, this.caller!)
-    } else if (
-      this.apiVersion >= CURRENT_LEADER_FROM &&
-      (error === STILL_GROWING || !isLibrdkafka(this.owner?.clientSoftware ?? ''))
-    ) {
+    for (const policy of this.#context.requestPolicies) {
+      const explanation = policy.explain?.(error, batch)
+      if (!explanation) continue
+      row.errorMessage = explanation.message
+      if (!explanation.namesLeader || this.apiVersion < CURRENT_LEADER_FROM) continue
       row.errorCode = ErrorCode.NotLeaderOrFollower
       this.#setCurrentLeader(rowIndex)
     }
-  }
-
-  #nameMirror(rowIndex: number): void {
-    const topic = this.#requestedAt(rowIndex).route?.image.name ?? ''
-    const { mirror } = this.#context.settingsOf(topic)
-    this.#rows.at(rowIndex).errorMessage = mirror && readOnlyMessage(topic, mirror)
   }
 
   #setCurrentLeader(rowIndex: number): void {

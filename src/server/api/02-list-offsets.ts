@@ -9,8 +9,6 @@ import { Operation } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import {
   arrivalMinutesOf,
-  BEGINNING,
-  CHILD_RECORDS,
   DURABLE,
   EARLIEST,
   EARLIEST_LOCAL,
@@ -20,7 +18,6 @@ import {
   LOG_BYTES,
   LOG_END_TIMESTAMP,
   MAX_TIMESTAMP,
-  NEXT_RECORD,
   offsetToVerifyOf,
   REPLICA_SYNCED,
   SYNCED,
@@ -33,8 +30,6 @@ import {
   type ListOffsetsTopic,
   listOffsetsCodec,
 } from '../../base/wire/generated/02-list-offsets.ts'
-import { growthOf } from '../../features/growth/metadata/growths.ts'
-import { readerOf } from '../../features/growth/model/growth.ts'
 import {
   type FetchIsolation,
   HIGH_WATERMARK,
@@ -42,7 +37,6 @@ import {
   LOG_END,
   TXN_COMMITTED,
 } from '../../storage/log/read/commit-limit.ts'
-import type { PartitionRoute } from '../../storage/shard-storage/routes.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
 import { validateLeader } from './leader-error.ts'
 import { isClusterAllowed, isTopicAllowed, withNodeRights } from './permissions.ts'
@@ -63,9 +57,6 @@ const SPECIAL_TIMESTAMPS_FROM = new Map([
   [LOG_BYTES, 1],
   [SYNCED, 1],
   [REPLICA_SYNCED, 1],
-  [NEXT_RECORD, 6],
-  [BEGINNING, 6],
-  [CHILD_RECORDS, 6],
 ])
 
 export const listOffsets = defineShardApi(listOffsetsCodec, async (request, given) => {
@@ -113,17 +104,11 @@ async function listOffset(
   if (error !== ErrorCode.None && !isServedByFollower) return { ...none, errorCode: error }
   const route = context.routes.topicByName(topic)!.partitions[partitionIndex]
   if (route === undefined) return { ...none, errorCode: ErrorCode.NotLeaderOrFollower }
-  if (timestamp === CHILD_RECORDS) return { ...none, ...(await readForChild(route, requested, context)) }
-  const growth = growthOf(context.image, route.topic.image.topicId)
-  if (timestamp === NEXT_RECORD || timestamp === BEGINNING) {
-    if (growth === null) return { ...none, errorCode: ErrorCode.InvalidRequest }
-    const { error: errorCode, offset } = await askParent(route, requested, context)
-    return { ...none, errorCode, timestamp, offset }
+  const asker = { caller: context.caller, isBroker: () => isClusterAllowed(context, Operation.ClusterAction) }
+  for (const policy of context.requestPolicies) {
+    const served = await policy.listOffset?.({ route, requested, isFromConsumer: isolation !== LOG_END }, asker)
+    if (served) return { ...none, errorCode: ErrorCode.None, ...served }
   }
-  if (growth !== null && partitionIndex < growth.steps[0]!.from && isolation !== LOG_END) {
-    await context.callOwner(route, 'notePosition', { reader: readerOf(context.caller), timestamp })
-  }
-
   const { timeoutMs } = request
   const result = await context.callOwner(route, 'offsetFor', { timestamp, currentLeaderEpoch, isolation, timeoutMs })
   const isNewError = result.error === ErrorCode.OffsetNotAvailable && context.apiVersion < NOT_AVAILABLE_FROM
@@ -136,22 +121,6 @@ async function listOffset(
   }
 }
 
-/** Serves the questions that coordinators and tools have about the parent of a grown topic. */
-function askParent(route: PartitionRoute, requested: Requested, { callOwner }: ShardContext) {
-  const { timestamp, currentLeaderEpoch, fromOffset = 0, toOffset = 0, reader = 0, withinMs = 0 } = requested
-  return timestamp === NEXT_RECORD
-    ? callOwner(route, 'nextRecord', { fromOffset, toOffset })
-    : callOwner(route, 'beginningOf', { reader, withinMs, currentLeaderEpoch })
-}
-
-async function readForChild(route: PartitionRoute, requested: Requested, context: ShardContext) {
-  if (!isClusterAllowed(context, Operation.ClusterAction)) return { errorCode: ErrorCode.ClusterAuthorizationFailed }
-  const { timestamp, currentLeaderEpoch, child = -1, fromOffset = 0, lastFetchedEpoch = -1 } = requested
-  const argument = { child, fromOffset, lastFetchedEpoch, currentLeaderEpoch }
-  const { error: errorCode, isExhausted, ...result } = await context.callOwner(route, 'childRecords', argument)
-  return { ...result, errorCode, timestamp, isExhausted: isExhausted === 1 }
-}
-
 async function validate(topic: string, requested: Requested, context: ShardContext): Promise<ErrorCode> {
   const { partitionIndex, timestamp, currentLeaderEpoch, isDuplicate } = requested
   if (!isTopicAllowed(context, Operation.Describe, topic)) return ErrorCode.TopicAuthorizationFailed
@@ -160,7 +129,12 @@ async function validate(topic: string, requested: Requested, context: ShardConte
     timestamp >= 0 ||
     arrivalMinutesOf(timestamp) > 0 ||
     offsetToVerifyOf(timestamp) >= 0 ||
-    context.apiVersion >= (SPECIAL_TIMESTAMPS_FROM.get(timestamp) ?? Number.POSITIVE_INFINITY)
+    context.apiVersion >= firstVersionOf(timestamp, context)
   if (!isKnown) return ErrorCode.UnsupportedVersion
   return validateLeader(topic, partitionIndex, context, currentLeaderEpoch)
+}
+
+function firstVersionOf(mark: number, { requestPolicies }: ShardContext): number {
+  const tables = [SPECIAL_TIMESTAMPS_FROM, ...requestPolicies.flatMap(({ offsetMarks }) => offsetMarks ?? [])]
+  return Math.min(...tables.map((table) => table.get(mark) ?? Number.POSITIVE_INFINITY))
 }

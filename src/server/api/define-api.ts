@@ -46,6 +46,7 @@ import type { BrokerConfig, StoreCheck } from './broker-config.ts'
 import type { ConnectionList } from './connection-list.ts'
 import type { BareRequest } from './envelope.ts'
 import type { CallOwner } from './owner-calls.ts'
+import type { RequestPolicy } from './request-policy.ts'
 
 /** An entry of the ApiVersions response. */
 export interface AdvertisedApi {
@@ -72,6 +73,7 @@ export interface ShardContext extends RequestContext {
   readonly login: Login | null
   readonly routes: Routes
   readonly callOwner: CallOwner
+  readonly requestPolicies: readonly RequestPolicy[]
   /** The client is told the partitions of the topics with these bits: see `topicBitOf`. */
   onTopicsShown(topicBits: number, wantsHangUp: boolean): void
   /** Closes the connection in place of the response. */

@@ -1,5 +1,6 @@
 // A handler can call these methods on the shard that owns a partition. Arguments and results are a few numbers, so that
-// each fits one ring message. A result may also have `records`, which cross to another shard in the arena.
+// each fits one ring message. A result may also have `records`, which cross to another shard in the arena. A feature
+// defines its own calls with `OwnerCalls.define`.
 
 import type { ErrorCode } from '../../base/model/error-codes.ts'
 import type { FetchIsolation } from '../../storage/log/read/commit-limit.ts'
@@ -26,36 +27,6 @@ interface OwnerMethods {
   deleteBefore: {
     argument: { offset: number; timeoutMs: number }
     result: { error: ErrorCode; logStartOffset: number }
-  }
-  /** The next four serve the parents of grown topics. See NEXT_RECORD in base/model/offset-marks.ts. */
-  nextRecord: {
-    argument: { fromOffset: number; toOffset: number }
-    result: { error: ErrorCode; offset: number }
-  }
-  /** A reader looks up an offset. */
-  notePosition: {
-    argument: { reader: number; timestamp: number }
-    result: { error: ErrorCode }
-  }
-  /** See BEGINNING. */
-  beginningOf: {
-    argument: { reader: number; withinMs: number; currentLeaderEpoch: number }
-    result: { error: ErrorCode; offset: number }
-  }
-  /**
-   * See CHILD_RECORDS. The child goes on at `offset`, and `leaderEpoch` is that of the record before it. `stableOffset`
-   * is the last stable offset if the read has reached the high watermark. `isExhausted` is 1 if the log ends there.
-   */
-  childRecords: {
-    argument: { child: number; fromOffset: number; lastFetchedEpoch: number; currentLeaderEpoch: number }
-    result: {
-      error: ErrorCode
-      offset: number
-      leaderEpoch: number
-      stableOffset: number
-      isExhausted: number
-      records?: Uint8Array
-    }
   }
 }
 

@@ -2,8 +2,10 @@
 //
 // The codes below replace Kafka's between shards, and never reach the wire. The connection's shard still holds the
 // records when it gets one, so it can find the invalid ones for the response.
+
 import { decompressedBatch } from '../../base/compression/record-batches.ts'
 import type { TopicSettings } from '../../base/config/topic-configs.ts'
+import { assert } from '../../base/lib/assert.ts'
 import { Codec } from '../../base/model/codec.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { PartitionProduceResponse } from '../../base/wire/generated/00-produce.ts'
@@ -24,27 +26,18 @@ export const RECORDS_WITH_INVALID_TIMESTAMP = -101
 export const RECORDS_WITH_UNKNOWN_SCHEMA = -102
 export const NO_SCHEMA_REGISTRY = -103
 
-/** A grown topic refuses whole batches with the next three codes, so their records are not held. */
-export const STILL_GROWING = -110
-export const OLD_PARTITION_COUNT = -111
-export const MISPLACED_KEYS = -112
+/** The codes of `refusal` begin here, and go down. */
+const REFUSALS = -1000
+const REASONS_MAX = 16
 
-/** Clients ask for metadata after NOT_LEADER_OR_FOLLOWER, and retry after NOT_ENOUGH_REPLICAS without that. */
-export const GROWTH_ERRORS: ReadonlyMap<number, { readonly code: ErrorCode; readonly message: string }> = new Map([
-  [
-    STILL_GROWING,
-    { code: ErrorCode.NotEnoughReplicas, message: 'The topic is growing, and the partition takes the batch soon.' },
-  ],
-  [OLD_PARTITION_COUNT, { code: ErrorCode.NotLeaderOrFollower, message: 'The topic has more partitions now.' }],
-  [
-    MISPLACED_KEYS,
-    {
-      code: ErrorCode.InvalidRecord,
-      message:
-        'The topic has grown, and a key of the batch belongs in another partition. The producer has used an old number of partitions, or another partitioner.',
-    },
-  ],
-])
+/**
+ * Returns a code by which a policy of a log refuses a whole batch. The client gets `code`, and `RequestPolicy.explain`
+ * tells the reasons with the same code apart by their numbers.
+ */
+export function refusal(code: ErrorCode, reason: number): number {
+  assert(code > 0 && reason >= 0 && reason < REASONS_MAX, 'a refusal has an error and a small reason')
+  return REFUSALS - code * REASONS_MAX - reason
+}
 
 const MESSAGES: Readonly<Record<number, string>> = {
   [RECORDS_WITHOUT_KEY]: 'The topic is compacted, and records of the batch have no key.',
@@ -57,6 +50,10 @@ const MESSAGES: Readonly<Record<number, string>> = {
 /** The limit on decompressing a batch to find its invalid records, which blocks the shard. */
 const DECOMPRESSED_BYTES_MAX = 1 << 20
 
+export function isRefusal(error: number): boolean {
+  return error <= REFUSALS
+}
+
 export function isRecordError(error: number): boolean {
   return error <= RECORDS_WITHOUT_KEY && error >= NO_SCHEMA_REGISTRY
 }
@@ -64,7 +61,7 @@ export function isRecordError(error: number): boolean {
 /** Maps an internal code to the one that the client gets. */
 export function errorOnWire(error: number): number {
   if (error >= ErrorCode.UnknownServerError) return error
-  if (!isRecordError(error)) return GROWTH_ERRORS.get(error)?.code ?? error
+  if (!isRecordError(error)) return isRefusal(error) ? Math.floor((REFUSALS - error) / REASONS_MAX) : error
   return error === RECORDS_WITH_INVALID_TIMESTAMP ? ErrorCode.InvalidTimestamp : ErrorCode.InvalidRecord
 }
 

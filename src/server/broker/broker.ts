@@ -65,7 +65,7 @@ import { NodeRelocations } from './relocation/node-relocations.ts'
 import type { RunningNode } from './running-node.ts'
 import { NodeSecurity } from './security/node-security.ts'
 import type { Service } from './service.ts'
-import { type Services, servicesOf } from './services.ts'
+import { type Services, servicesOf, shardCallsOf } from './services.ts'
 import { storedSettingsWarner, warnOfMetadataElsewhere } from './stored-settings.ts'
 import { BrokerShards, type ShardsPlace } from './threads/broker-shards.ts'
 import { shardCount } from './threads/shard-handle.ts'
@@ -313,14 +313,14 @@ class LocalBroker implements EngineBroker {
     const recoveryPoints = await run.begin(image)
     await this.#unlessFailed(this.#membership.prepare())
     for (const service of this.#allServices) await service.prepare?.(plane, directories)
+    const requests = this.#controlRequests(plane, directories)
     await this.#shards.start({
-      connectTier: tier?.connect ?? (() => Promise.reject(new Error('millrace.tier.url is not set'))),
+      callsOf: (feature) => shardCallsOf(this.#services, requests)[feature]!,
       plane,
       directories,
-      requests: this.#controlRequests(plane, directories),
+      requests,
       security: this.#security,
       logLevel: this.#logLevel,
-      chargeMirror: this.#services.mirrors.charge,
       areRegistered: (subject, ids) => registry!.areRegistered(subject, ids),
       runEpoch,
       recoveryPoints,
@@ -558,7 +558,7 @@ class LocalBroker implements EngineBroker {
         queueNotices: async () => (await shardStates()).flatMap((each) => each.queueNotices),
         links: async () => (await this.#membership.links?.report()) ?? NO_LINKS,
         load: () => nodeLoadOf(this.shared),
-        tier: () => tierReport(this.#services.tier, plane.image, shardStates),
+        tier: () => tierReport(this.#services.tier, plane.image, this.#shards.all),
         store: this.#services.tier?.duties ?? undefined,
         mirrors: this.#services.mirrors,
         relocations: this.#relocations!,

@@ -2,6 +2,7 @@
 
 import { NodeMirrors } from '../../features/mirror/control/node-mirrors.ts'
 import { NodeTier } from '../../features/tier/control/node-tier.ts'
+import type { ControlRequests } from './control/control-requests.ts'
 import { MetricsPort } from './http/metrics-port.ts'
 import { RegistryThread } from './http/registry-thread.ts'
 import type { NodeSecurity } from './security/node-security.ts'
@@ -19,4 +20,13 @@ export function servicesOf(security: NodeSecurity, holds: SharedArrayBuffer, onF
   const mirrors = new NodeMirrors(security.options)
   const http = settings['millrace.http.listener'] && new MetricsPort(security, registry, tier, mirrors)
   return { registry, mirrors, http, tier } satisfies Record<string, Service | null>
+}
+
+/** Returns the methods that each feature serves to its part on the shards. */
+export function shardCallsOf({ mirrors, tier }: Services, requests: ControlRequests): Record<string, object> {
+  return {
+    growth: requests,
+    mirror: { charge: mirrors.charge },
+    tier: { connect: tier?.connect ?? (() => Promise.reject(new Error('millrace.tier.url is not set'))) },
+  }
 }

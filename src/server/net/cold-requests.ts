@@ -111,6 +111,7 @@ export class ShardRequests implements ColdRequests {
       supportedFeatures,
       routes: this.#shard.routes,
       callOwner: this.#shard.reading.ownerCalls.call,
+      requestPolicies: this.#shard.features.requestPolicies,
       onTopicsShown: (topicBits, wantsHangUp) => {
         // The commands of millrace do not reconnect, so its client is hung up on only where it asks for that.
         if (wantsHangUp || !connection.clientSoftware.startsWith(OWN_SOFTWARE)) connection.topicBits |= topicBits

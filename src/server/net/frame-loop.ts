@@ -32,7 +32,6 @@ import type { LimitedLog } from '../../base/observe/limited-log.ts'
 import { responseHeaderVersion } from '../../base/wire/generated/apis.ts'
 import { ResponseHeader, writeResponseHeader } from '../../base/wire/request-header.ts'
 import type { Sessions } from '../../cluster/security/sessions.ts'
-import { totalOf } from '../../features/tier/service/contract.ts'
 import type { Call } from '../api/call.ts'
 import { brokerApis } from '../api/table.ts'
 import type { ShardState } from '../shard/reports/shard-state.ts'
@@ -252,7 +251,6 @@ export class FrameLoop {
       heldForGroups: reports?.heldForGroups ?? { bytes: 0, usedShareMax: 0 },
       isDiskFull: reports?.isDiskFull ?? false,
       cleaning: reports?.cleaning ?? { dirtyBytes: 0, dirtyRatioMax: 0, idleMs: 0, logsSetAside: 0 },
-      tier: reports?.tier ?? totalOf([]),
       damage: reports?.damage() ?? NO_DAMAGE,
       queueNotices: reports?.queueNotices ?? [],
       rejectedMarkers: reports?.rejectedMarkers ?? [],

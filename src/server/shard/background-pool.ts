@@ -1,7 +1,8 @@
 // A shard's background thread. Each shard has its own, so that short work never waits behind that of other shards.
+
 import { WorkerPool } from '../../base/lib/worker-pool.ts'
 import type { Log } from '../../base/observe/log.ts'
-import type { ChildBatchesJob } from '../../features/growth/shard/moves/child-batches.ts'
+import type { KeepKeysJob } from '../../storage/cleaner/keep-keys.ts'
 import type { RecordSearch, TimedOffset } from '../../storage/log/read/record-search.ts'
 import type { Background } from './background.ts'
 import type { Recompressed, RecompressionJob } from './produce/recompress.ts'
@@ -25,8 +26,8 @@ export class BackgroundPool implements Background {
     return this.#threads.run(search, { name: 'findRecord' })
   }
 
-  childBatches(job: ChildBatchesJob): Promise<Uint8Array> {
-    return this.#threads.run(job, { name: 'filterForChild' })
+  keepKeys(job: KeepKeysJob): Promise<Uint8Array[]> {
+    return this.#threads.run(job, { name: 'keepKeys' })
   }
 
   close(): Promise<void> {

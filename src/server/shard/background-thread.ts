@@ -1,7 +1,8 @@
 // The entry file of a background thread: see background.ts.
 
 import { loadNative } from '../../base/native/load.ts'
-import { type ChildBatchesJob, childBatches } from '../../features/growth/shard/moves/child-batches.ts'
+import type { KeepKeysJob } from '../../storage/cleaner/keep-keys.ts'
+import { withKeysOf } from '../../storage/cleaner/keep-keys.ts'
 import { findRecord } from '../../storage/log/read/record-search.ts'
 import { type Recompressed, type RecompressionJob, recompressAll } from './produce/recompress.ts'
 
@@ -13,6 +14,6 @@ export function recompress(job: RecompressionJob): Recompressed[] {
   return recompressAll(job, crc32c)
 }
 
-export function filterForChild(job: ChildBatchesJob): Uint8Array {
-  return childBatches(job, crc32c)
+export function keepKeys(job: KeepKeysJob): Uint8Array[] {
+  return withKeysOf(job, crc32c)
 }

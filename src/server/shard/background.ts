@@ -1,6 +1,6 @@
 // Slow work that a shard leaves to another thread. It needs only bytes, and none of the shard's state.
 
-import type { ChildBatchesJob } from '../../features/growth/shard/moves/child-batches.ts'
+import type { KeepKeysJob } from '../../storage/cleaner/keep-keys.ts'
 import type { RecordSearch, TimedOffset } from '../../storage/log/read/record-search.ts'
 import type { Recompressed, RecompressionJob } from './produce/recompress.ts'
 
@@ -9,6 +9,6 @@ export interface Background {
   recompress(job: RecompressionJob): Promise<Recompressed[]>
   /** See storage/log/read/record-search.ts:findRecord. */
   findRecord(search: RecordSearch): Promise<TimedOffset | null>
-  /** See `childBatches`. */
-  childBatches(job: ChildBatchesJob): Promise<Uint8Array>
+  /** See storage/cleaner/keep-keys.ts. */
+  keepKeys(job: KeepKeysJob): Promise<Uint8Array[]>
 }

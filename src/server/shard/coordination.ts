@@ -28,7 +28,7 @@ export interface CoordinationOptions
     Pick<TransactionsOptions, 'logs' | 'takeProducerId' | 'trustedMs' | 'defersTransaction'>,
     Pick<ShareCoordinatorsOptions, 'onShareCoordinator'>,
     Pick<MarkerWritesOptions, 'sync'>,
-    Pick<LocalBrokerOptions, 'callOwner' | 'awaitMetadata'> {
+    Pick<LocalBrokerOptions, 'callOwner' | 'requestPolicies' | 'awaitMetadata'> {
   produces: Pick<Produces, 'append' | 'appendInternal' | 'awaitCommitted' | 'verifyTransaction'>
 }
 

@@ -4,14 +4,13 @@
 // Owner: the shard. All shards go through the steps of a start together: `recover`, `recoverStrays`, `checkpoint`,
 // `open`.
 
-import { Lazy } from '../../base/lib/lazy.ts'
 import type { LossAcceptance, LossRefusal } from '../../base/model/damage.ts'
 import { partitionOf } from '../../cluster/metadata/topics.ts'
-import { assembleTier, type ShardTier } from '../../features/tier/shard/shard-tier.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
-import type { Segment } from '../../storage/log/segment/segment.ts'
 import type { RollSource } from '../../storage/log/segment/segment-list.ts'
+import type { Tier } from '../../storage/log/tier.ts'
 import { ShardDirectory } from '../../storage/shard-storage/disk/shard-directory.ts'
+import type { LogManagerOptions } from '../../storage/shard-storage/log-manager.ts'
 import { LogManager } from '../../storage/shard-storage/log-manager.ts'
 import { LogMoves } from '../../storage/shard-storage/log-moves.ts'
 import { RecoveryNotices } from '../../storage/shard-storage/recovery/recovery-notices.ts'
@@ -43,7 +42,8 @@ export interface LocalLogsOptions {
   onLed: (log: PartitionLog) => void
   /** Called when the log directory has failed, so that the users of these logs stop. */
   onLost: () => void
-  onTierBuilt: () => void
+  policiesOf: NonNullable<LogManagerOptions['policiesOf']>
+  tier: () => Tier
   onDamageChanged: UpkeepOptions['onDamageChanged']
   replication: UpkeepOptions['replication']
 }
@@ -56,17 +56,20 @@ export class LocalLogs {
   readonly starts: LogStarts
   readonly upkeep: Upkeep
   /** The first tiered log builds it, at a start or when a topic's config changes. */
-  readonly tier: Lazy<ShardTier>
+  readonly tier: () => Tier
   readonly followed: FollowedLogs
   readonly rolls: RollSource
   readonly #options: LocalLogsOptions
   readonly #counters: ShardCore['counters']
   readonly #routes: ShardCore['routes']
+  readonly #image: ShardCore['image']
   /** The checkpoint that recovery read. */
   #lastCheckpoint: LastCheckpoint | null = null
 
   constructor(core: ShardCore, options: LocalLogsOptions) {
     this.#options = options
+    this.tier = options.tier
+    this.#image = core.image
     this.#routes = core.routes
     this.#counters = core.counters
     const { shard } = options
@@ -115,15 +118,16 @@ export class LocalLogs {
       storeLogStarts: shard.storeLogStarts,
       storeCleanOffsets: shard.storeCleanOffsets,
       onLeaving: (log) => this.upkeep.leave(log),
-      keptPathOf: (log) => this.tier.get().replicas.keptPathOf(log),
+      keptPathOf: (log) => this.tier().keptPathOf(log),
       isOpen: () => this.storage.isOpen,
       forget: (log) => this.storage.forget(log),
       checkpoint: () => this.storage.checkpointAgain(),
       reroute: (log) => this.storage.reroute(log),
       beginEpoch: (log) => this.storage.beginEpoch(log),
       onLed: options.onLed,
-      claimTier: (log, lead) => this.tier.get().replicas.claim(log, lead),
-      onTiered: () => this.tier.get(),
+      claimTier: (log, lead) => this.tier().claim(log, lead),
+      policiesOf: options.policiesOf,
+      onTiered: options.tier,
       onDamaged: (log) => this.upkeep.onDamaged(log),
     })
     const wallMs = () => this.rolls.wallMs
@@ -156,17 +160,13 @@ export class LocalLogs {
       wallMs: () => clock.wallMs(),
     })
     this.starts = new LogStarts({
-      advanceTierStart: (log, offset) => this.tier.get().files.advanceStart(log, offset),
+      advanceTierStart: (log, offset) => this.tier().advanceStart(log, offset),
       manager: this.manager,
       drainer,
       entries,
       truncateFully: (log, offset) => truncations.truncateFully(log, offset),
     })
-    const areAllInSync = ({ identity }: PartitionLog) => {
-      const partition = partitionOf(image.topics.byId(identity.topicId), identity.partition)
-      return partition === undefined || partition.isr.length === partition.replicas.length
-    }
-    const { storage, manager, starts } = this
+    const { storage, manager, starts, areAllInSync } = this
     const logs = { storage, manager, starts, areAllInSync }
     const replicas = new ReplicaRecords(nodeId, image, core.brokerRequests)
     const groups = new ClusterGroups({ ...core, apiVersion: BY_NAME_VERSION })
@@ -176,20 +176,6 @@ export class LocalLogs {
       return isAppended
     }
     this.upkeep = new Upkeep({ ...core, ...logs, ...options, groups, peers: replicas, appendEmptyBatch, wake })
-    const trustedMs = () => this.upkeep.trustedMs()
-    const inspect = (log: PartitionLog, segment: Segment) => this.upkeep.inspector.inspect(log, segment)
-    this.tier = new Lazy(
-      () =>
-        assembleTier(
-          core,
-          { ...logs, trustedMs, inspect, rebuildAborted: this.upkeep.abortedIndexes.rebuild },
-          shard.tier,
-        ),
-      (tier) => {
-        if (storage.isOpen) tier.replicas.open()
-        options.onTierBuilt()
-      },
-    )
     const isDiskFull = () => storage.isFull
     const mayLackLog = (route: PartitionRoute) => manager.mayLackLog(route)
     this.followed = {
@@ -200,8 +186,13 @@ export class LocalLogs {
       replicas,
       isDiskFull,
       mayLackLog,
-      tier: this.tier.get,
+      tier: this.tier,
     }
+  }
+
+  readonly areAllInSync = ({ identity }: PartitionLog): boolean => {
+    const partition = partitionOf(this.#image.topics.byId(identity.topicId), identity.partition)
+    return partition === undefined || partition.isr.length === partition.replicas.length
   }
 
   /** Opens the logs and recovers them up to the last durable record. The metadata must be applied first. */
@@ -305,7 +296,6 @@ export class LocalLogs {
   #releaseDirectory(): void {
     this.#options.onLost()
     this.upkeep.close()
-    this.tier.built?.replicas.close()
     this.manager.loseDirectory()
     this.storage.lose()
   }

@@ -12,7 +12,7 @@ const MARKERS_WAIT_MS_MAX = 200
 const POLL_MS = 2
 
 export function partitionUsers(shard: ShardParts, moving: MovingPartition): PartitionUsers {
-  const { core, coordination, replication, mirrors, shareGroups, grownTopics } = shard
+  const { core, coordination, replication, shareGroups, features } = shard
 
   /**
    * The next coordinator has the same epoch, so nothing would fence a late marker of this one. That marker could end a
@@ -27,7 +27,7 @@ export function partitionUsers(shard: ShardParts, moving: MovingPartition): Part
 
   return {
     async hold(route) {
-      if (grownTopics.built?.isSettling(route)) return false
+      if (features.pins(route)) return false
       const isHeld = moving.hold(route)
       replication?.followers?.onMoving(route)
       coordination.coordinators.partitionChanged(route.topic.image, route.partition)
@@ -35,7 +35,7 @@ export function partitionUsers(shard: ShardParts, moving: MovingPartition): Part
     },
 
     async whenIdle(route) {
-      if (mirrors.leader !== null) await mirrors.leader.idle(route.log!)
+      await features.whenIdle(route.log!)
       if (route.topic.image.name === TRANSACTIONS_TOPIC && !(await whenMarkersEnd())) return false
       return replication?.followers?.isChanging !== true
     },
@@ -43,7 +43,7 @@ export function partitionUsers(shard: ShardParts, moving: MovingPartition): Part
     onLeaving: (route) => shareGroups.built?.shares.partitions.onLeaving(route),
 
     resume(route, hasArrived) {
-      if (hasArrived && route.log!.config.growth) grownTopics.get().onArrived(route.log!)
+      if (hasArrived) features.onArrived(route.log!)
       if (moving.route === null) return
       moving.arrive()
       replication?.followers?.onMoved(route)

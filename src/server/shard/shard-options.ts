@@ -5,12 +5,10 @@ import type { DamageMark } from '../../base/model/damage.ts'
 import type { Native } from '../../base/native/contract.ts'
 import type { IsrChange } from '../../cluster/replication/isr-tracker.ts'
 import type { Authorizer } from '../../cluster/security/authorizer.ts'
-import type { CutReport } from '../../features/growth/model/growth.ts'
-import type { MoveReport } from '../../features/growth/model/key-moves.ts'
-import type { RelayToTier } from '../../features/tier/service/contract.ts'
 import type { OffsetChange, PartitionOffset } from '../../storage/shard-storage/disk/offset-checkpoint.ts'
 import type { ShardDirectories } from '../../storage/shard-storage/disk/shard-directory.ts'
 import type { UpkeepSetup } from '../../storage/upkeep/upkeep.ts'
+import type { Call, CallOwner } from '../api/call.ts'
 import type { Background } from './background.ts'
 import type { BrokerLinks } from './inter-broker/broker-links.ts'
 import type { AreRegistered } from './produce/schema-validation.ts'
@@ -91,13 +89,8 @@ export interface ShardOptions extends CoreOptions, Omit<UpkeepSetup, 'native'> {
   createDeadLetterTopic?: (name: string) => Promise<number>
   /** Asks the node's schema registry. If omitted, topics with schema validation reject every batch. */
   areRegistered?: AreRegistered
-  /** Calls the tier's thread. If omitted, nothing is uploaded. */
-  tier?: RelayToTier
-  /**
-   * Counts bytes against the rate of a mirror's source, and resolves to the pause that follows. If omitted, there is
-   * none.
-   */
-  chargeMirror?: (source: string, bytes: number) => Promise<number>
+  /** Returns the methods that a feature's service serves on the control thread. If omitted, there is no such thread. */
+  controlOf?: (feature: string) => object | undefined
   /** Called when the broker cannot go on. */
   onFatal: (error: Error) => void
   /** Called when another shard is short of memory. */
@@ -107,19 +100,28 @@ export interface ShardOptions extends CoreOptions, Omit<UpkeepSetup, 'native'> {
    * passes on.
    */
   onAccepted: (descriptor: number, listener: number, addressSlot: number, isKnown: boolean, topicBits: number) => void
-  /** Begins to hang up on the clients that know the topic with this bit. If omitted, no connection is closed. */
-  hangUpsOf?: (topicBit: number) => HangUps
+  /** If omitted, the shard has no connections. */
+  clients?: Clients
   /** See `GroupServices`. If omitted, the shard's metadata is always current. */
   confirmMetadata?: () => Promise<boolean>
-  /** Has the controller store the next states of parents, in one attempt. Never rejects. If omitted, no growth ends. */
-  reportCuts?: (reports: readonly CutReport[]) => Promise<void>
-  reportMoves?: (reports: readonly MoveReport[]) => Promise<void>
 }
 
-export interface HangUps {
-  /**
-   * With `mayClose`, closes the connections that were idle since the last sweep, and those that are busy only with
-   * other topics. Returns how many are left.
-   */
-  sweep(mayClose: boolean): number
+/** The connections that a shard serves. */
+export interface Clients {
+  open(): Iterable<ClientConnection>
+  close(connection: ClientConnection): void
+  /** The watcher sees each Produce and Fetch before it starts, until the returned function is called. */
+  watch(watcher: (connection: ClientConnection, call: Call) => void): () => void
+}
+
+export interface ClientConnection extends CallOwner {
+  readonly clientSoftware: string
+  /** The number of its requests so far. */
+  readonly requests: number
+  /** It has nothing in flight. */
+  readonly isQuiet: boolean
+  readonly isClosed: boolean
+  readonly isClosing: boolean
+  /** Yields its requests that have no response yet. */
+  calls(): Iterable<Call>
 }

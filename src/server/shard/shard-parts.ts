@@ -3,22 +3,25 @@
 // Owner: the shard. shard.ts drives the parts at a start, in each tick and at a shutdown.
 
 import { Lazy } from '../../base/lib/lazy.ts'
+import type { Calls } from '../../base/lib/thread-calls.ts'
 import { randomUuid } from '../../base/model/uuid.ts'
 import { MetadataImage } from '../../cluster/metadata/image.ts'
-import { GrownTopics } from '../../features/growth/shard/grown-topics.ts'
-import { GrowthListener } from '../../features/growth/shard/growth-listener.ts'
-import { ShardMirrors } from '../../features/mirror/shard/shard-mirrors.ts'
+import type { GrowthShardCalls } from '../../features/growth/shard/control-calls.ts'
 import { ClientTelemetry } from '../../services/telemetry/client-telemetry.ts'
 import { BatchScan } from '../../storage/shard-storage/batch-scan.ts'
 import { assembleCoordination, type Coordination } from './coordination.ts'
+import { SHARD_FEATURES } from './features.ts'
 import { assembleReading, type Reading } from './fetch/reading.ts'
+import { JoinedFeatures } from './joined-features.ts'
 import { LocalLogs } from './local-logs.ts'
 import { MovingPartition } from './moving-partition.ts'
 import { Produces } from './produce/produces.ts'
 import { assembleReplication, type Replication } from './replica/replication.ts'
 import { createShardCore, type ShardCore } from './shard-core.ts'
+import type { FeatureHost, ShardFeature } from './shard-feature.ts'
 import { ShardMessages } from './shard-messages.ts'
 import type { ShardOptions } from './shard-options.ts'
+import type { ShardPart } from './shard-part.ts'
 import { PartList } from './shard-part.ts'
 import { ShardReports } from './shard-reports.ts'
 import { assembleShareGroups, type ShareGroups } from './share/share-groups.ts'
@@ -38,12 +41,10 @@ export abstract class ShardParts {
   readonly reading: Reading
   readonly coordination: Coordination
   readonly shareGroups: Lazy<ShareGroups>
-  readonly grownTopics: Lazy<GrownTopics>
   readonly shownBrokers: ShownBrokers
-  readonly mirrors: ShardMirrors
+  readonly features = new JoinedFeatures()
   readonly reports: ShardReports
   readonly telemetry: ClientTelemetry
-  protected readonly growthListener: GrowthListener
   protected readonly moving: MovingPartition
   protected readonly parts = new PartList()
   /**
@@ -51,6 +52,7 @@ export abstract class ShardParts {
    */
   protected isTicking = false
   readonly #messages: ShardMessages
+  readonly #featureParts: ShardPart[] = []
 
   constructor(options: ShardOptions) {
     this.options = options
@@ -65,22 +67,13 @@ export abstract class ShardParts {
     this.replication = core.hasFollowers
       ? assembleReplication(core, logs.followed, () => logs.manager.logs, options)
       : null
-    this.reading = assembleReading(core, logs, this.replication, options, () => this.grownTopics.get().parents)
+    this.reading = assembleReading(core, logs, this.replication, options)
     this.coordination = this.#createCoordination()
     const { replication, reading, coordination } = this
     this.shareGroups = new Lazy(
-      () =>
-        assembleShareGroups(core, logs, reading, coordination, options, (lookUp) =>
-          this.grownTopics.get().lookUpOffset(lookUp),
-        ),
+      () => assembleShareGroups(core, logs, reading, coordination, options, this.features.barrierOf),
       () => this.#listParts(),
     )
-    this.grownTopics = new Lazy(
-      () => new GrownTopics(core, logs, reading, options),
-      () => this.#listParts(),
-    )
-    this.growthListener = new GrowthListener(image, this.grownTopics.get)
-    this.mirrors = new ShardMirrors(core, logs, options.chargeMirror)
     this.shownBrokers = new ShownBrokers(image.brokers, clock, settings['broker.session.timeout.ms'])
     this.reports = new ShardReports({
       ...core,
@@ -96,13 +89,14 @@ export abstract class ShardParts {
       bytesMax: settings['telemetry.max.bytes'],
     })
     this.#messages = new ShardMessages(this, options.onAccepted)
+    for (const feature of SHARD_FEATURES) this.features.join(feature.name, feature.build(this.#hostOf(feature)))
     this.#listParts()
     // The log manager listens before the coordinators and the replica fetchers, because they need the partition's log.
     if (replication !== null)
       for (const each of [replication.throttles, replication.copies, replication.slowReplicas]) image.listen(each)
-    for (const each of [logs.manager, coordination.coordinators, reading.fetches, this.shownBrokers, this.mirrors])
-      image.listen(each)
-    image.listen(this.growthListener)
+    image.listen(logs.manager)
+    for (const { listener } of this.features.all) if (listener !== undefined) image.listen(listener)
+    for (const each of [coordination.coordinators, reading.fetches, this.shownBrokers]) image.listen(each)
     if (replication !== null) for (const each of [replication.fences, replication.emptyPartitions]) image.listen(each)
     if (replication?.followers) image.listen(replication.followers)
   }
@@ -124,7 +118,6 @@ export abstract class ShardParts {
       shareGroups?.parts,
       coordination.coordinators,
       logs.upkeep,
-      logs.tier.built?.parts,
       reading.commits,
       this.moving,
       reading.metadataWaits,
@@ -132,9 +125,6 @@ export abstract class ShardParts {
       coordination.transactions,
       core.brokerRequests,
       shareGroups?.toCoordinators,
-      this.grownTopics.built,
-      this.grownTopics.built?.toLeaders,
-      this.grownTopics.built?.toParents,
       replication?.lowWatermarkWaits,
       reading.fetches,
       replication?.handovers,
@@ -144,12 +134,30 @@ export abstract class ShardParts {
       replication?.peerRequests,
       // Only a partition with other replicas holds acknowledgements back, and the followers' fetches release them.
       replication === null ? null : this.produces.acknowledgements,
-      this.mirrors,
+      this.#featureParts,
       this.#messages,
     ]
     this.parts.set(parts.flatMap((part) => part ?? []))
     // The tick that is running may have taken the old list.
     if (this.isTicking) core.wakeAgain()
+  }
+
+  #hostOf({ name }: ShardFeature): FeatureHost {
+    const { core, options, logs, reading, coordination } = this
+    return {
+      core,
+      options,
+      logs,
+      reading,
+      coordination,
+      shareGroups: this.shareGroups.get,
+      control: <Api>() => (options.controlOf?.(name) ?? null) as Calls<Api> | null,
+      addParts: (parts) => {
+        this.#featureParts.push(...parts)
+        this.#listParts()
+      },
+      addScreen: (screen) => this.produces.screens.push(screen),
+    }
   }
 
   #createCore(): ShardCore {
@@ -171,7 +179,8 @@ export abstract class ShardParts {
       shard: this.options,
       shareStartOf: (key) => this.shareGroups.get().shareStates.startOffsetOf(key),
       onLed: (log) => this.replication?.onLed(log),
-      onTierBuilt: () => this.#listParts(),
+      policiesOf: this.features.policiesOf,
+      tier: this.features.tier,
       onDamageChanged: (log) => {
         this.replication?.fences.onDamageChanged(log)
         this.coordination.coordinators.onDamageChanged(log)
@@ -183,7 +192,7 @@ export abstract class ShardParts {
       onLost: () => {
         this.coordination.coordinators.close()
         this.replication?.followers?.close()
-        this.mirrors.close()
+        this.features.notify('onDirectoryLost')
       },
     })
   }
@@ -202,9 +211,7 @@ export abstract class ShardParts {
       verificationRequests: {
         addPartition: (request) => this.coordination.transactions.verificationRequests.addPartition(request),
       },
-      growthGate: () => this.grownTopics.get().gate,
-      wholeNudges: () => this.grownTopics.built?.wholeNudges ?? null,
-      onMisplaced: (...refusal) => this.grownTopics.get().refusedProducers.add(...refusal),
+      requestPolicies: this.features.requestPolicies,
       relieve: () => this.relieveMemory(),
     })
   }
@@ -222,13 +229,10 @@ export abstract class ShardParts {
       trustedMs: () => upkeep.trustedMs(),
       authorizer: this.options.authorizer,
       takeProducerId: () => this.takeProducerId(),
-      lookUpOffset: (lookUp) => this.grownTopics.get().lookUpOffset(lookUp),
+      lookUpOffset: (lookUp) => this.features.callsOf<GrowthShardCalls>('growth').lookUpOffset(lookUp),
       confirmMetadata: async () => this.options.confirmMetadata?.() ?? true,
-      defersTransaction: (topic, producerId) =>
-        this.grownTopics.built?.wholeNudges.defersTransaction(
-          this.core.image.topics.byName(topic)?.topicId ?? '',
-          producerId,
-        ) ?? false,
+      defersTransaction: this.features.defersTransaction,
+      requestPolicies: this.features.requestPolicies,
       shareStates: () => this.shareGroups.get().shareStates,
       // `OvertakenQueues` watches a coordinator's share partitions even if no member fetches.
       onShareCoordinator: () => this.shareGroups.get(),

@@ -5,7 +5,6 @@
 import type { Lazy } from '../../base/lib/lazy.ts'
 import type { DamageReport } from '../../base/model/damage.ts'
 import { LATEST } from '../../base/model/offset-marks.ts'
-import { type TierReport, totalOf } from '../../features/tier/service/contract.ts'
 import type { RejectedMarker } from '../../groups/coordinator/transactions/contract.ts'
 import type { QueueNotice } from '../../groups/share/contract.ts'
 import type { PartitionOffset } from '../../storage/shard-storage/disk/offset-checkpoint.ts'
@@ -84,10 +83,6 @@ export class ShardReports {
     for (const { isClosed, partition } of this.#options.logs.manager.logs)
       if (!isClosed && partition.hasUnreplicatedAcknowledgements) return false
     return true
-  }
-
-  get tier(): TierReport {
-    return this.#options.logs.tier.built?.report() ?? totalOf([])
   }
 
   get queueNotices(): QueueNotice[] {

@@ -64,12 +64,10 @@ export class Shard extends ShardParts {
       this.logs.manager.removeLeaving()
       this.coordination.coordinators.open()
       this.coordination.transactions.open()
-      this.logs.tier.built?.replicas.open()
       this.logs.upkeep.open(this.options.env.clock.nowMs())
       this.replication?.followers?.open(this.logs.manager.localRoutes())
       this.replication?.fences.open(this.logs.manager.localRoutes())
-      this.mirrors.open()
-      this.growthListener.open()
+      this.features.notify('open')
     })
   }
 
@@ -93,7 +91,7 @@ export class Shard extends ShardParts {
   async holdPartition(topicId: Uuid, partition: number): Promise<boolean> {
     const route = this.routes.topicById(topicId)?.partitions[partition]
     if (route === undefined || this.shareGroups.built?.shares.partitions.isInUse(route)) return false
-    if (this.grownTopics.built?.isSettling(route)) return false
+    if (this.features.pins(route)) return false
     const isHeld = this.moving.hold(route)
     this.replication?.followers?.onMoving(route)
     return isHeld
@@ -101,7 +99,7 @@ export class Shard extends ShardParts {
 
   /** Step 2, on the old owner. Resolves to false if the partition has to stay. */
   async givePartition(to: number, take: (log: MovedLog) => Promise<void>): Promise<boolean> {
-    if (this.mirrors.leader !== null) await this.mirrors.leader.idle(this.moving.route!.log!)
+    if (this.moving.route!.log !== null) await this.features.whenIdle(this.moving.route!.log)
     return this.replication?.followers?.isChanging !== true && this.logs.moves.give(this.moving.route!, to, take)
   }
 
@@ -109,7 +107,7 @@ export class Shard extends ShardParts {
   async takePartition(log: MovedLog): Promise<void> {
     const route = this.moving.route!
     await this.logs.moves.take(route, log)
-    if (route.log?.config.growth) this.grownTopics.get().onArrived(route.log)
+    if (route.log !== null) this.features.onArrived(route.log)
   }
 
   /** Step 4, on every shard: `shard` owns the partition from now on. */

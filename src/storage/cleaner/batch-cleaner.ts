@@ -45,7 +45,7 @@ import {
 } from '../../base/wire/record-batch.ts'
 import { RecordCursor } from '../../base/wire/record-cursor.ts'
 import { Writer } from '../../base/wire/writer.ts'
-import type { RecordFilter } from '../../features/growth/model/key-moves.ts'
+import type { RecordFilter } from '../log/key-drop.ts'
 import type { TombstoneHold } from '../log/retention-hold.ts'
 import type { OffsetMap } from './offset-map.ts'
 import type { AbortedTransactions } from './transactions.ts'

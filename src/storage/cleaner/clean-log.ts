@@ -22,7 +22,7 @@ import {
   isBatchIntact,
 } from '../../base/wire/record-batch.ts'
 import { RecordCursor } from '../../base/wire/record-cursor.ts'
-import { withoutMovedKeys } from '../../features/growth/model/key-moves.ts'
+import { withoutMovedKeys } from '../log/key-drop.ts'
 import { readWholeBatches } from '../log/read/whole-batches.ts'
 import { TombstoneHold, type TombstoneReport } from '../log/retention-hold.ts'
 import { segmentPath } from '../log/segment/segment.ts'

@@ -9,6 +9,7 @@
 // position to reach that offset, and only the batches before it take them there.
 import type { KeyDrop } from '../log/key-drop.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
+import { keyDropOf } from '../log/policy-answers.ts'
 import type { Segment } from '../log/segment/segment.ts'
 
 export interface Cleanable {
@@ -21,7 +22,7 @@ export interface Cleanable {
   readonly dirtyRatio: number
   /** Whether the log exceeds min.cleanable.dirty.ratio, or has a dirty record older than max.compaction.lag.ms. */
   readonly isDue: boolean
-  /** The pass only drops the keys that a growth has moved. */
+  /** The pass only drops the keys that have moved to other partitions. */
   readonly drop?: KeyDrop
 }
 
@@ -46,9 +47,10 @@ export function cleanable(log: PartitionLog, timeMs: number): Cleanable | null {
   return { log, dirtyOffset, endOffset, dirtyBytes, dirtyRatio, isDue }
 }
 
-/** Returns the pass that the log's `keyDrop` needs, or null if there is none or it has to wait. It is due at once. */
+/** Returns the pass that the log's `KeyDrop` needs, or null if there is none or it has to wait. It is due at once. */
 export function droppable(log: PartitionLog): Cleanable | null {
-  const { keyDrop: drop, segments } = log
+  const { segments } = log
+  const drop = keyDropOf(log)
   if (drop === null || drop.isDoneOnDisk) return null
   const endOffset = segments.find(({ baseOffset }) => baseOffset >= drop.endOffset)?.baseOffset
   if (endOffset === undefined || endOffset > cleanableLimit(log)) return null

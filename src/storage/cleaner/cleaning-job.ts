@@ -1,6 +1,7 @@
 // Everything that a cleaner thread needs for one compaction pass. The log's shard builds it and posts it to the thread.
-import type { MovedKeys } from '../../features/growth/model/key-moves.ts'
+
 import type { LogIdentity } from '../log/identity.ts'
+import type { MovedKeys } from '../log/key-drop.ts'
 import { NOTHING_HELD, type TombstoneLimits } from '../log/retention-hold.ts'
 import type { ProducerLastRecord } from './batch-cleaner.ts'
 import type { Cleanable } from './cleanable.ts'
@@ -24,7 +25,7 @@ export interface CleaningJob extends SegmentLimits {
   readonly keepsTombstones: boolean
   readonly hold: TombstoneLimits
   readonly indexIntervalBytes: number
-  /** The pass drops these keys of a grown topic. It then has no dirty part. */
+  /** The pass drops these keys. It then has no dirty part. */
   readonly movedKeys?: MovedKeys
 }
 
@@ -55,7 +56,7 @@ export function cleaningJob(
     endOffset,
     producers: producers === null ? [] : [...producers.lastOffsets()],
     timeMs,
-    deleteRetentionMs: config.hasUnspentCuts ? null : deleteRetentionMs,
+    deleteRetentionMs: config.keepsTombstones ? null : deleteRetentionMs,
     keepsTombstones,
     hold,
     indexIntervalBytes,

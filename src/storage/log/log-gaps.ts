@@ -22,7 +22,7 @@ export abstract class LogGaps extends LogProgress {
   #damage: Damage | null
 
   constructor(config: TopicSettings, state: RecoveredLog) {
-    super(config, state.leaderEpoch, state.logStartOffset, state.endOffset)
+    super(config, state)
     this.isSparse = state.isSparse === true
     this.wasCompacted = state.wasCompacted === true
     this.#damage = state.damage ?? null

@@ -6,11 +6,15 @@
 //
 // Invariants: durableOffset <= writtenOffset <= endOffset. The high watermark is never beyond durableOffset in a
 //             durable topic, nor beyond writtenOffset in a topic with `millrace.durability=os`.
+
 import type { TopicSettings } from '../../base/config/topic-configs.ts'
 import { broken } from '../../base/lib/assert.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { Partition } from '../../cluster/replication/partition.ts'
 import { LogWaits } from './log-waits.ts'
+import type { RecoveredLog } from './recovered-log.ts'
+import type { Retained } from './tier-state.ts'
+import { type StoredTier, seedAt, TierState } from './tier-state.ts'
 import { WriteState } from './write-state.ts'
 
 export abstract class LogProgress {
@@ -21,6 +25,8 @@ export abstract class LogProgress {
   isTruncating = false
   /** The log is moving to another shard. Nothing is appended meanwhile, and its start offset stays. */
   isMoving = false
+  /** It is null unless the topic is tiered, or has been. */
+  tier: TierState | null
   #localStartOffset: number
   #endOffset: number
   #writtenOffset: number
@@ -32,13 +38,21 @@ export abstract class LogProgress {
   /** The offset at which a direct log became direct. */
   #directFrom = 0
 
-  constructor(config: TopicSettings, leaderEpoch: number, localStartOffset: number, endOffset: number) {
+  constructor(config: TopicSettings, state: RecoveredLog) {
+    const { leaderEpoch, endOffset } = state
     this.config = config
-    this.#localStartOffset = localStartOffset
+    this.tier = state.tier ? new TierState(state.tier, state.lacksTierFile) : null
+    this.#localStartOffset = state.logStartOffset
     this.#endOffset = endOffset
     this.#writtenOffset = endOffset
     this.#durableOffset = endOffset
     this.partition = new Partition(this, leaderEpoch, endOffset)
+  }
+
+  /** The first offset that clients can read. As in Kafka, the records before `localStartOffset` are in the tier. */
+  get logStartOffset(): number {
+    const stored = this.tier?.stored
+    return stored ? Math.min(stored.startOffset, this.#localStartOffset) : this.#localStartOffset
   }
 
   get localStartOffset(): number {
@@ -138,6 +152,21 @@ export abstract class LogProgress {
   /** Reports `promisedOffset` to the partition, which may advance the high watermark. Call it after each `advance…`. */
   commit(): void {
     if (this.partition.localEndMoved(this.promisedOffset)) this.waits.onCommitted(this.highWatermark)
+  }
+
+  /** Puts the evicted runs before those of the log's segments that still have records. */
+  protected afterEvicted(segments: readonly Retained[]): readonly Retained[] {
+    const { logStartOffset, localStartOffset } = this
+    if (logStartOffset === localStartOffset) return segments
+    return [
+      ...this.tier!.evicted(logStartOffset, localStartOffset),
+      ...segments.filter((_, i) => i + 1 === segments.length || segments[i + 1]!.baseOffset > localStartOffset),
+    ]
+  }
+
+  /** Returns the leader epochs and producers with which the log begins when it is truncated fully to `offset`. */
+  protected seedAt(offset: number): StoredTier['seed'] {
+    return seedAt(this.tier?.stored, offset)
   }
 
   /** Sets the log start offset. Deleted records were committed, although a follower may learn that only later. */

@@ -10,18 +10,17 @@
 //
 // Invariants: localStartOffset <= drainedOffset <= endOffset.
 
-import type { TopicSettings } from '../../base/config/topic-configs.ts'
+import { localProducersFrom, type TopicSettings } from '../../base/config/topic-configs.ts'
 import { assert, broken } from '../../base/lib/assert.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { NO_OFFSET } from '../../base/model/ids.ts'
 import type { LeaderEpochs } from '../../cluster/replication/leader-epochs.ts'
-import { localProducersFrom } from '../../features/mirror/model/mirror.ts'
 import type { AppendedBatch } from './appended-batch.ts'
 import { type Arrivals, forgetArrivals, newArrivals, noteArrival } from './arrivals.ts'
 import { ENTRY_APPEND_SPARSE } from './entry-kinds.ts'
 import type { LogIdentity } from './identity.ts'
-import type { KeyDrop } from './key-drop.ts'
 import { LogGaps } from './log-gaps.ts'
+import { type LogPolicy, NO_POLICIES } from './log-policy.ts'
 import { FirstBatches } from './producers/first-batches.ts'
 import { ProducerState, SEQUENCE_OK } from './producers/producer-state.ts'
 import { Transactions } from './producers/transactions.ts'
@@ -32,7 +31,7 @@ import { mustRoll } from './segment/rolling.ts'
 import { SEGMENT_GAP_MAX, type Segment } from './segment/segment.ts'
 import { type RollSource, SegmentList } from './segment/segment-list.ts'
 import { Tail } from './tail.ts'
-import { type Retained, seedAt, TierState } from './tier-state.ts'
+import type { Retained } from './tier-state.ts'
 import { WaitingBatches } from './waiting-batches.ts'
 
 type Batch = AppendedBatch<PartitionLog>
@@ -56,8 +55,6 @@ export class PartitionLog extends LogGaps {
   readonly leaderEpochs: LeaderEpochs
   /** Null until an idempotent producer writes. */
   producers: ProducerState | null
-  /** The producers that a promoted mirror had copied, only to recognise their retries. No file has this state. */
-  mirroredProducers: ProducerState | null = null
   /** It is null unless the log was empty when it was opened. */
   readonly #firstBatches: FirstBatches | null
   /** Null until there is a transaction. */
@@ -69,10 +66,8 @@ export class PartitionLog extends LogGaps {
   outBytes = 0
   /** The records that are kept for slow groups. Null if the topic waits for none. */
   retentionHold: RetentionHold | null = null
-  /** It is null unless the log is dropping the keys that a growth has moved. */
-  keyDrop: KeyDrop | null = null
-  /** It is null unless the topic is tiered, or has been. */
-  tier: TierState | null
+  /** An ordinary topic has none. */
+  policies: readonly LogPolicy<PartitionLog>[] = NO_POLICIES
   /** The log has lost its end in this run, or has started with holes that were not accepted. */
   hasLostEnd: boolean
   /** The callers that wait for a truncation or a move to end. */
@@ -98,24 +93,12 @@ export class PartitionLog extends LogGaps {
     this.#firstBatches = state.endOffset === 0 ? new FirstBatches() : null
     this.transactions = state.transactions
     this.#rows = rows
-    this.tier = state.tier ? new TierState(state.tier, state.lacksTierFile) : null
     this.hasLostEnd = (this.damage?.missingCount ?? 0) > 0
   }
 
-  /** The first offset that clients can read. */
-  get logStartOffset(): number {
-    const stored = this.tier?.stored
-    return stored ? Math.min(stored.startOffset, this.localStartOffset) : this.localStartOffset
-  }
-
-  /** Retention counts the evicted runs, and then the segments. */
+  /** Retention counts these, the oldest first. */
   get retained(): readonly Retained[] {
-    const { logStartOffset, localStartOffset, segments, tier } = this
-    if (logStartOffset === localStartOffset) return segments
-    return [
-      ...tier!.evicted(logStartOffset, localStartOffset),
-      ...segments.filter((_, i) => i + 1 === segments.length || segments[i + 1]!.baseOffset > localStartOffset),
-    ]
+    return this.afterEvicted(this.segments)
   }
 
   /** Returns the error for a fetch from `offset`, or ErrorCode.None. */
@@ -208,7 +191,7 @@ export class PartitionLog extends LogGaps {
     return verdict
   }
 
-  /** The producers of a promoted mirror have sent their first batches to its source. */
+  /** Producers that have come from another cluster have sent their first batches there. */
   #awaitsFirstBatchOf(producerId: number): boolean {
     if (this.#firstBatches === null || !this.#firstBatches.areAwaited(this.#rolls.wallMs)) return false
     return this.localProducersFrom < 0 && (this.producers?.epochOf(producerId) ?? -1) < 0
@@ -234,7 +217,7 @@ export class PartitionLog extends LogGaps {
     if (baseOffset < this.endOffset || nextOffset <= baseOffset) {
       broken('a batch begins at the log end or later', { baseOffset, nextOffset, endOffset: this.endOffset })
     }
-    if (this.config.mirror !== null && baseOffset >= this.localProducersFrom) this.forgetMirroredProducers()
+    for (let i = 0; i < this.policies.length; i++) this.policies[i]!.beforeCopy?.(this, baseOffset)
     batch.gap = baseOffset - this.endOffset
     if (batch.gap > 0 || recordCount < nextOffset - baseOffset) {
       batch.kind = ENTRY_APPEND_SPARSE
@@ -270,21 +253,18 @@ export class PartitionLog extends LogGaps {
     forgetArrivals(this.arrivals, this.#rolls)
   }
 
-  /** See features/mirror/model/mirror.ts. */
+  /** Producer ids before this offset were another cluster's. It is -1 if there is no such offset. */
   get localProducersFrom(): number {
-    return localProducersFrom(this.config.mirror, this.identity.partition)
+    return localProducersFrom(this.config, this.identity.partition)
   }
 
-  /**
-   * Sets the copied producers aside, because local ones may have the same ids. It comes before each local batch of a
-   * promoted mirror and before a shutdown, and acts only while the log has no local batch.
-   */
-  forgetMirroredProducers(): void {
-    if (this.endOffset > this.localProducersFrom) return
+  /** Begins with no producers, as after all have expired, and returns those that the log had. */
+  forgetProducers(): ProducerState | null {
+    const { producers } = this
     this.beforeRowChange()
-    this.mirroredProducers = this.producers ?? this.mirroredProducers
     this.producers = null
     this.transactions?.forgetEnded()
+    return producers
   }
 
   /** Returns the log's producer state, which is created for the first idempotent producer. */
@@ -489,7 +469,7 @@ export class PartitionLog extends LogGaps {
     this.cleanOffset = Math.min(this.cleanOffset, offset)
     this.leaderEpochs.truncateFrom(offset)
     this.producers = producers
-    if (offset < this.localProducersFrom) this.mirroredProducers = null
+    this.#onTruncated(offset)
     this.transactions?.truncateFrom(offset)
     this.waits.wakeReaders()
     return gone
@@ -510,7 +490,7 @@ export class PartitionLog extends LogGaps {
     this.cleanOffset = Math.min(this.cleanOffset, offset)
     this.leaderEpochs.truncateFrom(offset)
     this.producers?.truncateFrom(offset)
-    if (offset < this.localProducersFrom) this.mirroredProducers = null
+    this.#onTruncated(offset)
     this.waits.wakeReaders()
     return gone
   }
@@ -528,11 +508,11 @@ export class PartitionLog extends LogGaps {
     this.partition.learnCommitted(offset)
     this.beginAt(offset)
     this.cleanOffset = Math.min(this.cleanOffset, offset)
-    const seed = seedAt(this.tier?.stored, offset)
+    const seed = this.seedAt(offset)
     this.leaderEpochs.truncateFrom(seed === null && this.logStartOffset < offset ? offset : 0)
     for (const [epoch, startOffset] of seed?.epochs ?? []) this.leaderEpochs.assign(epoch, startOffset)
     this.producers = seed && stateOf(seed.producers, this.#rolls.wallMs)
-    this.mirroredProducers = null
+    this.#onTruncated(0)
     // A log that had transactions keeps an empty state, so that its checkpoint row tells stale `.txnindex` files from
     // valid ones.
     if (this.transactions !== null) this.transactions = new Transactions()
@@ -541,12 +521,16 @@ export class PartitionLog extends LogGaps {
     return gone
   }
 
+  #onTruncated(offset: number): void {
+    for (const policy of this.policies) policy.onTruncated?.(this, offset)
+  }
+
   /** A truncation within damage goes back to the last intact batch, and so may take committed records. */
   #truncateDamage(offset: number): void {
     const { damage, highWatermark } = this
     if (damage === null) return
     this.noteDamage({ type: 'truncated', offset })
-    const isWanted = this.config.mirror?.phase === 'truncating'
+    const isWanted = this.policies.some((policy) => policy.truncatesCommitted)
     if (offset < highWatermark && !isWanted) this.noteDamage({ type: 'end-in-doubt', requiredEnd: highWatermark })
   }
 

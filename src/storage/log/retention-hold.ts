@@ -52,11 +52,6 @@ export class RetentionHold {
   readonly #tombstones = new Held()
   #readOffset = 0
   #isAlarmed = false
-  /**
-   * A mirror's source has deleted the records before this offset. Here they are due for removal, and held like any
-   * others.
-   */
-  sourceStartOffset = 0
 
   constructor(log: HeldLog) {
     this.#log = log

@@ -2,7 +2,7 @@
 // stays:
 //
 //   - segments that lie before the log start offset, whatever the cleanup policy;
-//   - in a mirror with a retention hold, segments that lie before the source's log start;
+//   - segments that a policy of the log declares expired;
 //   - with `delete`, segments without which the log still has retention.bytes;
 //   - with `delete`, segments whose largest timestamp is older than retention.ms. Without timestamps, the file's time
 //     counts.
@@ -13,6 +13,7 @@
 // Pure, and free of allocations unless segments are evicted, because every log is checked in turn and most are idle.
 
 import type { PartitionLog } from './partition-log.ts'
+import { expiredBefore } from './policy-answers.ts'
 import { positionOf } from './read/commit-limit.ts'
 import type { Segment } from './segment/segment.ts'
 import type { Retained } from './tier-state.ts'
@@ -25,11 +26,11 @@ export function expiredCount(log: PartitionLog, timeMs: number): number {
   const { config, retained: segments } = log
   let count = 0
   while (count + 1 < segments.length && segments[count + 1]!.baseOffset <= log.logStartOffset) count++
-  const sourceStart = heldSourceStart(log)
+  const expiredEnd = expiredBefore(log)
   while (
-    sourceStart > 0 &&
+    expiredEnd > 0 &&
     mayGo(log, segments, count) &&
-    (segments[count + 1]?.baseOffset ?? log.endOffset) <= sourceStart
+    (segments[count + 1]?.baseOffset ?? log.endOffset) <= expiredEnd
   )
     count++
   if (!config.cleanupPolicy.delete || !log.partition.isLeader) return count
@@ -37,15 +38,6 @@ export function expiredCount(log: PartitionLog, timeMs: number): number {
   if (config.retentionMs === Number.POSITIVE_INFINITY) return count
   while (mayGo(log, segments, count) && timeMs - dateOf(segments[count]!) > config.retentionMs) count++
   return count
-}
-
-/**
- * Returns the log start of a mirror's source while a retention hold keeps the leader from following it, and otherwise
- * 0.
- */
-export function heldSourceStart({ retentionHold, config, partition, logStartOffset }: PartitionLog): number {
-  if (retentionHold === null || retentionHold.sourceStartOffset <= logStartOffset) return 0
-  return partition.isLeader && config.mirror?.phase === 'mirroring' ? retentionHold.sourceStartOffset : 0
 }
 
 /**
@@ -109,4 +101,15 @@ function dateOf(segment: Retained): number {
   if (segment.largestTimestamp >= 0) return segment.largestTimestamp
   const { fileDate } = segment
   return fileDate !== null && fileDate.bytes === segment.appendedBytes ? fileDate.ms : Number.POSITIVE_INFINITY
+}
+
+/** Returns the bytes of the segments that end after `offset`. */
+export function bytesFrom(log: PartitionLog, offset: number): number {
+  const { segments } = log
+  let bytes = 0
+  for (let i = 0; i < segments.length; i++) {
+    const segmentEndOffset = segments[i + 1]?.baseOffset ?? log.endOffset
+    if (segmentEndOffset > offset) bytes += segments[i]!.appendedBytes
+  }
+  return bytes
 }

@@ -17,11 +17,9 @@ import type { ImageView } from '../../cluster/metadata/image.ts'
 import type { ImageListener } from '../../cluster/metadata/listener.ts'
 import { serverPropertyOf } from '../../cluster/metadata/topic-defaults.ts'
 import { partitionOf, type TopicImage } from '../../cluster/metadata/topics.ts'
-import { grownTopicIdOf, growthOf } from '../../features/growth/metadata/growths.ts'
-import { mirroredTopicOf, mirrorStateOf } from '../../features/mirror/metadata/mirrors.ts'
-import { isReadOnly } from '../../features/mirror/model/mirror.ts'
 import { emptyLogAt } from '../log/empty-log.ts'
 import type { LogIdentity } from '../log/identity.ts'
+import { type LogPolicy, NO_POLICIES } from '../log/log-policy.ts'
 import type { LogSummary } from '../log/log-summary.ts'
 import { PartitionLog } from '../log/partition-log.ts'
 import type { RecoveredLog } from '../log/recovered-log.ts'
@@ -32,7 +30,6 @@ import type { RowChanges } from './checkpoint/row-changes.ts'
 import type { FileChanges } from './disk/file-changes.ts'
 import type { LogDirectories } from './disk/log-directories.ts'
 import type { OffsetChange } from './disk/offset-checkpoint.ts'
-import { movingGrowthOf, withGrowth } from './growth-settings.ts'
 import { maySleep, type SleepingLogs } from './recovery/sleeping-logs.ts'
 import { LogRemovals } from './removal/log-removals.ts'
 import { ReplicaRoles, type ReplicaRolesOptions } from './replica-roles.ts'
@@ -41,8 +38,11 @@ import type { UnknownPartition } from './unknown-partition.ts'
 import type { DirectWrites } from './write/direct-writes.ts'
 import type { Drainer } from './write/drainer.ts'
 
-/** A mirror's log start follows the source's, and must never pass it. */
-const NO_RETENTION = { retentionMs: Number.POSITIVE_INFINITY, retentionBytes: Number.POSITIVE_INFINITY }
+/** The settings that a topic's logs have, after its policies have changed them. */
+interface TopicRules {
+  readonly config: TopicSettings
+  readonly policies: readonly LogPolicy<PartitionLog>[]
+}
 
 export interface LogManagerOptions extends ReplicaRolesOptions {
   shardIndex: number
@@ -63,6 +63,8 @@ export interface LogManagerOptions extends ReplicaRolesOptions {
   storeCleanOffsets: (changes: readonly OffsetChange[]) => Promise<void>
   /** Called when a log is closed for deletion. Resolves when others have released its files. */
   onLeaving: (log: PartitionLog) => Promise<void>
+  /** Returns the features' policies for a topic that has these settings by its configs. If omitted, there are none. */
+  policiesOf?: (topic: string, settings: TopicSettings) => readonly LogPolicy<PartitionLog>[]
   /** Called when a log with a tier is opened, or gets new settings. */
   onTiered: () => void
   /** Called when a damaged log is opened. */
@@ -87,8 +89,8 @@ export class LogManager implements ImageListener {
   readonly #roles: ReplicaRoles
   /** Reads a dynamic broker config. */
   readonly server: BrokerSettingLookup
-  /** The settings of each topic that exists. */
-  readonly #configs = new Map<string, TopicSettings>()
+  /** The rules of each topic that exists. */
+  readonly #rules = new Map<string, TopicRules>()
   /** The settings of topics without overrides; null until one needs them. */
   #defaults: TopicSettings | null = null
   /** The partitions that recovery has found and metadata does not have, by topic id. */
@@ -253,30 +255,18 @@ export class LogManager implements ImageListener {
     this.#wake(routesOf(routes.topicById(topic.topicId)))
     names.remove(topic.name)
     topicIds.remove(topic.topicId)
-    this.#configs.delete(topic.name)
+    this.#rules.delete(topic.name)
     for (const route of routes.removeTopic(topic)) this.#drop(route, ErrorCode.UnknownTopicOrPartition)
     // The name may be another topic's by now.
     if (routes.topicByName(topic.name) !== undefined) names.add(topic.name)
     this.removeLeaving()
   }
 
-  hiddenConfigChanged(name: string): void {
-    const { image } = this.#options
-    const mirrored = mirroredTopicOf(image, name)
-    if (mirrored !== undefined) this.#configure(mirrored.name)
-    // One batch may have the cuts of thousands of parents, and the first notice applies them all.
-    const grown = image.topics.byId(grownTopicIdOf(name) ?? '')
-    if (grown === undefined) return
-    const { growth, movingGrowth } = this.configOf(grown.name)
-    if (growth !== growthOf(image, grown.topicId) || movingGrowth !== movingGrowthOf(image, grown.topicId))
-      this.#configure(grown.name)
-  }
-
   configsChanged(resourceType: number, resourceName: string): void {
-    if (resourceType === RESOURCE_TOPIC) this.#configure(resourceName)
+    if (resourceType === RESOURCE_TOPIC) this.reconfigure(resourceName)
     else if (resourceType === RESOURCE_BROKER && (resourceName === '' || resourceName === `${this.#options.nodeId}`)) {
       this.#defaults = null
-      for (const { name } of this.#options.image.topics.all()) this.#configure(name)
+      for (const { name } of this.#options.image.topics.all()) this.reconfigure(name)
     }
   }
 
@@ -327,7 +317,9 @@ export class LogManager implements ImageListener {
   open(route: PartitionRoute, state: RecoveredLog, highWatermark: number): PartitionLog {
     const { image, idWords } = route.topic
     const { rolls, rows, sleeping } = this.#options
-    const log = new PartitionLog(this.identityOf(route), idWords, this.configOf(image.name), state, rolls, rows)
+    const { config, policies } = this.#rulesOf(image.name)
+    const log = new PartitionLog(this.identityOf(route), idWords, config, state, rolls, rows)
+    log.policies = policies
     this.#roles.onOpened(log, image.partitions[route.partition]!, highWatermark)
     route.log = log
     this.#logs.add(log)
@@ -392,27 +384,35 @@ export class LogManager implements ImageListener {
     return { topic: name, topicId, partition: route.partition, directory }
   }
 
-  /** Internal topics are durable and have no retention hold and no tier, whatever the defaults are. */
   configOf(topic: string): TopicSettings {
-    let config = this.#configs.get(topic)
-    if (config === undefined) {
-      const overrides = this.#options.image.configs.ofTopic(topic)
-      this.#defaults ??= topicSettings(undefined, this.server)
-      config = overrides === undefined ? this.#defaults : topicSettings(overrides, this.server)
-      if (isInternalTopic(topic)) {
-        config = {
-          ...config,
-          durable: true,
-          tiering: this.#defaults.tiering,
-          retentionHold: { ...config.retentionHold, groups: [] },
-        }
-      }
-      const mirror = mirrorStateOf(this.#options.image, topic)
-      if (mirror !== null) config = { ...config, mirror, ...(isReadOnly(mirror) && NO_RETENTION) }
-      config = withGrowth(config, this.#options.image, topic)
-      if (this.#options.routes.topicByName(topic) !== undefined) this.#configs.set(topic, config)
+    return this.#rulesOf(topic).config
+  }
+
+  policiesOf(topic: string): readonly LogPolicy<PartitionLog>[] {
+    return this.#rulesOf(topic).policies
+  }
+
+  #rulesOf(topic: string): TopicRules {
+    let rules = this.#rules.get(topic)
+    if (rules === undefined) {
+      rules = this.#readRules(topic)
+      if (this.#options.routes.topicByName(topic) !== undefined) this.#rules.set(topic, rules)
     }
-    return config
+    return rules
+  }
+
+  /** Internal topics are durable and have no retention hold and no policy, whatever the defaults are. */
+  #readRules(topic: string): TopicRules {
+    const overrides = this.#options.image.configs.ofTopic(topic)
+    this.#defaults ??= topicSettings(undefined, this.server)
+    const config = overrides === undefined ? this.#defaults : topicSettings(overrides, this.server)
+    if (isInternalTopic(topic)) {
+      const retentionHold = { ...config.retentionHold, groups: [] }
+      return { config: { ...config, durable: true, retentionHold }, policies: NO_POLICIES }
+    }
+    const policies = this.#options.policiesOf?.(topic, config) ?? NO_POLICIES
+    if (policies.length === 0) return { config, policies: NO_POLICIES }
+    return { config: Object.assign({ ...config }, ...policies.map(({ settings }) => settings)), policies }
   }
 
   /** Continues the removal of dropped logs. It runs when the journal opens, and after each journal write. */
@@ -435,17 +435,18 @@ export class LogManager implements ImageListener {
     })
   }
 
-  /** Applies the topic's current settings to its logs. */
-  #configure(name: string): void {
+  /** Applies the topic's current settings and policies to its logs. */
+  reconfigure(name: string): void {
     const topic = this.#options.routes.topicByName(name)
     this.#wake(routesOf(topic))
-    this.#configs.delete(name)
-    const config = this.configOf(name)
+    this.#rules.delete(name)
+    const { config, policies } = this.#rulesOf(name)
     for (const { log, partition } of routesOf(topic)) {
       if (log === null) continue
       // The log's checkpoint row says how it is recovered.
       if (log.config.durable !== config.durable) log.beforeRowChange()
       log.configure(config)
+      log.policies = policies
       this.#classify(log)
       // min.insync.replicas may have changed.
       if (log.partition.isLeader) this.#roles.updateIsr(log, topic!.image.partitions[partition]!)
@@ -502,7 +503,7 @@ export class LogManager implements ImageListener {
   #classify(log: PartitionLog): void {
     if (log.config.cleanupPolicy.compact) this.#compacted.add(log)
     else this.#compacted.delete(log)
-    if (log.config.tiering.isOn && this.#options.settings.tier !== null) log.tier ??= new TierState(null)
+    if (log.config.tiering.isOn && log.config.tiering.hasStore) log.tier ??= new TierState(null)
     if (log.tier !== null) {
       this.#tiered.add(log)
       this.#options.onTiered()

@@ -103,7 +103,7 @@ export class ReplicaRoles {
   }
 
   /**
-   * The log is being truncated, to an earlier leader's end or for a mirror. Until then nobody may read the records that
+   * The log is being truncated, to an earlier leader's end or by a feature. Until then nobody may read the records that
    * are about to go.
    */
   async leadAfterTruncation(log: PartitionLog): Promise<void> {

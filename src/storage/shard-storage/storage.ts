@@ -511,8 +511,7 @@ export class Storage {
     this.#isClosing = true
     const { env, native, logs } = this.#options
     await this.#clearer?.stop()
-    // Apache Kafka or an earlier release may open these files next, and would take copied producers for local ones.
-    for (const log of logs()) if (log.config.mirror?.phase === 'writable') log.forgetMirroredProducers()
+    for (const log of logs()) for (const policy of log.policies) policy.beforeShutdown?.(log)
     const { count } = this.sleeping
     const left = count + ((await this.#checkpointer?.finish(drainsMax - count)) ?? 0)
     if (left === 0) {

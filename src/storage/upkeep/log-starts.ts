@@ -3,7 +3,7 @@
 // Owner: the shard. First the records to delete are drained, so that the journal need not keep them. Then the new start
 // offset is made durable in the journal, and takes effect at that moment. Last, the segments before it are deleted. So
 // recovery, which knows the start offsets, never misses a segment that it needs, and brings no deleted record back.
-// A tiered log stores its start in its own file before all that: see features/tier/shard/tier-files.ts.
+// A tiered log stores its start in its own file before all that: see `Tier.advanceStart`.
 
 import { forEachLimited } from '../../base/lib/limited.ts'
 import { ENTRY_LOG_START } from '../log/entry-kinds.ts'

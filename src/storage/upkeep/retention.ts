@@ -12,7 +12,8 @@ import type { DescriptorHolds } from '../../base/memory/descriptor-holds.ts'
 import { COUNTER, type Counters } from '../../base/observe/counters.ts'
 import type { Log } from '../../base/observe/log.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
-import { expiredCount, heldSourceStart, undatedSegment } from '../log/retention.ts'
+import { expiredBefore, formerProducersOf } from '../log/policy-answers.ts'
+import { expiredCount, undatedSegment } from '../log/retention.ts'
 import { loadLargestTimestamp } from '../log/segment/index-files.ts'
 import { Segment } from '../log/segment/segment.ts'
 import type { SegmentFiles } from '../log/segment/segment-files.ts'
@@ -140,7 +141,7 @@ export class Retention {
       const log = next.value
       this.#expireProducers(log, timeMs)
       const expired = expiredCount(log, timeMs)
-      const hasHeld = log.retentionHold !== null && (log.retentionHold.bytes > 0 || heldSourceStart(log) > 0)
+      const hasHeld = log.retentionHold !== null && (log.retentionHold.bytes > 0 || expiredBefore(log) > 0)
       const undated = undatedSegment(log, expired)
       const last = undated ?? (expired > 0 ? log.retained[expired - 1]! : null)
       const isInMemory = last !== null && last.drainedBytes < last.appendedBytes
@@ -170,7 +171,7 @@ export class Retention {
     const { producers, transactions } = log
     const beforeMs = timeMs - this.#options.producerExpirationMs()
     transactions?.expire(beforeMs)
-    log.mirroredProducers?.expire(beforeMs)
+    formerProducersOf(log)?.expire(beforeMs)
     if (!producers?.hasExpired(beforeMs, transactions)) return
     log.beforeRowChange()
     producers.expire(beforeMs, transactions)
@@ -187,10 +188,10 @@ export class Retention {
     for (const log of logs) {
       const count = log.isClosed ? 0 : retentionHolds.release(log, confirmedCount(log, timeMs), nowMs)
       if (count === 0) {
-        // A mirror follows its source into a segment too, as far as the groups have read.
+        // The records that a policy declares expired go from within a segment too, as far as the groups have read.
         const offset = log.isClosed
           ? 0
-          : Math.min(heldSourceStart(log), log.retentionHold?.readOffset ?? 0, log.highWatermark)
+          : Math.min(expiredBefore(log), log.retentionHold?.readOffset ?? 0, log.highWatermark)
         if (offset > log.logStartOffset) later.push({ log, offset })
         continue
       }

@@ -202,7 +202,7 @@ export class Upkeep {
     return this.#cleaning.state(this.#clock.nowMs())
   }
 
-  /** A log has got a `keyDrop`, or may now be able to carry it out. */
+  /** A log has got a `KeyDrop`, or may now be able to carry it out. */
   cleanSoon(): void {
     this.#cleaning.scanSoon()
   }

@@ -2,6 +2,7 @@
 // followers restart with less than they had; metadata is delayed.
 //
 // After each step every replica that the controller counts as in sync has everything that is committed.
+
 import { describe } from 'vitest'
 import type { TopicSettings } from '../../../src/base/config/topic-configs.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
@@ -14,6 +15,7 @@ import { IsrChanges } from '../../../src/server/shard/replica/isr-changes.ts'
 import { countReplica } from '../../../src/server/shard/replica/replica-fetches.ts'
 import { LogProgress } from '../../../src/storage/log/log-progress.ts'
 import type { PartitionLog } from '../../../src/storage/log/partition-log.ts'
+import type { RecoveredLog } from '../../../src/storage/log/recovered-log.ts'
 import type { Routes } from '../../../src/storage/shard-storage/routes.ts'
 import { seededIntegers } from '../../kit/random.ts'
 import { atAll, testCanaries, testHistories } from '../../simulation/histories.ts'
@@ -30,7 +32,10 @@ class Offsets extends LogProgress {
   readonly leaderEpochs = { latestStartOffset: 0 }
 
   constructor() {
-    super({ minInSyncReplicas: 1, durable: true } as TopicSettings, 0, 0, 0)
+    super(
+      { minInSyncReplicas: 1, durable: true } as TopicSettings,
+      { leaderEpoch: 0, logStartOffset: 0, endOffset: 0 } as RecoveredLog,
+    )
   }
 
   append(count: number): void {

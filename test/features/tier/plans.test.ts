@@ -1,12 +1,12 @@
 // The log has segments of 10 records and 100 bytes from offset 0 to 50. The tier has the first three, dated 1, 2 and 3
 // s.
+
 import { expect, test } from 'vitest'
 import type { Manifest, Run } from '../../../src/features/tier/service/format/manifest.ts'
 import type { Span } from '../../../src/features/tier/service/partition/tier-writer.ts'
 import { Evictions, type EvictionsOptions } from '../../../src/features/tier/shard/evictions.ts'
 import type { ReplicaGuard } from '../../../src/features/tier/shard/guard.ts'
 import {
-  bytesFrom,
   dueCompaction,
   evictableBytesOf,
   evictionEndOffset,
@@ -18,6 +18,7 @@ import {
 import type { TierView } from '../../../src/features/tier/shard/tier-view.ts'
 import { Damage } from '../../../src/storage/log/damage.ts'
 import { PartitionLog } from '../../../src/storage/log/partition-log.ts'
+import { bytesFrom } from '../../../src/storage/log/retention.ts'
 
 const runs = [1, 2, 3].map((n) => ({
   baseOffset: n * 10 - 10,
@@ -46,6 +47,7 @@ function logOf({
     lastStableOffset: 50,
     endOffset: 50,
     tier: { runs, endOffset: 30 },
+    policies: [],
     damage: null,
     readableUpTo: PartitionLog.prototype.readableUpTo,
     config: {

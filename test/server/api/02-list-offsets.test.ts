@@ -1,10 +1,8 @@
 // ListOffsets in every version, against fake partitions.
 import { expect, test } from 'vitest'
-import { Operation } from '../../../src/base/model/acl.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
-import { CHILD_RECORDS, DURABLE, LOG_END_TIMESTAMP, verifyMark } from '../../../src/base/model/offset-marks.ts'
+import { DURABLE, LOG_END_TIMESTAMP, verifyMark } from '../../../src/base/model/offset-marks.ts'
 import { listOffsetsApi } from '../../../src/base/wire/generated/02-list-offsets.ts'
-import { type Authorizer, allowAll } from '../../../src/cluster/security/authorizer.ts'
 import { listOffsets } from '../../../src/server/api/02-list-offsets.ts'
 import { partitionRecord, topicRecord } from '../../cluster/metadata/records.ts'
 import { client, imageOf, shardContext, versionsOf } from './harness.ts'
@@ -88,12 +86,4 @@ test('a follower reports its log end offset to a replica, and nothing else', asy
   expect([await errorOf(-1, LOG_END_TIMESTAMP), await errorOf(-2, -1)]).toEqual(
     Array.from({ length: 2 }, () => ErrorCode.NotLeaderOrFollower),
   )
-})
-
-test('only a broker gets the records of a child, which need no right to read', async () => {
-  const authorizer: Authorizer = { ...allowAll, allows: (_, operation) => operation !== Operation.ClusterAction }
-  const errorAs = async (given: typeof context) =>
-    (await send(11, request(['a', [queried(0, CHILD_RECORDS)]]), given)).topics[0]!.partitions[0]!.errorCode
-  expect(await errorAs({ ...context, authorizer })).toBe(ErrorCode.ClusterAuthorizationFailed)
-  expect(await errorAs(context)).toBe(ErrorCode.None)
 })

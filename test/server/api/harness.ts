@@ -92,6 +92,7 @@ export function shardContext(image: MetadataImage, change: Partial<ShardContext>
     clusterId: 'the-cluster',
     advertisedApis: [],
     supportedFeatures,
+    requestPolicies: [],
     onTopicsShown: () => undefined,
     hangUp: () => undefined,
     isShown: (brokerId) => image.brokers.isAlive(brokerId),

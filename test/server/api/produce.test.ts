@@ -78,11 +78,8 @@ class World implements ProduceContext {
     }
   }
 
-  onMisplaced(): void {}
-
-  wholeNudges(): null {
-    return null
-  }
+  readonly requestPolicies = []
+  readonly screens = []
 
   settingsOf(): TopicSettings {
     return topicSettings(this.configs, () => undefined)

@@ -8,7 +8,6 @@ import { createHistogramsMemory, Histograms } from '../../../src/base/observe/hi
 import { MetadataImage } from '../../../src/cluster/metadata/image.ts'
 import { mirrorMetrics } from '../../../src/features/mirror/control/metrics.ts'
 import { NEVER_MIRRORED, type PartitionReport } from '../../../src/features/mirror/model/mirror.ts'
-import { totalOf } from '../../../src/features/tier/service/contract.ts'
 import { BrokerMetrics, type BrokerMetricsOptions } from '../../../src/server/broker/http/broker-metrics.ts'
 import type { ScrapedLags } from '../../../src/server/shard/reports/lag-scrapes.ts'
 
@@ -20,7 +19,6 @@ export const STATE = {
   requestsInFlight: 3,
   arenaHeldBytes: 1 << 20,
   groupHeldBytes: 2048,
-  tier: totalOf([]),
   damage: { replicas: [], repairingCount: 2, lostCount: 1 },
   queueNotices: [],
   cleaning: { dirtyBytes: 700, dirtyRatioMax: 0.25, idleMs: 1500, logsSetAside: 1 },

@@ -5,22 +5,18 @@ import { SHARE_STATE_TOPIC } from '../../../src/base/model/ids.ts'
 import { LATEST, LATEST_TIERED, MAX_TIMESTAMP } from '../../../src/base/model/offset-marks.ts'
 import type { MetadataRecord } from '../../../src/base/wire/generated/metadata-records.ts'
 import { PartList } from '../../../src/server/shard/shard-part.ts'
-import { configRecord, partitionRecord, topicRecord } from '../../cluster/metadata/records.ts'
+import { partitionRecord, topicRecord } from '../../cluster/metadata/records.ts'
 import { FakeDisk } from '../../cluster/raft/fake-disk.ts'
 import { batchOf } from '../../kit/batches.ts'
 import { LoneNode } from '../../simulation/small-node.ts'
-
-const TIERED = configRecord('t', 'remote.storage.enable', 'true')
-/** The node has no tier thread, so nothing opens this store, and every call to it fails. */
-const WITH_STORE = ['millrace.tier.url=file:///store', 'remote.log.manager.task.interval.ms=10']
 
 let node: LoneNode
 const started: LoneNode[] = []
 afterEach(() => started.pop()?.discard())
 
-async function start(...more: MetadataRecord[]): Promise<void> {
-  const records = [topicRecord('t', 1), partitionRecord(1, 0), ...more]
-  node = new LoneNode(new FakeDisk(), 2, 1, 128 << 10, { offset: 10, epoch: 1, records }, null, WITH_STORE)
+async function start(): Promise<void> {
+  const records = [topicRecord('t', 1), partitionRecord(1, 0)]
+  node = new LoneNode(new FakeDisk(), 2, 1, 128 << 10, { offset: 10, epoch: 1, records }, null)
   started.push(node)
   await node.start()
   await node.settle(node.append(0, 't', 0, batchOf(['a', 'b'])))
@@ -32,7 +28,9 @@ function apply(...records: MetadataRecord[]): void {
 
 const built = () =>
   node.shards.flatMap(({ replication, logs, shareGroups }) =>
-    [replication && 'replication', logs.tier.built && 'tier', shareGroups.built && 'shares'].filter(Boolean),
+    [replication && 'replication', logs.manager.tiered.size > 0 && 'tier', shareGroups.built && 'shares'].filter(
+      Boolean,
+    ),
   )
 
 test('a single node with a plain topic builds no feature, from its start to its shutdown', async () => {
@@ -40,17 +38,9 @@ test('a single node with a plain topic builds no feature, from its start to its 
   for (const timestamp of [0, LATEST, LATEST_TIERED, MAX_TIMESTAMP])
     expect((await node.settle(node.offsetFor(1, 't', 0, timestamp))).error).toBe(ErrorCode.None)
   expect(await node.settle(node.move('t', 0, 1))).toBe(true)
-  for (const { reports } of node.shards) expect([reports.tier.failures, reports.queueNotices]).toEqual([0, []])
+  for (const { reports } of node.shards) expect(reports.queueNotices).toEqual([])
   await node.close()
   expect(built()).toEqual([])
-})
-
-test.each(['from its creation', 'later'])('a topic that is tiered %s has rounds on its shard only', async (when) => {
-  await (when === 'later' ? start().then(() => apply(TIERED)) : start(TIERED))
-  expect(built()).toEqual(['tier'])
-  for (let round = 0; round < 3; round++) await node.pass(1000)
-  expect(node.shards[0]!.reports.tier.problem).toContain('the tier is closed')
-  await node.close()
 })
 
 test('a share coordinator builds the share groups of its shard', async () => {

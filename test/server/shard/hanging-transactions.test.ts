@@ -12,7 +12,12 @@ const SECOND_MS = 1000
 function stage({ leader = 1 } = {}) {
   const open: Partial<TransactionalProducer>[] = []
   const logs = [
-    { identity: { topic: 'orders', partition: 0, topicId: 'id' }, config: { mirror: null }, transactions: { open } },
+    {
+      identity: { topic: 'orders', partition: 0, topicId: 'id' },
+      config: { isCopy: false },
+      policies: [],
+      transactions: { open },
+    },
   ]
   const world = { owners: [] as Partial<TransactionState>[] | null, lines: [] as string[], nowMs: 0 }
   const held = new HangingTransactions({

@@ -6,13 +6,13 @@ import { CallMessage } from '../../../src/server/shard/cross-shard/messages/call
 import { FetchResponseMessage } from '../../../src/server/shard/cross-shard/messages/fetch.ts'
 import { CoordinatorMessage, CoordinatorResponseMessage } from '../../../src/server/shard/cross-shard/messages/group.ts'
 import { metadataVersionOf } from '../../../src/server/shard/cross-shard/messages/message.ts'
-import { OwnerResultMessage } from '../../../src/server/shard/cross-shard/messages/owner-call.ts'
+import { OFFSET_FOR, OwnerResultMessage } from '../../../src/server/shard/cross-shard/messages/owner-call.ts'
 import { ProduceMessage } from '../../../src/server/shard/cross-shard/messages/produce.ts'
 import { Random } from '../../kit/random.ts'
 
 interface AnyMessage {
   write(words: Int32Array, at: number): void
-  read(words: Int32Array, at: number): this
+  read(words: Int32Array, at: number, exampleOf: () => object): this
 }
 
 const folder = new URL('../../../src/server/shard/cross-shard/messages/', import.meta.url)
@@ -31,16 +31,17 @@ const IN_ARENA: unknown[] = [
 /** The fields that are not single numbers. */
 const GIVEN: Record<string, object> = {
   OwnerCallMessage: {
-    method: 'offsetFor',
+    example: OFFSET_FOR.argument,
     argument: { timestamp: 2 ** 63, currentLeaderEpoch: -1, isolation: 1, timeoutMs: 5 },
   },
-  OwnerResultMessage: { method: 'epochEnd', result: { error: 6, leaderEpoch: -1, endOffset: 2 ** 53 - 1 } },
+  OwnerResultMessage: { result: { error: 6, offset: 2 ** 53 - 1, timestamp: -1, leaderEpoch: -1 } },
 }
 
 test.each(classes)('%s reads what it wrote, and leaves its neighbours alone', (name, Message) => {
   const random = new Random(20261220)
   for (let round = 0; round < 200; round++) {
-    const sent = new (Message as new () => AnyMessage)()
+    const create = () => new (Message as new (example: object) => AnyMessage)(OFFSET_FOR.result)
+    const sent = create()
     for (const [field, value] of Object.entries(sent)) {
       // Offsets and times may have 53 bits, and all may be -1.
       const isLong =
@@ -52,7 +53,7 @@ test.each(classes)('%s reads what it wrote, and leaves its neighbours alone', (n
     }
     const words = new Int32Array(3 * MESSAGE_WORDS).fill(77)
     Object.assign(sent, GIVEN[name]).write(words, MESSAGE_WORDS)
-    expect(new (Message as new () => AnyMessage)().read(words, MESSAGE_WORDS)).toEqual(sent)
+    expect(create().read(words, MESSAGE_WORDS, () => OFFSET_FOR.argument)).toEqual(sent)
     expect(words.subarray(0, MESSAGE_WORDS).every((word) => word === 77)).toBe(true)
     expect(words.subarray(2 * MESSAGE_WORDS).every((word) => word === 77)).toBe(true)
     if ('metadataVersion' in sent) expect(metadataVersionOf(words, MESSAGE_WORDS)).toBe(sent.metadataVersion)

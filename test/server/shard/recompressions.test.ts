@@ -40,7 +40,7 @@ class Jobs implements Background {
     return recompressAll(job, crc32c)
   }
 
-  childBatches(): never {
+  keepKeys(): never {
     throw new Error('no topic grows')
   }
 

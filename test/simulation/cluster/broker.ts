@@ -401,8 +401,14 @@ class BrokerProcess {
         alterIsr: (changes, shard) => this.#alterIsr(changes, shard),
         markDamaged: (marks) => this.#marks!.submit(marks),
         confirmMetadata: () => this.#confirmMetadata(),
-        reportCuts: async (reports) => void (await this.#request('report-cuts', { reports })),
-        reportMoves: async (reports) => void (await this.#request('report-moves', { reports, wallMs: world.wallMs })),
+        controlOf: (feature) =>
+          feature !== 'growth'
+            ? undefined
+            : {
+                reportCuts: async (reports: never) => void (await this.#request('report-cuts', { reports })),
+                reportMoves: async (reports: never) =>
+                  void (await this.#request('report-moves', { reports, wallMs: world.wallMs })),
+              },
       },
     )
     node.msPerTick = world.stepMs

@@ -215,6 +215,7 @@ export class Node {
       trustedMs: () => clock.wallMs(),
       shareStates: notSimulated,
       defersTransaction: () => false,
+      requestPolicies: [],
       lookUpOffset: notSimulated,
       confirmMetadata: notSimulated,
       onShareCoordinator: notSimulated,
@@ -226,6 +227,7 @@ export class Node {
       ...core,
       storage,
       directory: { isLost: false },
+      requestPolicies: [],
       verificationRequests: transactions.verificationRequests,
     } as unknown as ProducesOptions)
     this.#followerAppends = new FollowerAppends({

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { TopicSettings } from '../../../src/base/config/topic-configs.ts'
+import { topicSettings } from '../../../src/base/config/topic-configs.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { LeaderEpochs } from '../../../src/cluster/replication/leader-epochs.ts'
 import { Batch } from '../../../src/storage/log/batch.ts'
@@ -34,7 +35,13 @@ function logWith(config: Partial<TopicSettings> = {}, endOffset = 0, rolls = STI
     producers: null,
     transactions: null,
   }
-  return new PartitionLog(IDENTITY, new Int32Array(4), settings as TopicSettings, state, rolls)
+  return new PartitionLog(
+    IDENTITY,
+    new Int32Array(4),
+    { ...topicSettings(undefined, () => undefined), ...settings } as TopicSettings,
+    state,
+    rolls,
+  )
 }
 
 function append(log: PartitionLog, length = 100, maxTimestamp = 1000, records = 2): Batch {

@@ -1,5 +1,7 @@
 // A log of a few segments, as retention sees it.
+
 import type { TopicSettings } from '../../../src/base/config/topic-configs.ts'
+import { topicSettings } from '../../../src/base/config/topic-configs.ts'
 import { LeaderEpochs } from '../../../src/cluster/replication/leader-epochs.ts'
 import { Batch } from '../../../src/storage/log/batch.ts'
 import { PartitionLog } from '../../../src/storage/log/partition-log.ts'
@@ -36,7 +38,13 @@ export function logOf(
     transactions: null,
   }
   const rolls = { wallMs: 0, chance: () => 0 }
-  const log = new PartitionLog(IDENTITY, new Int32Array(4), settings as TopicSettings, state, rolls)
+  const log = new PartitionLog(
+    IDENTITY,
+    new Int32Array(4),
+    { ...topicSettings(undefined, () => undefined), ...settings } as TopicSettings,
+    state,
+    rolls,
+  )
   for (const [bytes, timestamp] of segments) {
     log.roll()
     append(log, bytes, timestamp)

@@ -1,5 +1,5 @@
 // Opens a log as recovery does. The defaults are those of an `os` topic without a row, after a power cut.
-import type { TopicSettings } from '../../../src/base/config/topic-configs.ts'
+import { topicSettings } from '../../../src/base/config/topic-configs.ts'
 import { segmentPath } from '../../../src/storage/log/segment/segment.ts'
 import { type RecoveryOptions, recoverLog } from '../../../src/storage/shard-storage/recovery/log-recovery.ts'
 import { crc32c } from '../../cluster/raft/crc32c.ts'
@@ -14,7 +14,7 @@ export function recover(disk: FakeDisk, some: Partial<RecoveryOptions> = {}) {
   return recoverLog({
     disk,
     identity: IDENTITY,
-    config: { indexIntervalBytes: 4096 } as TopicSettings,
+    config: topicSettings(undefined, () => undefined),
     leaderEpoch: 0,
     checkpointRow: undefined,
     logStartOffset: 0,

@@ -1,6 +1,8 @@
 // Checkpoint rows are a snapshot of one moment, while the logs go on changing.
+
 import { expect, test } from 'vitest'
 import type { TopicSettings } from '../../../src/base/config/topic-configs.ts'
+import { topicSettings } from '../../../src/base/config/topic-configs.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { LeaderEpochs } from '../../../src/cluster/replication/leader-epochs.ts'
 import { Batch } from '../../../src/storage/log/batch.ts'
@@ -31,7 +33,14 @@ function logWith(partition: number, batches: number): PartitionLog {
     transactions: null,
   }
   const rolls = { wallMs: 0, chance: () => 0 }
-  const log = new PartitionLog(identity, new Int32Array(4), settings as TopicSettings, state, rolls, rows)
+  const log = new PartitionLog(
+    identity,
+    new Int32Array(4),
+    { ...topicSettings(undefined, () => undefined), ...settings } as TopicSettings,
+    state,
+    rolls,
+    rows,
+  )
   for (let i = 0; i < batches; i++) append(log, 1)
   return log
 }

@@ -1,9 +1,11 @@
 // Three brokers of Apache Kafka are mirrored by three of millrace, under Java's transactions, while brokers on both
 // sides are killed.
+
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { compiled, jarsOf } from '../../../scripts/clients/lib/java.ts'
+import { fingerprintOf } from '../../../src/base/wire/batch-fingerprint.ts'
 import { batchLastOffset, setBatchLeaderEpoch } from '../../../src/base/wire/record-batch.ts'
 import { throwIfError } from '../../../src/client/client.ts'
 import { fetchRequest } from '../../../src/client/record-requests.ts'
@@ -11,7 +13,6 @@ import { batchesIn } from '../../../src/client/records.ts'
 import { pause } from '../../../src/client/routing/retries.ts'
 import { fetchWithinQuota } from '../../../src/client/within-quota.ts'
 import { queryMirrors } from '../../../src/features/mirror/admin/mirrors.ts'
-import { fingerprintOf } from '../../../src/features/tier/service/format/manifest.ts'
 import { createTopics, metadataOf, partitionsOf, withClient } from '../../kit/admin.ts'
 import { millraceCommand } from '../../kit/broker-process.ts'
 import { type Cluster, startCluster } from '../../kit/cluster.ts'

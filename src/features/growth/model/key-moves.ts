@@ -1,7 +1,6 @@
 // The rules for the keys that a growth moves out of the parents of a compacted topic. Pure.
 // features/growth/shard/moves/README.md explains the phases.
 
-import { hashOfKey, type KeyHash, UNPLACED } from '../../../base/model/key-hashes.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import { type Growth, type GrowthStep, type KeyMove, SPENT } from './growth.ts'
 
@@ -19,18 +18,6 @@ export interface MoveReport {
   readonly partitionEpoch: number
 }
 
-/** This names the records that a parent drops: those before the cut whose keys the step has given to its children. */
-export interface MovedKeys {
-  readonly hash: KeyHash
-  readonly from: number
-  readonly to: number
-  readonly parent: number
-  readonly cut: number
-}
-
-/** Tells whether a record is wanted. A null key has the length -1. */
-export type RecordFilter = (bytes: Uint8Array, keyOffset: number, keyLength: number, offset: number) => boolean
-
 /**
  * In a child's copy, a transaction has its producer's id plus this. The producer itself may write to the child while
  * the copy of its transaction is still open there. No cluster gives out ids this high: see producer-ids.ts.
@@ -40,11 +27,8 @@ export const COPIED_PRODUCER_IDS = 1e15
 export const MOVES_MAX = 8
 
 /** Only the marker from the parent may end such a producer's transaction, so nobody else is told of it. */
-export function isCopiedProducer(
-  { movingGrowth }: { readonly movingGrowth: Growth | null },
-  producerId: number,
-): boolean {
-  return movingGrowth !== null && producerId >= COPIED_PRODUCER_IDS
+export function isCopiedProducer(producerId: number): boolean {
+  return producerId >= COPIED_PRODUCER_IDS
 }
 
 /** Returns whether a parent may still have keys that it is to drop. */
@@ -78,14 +62,6 @@ export function awaitsCopy(growth: Growth, partition: number, endOffset: number)
 
 export function childrenOfParent({ from, to }: Pick<GrowthStep, 'from' | 'to'>, parent: number): number[] {
   return Array.from({ length: to / from - 1 }, (_, i) => parent + (i + 1) * from)
-}
-
-/** A key that was in the wrong parent before the growth is in no child's copy, and so it stays. */
-export function withoutMovedKeys({ hash, from, to, parent, cut }: MovedKeys): RecordFilter {
-  return (bytes, keyOffset, keyLength, offset) => {
-    const hashed = offset < cut ? hashOfKey(hash, bytes, keyOffset, keyLength) : UNPLACED
-    return hashed === UNPLACED || hashed % from !== parent || hashed % to === parent
-  }
 }
 
 /**

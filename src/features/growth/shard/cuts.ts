@@ -6,7 +6,6 @@ import type { Uuid } from '../../../base/model/uuid.ts'
 import type { ShardCore } from '../../../server/shard/shard-core.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
-import { isReadOnly } from '../../mirror/model/mirror.ts'
 import { type CutReport, type Growth, SEALED, SPENT, UNSEALED } from '../model/growth.ts'
 import { ANNOUNCED_MS, GracePeriod, HANG_UPS_FROM_MS } from './grace-period.ts'
 import type { KeyGate } from './key-gate.ts'
@@ -100,7 +99,7 @@ export class Cuts {
     const { shardIndex, routes } = this.#options
     const log = route?.shard === shardIndex ? routes.logOf(route) : null
     if (log === null || log.isClosed || log.isMoving || log.isTruncating) return null
-    return log.partition.isLeader && !isReadOnly(log.config.mirror) ? log : null
+    return log.partition.isLeader && !log.config.isCopy ? log : null
   }
 }
 

@@ -10,12 +10,11 @@ import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { READ_COMMITTED } from '../../../base/model/protocol-values.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import { LimitedLog } from '../../../base/observe/limited-log.ts'
-import type { Parents, Reading } from '../../../server/shard/fetch/reading.ts'
 import type { BrokersPart } from '../../../server/shard/inter-broker/broker-requests.ts'
-import type { LocalLogs } from '../../../server/shard/local-logs.ts'
 import { LeaderOffsets } from '../../../server/shard/reports/leader-offsets.ts'
 import type { ShardCore } from '../../../server/shard/shard-core.ts'
-import type { HangUps, ShardOptions } from '../../../server/shard/shard-options.ts'
+import type { FeatureHost } from '../../../server/shard/shard-feature.ts'
+import type { Clients } from '../../../server/shard/shard-options.ts'
 import type { ShardPart } from '../../../server/shard/shard-part.ts'
 import { FileRuns } from '../../../server/shard/share/file-runs.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
@@ -24,11 +23,16 @@ import { NO_RESPONSE, type OffsetLookUp } from '../coordinator/contract.ts'
 import { additionsOf, growthOf, storedGrowthOf } from '../metadata/growths.ts'
 import { type Growth, hasCuts, isUnfinished, lastStepOf, offsetOfBeginning } from '../model/growth.ts'
 import { isMoving } from '../model/key-moves.ts'
+import type { GrowthControlCalls } from './control-calls.ts'
 import { type Announced, Cuts } from './cuts.ts'
 import { HANG_UPS_FROM_MS } from './grace-period.ts'
+import type { GrowthRules } from './growth-policy.ts'
+import type { HangUps } from './hang-ups.ts'
+import { hangUpsOf } from './hang-ups.ts'
 import { KeyGate } from './key-gate.ts'
 import { KeyMoves } from './moves/key-moves.ts'
 import { nextRecordIn } from './next-record.ts'
+import type { Parents } from './parent-calls.ts'
 import { PositionNotes } from './position-notes.ts'
 import { RefusedProducers } from './refused-producers.ts'
 import { WholeNudges } from './whole-nudges.ts'
@@ -56,13 +60,13 @@ interface Announcement extends Announced {
 }
 
 export class GrownTopics implements ShardPart {
-  readonly gate: KeyGate
+  readonly rules: GrowthRules
   readonly wholeNudges: WholeNudges
   readonly refusedProducers: RefusedProducers
   readonly toLeaders: BrokersPart
   readonly toParents: BrokersPart
   readonly #core: ShardCore
-  readonly #hangUpsOf: ShardOptions['hangUpsOf']
+  readonly #clients: Clients | undefined
   readonly #cuts: Cuts
   readonly #moves: KeyMoves
   /** The compacted topics whose keys may still be moving. */
@@ -74,29 +78,40 @@ export class GrownTopics implements ShardPart {
   #lookUps: LeaderOffsets | null = null
   #dueMs = Number.POSITIVE_INFINITY
 
-  constructor(core: ShardCore, logs: LocalLogs, { aborted, reads }: Reading, options: ShardOptions) {
-    const { clock, counters, settings, log, arenas } = core
-    const { background, reportCuts = async () => undefined, reportMoves = async () => undefined } = options
+  constructor(host: FeatureHost) {
+    const { core, logs, options } = host
+    const { aborted, reads } = host.reading
+    const { clock, counters, settings, log, arenas, crc32c } = core
+    const { background } = options
+    const control = host.control<GrowthControlCalls>()
+    const reportCuts = control?.reportCuts ?? (async () => undefined)
+    const reportMoves = control?.reportMoves ?? (async () => undefined)
     const { files, indexes } = logs.storage
     const clientLog = new LimitedLog(log, settings['millrace.log.client.lines.max'], () => clock.nowMs())
     this.#core = core
-    this.#hangUpsOf = options.hangUpsOf
+    this.#clients = options.clients
     this.wholeNudges = new WholeNudges(clock)
-    this.gate = new KeyGate(core.nowMs, this.wholeNudges)
+    const gate = new KeyGate(core.nowMs, this.wholeNudges)
+    this.rules = {
+      admit: (parent, batch, shown) => gate.admit(parent, batch, shown),
+      accept: (parent, batch, shown) => gate.checkKeys(parent, batch, shown),
+      onReadFromStart: (parent) => (this.#notesOf(parent).readFromStartMs = core.nowMs()),
+    }
     this.refusedProducers = new RefusedProducers(clock, counters, clientLog)
     this.toLeaders = core.newBrokerRequests({ idleMsMax: LINK_IDLE_MS })
     this.toParents = core.newBrokerRequests({ idleMsMax: LINK_IDLE_MS })
-    this.#cuts = new Cuts({ ...core, gate: this.gate, reportCuts })
+    this.#cuts = new Cuts({ ...core, gate, reportCuts })
     this.#search = {
       arenas,
       aborted,
-      runs: new FileRuns({ ...core, files, indexes, tier: logs.tier.get }),
+      runs: new FileRuns({ ...core, files, indexes, tier: logs.tier }),
       errorOf: (failure, failed, offset) => reads.errorOf(failure, failed, offset),
       yieldTurn: () => clock.sleep(0),
     }
     this.#moves = new KeyMoves(core, logs, {
       ...this.#search,
       background,
+      crc32c,
       reportMoves,
       toParents: this.toParents,
       toBrokers: this.toLeaders,
@@ -116,7 +131,7 @@ export class GrownTopics implements ShardPart {
       this.wholeNudges.end(topicId)
     } else if (this.#announcements.get(topicId)?.to !== lastStepOf(growth).to) {
       const atMs = isNews ? clock.nowMs() : Number.NEGATIVE_INFINITY
-      const hangUps = isNews ? (this.#hangUpsOf?.(topicBitOf(topicId)) ?? null) : null
+      const hangUps = isNews && this.#clients ? hangUpsOf(this.#clients, topicBitOf(topicId)) : null
       const addition = additionsOf(image, topicId).at(-1)
       const awaitsReconnects = addition?.awaitsReconnects === true
       this.#announcements.set(topicId, {
@@ -182,9 +197,6 @@ export class GrownTopics implements ShardPart {
   }
 
   readonly parents: Parents = {
-    onReadFromStart: (log) => {
-      this.#notesOf(log).readFromStartMs = this.#core.nowMs()
-    },
     nextRecord: async (log, range) =>
       log === null ? { error: ErrorCode.NotLeaderOrFollower, offset: -1 } : nextRecordIn(log, range, this.#search),
     childRecords: (log, request) => this.#moves.childRecords(log, request),

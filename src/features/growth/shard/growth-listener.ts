@@ -6,17 +6,21 @@
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { ImageView } from '../../../cluster/metadata/image.ts'
 import type { ImageListener } from '../../../cluster/metadata/listener.ts'
-import { grownTopicIdOf, grownTopicIds } from '../metadata/growths.ts'
+import type { LogManager } from '../../../storage/shard-storage/log-manager.ts'
+import { grownTopicIdOf, grownTopicIds, storedGrowthOf } from '../metadata/growths.ts'
 import type { GrownTopics } from './grown-topics.ts'
+import { growthPolicyIn } from './growth-policy.ts'
 
 export class GrowthListener implements ImageListener {
   readonly #image: ImageView
+  readonly #manager: LogManager
   readonly #grownTopics: () => GrownTopics
   /** The topics that the current batch has changed. It is null until the shard is open. */
   #changed: Set<Uuid> | null = null
 
-  constructor(image: ImageView, grownTopics: () => GrownTopics) {
+  constructor(image: ImageView, manager: LogManager, grownTopics: () => GrownTopics) {
     this.#image = image
+    this.#manager = manager
     this.#grownTopics = grownTopics
   }
 
@@ -28,7 +32,13 @@ export class GrowthListener implements ImageListener {
 
   hiddenConfigChanged(name: string): void {
     const topicId = grownTopicIdOf(name)
-    if (topicId !== undefined) this.#changed?.add(topicId)
+    if (topicId === undefined) return
+    this.#changed?.add(topicId)
+    // One batch may have the cuts of thousands of parents, and the first notice applies them all.
+    const topic = this.#image.topics.byId(topicId)
+    if (topic === undefined) return
+    const applied = growthPolicyIn(this.#manager.policiesOf(topic.name))?.stored ?? null
+    if (applied !== storedGrowthOf(this.#image, topicId)) this.#manager.reconfigure(topic.name)
   }
 
   batchApplied(): void {

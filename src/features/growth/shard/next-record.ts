@@ -5,23 +5,20 @@
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { batchIsControl } from '../../../base/wire/record-batch.ts'
-import type { OwnerArgument, OwnerResult } from '../../../server/api/owner-calls.ts'
 import type { BatchCursor, BatchCursorOptions } from '../../../server/shard/share/batch-cursor.ts'
 import { isCompacted, offsetsIn, viewOf } from '../../../server/shard/share/batch-records.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
-import { isReadOnly } from '../../mirror/model/mirror.ts'
 import { AwaitedCursor } from './awaited-cursor.ts'
+import type { FoundOffset, OffsetRange } from './parent-calls.ts'
 
 /** The search lets the shard turn to other work after this many batches. */
 const BATCHES_PER_TURN = 1000
 
-type Result = OwnerResult<'nextRecord'>
-
 export async function nextRecordIn(
   log: PartitionLog,
-  { fromOffset, toOffset }: OwnerArgument<'nextRecord'>,
+  { fromOffset, toOffset }: OffsetRange,
   options: BatchCursorOptions & { readonly yieldTurn: () => Promise<void> },
-): Promise<Result> {
+): Promise<FoundOffset> {
   const cursor = new AwaitedCursor(log, options)
   try {
     for (let offset = fromOffset, count = 1; ; count++) {
@@ -51,7 +48,7 @@ export async function nextRecordIn(
  * mirror has yet to copy the rest, however, and a damaged replica may get it back.
  */
 export function endsForGood(log: PartitionLog, offset: number): boolean {
-  return offset >= log.endOffset && !isReadOnly(log.config.mirror) && log.damage === null
+  return offset >= log.endOffset && !log.config.isCopy && log.damage === null
 }
 
 /** Returns the first offset from `offset` on in the cursor's batch that has a committed record, or null. */
@@ -64,10 +61,10 @@ function firstRecordOf(cursor: BatchCursor, offset: number): number | null {
   return [...offsets].find((each) => each >= offset) ?? null
 }
 
-function found(offset: number): Result {
+function found(offset: number): FoundOffset {
   return { error: ErrorCode.None, offset }
 }
 
-function failure(error: ErrorCode): Result {
+function failure(error: ErrorCode): FoundOffset {
   return { error, offset: -1 }
 }

@@ -4,6 +4,7 @@
 // Owner: the shard of the child. A start offset falls only by a reset of the group, which unloads the child too.
 
 import type { ImageView } from '../../../cluster/metadata/image.ts'
+import type { ShareBarrier } from '../../../server/shard/share/share-barrier.ts'
 import type { ShareStates } from '../../../server/shard/share/share-state.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
 import type { OffsetLookUp } from '../coordinator/contract.ts'
@@ -20,10 +21,8 @@ export interface ParentHoldOptions {
   lookUpOffset: (lookUp: OffsetLookUp) => Promise<number>
 }
 
-export class ParentHold {
-  /** The first cut that the group has not passed, or null. It is null only after the first `check`. */
-  awaited: Cut | null = null
-  /** When `check` is due again. */
+export class ParentHold implements ShareBarrier {
+  isClosed = true
   dueMs = 0
   readonly #groupId: string
   readonly #route: PartitionRoute
@@ -47,7 +46,7 @@ export class ParentHold {
     )
   }
 
-  /** Updates `awaited`. Once that is null, the partition is free for good: later growths give it no other ancestor. */
+  /** A partition that is free stays so, because later growths give it no other ancestor. */
   check(nowMs: number): void {
     const { image } = this.#options
     const { name, topicId } = this.#route.topic.image
@@ -58,9 +57,10 @@ export class ParentHold {
       (this.#startOffsets.has(cut.parent) &&
         this.#parentReads.hasRead(name, topicId, cut, this.#startOffsets.get(cut.parent)!))
     this.#nowMs = nowMs
-    this.awaited = (growth && cutsBefore(growth, this.#route.partition).find((cut) => !isPassed(cut))) ?? null
+    const awaited = growth && cutsBefore(growth, this.#route.partition).find((cut) => !isPassed(cut))
+    this.isClosed = Boolean(awaited)
     this.dueMs = nowMs + POLL_MS
-    if (this.awaited !== null && nowMs >= this.#askAtMs) void this.#askFor(this.awaited.parent)
+    if (awaited && nowMs >= this.#askAtMs) void this.#askFor(awaited.parent)
   }
 
   async #askFor(partition: number): Promise<void> {

@@ -11,12 +11,17 @@
 // Owner: the shard of the connections, or of the transaction coordinator.
 
 import type { Clock } from '../../../base/lib/env.ts'
+import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
-import type { RequestNudges } from '../../../server/api/00-produce.ts'
+import type { ScreenedCall } from '../../../server/api/request-policy.ts'
+import type { Routes } from '../../../storage/shard-storage/routes.ts'
 import type { Addition } from '../model/growth.ts'
 import { ANNOUNCED_MS } from './grace-period.ts'
+import { OLD_PARTITION_COUNT } from './refusals.ts'
 import { PAUSE_MS } from './senders.ts'
 
+/** This is the last version that kafkajs has. */
+export const WHOLE_NUDGES_VERSION_MAX = 7
 /** kafkajs refreshes its metadata after five minutes by itself, and Sarama after ten. */
 const STALE_MS = 600_000
 /**
@@ -43,7 +48,7 @@ interface Stretch {
   readonly nudgedMs: Map<number, number>
 }
 
-export class WholeNudges implements RequestNudges {
+export class WholeNudges {
   readonly #clock: Clock
   readonly #stretches = new Map<Uuid, Stretch>()
 
@@ -70,6 +75,24 @@ export class WholeNudges implements RequestNudges {
     return this.#stretches.has(topicId)
   }
 
+  screen(call: ScreenedCall, routes: Routes): number {
+    const { topicData, transactionalId, acks } = call.request
+    if (call.apiVersion > WHOLE_NUDGES_VERSION_MAX || acks === 0) return ErrorCode.None
+    let isNudged = false
+    for (let i = 0; i < topicData.count; i++) {
+      const { name, partitionData } = topicData.at(i)
+      const topic = routes.topicByName(name)
+      if (topic === undefined) continue
+      let lastPartition = 0
+      for (let j = 0; j < partitionData.count; j++) lastPartition = Math.max(lastPartition, partitionData.at(j).index)
+      const verdict = this.judge(topic.image.topicId, call.connectionId, lastPartition, transactionalId !== null)
+      if (typeof verdict === 'boolean') isNudged ||= verdict
+      else call.respondAfter(verdict)
+    }
+    return isNudged ? OLD_PARTITION_COUNT : ErrorCode.None
+  }
+
+  /** Returns true if a request with the topic is to be refused, a promise that its response must wait for, or false. */
   judge(topicId: Uuid, connectionId: number, lastPartition: number, isTransactional: boolean): boolean | Promise<void> {
     if (!this.covers(topicId)) return false
     const stretch = this.#stretches.get(topicId)!

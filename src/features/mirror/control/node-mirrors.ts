@@ -28,6 +28,7 @@ import {
   type StoredMirrors,
 } from '../model/mirror.ts'
 import type { MirrorThreadApi, MirrorThreadHost } from '../service/contract.ts'
+import type { MirrorShardCalls } from '../shard/feature.ts'
 import type { ChargeMirror } from '../shard/mirror-leader.ts'
 
 const RESTART_MS = 1000
@@ -149,7 +150,9 @@ export class NodeMirrors implements Service {
   /** A scrape leaves out the shards that hang. */
   async facts(isAsked: (shard: number) => boolean = () => true): Promise<MirrorFacts> {
     const shards = this.#node?.shards.filter((_, shard) => isAsked(shard)) ?? []
-    const reports = (await Promise.all(shards.map(({ shared }) => shared.mirrors()))).filter((each) => each !== null)
+    const reports = (
+      await Promise.all(shards.map((shard) => shard.feature<MirrorShardCalls>('mirror').report()))
+    ).filter((each) => each !== null)
     const isLoginMissing = this.#isCoordinating && !this.#node?.ownRoute?.()
     const passOf = ({ name: source, version: linkVersion }: MirrorLink) =>
       isLoginMissing ? { source, linkVersion, problems: [NO_ROUTE], notices: [] } : (this.#passes.get(source) ?? [])
@@ -188,7 +191,7 @@ export class NodeMirrors implements Service {
     const shards = this.#node?.shards ?? []
     await Promise.all([
       thread.call.useSources(this.#sources, name),
-      ...shards.map(({ call }) => call.useMirrorSources(this.#sources, name)),
+      ...shards.map((shard) => shard.feature<MirrorShardCalls>('mirror').useSources(this.#sources, name)),
     ])
     if (after === null) return 'removed'
     return isDeepStrictEqual(before, after) ? 'unchanged' : 'changed'

@@ -305,11 +305,6 @@ export function currentLagOf({ lagRecords, problem }: PartitionReport): number |
   return problem === null ? lagRecords : null
 }
 
-/** Producer ids before this offset were another cluster's. It is -1 for a partition that was never promoted. */
-export function localProducersFrom(state: MirrorState | null, partition: number): number {
-  return state?.localStarts[partition] ?? -1
-}
-
 export function changeOf(topic: MirrorTopic, state: Partial<MirrorState>, rest?: Partial<TopicChange>): TopicChange {
   const { name, topicId, partitionCount } = topic
   const next = { ...topic.state, ...state, version: topic.state.version + 1 }

@@ -17,6 +17,7 @@
 // - The log moves past lost records only after the loss is stored in the topic's state as a finding. A new leader could
 //   not detect the loss again, and nobody would learn of it.
 
+import { fingerprintOf } from '../../../base/wire/batch-fingerprint.ts'
 import {
   BATCH_MAGIC,
   batchBaseOffset,
@@ -26,7 +27,6 @@ import {
   batchMaxTimestamp,
 } from '../../../base/wire/record-batch.ts'
 import { isWholeBatch, lacksOffsets } from '../../../base/wire/whole-batches.ts'
-import { fingerprintOf } from '../../tier/service/format/manifest.ts'
 import { MarkerWatch, type WatchedLog } from './marker-watch.ts'
 
 /**

@@ -10,7 +10,6 @@ import { pause } from '../../../client/routing/retries.ts'
 import type { LocalLogs } from '../../../server/shard/local-logs.ts'
 import { FollowerChanges } from '../../../server/shard/replica/follower-changes.ts'
 import type { ShardCore } from '../../../server/shard/shard-core.ts'
-import type { ShardOptions } from '../../../server/shard/shard-options.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import { routesOf } from '../../../storage/shard-storage/routes.ts'
 import type { MirrorSource } from '../config/sources.ts'
@@ -26,7 +25,8 @@ const SCAN_MS = 500
 const SCAN_MS_MIN = 20
 const LOGS_AT_ONCE = 64
 
-export type ChargeMirror = NonNullable<ShardOptions['chargeMirror']>
+/** Counts bytes against the rate of a source, and resolves to the pause that follows. */
+export type ChargeMirror = (source: string, bytes: number) => Promise<number>
 
 export interface ShardMirrorReport {
   readonly partitions: readonly PartitionReport[]

@@ -7,6 +7,7 @@ import { Alarm } from '../../../base/lib/alarm.ts'
 import type { Limited } from '../../../base/lib/limited.ts'
 import { holesInWords } from '../../../base/model/damage.ts'
 import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
+import { fingerprintOf } from '../../../base/wire/batch-fingerprint.ts'
 import { batchBaseOffset, batchBytes, batchMaxTimestamp, setBatchBaseOffset } from '../../../base/wire/record-batch.ts'
 import { isWholeBatch } from '../../../base/wire/whole-batches.ts'
 import { pause } from '../../../client/routing/retries.ts'
@@ -18,9 +19,8 @@ import {
 } from '../../../server/shard/replica/copied-batches.ts'
 import type { FollowerChanges } from '../../../server/shard/replica/follower-changes.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
+import { headerAt } from '../../../storage/shard-storage/header-at.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
-import { fingerprintOf } from '../../tier/service/format/manifest.ts'
-import { headerAt } from '../../tier/shard/comparison.ts'
 import {
   BELOW_MIN_ISR,
   isCopying,
@@ -33,6 +33,7 @@ import {
 import { firstLineOf } from '../service/error-line.ts'
 import type { MirrorPartition } from '../service/fetch-state.ts'
 import { type FetchedPartition, PartitionCopy } from '../service/partition-copy.ts'
+import { heldSourceStarts, stateIn } from './mirror-policy.ts'
 
 /** A partition whose replicas or memory take longer holds up the others of its response no more. */
 const PATIENCE_MS = 1000
@@ -71,11 +72,11 @@ export class MirroredLog implements MirrorPartition {
     this.partition = route.partition
     this.#leaderEpoch = log.partition.leaderEpoch
     this.#attempt = this.state.attempt
-    if (log.retentionHold !== null) log.retentionHold.sourceStartOffset = 0
+    if (log.retentionHold !== null) heldSourceStarts.delete(log.retentionHold)
   }
 
   get state(): MirrorState {
-    return this.log.config.mirror ?? NEVER_MIRRORED
+    return stateIn(this.log.policies) ?? NEVER_MIRRORED
   }
 
   get isCurrent(): boolean {
@@ -140,7 +141,7 @@ export class MirroredLog implements MirrorPartition {
     const { retentionHold } = this.log
     const startOffset = this.#copy?.startOffset ?? 0
     if (retentionHold === null) return startOffset
-    retentionHold.sourceStartOffset = startOffset
+    heldSourceStarts.set(retentionHold, startOffset)
     return 0
   }
 
@@ -213,7 +214,7 @@ export class MirroredLog implements MirrorPartition {
       offset < log.localStartOffset ? null : await headerAt(log, offset, { disk: core.disk, storage: logs.storage })
     const isEvicted = offset < log.localStartOffset && offset >= log.logStartOffset
     const fingerprint = isEvicted
-      ? await logs.tier.get().offsets.fingerprintAt(log, offset)
+      ? await logs.tier().fingerprintAt(log, offset)
       : header && fingerprintOf(header, offset)
     const rules = () => ({
       fromMs: this.state.fromMs,
@@ -264,7 +265,7 @@ export class MirroredLog implements MirrorPartition {
     const { core, logs } = this.#host
     const { loss } = this.#copy!
     if (loss !== null && offset > log.endOffset) core.log.warn({ topic, partition }, loss)
-    if (log.tier !== null) await logs.tier.get().files.advanceStart(log, offset)
+    if (log.tier !== null) await logs.tier().advanceStart(log, offset)
     if (this.#mayChange && this.isWanted)
       await this.#whileNotLeading(logs.followed.truncations.truncateFully(log, offset))
   }
@@ -277,7 +278,7 @@ export class MirroredLog implements MirrorPartition {
     this.#copy?.requireVerification()
     if (phase === 'aborting' && !this.#abortOpen()) return
     if (phase === 'truncating' && target >= 0) {
-      if (log.tier !== null) await logs.tier.get().replicas.discard(log, target)
+      if (log.tier !== null) await logs.tier().discard(log, target)
       if (!this.#mayChange) return
       await this.#whileNotLeading(changes.truncate(log, target))
     }

@@ -7,7 +7,7 @@ import type { LocalLogs } from '../../../server/shard/local-logs.ts'
 import type { ShardCore } from '../../../server/shard/shard-core.ts'
 import type { ShardPart } from '../../../server/shard/shard-part.ts'
 import type { MirrorSource } from '../config/sources.ts'
-import { allMirrors, isMirrorConfig } from '../metadata/mirrors.ts'
+import { allMirrors, isMirrorConfig, mirroredTopicOf } from '../metadata/mirrors.ts'
 import { isReadOnly } from '../model/mirror.ts'
 import type { ChargeMirror, MirrorLeader } from './mirror-leader.ts'
 
@@ -36,6 +36,8 @@ export class ShardMirrors implements ShardPart, ImageListener {
 
   hiddenConfigChanged(name: string): void {
     this.#hasChanged ||= isMirrorConfig(name)
+    const topic = mirroredTopicOf(this.#core.image, name)
+    if (topic !== undefined) this.#logs.manager.reconfigure(topic.name)
   }
 
   onMetadataApplied(): void {

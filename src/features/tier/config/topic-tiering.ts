@@ -14,26 +14,6 @@ export const RESTORE_CONFIGS: readonly string[] = [TIER_FOLDER, TIER_FIRST_EPOCH
 /** A local retention with this value is the total one. */
 export const AS_TOTAL = -2
 
-export interface TopicTiering {
-  readonly isOn: boolean
-  /** Segments are uploaded and evicted. */
-  readonly copies: boolean
-  /** Tiering is off, and what the tier has is to be deleted. */
-  readonly isCleared: boolean
-  /** The topic accepts unclean elections, so a leader may truncate a tier that has other leader epochs than its log. */
-  readonly mayTruncate: boolean
-  /** Retention, compaction and truncation leave the tier alone, as they do after a restore. */
-  readonly isPaused: boolean
-  readonly localRetentionBytes: number
-  readonly localRetentionMs: number
-  /** A sealed segment is uploaded once it has reached either lag. */
-  readonly copyLagBytes: number
-  readonly copyLagMs: number
-  /** Only a restored topic has these two. Otherwise they are empty and 0. */
-  readonly folder: string
-  readonly firstEpoch: number
-}
-
 /** A folder's name has at most this much of its topic's name, so that it fits a file name of 255 bytes with the id. */
 export const TOPIC_PREFIX_LENGTH = 200
 

@@ -12,12 +12,14 @@ import type { ControlPlane } from '../../../server/broker/control/control-plane.
 import type { DataDirectories } from '../../../server/broker/directories/data-directories.ts'
 import type { Service, ServingNode } from '../../../server/broker/service.ts'
 import { ServiceThread } from '../../../server/broker/threads/service-thread.ts'
+import type { ShardHandle } from '../../../server/broker/threads/shard-handle.ts'
 import type { StrayDirectory } from '../../../storage/shard-storage/disk/stray-directories.ts'
 import { defaultFolder, TIER_FOLDER } from '../config/topic-tiering.ts'
 import { type CallTier, type RelayToTier, type TierReport, type TierTraffic, totalOf } from '../service/contract.ts'
 import { findLostRun, lastCopyWarning } from '../service/last-copies.ts'
 import type { ConnectTier } from '../service/tier-port.ts'
 import type { TierHost, TierStart, TierThreadApi } from '../service/tier-worker.ts'
+import type { TierShardCalls } from '../shard/feature.ts'
 import { StoreDuties } from './store-duties.ts'
 import { TierDeletions, type TierDeletionsOptions } from './tier-deletions.ts'
 
@@ -94,11 +96,11 @@ export class NodeTier implements Service {
 export async function tierReport(
   tier: NodeTier | null,
   image: MetadataImage,
-  shardStates: () => Promise<readonly { readonly tier: TierReport }[]>,
+  shards: readonly ShardHandle[],
 ): Promise<TierReport | null> {
   const problems = [tier?.deletions?.problem ?? [], tier?.duties?.problems ?? []].flat()
   if (problems.length === 0 && tieredTopics(image).length === 0) return null
   if (tier === null) problems.push('there are tiered topics, but millrace.tier.url is not set')
-  const ofShards = (await shardStates()).map((state) => state.tier)
+  const ofShards = await Promise.all(shards.map((shard) => shard.feature<TierShardCalls>('tier').report()))
   return totalOf([...ofShards, { problem: problems[0] ?? null, failures: problems.length }])
 }

@@ -12,11 +12,12 @@
 
 import { Limited } from '../../../base/lib/limited.ts'
 import type { Native } from '../../../base/native/contract.ts'
+import { fingerprintOf } from '../../../base/wire/batch-fingerprint.ts'
 import type { SnapshotProducer } from '../../../storage/log/producers/producer-state.ts'
 import type { TimedOffset } from '../../../storage/log/read/record-search.ts'
 import type { ChunkCache, ChunkRequest } from './chunk-cache.ts'
 import type { Evicted, LoadedChunk, Place } from './contract.ts'
-import { fingerprintOf, type Manifest, type Run } from './format/manifest.ts'
+import type { Manifest, Run } from './format/manifest.ts'
 import type { DamageMarks } from './partition/damage-marks.ts'
 import type { PartitionFolder } from './partition/partition-folder.ts'
 import type { LocatedChunk, RunReader } from './partition/run-reader.ts'

@@ -2,7 +2,7 @@
 // thread relayed the calls instead, every read of evicted records would wait for whatever that thread is doing. It only
 // passes the other end of the port on, once.
 //
-// Owner: the shard (server/broker/threads/shard-thread.ts creates it).
+// Owner: the shard.
 //
 // The first call opens the port, and calls queue up in it until the tier thread has started. If the port closes, or
 // cannot be passed on, all calls in flight reject, so none waits for ever. The next call then opens a new port.

@@ -2,6 +2,7 @@
 // because a follower may have copied an incomplete run through its leader.
 //
 // Owner: the shard. It reads only the headers of batches.
+
 import type { Disk } from '../../../base/lib/env.ts'
 import { withFile } from '../../../base/lib/with-file.ts'
 import type { OffsetRange } from '../../../base/model/damage.ts'
@@ -13,8 +14,9 @@ import {
 } from '../../../base/wire/record-batch.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import { batchHeaders } from '../../../storage/log/segment/index-files.ts'
+import type { LocalReadOptions } from '../../../storage/shard-storage/header-at.ts'
+import { headerAt } from '../../../storage/shard-storage/header-at.ts'
 import type { Manifest } from '../service/format/manifest.ts'
-import { headerAt, type LocalReadOptions } from './comparison.ts'
 import type { SealedRange } from './plans.ts'
 
 /**

@@ -8,6 +8,8 @@
 // that `log.tier` is not null.
 
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
+import { keyDropOf } from '../../../storage/log/policy-answers.ts'
+import { bytesFrom } from '../../../storage/log/retention.ts'
 import type { Segment } from '../../../storage/log/segment/segment.ts'
 import { dateOfRun, runsWithin, type TieredRun } from '../../../storage/log/tier-state.ts'
 import type { Manifest, Run } from '../service/format/manifest.ts'
@@ -175,12 +177,10 @@ function locallyExpiredEndOffset(log: PartitionLog, limitOffset: number, timeMs:
   return firstRetainedRun?.baseOffset ?? limitOffset
 }
 
-/** Returns the bytes that the log would evict if its disk were nearly full. That is 0 if it is not tiered. */
+/** Returns the bytes that the log would evict if its disk were nearly full. */
 export function evictableBytesOf(log: PartitionLog): number {
-  if (log.tier === null) return 0
-
   // An incomplete run stays on the disk, and so does all that follows it: see evictions.ts.
-  const keptRun = log.tier.runs.find(
+  const keptRun = log.tier!.runs.find(
     (run) => run.isPartial && Math.max(run.baseOffset, log.logStartOffset) >= log.localStartOffset,
   )
   const endOffset = evictionEndOffset(log, keptRun?.baseOffset ?? Number.POSITIVE_INFINITY, 0, true)
@@ -199,11 +199,12 @@ export function dueCompaction(
   timeMs: number,
   areAllInSync: boolean,
 ): Compaction | null {
-  const { config, keyDrop } = log
+  const { config } = log
+  const keyDrop = keyDropOf(log)
   const { minCompactionLagMs, maxCompactionLagMs, minCleanableDirtyRatio } = config
   if (!config.cleanupPolicy.compact || config.tiering.isPaused) return null
 
-  const deleteRetentionMs = config.hasUnspentCuts ? null : config.deleteRetentionMs
+  const deleteRetentionMs = config.keepsTombstones ? null : config.deleteRetentionMs
   const job = { timeMs, deleteRetentionMs, groupBytes: config.segmentBytes }
   // The drop on the disk has waited until all those records were uploaded.
   if (keyDrop?.isDoneOnDisk && !keyDrop.isDoneInTier) {
@@ -238,17 +239,6 @@ function firstKeptTombstoneOffset(log: PartitionLog, areAllInSync: boolean): num
 }
 
 // --- sizes ----------------------------------------------------------------------------------------------------------
-
-/** Returns the bytes of the segments that end after `offset`. The log need not be tiered. */
-export function bytesFrom(log: PartitionLog, offset: number): number {
-  const { segments } = log
-  let bytes = 0
-  for (let i = 0; i < segments.length; i++) {
-    const segmentEndOffset = segments[i + 1]?.baseOffset ?? log.endOffset
-    if (segmentEndOffset > offset) bytes += segments[i]!.appendedBytes
-  }
-  return bytes
-}
 
 export function bytesOf(runs: readonly TieredRun[]): number {
   return runs.reduce((totalBytes, run) => totalBytes + run.bytes, 0)

@@ -1,50 +1,36 @@
-// Assembles a shard's parts for tiered storage, and defines what the rest of the shard may call of them. README.md in
-// this folder shows how they work together.
+// Assembles a shard's parts for tiered storage. README.md in this folder shows how they work together.
 //
-// Owner: the shard. local-logs.ts calls `assembleTier` when the shard first needs its tier, so that a shard without a
-// tiered log spends nothing on it in its ticks.
+// Owner: the shard. They are built with its first tiered log, so that any other shard spends nothing on them.
 
 import { cleanerSettings } from '../../../cluster/metadata/cleaner-settings.ts'
+import type { LocalLogs } from '../../../server/shard/local-logs.ts'
 import type { ShardCore } from '../../../server/shard/shard-core.ts'
-import type { ShardOptions } from '../../../server/shard/shard-options.ts'
-import type { ShardPart } from '../../../server/shard/shard-part.ts'
-import { AbortedSearch, type RebuildAborted } from '../../../storage/log/read/aborted-search.ts'
+import type { PartitionLog } from '../../../storage/log/partition-log.ts'
+import { AbortedSearch } from '../../../storage/log/read/aborted-search.ts'
+import type { Segment } from '../../../storage/log/segment/segment.ts'
+import type { Tier } from '../../../storage/log/tier.ts'
+import type { RelayToTier } from '../service/contract.ts'
 import { type TierReport, totalOf } from '../service/contract.ts'
+import { evictableBytesOf } from './plans.ts'
 import { TierCalls } from './tier-calls.ts'
 import { TierFiles } from './tier-files.ts'
 import { TierOffsets } from './tier-offsets.ts'
 import { TierReads } from './tier-reads.ts'
-import { Tiering, type TieringOptions } from './tiering.ts'
+import { Tiering } from './tiering.ts'
 
-export { TierTimeout } from './tier-calls.ts'
-export type { ChunkLease } from './tier-reads.ts'
+export type ShardTier = ReturnType<typeof assembleTier>
 
-export interface ShardTier {
-  /**
-   * Uploads and evicts in the background. `claim` brings a new leader that is behind its tier up to date, and `catchUp`
-   * a follower. `discard` removes the tier's records from an offset on, before a mirror truncates its log there.
-   */
-  readonly replicas: Pick<Tiering, 'open' | 'close' | 'claim' | 'catchUp' | 'discard' | 'keptPathOf'>
-  /** Stores the log start offset of a tiered log. */
-  readonly files: Pick<TierFiles, 'advanceStart'>
-  /** Serves fetches of offsets that this disk has evicted. */
-  readonly reads: Pick<TierReads, 'read' | 'hasFailed' | 'lease' | 'copy'>
-  /** Answers ListOffsets from the tier. */
-  readonly offsets: TierOffsets
-  /** The shard drives these in its ticks, and closes them at a shutdown. */
-  readonly parts: readonly ShardPart[]
-  /** Sums up the shard's tiered partitions, for the metrics and for `millrace status`. */
-  report(): TierReport
-}
-
-/** Tiered storage needs these parts of the code that keeps the shard's logs. */
-interface ShardLogs
-  extends Pick<TieringOptions, 'storage' | 'manager' | 'starts' | 'areAllInSync' | 'trustedMs' | 'inspect'> {
-  readonly rebuildAborted: RebuildAborted
-}
-
-export function assembleTier(core: ShardCore, logs: ShardLogs, relayToTierThread: ShardOptions['tier']): ShardTier {
+export function assembleTier(core: ShardCore, localLogs: LocalLogs, relayToTierThread: RelayToTier | undefined) {
   const { settings, clock, disk, log: logger, wakeAgain } = core
+  const { storage, manager, starts, upkeep, areAllInSync } = localLogs
+  const logs = {
+    storage,
+    manager,
+    starts,
+    areAllInSync,
+    trustedMs: () => upkeep.trustedMs(),
+    inspect: (log: PartitionLog, segment: Segment) => upkeep.inspector.inspect(log, segment),
+  }
   const calls = new TierCalls(relayToTierThread, clock, wakeAgain)
   const files = new TierFiles(disk, logs.storage)
   const offsets = new TierOffsets(calls)
@@ -55,7 +41,7 @@ export function assembleTier(core: ShardCore, logs: ShardLogs, relayToTierThread
     logger,
     calls,
     tierFiles: files,
-    abortedSearch: new AbortedSearch(disk, logs.storage.indexes, logs.rebuildAborted),
+    abortedSearch: new AbortedSearch(disk, logs.storage.indexes, upkeep.abortedIndexes.rebuild),
     intervalMs: settings['remote.log.manager.task.interval.ms'],
     rollMs: settings['millrace.tier.roll.ms'],
     cleanerSettings: () => cleanerSettings(core.image.configs, settings),
@@ -75,5 +61,20 @@ export function assembleTier(core: ShardCore, logs: ShardLogs, relayToTierThread
     return totalOf([replicasReport, ...readReports])
   }
 
-  return { replicas, files, reads, offsets, parts: [replicas, calls, reads], report }
+  const tier: Tier = {
+    claim: (log, lead) => replicas.claim(log, lead),
+    catchUp: (log, highWatermark) => replicas.catchUp(log, highWatermark),
+    discard: (log, offset) => replicas.discard(log, offset),
+    advanceStart: (log, offset) => files.advanceStart(log, offset),
+    keptPathOf: (log) => replicas.keptPathOf(log),
+    evictableBytesOf,
+    read: reads.read.bind(reads),
+    hasFailed: (log) => reads.hasFailed(log),
+    lease: (log, offset) => reads.lease(log, offset),
+    copy: (chunk, position, length) => reads.copy(chunk, position, length),
+    findTierEnd: (...question) => offsets.findTierEnd(...question),
+    findByTimestamp: (...search) => offsets.findByTimestamp(...search),
+    fingerprintAt: (log, offset) => offsets.fingerprintAt(log, offset),
+  }
+  return { tier, replicas, parts: [replicas, calls, reads], report }
 }

@@ -6,11 +6,11 @@
 // work, and its result is ignored.
 //
 // Owner: the shard, which calls `run` in its ticks.
+
 import { Deadlines, type Timed } from '../../../base/lib/deadlines.ts'
 import type { Clock } from '../../../base/lib/env.ts'
+import { TierTimeout } from '../../../storage/log/tier.ts'
 import type { CallTier, RelayToTier, TierApi } from '../service/contract.ts'
-
-export class TierTimeout extends Error {}
 
 interface PendingCall extends Timed {
   reject(error: Error): void

@@ -11,6 +11,7 @@
 import { assert } from '../../../base/lib/assert.ts'
 import type { CleanerSettings } from '../../../cluster/metadata/cleaner-settings.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
+import { keyDropOf } from '../../../storage/log/policy-answers.ts'
 import type { CallTier } from '../service/contract.ts'
 import type { Compaction } from '../service/partition/compaction.ts'
 import { dueCompaction } from './plans.ts'
@@ -78,7 +79,7 @@ export class TierCompactions {
 
   #start(compaction: Compaction): void {
     const { call, cleanerSettings } = this.#options
-    const drop = compaction.movedKeys && this.#log.keyDrop
+    const drop = compaction.movedKeys && keyDropOf(this.#log)
     this.#isRunning = true
 
     const result = call('compact', this.#view.place, this.#view.describeLeader(), compaction, cleanerSettings())

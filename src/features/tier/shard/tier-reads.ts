@@ -22,6 +22,7 @@ import { NO_OFFSET } from '../../../base/model/ids.ts'
 import type { ShardCore } from '../../../server/shard/shard-core.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import { ABORTED_PER_RESPONSE_MAX } from '../../../storage/log/read/aborted-search.ts'
+import type { EvictedChunk } from '../../../storage/log/tier.ts'
 import { type CallTier, type LoadedChunk, placeOf, UNREAD_MS_MAX } from '../service/contract.ts'
 import { BatchTable } from '../service/format/batch-table.ts'
 import type { Aborted } from '../service/format/run-index.ts'
@@ -230,7 +231,7 @@ export class TierReads {
   }
 
   /** Resolves to a copy of some bytes of a leased chunk. It takes its own hold, since the lease may end meanwhile. */
-  copy({ holder }: ChunkLease, position: number, length: number): Promise<Uint8Array> {
+  copy({ holder }: EvictedChunk, position: number, length: number): Promise<Uint8Array> {
     const { holds, call } = this.#options
     holds.hold(holder)
     return call('copy', holder, position, length).finally(() => holds.release(holder))

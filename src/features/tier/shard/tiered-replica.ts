@@ -15,6 +15,7 @@
 
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { SnapshotProducer } from '../../../storage/log/producers/producer-state.ts'
+import { bytesFrom } from '../../../storage/log/retention.ts'
 import type { Segment } from '../../../storage/log/segment/segment.ts'
 import { runsWithin } from '../../../storage/log/tier-state.ts'
 import type { CallTier, TierReport } from '../service/contract.ts'
@@ -23,7 +24,7 @@ import { findLostRun } from '../service/last-copies.ts'
 import { Evictions, type EvictionsOptions } from './evictions.ts'
 import { ReplicaGuard } from './guard.ts'
 import { findCopiedRuns } from './local-records.ts'
-import { bytesFrom, bytesOf, replaceableRuns } from './plans.ts'
+import { bytesOf, replaceableRuns } from './plans.ts'
 import { SegmentRoller, type SegmentRollerOptions } from './segment-roller.ts'
 import { TierFollower } from './tier-follower.ts'
 import { TierLeader, type TierLeaderOptions } from './tier-leader.ts'
@@ -140,7 +141,7 @@ export class TieredReplica {
     const guard = new ReplicaGuard(log, this.#options.storage)
     if (log.config.tiering.isCleared) return this.#clearTier(guard).then(() => false)
     // A round would restore from the tier what the mirror is truncating, or upload it again.
-    if (log.config.mirror?.phase === 'truncating') return false
+    if (log.policies.some((policy) => policy.truncatesCommitted)) return false
 
     this.#roller.rollIfDue()
     if (!this.#needsStore()) return false

@@ -6,6 +6,7 @@ import { CORDONED, isCordoned, validateCordoned } from '../../../base/config/cor
 import { describeSettings } from '../../../base/config/describe.ts'
 import type { Settings } from '../../../base/config/settings.ts'
 import type { Env } from '../../../base/lib/env.ts'
+import type { Calls } from '../../../base/lib/thread-calls.ts'
 import { NO_DAMAGE } from '../../../base/model/damage.ts'
 import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
 import { isRetiredProducerId } from '../../../base/model/producer-ids.ts'
@@ -16,6 +17,7 @@ import { dynamicSetting } from '../../../cluster/metadata/topic-defaults.ts'
 import type { ChangeVotersResponse } from '../../../cluster/raft/machine/quorum-messages.ts'
 import { NotLeaderError } from '../../../cluster/raft/proposals.ts'
 import type { AuditLog } from '../../../cluster/security/audit-log.ts'
+import type { GrowthShardCalls } from '../../../features/growth/shard/control-calls.ts'
 import { Sealer } from '../../../services/backup/sealed-keys.ts'
 import { type ConnectionList, joinLists } from '../../api/connection-list.ts'
 import type { ControlContext, PartitionName } from '../../api/define-api.ts'
@@ -26,8 +28,8 @@ import type { NodeSecurity } from '../security/node-security.ts'
 import type { ControlPlane } from './control-plane.ts'
 
 /** The queries that admin requests send to the shards. */
-interface ShardQueries
-  extends Pick<ControlContext, 'activeProducers' | 'damage' | 'acceptLosses' | 'topicUsers' | 'refusedProducers'> {
+interface ShardQueries extends Pick<ControlContext, 'activeProducers' | 'damage' | 'acceptLosses'> {
+  readonly all: readonly { feature<Api>(name: string): Calls<Api> }[]
   readonly fullShards: Iterable<number>
   connections(): Promise<ConnectionList[]>
   logSizes(): Promise<Parameters<DataDirectories['describe']>[1][]>
@@ -58,6 +60,7 @@ export function controlContext(options: ControlContextOptions): SharedContext {
   const { env, settings, plane, directories, security, shards, allocateProducerIds } = options
   const { gate, audit, quotas, tokens: secrets } = security.thread
   const { nodeId, clusterId } = directories.metadata
+  const growths = () => shards?.all.map((shard) => shard.feature<GrowthShardCalls>('growth')) ?? []
   return {
     gate,
     audit,
@@ -84,8 +87,8 @@ export function controlContext(options: ControlContextOptions): SharedContext {
     nameVoters: async (isTrial) => errorIn(await plane.quorum.nameVoters(isTrial)),
     activeProducers: async (partitions: readonly PartitionName[]) =>
       shards === null ? partitions.map(() => []) : shards.activeProducers(partitions),
-    topicUsers: async (topic) => (await shards?.topicUsers(topic)) ?? [],
-    refusedProducers: async () => (await shards?.refusedProducers()) ?? [],
+    topicUsers: async (topic) => (await Promise.all(growths().map((each) => each.topicUsers(topic)))).flat(),
+    refusedProducers: async () => (await Promise.all(growths().map((each) => each.refusedProducers()))).flat(),
     damage: async (isComplete) => (await shards?.damage(isComplete)) ?? NO_DAMAGE,
     acceptLosses: (acceptances) =>
       shards?.acceptLosses(acceptances) ?? Promise.reject(new Error('this node is not a broker')),

@@ -56,7 +56,7 @@ export interface BrokerMetricsOptions {
   readonly quorum?: () => QuorumMetrics
   readonly security?: () => Family[]
   readonly mirrors?: (hasResponded: (shard: number) => boolean) => Promise<Family[]>
-  readonly tier?: (states: readonly ShardState[]) => Promise<Family[]>
+  readonly tier?: (hasResponded: (shard: number) => boolean) => Promise<Family[]>
 }
 
 /** The counters that are exported, each with one sample for each shard. */
@@ -207,7 +207,7 @@ export class BrokerMetrics {
       ...(quorum?.families ?? []),
       ...(this.#options.security?.() ?? []),
       ...((await this.#options.mirrors?.((shard) => states[shard] !== null)) ?? []),
-      ...((await this.#options.tier?.(states.filter((each) => each !== null))) ?? []),
+      ...((await this.#options.tier?.((shard) => states[shard] !== null)) ?? []),
       ...this.#partitionOffsets(offsets.filter((each) => each !== null)),
       ...lagMetrics(
         lags.filter((each) => each !== null),

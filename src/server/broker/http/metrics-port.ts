@@ -121,9 +121,16 @@ function metricsOf(
     }),
     security: () =>
       securityMetrics({ counters, expiries: certificates.expiries(), openListeners: settings.security.openListeners }),
-    tier: async (states) => {
+    tier: async (hasResponded) => {
       // A controller has no shards, and no tier.
-      const report = shards.length === 0 ? null : await tierReport(tier, plane.image, async () => states)
+      const report =
+        shards.length === 0
+          ? null
+          : await tierReport(
+              tier,
+              plane.image,
+              shards.filter((_, shard) => hasResponded(shard)),
+            )
       return report === null ? [] : tierMetrics({ ...report, ...((await tier?.traffic()) ?? NO_TRAFFIC) })
     },
     mirrors: async (hasResponded) => (mirrors?.isActive ? mirrorMetrics(await mirrors.facts(hasResponded)) : []),

@@ -23,9 +23,6 @@ import type { ImageCopy, MetadataBatch } from '../../../cluster/metadata/image.t
 import { ShardFeed } from '../../../cluster/metadata/shard-feed.ts'
 import { type PackedMetadata, packMetadata } from '../../../cluster/raft/packed-metadata.ts'
 import type { IsrChange } from '../../../cluster/replication/isr-tracker.ts'
-import type { RefusedProducer, TopicUser } from '../../../features/growth/model/growth.ts'
-import type { ChargeMirror } from '../../../features/mirror/shard/mirror-leader.ts'
-import type { ConnectTier } from '../../../features/tier/service/tier-port.ts'
 import { CleanerPool } from '../../../storage/cleaner/cleaner-pool.ts'
 import type { PartitionOffset } from '../../../storage/shard-storage/disk/offset-checkpoint.ts'
 import { holdEvidence, releaseEvidence } from '../../../storage/shard-storage/recovery/held-evidence.ts'
@@ -49,6 +46,7 @@ import type { DataDirectories } from '../directories/data-directories.ts'
 import type { NodeLogLevel } from '../log-level.ts'
 import type { NodeSecurity } from '../security/node-security.ts'
 import { AppliedMetadata } from './applied-metadata.ts'
+import { serveFeatures } from './feature-calls.ts'
 import { movePartition } from './partition-mover.ts'
 import { ShardBalancer } from './shard-balancer.ts'
 import { callingThread, ShardHandle, type ShardThread, workerThread } from './shard-handle.ts'
@@ -98,8 +96,8 @@ export interface RunStart {
   readonly security: NodeSecurity
   readonly logLevel: NodeLogLevel
   readonly areRegistered: AreRegistered
-  readonly connectTier: ConnectTier
-  readonly chargeMirror: ChargeMirror
+  /** Returns the methods that a feature's service serves to the shards. */
+  readonly callsOf: (feature: string) => object
   readonly runEpoch: number
   /** The recovery points of another broker, such as Apache Kafka, that ran on these directories before. */
   readonly recoveryPoints: readonly PartitionOffset[]
@@ -310,14 +308,6 @@ export class BrokerShards {
     return Promise.all(this.all.map((shard) => shard.shared.connections()))
   }
 
-  async topicUsers(topic: string): Promise<TopicUser[]> {
-    return (await Promise.all(this.all.map((shard) => shard.call.topicUsers(topic)))).flat()
-  }
-
-  async refusedProducers(): Promise<RefusedProducer[]> {
-    return (await Promise.all(this.all.map((shard) => shard.call.refusedProducers()))).flat()
-  }
-
   /** Resolves to one list for each of `partitions`. */
   async activeProducers(partitions: readonly PartitionName[]): Promise<ActiveProducer[][]> {
     const found = await Promise.all(this.all.map((shard) => shard.call.activeProducers(partitions)))
@@ -423,12 +413,9 @@ export class BrokerShards {
         createTopics: (names, caller) => whenApplied(requests.createTopics(names, caller)),
         takeProducerId: () => requests.takeProducerId(),
         confirmMetadata: () => whenApplied(requests.confirmMetadata()),
-        reportCuts: (reports) => requests.reportCuts(reports),
-        reportMoves: (reports) => requests.reportMoves(reports),
         createDeadLetterTopic: (name) => whenApplied(requests.createDeadLetterTopic(name)),
         areRegistered: run.areRegistered,
-        connectTier: run.connectTier,
-        chargeMirror: run.chargeMirror,
+        callFeature: serveFeatures(run.callsOf),
         verifyJwt: security.verifyJwt,
         storeLogStarts: (changes) => directory.logStarts!.store(changes).catch(onDirectoryLost),
         storeCleanOffsets: (changes) => directory.cleanOffsets!.store(changes).catch(onDirectoryLost),

@@ -5,12 +5,14 @@
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads'
 import type { Settings } from '../../../base/config/settings.ts'
 import { threadProgram } from '../../../base/lib/package-folder.ts'
+import type { Calls } from '../../../base/lib/thread-calls.ts'
 import { ThreadCalls, type ThreadPort } from '../../../base/lib/thread-calls.ts'
 import { threadFlags } from '../../../base/lib/thread-flags.ts'
 import { type ThreadTime, threadTimeOf } from '../../../base/lib/thread-time.ts'
 import type { MovedLog } from '../../../storage/shard-storage/log-moves.ts'
 import type { RelocatingShard } from '../../shard/relocation/relocating-shard.ts'
 import type { ClosedLogs } from '../../shard/reports/closed-logs.ts'
+import { featureCalls } from './feature-calls.ts'
 import type { MovingShard } from './partition-mover.ts'
 import type { BalancedShard } from './shard-balancer.ts'
 import type { ControlApi, ShardApi, ShardData } from './thread-apis.ts'
@@ -104,7 +106,7 @@ export class ShardHandle extends ThreadCalls<ShardApi, ControlApi> implements Mo
     super(
       thread.port,
       { ...control, handOver: (log) => this.#take!(log) },
-      { rejecting: ['cleanLog', 'connectTier'], onError },
+      { rejecting: ['cleanLog', 'callFeature'], onError },
     )
     this.#thread = thread
     this.#ended = new Promise((resolve) => {
@@ -117,6 +119,11 @@ export class ShardHandle extends ThreadCalls<ShardApi, ControlApi> implements Mo
 
   async open(): Promise<void> {
     this.#threadId = await this.call.open()
+  }
+
+  /** Returns the methods that a feature serves on this shard. */
+  feature<Api>(name: string): Calls<Api> {
+    return featureCalls(this, name)
   }
 
   threadTime(): ThreadTime {

@@ -24,17 +24,15 @@ import { LimitedLog } from '../../../base/observe/limited-log.ts'
 import { createLog } from '../../../base/observe/log.ts'
 import { consumerGroupHeartbeatApi } from '../../../base/wire/generated/68-consumer-group-heartbeat.ts'
 import { unpackMetadata } from '../../../cluster/raft/packed-metadata.ts'
-import { tierPort } from '../../../features/tier/service/tier-port.ts'
 import { GradualRemovals } from '../../../storage/shard-storage/disk/gradual-removals.ts'
 import { AddressEnds } from '../../net/address-counts.ts'
+import { clientsOf } from '../../net/clients.ts'
 import { ShardRequests } from '../../net/cold-requests.ts'
 import { connectionLimits } from '../../net/connection-limits.ts'
 import { FrameLoop } from '../../net/frame-loop.ts'
-import { hangUpsOf } from '../../net/hang-ups.ts'
 import { OutboundTls } from '../../net/outbound-tls.ts'
 import { type RequestFaults, Requests } from '../../net/requests.ts'
 import { TlsAccepts } from '../../net/tls-accepts.ts'
-import { topicUsersOf } from '../../net/topic-users.ts'
 import { BackgroundPool } from '../../shard/background-pool.ts'
 import { INTERNAL_CALLER } from '../../shard/inter-broker/local-broker.ts'
 import { activeProducers } from '../../shard/reports/active-producers.ts'
@@ -42,6 +40,7 @@ import { ledTraffic } from '../../shard/reports/led-traffic.ts'
 import { Shard } from '../../shard/shard.ts'
 import { threadSecurity } from '../security/thread-security.ts'
 import { cleanOnOtherThread } from './cleaning-port.ts'
+import { featureCalls, serveFeatures } from './feature-calls.ts'
 import { MetadataTurns } from './metadata-turns.ts'
 import type { ControlApi, ShardApi, ShardData } from './thread-apis.ts'
 
@@ -135,7 +134,6 @@ export function runShard(given: ShardData, port: MessagePort, ownsThread = false
     if (!isMute) native.ringDoorbell(Atomics.load(doorbells, thread) - 1)
   }
 
-  const tier = tierPort((port) => control.transferring(port).connectTier(port))
   const background = new BackgroundPool(log)
   const shard: Shard = new Shard({
     shardIndex,
@@ -168,8 +166,7 @@ export function runShard(given: ShardData, port: MessagePort, ownsThread = false
     takeProducerId: control.call.takeProducerId,
     createInternalTopic: (name) => control.call.createTopics([name], INTERNAL_CALLER),
     ...(settings['millrace.schema.registry.listener'] !== null && { areRegistered: control.call.areRegistered }),
-    tier: tier.call,
-    chargeMirror: control.call.chargeMirror,
+    controlOf: (feature) => featureCalls(control, feature),
     createDeadLetterTopic: control.call.createDeadLetterTopic,
     onDisk: control.notify.onDisk,
     onSlowBroker: control.notify.onSlowBroker,
@@ -178,9 +175,7 @@ export function runShard(given: ShardData, port: MessagePort, ownsThread = false
     alterIsr: control.notify.alterIsr,
     markDamaged: control.notify.markDamaged,
     confirmMetadata: control.call.confirmMetadata,
-    reportCuts: control.call.reportCuts,
-    reportMoves: control.call.reportMoves,
-    hangUpsOf: (topicBit) => hangUpsOf(loop.connections, topicBit),
+    clients: clientsOf(loop.connections, () => requests),
     arenas,
     doorbell: loop.doorbell,
     log,
@@ -191,7 +186,7 @@ export function runShard(given: ShardData, port: MessagePort, ownsThread = false
     onAccepted: (...accepted) => loop.connections.accept(...accepted),
   })
   const cold = new ShardRequests(shard, data, gate, control.call)
-  const requests = new Requests({ shard, cold, gate, faults, log: clientLog })
+  const requests: Requests = new Requests({ shard, cold, gate, faults, log: clientLog })
   loop.attach(shard, requests)
   // Only with the stand-in does a shard accept connections itself.
   const accept = (descriptor: number, { listener }: { listener: number }) => {
@@ -214,6 +209,7 @@ export function runShard(given: ShardData, port: MessagePort, ownsThread = false
   control.notify.onApplied(image.offset)
 
   function shardApi(): ShardApi {
+    const callFeature = serveFeatures((feature) => shard.features.callsOf(feature))
     return {
       recover: () => shard.recover(),
       recoverStrays: (partitions) => shard.recoverStrays(partitions),
@@ -236,7 +232,6 @@ export function runShard(given: ShardData, port: MessagePort, ownsThread = false
         if (native.kind !== 'addon') tlsAccepts.configure(listeners)
         if (toBrokers !== null) outboundTls?.renew(toBrokers)
       },
-      useMirrorSources: (sources, changed) => turns.run(0, () => shard.mirrors.useSources(sources, changed)),
       setLogLevel(level) {
         log.level = level
       },
@@ -244,11 +239,10 @@ export function runShard(given: ShardData, port: MessagePort, ownsThread = false
 
       state: () => loop.state(),
       groupLags: () => shard.reports.groupLags(LIMITS),
-      mirrors: () => shard.mirrors.leader?.report() ?? null,
       clientMetrics: () => shard.telemetry.report(),
       partitionOffsets: () => shard.reports.partitionOffsets(LIMITS.partitionOffsetsMax),
       connections: () => loop.connections.list(),
-      ledTraffic: () => ledTraffic(shard.logs.manager.logs, shard.image, settings['node.id']),
+      ledTraffic: () => ledTraffic(shard.logs.manager.logs, shard.logs.tier, shard.image, settings['node.id']),
       probe: (brokerId, clusterId) => shard.replication!.peers.probe(brokerId, clusterId),
       strandedPartitions: () => shard.replication?.handovers.stranded() ?? [],
       isAllReplicated: () => shard.reports.isAllReplicated(),
@@ -256,12 +250,7 @@ export function runShard(given: ShardData, port: MessagePort, ownsThread = false
       damage: (isComplete) => shard.reports.damage(isComplete),
       acceptLosses: (acceptances) => shard.logs.acceptLosses(acceptances),
       activeProducers: (partitions) => activeProducers(shard.routes, partitions),
-      async topicUsers(name) {
-        const topic = shard.image.topics.byName(name)
-        const { sessions } = shard.reading.fetches
-        return topic ? topicUsersOf(topic, { clock: env.clock, connections: loop.connections, requests, sessions }) : []
-      },
-      refusedProducers: () => shard.grownTopics.built?.refusedProducers.recent() ?? [],
+      callFeature: (...call) => turns.run(0, () => callFeature(...call)),
 
       partitionLoads: () => shard.reports.partitionLoads(LIMITS.partitionsMovedMax),
       shareConnections: (shards) => loop.connections.share(shards),
@@ -303,7 +292,7 @@ export function runShard(given: ShardData, port: MessagePort, ownsThread = false
       end() {
         turns.close()
         loop.close()
-        tier.close()
+        shard.features.notify('end')
         port.close()
       },
       abandon() {
@@ -313,7 +302,7 @@ export function runShard(given: ShardData, port: MessagePort, ownsThread = false
         loop.close()
         Promise.all([shard.abandon(), background.close()])
           .catch((error) => log.warn({ err: error }, 'an abandoned shard could not release all of its resources'))
-          .finally(tier.close)
+          .finally(() => shard.features.notify('end'))
           // The port closes last, because the control thread may then remove the directory.
           .finally(() => port.close())
       },

@@ -17,11 +17,6 @@ import type { BrokenLink } from '../../../base/wire/generated/63-broker-heartbea
 import type { ImageCopy } from '../../../cluster/metadata/image.ts'
 import type { PackedMetadata } from '../../../cluster/raft/packed-metadata.ts'
 import type { IsrChange, IsrChangeResponse } from '../../../cluster/replication/isr-tracker.ts'
-import type { CutReport, RefusedProducer, TopicUser } from '../../../features/growth/model/growth.ts'
-import type { MoveReport } from '../../../features/growth/model/key-moves.ts'
-import type { MirrorSource } from '../../../features/mirror/config/sources.ts'
-import type { ChargeMirror, ShardMirrorReport } from '../../../features/mirror/shard/mirror-leader.ts'
-import type { ConnectTier } from '../../../features/tier/service/tier-port.ts'
 import type { ClientMetrics } from '../../../services/telemetry/client-telemetry.ts'
 import type { CleaningReport } from '../../../storage/cleaner/clean-log.ts'
 import type { CleaningJob } from '../../../storage/cleaner/cleaning-job.ts'
@@ -43,6 +38,7 @@ import type { AllPartitionOffsets } from '../../shard/reports/partition-offsets.
 import type { ShardState } from '../../shard/reports/shard-state.ts'
 import type { SharedMemory } from '../../shard/shared-memory.ts'
 import type { NodeTls } from '../security/certificates.ts'
+import type { CallFeature } from './feature-calls.ts'
 
 /** The first message to a shard's thread. `ShardOptions` explains the members that both have. */
 export interface ShardData {
@@ -93,8 +89,6 @@ export interface ShardApi {
   onIsrAltered(responses: readonly IsrChangeResponse[]): void
   /** The node has new certificates, for the connections that open from now on. */
   renewCertificates(tls: NodeTls): void
-  /** The settings of the source `changed` have been read again. */
-  useMirrorSources(sources: readonly MirrorSource[], changed: string): void
   setLogLevel(level: LogLevel): void
   /** Another thread found that the shard's log directory has failed. */
   loseDirectory(): void
@@ -105,8 +99,6 @@ export interface ShardApi {
   state(): ShardState
   groupLags(): Promise<ScrapedLags>
   clientMetrics(): ClientMetrics
-  /** It is null if the shard has never seen a mirror topic. */
-  mirrors(): ShardMirrorReport | null
   partitionOffsets(): AllPartitionOffsets
   connections(): ConnectionList
   /** It has the traffic since the last call. */
@@ -123,9 +115,8 @@ export interface ShardApi {
   acceptLosses(acceptances: readonly LossAcceptance[]): Promise<(LossRefusal | undefined)[]>
   /** For DescribeProducers: one list for each partition, empty if another shard owns it. */
   activeProducers(partitions: readonly PartitionName[]): readonly (readonly ActiveProducer[])[]
-  /** Resolves to the clients of this shard that use the topic in the next second. */
-  topicUsers(topic: string): Promise<TopicUser[]>
-  refusedProducers(): RefusedProducer[]
+  /** It sees all metadata that the control thread had when it called. */
+  callFeature: CallFeature
 
   // Balancing the load between shards: see shard-balancer.ts and partition-mover.ts.
   partitionLoads(): Promise<readonly PartitionLoad[]>
@@ -161,8 +152,8 @@ export interface ControlApi extends ControlThreadRequests {
   createDeadLetterTopic(name: string): Promise<number>
   /** Only the shards of a node with a schema registry call it. */
   areRegistered: AreRegistered
-  connectTier: ConnectTier
-  chargeMirror: ChargeMirror
+  /** Rejects if the feature's method does. */
+  callFeature: CallFeature
   verifyJwt(listenerName: string, token: string): Promise<JwtVerdict>
   /** Both resolve when the checkpoint file is durable, or its log directory has failed. */
   storeLogStarts(changes: readonly OffsetChange[]): Promise<void>
@@ -180,10 +171,6 @@ export interface ControlApi extends ControlThreadRequests {
   markDamaged(marks: readonly DamageMark[]): void
   /** Resolves to whether every shard is proven to have all metadata that was committed before the call. */
   confirmMetadata(): Promise<boolean>
-  /** Resolves after one attempt to have the controller store the next states of parents. */
-  reportCuts(reports: readonly CutReport[]): Promise<void>
-  /** This does the same for the keys that move out of the parents of compacted topics. */
-  reportMoves(reports: readonly MoveReport[]): Promise<void>
 
   /** The shard has applied the metadata up to and including `offset`. */
   onApplied(offset: number): void

@@ -8,7 +8,6 @@ import { Codec } from '../../../base/model/codec.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { COUNTER } from '../../../base/observe/counters.ts'
 import type { EpochEnd } from '../../../cluster/replication/leader-epochs.ts'
-import type { ShardTier } from '../../../features/tier/shard/shard-tier.ts'
 import type { GrowthWatchers } from '../../../storage/log/growth-watchers.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { AbortedSearch } from '../../../storage/log/read/aborted-search.ts'
@@ -24,6 +23,7 @@ import {
   watchersOf,
 } from '../../../storage/log/read/commit-limit.ts'
 import { type LogReader, UnreadableOffsetError } from '../../../storage/log/read/reader.ts'
+import type { Tier } from '../../../storage/log/tier.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
 import { OFFSETS_ONLY } from '../../api/01-fetch.ts'
 import type { PartitionData, PartitionFetch } from '../cross-shard/partition-fetch.ts'
@@ -33,11 +33,9 @@ import type { ShardCore } from '../shard-core.ts'
 
 export interface PartitionReadsOptions
   extends Pick<ShardCore, 'image' | 'routes' | 'tables' | 'counters' | 'onReadFailure'> {
-  /** A consumer has fetched the first record of a topic that has grown. */
-  onReadFromStart?: (log: PartitionLog) => void
   replication: Replication | null
   reader: Pick<LogReader, 'isInMemory' | 'readMemory' | 'readFile' | 'readOpenFile'>
-  tier: () => ShardTier
+  tier: () => Tier
   aborted: AbortedSearch
   /** Has the bytes of this offset checked for damage. */
   suspect: (log: PartitionLog, offset: number) => void
@@ -77,8 +75,8 @@ export class PartitionReads {
     }
     // A consumer that waits at the log end counts too, because it will want the next records.
     if (fetch.replicaId < 0) log.writes.onRead()
-    if (log.config.growth !== null && fetch.replicaId < 0 && fetchOffset <= log.logStartOffset)
-      this.#options.onReadFromStart?.(log)
+    if (log.policies.length > 0 && fetch.replicaId < 0 && fetchOffset <= log.logStartOffset)
+      for (const policy of log.policies) policy.onReadFromStart?.(log)
     result.mayIdle = !result.hasUncommitted && hasAll(log, fetch)
     if (fetchOffset >= limitOf(log, isolation) || bytesMax === OFFSETS_ONLY) return true
     result.isThrottled =
@@ -150,9 +148,9 @@ export class PartitionReads {
     result: PartitionData,
   ): void {
     const { tier, tables } = this.#options
-    if (tier().reads.read(log, fetchOffset, limitOf(log, isolation), bytesMax, isolation === TXN_COMMITTED))
+    if (tier().read(log, fetchOffset, limitOf(log, isolation), bytesMax, isolation === TXN_COMMITTED))
       takeTable(result, tables)
-    else if (tier().reads.hasFailed(log)) result.error = ErrorCode.KafkaStorageError
+    else if (tier().hasFailed(log)) result.error = ErrorCode.KafkaStorageError
   }
 
   /** Finds bytes that are in memory, or in a file at a known place. */

@@ -23,7 +23,6 @@ import {
   timestampOfLoss,
   timestampOfLossAge,
 } from '../../../base/model/offset-marks.ts'
-import { type ShardTier, TierTimeout } from '../../../features/tier/shard/shard-tier.ts'
 import { firstArrival } from '../../../storage/log/arrivals.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import {
@@ -35,12 +34,14 @@ import {
 } from '../../../storage/log/read/commit-limit.ts'
 import type { TimedOffset } from '../../../storage/log/read/record-search.ts'
 import type { TimeLookup } from '../../../storage/log/read/time-lookup.ts'
+import type { Tier } from '../../../storage/log/tier.ts'
+import { TierTimeout } from '../../../storage/log/tier.ts'
 import type { OffsetResult, OwnerArgument, OwnerResult } from '../../api/owner-calls.ts'
 import type { CommitWaits } from './commit-waits.ts'
 
 export interface QueriesOptions {
   lookup: TimeLookup
-  tier: () => ShardTier
+  tier: () => Tier
   commits: CommitWaits
   /** See `Inspector.verify`. */
   verify: (log: PartitionLog, offset: number) => Promise<number | null>
@@ -151,7 +152,7 @@ export class Queries {
         return { offset: log.endOffset, timestamp: LOG_END_TIMESTAMP }
       case LATEST_TIERED:
       case EARLIEST_PENDING_UPLOAD:
-        return log.tier && this.#options.tier().offsets.findTierEnd(log, timestamp === LATEST_TIERED, timeoutMs)
+        return log.tier && this.#options.tier().findTierEnd(log, timestamp === LATEST_TIERED, timeoutMs)
       default:
         if (arrivalMinutesOf(timestamp) > 0) return this.#findArrival(log, timestamp, isolation)
         return this.#find(log, timestamp, isolation, timeoutMs)
@@ -175,7 +176,7 @@ export class Queries {
   }
 
   #orEvicted(log: PartitionLog, timestamp: number | null, local: TimedOffset | null, timeoutMs: number) {
-    return log.tier === null ? local : this.#options.tier().offsets.findByTimestamp(log, timestamp, local, timeoutMs)
+    return log.tier === null ? local : this.#options.tier().findByTimestamp(log, timestamp, local, timeoutMs)
   }
 
   async #findLargest(log: PartitionLog, isolation: FetchIsolation): Promise<TimedOffset | null> {
@@ -204,21 +205,13 @@ export function epochEndOf(log: PartitionLog | null, query: OwnerArgument<'epoch
   if (leaderEpoch === log.partition.leaderEpoch) return { error, leaderEpoch, endOffset: log.endOffset }
   const end = log.leaderEpochs.endOf(leaderEpoch, log.endOffset)
   const found = { error, leaderEpoch: end?.epoch ?? -1, endOffset: end?.endOffset ?? -1 }
-  return query.replicaId < 0 ? forMovedConsumer(log, found) : found
+  return query.replicaId < 0 ? forConsumer(log, found) : found
 }
 
-/**
- * A consumer that has moved to a mirror topic without a restart asks for an epoch of the source, which means nothing
- * here. An unknown end would make it skip to the latest offset, and an early one would make it read again. Its
- * position is valid up to the end of the copy.
- */
-function forMovedConsumer(log: PartitionLog, found: OwnerResult<'epochEnd'>): OwnerResult<'epochEnd'> {
-  const { mirror } = log.config
-  if (mirror === null) return found
-  const isKnown = found.endOffset >= 0
-  const copiedEnd = mirror.phase === 'writable' ? mirror.copiedEnds[log.identity.partition] : undefined
-  const endOffset = Math.max(found.endOffset, copiedEnd ?? (isKnown ? 0 : log.endOffset))
-  return { ...found, leaderEpoch: isKnown ? found.leaderEpoch : log.partition.leaderEpoch, endOffset }
+function forConsumer(log: PartitionLog, found: OwnerResult<'epochEnd'>): OwnerResult<'epochEnd'> {
+  let end = found
+  for (const policy of log.policies) end = { ...end, ...policy.epochEndForConsumer?.(log, end) }
+  return end
 }
 
 /**

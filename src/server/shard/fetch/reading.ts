@@ -8,7 +8,7 @@ import { LogReader } from '../../../storage/log/read/reader.ts'
 import { SendSuspicion } from '../../../storage/log/read/send-suspicion.ts'
 import { TimeLookup } from '../../../storage/log/read/time-lookup.ts'
 import { FetchSessions } from '../../api/fetch-sessions.ts'
-import { type Owner, OwnerCalls } from '../cross-shard/owner-calls.ts'
+import { OwnerCalls } from '../cross-shard/owner-calls.ts'
 import type { LocalLogs } from '../local-logs.ts'
 import { MetadataWaits } from '../metadata-waits.ts'
 import type { Replication } from '../replica/replication.ts'
@@ -24,21 +24,15 @@ import { RecordDeletions } from './record-deletions.ts'
 
 export type Reading = Readonly<ReturnType<typeof assembleReading>>
 
-/** These methods serve the parents of grown topics. They are built with the first such topic. */
-export interface Parents extends Pick<Owner, 'nextRecord' | 'notePosition' | 'beginningOf' | 'childRecords'> {
-  onReadFromStart(log: PartitionLog): void
-}
-
 export function assembleReading(
   core: ShardCore,
   logs: LocalLogs,
   replication: Replication | null,
   { background, lossMs }: ShardOptions,
-  ofParents: () => Parents,
 ) {
   const { settings, clock, disk, arenas, holds, tables, wakeAgain: wake } = core
   const { files, indexes, directWrites } = logs.storage
-  const tier = logs.tier.get
+  const { tier } = logs
   const aborted = new AbortedSearch(disk, indexes, logs.upkeep.abortedIndexes.rebuild)
   const suspicion = new SendSuspicion({
     holds,
@@ -47,8 +41,7 @@ export function assembleReading(
   })
   const reader = new LogReader(disk, files, tables, holds, indexes, suspicion)
   const verify = (log: PartitionLog, offset: number) => logs.upkeep.inspector.verify(log, offset)
-  const onReadFromStart = (log: PartitionLog) => ofParents().onReadFromStart(log)
-  const reads = new PartitionReads({ ...core, replication, tier, reader, aborted, suspect: verify, onReadFromStart })
+  const reads = new PartitionReads({ ...core, replication, tier, reader, aborted, suspect: verify })
   const metadataWaitMsMax = core.hasFollowers ? LIMITS.newerMetadataWaitMsMax : 0
   const metadataWaits = new MetadataWaits({ clock, waitMsMax: metadataWaitMsMax, wake })
   const sessions = new FetchSessions({
@@ -77,10 +70,6 @@ export function assembleReading(
     offsetFor: (log, query) => queries.offsetFor(log, query),
     epochEnd: async (log, query) => epochEndOf(log, query),
     deleteBefore: (log, deletion) => deletions.deleteBefore(log, deletion),
-    nextRecord: (log, range) => ofParents().nextRecord(log, range),
-    notePosition: (log, note) => ofParents().notePosition(log, note),
-    beginningOf: (log, question) => ofParents().beginningOf(log, question),
-    childRecords: (log, range) => ofParents().childRecords(log, range),
   })
   return { aborted, reads, metadataWaits, fetches, crossShardFetches, commits, ownerCalls }
 }

@@ -4,8 +4,6 @@
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { UP_TO_HIGH_WATERMARK } from '../../../base/model/protocol-values.ts'
-import { willMoveKeys } from '../../../features/growth/model/key-moves.ts'
-import { isReadOnly } from '../../../features/mirror/model/mirror.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { LogStarts } from '../../../storage/upkeep/log-starts.ts'
 import type { DeletionResult, OwnerArgument } from '../../api/owner-calls.ts'
@@ -32,10 +30,8 @@ export class RecordDeletions {
     if (!Number.isSafeInteger(offset)) return failed(ErrorCode.OffsetOutOfRange)
     if (log === null) return failed(ErrorCode.UnknownTopicOrPartition)
     if (log.isClosed) return failed(log.closedError)
-    if (!log.config.cleanupPolicy.delete || isReadOnly(log.config.mirror)) return failed(ErrorCode.PolicyViolation)
-    // The records would stay in the other partition that has their keys.
-    const { movingGrowth } = log.config
-    if (movingGrowth !== null && willMoveKeys(movingGrowth)) return failed(ErrorCode.PolicyViolation)
+    if (!log.config.cleanupPolicy.delete || log.policies.some((policy) => policy.forbidsDeletion))
+      return failed(ErrorCode.PolicyViolation)
     if (offset === UP_TO_HIGH_WATERMARK || offset > log.highWatermark) await this.#options.commits.committed(log)
     if (log.isClosed) return failed(log.closedError)
     const target = offset === UP_TO_HIGH_WATERMARK ? log.highWatermark : offset

@@ -33,7 +33,7 @@ const apis = new Map<number, ShardApi<unknown, unknown>>(
 )
 
 export interface LocalBrokerOptions
-  extends Pick<ShardContext, 'nodeId' | 'image' | 'routes' | 'callOwner' | 'awaitMetadata'> {
+  extends Pick<ShardContext, 'nodeId' | 'image' | 'routes' | 'callOwner' | 'requestPolicies' | 'awaitMetadata'> {
   /** Returns the calls to this broker's coordinators of an internal topic. */
   readonly coordinators: (topic: string, apiVersion: number) => CoordinatorCalls
   /** Takes the place of the WriteTxnMarkers handler, which writes only a few markers at a time. */
@@ -49,7 +49,8 @@ export class LocalBroker {
 
   /** Handles the request in its highest version. Resolves to null for an API that is not served in process. */
   async handle<Response>({ key, maxVersion: apiVersion }: ApiVersionRange, request: unknown): Promise<Response | null> {
-    const { nodeId, image, routes, callOwner, awaitMetadata, coordinators, writeMarkers } = this.#options
+    const { nodeId, image, routes, callOwner, requestPolicies, awaitMetadata, coordinators, writeMarkers } =
+      this.#options
     if (key === writeTxnMarkersApi.key) return writeMarkers(request as WriteTxnMarkersRequest) as Response
     const groups = coordinators(OFFSETS_TOPIC, apiVersion)
     const transactions = coordinators(TRANSACTIONS_TOPIC, apiVersion)
@@ -62,6 +63,7 @@ export class LocalBroker {
       image,
       routes,
       callOwner,
+      requestPolicies,
       awaitMetadata,
       groups,
       transactions,

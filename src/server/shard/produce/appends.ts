@@ -6,29 +6,13 @@
 
 import { LIMITS } from '../../../base/config/limits.ts'
 import type { TopicSettings } from '../../../base/config/topic-configs.ts'
-import { fromWords, highWord, lowWord } from '../../../base/lib/int64.ts'
 import { Pool } from '../../../base/lib/pool.ts'
 import { Codec } from '../../../base/model/codec.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import {
-  BATCH_ATTRIBUTES,
-  BATCH_BASE_SEQUENCE,
-  BATCH_CRC,
-  BATCH_DECOMPRESSED_RECORD_MAX,
-  BATCH_FLAGS,
-  BATCH_HAS_HASHED_KEY,
   BATCH_HAS_LATER_RECORD,
   BATCH_HAS_NULL_KEY,
   BATCH_IS_UNCHECKED,
-  BATCH_KEY_FIRST,
-  BATCH_KEY_STRIDE,
-  BATCH_LENGTH,
-  BATCH_MAX_TIMESTAMP,
-  BATCH_MIN_TIMESTAMP,
-  BATCH_OFFSET,
-  BATCH_PRODUCER_EPOCH,
-  BATCH_PRODUCER_ID,
-  BATCH_RECORD_COUNT,
   BATCH_WORDS,
   type BatchValidator,
   KEY_HASH_SHIFT,
@@ -52,8 +36,9 @@ import {
   NO_TIMESTAMP,
   TRANSACTIONAL,
 } from '../../../base/wire/record-batch.ts'
-import { awaitsCopy, isCopiedProducer } from '../../../features/growth/model/key-moves.ts'
 import type { Batch } from '../../../storage/log/batch.ts'
+import type { OfferedBatch, PostponedBatch } from '../../../storage/log/log-policy.ts'
+import { POSTPONED } from '../../../storage/log/log-policy.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import { SEQUENCE_DUPLICATE, SEQUENCE_OK } from '../../../storage/log/producers/producer-state.ts'
 import { lastEpochOf, validateMarker } from '../../../storage/log/producers/transaction-marker.ts'
@@ -67,10 +52,10 @@ import { Append } from './append.ts'
 import { stampOffset, stampTimestamp } from './batch-stamps.ts'
 import { CommitTimeouts } from './commit-timeouts.ts'
 import type { Decompressions } from './decompressions.ts'
-import type { DecompressedBatch } from './recompress.ts'
 import type { Recompressions } from './recompressions.ts'
 import { checkSiteSequence, mayComeFromOtherSite } from './site-sequences.ts'
 import { type TransactionVerifications, VERIFYING } from './transaction-verification.ts'
+import { ValidatedBatch } from './validated-batch.ts'
 
 const RUNS_PER_CALL = 4096
 /** Produce before this version may not carry zstd. */
@@ -85,15 +70,8 @@ const RUN_ERRORS: Record<number, number> = {
   [RUN_TOO_LONG]: ErrorCode.MessageTooLarge,
 }
 
-/** The checks of a topic that has grown. Each gets the batch's row, and returns the error or None. */
-export interface GrowthGate {
-  /** This comes before anything is remembered of the batch, and again whenever it returns from another thread. */
-  admit(append: Append, producerId: number, rows: Int32Array, at: number): number
-  /** This comes last, so that the retry of a batch that the log has is still acknowledged. */
-  checkKeys(append: Append, producerId: number, rows: Int32Array, at: number): number
-}
-
-export interface AppendsOptions extends Pick<ShardCore, 'native' | 'arenas' | 'counters' | 'tick' | 'lease' | 'image'> {
+export interface AppendsOptions
+  extends Pick<ShardCore, 'native' | 'arenas' | 'counters' | 'tick' | 'lease' | 'image' | 'wakeAgain'> {
   commits: Commits
   drainer: Drainer
   directWrites: DirectWrites
@@ -101,7 +79,6 @@ export interface AppendsOptions extends Pick<ShardCore, 'native' | 'arenas' | 'c
   decompressions: Decompressions
   recompressions: Recompressions
   verifications: TransactionVerifications
-  growthGate: () => GrowthGate
   /** Sends the result of another shard's append. */
   respondToShard: (append: Append, error: number) => void
 }
@@ -113,6 +90,7 @@ export class Appends {
   readonly #runs = new Int32Array(RUNS_PER_CALL * RUN_WORDS)
   readonly #results = new Int32Array(RUNS_PER_CALL * RUN_RESULT_WORDS)
   readonly #rows = new Int32Array(RUNS_PER_CALL * BATCH_WORDS)
+  readonly #offered = new ValidatedBatch((append) => this.#postpone(append))
   readonly #queued: Append[] = []
   #queuedCount = 0
   readonly timeouts = new CommitTimeouts((log) => this.acknowledgements.isCutOff(log))
@@ -189,8 +167,11 @@ export class Appends {
   }
 
   #appendOrReject(append: Append, status: number, rows: Int32Array, at: number): void {
-    const error = status === RUN_OK ? this.#append(append, rows, at) : (RUN_ERRORS[status] ?? ErrorCode.CorruptMessage)
-    if (error !== ErrorCode.None) this.reject(append, error)
+    const error =
+      status === RUN_OK
+        ? this.#append(this.#offered.reset(append, rows, at))
+        : (RUN_ERRORS[status] ?? ErrorCode.CorruptMessage)
+    if (error !== ErrorCode.None && error !== POSTPONED) this.reject(append, error)
   }
 
   acknowledge(append: Append): void {
@@ -228,124 +209,47 @@ export class Appends {
     if (!isStillHeld) this.#options.arenas[arena]!.release(block)
   }
 
-  /** Appends one validated batch, whose row begins at `rows[at]`. Returns the error that rejects it, or None. */
-  #append(append: Append, rows: Int32Array, at: number): number {
+  /**
+   * Appends one batch, or leaves it to whatever it must wait for, which then offers it again. Returns the error that
+   * rejects it, or None, or POSTPONED.
+   */
+  #append(batch: ValidatedBatch): number {
+    const { append } = batch
     const log = append.log!
+    const hasPolicies = log.policies.length > 0
+
+    let error = this.#checkLeader(append, log)
+    if (error === ErrorCode.None && hasPolicies) error = admit(log, batch)
+    if (error === ErrorCode.None) error = checkLimits(log, batch)
+    if (error !== ErrorCode.None) return error
+
+    // A transaction's coordinator may have to confirm the partition, and another thread to read the records.
+    if (batch.isTransactional)
+      error = this.#options.verifications.admit(append, batch.producerId, batch.producerEpoch, batch.baseSequence)
+    if (error !== ErrorCode.None) return error === VERIFYING ? POSTPONED : error
+    if (append.decompressed === null && this.#offload(log, batch)) return POSTPONED
+
+    error = this.#checkRecords(log, batch)
+    if (error === ErrorCode.None) error = this.#checkProducer(log, batch)
+    if (error === SEQUENCE_DUPLICATE) return this.#completeDuplicate(append)
+    if (error === ErrorCode.None && hasPolicies) error = accept(log, batch)
+    if (error !== ErrorCode.None) return error
+    if (batch.isConditional && append.expectedOffset !== log.endOffset) return this.#completeConflict(append)
+
+    const stored = this.#assignOffsets(log, batch)
+    this.#count(append, stored, batch.recordCount)
+    this.#wait(append, stored)
+    this.#options.drainer.onAppended(stored)
+    if (log.isDirect) this.#options.directWrites.onAppended(log)
+    else this.#options.commits.add(stored)
+    return ErrorCode.None
+  }
+
+  #checkLeader(append: Append, log: PartitionLog): number {
     if (log.isClosed) return log.closedError
     // A partition moves to another shard only while nothing is appended, but a marker may arrive late.
     if (!log.partition.isLeader || log.isMoving) return ErrorCode.NotLeaderOrFollower
     if (!append.isInternal && this.acknowledgements.isCutOff(log)) return ErrorCode.NotLeaderOrFollower
-    const { mirror } = log.config
-    if (mirror !== null) {
-      // A fence may still be lifted, so transactions end as their coordinators have decided.
-      if (mirror.phase === 'writable' || (mirror.phase === 'fenced' && append.marker !== null))
-        log.forgetMirroredProducers()
-      else return ErrorCode.PolicyViolation
-    }
-    if (append.acks === -1 && !log.partition.hasEnoughInSync) return ErrorCode.NotEnoughReplicas
-    const length = rows[at + BATCH_LENGTH]!
-    const { verifications } = this.#options
-    if (length > log.config.maxMessageBytes) return ErrorCode.MessageTooLarge
-    if (length > log.config.segmentBytes) return ErrorCode.RecordListTooLarge
-    const attributes = rows[at + BATCH_ATTRIBUTES]!
-    if ((attributes & COMPRESSION_MASK) === Codec.Zstd && append.apiVersion < ZSTD_FROM)
-      return ErrorCode.UnsupportedCompressionType
-    const { marker } = append
-    const isTransactional = marker === null && (attributes & TRANSACTIONAL) !== 0
-    const producerId = fromWords(rows[at + BATCH_PRODUCER_ID]!, rows[at + BATCH_PRODUCER_ID + 1]!)
-    const producerEpoch = rows[at + BATCH_PRODUCER_EPOCH]!
-    const baseSequence = rows[at + BATCH_BASE_SEQUENCE]!
-    const gate =
-      log.config.growth === null || append.isInternal || append.acks === 0 ? null : this.#options.growthGate()
-    if (gate !== null) {
-      const error = gate.admit(append, producerId, rows, at)
-      if (error !== ErrorCode.None) return error
-    }
-    const { movingGrowth } = log.config
-    if (movingGrowth !== null) {
-      // Markers and records with acks=0 pass no gate, but they too would take the offsets of the copy.
-      if (awaitsCopy(movingGrowth, log.identity.partition, log.endOffset)) return ErrorCode.NotEnoughReplicas
-      if (isCopiedProducer(log.config, producerId)) return ErrorCode.InvalidProducerIdMapping
-    }
-    if (isTransactional) {
-      const admission = verifications.admit(append, producerId, producerEpoch, baseSequence)
-      if (admission !== ErrorCode.None) return admission === VERIFYING ? ErrorCode.None : admission
-    }
-    if (append.decompressed !== null) this.#applySummary(append, append.decompressed, rows, at)
-    else if (this.#offload(append, log, rows, at)) return ErrorCode.None
-    const error = this.#validateRecords(log, rows, at)
-    if (error !== ErrorCode.None) return error
-    if (append.receivedBlock >= 0) {
-      this.#options.arenas[append.receivedArena]!.release(append.receivedBlock)
-      append.receivedBlock = -1
-    }
-    const recordCount = rows[at + BATCH_RECORD_COUNT]!
-    let verdict = SEQUENCE_OK
-    if (marker !== null) verdict = validateMarker(log, marker)
-    else if (append.isInternal)
-      verdict = producerEpoch < lastEpochOf(log, producerId) ? ErrorCode.InvalidProducerEpoch : SEQUENCE_OK
-    else if (mayComeFromOtherSite(log, producerId, this.#options.image.nextProducerId))
-      verdict = checkSiteSequence(append, this.#options.arenas[append.arena]!, this.#options.native.crc32c)
-    else verdict = log.checkSequence(producerId, producerEpoch, baseSequence, recordCount, isTransactional)
-    if (verdict === SEQUENCE_DUPLICATE) return this.#completeDuplicate(append)
-    // A producer recovers from INVALID_PRODUCER_EPOCH, but not from the error for an ended transaction, so the former
-    // takes precedence.
-    if (isTransactional && verdict !== ErrorCode.InvalidProducerEpoch) {
-      const error = verifications.validate(append, producerId, producerEpoch, baseSequence)
-      if (error !== ErrorCode.None) return error
-    }
-    if (verdict !== SEQUENCE_OK) return verdict
-    if (gate !== null) {
-      const error = gate.checkKeys(append, producerId, rows, at)
-      if (error !== ErrorCode.None) return error
-    }
-    if (append.expectedOffset !== -1 && append.expectedOffset !== log.endOffset) return this.#completeConflict(append)
-    const { logAppendTime } = log.config
-    const batch = this.#options.batches.take()
-    batch.acceptedAt = this.#options.tick.micros
-    batch.arena = append.arena
-    batch.block = append.block
-    batch.offset = rows[at + BATCH_OFFSET]!
-    batch.length = length
-    // The timestamp goes straight into the field: in a variable, V8 would box it for each batch.
-    if (logAppendTime) batch.maxTimestamp = this.wallMs
-    else batch.maxTimestamp = fromWords(rows[at + BATCH_MAX_TIMESTAMP]!, rows[at + BATCH_MAX_TIMESTAMP + 1]!)
-    batch.crc = rows[at + BATCH_CRC]!
-    log.append(batch, recordCount, log.partition.leaderEpoch)
-    if (marker !== null) log.trackProducers().recordMarker(producerId, producerEpoch, this.wallMs)
-    else if (baseSequence >= 0) {
-      log
-        .trackProducers()
-        .record(
-          producerId,
-          producerEpoch,
-          baseSequence,
-          recordCount,
-          batch.baseOffset,
-          batch.maxTimestamp,
-          this.wallMs,
-          batch.crc,
-        )
-    }
-    const arena = this.#options.arenas[batch.arena]!
-    if (logAppendTime) {
-      stampTimestamp(arena, batch, attributes | LOG_APPEND_TIME, this.#options.native.crc32c)
-      append.appendTimeMs = this.wallMs
-    } else if ((attributes & LOG_APPEND_TIME) !== 0 || (rows[at + BATCH_FLAGS]! & BATCH_HAS_LATER_RECORD) !== 0) {
-      stampTimestamp(arena, batch, attributes & ~LOG_APPEND_TIME, this.#options.native.crc32c)
-    }
-    stampOffset(arena, batch)
-    if ((attributes & TRANSACTIONAL) !== 0) {
-      log.trackTransaction(arena.bytes, arena.view, batch.offset)
-      if (marker === null) verifications.onAppended(log, producerId, producerEpoch)
-      else verifications.onMarker(log, producerId, producerEpoch)
-    }
-    append.baseOffset = batch.baseOffset
-    this.#count(append, batch, recordCount)
-    this.#wait(append, batch)
-    this.#options.drainer.onAppended(batch)
-    if (log.isDirect) this.#options.directWrites.onAppended(log)
-    else this.#options.commits.add(batch)
     return ErrorCode.None
   }
 
@@ -353,12 +257,12 @@ export class Appends {
    * Hands the batch to another thread if it needs one, or if an earlier batch of its log is there. Returns whether it
    * did.
    */
-  #offload(append: Append, log: PartitionLog, rows: Int32Array, at: number): boolean {
+  #offload(log: PartitionLog, { append, flags, attributes }: ValidatedBatch): boolean {
     if (append.isRecompressed || append.marker !== null) return false
     const { decompressions, recompressions } = this.#options
     const { codec, checksRecords, schemaParts } = log.config
-    const isUnvalidated = checksRecords && (rows[at + BATCH_FLAGS]! & BATCH_IS_UNCHECKED) !== 0
-    const needsOtherCodec = codec !== null && codec !== (rows[at + BATCH_ATTRIBUTES]! & COMPRESSION_MASK)
+    const isUnvalidated = checksRecords && (flags & BATCH_IS_UNCHECKED) !== 0
+    const needsOtherCodec = codec !== null && codec !== (attributes & COMPRESSION_MASK)
     const needsJob = needsOtherCodec || (schemaParts !== null && !append.isInternal)
     if (!append.isValidated && (decompressions.has(log) || (isUnvalidated && !needsJob)) && decompressions.add(append))
       return true
@@ -367,26 +271,95 @@ export class Appends {
     return true
   }
 
-  /** Replaces the header's claims about the records with what a background thread has found in them. */
-  #applySummary(append: Append, decompressed: DecompressedBatch, rows: Int32Array, at: number): void {
-    const { timestampMin, timestampMax, hasNullKey, keys } = decompressed
-    const declared = batchMaxTimestamp(this.#options.arenas[append.arena]!.view, append.offset)
-    rows[at + BATCH_MAX_TIMESTAMP] = lowWord(timestampMax)
-    rows[at + BATCH_MAX_TIMESTAMP + 1] = highWord(timestampMax)
-    rows[at + BATCH_MIN_TIMESTAMP] = lowWord(timestampMin)
-    rows[at + BATCH_MIN_TIMESTAMP + 1] = highWord(timestampMin)
-    rows[at + BATCH_FLAGS] =
-      (hasNullKey ? BATCH_HAS_NULL_KEY : 0) | (timestampMax === declared ? 0 : BATCH_HAS_LATER_RECORD)
-    if (keys === undefined) return
-    rows[at + BATCH_FLAGS]! |= (keys.hashId << KEY_HASH_SHIFT) | (keys.hasKey ? BATCH_HAS_HASHED_KEY : 0)
-    rows[at + BATCH_KEY_FIRST] = keys.first
-    rows[at + BATCH_KEY_STRIDE] = keys.stride
+  #checkRecords({ config }: PartitionLog, batch: ValidatedBatch): number {
+    const { arenas } = this.#options
+    const { append } = batch
+    if (append.decompressed !== null)
+      batch.applySummary(append.decompressed, batchMaxTimestamp(arenas[append.arena]!.view, append.offset))
+    if (batch.decompressedRecordBytesMax > config.maxDecompressedMessageBytes) return ErrorCode.InvalidRecord
+    if ((batch.flags & BATCH_HAS_NULL_KEY) !== 0 && config.cleanupPolicy.compact) return RECORDS_WITHOUT_KEY
+    if (!this.#hasValidTimestamps(config, batch)) return RECORDS_WITH_INVALID_TIMESTAMP
+    // No error can name a record any more, so the batch as it came is not needed.
+    if (append.receivedBlock >= 0) arenas[append.receivedArena]!.release(append.receivedBlock)
+    append.receivedBlock = -1
+    return ErrorCode.None
   }
 
-  #validateRecords({ config }: PartitionLog, rows: Int32Array, at: number): number {
-    if (rows[at + BATCH_DECOMPRESSED_RECORD_MAX]! > config.maxDecompressedMessageBytes) return ErrorCode.InvalidRecord
-    if ((rows[at + BATCH_FLAGS]! & BATCH_HAS_NULL_KEY) !== 0 && config.cleanupPolicy.compact) return RECORDS_WITHOUT_KEY
-    return this.#hasValidTimestamps(config, rows, at) ? ErrorCode.None : RECORDS_WITH_INVALID_TIMESTAMP
+  /** Checks the producer's epoch, sequence and transaction. Returns None, SEQUENCE_DUPLICATE or the error. */
+  #checkProducer(log: PartitionLog, batch: ValidatedBatch): number {
+    const { verifications, image, arenas, native } = this.#options
+    const { append, producerId, producerEpoch, baseSequence, isTransactional } = batch
+    let verdict = SEQUENCE_OK
+    if (append.marker !== null) verdict = validateMarker(log, append.marker)
+    else if (append.isInternal)
+      verdict = producerEpoch < lastEpochOf(log, producerId) ? ErrorCode.InvalidProducerEpoch : SEQUENCE_OK
+    else if (mayComeFromOtherSite(log, producerId, image.nextProducerId))
+      verdict = checkSiteSequence(append, arenas[append.arena]!, native.crc32c)
+    else verdict = log.checkSequence(producerId, producerEpoch, baseSequence, batch.recordCount, isTransactional)
+    // A producer recovers from INVALID_PRODUCER_EPOCH, but not from the error for an ended transaction, so the former
+    // takes precedence.
+    if (!isTransactional || verdict === SEQUENCE_DUPLICATE || verdict === ErrorCode.InvalidProducerEpoch) return verdict
+    const error = verifications.validate(append, producerId, producerEpoch, baseSequence)
+    return error === ErrorCode.None ? verdict : error
+  }
+
+  /** Puts the batch at the log's end, notes its producer, and writes its offset and time into its bytes. */
+  #assignOffsets(log: PartitionLog, batch: ValidatedBatch): Batch {
+    const { batches, tick, arenas, native, verifications } = this.#options
+    const { append, attributes, recordCount, producerId, producerEpoch, baseSequence } = batch
+    const { logAppendTime } = log.config
+    const stored = batches.take()
+    stored.acceptedAt = tick.micros
+    stored.arena = append.arena
+    stored.block = append.block
+    stored.offset = batch.offset
+    stored.length = batch.length
+    // The timestamp goes straight into the field: in a variable, V8 would box it for each batch.
+    if (logAppendTime) stored.maxTimestamp = this.wallMs
+    else stored.maxTimestamp = batch.maxTimestamp
+    stored.crc = batch.crc
+    log.append(stored, recordCount, log.partition.leaderEpoch)
+    append.baseOffset = stored.baseOffset
+
+    if (batch.isMarker) log.trackProducers().recordMarker(producerId, producerEpoch, this.wallMs)
+    else if (baseSequence >= 0) {
+      const { baseOffset, maxTimestamp, crc } = stored
+      log
+        .trackProducers()
+        .record(producerId, producerEpoch, baseSequence, recordCount, baseOffset, maxTimestamp, this.wallMs, crc)
+    }
+
+    const arena = arenas[stored.arena]!
+    if (logAppendTime) {
+      stampTimestamp(arena, stored, attributes | LOG_APPEND_TIME, native.crc32c)
+      append.appendTimeMs = this.wallMs
+    } else if ((attributes & LOG_APPEND_TIME) !== 0 || (batch.flags & BATCH_HAS_LATER_RECORD) !== 0) {
+      stampTimestamp(arena, stored, attributes & ~LOG_APPEND_TIME, native.crc32c)
+    }
+    stampOffset(arena, stored)
+
+    if ((attributes & TRANSACTIONAL) !== 0) {
+      log.trackTransaction(arena.bytes, arena.view, stored.offset)
+      if (batch.isMarker) verifications.onMarker(log, producerId, producerEpoch)
+      else verifications.onAppended(log, producerId, producerEpoch)
+    }
+    return stored
+  }
+
+  #postpone(append: Append): PostponedBatch {
+    const { arenas, wakeAgain } = this.#options
+    return {
+      bytes: arenas[append.arena]!.bytes.subarray(append.offset, append.offset + append.length),
+      timeoutMs: append.timeoutMs,
+      resume: () => {
+        this.#appendAll([append], 1)
+        wakeAgain()
+      },
+      finish: (error) => {
+        this.reject(append, error)
+        wakeAgain()
+      },
+    }
   }
 
   /**
@@ -455,18 +428,40 @@ export class Appends {
     if (arena === fromShard) counters.add(COUNTER.peerBorrowedBytes, length)
   }
 
-  /**
-   * Returns whether the batch's timestamps are within the topic's limits. A producer may not claim LogAppendTime
-   * itself. The method takes the batch's row, because V8 would box a timestamp argument.
-   */
-  #hasValidTimestamps(config: TopicSettings, rows: Int32Array, at: number): boolean {
-    const latest = fromWords(rows[at + BATCH_MAX_TIMESTAMP]!, rows[at + BATCH_MAX_TIMESTAMP + 1]!)
-    const isStamped = (rows[at + BATCH_ATTRIBUTES]! & LOG_APPEND_TIME) !== 0
+  /** Returns whether the batch's timestamps are within the topic's limits. A producer may not claim LogAppendTime. */
+  #hasValidTimestamps(config: TopicSettings, batch: ValidatedBatch): boolean {
+    const latest = batch.maxTimestamp
+    const isStamped = (batch.attributes & LOG_APPEND_TIME) !== 0
     if (config.logAppendTime || latest === NO_TIMESTAMP) return !isStamped
     if (latest - this.wallMs > config.messageTimestampAfterMaxMs) return false
-    const earliest = fromWords(rows[at + BATCH_MIN_TIMESTAMP]!, rows[at + BATCH_MIN_TIMESTAMP + 1]!)
+    const earliest = batch.minTimestamp
     return earliest === NO_TIMESTAMP || this.wallMs - earliest <= config.messageTimestampBeforeMaxMs
   }
+}
+
+function checkLimits(
+  { config, partition }: PartitionLog,
+  { acks, length, attributes, apiVersion }: ValidatedBatch,
+): number {
+  if (acks === -1 && !partition.hasEnoughInSync) return ErrorCode.NotEnoughReplicas
+  if (length > config.maxMessageBytes) return ErrorCode.MessageTooLarge
+  if (length > config.segmentBytes) return ErrorCode.RecordListTooLarge
+  const isZstd = (attributes & COMPRESSION_MASK) === Codec.Zstd
+  return isZstd && apiVersion < ZSTD_FROM ? ErrorCode.UnsupportedCompressionType : ErrorCode.None
+}
+
+function admit(log: PartitionLog, batch: OfferedBatch): number {
+  let error: number = ErrorCode.None
+  for (let i = 0; i < log.policies.length && error === ErrorCode.None; i++)
+    error = log.policies[i]!.admit?.(log, batch) ?? ErrorCode.None
+  return error
+}
+
+function accept(log: PartitionLog, batch: OfferedBatch): number {
+  let error: number = ErrorCode.None
+  for (let i = 0; i < log.policies.length && error === ErrorCode.None; i++)
+    error = log.policies[i]!.accept?.(log, batch) ?? ErrorCode.None
+  return error
 }
 
 function runFlagsOf({ isInternal, isRecompressed, log }: Append): number {

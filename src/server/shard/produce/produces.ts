@@ -19,6 +19,7 @@ import type { PartitionRoute, Routes } from '../../../storage/shard-storage/rout
 import type { Storage } from '../../../storage/shard-storage/storage.ts'
 import type { ProduceCall, ProduceContext } from '../../api/00-produce.ts'
 import { isRecordError } from '../../api/record-errors.ts'
+import type { ProduceScreen, RequestPolicy } from '../../api/request-policy.ts'
 import type { Background } from '../background.ts'
 import { ProduceMessage, ProduceResponseMessage } from '../cross-shard/messages/produce.ts'
 import type { Requester } from '../cross-shard/shard-channels.ts'
@@ -26,7 +27,7 @@ import type { MovingPartition } from '../moving-partition.ts'
 import type { ShardCore } from '../shard-core.ts'
 import type { Acknowledgements } from './acknowledgements.ts'
 import type { Append, AppendCaller, InternalTransaction } from './append.ts'
-import { Appends, type GrowthGate } from './appends.ts'
+import { Appends } from './appends.ts'
 import { Decompressions } from './decompressions.ts'
 import { ElectionWaits } from './election-waits.ts'
 import { Recompressions } from './recompressions.ts'
@@ -46,10 +47,7 @@ export interface ProducesOptions extends ShardCore {
   moving: Pick<MovingPartition, 'keep'>
   verificationRequests: Pick<VerificationRequests, 'addPartition'>
   areRegistered: AreRegistered | undefined
-  /** This and `onMisplaced` are called only for topics that have grown. */
-  growthGate: () => GrowthGate
-  onMisplaced: ProduceContext['onMisplaced']
-  wholeNudges: ProduceContext['wholeNudges']
+  requestPolicies: readonly RequestPolicy[]
   /** Frees memory when the arena is short of it. */
   relieve: () => void
 }
@@ -59,8 +57,8 @@ export class Produces implements ProduceContext {
   readonly brokers: BrokersImage
   readonly arena: Arena
   readonly settingsOf: (topic: string) => TopicSettings
-  readonly onMisplaced: ProduceContext['onMisplaced']
-  readonly wholeNudges: ProduceContext['wholeNudges']
+  readonly requestPolicies: readonly RequestPolicy[]
+  readonly screens: ProduceScreen[] = []
   readonly #options: ProducesOptions
   readonly #appends: Appends
   readonly #decompressions: Decompressions
@@ -81,8 +79,7 @@ export class Produces implements ProduceContext {
     this.brokers = options.brokers
     this.arena = options.arena
     this.settingsOf = options.settingsOf
-    this.onMisplaced = options.onMisplaced
-    this.wholeNudges = options.wholeNudges
+    this.requestPolicies = options.requestPolicies
     const { shardIndex, native, arena, arenas, storage, background, doorbell, counters, tick, relieve, log, wake } =
       options
     this.#decompressions = new Decompressions({
@@ -121,7 +118,7 @@ export class Produces implements ProduceContext {
       tick,
       lease: options.lease,
       image: options.image,
-      growthGate: options.growthGate,
+      wakeAgain: options.wakeAgain,
       decompressions: this.#decompressions,
       recompressions: this.#recompressions,
       verifications: this.#verifications,

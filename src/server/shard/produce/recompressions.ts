@@ -6,11 +6,13 @@
 // Order: a log has one job at a time. Later batches of the log wait behind it, whether they need a job or not.
 // Memory: batches wait where they were received. The number of jobs is bounded, and so is the size of a job's results,
 // except for its first batch. A job counts until its results have found room in the arena.
+
 import { LIMITS } from '../../../base/config/limits.ts'
 import type { Arena, ArenaView } from '../../../base/memory/arena.ts'
 import { Pieces } from '../../../base/memory/pieces.ts'
 import { Codec } from '../../../base/model/codec.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { hashOfId, NO_HASH_ID } from '../../../base/model/key-hashes.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { Append } from './append.ts'
 import type { Recompressed, RecompressionJob, RecompressionRules } from './recompress.ts'
@@ -188,7 +190,7 @@ export class Recompressions {
 }
 
 function rulesOf({ config }: PartitionLog): RecompressionRules {
-  const { codec, compressionLevel, checksRecords, maxMessageBytes, schemaParts, growth } = config
+  const { codec, compressionLevel, checksRecords, maxMessageBytes, schemaParts, keyHashId } = config
   // A batch that is kept uncompressed must not be longer than the topic allows.
   const decompressedBytesMax = Math.min(
     LIMITS.decompressedBatchBytesMax,
@@ -201,6 +203,6 @@ function rulesOf({ config }: PartitionLog): RecompressionRules {
     decompressedBytesMax,
     recordBytesMax: config.maxDecompressedMessageBytes,
     ...(schemaParts && { schemaParts }),
-    ...(growth && { keyHash: growth.hash }),
+    ...(keyHashId !== NO_HASH_ID && { keyHash: hashOfId(keyHashId) }),
   }
 }

@@ -2,8 +2,8 @@
 //
 // Owner: the shard. Two things differ from the ordinary check:
 //
-// - A producer that outlives a failover retries the batches that the old site did not acknowledge. A mirror may have
-//   copied them, and must not append them again.
+// - A producer that outlives a failover retries the batches that the old site did not acknowledge. The log may have a
+//   copy of them, and must not append them again.
 // - An id outside the site ranges (base/model/producer-ids.ts) may belong to two live producers, one of each site. No
 //   error makes Java's producer ask for another id, and it raises its epoch only once for a batch. So when a second
 //   producer shows itself, by another batch with known sequences or by an older epoch, the id's sequences are no longer
@@ -30,6 +30,7 @@ import {
   setBatchMaxTimestamp,
 } from '../../../base/wire/record-batch.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
+import { formerProducersOf } from '../../../storage/log/policy-answers.ts'
 import { type ProducerBatch, SEQUENCE_DUPLICATE, SEQUENCE_OK } from '../../../storage/log/producers/producer-state.ts'
 import type { Append } from './append.ts'
 
@@ -37,11 +38,11 @@ import type { Append } from './append.ts'
 const CONFLICTS = [SEQUENCE_DUPLICATE, ErrorCode.OutOfOrderSequenceNumber, ErrorCode.InvalidProducerEpoch]
 
 /**
- * A producer that outlives a failover writes to all its topics on the second site, mirrored or not. So in a cluster
+ * A producer that outlives a failover writes to all its topics on the second site, copied or not. So in a cluster
  * with a site range, an id from before the jump may have come from another site in any topic.
  */
 export function mayComeFromOtherSite(log: PartitionLog, producerId: number, nextProducerId: number): boolean {
-  return producerId >= 0 && (log.config.mirror !== null || isRetiredProducerId(producerId, nextProducerId))
+  return producerId >= 0 && (log.config.hasForeignProducers || isRetiredProducerId(producerId, nextProducerId))
 }
 
 /** Returns what `PartitionLog.checkSequence` returns. The batch of `append` is in `arena`, and has been validated. */
@@ -56,7 +57,9 @@ export function checkSiteSequence(append: Append, arena: ArenaView, crc32c: Crc3
   const mayBeShared = !isInSiteRange(producerId)
 
   // A transaction does not outlive a failover, so its batches are never retries of copied ones.
-  const copied = isTransactional ? null : log.mirroredProducers?.findBatch(producerId, epoch, baseSequence, recordCount)
+  const copied = isTransactional
+    ? null
+    : formerProducersOf(log)?.findBatch(producerId, epoch, baseSequence, recordCount)
   // With a shared id, a new producer's first batches match copied ones as a rule, so only a checksum tells them apart.
   if (copied && (!mayBeShared || isSameBatch(copied, append, arena, crc32c))) {
     log.trackProducers().noteDuplicate(copied)

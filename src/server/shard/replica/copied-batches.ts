@@ -1,5 +1,4 @@
-// Appends batches that keep the offsets of another log to a log that this broker leads. Mirrors and the children of a
-// compacted topic are filled in this way.
+// Appends batches that keep the offsets of another log to a log that this broker leads. Features fill logs in this way.
 //
 // Owner: the shard of the log.
 

@@ -34,7 +34,6 @@ import {
   batchProducerId,
 } from '../../../base/wire/record-batch.ts'
 import { emptyBatchAt } from '../../../base/wire/record-batch-builder.ts'
-import { isReadOnly } from '../../../features/mirror/model/mirror.ts'
 import type { Batch } from '../../../storage/log/batch.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import { countProducer } from '../../../storage/log/read/segment-walk.ts'
@@ -116,7 +115,7 @@ export class FollowerAppends {
    */
   appendEmpty(log: PartitionLog): boolean {
     const { arena, native, wallMs } = this.#options
-    if (isReadOnly(log.config.mirror)) return true
+    if (log.config.isCopy) return true
     const offset = arena.allocate(BATCH_HEADER_BYTES)
     if (offset < 0) return false
     arena.bytes.set(emptyBatchAt(log.endOffset, log.partition.leaderEpoch, native.crc32c, Math.floor(wallMs())), offset)

@@ -10,8 +10,8 @@ import {
   batchIsControl,
   batchLastOffset,
 } from '../../../base/wire/record-batch.ts'
-import type { ShardTier } from '../../../features/tier/shard/shard-tier.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
+import type { Tier } from '../../../storage/log/tier.ts'
 import type { Truncations } from '../../../storage/shard-storage/removal/truncations.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
 import type { DirectWrites } from '../../../storage/shard-storage/write/direct-writes.ts'
@@ -25,7 +25,7 @@ import type { ReplicaRecords } from './replica-records.ts'
 export interface FollowedLogs {
   truncations: Pick<Truncations, 'truncate' | 'truncateFully'>
   starts: Pick<LogStarts, 'advance'>
-  tier: () => ShardTier
+  tier: () => Tier
   replicas: Pick<ReplicaRecords, 'read' | 'verify'>
   followerAppends: Pick<FollowerAppends, 'append'>
   directWrites: Pick<DirectWrites, 'whenWritten' | 'sync'>
@@ -59,14 +59,14 @@ export class FollowerChanges {
     const { tier, truncations } = this.#options
     const { leaderEpoch } = log.partition
     return this.#deleteBefore(log, offset, async () => {
-      if (log.tier !== null) await tier().files.advanceStart(log, offset)
+      if (log.tier !== null) await tier().advanceStart(log, offset)
       if (log.partition.leaderEpoch === leaderEpoch) await truncations.truncateFully(log, offset)
     })
   }
 
   /** A log that is behind the tier's end is truncated fully, and starts there. */
   catchUp(log: PartitionLog, highWatermark: number): Promise<void> {
-    return this.#run(() => this.#options.tier().replicas.catchUp(log, highWatermark))
+    return this.#run(() => this.#options.tier().catchUp(log, highWatermark))
   }
 
   /**

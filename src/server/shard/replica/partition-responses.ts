@@ -259,7 +259,7 @@ export class PartitionResponses {
       this.#onError(partition, ErrorCode.UnknownServerError)
       return
     }
-    // A mirror that is copied anew starts earlier than before.
+    // The leader's log may have begun anew, earlier than before: see `LogPolicy.mayStartEarlier`.
     partition.leaderStartOffset = Math.min(partition.leaderStartOffset, offset)
     const { endOffset, highWatermark } = log
     const { leaderId: leader, counters, log: lines } = this.#options

@@ -7,6 +7,7 @@ import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { ImageView } from '../../../cluster/metadata/image.ts'
 import type { PartitionImage } from '../../../cluster/metadata/topics.ts'
 import type { EpochEnd } from '../../../cluster/replication/leader-epochs.ts'
+import type { LogPolicy } from '../../../storage/log/log-policy.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
 import type { PartitionFetch } from '../cross-shard/partition-fetch.ts'
@@ -35,14 +36,17 @@ export function isFromEarlierBroker({ brokers }: ImageView, { replicaId, replica
   return replicaEpoch >= 0 && brokers.isAlive(replicaId) && brokers.get(replicaId)!.epoch > replicaEpoch
 }
 
+const mayStartEarlier = (policy: LogPolicy<PartitionLog>) => policy.mayStartEarlier
+
 /**
- * A mirror may have been copied anew, from an earlier offset, while a replica was away. If that replica is empty, it
+ * A policy may let a log begin anew, from an earlier offset, while a replica was away. If that replica is empty, it
  * has no leader epoch that could diverge, and would join the ISR without the records before its start. So this returns
  * a divergence at the leader's start for it, and null for any other fetch.
  */
 export function missedNewCopy(route: PartitionRoute, log: PartitionLog, fetch: PartitionFetch): EpochEnd | null {
   const { replicaId, replicaLogStartOffset, fetchOffset, lastFetchedEpoch } = fetch
-  if (replicaId < 0 || lastFetchedEpoch >= 0 || log.config.mirror === null) return null
+  if (replicaId < 0 || lastFetchedEpoch >= 0 || log.policies.length === 0) return null
+  if (!log.policies.some(mayStartEarlier)) return null
   if (replicaLogStartOffset !== fetchOffset || fetchOffset <= log.logStartOffset) return null
   // A replica that can be elected has missed nothing. It has only learned of a deletion before this leader has.
   const { isr, eligibleLeaderReplicas } = route.topic.image.partitions[route.partition]!

@@ -2,9 +2,8 @@
 //
 // Owner: the shard.
 
-import { isCopiedProducer } from '../../../features/growth/model/key-moves.ts'
-import { isReadOnly } from '../../../features/mirror/model/mirror.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
+import { isHiddenProducer } from '../../../storage/log/policy-answers.ts'
 import { snapshotOf } from '../../../storage/log/segment/producer-snapshot.ts'
 import type { Routes } from '../../../storage/shard-storage/routes.ts'
 import type { ActiveProducer, PartitionName } from '../../api/define-api.ts'
@@ -13,13 +12,15 @@ import type { ActiveProducer, PartitionName } from '../../api/define-api.ts'
 export function activeProducers(routes: Routes, partitions: readonly PartitionName[]): ActiveProducer[][] {
   return partitions.map(({ topic, partition }) => {
     const log = routes.logOf(routes.topicByName(topic)?.partitions[partition])
-    // Mirrored producers are another cluster's.
-    return log && !isReadOnly(log.config.mirror) && log.endOffset > log.localProducersFrom ? producersOf(log) : []
+    // The producers of a copy are another cluster's.
+    return log && !log.config.isCopy && log.endOffset > log.localProducersFrom ? producersOf(log) : []
   })
 }
 
-function producersOf({ producers, transactions, config }: PartitionLog): ActiveProducer[] {
-  const rows = snapshotOf(producers, transactions).filter(({ producerId }) => !isCopiedProducer(config, producerId))
+function producersOf(log: PartitionLog): ActiveProducer[] {
+  const rows = snapshotOf(log.producers, log.transactions).filter(
+    ({ producerId }) => !isHiddenProducer(log, producerId),
+  )
   return rows.map((row) => ({
     producerId: row.producerId,
     producerEpoch: row.epoch,

@@ -5,8 +5,9 @@ import { nextTurn } from '../../../base/lib/timers.ts'
 import type { ReportedCopy } from '../../../base/wire/generated/63-broker-heartbeat.ts'
 import type { ImageView } from '../../../cluster/metadata/image.ts'
 import { partitionOf } from '../../../cluster/metadata/topics.ts'
-import { bytesFrom, evictableBytesOf } from '../../../features/tier/shard/plans.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
+import { bytesFrom } from '../../../storage/log/retention.ts'
+import type { Tier } from '../../../storage/log/tier.ts'
 
 const LOGS_PER_TURN = 1000
 /** A report names this many of the busiest partitions, as many of the largest, and as many copies. */
@@ -33,13 +34,18 @@ export class LedTraffic {
   logCount = 0
 }
 
-export async function ledTraffic(logs: Iterable<PartitionLog>, image: ImageView, nodeId: number): Promise<LedTraffic> {
+export async function ledTraffic(
+  logs: Iterable<PartitionLog>,
+  tier: () => Tier,
+  image: ImageView,
+  nodeId: number,
+): Promise<LedTraffic> {
   const traffic = new LedTraffic()
   for (const log of logs) {
     const { inBytes, outBytes, isClosed } = log
     const { topicId, partition } = log.identity
     const sizeBytes = isClosed ? 0 : bytesFrom(log, -1)
-    const evictableBytes = isClosed ? 0 : evictableBytesOf(log)
+    const evictableBytes = isClosed || log.tier === null ? 0 : tier().evictableBytesOf(log)
     log.inBytes = log.outBytes = 0
     traffic.logBytes += sizeBytes
     traffic.evictableBytes += evictableBytes

@@ -1,7 +1,6 @@
 // The current state of a shard, for metrics and the health check. server/net/frame-loop.ts fills it in.
 
 import type { DamageReport } from '../../../base/model/damage.ts'
-import type { TierReport } from '../../../features/tier/service/contract.ts'
 import type { RejectedMarker } from '../../../groups/coordinator/transactions/contract.ts'
 import type { QueueNotice } from '../../../groups/share/contract.ts'
 import type { CleaningState } from '../../../storage/upkeep/cleaning.ts'
@@ -20,7 +19,6 @@ export interface ShardState {
   /** Produce requests are rejected for lack of disk space. */
   isDiskFull: boolean
   cleaning: CleaningState
-  tier: TierReport
   damage: DamageReport
   /** A long list is truncated. */
   queueNotices: readonly QueueNotice[]

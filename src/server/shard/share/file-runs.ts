@@ -12,13 +12,13 @@ import type { DescriptorHolds } from '../../../base/memory/descriptor-holds.ts'
 import type { SliceTables } from '../../../base/memory/slices.ts'
 import type { OffsetRange } from '../../../base/model/damage.ts'
 import { BATCH_HEADER_BYTES, isBatchIntact } from '../../../base/wire/record-batch.ts'
-import type { ChunkLease, ShardTier } from '../../../features/tier/shard/shard-tier.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import { UnreadableOffsetError } from '../../../storage/log/read/reader.ts'
 import { type BatchHeader, batchHeaders } from '../../../storage/log/segment/index-files.ts'
 import type { LoadedIndexes } from '../../../storage/log/segment/loaded-indexes.ts'
 import type { Segment } from '../../../storage/log/segment/segment.ts'
 import type { SegmentFiles } from '../../../storage/log/segment/segment-files.ts'
+import type { EvictedChunk, Tier } from '../../../storage/log/tier.ts'
 
 /** A run ends after this many batches or bytes. */
 const RUN_BATCHES = 2048
@@ -36,9 +36,9 @@ export type RunHeader = Omit<BatchHeader, 'leaderEpoch' | 'maxTimestamp'>
  */
 export interface Run {
   /** Evicted batches lie in a chunk of the tier. */
-  readonly segment: Segment | ChunkLease
+  readonly segment: Segment | EvictedChunk
   /** Only a chunk brings its aborted transactions along. */
-  readonly aborted?: ChunkLease['aborted']
+  readonly aborted?: EvictedChunk['aborted']
   readonly from: number
   readonly to: number
   readonly headers: readonly RunHeader[]
@@ -54,7 +54,7 @@ export interface FileRunsOptions {
   files: SegmentFiles
   holds: DescriptorHolds
   indexes: LoadedIndexes
-  tier: () => ShardTier
+  tier: () => Tier
 }
 
 export class FileRuns {
@@ -136,8 +136,8 @@ export class FileRuns {
   }
 
   async #readEvicted(log: PartitionLog, from: number, withBytes: boolean): Promise<Run | null> {
-    const tierReads = this.#options.tier().reads
-    const lease = await tierReads.lease(log, from)
+    const tier = this.#options.tier()
+    const lease = await tier.lease(log, from)
     if (lease === null) return null
     const { table } = lease
     const headers: RunHeader[] = []
@@ -147,7 +147,7 @@ export class FileRuns {
       size += header.length
       if (headers.push(header) >= RUN_BATCHES || size >= (withBytes ? OPENED_RUN_BYTES : RUN_BYTES)) break
     }
-    const bytes = withBytes ? await tierReads.copy(lease, headers[0]!.position, size) : null
+    const bytes = withBytes ? await tier.copy(lease, headers[0]!.position, size) : null
     return {
       segment: lease,
       aborted: lease.aborted,
@@ -224,7 +224,7 @@ async function runHeaders(all: AsyncIterable<BatchHeader>, wanted: OffsetRange, 
   return { headers, end }
 }
 
-function isLease(source: Segment | ChunkLease): source is ChunkLease {
+function isLease(source: Segment | EvictedChunk): source is EvictedChunk {
   return 'table' in source
 }
 

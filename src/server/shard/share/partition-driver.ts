@@ -13,7 +13,6 @@ import { AcknowledgeType } from '../../../base/model/acknowledge-type.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { OpenKind, OpenRecords } from '../../../base/model/open-records.ts'
 import { COUNTER, type Counters } from '../../../base/observe/counters.ts'
-import { ParentHold, type ParentHoldOptions } from '../../../features/growth/shard/parent-hold.ts'
 import type { AcknowledgementBatch } from '../../../groups/share/contract.ts'
 import { SharePartition } from '../../../groups/share/share-partition.ts'
 import { GrowthWatcher } from '../../../storage/log/growth-watchers.ts'
@@ -26,6 +25,7 @@ import { BatchCursor, type BatchCursorOptions } from './batch-cursor.ts'
 import type { DeadLetterSource, DeadLetters } from './dead-letters.ts'
 import type { Failures } from './failures.ts'
 import type { PartitionReports } from './partition-reports.ts'
+import type { BarrierOf, ShareBarrier } from './share-barrier.ts'
 import { StateStore, type StateStoreOptions } from './stored-state.ts'
 
 const LOAD_RETRY_MS = 100
@@ -48,8 +48,8 @@ export interface Waiting {
   attempt(): void
 }
 
-export interface DriverOptions extends BatchCursorOptions, StateStoreOptions, ParentHoldOptions {
-  shareStates: StateStoreOptions['shareStates'] & ParentHoldOptions['shareStates']
+export interface DriverOptions extends BatchCursorOptions, StateStoreOptions {
+  barrierOf: BarrierOf
   clock: Clock
   counters: Counters
   acquirer: Acquirer
@@ -107,8 +107,8 @@ export class PartitionDriver extends GrowthWatcher implements Timed, AcquireSour
   #pausedUntilMs = 0
   #openCount = 0
   #letterSource: DeadLetterSource | null = null
-  /** It is null until the machine's records need it: the group has order by key, and the topic has grown. */
-  #parentHold: ParentHold | null = null
+  /** Only a group with order by key can have one. */
+  #barrier: ShareBarrier | null = null
 
   constructor(
     groupId: string,
@@ -165,7 +165,7 @@ export class PartitionDriver extends GrowthWatcher implements Timed, AcquireSour
   }
 
   get #isHeld(): boolean {
-    return this.settings.isOrderedByKey && this.#parentHold !== null && this.#parentHold.awaited !== null
+    return this.settings.isOrderedByKey && this.#barrier?.isClosed === true
   }
 
   get #proposedStartInLog(): number {
@@ -202,7 +202,7 @@ export class PartitionDriver extends GrowthWatcher implements Timed, AcquireSour
     machine.begin(this.#nowMs, clock.wallMs(), settings)
     counters.add(COUNTER.shareLockTimeouts, acquiredCount - machine.acquiredCount)
     machine.onLogStart(this.#log.logStartOffset)
-    if (this.#log.config.growth !== null || this.#parentHold !== null) this.#checkParents()
+    if (this.#log.policies.length > 0 || this.#barrier !== null) this.#checkBarrier()
     return true
   }
 
@@ -297,7 +297,7 @@ export class PartitionDriver extends GrowthWatcher implements Timed, AcquireSour
     const dueMs = isPaused ? this.#pausedUntilMs : this.#nowMs + (hasWaiting ? TRUSTED_MS : UNUSED_MS)
     const addedCount = (machine?.openCount ?? 0) - this.#openCount
     this.#openCount += addedCount
-    this.deadlineMs = Math.min(dueMs, machine?.deadlineMs ?? dueMs, this.#isHeld ? this.#parentHold!.dueMs : dueMs)
+    this.deadlineMs = Math.min(dueMs, machine?.deadlineMs ?? dueMs, this.#isHeld ? this.#barrier!.dueMs : dueMs)
     this.#owner.onStepped(this, addedCount)
   }
 
@@ -311,17 +311,17 @@ export class PartitionDriver extends GrowthWatcher implements Timed, AcquireSour
     for (const wait of this.waits) wait.attempt()
   }
 
-  #checkParents(): void {
-    if (!this.settings.isOrderedByKey || this.#parentHold?.awaited === null) return
-    this.#parentHold ??= new ParentHold(this.groupId, this.route, this.#options, () => this.#owner.mark(this))
-    this.#parentHold.check(this.#nowMs)
+  #checkBarrier(): void {
+    if (!this.settings.isOrderedByKey || this.#barrier?.isClosed === false) return
+    this.#barrier ??= this.#options.barrierOf(this.groupId, this.route, () => this.#owner.mark(this))
+    this.#barrier?.check(this.#nowMs)
   }
 
   /** The locks are lost. An acknowledgement that is being written gets the error, and may be stored all the same. */
   #unload(error: number): void {
     this.#machine = null
     this.#letterSource = null
-    this.#parentHold = null
+    this.#barrier = null
     this.#reports.onUnloaded()
     for (const resolve of this.#acknowledging) resolve(error)
     this.#acknowledging.clear()

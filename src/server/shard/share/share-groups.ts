@@ -1,6 +1,5 @@
 // Assembles a shard's parts for share groups. The first request, call or coordinator of a share group builds them.
 
-import type { ParentHoldOptions } from '../../../features/growth/shard/parent-hold.ts'
 import type { Coordination } from '../coordination.ts'
 import type { Reading } from '../fetch/reading.ts'
 import type { LocalLogs } from '../local-logs.ts'
@@ -8,6 +7,7 @@ import type { ShardCore } from '../shard-core.ts'
 import type { ShardOptions } from '../shard-options.ts'
 import { DeadLetters } from './dead-letters.ts'
 import { OvertakenQueues } from './overtaken-queues.ts'
+import type { BarrierOf } from './share-barrier.ts'
 import { ShareStates } from './share-state.ts'
 import { Shares } from './shares.ts'
 
@@ -22,7 +22,7 @@ export function assembleShareGroups(
   { aborted, reads, ownerCalls }: Reading,
   { requests, producer, shareCoordinators }: Coordination,
   { authorizer, createDeadLetterTopic, createInternalTopic = async () => undefined }: ShardOptions,
-  lookUpOffset: ParentHoldOptions['lookUpOffset'],
+  barrierOf: BarrierOf,
 ) {
   const toCoordinators = core.newBrokerRequests({ idleMsMax: IDLE_MS_MAX })
   const shareStates = new ShareStates({
@@ -37,8 +37,8 @@ export function assembleShareGroups(
     indexes,
     aborted,
     shareStates,
-    lookUpOffset,
-    tier: tier.get,
+    barrierOf,
+    tier,
     callOwner: ownerCalls.call,
     errorOf: (failure, log, offset) => reads.errorOf(failure, log, offset),
     deadLetters: new DeadLetters({ ...core, producer, authorizer, createDeadLetterTopic }),

@@ -22,7 +22,7 @@ import { SharePartitions, type SharePartitionsOptions } from './share-partitions
 type PartsOptions = SharePartitionsOptions & AcquirerOptions & FileRunsOptions & ShardCallsOptions
 
 export interface SharesOptions
-  extends Pick<ShardCore, 'nodeId' | 'shardCount' | 'settings' | 'log' | 'totals'>,
+  extends Pick<ShardCore, 'nodeId' | 'image' | 'shardCount' | 'settings' | 'log' | 'totals'>,
     Omit<
       PartsOptions,
       'pieces' | 'failures' | 'runs' | 'acquirer' | 'settingsOf' | 'limitedLog' | 'notices' | 'openRecordsMax'

@@ -12,9 +12,8 @@ import type { Log } from '../../../base/observe/log.ts'
 import type { TransactionState } from '../../../base/wire/generated/65-describe-transactions.ts'
 import type { ImageView } from '../../../cluster/metadata/image.ts'
 import { partitionOf } from '../../../cluster/metadata/topics.ts'
-import { isCopiedProducer } from '../../../features/growth/model/key-moves.ts'
-import { isReadOnly } from '../../../features/mirror/model/mirror.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
+import { isHiddenProducer } from '../../../storage/log/policy-answers.ts'
 import type { TransactionOwners } from './transaction-owners.ts'
 
 /** A shard with many logs scans less often, so that scanning takes a constant share of its time. */
@@ -119,9 +118,9 @@ export class HangingTransactions {
 
   #oldestOf(log: PartitionLog, nowMs: number): OpenTransaction | null {
     const [oldest] = log.transactions?.open ?? []
-    // The transactions of a mirror have their coordinators in the source.
-    if (oldest === undefined || isReadOnly(log.config.mirror)) return null
-    if (isCopiedProducer(log.config, oldest.producerId)) return null
+    // The transactions of a copy have their coordinators in another cluster.
+    if (oldest === undefined || log.config.isCopy) return null
+    if (isHiddenProducer(log, oldest.producerId)) return null
     const { nodeId, image } = this.#options
     const { topicId, partition } = log.identity
     if (partitionOf(image.topics.byId(topicId), partition)?.leader !== nodeId) return null

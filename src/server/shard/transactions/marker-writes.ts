@@ -116,7 +116,7 @@ export class MarkerWrites {
     const log = this.#options.routes.logOf(route)
     if (route === undefined || log === null) return NOT_HERE
     const error = (await this.#append(route, marker)) || (await this.#sync(log))
-    // A mirror has no record of a local transaction, and its coordinator must not retry for ever.
+    // A read-only log has no record of a local transaction, and its coordinator must not retry for ever.
     if (error === ErrorCode.PolicyViolation) return { error: ErrorCode.None, isOpen: false }
     return { error, isOpen: log.transactions?.isOpen(marker.producerId) === true }
   }

@@ -20,7 +20,7 @@ export interface ProducersAtOptions {
   crc32c: Crc32c
   /** The wall-clock time that becomes each producer's last activity. */
   nowMs: number
-  /** A state beyond this offset has no producer from before it: see features/mirror/model/mirror.ts. */
+  /** A state beyond this offset has no producer from before it: see `PartitionLog.localProducersFrom`. */
   localProducersFrom: number
 }
 

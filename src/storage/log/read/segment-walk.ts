@@ -6,6 +6,7 @@
 //
 // Where no crash can explain a bad or missing batch, it is damage. The walk records that, and goes on after it.
 import type { TopicSettings } from '../../../base/config/topic-configs.ts'
+import { localProducersFrom } from '../../../base/config/topic-configs.ts'
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
 import type { Disk, DiskFile } from '../../../base/lib/env.ts'
 import { readAround } from '../../../base/lib/read-around.ts'
@@ -28,7 +29,6 @@ import {
   isBatchIntact,
 } from '../../../base/wire/record-batch.ts'
 import type { LeaderEpochs } from '../../../cluster/replication/leader-epochs.ts'
-import { localProducersFrom } from '../../../features/mirror/model/mirror.ts'
 import { type Damage, UNKNOWN_END } from '../damage.ts'
 import type { LogIdentity } from '../identity.ts'
 import type { ProducerState } from '../producers/producer-state.ts'
@@ -382,7 +382,7 @@ function take(
     { baseOffset, length, maxTimestamp, crc: batchCrc(view, at) | 0 },
     config.indexIntervalBytes,
   )
-  const localFrom = localProducersFrom(config.mirror, segment.identity.partition)
+  const localFrom = localProducersFrom(config, segment.identity.partition)
   if (walked.endOffset <= localFrom && baseOffset >= localFrom) {
     walked.producers.expire(Number.POSITIVE_INFINITY)
     walked.transactions?.forgetEnded()

@@ -147,14 +147,14 @@ export async function storeSegmentSnapshot(disk: Disk, segment: Segment, crc32c:
  */
 export async function storeProducerSnapshot(disk: Disk, log: SnapshotSource, crc32c: Crc32c): Promise<void> {
   const { identity, producers, transactions, endOffset, segments } = log
-  // Where a promoted mirror ends, a snapshot must say that there are no producers. Without one, Apache Kafka would find
-  // the copied ones in the batches, and one from before the promotion lists them.
-  const endsAtPromotion = endOffset === log.localProducersFrom
-  if ((producers === null && transactions === null && !endsAtPromotion) || endOffset === 0) return
+  // Where another cluster's producers end, a snapshot must say that there are no producers. Without one, Apache Kafka
+  // would find the copied ones in the batches, and an earlier snapshot lists them.
+  const endsWithForeign = endOffset === log.localProducersFrom
+  if ((producers === null && transactions === null && !endsWithForeign) || endOffset === 0) return
   // An operator may be about to put an absent directory back.
   if (log.damage && !(await disk.exists(identity.directory))) return
   const path = segmentPath(identity.directory, endOffset, 'snapshot')
-  if (!endsAtPromotion && (await disk.exists(path))) return
+  if (!endsWithForeign && (await disk.exists(path))) return
   const bases = new Set(segments.map(({ baseOffset }) => baseOffset))
   const older = snapshotOffsets(await disk.list(identity.directory)).filter(
     (offset) => !bases.has(offset) && offset !== endOffset,

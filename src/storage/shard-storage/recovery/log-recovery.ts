@@ -4,11 +4,11 @@
 // Invariant: every change of a file can be repeated by the next start, which has the same evidence until this one has
 //            written its first checkpoint.
 
+import { localProducersFrom } from '../../../base/config/topic-configs.ts'
 import { assert } from '../../../base/lib/assert.ts'
 import type { Disk } from '../../../base/lib/env.ts'
 import { dirname } from '../../../base/lib/paths.ts'
 import { LeaderEpochs } from '../../../cluster/replication/leader-epochs.ts'
-import { localProducersFrom } from '../../../features/mirror/model/mirror.ts'
 import { recoverSwaps } from '../../cleaner/segment-swap.ts'
 import { type PartitionCheckpoint, UNKNOWN_SIZE } from '../../journal/checkpoint-row.ts'
 import { Damage, UNKNOWN_END } from '../../log/damage.ts'
@@ -449,7 +449,7 @@ async function producersOf(
 }
 
 function promotionOf({ config, identity }: RecoveryOptions) {
-  return { localProducersFrom: localProducersFrom(config.mirror, identity.partition) }
+  return { localProducersFrom: localProducersFrom(config, identity.partition) }
 }
 
 function restoreProducers(checkpointRow: PartitionCheckpoint): ProducerState | null {

@@ -86,9 +86,6 @@ export function settleEnd(log: PartitionLog, isOnlyReplica: boolean): void {
 export function giveUpEnd(log: PartitionLog): void {
   const { requiredEnd } = log.damage!
   log.noteDamage({ type: 'end-settled' })
-  // A mirror gets the same offsets from its source again.
-  const { mirror } = log.config
-  if (requiredEnd <= log.endOffset || (mirror !== null && mirror.phase !== 'writable' && mirror.phase !== 'fenced'))
-    return
+  if (requiredEnd <= log.endOffset || log.policies.some((policy) => policy.refillsLostEnd)) return
   log.skipHole(requiredEnd === UNKNOWN_END ? log.endOffset + SKIPPED_OFFSETS : requiredEnd)
 }

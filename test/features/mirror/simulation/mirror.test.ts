@@ -4,7 +4,7 @@ import { batchRecordCount } from '../../../../src/base/wire/record-batch.ts'
 import { CopiedCommits } from '../../../../src/features/mirror/service/commits.ts'
 import { MarkerWatch } from '../../../../src/features/mirror/service/marker-watch.ts'
 import { PartitionCopy } from '../../../../src/features/mirror/service/partition-copy.ts'
-import { PartitionLog } from '../../../../src/storage/log/partition-log.ts'
+import { MirrorPolicy } from '../../../../src/features/mirror/shard/mirror-policy.ts'
 import { Transactions } from '../../../../src/storage/log/producers/transactions.ts'
 import { testCanaries, testHistories } from '../../../simulation/histories.ts'
 import { around } from '../../../simulation/replace-method.ts'
@@ -86,8 +86,8 @@ testCanaries<never, Bug>(
     ),
     'mirrored producers are remembered': canary(
       /taken for a mirrored one/,
-      PartitionLog.prototype,
-      'forgetMirroredProducers',
+      MirrorPolicy.prototype,
+      'setCopiedProducersAside',
       () => undefined,
     ),
     "a mirrored transaction's epoch is remembered": canary(

@@ -4,6 +4,7 @@
 import { topicSettings } from '../../../../src/base/config/topic-configs.ts'
 import { batchIsTransactional, batchRecordCount } from '../../../../src/base/wire/record-batch.ts'
 import { type MirrorState, NEVER_MIRRORED } from '../../../../src/features/mirror/model/mirror.ts'
+import { MirrorPolicy } from '../../../../src/features/mirror/shard/mirror-policy.ts'
 import { Batch } from '../../../../src/storage/log/batch.ts'
 import { emptyLogAt } from '../../../../src/storage/log/empty-log.ts'
 import { PartitionLog } from '../../../../src/storage/log/partition-log.ts'
@@ -39,13 +40,15 @@ export class Replica {
 
   recover(mirror: MirrorState): PartitionLog {
     const identity = { topic: 't1', topicId: '', partition: 0, directory: '' }
+    const policy = new MirrorPolicy(mirror)
     const log = new PartitionLog(
       identity,
       new Int32Array(4),
-      { ...SETTINGS, mirror },
+      { ...SETTINGS, ...policy.settings },
       emptyLogAt(identity, this.batches[0]?.base ?? this.endOffset),
       { wallMs: 0, chance: () => 0 },
     )
+    log.policies = [policy]
     for (const { bytes, base: baseOffset, next: nextOffset } of this.batches) {
       const view = viewOf(bytes)
       log.appendAsIs(

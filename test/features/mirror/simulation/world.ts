@@ -1,8 +1,10 @@
 // One partition is mirrored, and then promoted or failed over, while leaders change on both sides and reports, metadata
 // and changes come late. The copy, the phases, the commits, the controller and the producer state are the product's.
 // Brokers are models.
+
 import { ok } from 'node:assert'
 import { ErrorCode } from '../../../../src/base/model/error-codes.ts'
+import { fingerprintOf } from '../../../../src/base/wire/batch-fingerprint.ts'
 import { batchProducerId } from '../../../../src/base/wire/record-batch.ts'
 import { noChange } from '../../../../src/cluster/controller/partition-change.ts'
 import { allMirrors } from '../../../../src/features/mirror/metadata/mirrors.ts'
@@ -19,7 +21,7 @@ import {
 import { CopiedCommits } from '../../../../src/features/mirror/service/commits.ts'
 import { PartitionCopy } from '../../../../src/features/mirror/service/partition-copy.ts'
 import { hasReachedTargets, newState, nextChange } from '../../../../src/features/mirror/service/phases.ts'
-import { fingerprintOf } from '../../../../src/features/tier/service/format/manifest.ts'
+import { MirrorPolicy } from '../../../../src/features/mirror/shard/mirror-policy.ts'
 import { SEQUENCE_DUPLICATE, SEQUENCE_OK } from '../../../../src/storage/log/producers/producer-state.ts'
 import { lastEpochOf } from '../../../../src/storage/log/producers/transaction-marker.ts'
 import { ClusterPlay } from '../../../cluster/controller/cluster-play.ts'
@@ -333,7 +335,7 @@ export class World {
       const replica = this.#random.oneOf(this.#replicas)
       const verdict = () => {
         const log = replica.recover(state)
-        log.forgetMirroredProducers()
+        new MirrorPolicy(state).setCopiedProducersAside(log)
         return lastEpochOf(log, producerId) > 0
           ? ErrorCode.InvalidProducerEpoch
           : log.checkSequence(producerId, 0, 0, 1, false)

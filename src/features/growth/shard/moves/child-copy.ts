@@ -34,10 +34,10 @@ import {
 import { viewOf } from '../../../../server/shard/share/batch-records.ts'
 import type { PartitionLog } from '../../../../storage/log/partition-log.ts'
 import type { TransactionalProducer } from '../../../../storage/log/producers/transactions.ts'
+import { headerAt } from '../../../../storage/shard-storage/header-at.ts'
 import type { PartitionRoute } from '../../../../storage/shard-storage/routes.ts'
-import { isReadOnly } from '../../../mirror/model/mirror.ts'
-import { headerAt } from '../../../tier/shard/comparison.ts'
 import { awaitsCopy, isCopiedProducer, movingStepOf } from '../../model/key-moves.ts'
+import { movingGrowthOf } from '../growth-policy.ts'
 
 /** Producers wait for the child, and this adds to their wait. */
 const POLL_MS = 50
@@ -99,7 +99,7 @@ export class ChildCopy {
 
   get #mayAppend(): boolean {
     const { isClosed, isMoving, isTruncating, partition, config } = this.#log
-    const isLeading = partition.isLeader && partition.leaderEpoch === this.#leaderEpoch && !isReadOnly(config.mirror)
+    const isLeading = partition.isLeader && partition.leaderEpoch === this.#leaderEpoch && !config.isCopy
     return isLeading && !this.#isEnded && !isClosed && !isMoving && !isTruncating && this.#route.moved === null
   }
 
@@ -109,7 +109,7 @@ export class ChildCopy {
     const { core, logs } = this.#host
     if (!this.#mayAppend || !hasWork(log)) return 0
     if (logs.storage.isFull) return RETRY_MS
-    const step = movingStepOf(log.config.movingGrowth!, log.identity.partition)!
+    const step = movingStepOf(movingGrowthOf(log)!, log.identity.partition)!
     const parent = log.identity.partition % step.from
     // This is read before the parent's leader epoch, so that only a leader that has all records before it can respond.
     const cut = step.cuts[parent]!
@@ -191,18 +191,19 @@ export class ChildCopy {
 
 /** Returns whether the child lacks a part of its copy, or a marker for it. */
 export function hasWork(log: PartitionLog): boolean {
-  const growth = log.config.movingGrowth
+  const growth = movingGrowthOf(log)
   if (growth === null || movingStepOf(growth, log.identity.partition) === undefined) return false
   return !isOpen(log) || copiedTransactionsOf(log).length > 0
 }
 
-function isOpen({ config: { movingGrowth }, identity, endOffset }: PartitionLog): boolean {
-  return movingGrowth === null || !awaitsCopy(movingGrowth, identity.partition, endOffset)
+function isOpen(log: PartitionLog): boolean {
+  const growth = movingGrowthOf(log)
+  return growth === null || !awaitsCopy(growth, log.identity.partition, log.endOffset)
 }
 
 /** The oldest comes first. */
-function copiedTransactionsOf({ transactions, config }: PartitionLog): TransactionalProducer[] {
-  return [...(transactions?.open ?? [])].filter(({ producerId }) => isCopiedProducer(config, producerId))
+function copiedTransactionsOf({ transactions }: PartitionLog): TransactionalProducer[] {
+  return [...(transactions?.open ?? [])].filter(({ producerId }) => isCopiedProducer(producerId))
 }
 
 /**

@@ -9,15 +9,14 @@ import { ErrorCode } from '../../../../base/model/error-codes.ts'
 import type { Uuid } from '../../../../base/model/uuid.ts'
 import { LimitedLog } from '../../../../base/observe/limited-log.ts'
 import { partitionOf } from '../../../../cluster/metadata/topics.ts'
-import type { OwnerArgument, OwnerResult } from '../../../../server/api/owner-calls.ts'
 import type { Brokers } from '../../../../server/shard/inter-broker/broker-requests.ts'
 import type { LocalLogs } from '../../../../server/shard/local-logs.ts'
 import type { ShardCore } from '../../../../server/shard/shard-core.ts'
 import type { PartitionLog } from '../../../../storage/log/partition-log.ts'
 import type { PartitionRoute } from '../../../../storage/shard-storage/routes.ts'
-import { isReadOnly } from '../../../mirror/model/mirror.ts'
 import { type Growth, type GrowthStep, SPENT } from '../../model/growth.ts'
 import { childrenOfParent, type MoveEvent, type MoveReport } from '../../model/key-moves.ts'
+import type { ChildRead, ChildRecords } from '../parent-calls.ts'
 import { ChildCopy, type ChildCopyHost, hasWork } from './child-copy.ts'
 import { ParentDrop } from './parent-drop.ts'
 import { ParentProgress, type ParentProgressOptions } from './parent-progress.ts'
@@ -93,10 +92,7 @@ export class KeyMoves {
     for (const copy of this.#copies.values()) copy.end()
   }
 
-  async childRecords(
-    log: PartitionLog | null,
-    request: OwnerArgument<'childRecords'>,
-  ): Promise<OwnerResult<'childRecords'>> {
+  async childRecords(log: PartitionLog | null, request: ChildRead): Promise<ChildRecords> {
     const error = log?.partition.checkLeaderEpoch(request.currentLeaderEpoch) ?? ErrorCode.NotLeaderOrFollower
     return error === ErrorCode.None ? this.#progressOf(log!).source.read(request) : failure(error)
   }
@@ -107,7 +103,7 @@ export class KeyMoves {
     // Only a sealed segment is uploaded, and the parent drops no key before the tier has the copy.
     if (log.tier !== null && log.active.baseOffset < cut && log.endOffset >= cut) log.roll()
     // A mirror gets the copy from its source.
-    if (isReadOnly(log.config.mirror) || this.#copies.has(log) || !hasWork(log)) return
+    if (log.config.isCopy || this.#copies.has(log) || !hasWork(log)) return
 
     const copy = new ChildCopy(this.#copyHost, route!, log)
     this.#copies.set(log, copy)
@@ -134,7 +130,7 @@ export class KeyMoves {
     let drop = this.#drops.get(log)
     if (drop?.keys.from !== from || drop.partitionEpoch !== partitionEpoch) {
       drop?.end()
-      const keys = { hash, from, to, parent, cut: cuts[parent]! }
+      const keys = { hash, from, to, partition: parent, endOffset: cuts[parent]! }
       drop = new ParentDrop(log, keys, partitionEpoch)
       this.#drops.set(log, drop)
     }

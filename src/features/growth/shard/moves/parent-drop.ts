@@ -2,10 +2,9 @@
 //
 // Owner: the shard of the replica. It counts for one partition epoch: see features/growth/controller/key-moves.ts.
 
-import type { KeyDrop } from '../../../../storage/log/key-drop.ts'
+import type { KeyDrop, MovedKeys } from '../../../../storage/log/key-drop.ts'
 import type { PartitionLog } from '../../../../storage/log/partition-log.ts'
-import { isReadOnly } from '../../../mirror/model/mirror.ts'
-import type { MovedKeys } from '../../model/key-moves.ts'
+import { keyDrops } from '../growth-policy.ts'
 
 export class ParentDrop {
   readonly keys: MovedKeys
@@ -29,17 +28,17 @@ export class ParentDrop {
     const log = this.#log
     const { keys } = this
     // A mirror has yet to get the rest. Any other log that ends before its cut gets no moved key any more.
-    const isWhole = log.endOffset >= keys.cut || !isReadOnly(log.config.mirror)
+    const isWhole = log.endOffset >= keys.endOffset || !log.config.isCopy
     if (this.#drop !== null || !isWhole) return false
 
-    const endOffset = Math.min(keys.cut, log.endOffset)
+    const endOffset = Math.min(keys.endOffset, log.endOffset)
     if (log.active.baseOffset < endOffset) log.roll()
     this.#drop = { keys, endOffset, isDoneOnDisk: log.segments[0]!.baseOffset >= endOffset, isDoneInTier: false }
-    log.keyDrop = this.#drop
+    keyDrops.set(log, this.#drop)
     return true
   }
 
   end(): void {
-    if (this.#log.keyDrop === this.#drop) this.#log.keyDrop = null
+    if (keyDrops.get(this.#log) === this.#drop) keyDrops.delete(this.#log)
   }
 }

@@ -8,6 +8,7 @@ import type { PartitionLog } from '../../../../storage/log/partition-log.ts'
 import type { OffsetLookUp } from '../../coordinator/contract.ts'
 import type { GrowthStep } from '../../model/growth.ts'
 import { childrenOfParent, type MoveEvent, movingStepOf } from '../../model/key-moves.ts'
+import { movingGrowthOf } from '../growth-policy.ts'
 import { ParentSource, type ParentSourceOptions } from './parent-source.ts'
 import { UnreadGroups, type UnreadGroupsOptions } from './unread-groups.ts'
 
@@ -96,7 +97,9 @@ export class ParentProgress {
  * A parent may be the child of an earlier growth. While its own parent has the keys, a new group reads them there, and
  * must still be able to skip them in the copies of both growths.
  */
-function awaitsOwnParent({ config: { movingGrowth }, identity: { partition } }: PartitionLog): boolean {
-  const earlier = movingGrowth === null ? undefined : movingStepOf(movingGrowth, partition)
+function awaitsOwnParent(log: PartitionLog): boolean {
+  const { partition } = log.identity
+  const growth = movingGrowthOf(log)
+  const earlier = growth === null ? undefined : movingStepOf(growth, partition)
   return earlier !== undefined && !earlier.moves![partition % earlier.from]!.isKept
 }

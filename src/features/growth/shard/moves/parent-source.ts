@@ -2,24 +2,26 @@
 //
 // Owner: the shard, while it leads the parent in one leader epoch.
 
+import type { Crc32c } from '../../../../base/lib/crc32c.ts'
 import type { Limited } from '../../../../base/lib/limited.ts'
 import { ErrorCode } from '../../../../base/model/error-codes.ts'
-import type { OwnerArgument, OwnerResult } from '../../../../server/api/owner-calls.ts'
 import type { Background } from '../../../../server/shard/background.ts'
 import type { BatchCursorOptions } from '../../../../server/shard/share/batch-cursor.ts'
 import type { PartitionLog } from '../../../../storage/log/partition-log.ts'
 import type { GrowthStep } from '../../model/growth.ts'
 import { childrenOfParent, movingStepOf } from '../../model/key-moves.ts'
 import { AwaitedCursor } from '../awaited-cursor.ts'
+import { movingGrowthOf } from '../growth-policy.ts'
 import { endsForGood } from '../next-record.ts'
+import type { ChildRead, ChildRecords } from '../parent-calls.ts'
+import { childBatches } from './child-batches.ts'
 
 /** A response covers this much of the parent, like a follower's fetch, or one batch if that is longer. */
 const READ_BYTES = 1 << 20
 
-type Result = OwnerResult<'childRecords'>
-
 export interface ParentSourceOptions extends BatchCursorOptions {
-  readonly background: Pick<Background, 'childBatches'>
+  readonly background: Pick<Background, 'keepKeys'>
+  readonly crc32c: Crc32c
   /** It limits the reads of all parents of the shard, whose producers need the background thread too. */
   readonly turns: Limited
   readonly onFailure: (error: Error, log: PartitionLog) => void
@@ -49,7 +51,7 @@ export class ParentSource {
   }
 
   /** Never rejects. */
-  async read(request: OwnerArgument<'childRecords'>): Promise<Result> {
+  async read(request: ChildRead): Promise<ChildRecords> {
     try {
       return await this.#options.turns.run(() => this.#read(request))
     } catch (error) {
@@ -58,10 +60,10 @@ export class ParentSource {
     }
   }
 
-  async #read({ child, fromOffset, lastFetchedEpoch }: OwnerArgument<'childRecords'>): Promise<Result> {
+  async #read({ child, fromOffset, lastFetchedEpoch }: ChildRead): Promise<ChildRecords> {
     const log = this.#log
     const { partition: parent } = log.identity
-    const growth = log.config.movingGrowth
+    const growth = movingGrowthOf(log)
     const step = growth === null ? undefined : movingStepOf(growth, child)
     if (step === undefined || child % step.from !== parent) return failure(ErrorCode.UnknownTopicOrPartition)
     if (!this.#isLeading) return failure(ErrorCode.NotLeaderOrFollower)
@@ -78,8 +80,9 @@ export class ParentSource {
     const read = await this.#batchesBetween(fromOffset, highWatermark)
     if ('error' in read) return read
     const { batches, offset } = read
-    const job = { batches, hash: growth!.hash, to: step.to, child }
-    const records = batches.length === 0 ? undefined : await this.#options.background.childBatches(job)
+    const job = { batches, hash: growth!.hash, partitionCount: step.to, partition: child }
+    const { background, crc32c } = this.#options
+    const records = batches.length === 0 ? undefined : childBatches(await background.keepKeys(job), crc32c)
     if (!this.#isLeading) return failure(ErrorCode.NotLeaderOrFollower)
 
     if (offset >= highWatermark) this.#caughtUp.add(child)
@@ -101,7 +104,7 @@ export class ParentSource {
   async #batchesBetween(
     fromOffset: number,
     toOffset: number,
-  ): Promise<{ batches: Uint8Array[]; offset: number } | Result> {
+  ): Promise<{ batches: Uint8Array[]; offset: number } | ChildRecords> {
     const log = this.#log
     const batches: Uint8Array[] = []
     const cursor = new AwaitedCursor(log, this.#options)
@@ -129,6 +132,6 @@ export class ParentSource {
   }
 }
 
-export function failure(error: ErrorCode): Result {
+export function failure(error: ErrorCode): ChildRecords {
   return { error, offset: -1, leaderEpoch: -1, stableOffset: -1, isExhausted: 0 }
 }

@@ -8,7 +8,6 @@ import { OFFSETS_TOPIC } from '../../../../base/model/ids.ts'
 import { ZERO_UUID } from '../../../../base/model/uuid.ts'
 import { offsetFetchCodec } from '../../../../base/wire/generated/09-offset-fetch.ts'
 import { listGroupsCodec } from '../../../../base/wire/generated/16-list-groups.ts'
-import type { OwnerArgument, OwnerResult } from '../../../../server/api/owner-calls.ts'
 import { type Brokers, inVersion } from '../../../../server/shard/inter-broker/broker-requests.ts'
 import type { ShardCore } from '../../../../server/shard/shard-core.ts'
 import type { PartitionLog } from '../../../../storage/log/partition-log.ts'
@@ -16,13 +15,14 @@ import { BY_NAME_VERSION } from '../../../../storage/upkeep/retention-holds.ts'
 import { releasedUpTo } from '../../metadata/growths.ts'
 import type { GrowthStep } from '../../model/growth.ts'
 import { childrenOfParent } from '../../model/key-moves.ts'
+import type { FoundOffset, OffsetRange } from '../parent-calls.ts'
 
 /** A coordinator handles a request in one turn. */
 const GROUPS_PER_REQUEST = 200
 
 export interface UnreadGroupsOptions extends Pick<ShardCore, 'image'> {
   readonly toBrokers: Brokers
-  readonly nextRecord: (log: PartitionLog, range: OwnerArgument<'nextRecord'>) => Promise<OwnerResult<'nextRecord'>>
+  readonly nextRecord: (log: PartitionLog, range: OffsetRange) => Promise<FoundOffset>
 }
 
 export class UnreadGroups {

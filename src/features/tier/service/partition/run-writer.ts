@@ -8,11 +8,13 @@
 // - No batch is split between chunks, and no chunk between objects. So one range request returns whole batches.
 // - The index is uploaded last, so a run that has one was uploaded completely. A repair relies on that.
 // - The manifest is not touched. Readers see the run only after the caller has added it there.
+
 import type { Crc32c } from '../../../../base/lib/crc32c.ts'
 import { freeNow } from '../../../../base/lib/free-now.ts'
+import { fingerprintOf } from '../../../../base/wire/batch-fingerprint.ts'
 import { batchLastOffset, batchMaxTimestamp } from '../../../../base/wire/record-batch.ts'
 import { encodeDocument } from '../format/documents.ts'
-import { fingerprintOf, type Run } from '../format/manifest.ts'
+import type { Run } from '../format/manifest.ts'
 import type { Chunk, RunIndex } from '../format/run-index.ts'
 import type { PartitionFolder } from './partition-folder.ts'
 

@@ -2,19 +2,17 @@
 //
 // Owner: the shard's loop. Nothing is recorded unless somebody watches.
 
-import type { Clock } from '../../base/lib/env.ts'
-import { PRODUCER_BIT, topicBitOf } from '../../base/model/connection-bits.ts'
-import type { Uuid } from '../../base/model/uuid.ts'
-import type { TopicView } from '../../cluster/metadata/topics.ts'
-import type { TopicUser } from '../../features/growth/model/growth.ts'
-import { ProduceCall } from '../api/00-produce.ts'
-import { FetchCall } from '../api/01-fetch.ts'
-import type { Call } from '../api/call.ts'
-import type { FetchSessions } from '../api/fetch-sessions.ts'
-import type { Connection } from './connection.ts'
-import type { Connections } from './connections.ts'
+import type { Clock } from '../../../base/lib/env.ts'
+import { PRODUCER_BIT, topicBitOf } from '../../../base/model/connection-bits.ts'
+import type { Uuid } from '../../../base/model/uuid.ts'
+import type { TopicView } from '../../../cluster/metadata/topics.ts'
+import { ProduceCall } from '../../../server/api/00-produce.ts'
+import { FetchCall } from '../../../server/api/01-fetch.ts'
+import type { Call } from '../../../server/api/call.ts'
+import type { FetchSessions } from '../../../server/api/fetch-sessions.ts'
+import type { ClientConnection, Clients } from '../../../server/shard/shard-options.ts'
+import type { TopicUser } from '../model/growth.ts'
 import { mayBeIdleProducer } from './hang-ups.ts'
-import type { Requests } from './requests.ts'
 
 /** A consumer whose fetch is not waiting at the start sends its next one within this time, unless it is stuck. */
 const WATCH_MS = 1000
@@ -23,15 +21,14 @@ const NAME_CHARACTERS_MAX = 200
 
 export interface TopicUsersOptions {
   readonly clock: Clock
-  readonly connections: Connections
-  readonly requests: Requests
+  readonly connections: Clients
   readonly sessions: FetchSessions
 }
 
 export async function topicUsersOf(topic: TopicView, options: TopicUsersOptions): Promise<TopicUser[]> {
-  const { clock, connections, requests, sessions } = options
+  const { clock, connections, sessions } = options
   const users = new Map<string, TopicUser>()
-  const watcher = ({ clientSoftware }: Connection, call: Call) => {
+  const watcher = ({ clientSoftware }: ClientConnection, call: Call) => {
     const isProducer = call instanceof ProduceCall && writes(call, topic)
     if (users.size >= USERS_MAX || !(isProducer || (call instanceof FetchCall && reads(call, topic, sessions)))) return
     const { clientId, clientHost } = call.caller!
@@ -41,9 +38,9 @@ export async function topicUsersOf(topic: TopicView, options: TopicUsersOptions)
   }
 
   for (const connection of connections.open()) for (const call of connection.calls()) watcher(connection, call)
-  requests.watchers.add(watcher)
+  const endWatch = connections.watch(watcher)
   await clock.sleep(WATCH_MS)
-  requests.watchers.delete(watcher)
+  endWatch()
 
   const producerBits = PRODUCER_BIT | topicBitOf(topic.topicId)
   for (const connection of connections.open()) {

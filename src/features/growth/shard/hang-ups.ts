@@ -3,11 +3,9 @@
 //
 // Owner: the shard's loop. A connection is closed once at most, and only while it has nothing in flight.
 
-import { CONSUMER_BIT, PRODUCER_BIT, UNACKNOWLEDGED_BIT } from '../../base/model/connection-bits.ts'
-import { isLibrdkafka } from '../../features/growth/model/growth.ts'
-import type { HangUps } from '../shard/shard-options.ts'
-import type { Connection } from './connection.ts'
-import type { Connections } from './connections.ts'
+import { CONSUMER_BIT, PRODUCER_BIT, UNACKNOWLEDGED_BIT } from '../../../base/model/connection-bits.ts'
+import type { ClientConnection, Clients } from '../../../server/shard/shard-options.ts'
+import { isLibrdkafka } from '../model/growth.ts'
 
 /** This client notices a closed connection only when it uses it, so a hang-up would just delay its next refresh. */
 const FRANZ_GO = 'kgo '
@@ -16,13 +14,21 @@ const FRANZ_GO = 'kgo '
  * When librdkafka has lost all its connections, it may end up with one on which it has asked for nothing. It still
  * places keys by the metadata that it has, of any topic.
  */
-export function mayBeIdleProducer({ topicBits, clientSoftware }: Connection): boolean {
+export function mayBeIdleProducer({ topicBits, clientSoftware }: ClientConnection): boolean {
   return topicBits === 0 && isLibrdkafka(clientSoftware)
 }
 
-export function hangUpsOf(connections: Connections, topicBit: number): HangUps {
+export interface HangUps {
+  /**
+   * With `mayClose`, closes the connections that were idle since the last sweep, and those that are busy only with
+   * other topics. Returns how many are left.
+   */
+  sweep(mayClose: boolean): number
+}
+
+export function hangUpsOf(connections: Clients, topicBit: number): HangUps {
   /** Each connection that is left, with its number of requests at the last sweep. */
-  const left = new Map<Connection, number>()
+  const left = new Map<ClientConnection, number>()
   for (const connection of connections.open()) {
     // Some consumers exit when their last connection ends. They learn of a growth from the leader epoch of a cut.
     const onlyFetches = (connection.topicBits & (CONSUMER_BIT | PRODUCER_BIT)) === CONSUMER_BIT

@@ -1,0 +1,162 @@
+// Reads the row that the add-on has written for a valid batch, together with the request that has brought it.
+//
+// Owner: the shard, which has one such object and points it at each batch in turn. Methods take it in place of ids and
+// timestamps, which V8 would box as arguments.
+
+import { fromWords, highWord, lowWord } from '../../../base/lib/int64.ts'
+import {
+  BATCH_ATTRIBUTES,
+  BATCH_BASE_SEQUENCE,
+  BATCH_CRC,
+  BATCH_DECOMPRESSED_RECORD_MAX,
+  BATCH_FLAGS,
+  BATCH_HAS_HASHED_KEY,
+  BATCH_HAS_LATER_RECORD,
+  BATCH_HAS_NULL_KEY,
+  BATCH_KEY_FIRST,
+  BATCH_KEY_STRIDE,
+  BATCH_LENGTH,
+  BATCH_MAX_TIMESTAMP,
+  BATCH_MIN_TIMESTAMP,
+  BATCH_OFFSET,
+  BATCH_PRODUCER_EPOCH,
+  BATCH_PRODUCER_ID,
+  BATCH_RECORD_COUNT,
+  KEY_HASH_MASK,
+  KEY_HASH_SHIFT,
+} from '../../../base/native/contract.ts'
+import { TRANSACTIONAL } from '../../../base/wire/record-batch.ts'
+import type { OfferedBatch, PostponedBatch } from '../../../storage/log/log-policy.ts'
+import type { Append } from './append.ts'
+import type { DecompressedBatch } from './recompress.ts'
+
+export class ValidatedBatch implements OfferedBatch {
+  append!: Append
+  #rows: Int32Array = new Int32Array(0)
+  #at = 0
+  readonly #postpone: (append: Append) => PostponedBatch
+
+  constructor(postpone: (append: Append) => PostponedBatch) {
+    this.#postpone = postpone
+  }
+
+  /** The batch's row begins at `rows[at]`. */
+  reset(append: Append, rows: Int32Array, at: number): this {
+    this.append = append
+    this.#rows = rows
+    this.#at = at
+    return this
+  }
+
+  get offset(): number {
+    return this.#rows[this.#at + BATCH_OFFSET]!
+  }
+
+  get length(): number {
+    return this.#rows[this.#at + BATCH_LENGTH]!
+  }
+
+  get attributes(): number {
+    return this.#rows[this.#at + BATCH_ATTRIBUTES]!
+  }
+
+  get flags(): number {
+    return this.#rows[this.#at + BATCH_FLAGS]!
+  }
+
+  get crc(): number {
+    return this.#rows[this.#at + BATCH_CRC]!
+  }
+
+  get recordCount(): number {
+    return this.#rows[this.#at + BATCH_RECORD_COUNT]!
+  }
+
+  get decompressedRecordBytesMax(): number {
+    return this.#rows[this.#at + BATCH_DECOMPRESSED_RECORD_MAX]!
+  }
+
+  get producerId(): number {
+    return fromWords(this.#rows[this.#at + BATCH_PRODUCER_ID]!, this.#rows[this.#at + BATCH_PRODUCER_ID + 1]!)
+  }
+
+  get producerEpoch(): number {
+    return this.#rows[this.#at + BATCH_PRODUCER_EPOCH]!
+  }
+
+  get baseSequence(): number {
+    return this.#rows[this.#at + BATCH_BASE_SEQUENCE]!
+  }
+
+  get minTimestamp(): number {
+    return fromWords(this.#rows[this.#at + BATCH_MIN_TIMESTAMP]!, this.#rows[this.#at + BATCH_MIN_TIMESTAMP + 1]!)
+  }
+
+  get maxTimestamp(): number {
+    return fromWords(this.#rows[this.#at + BATCH_MAX_TIMESTAMP]!, this.#rows[this.#at + BATCH_MAX_TIMESTAMP + 1]!)
+  }
+
+  get acks(): number {
+    return this.append.acks
+  }
+
+  get connectionId(): number {
+    return this.append.connectionId
+  }
+
+  get apiVersion(): number {
+    return this.append.apiVersion
+  }
+
+  get keyHashId(): number {
+    return (this.flags & KEY_HASH_MASK) >> KEY_HASH_SHIFT
+  }
+
+  get isInternal(): boolean {
+    return this.append.isInternal
+  }
+
+  get isMarker(): boolean {
+    return this.append.marker !== null
+  }
+
+  get isConditional(): boolean {
+    return this.append.expectedOffset !== -1
+  }
+
+  /** The batch has records of a transaction. */
+  get isTransactional(): boolean {
+    return !this.isMarker && (this.attributes & TRANSACTIONAL) !== 0
+  }
+
+  /** `KeySpread` explains the summary of the keys. */
+  hasKeysOnlyOf(partition: number, partitionCount: number): boolean {
+    if ((this.flags & BATCH_HAS_HASHED_KEY) === 0) return true
+    const first = this.#rows[this.#at + BATCH_KEY_FIRST]! >>> 0
+    const stride = this.#rows[this.#at + BATCH_KEY_STRIDE]! >>> 0
+    return first % partitionCount === partition && stride % partitionCount === 0
+  }
+
+  postpone(): PostponedBatch {
+    return this.#postpone(this.append)
+  }
+
+  /** Replaces the header's claims about the records with what a background thread has found in them. */
+  applySummary(
+    { timestampMin, timestampMax, hasNullKey, keys }: DecompressedBatch,
+    declaredTimestampMax: number,
+  ): void {
+    const rows = this.#rows
+    const at = this.#at
+    rows[at + BATCH_MAX_TIMESTAMP] = lowWord(timestampMax)
+    rows[at + BATCH_MAX_TIMESTAMP + 1] = highWord(timestampMax)
+    rows[at + BATCH_MIN_TIMESTAMP] = lowWord(timestampMin)
+    rows[at + BATCH_MIN_TIMESTAMP + 1] = highWord(timestampMin)
+    rows[at + BATCH_FLAGS] =
+      (hasNullKey ? BATCH_HAS_NULL_KEY : 0) | (timestampMax === declaredTimestampMax ? 0 : BATCH_HAS_LATER_RECORD)
+    if (keys === undefined) return
+    rows[at + BATCH_FLAGS]! |= (keys.hashId << KEY_HASH_SHIFT) | (keys.hasKey ? BATCH_HAS_HASHED_KEY : 0)
+    rows[at + BATCH_KEY_FIRST] = keys.first
+    rows[at + BATCH_KEY_STRIDE] = keys.stride
+  }
+}
