@@ -4,15 +4,15 @@ import { ErrorCode } from '../../src/base/model/error-codes.ts'
 import { HISTOGRAM } from '../../src/base/observe/histograms.ts'
 import type { Family } from '../../src/base/observe/prometheus.ts'
 import { MetadataImage } from '../../src/cluster/metadata/image.ts'
-import { tierMetrics } from '../../src/features/tier/control/metrics.ts'
-import { totalOf } from '../../src/features/tier/service/contract.ts'
 import type { BalanceDriver } from '../../src/server/broker/control/balance-driver.ts'
 import type { ControlPlane } from '../../src/server/broker/control/control-plane.ts'
 import { linkMetrics } from '../../src/server/broker/http/link-metrics.ts'
 import { quorumMetrics } from '../../src/server/broker/http/quorum-metrics.ts'
 import { securityMetrics } from '../../src/server/broker/http/security-metrics.ts'
-import { STATE, shardWith, stage, stagedMirror } from '../../test/server/broker/staged-metrics.ts'
+import { STATE, shardWith, stage, stagedFeatures } from '../../test/server/broker/staged-metrics.ts'
 import { code, sections } from './markdown.ts'
+
+const FEATURES = await stagedFeatures('healthy')
 
 const SECTIONS: readonly (readonly [title: string, names: RegExp])[] = [
   ['Requests and traffic', /^millrace_(request|connections|received|sent|sendfile|appended|misplaced|fetch|cold)/],
@@ -98,8 +98,7 @@ function stagedFamilies(): Promise<Family[]> {
     // A help text quotes this value of a real node.
     stateTimeoutMs: 2000,
     quorum: () => quorumMetrics(plane as unknown as ControlPlane, true, balancer as unknown as BalanceDriver, links),
-    mirrors: stagedMirror(),
-    tier: async () => tierMetrics({ ...totalOf([]), uploaded: 0, downloaded: 0, cached: 0 }),
+    features: FEATURES,
     security: () =>
       securityMetrics({ counters: [], expiries: [{ listener: 'SSL', wallMs: 0 }], openListeners: ['PLAINTEXT'] }),
   })

@@ -1,5 +1,6 @@
 // Moves replicas between the log directories of a broker, and says where they are.
 import { LOG_DIRS_RATE } from '../../src/base/config/replication-rates.ts'
+import { DESCRIBE_RELOCATIONS } from '../../src/base/model/private-calls.ts'
 import { deleteConfigs, setConfigs } from '../../src/client/admin/configs.ts'
 import { alterLogDirs, logDirsOf, nameOf } from '../../src/client/admin/disks.ts'
 import { callBroker } from '../../src/client/admin/private-calls.ts'
@@ -21,7 +22,7 @@ export async function requestMove(broker: Client, topic: string, to: string, par
 
 /** Resolves to the broker's report, once no move is under way. */
 export async function whenMovesEnd(broker: Client) {
-  const report = async () => (await callBroker(broker, 'describeRelocations', {}))!
+  const report = async () => (await callBroker(broker, DESCRIBE_RELOCATIONS, {}))!
   await until(async () => (await report()).count === 0)
   return report()
 }

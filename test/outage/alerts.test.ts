@@ -6,15 +6,13 @@ import { expect, test } from 'vitest'
 import { NO_DAMAGE } from '../../src/base/model/damage.ts'
 import { COUNTER } from '../../src/base/observe/counters.ts'
 import { MetadataImage } from '../../src/cluster/metadata/image.ts'
-import { tierMetrics } from '../../src/features/tier/control/metrics.ts'
-import { totalOf } from '../../src/features/tier/service/contract.ts'
 import type { BalanceDriver } from '../../src/server/broker/control/balance-driver.ts'
 import type { ControlPlane } from '../../src/server/broker/control/control-plane.ts'
 import { linkMetrics } from '../../src/server/broker/http/link-metrics.ts'
 import { quorumMetrics } from '../../src/server/broker/http/quorum-metrics.ts'
 import { securityMetrics } from '../../src/server/broker/http/security-metrics.ts'
 import { brokerRecord, partitionRecord, topicRecord } from '../cluster/metadata/records.ts'
-import { late, NO_LAGS, STATE, shardWith, stage, stagedMirror } from '../server/broker/staged-metrics.ts'
+import { late, NO_LAGS, STATE, shardWith, stage, stagedFeatures } from '../server/broker/staged-metrics.ts'
 import { ALERTS, firingAlerts, hasPromtool, rulesText } from './promtool.ts'
 
 const NOW_MS = 1_000_000
@@ -59,9 +57,8 @@ function securityOf(daysLeft: number, openListeners: string[]) {
     securityMetrics({ counters: [], expiries: [{ listener: 'SSL', wallMs: daysLeft * 86_400_000 }], openListeners })
 }
 
-function tierOf(report: object) {
-  return async () => tierMetrics({ ...totalOf([report]), uploaded: 0, downloaded: 0, cached: 0 })
-}
+const HEALTHY_FEATURES = await stagedFeatures('healthy')
+const FAILING_FEATURES = await stagedFeatures('failing')
 
 function healthyNode(described = {}): Promise<string> {
   const state = { ...STATE, heldPartitions: [], rejectedMarkers: [], damage: NO_DAMAGE }
@@ -70,8 +67,7 @@ function healthyNode(described = {}): Promise<string> {
     shards,
     quorum: quorumOf(new MetadataImage(), described),
     security: securityOf(15, []),
-    tier: tierOf({ pendingMs: 30_000 }),
-    mirrors: stagedMirror(),
+    features: HEALTHY_FEATURES,
   }).metrics.text()
 }
 
@@ -115,12 +111,7 @@ function faultyNode(): Promise<string> {
     quorum: quorumOf(image, { isVoter: false }, 1),
     logDirectories: [{ path: '/second', failure: new Error('EIO') }],
     security: securityOf(13, ['PLAINTEXT']),
-    tier: tierOf({ pendingMs: 2_000_000, failures: 1 }),
-    mirrors: stagedMirror(
-      { lagMs: null, problem: 'down', findings: [{ partition: 0, isStop: true, text: '' }] },
-      ['denied'],
-      ['a hidden group'],
-    ),
+    features: FAILING_FEATURES,
   })
   counters.set(COUNTER.damagedSegments, 1)
   counters.set(COUNTER.unreadBytes, 4096)

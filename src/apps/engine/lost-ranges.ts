@@ -4,6 +4,7 @@
 // Only that consumer's position moves. The loss is not accepted, so other readers still stop there, and a file that is
 // put back is served again.
 import { lossInWords } from '../../base/model/damage.ts'
+import { DESCRIBE_DAMAGE } from '../../base/model/private-calls.ts'
 import { callBroker } from '../../client/admin/private-calls.ts'
 import { LogReadError } from '../../client/log/errors.ts'
 import { nameOf } from '../../client/partitions.ts'
@@ -63,7 +64,7 @@ async function endOfLoss(connect: Connect, place: PartitionName, offset: number)
   const done = new AbortController()
   try {
     const engine = await dialEngine(connect, CLIENT_ID, done.signal)
-    const report = await callBroker(engine, 'describeDamage', { isComplete: true })
+    const report = await callBroker(engine, DESCRIBE_DAMAGE, { isComplete: true })
     const damaged = report?.replicas.find((each) => nameOf(each) === nameOf(place) && each.state === 'lost')
     return damaged?.holes.find(({ from, to }) => from <= offset && offset < to)?.to ?? null
   } finally {

@@ -3,7 +3,7 @@ import { resolve } from 'node:path'
 import { LIMITS } from '../../base/config/limits.ts'
 import { checkOptions, checkWholeNumber, type OptionKind } from '../../base/config/options.ts'
 import { loadSettings, requireLoneNode, type Settings } from '../../base/config/settings.ts'
-import { memorySettings, withDefaultTier } from '../../server/broker/embedded-settings.ts'
+import { memorySettings, withEmbeddedDefaults } from '../../server/broker/embedded-settings.ts'
 import { type ConnectOptions, listIn } from '../node-api/connect.ts'
 import type { LogTopicOptions } from '../node-api/log.ts'
 import { harmless, TOPIC_OPTIONS, warn } from '../node-api/remote-log.ts'
@@ -121,5 +121,5 @@ export function settingsOf(
   const { settings } = loadSettings({ overrides, isSingleNode: true })
   requireLoneNode(settings, 'Engine.open')
   // The path does not go through the settings' parser, since it may contain a comma.
-  return withDefaultTier({ ...settings, 'log.dirs': [resolve(dir)] }, memory)
+  return withEmbeddedDefaults({ ...settings, 'log.dirs': [resolve(dir)] }, memory)
 }

@@ -1,31 +1,21 @@
 // Defines the calls that millrace's tools and brokers make to the active controller, beyond Kafka's protocol. Each
 // travels as JSON in one tagged field of an IncrementalAlterConfigs request without resources, which every broker
 // forwards. Any other controller responds with no result.
-import type { CutReport, Growth } from '../../features/growth/model/growth.ts'
-import type { MoveReport } from '../../features/growth/model/key-moves.ts'
-import type { KeyHash } from './key-hashes.ts'
 
-export interface ControllerCalls {
-  growTopic: {
-    readonly topic: string
-    readonly from: number
-    readonly to: number
-    readonly hash: KeyHash
-    readonly awaitsReconnects: boolean
-    /** The controller knows only the topic's own configs, and a broker's default may compact it too. */
-    readonly isCompacted?: boolean
-    readonly validateOnly: boolean
-  }
-  setKeyHash: { readonly topic: string; readonly hash: KeyHash }
-  releaseGroup: { readonly topic: string; readonly group: string; readonly isReleased: boolean }
-  forgetGrowth: { readonly topic: string }
-  restoreGrowth: { readonly topic: string; readonly growth: Growth }
-  reportCuts: { readonly reports: readonly CutReport[] }
-  reportMoves: { readonly reports: readonly MoveReport[] }
-  commitBarrier: Record<string, never>
+import { Operation } from './acl.ts'
+import type { CallDefinition } from './private-calls.ts'
+
+/** Only brokers make the calls that need ClusterAction. Those are not audited, because no user has asked for them. */
+export interface ControllerCall<Argument> extends CallDefinition<Argument> {
+  readonly to: 'controller'
 }
 
-export type ControllerMethod = keyof ControllerCalls
+export const COMMIT_BARRIER: ControllerCall<Record<string, never>> = {
+  to: 'controller',
+  method: 'commitBarrier',
+  example: {},
+  needs: Operation.ClusterAction,
+}
 
 /** The controller responds with no member if it does not know the method. */
 export interface ControllerOutcome {
@@ -39,6 +29,6 @@ export function readOutcome(callResult: Uint8Array | undefined): ControllerOutco
   return callResult ? JSON.parse(new TextDecoder().decode(callResult)) : {}
 }
 
-export function controllerCall<Method extends ControllerMethod>(method: Method, argument: ControllerCalls[Method]) {
+export function controllerCall<Argument>({ method }: ControllerCall<Argument>, argument: NoInfer<Argument>) {
   return { resources: [], validateOnly: false, call: new TextEncoder().encode(JSON.stringify({ method, argument })) }
 }

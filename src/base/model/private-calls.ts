@@ -1,29 +1,60 @@
 // Defines the calls that millrace's tools make to one broker, beyond Kafka's protocol. Each travels as JSON in one
 // tagged field of a DescribeProducers request without topics, to which any other broker responds with no result.
 
-import type { RefusedProducer, TopicGrowth, TopicUser } from '../../features/growth/model/growth.ts'
+import { Operation } from './acl.ts'
 import type { DamageReport, LossAcceptance, LossRefusal } from './damage.ts'
 import type { LinkReport } from './links.ts'
 
-export interface PrivateCalls {
-  describeDamage: { argument: { readonly isComplete: boolean }; result: DamageReport }
-  acceptLosses: { argument: { readonly losses: readonly LossAcceptance[] }; result: readonly LossRefusal[] }
-  /** Without names it describes all grown topics. Those that the caller may not describe are left out. */
-  describeGrowths: { argument: { readonly topics: readonly string[] }; result: readonly TopicGrowth[] }
-  describeRefusedProducers: { argument: { readonly topic: string }; result: readonly RefusedProducer[] }
-  describeLinks: { argument: Record<string, never>; result: LinkReport }
-  describeRelocations: { argument: Record<string, never>; result: RelocationReport }
-  describeTopicUsers: { argument: { readonly topic: string }; result: readonly TopicUser[] }
+/** The caller and the node that serves a call share its definition. */
+export interface CallDefinition<Argument> {
+  /** This is the call's name on the wire. */
+  readonly method: string
+  /** An argument must have these members, with these types. */
+  readonly example: Argument
+  /** These members of the example may be missing, at any depth. */
+  readonly optional?: readonly string[]
+  /** The caller needs this right on the cluster. With null, the handler checks the rights on what the call names. */
+  readonly needs: Operation | null
 }
 
-export type PrivateMethod = keyof PrivateCalls
-export type ArgumentOf<Method extends PrivateMethod> = PrivateCalls[Method]['argument']
-export type ResultOfCall<Method extends PrivateMethod> = PrivateCalls[Method]['result']
+export interface BrokerCall<Argument, Result> extends CallDefinition<Argument> {
+  readonly to: 'broker'
+  /** No call has this member, which only carries the type. */
+  readonly result?: Result
+}
 
 /** A broker responds with neither a result nor an error if it does not know the method. */
-export interface CallOutcome<Method extends PrivateMethod = PrivateMethod> {
-  readonly result?: ResultOfCall<Method>
+export interface CallOutcome<Result> {
+  readonly result?: Result
   readonly error?: { readonly code: number; readonly message: string }
+}
+
+export const DESCRIBE_DAMAGE: BrokerCall<{ readonly isComplete: boolean }, DamageReport> = {
+  to: 'broker',
+  method: 'describeDamage',
+  example: { isComplete: false },
+  needs: Operation.Describe,
+}
+
+export const ACCEPT_LOSSES: BrokerCall<{ readonly losses: readonly LossAcceptance[] }, readonly LossRefusal[]> = {
+  to: 'broker',
+  method: 'acceptLosses',
+  example: { losses: [{ topic: '', partition: 0, missingCount: 0 }] },
+  needs: Operation.Alter,
+}
+
+export const DESCRIBE_LINKS: BrokerCall<Record<string, never>, LinkReport> = {
+  to: 'broker',
+  method: 'describeLinks',
+  example: {},
+  needs: Operation.Describe,
+}
+
+export const DESCRIBE_RELOCATIONS: BrokerCall<Record<string, never>, RelocationReport> = {
+  to: 'broker',
+  method: 'describeRelocations',
+  example: {},
+  needs: Operation.Describe,
 }
 
 /** A replica on its way to another log directory of its broker. */

@@ -1,6 +1,7 @@
 // Gives up the records that a disk has lost and no replica has, so that consumers go on.
 import { groupBy } from '../../base/lib/group-by.ts'
 import { type DamagedReplica, lossInWords } from '../../base/model/damage.ts'
+import { ACCEPT_LOSSES, DESCRIBE_DAMAGE } from '../../base/model/private-calls.ts'
 import { RefusedError } from '../client.ts'
 import { nameOf, type TopicPartition } from '../partitions.ts'
 import type { Cluster } from './cluster.ts'
@@ -72,7 +73,7 @@ async function surveyDamage(cluster: Cluster): Promise<{ damaged: FoundDamage[];
   for (const node of cluster.brokerIds) {
     // A refusal is passed on. A broker that cannot be reached counts as down.
     const report = await cluster
-      .call(node, (broker) => callBroker(broker, 'describeDamage', { isComplete: true }))
+      .call(node, (broker) => callBroker(broker, DESCRIBE_DAMAGE, { isComplete: true }))
       .catch(unlessRefused)
     if (report === null) continue
     responding.add(node)
@@ -93,7 +94,7 @@ function bestOf(lost: readonly FoundDamage[]): FoundDamage | undefined {
 
 async function acceptAt(cluster: Cluster, node: number, lost: readonly DamagedReplica[]) {
   const losses = lost.map(({ topic, partition, missingCount }) => ({ topic, partition, missingCount }))
-  const refusals = await cluster.call(node, (broker) => callBroker(broker, 'acceptLosses', { losses }))
+  const refusals = await cluster.call(node, (broker) => callBroker(broker, ACCEPT_LOSSES, { losses }))
   if (refusals === undefined) throw new Error(`node ${node} cannot accept the loss of ${nameOf(lost[0]!)}`)
   return refusals
 }

@@ -1,20 +1,40 @@
-// Makes the calls of base/model/private-calls.ts.
-import type { ArgumentOf, CallOutcome, PrivateMethod, ResultOfCall } from '../../base/model/private-calls.ts'
+// Makes the calls of base/model/private-calls.ts and base/model/controller-calls.ts.
+
+import type { ControllerCall } from '../../base/model/controller-calls.ts'
+import { controllerCall, readOutcome } from '../../base/model/controller-calls.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
+import type { BrokerCall, CallOutcome } from '../../base/model/private-calls.ts'
 import { describeProducersApi } from '../../base/wire/generated/61-describe-producers.ts'
+import { incrementalAlterConfigs } from '../apis.ts'
 import { type Client, RefusedError } from '../client.ts'
 
 /** Resolves to undefined if the broker does not know the method. Rejects with a RefusedError if it refuses the call. */
-export async function callBroker<Method extends PrivateMethod>(
+export async function callBroker<Argument, Result>(
   broker: Client,
-  method: Method,
-  argument: ArgumentOf<Method>,
-): Promise<ResultOfCall<Method> | undefined> {
+  { method }: BrokerCall<Argument, Result>,
+  argument: NoInfer<Argument>,
+): Promise<Result | undefined> {
   if (!broker.serves(describeProducersApi)) return undefined
   const call = Buffer.from(JSON.stringify({ method, argument }))
   const { callResult } = await broker.request(describeProducersApi, { topics: [], call })
   if (callResult === undefined) return undefined
 
-  const { result, error }: CallOutcome<Method> = JSON.parse(Buffer.from(callResult).toString())
+  const { result, error }: CallOutcome<Result> = JSON.parse(Buffer.from(callResult).toString())
   if (error !== undefined) throw new RefusedError(error.code, error.message)
   return result
+}
+
+/** Rejects with a `RefusedError` unless the controller has carried the call out. */
+export async function callController<Argument>(
+  broker: Client,
+  call: ControllerCall<Argument>,
+  argument: NoInfer<Argument>,
+): Promise<void> {
+  const { callResult } = await broker.request(incrementalAlterConfigs, controllerCall(call, argument))
+  const { result, error } = readOutcome(callResult)
+  if (error !== undefined) throw new RefusedError(error.code, error.message)
+  if (result === undefined) {
+    const message = 'the active controller is of Apache Kafka, or of a release of millrace before 0.4.0'
+    throw new RefusedError(ErrorCode.UnsupportedVersion, message)
+  }
 }

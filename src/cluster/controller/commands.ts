@@ -1,9 +1,7 @@
 // Defines the controller's commands and their results. Plain data.
 
 import type { Acl, AclFilter } from '../../base/model/acl.ts'
-import type { ControllerCalls } from '../../base/model/controller-calls.ts'
 import type { ErrorCode } from '../../base/model/error-codes.ts'
-import type { KeyHash } from '../../base/model/key-hashes.ts'
 import type { QuotaEntity } from '../../base/model/quota.ts'
 import type { Uuid } from '../../base/model/uuid.ts'
 import type { AlterClientQuotasRequest } from '../../base/wire/generated/49-alter-client-quotas.ts'
@@ -26,9 +24,6 @@ import type {
   UserScramCredentialRecord,
 } from '../../base/wire/generated/metadata-records.ts'
 import type { AnyMetadataRecord } from '../../base/wire/metadata-record.ts'
-import type { CutReport, Growth } from '../../features/growth/model/growth.ts'
-import type { MoveReport } from '../../features/growth/model/key-moves.ts'
-import type { MirrorChanges, TopicChange } from '../../features/mirror/model/mirror.ts'
 import type { Goal, MoveNote, NotedPartition } from '../metadata/move-notes.ts'
 
 /** A move of the balancer. A `leader` move sets the order of the replicas, and holds a preferred election. */
@@ -107,12 +102,6 @@ export interface MorePartitions {
   readonly assignments: readonly (readonly number[])[] | null
 }
 
-export type GrowthChange =
-  | { readonly type: 'hash'; readonly hash: KeyHash }
-  | { readonly type: 'release' | 'hold'; readonly group: string }
-  | { readonly type: 'forget' }
-  | { readonly type: 'restore'; readonly growth: Growth }
-
 /** `append` and `subtract` work on the items of a list. `delete` ignores `value`. */
 export interface ConfigChange {
   readonly name: string
@@ -143,8 +132,6 @@ export interface Registration {
   readonly unprovenTopics?: readonly Uuid[]
   /** The incarnations since that epoch that have acknowledged nothing. */
   readonly idleRuns?: readonly Uuid[]
-  /** Any other broker would let producers write to a mirror topic. */
-  readonly knowsMirrors?: boolean
 }
 
 export type CredentialChange = UserScramCredentialRecord | RemoveUserScramCredentialRecord
@@ -215,23 +202,10 @@ export interface Commands {
     command: {
       readonly topics: readonly MorePartitions[]
       readonly validateOnly: boolean
-      /** With this time the additions are recorded, so that groups begin the new partitions at their first records. */
+      /** Features hear of the additions only if this wall-clock time is given. */
       readonly wallMs?: number
     }
     result: readonly { readonly name: string; readonly error: ApiError | null }[]
-  }
-  'grow-topic': {
-    command: ControllerCalls['growTopic'] & { readonly wallMs: number }
-    result: { readonly error: ApiError | null }
-  }
-  'alter-growth': {
-    command: { readonly topic: string; readonly change: GrowthChange }
-    result: { readonly error: ApiError | null }
-  }
-  'report-cuts': { command: { readonly reports: readonly CutReport[] }; result: { readonly error: ApiError | null } }
-  'report-moves': {
-    command: { readonly reports: readonly MoveReport[]; readonly wallMs: number }
-    result: { readonly error: ApiError | null }
   }
   'commit-barrier': {
     command: Record<string, never>
@@ -312,12 +286,6 @@ export interface Commands {
     }
     result: readonly boolean[]
   }
-  'alter-mirrors': {
-    command: Omit<MirrorChanges, 'topics'> & {
-      readonly topics: readonly (TopicChange & { readonly newId: Uuid; readonly wallMs?: number })[]
-    }
-    result: readonly { readonly name: string; readonly error: ApiError | null }[]
-  }
   /** NO_BROKER removes the mark. */
   'mark-slow': { command: { readonly brokerId: number }; result: null }
   'assign-directories': {
@@ -352,8 +320,6 @@ export interface Commands {
       readonly endedTokens: readonly DelegationTokenRecord[]
     }[]
   }
-  /** `seed` is random. */
-  'ensure-site-range': { command: { readonly seed: Uuid }; result: null }
   /** A cluster that has a key keeps it. */
   'ensure-decoy-key': { command: { readonly key: string }; result: null }
   'alter-client-quotas': {
@@ -373,6 +339,8 @@ export interface Commands {
     result: { readonly errorCode: ErrorCode; readonly expiryTimestampMs: number }
   }
   'remove-expired-tokens': { command: { readonly wallMs: number }; result: readonly DelegationTokenRecord[] }
+  /** A feature submits its own commands in this form: see decide.ts. */
+  decide: { command: (state: never) => unknown; result: unknown }
 }
 
 export interface FeatureUpdate {

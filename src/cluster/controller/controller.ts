@@ -11,11 +11,6 @@
 // parts.
 import { assert } from '../../base/lib/assert.ts'
 import type { AnyMetadataRecord } from '../../base/wire/metadata-record.ts'
-import { alterGrowth } from '../../features/growth/controller/alter-growth.ts'
-import { reportCuts } from '../../features/growth/controller/cuts.ts'
-import { growTopic } from '../../features/growth/controller/grow-topic.ts'
-import { reportMoves } from '../../features/growth/controller/key-moves.ts'
-import { alterMirrors } from '../../features/mirror/controller/mirrors.ts'
 import { copyRecordsFor } from '../metadata/config-copies.ts'
 import { type ImageCopy, MetadataImage } from '../metadata/image.ts'
 import { alterPartition } from './alter-partition.ts'
@@ -36,13 +31,14 @@ import { updateFeatures } from './feature-updates.ts'
 import { brokerDied, fence, heartbeat } from './heartbeats.ts'
 import { asWhole } from './log-batches.ts'
 import { changeLogDirs, renewLeaderships, unfenceBroker } from './lone-broker.ts'
-import { allocateProducerIds, ensureSiteRange } from './producer-ids.ts'
+import { allocateProducerIds } from './producer-ids.ts'
 import { alterReassignments } from './reassignments.ts'
 import { registerBroker, registerController, unregisterBroker, unregisterController } from './registration.ts'
 import { createAcls, deleteAcls } from './security/acls.ts'
 import { alterClientQuotas } from './security/client-quotas.ts'
 import { changeTokenExpiry, createToken, removeExpiredTokens } from './security/delegation-tokens.ts'
 import { alterScramCredentials, ensureDecoyKey } from './security/scram-credentials.ts'
+import type { Decider } from './state.ts'
 import {
   type ControllerSettings,
   type ControllerState,
@@ -75,23 +71,17 @@ const handlers: {
   'create-topics': createTopics,
   'delete-topics': deleteTopics,
   'create-partitions': createPartitions,
-  'grow-topic': growTopic,
-  'alter-growth': alterGrowth,
-  'report-cuts': reportCuts,
-  'report-moves': reportMoves,
   'commit-barrier': commitBarrier,
   'alter-topic-configs': alterTopicConfigs,
   'alter-broker-configs': alterBrokerConfigs,
   'alter-group-configs': alterGroupConfigs,
   'alter-subscriptions': alterSubscriptions,
   'allocate-producer-ids': allocateProducerIds,
-  'ensure-site-range': ensureSiteRange,
   'update-features': updateFeatures,
   'elect-leaders': electLeaders,
   'alter-reassignments': alterReassignments,
   'apply-moves': applyMoves,
   'mark-slow': markSlow,
-  'alter-mirrors': alterMirrors,
   'assign-directories': assignDirectories,
   'create-acls': createAcls,
   'delete-acls': deleteAcls,
@@ -101,6 +91,7 @@ const handlers: {
   'create-token': createToken,
   'change-token-expiry': changeTokenExpiry,
   'remove-expired-tokens': removeExpiredTokens,
+  decide: (state, decider) => (decider as Decider<unknown>)(state),
 }
 
 export class Controller implements ControllerState {

@@ -3,10 +3,7 @@
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { isInternalTopic } from '../../base/model/internal-topics.ts'
 import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
-import { validatePlainAddition } from '../../features/growth/controller/obstacles.ts'
-import { additionRecord } from '../../features/growth/metadata/growths.ts'
-import { mirrorStateOf } from '../../features/mirror/metadata/mirrors.ts'
-import { isReadOnly, readOnlyMessage } from '../../features/mirror/model/mirror.ts'
+import type { AnyMetadataRecord } from '../../base/wire/metadata-record.ts'
 import type { TopicImage } from '../metadata/topics.ts'
 import {
   type Assignment,
@@ -18,6 +15,7 @@ import {
 import type { ApiError, CommandOf, MorePartitions, ResultOf } from './commands.ts'
 import { DirectoryChoice } from './directory-choice.ts'
 import type { ControllerState, Outcome } from './state.ts'
+import { refusalBy, whyReadOnly } from './state.ts'
 
 export function createPartitions(
   state: ControllerState,
@@ -28,7 +26,7 @@ export function createPartitions(
   const directories = new DirectoryChoice(state)
   const result: { name: string; error: ApiError | null }[] = []
   /** A topic gets all of its new partitions at once. */
-  function* changes(): Generator<readonly MetadataRecord[], void> {
+  function* changes(): Generator<readonly AnyMetadataRecord[], void> {
     let countBefore = 0
     for (const [name, topic] of byName) {
       const records: MetadataRecord[] = []
@@ -40,25 +38,24 @@ export function createPartitions(
       countBefore += records.length
       if (validateOnly || error !== null) continue
       const { topicId, partitions } = state.image.topics.byName(name)!
-      const addition = { from: partitions.length, to: partitions.length + records.length }
-      yield wallMs === undefined
-        ? records
-        : [additionRecord(state.image, topicId, { ...addition, atMs: wallMs }), ...records]
+      const addition = { from: partitions.length, to: partitions.length + records.length, atMs: wallMs ?? 0 }
+      const rules = wallMs === undefined ? [] : (state.settings.rules ?? [])
+      yield [...rules.flatMap((each) => each.additionRecords?.(state.image, topicId, addition) ?? []), ...records]
     }
   }
   return { records: changes(), result }
 }
 
-/** Returns the records of the new partitions for a mirror topic, or for a growth that keeps keys in order. */
+/** Returns the records of the new partitions that a feature's own command adds. */
 export function addedPartitions(state: ControllerState, name: string, count: number): MetadataRecord[] | ApiError {
   const records: MetadataRecord[] = []
   return grow(state, { name, count, assignments: null }, 0, records, new DirectoryChoice(state)) ?? records
 }
 
-function validateWritable({ image }: ControllerState, name: string): ApiError | null {
-  const mirror = mirrorStateOf(image, name)
-  if (isReadOnly(mirror)) return { code: ErrorCode.PolicyViolation, message: readOnlyMessage(name, mirror) }
-  return validatePlainAddition(image, name)
+function validateWritable(state: ControllerState, name: string): ApiError | null {
+  const message = whyReadOnly(state, name)
+  if (message !== null) return { code: ErrorCode.PolicyViolation, message }
+  return refusalBy(state, (rules) => rules.validateAddition?.(state.image, name))
 }
 
 const repeated: ApiError = { code: ErrorCode.InvalidRequest, message: 'Duplicate topic name.' }

@@ -5,7 +5,6 @@ import { validateTopicConfigs } from '../../base/config/topic-configs.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { METADATA_TOPIC } from '../../base/model/ids.ts'
 import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
-import { TIER_FIRST_EPOCH } from '../../features/tier/config/topic-tiering.ts'
 import { RESOURCE_TOPIC } from '../metadata/configs.ts'
 import {
   type Assignment,
@@ -79,7 +78,10 @@ function createTopic(state: ControllerState, topic: NewTopic, plan: Plan): Creat
     return { type: 'ConfigRecord', resourceType: RESOURCE_TOPIC, resourceName: name, name: key, value }
   })
   plan.records.push(...configRecords, ...clearedBy(state, configRecords))
-  const leaderEpoch = Number(configs.get(TIER_FIRST_EPOCH) ?? 0)
+  const leaderEpoch = Math.max(
+    0,
+    ...(state.settings.rules ?? []).map((rules) => rules.firstLeaderEpoch?.(configs) ?? 0),
+  )
   for (const [partition, replicas] of assignment.entries()) {
     plan.records.push(
       Object.assign(newPartition(state, topicId, partition, replicas, plan.directories), { leaderEpoch }),

@@ -3,10 +3,7 @@
 import { groupBy } from '../../base/lib/group-by.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { Uuid } from '../../base/model/uuid.ts'
-import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
-import { GROWTH_STATES } from '../../features/growth/metadata/growths.ts'
-import { mirrorDeletionRecords } from '../../features/mirror/controller/mirrors.ts'
-import { MIRROR_STATES } from '../../features/mirror/metadata/mirrors.ts'
+import type { AnyMetadataRecord } from '../../base/wire/metadata-record.ts'
 import { HIDING } from '../metadata/hidden-partitions.ts'
 import type { TopicImage } from '../metadata/topics.ts'
 import type { ApiError, CommandOf, DeletedTopic, ResultOf, TopicReference } from './commands.ts'
@@ -29,7 +26,7 @@ export function deleteTopics(
     if (topic !== undefined) references.set(topic, (references.get(topic) ?? 0) + 1)
   }
   const removals = stateRemovals(state, new Set(Array.from(references.keys(), ({ topicId }) => topicId)))
-  const records: MetadataRecord[] = []
+  const records: AnyMetadataRecord[] = []
   const result = Array.from(distinct.values(), ({ reference, isRepeated }): DeletedTopic => {
     const error = validateReference(state, reference, isRepeated)
     if (error !== null) return { ...reference, error }
@@ -41,7 +38,8 @@ export function deleteTopics(
     }
     const refusal = validateDeletion(state.image, name)
     if (refusal !== null) return { name, topicId, error: refusal }
-    records.push({ type: 'RemoveTopicRecord', topicId }, ...mirrorDeletionRecords(state.image, topic))
+    records.push({ type: 'RemoveTopicRecord', topicId })
+    for (const rules of state.settings.rules ?? []) records.push(...(rules.deletionRecords?.(state.image, name) ?? []))
     for (const { record } of removals.get(topicId) ?? []) records.push(record)
     return { name, topicId, error: null }
   })
@@ -49,8 +47,8 @@ export function deleteTopics(
 }
 
 /** Returns the removals of the typed state that goes with these topics, by topic id. */
-function stateRemovals({ image }: ControllerState, topicIds: ReadonlySet<Uuid>) {
-  const states = [HIDING, ...GROWTH_STATES, ...MIRROR_STATES]
+function stateRemovals({ image, settings }: ControllerState, topicIds: ReadonlySet<Uuid>) {
+  const states = [HIDING, ...(settings.rules ?? []).flatMap((rules) => rules.states ?? [])]
   return groupBy(
     states.flatMap((each) => each.removalsFor(image, topicIds)),
     ({ topicId }) => topicId,

@@ -1,6 +1,5 @@
 // Allocates producer ids in blocks, so that handing one out seldom costs a write (KIP-730). Pure.
 import { assert } from '../../base/lib/assert.ts'
-import { isInSiteRange, siteRangeStart } from '../../base/model/producer-ids.ts'
 import type { ProducerIdsRecord } from '../../base/wire/generated/metadata-records.ts'
 import { validateBrokerEpoch } from './broker-epoch.ts'
 import type { CommandOf, ResultOf } from './commands.ts'
@@ -21,13 +20,6 @@ export function skipLostProducerIds(
   if (producerIdMark <= image.nextProducerId && !isRescued) return []
   const nextProducerId = Math.max(producerIdMark, image.nextProducerId) + PRODUCER_ID_GAP
   return [{ type: 'ProducerIdsRecord', brokerId: -1, brokerEpoch: -1, nextProducerId }]
-}
-
-/** A cluster that has a site range keeps it: see base/model/producer-ids.ts. */
-export function ensureSiteRange({ image }: ControllerState, { seed }: CommandOf<'ensure-site-range'>): Outcome<null> {
-  if (isInSiteRange(image.nextProducerId)) return { records: [], result: null }
-  const nextProducerId = siteRangeStart(seed)
-  return { records: [{ type: 'ProducerIdsRecord', brokerId: -1, brokerEpoch: -1, nextProducerId }], result: null }
 }
 
 export function allocateProducerIds(

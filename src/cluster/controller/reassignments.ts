@@ -129,7 +129,7 @@ function cancellation(
   )
 }
 
-/** The caller knows nothing of a growth's hidden partitions, which would keep the old replication factor. */
+/** The caller knows nothing of hidden partitions, which would keep the old replication factor. */
 function validateHiddenPartitions(
   { image }: ControllerState,
   topic: TopicImage,

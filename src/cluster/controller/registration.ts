@@ -6,9 +6,6 @@
 import { isReserved } from '../../base/model/directory-ids.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { MetadataRecord, RegisterBrokerRecord } from '../../base/wire/generated/metadata-records.ts'
-import { validateUnawareBroker } from '../../features/growth/controller/obstacles.ts'
-import { allMirrors } from '../../features/mirror/metadata/mirrors.ts'
-import { isReadOnly } from '../../features/mirror/model/mirror.ts'
 import type { BrokerImage } from '../metadata/brokers.ts'
 import { leaseEnd } from '../metadata/leader-leases.ts'
 import type { PartitionImage, TopicImage } from '../metadata/topics.ts'
@@ -20,6 +17,7 @@ import { UNREGISTER_CONTROLLER_VERSION, VERSION_FEATURE } from './features.ts'
 import { registerLoneBroker } from './lone-broker.ts'
 import { updatePartitions } from './partition-updates.ts'
 import type { ClusterSettings, ControllerState, Outcome } from './state.ts'
+import { refusalBy } from './state.ts'
 
 export function registerBroker(
   state: ControllerState,
@@ -121,12 +119,8 @@ function validateRegistration(
     const message = 'A broker that migrates from ZooKeeper cannot register.'
     return { code: ErrorCode.BrokerIdNotRegistered, message }
   }
-  if (!registration.knowsMirrors && allMirrors(state.image).topics.some((each) => isReadOnly(each.state))) {
-    const message = 'The cluster has mirror topics, and the broker does not know that they are read-only.'
-    return { code: ErrorCode.UnsupportedVersion, message }
-  }
   return (
-    validateUnawareBroker(state.image, registration.features) ??
+    refusalBy(state, (rules) => rules.validateBroker?.(state.image, registration)) ??
     validateUnprotectingBroker(state.image, registration.features) ??
     validateDirectories(state, registration) ??
     validateFeatures(state, registration)

@@ -2,9 +2,11 @@
 
 import type { Uuid } from '../../base/model/uuid.ts'
 import type { AnyMetadataRecord } from '../../base/wire/metadata-record.ts'
+import type { ResourceConfigs } from '../metadata/configs.ts'
 import type { MetadataImage } from '../metadata/image.ts'
+import type { AnyState } from '../metadata/typed-state.ts'
 import type { BrokerSessions } from './broker-sessions.ts'
-import type { BalanceHints } from './commands.ts'
+import type { ApiError, BalanceHints, Registration } from './commands.ts'
 
 export interface ControllerSettings {
   readonly partitionCountDefault: number
@@ -20,6 +22,47 @@ export interface ControllerSettings {
   readonly voterIds?: () => readonly number[]
   /** On a lone node this is null or left out. No other broker registers there, and no timer is needed. */
   readonly cluster?: ClusterSettings | null
+  /** The controller applies these beside its own rules, in their order. */
+  readonly rules?: readonly FeatureRules[]
+}
+
+/** A feature of millrace takes part in the controller's own commands through these. All are pure. */
+export interface FeatureRules {
+  /** The feature keeps this state. A topic's deletion removes the entries that go with it. */
+  readonly states?: readonly AnyState[]
+  /** Returns what a controller that has just become active must decide, or null. */
+  whenActive?(image: MetadataImage, newUuid: () => Uuid): Decider<null> | null
+  /** Returns why the broker must not join the cluster, or null. */
+  validateBroker?(image: MetadataImage, registration: Registration): ApiError | null
+  /** Returns the leader epoch with which a new topic's partitions begin. */
+  firstLeaderEpoch?(configs: ReadonlyMap<string, string | null>): number
+  /** Returns why the topic's configs must not change, or null. `after` is valid by itself. */
+  validateConfigs?(image: MetadataImage, topic: string, after: ResourceConfigs): ApiError | null
+  /** Returns why nobody but this feature may change the topic's partitions or records, or null. */
+  whyReadOnly?(image: MetadataImage, topic: string): string | null
+  /** Returns why CreatePartitions must not add to the topic, or null. */
+  validateAddition?(image: MetadataImage, topic: string): ApiError | null
+  /** These records come before those of the partitions that CreatePartitions adds. */
+  additionRecords?(
+    image: MetadataImage,
+    topicId: Uuid,
+    addition: { from: number; to: number; atMs: number },
+  ): AnyMetadataRecord[]
+  /** These records go with the topic's deletion. */
+  deletionRecords?(image: MetadataImage, topic: string): AnyMetadataRecord[]
+  /** These records store the feature's travelling state, and come before those of any new partitions. */
+  arrivalRecords?(image: MetadataImage, topic: ArrivingTopic): AnyMetadataRecord[] | ApiError
+}
+
+/** A topic is created or changed after the model of one in another cluster: see client/admin/travelling-state.ts. */
+export interface ArrivingTopic {
+  readonly topicId: Uuid
+  readonly partitionCount: number
+  /** It is null for a new topic. */
+  readonly oldCount: number | null
+  readonly wallMs: number
+  /** Each member is the travelling state of one feature. One that does not change is missing. */
+  readonly states: object
 }
 
 export interface ClusterSettings {
@@ -82,4 +125,23 @@ export interface Outcome<Result> {
 /** An outcome whose records have been made. */
 export interface Decision<Result> extends Pick<Outcome<Result>, 'result'> {
   readonly records: readonly AnyMetadataRecord[]
+}
+
+/** A feature's command is a pure function like the controller's own, with its arguments bound. */
+export type Decider<Result> = (state: ControllerState) => Outcome<Result>
+
+/** Returns the first refusal by a feature, or null. */
+export function refusalBy<Refusal>(
+  { settings }: ControllerState,
+  ask: (rules: FeatureRules) => Refusal | null | undefined,
+): Refusal | null {
+  for (const rules of settings.rules ?? []) {
+    const refusal = ask(rules) ?? null
+    if (refusal !== null) return refusal
+  }
+  return null
+}
+
+export function whyReadOnly(state: ControllerState, topic: string): string | null {
+  return refusalBy(state, (rules) => rules.whyReadOnly?.(state.image, topic))
 }

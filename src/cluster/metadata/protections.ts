@@ -8,14 +8,13 @@ import { STANDARD_AUTHORIZER } from '../../base/config/security/classes.ts'
 import { validateStoredSecurity } from '../../base/config/security/stored-stores.ts'
 import type { Settings } from '../../base/config/settings.ts'
 import type { AnyMetadataRecord } from '../../base/wire/metadata-record.ts'
-import { isTrue, TIERED } from '../../features/tier/config/topic-tiering.ts'
-import { RESOURCE_BROKER, RESOURCE_TOPIC } from './configs.ts'
+import { RESOURCE_BROKER } from './configs.ts'
 import type { MetadataImage } from './image.ts'
 import { isHiddenResource } from './typed-state.ts'
 
 export type JudgedSettings = Pick<
   Settings,
-  'node.id' | 'given' | 'millrace.metadata.ignore' | 'security' | 'tier' | 'cluster' | 'log.dirs'
+  'node.id' | 'given' | 'millrace.metadata.ignore' | 'security' | 'cluster' | 'log.dirs'
 >
 
 /**
@@ -24,10 +23,7 @@ export type JudgedSettings = Pick<
  */
 export function mayProtect(record: AnyMetadataRecord): boolean {
   if (record.type === 'ConfigRecord')
-    return (
-      (record.resourceType === RESOURCE_BROKER && !isHiddenResource(RESOURCE_BROKER, record.resourceName)) ||
-      record.name === TIERED
-    )
+    return record.resourceType === RESOURCE_BROKER && !isHiddenResource(RESOURCE_BROKER, record.resourceName)
   return record.type.endsWith('AccessControlEntryRecord') || record.type === 'EndTransactionRecord'
 }
 
@@ -45,12 +41,6 @@ export function validateProtections(image: MetadataImage, settings: JudgedSettin
 /** Returns the settings that the metadata has for a broker. Those for this broker override those for all brokers. */
 export function storedSettingsOf({ configs }: MetadataImage, nodeId: number): ReadonlyMap<string, string> {
   return new Map(['', `${nodeId}`].flatMap((name) => [...(configs.of(RESOURCE_BROKER, name) ?? [])]))
-}
-
-export function tieredTopics({ configs }: MetadataImage): string[] {
-  return [...configs.all()]
-    .filter((each) => each.type === RESOURCE_TOPIC && isTrue(each.configs, TIERED))
-    .map(({ name }) => name)
 }
 
 function cordonErrors(image: MetadataImage, settings: JudgedSettings): string[] {

@@ -11,17 +11,19 @@ import {
   describeLogDirsCodec,
 } from '../../base/wire/generated/35-describe-log-dirs.ts'
 import { metadataNotices } from '../../cluster/metadata/notices.ts'
-import { serveMirrorQuery } from '../../features/mirror/api/mirrors.ts'
 import { defineControlApi, type LogSize } from './define-api.ts'
 
-const PROBLEM_LENGTH_MAX = 1000
+export const PROBLEM_LENGTH_MAX = 1000
 
 export const describeLogDirs = defineControlApi(
   describeLogDirsCodec,
   async (request, context) => {
     const nothing = { errorCode: ErrorCode.None, results: [], tiers: null, queueNotices: [], loads: null }
     if (request.onlyLoad) return { ...nothing, loads: [context.load()].filter((load) => load !== null) }
-    if (request.mirrorQuery) return { ...nothing, mirrorResult: await serveMirrorQuery(request.mirrorQuery, context) }
+    for (const feature of context.features) {
+      const tunnelled = feature.logDirsTunnel?.(request, context)
+      if (tunnelled) return { ...nothing, ...(await tunnelled) }
+    }
     if (request.onlyConnections) return { ...nothing, ...(await context.connections()) }
     const isRequested = filterOf(request)
     // A move that ends meanwhile is still shown as under way, and never as one that has left its replica behind.
@@ -44,22 +46,16 @@ export const describeLogDirs = defineControlApi(
     }))
     // `millrace status` names no topic, and other callers should not pay for a pass over all configs.
     const notices = request.topics?.length === 0 ? metadataNotices(context.image) : []
-    const tier = await context.tier()
-    const tierAdvice = context.store?.advice() ?? []
+    const tags: Partial<DescribeLogDirsResponse> = {}
+    for (const feature of context.features) Object.assign(tags, await feature.logDirsTags?.(request, context))
     return {
-      errorCode: ErrorCode.None,
+      ...nothing,
+      ...tags,
       results,
       queueNotices: (await context.queueNotices()).map(({ group, topic, partition, text }) =>
         `share group ${group} in ${topic}-${partition}: ${text}`.slice(0, PROBLEM_LENGTH_MAX),
       ),
-      loads: null,
-      ...(tierAdvice.length > 0 && { tierAdvice }),
-      ...(context.mirrors?.isActive && { hasMirrors: true }),
       ...(notices.length > 0 && { metadataNotices: notices.map((text) => text.slice(0, PROBLEM_LENGTH_MAX)) }),
-      ...(request.probe !== undefined && { seesProbe: (await context.store?.seesProbe(request.probe)) ?? false }),
-      tiers: tier && [
-        { ...tier, pendingMs: Math.round(tier.pendingMs), problem: tier.problem?.slice(0, PROBLEM_LENGTH_MAX) ?? null },
-      ],
     }
   },
   {

@@ -5,8 +5,8 @@ import {
   type IncrementalAlterConfigsRequest,
   incrementalAlterConfigsCodec,
 } from '../../base/wire/generated/44-incremental-alter-configs.ts'
-import { serveMirrorChanges } from '../../features/mirror/api/mirrors.ts'
 import { alterConfigs, rejectProtective } from './alter-configs.ts'
+import { configsTunnelOf } from './api-feature.ts'
 import { alterLoggers, isLogger } from './broker-loggers.ts'
 import { serveControllerCall } from './controller-calls.ts'
 import { type ControlContext, defineControlApi } from './define-api.ts'
@@ -14,15 +14,17 @@ import { type ControlContext, defineControlApi } from './define-api.ts'
 export const incrementalAlterConfigs = defineControlApi(
   incrementalAlterConfigsCodec,
   async (request, context) => {
-    const { resources, validateOnly, mirrorChanges, call } = request
+    const { resources, validateOnly, call } = request
     if (call) return { responses: [], callResult: await serveControllerCall(call, context) }
-    if (mirrorChanges) return { responses: await serveMirrorChanges(mirrorChanges, validateOnly, context) }
+    const tunnel = configsTunnelOf(request, context.features)
+    if (tunnel) return { responses: await tunnel.serve(request, context) }
     const ofLoggers = alterLoggers(resources.filter(isLogger), validateOnly, context)
     const others = resources.filter((each) => !isLogger(each))
     return { responses: [...ofLoggers, ...(await alterStored({ ...request, resources: others }, context))] }
   },
   {
-    isServedHere: ({ resources, mirrorChanges, call }) => !call && !mirrorChanges && resources.some(isLogger),
+    isServedHere: (request, { features }) =>
+      !request.call && !configsTunnelOf(request, features) && request.resources.some(isLogger),
     rejectForwarding: (request, context) => rejectProtective(request, false, context),
   },
 )

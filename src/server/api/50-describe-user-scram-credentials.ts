@@ -12,7 +12,7 @@ import { errorFields } from './errors.ts'
 
 export const describeUserScramCredentials = defineControlApi(
   describeUserScramCredentialsCodec,
-  async ({ users, withKeys }, { image, authorizer, caller, sealer }) => {
+  async ({ users, withKeys }, { image, authorizer, caller, features }) => {
     // The keys go only to a user who could also set every password.
     if (withKeys && !authorizer.allows(caller, Operation.Alter, ResourceType.Cluster, CLUSTER_NAME))
       return errorResponse(
@@ -33,6 +33,7 @@ export const describeUserScramCredentials = defineControlApi(
       }
     })
     if (!withKeys) return { ...errorFields(null), results }
+    const sealer = features.find((feature) => feature.sealer)?.sealer
     const sealedKeys =
       (await sealer?.seal([...known.values()].flatMap((each) => [...each.values()]))) ?? new Uint8Array(0)
     return { ...errorFields(null), results, sealedKeys }

@@ -13,14 +13,16 @@ import { createDelegationTokenCodec } from '../../base/wire/generated/38-create-
 import { incrementalAlterConfigsCodec } from '../../base/wire/generated/44-incremental-alter-configs.ts'
 import { alterClientQuotasCodec } from '../../base/wire/generated/49-alter-client-quotas.ts'
 import { alterUserScramCredentialsCodec } from '../../base/wire/generated/51-alter-user-scram-credentials.ts'
-
+import { configsTunnelOf } from './api-feature.ts'
 import { summarizeControllerCall } from './controller-calls.ts'
+import type { ControlContext } from './define-api.ts'
 
-type Summary = (request: never, response: never) => readonly string[] | null
+type Features = ControlContext['features']
+type Summary = (request: never, response: never, features: Features) => readonly string[] | null
 
 function summary<Request, Response>(
   { key }: Codec<Request, Response>,
-  of: (request: Request, response: Response) => readonly string[] | null,
+  of: (request: Request, response: Response, features: Features) => readonly string[] | null,
 ): [number, Summary] {
   return [key, of]
 }
@@ -38,9 +40,10 @@ const SUMMARIES: ReadonlyMap<number, Summary> = new Map([
   summary(deleteTopicsCodec, (_, { responses }) => responses.map(({ name, topicId }) => name ?? topicId)),
   summary(createPartitionsCodec, ({ topics }) => topics.map(({ name, count }) => `${name}: ${count} partitions`)),
   summary(alterConfigsCodec, configs),
-  summary(incrementalAlterConfigsCodec, (request, { responses }) => {
-    if (request.call) return summarizeControllerCall(request.call)
-    return request.mirrorChanges ? responses.map(({ resourceName }) => `${resourceName}: mirror`) : configs(request)
+  summary(incrementalAlterConfigsCodec, (request, { responses }, features) => {
+    if (request.call) return summarizeControllerCall(request.call, features)
+    const tunnel = configsTunnelOf(request, features)
+    return tunnel ? responses.map(({ resourceName }) => `${resourceName}: ${tunnel.summary}`) : configs(request)
   }),
   summary(createAclsCodec, ({ creations }) =>
     creations.map((acl) => formatAcl({ ...acl, patternType: acl.resourcePatternType })),
@@ -62,6 +65,11 @@ const SUMMARIES: ReadonlyMap<number, Summary> = new Map([
 ])
 
 /** Returns null for an API that has no summary. */
-export function summarizeChange(apiKey: number, request: unknown, response: unknown): readonly string[] | null {
-  return SUMMARIES.get(apiKey)?.(request as never, response as never) ?? null
+export function summarizeChange(
+  apiKey: number,
+  request: unknown,
+  response: unknown,
+  features: Features,
+): readonly string[] | null {
+  return SUMMARIES.get(apiKey)?.(request as never, response as never, features) ?? null
 }

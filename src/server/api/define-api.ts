@@ -33,15 +33,12 @@ import type { Cluster, ServedQuorumApi } from '../../cluster/raft/messages/quoru
 import type { AuditLog } from '../../cluster/security/audit-log.ts'
 import type { Authorizer } from '../../cluster/security/authorizer.ts'
 import type { TokenSecrets } from '../../cluster/security/delegation-tokens.ts'
-import type { RefusedProducer, TopicUser } from '../../features/growth/model/growth.ts'
-import type { MirrorQuery } from '../../features/mirror/model/mirror.ts'
-import type { TierReport } from '../../features/tier/service/contract.ts'
 import type { CoordinatorCalls } from '../../groups/coordinator/coordinator-calls.ts'
 import type { SharePartitionKey } from '../../groups/coordinator/share/state-apis.ts'
 import type { QueueNotice } from '../../groups/share/contract.ts'
-import type { Sealer } from '../../services/backup/sealed-keys.ts'
 import type { ClientTelemetry, Peer } from '../../services/telemetry/client-telemetry.ts'
 import type { PartitionRoute, Routes } from '../../storage/shard-storage/routes.ts'
+import type { ApiFeature } from './api-feature.ts'
 import type { BrokerConfig, StoreCheck } from './broker-config.ts'
 import type { ConnectionList } from './connection-list.ts'
 import type { BareRequest } from './envelope.ts'
@@ -157,9 +154,6 @@ export interface ControlContext extends RequestContext {
   nameVoters(isTrial: boolean): Promise<ApiError | null>
   /** Resolves to the producers of each partition, in order. A partition that this node does not host has none. */
   activeProducers(partitions: readonly PartitionName[]): Promise<readonly (readonly ActiveProducer[])[]>
-  /** Resolves to the clients that use the topic on this broker in the next second. */
-  topicUsers(topic: string): Promise<TopicUser[]>
-  refusedProducers(): Promise<RefusedProducer[]>
   damage(isComplete?: boolean): Promise<DamageReport>
   /** Resolves to one result for each acceptance, in order. */
   acceptLosses(acceptances: readonly LossAcceptance[]): Promise<LossRefusal[]>
@@ -188,14 +182,7 @@ export interface ControlContext extends RequestContext {
     | undefined
   /** It is null on a node without shards. */
   load(): NodeLoad | null
-  /** It is null without tiered topics. */
-  tier(): Promise<TierReport | null>
-  /** It is missing on a node without a store. */
-  readonly store?: { advice(): string[]; seesProbe(id: string): Promise<boolean> } | undefined
-  /** It is missing on a node without shards. */
-  readonly mirrors?: { readonly isActive: boolean; query(query: MirrorQuery): Promise<unknown> } | undefined
-  /** It is missing without millrace.state.secret. */
-  readonly sealer?: Sealer | undefined
+  readonly features: readonly ApiFeature<ControlContext>[]
   queueNotices(): Promise<readonly QueueNotice[]>
   readonly logLevel: { readonly current: LogLevel; set(level: LogLevel): void }
   /**
@@ -211,6 +198,9 @@ export interface ControlContext extends RequestContext {
    */
   serveForwarded(request: BareRequest): Promise<Uint8Array | ErrorCode>
 }
+
+/** A lone node makes its own calls to its controller without a request, and so their handlers get only this. */
+export type OwnContext = Pick<ControlContext, 'submit' | 'wallMs'>
 
 export type ForwardingContext = Omit<ControlContext, 'submit' | 'serveForwarded'>
 
@@ -278,7 +268,7 @@ export interface ShardApi<Request, Response> extends HandledApi<Request, Respons
 export interface ControlApi<Request, Response> extends HandledApi<Request, Response, ControlContext> {
   readonly runsOn: 'control'
   /** Returns whether a broker serves this request itself, although it forwards others of the API. */
-  isServedHere?(request: Request): boolean
+  isServedHere?(request: Request, context: ForwardingContext): boolean
   /**
    * Runs on a broker before it forwards the request to the active controller, which may be Apache Kafka's. Null lets it
    * pass.

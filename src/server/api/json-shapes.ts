@@ -26,12 +26,12 @@ export function isLike<Value>(value: unknown, example: Value, optional: readonly
 }
 
 /** Serves a call of the form `{ method, argument }`. The response is empty if `handlers` lacks the method. */
-export async function serveJsonCall<Method extends string>(
+export async function serveJsonCall<Handler extends { readonly call: { readonly method: string } }>(
   bytes: Uint8Array,
-  handlers: Readonly<Record<Method, unknown>>,
-  serve: (method: Method, argument: unknown) => Promise<object>,
+  handlers: readonly Handler[],
+  serve: (handler: Handler, argument: unknown) => Promise<object>,
 ): Promise<Uint8Array> {
   const { method, argument } = (parsedJson(bytes) ?? {}) as { method?: unknown; argument?: unknown }
-  const isKnown = typeof method === 'string' && Object.hasOwn(handlers, method)
-  return Buffer.from(JSON.stringify(isKnown ? await serve(method as Method, argument) : {}))
+  const handler = handlers.find(({ call }) => call.method === method)
+  return Buffer.from(JSON.stringify(handler === undefined ? {} : await serve(handler, argument)))
 }

@@ -1,75 +1,50 @@
-// Serves the calls of base/model/private-calls.ts. Runs on the control thread.
-import { Operation } from '../../base/model/acl.ts'
+// Serves the calls of base/model/private-calls.ts, and those of features. Runs on the control thread.
 import { ErrorCode } from '../../base/model/error-codes.ts'
-import type { ArgumentOf, CallOutcome, PrivateMethod, ResultOfCall } from '../../base/model/private-calls.ts'
-import { NO_RELOCATIONS } from '../../base/model/private-calls.ts'
-import { describeGrowths } from '../../features/growth/api/growths.ts'
+import type { BrokerCall, CallOutcome } from '../../base/model/private-calls.ts'
+import {
+  ACCEPT_LOSSES,
+  DESCRIBE_DAMAGE,
+  DESCRIBE_LINKS,
+  DESCRIBE_RELOCATIONS,
+  NO_RELOCATIONS,
+} from '../../base/model/private-calls.ts'
+import type { HandledByBroker } from './api-feature.ts'
 import type { ControlContext } from './define-api.ts'
 import { isLike, serveJsonCall } from './json-shapes.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
 
-interface Handler<Method extends PrivateMethod> {
-  /** The caller needs this right on the cluster. With null, `serve` leaves out what the caller may not see. */
-  readonly needs: Operation | null
-  /** An argument must have these members, with these types. */
-  readonly example: ArgumentOf<Method>
-  /** Rejects with the reason if the call is refused. */
-  serve(argument: ArgumentOf<Method>, context: ControlContext): Promise<ResultOfCall<Method>>
+export function atBroker<Argument, Result>(
+  call: BrokerCall<Argument, Result>,
+  serve: NoInfer<HandledByBroker<ControlContext, Argument, Result>['serve']>,
+): HandledByBroker<ControlContext, Argument, Result> {
+  return { call, serve }
 }
 
-const HANDLERS: { readonly [Method in PrivateMethod]: Handler<Method> } = {
-  describeDamage: {
-    needs: Operation.Describe,
-    example: { isComplete: false },
-    serve: ({ isComplete }, context) => context.damage(isComplete),
-  },
-  acceptLosses: {
-    needs: Operation.Alter,
-    example: { losses: [{ topic: '', partition: 0, missingCount: 0 }] },
-    serve: ({ losses }, context) => context.acceptLosses(losses),
-  },
-  describeGrowths: {
-    needs: null,
-    example: { topics: [''] },
-    serve: async ({ topics }, context) => describeGrowths(topics, context),
-  },
-  describeRefusedProducers: {
-    needs: Operation.Describe,
-    example: { topic: '' },
-    serve: async ({ topic }, context) => (await context.refusedProducers()).filter((each) => each.topic === topic),
-  },
-  describeLinks: {
-    needs: Operation.Describe,
-    example: {},
-    serve: (_, context) => context.links(),
-  },
-  describeRelocations: {
-    needs: Operation.Describe,
-    example: {},
-    serve: async (_, context) => context.relocations?.report() ?? { ...NO_RELOCATIONS, nodeId: context.nodeId },
-  },
-  describeTopicUsers: {
-    needs: Operation.Describe,
-    example: { topic: '' },
-    serve: ({ topic }, context) => context.topicUsers(topic),
-  },
-}
+const OWN_CALLS = [
+  atBroker(DESCRIBE_DAMAGE, ({ isComplete }, context) => context.damage(isComplete)),
+  atBroker(ACCEPT_LOSSES, ({ losses }, context) => context.acceptLosses(losses)),
+  atBroker(DESCRIBE_LINKS, (_, context) => context.links()),
+  atBroker(
+    DESCRIBE_RELOCATIONS,
+    async (_, { relocations, nodeId }) => relocations?.report() ?? { ...NO_RELOCATIONS, nodeId },
+  ),
+]
 
 /** The call is `{ method, argument }`, and the response a `CallOutcome`. */
 export function servePrivateCall(bytes: Uint8Array, context: ControlContext): Promise<Uint8Array> {
-  return serveJsonCall(bytes, HANDLERS, (method, argument) => outcomeOf(method, argument, context))
+  const handlers = [...OWN_CALLS, ...context.features.flatMap(({ brokerCalls = [] }) => brokerCalls)]
+  return serveJsonCall(bytes, handlers, (handler, argument) => outcomeOf(handler, argument, context))
 }
 
-async function outcomeOf<Method extends PrivateMethod>(
-  method: Method,
+async function outcomeOf(
+  { call, serve }: HandledByBroker<ControlContext>,
   argument: unknown,
   context: ControlContext,
-): Promise<CallOutcome<Method>> {
-  const handler: Handler<Method> = HANDLERS[method]
-  if (handler.needs !== null && !isClusterAllowed(context, handler.needs)) return { error: clusterDenied }
-  if (!isLike(argument, handler.example)) return refusal(`the argument of ${method} is malformed`)
+): Promise<CallOutcome<unknown>> {
+  if (call.needs !== null && !isClusterAllowed(context, call.needs)) return { error: clusterDenied }
+  if (!isLike(argument, call.example, call.optional)) return refusal(`the argument of ${call.method} is malformed`)
   try {
-    return { result: await handler.serve(argument, context) }
+    return { result: await serve(argument, context) }
   } catch (error) {
     return refusal((error as Error).message)
   }

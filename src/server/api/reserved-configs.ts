@@ -1,17 +1,11 @@
 // Some topic configs reach beyond their topic, so they need Alter on the cluster beside the right on the topic.
-//
-// Those of a restore name objects of any topic in the store. Tiering on a broker without a store makes the cluster
-// unhealthy, and only that broker knows it, so it checks before it forwards a request.
+// A feature may say so by a broker's own settings, so a broker checks this before it forwards a request.
 
-import { topicConfigs } from '../../base/config/topic-configs.ts'
 import { Operation } from '../../base/model/acl.ts'
 import type { ApiError } from '../../cluster/controller/commands.ts'
 import { validateAwareNodes } from '../../cluster/controller/deletion-protection.ts'
-import { isTrue, TIERED } from '../../features/tier/config/topic-tiering.ts'
 import type { ForwardingContext } from './define-api.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
-
-const OF_RESTORE = 'millrace.tier.'
 
 type Configs = readonly { readonly name: string; readonly value: string | null }[]
 
@@ -29,13 +23,9 @@ export function authorizeReserved(
   return { ...clusterDenied, message: `${reason}, so it needs Alter on the cluster.` }
 }
 
-function reasonOf(configs: Configs, { brokerConfigs }: ForwardingContext): string | null {
-  const ofRestore = configs.find(({ name }) => name.startsWith(OF_RESTORE) && topicConfigs.has(name))
-  if (ofRestore !== undefined) return `${ofRestore.name} belongs to a restore`
-  if (!isTrue(new Map(configs.map(({ name, value }) => [name, value])), TIERED)) return null
-  const setting = (key: string) => brokerConfigs.find(({ name }) => name === key)?.value
-  const lacksStore = setting('process.roles') !== 'controller' && !setting('millrace.tier.url')
-  return lacksStore ? `${TIERED}=true cannot work without millrace.tier.url` : null
+function reasonOf(configs: Configs, { features }: ForwardingContext): string | null {
+  const byName = new Map(configs.map(({ name, value }) => [name, value]))
+  return features.flatMap((feature) => feature.whyReserved?.(byName) ?? [])[0] ?? null
 }
 
 /** A broker checks this before it forwards, because a controller of an earlier release would not say what is wrong. */

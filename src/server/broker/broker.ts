@@ -32,7 +32,6 @@ import type { MetadataBatch, MetadataImage } from '../../cluster/metadata/image.
 import { isUnknownConfig } from '../../cluster/metadata/notices.ts'
 import { mendIdentities } from '../../cluster/raft/store/copies/identity-copy.ts'
 import { hasMetadataLog, locateMetadata } from '../../cluster/raft/store/metadata-location.ts'
-import { tierReport } from '../../features/tier/control/node-tier.ts'
 import { untornTopicsOf } from '../../storage/shard-storage/recovery/last-run.ts'
 import type { RequestFaults } from '../net/requests.ts'
 import { LeaseMemory } from '../shard/produce/lease-memory.ts'
@@ -64,8 +63,7 @@ import { lastRunOf, registrationOf } from './registration.ts'
 import { NodeRelocations } from './relocation/node-relocations.ts'
 import type { RunningNode } from './running-node.ts'
 import { NodeSecurity } from './security/node-security.ts'
-import type { Service } from './service.ts'
-import { type Services, servicesOf, shardCallsOf } from './services.ts'
+import { Services } from './services.ts'
 import { storedSettingsWarner, warnOfMetadataElsewhere } from './stored-settings.ts'
 import { BrokerShards, type ShardsPlace } from './threads/broker-shards.ts'
 import { shardCount } from './threads/shard-handle.ts'
@@ -132,12 +130,13 @@ class LocalBroker implements EngineBroker {
   readonly #membership: Membership
   readonly #snapshots: SnapshotThread
   readonly #services: Services
-  readonly #allServices: readonly Service[]
   #directories: DataDirectories | null = null
   #run: BrokerRun | null = null
   /** Null if this node is no controller, or is a single node. */
   #controllers: ControllerListeners | null = null
   #plane: ControlPlane | null = null
+  /** It serves the shards, and is null until they start. */
+  #requests: ControlRequests | null = null
   #strays: Strays | null = null
   #relocations: NodeRelocations | null = null
   #warnOfStored: (() => void) | null = null
@@ -216,8 +215,12 @@ class LocalBroker implements EngineBroker {
       log,
     })
     this.#snapshots = new SnapshotThread(log)
-    this.#services = servicesOf(this.#security, this.shared.descriptorHolds, this.#fail)
-    this.#allServices = Object.values(this.#services).filter((service) => service !== null)
+    this.#services = new Services(this.#security, {
+      descriptorHolds: this.shared.descriptorHolds,
+      shards: () => this.#shards.all,
+      callController: (handled, argument) => this.#requests!.callController(handled, argument),
+      onFatal: this.#fail,
+    })
     const registration = () =>
       registrationOf(this.#settings, [...this.listeners, ...ofEngine], {
         clusterId: this.#directories!.metadata.clusterId,
@@ -237,7 +240,7 @@ class LocalBroker implements EngineBroker {
             registration,
             ledTraffic: () => this.#shards.ledTraffic(),
             trafficBytes: () => trafficBytesOf(new TotalCounters(this.shared.counters)),
-            missingSources: () => this.#services.mirrors.missingSources(),
+            missingSources: () => this.#services.features.flatMap((service) => service.missingSources?.() ?? []),
             relieveDisks: (measured) => this.#relocations!.relieve(measured),
             shards: {
               probe: (brokerId) => this.#shards.probe(brokerId, this.#directories!.metadata.clusterId),
@@ -284,10 +287,10 @@ class LocalBroker implements EngineBroker {
   async start(): Promise<void> {
     this.#hold.take()
     this.#shards.load()
-    const { registry, tier } = this.#services
+    const { registry, callsOf } = this.#services
     if (registry !== null && !this.#hasListeners)
       throw new Error('millrace.schema.registry.listener needs a broker: the engine has no listeners')
-    for (const service of this.#allServices) service.load?.()
+    for (const service of this.#services.all) service.load?.()
     const directories = await this.#openDirectories()
     const run = new BrokerRun(this.#env, this.#settings, directories, this.#log)
     this.#run = run
@@ -301,7 +304,7 @@ class LocalBroker implements EngineBroker {
     await this.#unlessFailed(this.#membership.join(plane, directories))
     const { image, deletedTopics } = plane
     await this.#security.certificates.follow(image)
-    const whyNeeded = tier?.lastCopyWarningOf.bind(tier, image)
+    const whyNeeded = this.#services.whyNeeded.bind(this.#services, image)
     const strays = new Strays({ env: this.#env, directories, image, deletedTopics, whyNeeded, log: this.#log })
     this.#strays = strays
     const relocations = this.#relocations!
@@ -312,13 +315,13 @@ class LocalBroker implements EngineBroker {
     this.#warnOfStored()
     const recoveryPoints = await run.begin(image)
     await this.#unlessFailed(this.#membership.prepare())
-    for (const service of this.#allServices) await service.prepare?.(plane, directories)
-    const requests = this.#controlRequests(plane, directories)
+    for (const service of this.#services.all) await service.prepare?.(plane, directories)
+    this.#requests = this.#controlRequests(plane, directories)
     await this.#shards.start({
-      callsOf: (feature) => shardCallsOf(this.#services, requests)[feature]!,
+      callsOf,
       plane,
       directories,
-      requests,
+      requests: this.#requests,
       security: this.#security,
       logLevel: this.#logLevel,
       areRegistered: (subject, ids) => registry!.areRegistered(subject, ids),
@@ -392,7 +395,7 @@ class LocalBroker implements EngineBroker {
       throw error
     }
     await this.#shards.end()
-    await Promise.all(this.#allServices.map((service) => service.end?.()))
+    await Promise.all(this.#services.all.map((service) => service.end?.()))
     try {
       const brokerEpoch = this.#plane?.image.brokers.get(this.#settings['node.id'])?.epoch ?? -1
       if (this.#failure === null) await this.#run?.end(closed, brokerEpoch)
@@ -409,7 +412,7 @@ class LocalBroker implements EngineBroker {
     await this.#stopServing()
     this.#isAbandoned = true
     await this.#shards.terminate()
-    await Promise.all(this.#allServices.map((service) => service.end?.()))
+    await Promise.all(this.#services.all.map((service) => service.end?.()))
     await this.#plane?.halt()
     await this.#run?.abandon()
     await this.#controllers?.close()
@@ -425,7 +428,7 @@ class LocalBroker implements EngineBroker {
     void this.#relocations?.close()
     this.#listeners.close()
     this.#security.close()
-    await Promise.all(this.#allServices.map((service) => service.close()))
+    await Promise.all(this.#services.all.map((service) => service.close?.()))
   }
 
   #bindListeners(): Promise<void> {
@@ -531,7 +534,7 @@ class LocalBroker implements EngineBroker {
     this.#run!.onMetadata(image, batch.records)
     if (needsValidation(batch) || batch.records.some(isUnknownConfig)) this.#warnOfStored?.()
     this.#security.certificates.follow(image)
-    this.#services.tier?.deletions?.onMetadata(batch.records)
+    for (const service of this.#services.features) service.onMetadata?.(batch.records)
     // The engine applies the same slices as the shards, because its messages carry the version of its image.
     for (const slice of this.#shards.applyMetadata(batch)) this.#engine?.onMetadata(slice)
   }
@@ -558,9 +561,7 @@ class LocalBroker implements EngineBroker {
         queueNotices: async () => (await shardStates()).flatMap((each) => each.queueNotices),
         links: async () => (await this.#membership.links?.report()) ?? NO_LINKS,
         load: () => nodeLoadOf(this.shared),
-        tier: () => tierReport(this.#services.tier, plane.image, this.#shards.all),
-        store: this.#services.tier?.duties ?? undefined,
-        mirrors: this.#services.mirrors,
+        services: this.#services.features,
         relocations: this.#relocations!,
         allocateProducerIds: forwarding?.allocateProducerIds ?? allocate,
       }),
@@ -585,7 +586,7 @@ class LocalBroker implements EngineBroker {
       counters: this.#counters,
       failure: () => this.#failure,
     }
-    for (const service of this.#allServices) await service.open(node)
+    for (const service of this.#services.all) await service.open?.(node)
   }
 
   async #unlessFailed(step: Promise<unknown>): Promise<void> {

@@ -157,7 +157,7 @@ class ControllerNode implements RunningNode {
       balancer: () => listeners.balancer,
       links: async () => NO_LINKS,
       load: () => null,
-      tier: async () => null,
+      services: [],
       queueNotices: async () => [],
       allocateProducerIds: noProducers,
     })
@@ -165,7 +165,7 @@ class ControllerNode implements RunningNode {
     const errors = new ErrorCounts(errorCounts, 0)
     const { clock } = env
     await listeners.serve(plane, new ControlRequests({ clock, shared, forwarding: null, counters, errors, log }))
-    this.#http = settings['millrace.http.listener'] && new MetricsPort(security, null, null, null)
+    this.#http = settings['millrace.http.listener'] && new MetricsPort(security, null, [])
     await this.#http?.open({
       plane,
       balancer: listeners.balancer,

@@ -11,7 +11,7 @@ import { notePlatform } from '../../base/native/load.ts'
 import { createLog } from '../../base/observe/log.ts'
 import { startLoneBroker } from './broker.ts'
 import { ScratchDirectory } from './directories/scratch-directory.ts'
-import { type GivenSettings, memorySettings, withDefaultTier } from './embedded-settings.ts'
+import { type GivenSettings, memorySettings, withEmbeddedDefaults } from './embedded-settings.ts'
 import { checkTopics, type GivenTopic, newTopics } from './given-topics.ts'
 import type { RunningNode } from './running-node.ts'
 
@@ -107,7 +107,7 @@ export class Broker {
       directory?.requireRoom(settings, shards || 1)
       const log = createLog({ level: settings['millrace.log.level'], thread: 'main' })
       const running = await startLoneBroker(
-        withDefaultTier(settings, memory),
+        withEmbeddedDefaults(settings, memory),
         log,
         shards === 0 ? 'here' : 'workers',
         newTopics(topics),

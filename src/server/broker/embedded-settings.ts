@@ -3,6 +3,7 @@
 import { KAFKA_KEYS } from '../../base/config/kafka-keys.ts'
 import { journalBytesFor } from '../../base/config/limits.ts'
 import type { Settings } from '../../base/config/settings.ts'
+import { CONTROL_FEATURES } from './features.ts'
 
 /** Settings by Kafka's names, as in server.properties. */
 export type GivenSettings = Readonly<Record<string, string | number | boolean>>
@@ -20,16 +21,7 @@ export function memorySettings(directory: string, given: GivenSettings): GivenSe
   }
 }
 
-/**
- * Without `millrace.tier.url`, tiered topics go to a directory beside the first log directory, or to memory.
- * @internal
- */
-export function withDefaultTier(settings: Settings, isInMemory: boolean): Settings {
-  if (settings.tier !== null || settings.given['remote.log.storage.system.enable'] === 'false') return settings
-  return {
-    ...settings,
-    tier: isInMemory
-      ? { kind: 'memory' }
-      : { kind: 'directory', path: `${settings['log.dirs'][0]}-tier`, isCreated: true },
-  }
+/** @internal */
+export function withEmbeddedDefaults(settings: Settings, isInMemory: boolean): Settings {
+  return CONTROL_FEATURES.reduce((each, feature) => feature.embed?.(each, isInMemory) ?? each, settings)
 }

@@ -5,6 +5,7 @@ import { SECURITY_PROTOCOLS } from '../../base/model/protocol-values.ts'
 import type { BrokerRegistrationRequest } from '../../base/wire/generated/62-broker-registration.ts'
 import { GENERATION, registeredFeatures } from '../../cluster/controller/features.ts'
 import type { LastRun } from '../../storage/shard-storage/recovery/last-run.ts'
+import { CONTROL_FEATURES } from './features.ts'
 import { advertisedOf, type BoundListener } from './listeners.ts'
 
 export type Registration = Omit<BrokerRegistrationRequest, 'isMigratingZkBroker'>
@@ -20,7 +21,7 @@ export function registrationOf(
     listeners: registeredListeners(settings, listeners),
     features: featureRanges(),
     rack: settings['broker.rack'],
-    knowsMirrors: true,
+    ...Object.assign({}, ...CONTROL_FEATURES.map(({ registrationTags }) => registrationTags)),
   }
 }
 

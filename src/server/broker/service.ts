@@ -17,9 +17,9 @@ export interface Service {
   /** The node has all committed metadata, and its shards have yet to start. */
   prepare?(plane: ControlPlane, directories: DataDirectories): Promise<void>
   /** The node serves clients. A rejection fails its start. */
-  open(node: ServingNode): void | Promise<void>
+  open?(node: ServingNode): void | Promise<void>
   /** The node stops serving clients, and its shards still run. */
-  close(): void | Promise<void>
+  close?(): void | Promise<void>
   /** The shards have ended. */
   end?(): Promise<void>
 }

@@ -1,32 +1,45 @@
 // The list of a broker's services. One that is off is null: nothing of it is built, and no thread loads its program.
 
-import { NodeMirrors } from '../../features/mirror/control/node-mirrors.ts'
-import { NodeTier } from '../../features/tier/control/node-tier.ts'
-import type { ControlRequests } from './control/control-requests.ts'
+import type { MetadataImage } from '../../cluster/metadata/image.ts'
+import { describeTravellingOf } from '../../cluster/metadata/travelling.ts'
+import type { StrayDirectory } from '../../storage/shard-storage/disk/stray-directories.ts'
+import type { FeatureService, ServiceHost } from './control-feature.ts'
+import { CONTROL_FEATURES } from './features.ts'
 import { MetricsPort } from './http/metrics-port.ts'
 import { RegistryThread } from './http/registry-thread.ts'
 import type { NodeSecurity } from './security/node-security.ts'
 import type { Service } from './service.ts'
 
-export type Services = ReturnType<typeof servicesOf>
+export class Services {
+  readonly registry: RegistryThread | null
+  readonly http: MetricsPort | null
+  readonly features: readonly FeatureService[]
+  /** The broker takes each step of its start in this order, and each step of its shutdown with all at once. */
+  readonly all: readonly Service[]
 
-/**
- * The broker takes each step of its start in the order of the entries, and each step of its shutdown with all at once.
- */
-export function servicesOf(security: NodeSecurity, holds: SharedArrayBuffer, onFatal: (error: Error) => void) {
-  const { env, settings, log } = security.options
-  const registry = settings['millrace.schema.registry.listener'] && new RegistryThread(security)
-  const tier = settings.tier && new NodeTier({ env, settings, log, holds, onFatal })
-  const mirrors = new NodeMirrors(security.options)
-  const http = settings['millrace.http.listener'] && new MetricsPort(security, registry, tier, mirrors)
-  return { registry, mirrors, http, tier } satisfies Record<string, Service | null>
-}
+  constructor(
+    security: NodeSecurity,
+    broker: Pick<ServiceHost, 'descriptorHolds' | 'shards' | 'callController' | 'onFatal'>,
+  ) {
+    const { settings } = security.options
+    const host: ServiceHost = {
+      ...security.options,
+      ...broker,
+      describeTravelling: describeTravellingOf(CONTROL_FEATURES),
+      onSchemasTruncated: () => this.registry?.onTruncated(),
+    }
+    this.registry = settings['millrace.schema.registry.listener'] && new RegistryThread(security)
+    this.features = CONTROL_FEATURES.map((feature) => feature.serviceOf(host))
+    this.http = settings['millrace.http.listener'] && new MetricsPort(security, this.registry, this.features)
+    this.all = [this.registry, ...this.features, this.http].filter((service) => service !== null)
+  }
 
-/** Returns the methods that each feature serves to its part on the shards. */
-export function shardCallsOf({ mirrors, tier }: Services, requests: ControlRequests): Record<string, object> {
-  return {
-    growth: requests,
-    mirror: { charge: mirrors.charge },
-    tier: { connect: tier?.connect ?? (() => Promise.reject(new Error('millrace.tier.url is not set'))) },
+  /** Returns the methods that the feature serves to its parts on the shards. */
+  readonly callsOf = (feature: string): object =>
+    this.features[CONTROL_FEATURES.findIndex(({ name }) => name === feature)]!.calls
+
+  async whyNeeded(image: MetadataImage, stray: StrayDirectory, from: number): Promise<string | null> {
+    const reasons = await Promise.all(this.features.map((service) => service.whyNeeded?.(image, stray, from)))
+    return reasons.find(Boolean) ?? null
   }
 }

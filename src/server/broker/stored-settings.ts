@@ -12,7 +12,7 @@ import { kindOfKept } from '../../base/wire/metadata-record.ts'
 import { RESOURCE_BROKER } from '../../cluster/metadata/configs.ts'
 import type { MetadataImage } from '../../cluster/metadata/image.ts'
 import { metadataNotices } from '../../cluster/metadata/notices.ts'
-import { type JudgedSettings, storedSettingsOf, tieredTopics } from '../../cluster/metadata/protections.ts'
+import { type JudgedSettings, storedSettingsOf } from '../../cluster/metadata/protections.ts'
 import { storedTopicDefault } from '../../cluster/metadata/topic-defaults.ts'
 
 type WarnedSettings = JudgedSettings & Pick<Settings, 'process.roles' | typeof PROTECTED_DEFAULT>
@@ -34,7 +34,7 @@ export function storedSettingsWarner(settings: WarnedSettings, image: MetadataIm
 }
 
 function* warningsOf(settings: WarnedSettings, image: MetadataImage): Generator<string> {
-  const { given, security, tier, 'node.id': nodeId } = settings
+  const { given, security, 'node.id': nodeId } = settings
   const isBrokerOnly = settings.cluster !== null && !settings['process.roles'].includes('controller')
   if (isBrokerOnly && settings[PROTECTED_DEFAULT] && !image.configs.of(RESOURCE_BROKER, '')?.has(PROTECTED_DEFAULT))
     yield `${PROTECTED_DEFAULT}=true has no effect on a node that is no controller: set it there, or for all brokers`
@@ -43,8 +43,6 @@ function* warningsOf(settings: WarnedSettings, image: MetadataImage): Generator<
   if (security.authorizer === null && image.security.acls.count > 0) {
     yield 'the metadata has ACLs: they are kept, but have no effect without an authorizer'
   }
-  if (tier === null && tieredTopics(image).length > 0)
-    yield 'the metadata has tiered topics, but millrace.tier.url is not set: this node uploads and evicts nothing'
   yield* metadataNotices(image)
   const ignored: string[] = []
   for (const name of storedSettingsOf(image, nodeId).keys()) {

@@ -3,6 +3,7 @@
 import type { TopicSettings } from '../../base/config/topic-configs.ts'
 import type { Calls } from '../../base/lib/thread-calls.ts'
 import type { ImageListener } from '../../cluster/metadata/listener.ts'
+import type { DescribeTravelling } from '../../cluster/metadata/travelling.ts'
 import type { LogPolicy } from '../../storage/log/log-policy.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import type { Tier } from '../../storage/log/tier.ts'
@@ -22,6 +23,7 @@ export interface ShardFeature {
   readonly name: string
   /** Every shard calls this before it has any metadata, so it builds only what notices that the feature is in use. */
   build(host: FeatureHost): FeatureHooks
+  readonly describeTravelling?: DescribeTravelling
 }
 
 /** The parts of the shard that a feature may use. */
@@ -32,6 +34,8 @@ export interface FeatureHost {
   readonly reading: Reading
   readonly coordination: Coordination
   readonly shareGroups: () => ShareGroups
+  /** It joins the descriptions of all features. */
+  readonly describeTravelling: DescribeTravelling
   /** Returns the methods that the feature's service serves, or null if the shard runs without a control thread. */
   control<Api>(): Calls<Api> | null
   /** The shard drives these in each tick from now on, after its own parts. */

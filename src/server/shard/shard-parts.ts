@@ -6,6 +6,7 @@ import { Lazy } from '../../base/lib/lazy.ts'
 import type { Calls } from '../../base/lib/thread-calls.ts'
 import { randomUuid } from '../../base/model/uuid.ts'
 import { MetadataImage } from '../../cluster/metadata/image.ts'
+import { describeTravellingOf } from '../../cluster/metadata/travelling.ts'
 import type { GrowthShardCalls } from '../../features/growth/shard/control-calls.ts'
 import { ClientTelemetry } from '../../services/telemetry/client-telemetry.ts'
 import { BatchScan } from '../../storage/shard-storage/batch-scan.ts'
@@ -152,6 +153,7 @@ export abstract class ShardParts {
       coordination,
       shareGroups: this.shareGroups.get,
       control: <Api>() => (options.controlOf?.(name) ?? null) as Calls<Api> | null,
+      describeTravelling: describeTravellingOf(SHARD_FEATURES),
       addParts: (parts) => {
         this.#featureParts.push(...parts)
         this.#listParts()

@@ -1,8 +1,10 @@
 // Saves and restores the growths of topics, so that the groups of a restored topic wait for the same cuts.
 // features/growth/README.md explains the terms.
 
+import { callController } from '../../client/admin/private-calls.ts'
 import type { Client } from '../../client/client.ts'
-import { callController, grownTopicsAt } from '../../features/growth/admin/state.ts'
+import { grownTopicsAt } from '../../features/growth/admin/state.ts'
+import { RELEASE_GROUP, RESTORE_GROWTH } from '../../features/growth/model/calls.ts'
 import { isWellFormed, lastStepOf, SPENT, UNSEALED } from '../../features/growth/model/growth.ts'
 import { type RestoreContext, retryUntilReady } from './session.ts'
 import type { SavedGrowth, SavedTopic } from './state.ts'
@@ -51,8 +53,8 @@ export async function restoreGrowth(topic: string, saved: SavedGrowth, context: 
   const { hash, steps, releasedGroups = [] } = saved
   const { client } = context
   try {
-    await retryUntilReady(() => callController(client, 'restoreGrowth', { topic, growth: { hash, steps } }))
-    for (const group of releasedGroups) await callController(client, 'releaseGroup', { topic, group, isReleased: true })
+    await retryUntilReady(() => callController(client, RESTORE_GROWTH, { topic, growth: { hash, steps } }))
+    for (const group of releasedGroups) await callController(client, RELEASE_GROUP, { topic, group, isReleased: true })
   } catch (error) {
     throw new Error(`${topic} has grown, and its keys cannot be kept in order: ${(error as Error).message}`)
   }

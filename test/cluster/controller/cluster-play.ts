@@ -3,12 +3,19 @@
 
 import type { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import type { RequestPartition } from '../../../src/base/wire/generated/56-alter-partition.ts'
+import type { BrokerRegistrationRequest } from '../../../src/base/wire/generated/62-broker-registration.ts'
 import type { BrokerHeartbeatRequest } from '../../../src/base/wire/generated/63-broker-heartbeat.ts'
 import type { PartitionRecord } from '../../../src/base/wire/generated/metadata-records.ts'
 import type { AnyMetadataRecord } from '../../../src/base/wire/metadata-record.ts'
 import type { CommandOf, CommandType, Registration, ResultOf } from '../../../src/cluster/controller/commands.ts'
 import { Controller } from '../../../src/cluster/controller/controller.ts'
-import type { ClusterSettings, Decision } from '../../../src/cluster/controller/state.ts'
+import type {
+  ClusterSettings,
+  ControllerState,
+  Decision,
+  FeatureRules,
+  Outcome,
+} from '../../../src/cluster/controller/state.ts'
 import { MetadataImage } from '../../../src/cluster/metadata/image.ts'
 import { partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
 
@@ -36,8 +43,14 @@ export class ClusterPlay {
   controller: Controller
   readonly committed = new MetadataImage()
   readonly #cluster: ClusterSettings
+  readonly #rules: readonly FeatureRules[]
 
-  constructor({ elr = false, ...settings }: Partial<ClusterSettings> & { elr?: boolean } = {}) {
+  constructor({
+    elr = false,
+    rules = [],
+    ...settings
+  }: Partial<ClusterSettings> & { elr?: boolean; rules?: FeatureRules[] } = {}) {
+    this.#rules = rules
     this.#cluster = { ...cluster, ...settings }
     const features = { ...FEATURES, 'eligible.leader.replicas.version': elr ? 1 : 0 }
     this.commit(
@@ -64,6 +77,7 @@ export class ClusterPlay {
       partitionsPerCommandMax: 10_000,
       kraftVersion: 1,
       cluster: this.#cluster,
+      rules: this.#rules,
     }
     return new Controller(settings, 1, this.committed.copy(), this.committed.offset + 1, this.nowMs)
   }
@@ -73,6 +87,14 @@ export class ClusterPlay {
     this.commit(outcome.records)
     while (this.controller.isUnfinished) this.commit(this.controller.nextPart())
     return outcome
+  }
+
+  /** Carries out a feature's command. */
+  decide<Command, Result>(
+    rule: (state: ControllerState, command: Command) => Outcome<Result>,
+    command: NoInfer<Command>,
+  ): Decision<Result> {
+    return this.do('decide', (state) => rule(state, command)) as Decision<Result>
   }
 
   /** Lets time pass, in steps to each deadline. */
@@ -89,7 +111,10 @@ export class ClusterPlay {
     }
   }
 
-  register(brokerId: number, change: Partial<Registration> = {}): ResultOf<'register-broker'> {
+  register(
+    brokerId: number,
+    change: Partial<Registration & Omit<BrokerRegistrationRequest, keyof Registration>> = {},
+  ): ResultOf<'register-broker'> {
     return this.do('register-broker', {
       clusterId: 'the-cluster',
       brokerId,

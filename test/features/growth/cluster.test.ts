@@ -2,7 +2,8 @@
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { assignmentBytes } from '../../../src/base/wire/consumer-protocol.ts'
-import { callController } from '../../../src/features/growth/admin/state.ts'
+import { callController } from '../../../src/client/admin/private-calls.ts'
+import { GROW_TOPIC } from '../../../src/features/growth/model/calls.ts'
 import { millrace } from '../../apps/cli/millrace.ts'
 import { createTopics, partitionsOf } from '../../kit/admin.ts'
 import { Client } from '../../kit/client.ts'
@@ -46,7 +47,7 @@ async function run(line: string, input = ''): Promise<string> {
 /** This skips the checks of the command, which would notice a node that does not respond. */
 function grow(topic: string, to: number): Promise<void> {
   const call = { topic, from: 1, to, hash: 'murmur2', awaitsReconnects: false, validateOnly: false } as const
-  return cluster.withClient(CONTROLLER, (client) => callController(client, 'growTopic', call))
+  return cluster.withClient(CONTROLLER, (client) => callController(client, GROW_TOPIC, call))
 }
 
 const assignmentOf = (topic: string, partitions: number[]) =>

@@ -1,6 +1,11 @@
 // What the controller decides about a topic that grows with its keys in order.
 import { expect, test } from 'vitest'
 import { GENERATION, registeredFeatures } from '../../../src/cluster/controller/features.ts'
+import { alterGrowth } from '../../../src/features/growth/controller/alter-growth.ts'
+import { reportCuts } from '../../../src/features/growth/controller/cuts.ts'
+import { growTopic } from '../../../src/features/growth/controller/grow-topic.ts'
+import { reportMoves } from '../../../src/features/growth/controller/key-moves.ts'
+import { GROWTH_RULES } from '../../../src/features/growth/controller/rules.ts'
 import { growthOf, releasedUpTo } from '../../../src/features/growth/metadata/growths.ts'
 import { SEALED, SPENT, UNSEALED } from '../../../src/features/growth/model/growth.ts'
 import type { MoveEvent } from '../../../src/features/growth/model/key-moves.ts'
@@ -19,7 +24,7 @@ const EARLIER = { features: rangesOf(registeredFeatures) }
 
 class GrowthPlay extends ClusterPlay {
   constructor() {
-    super()
+    super({ rules: [GROWTH_RULES] })
     for (const id of [1, 2, 3]) {
       this.register(id, CURRENT)
       this.beat(id)
@@ -51,16 +56,16 @@ class GrowthPlay extends ClusterPlay {
       validateOnly: false,
       ...more,
     } as const
-    return this.do('grow-topic', command).result.error?.message ?? null
+    return this.decide(growTopic, command).result.error?.message ?? null
   }
 
   report(cut: number, leaderEpoch = this.partition().leaderEpoch): void {
-    this.do('report-cuts', { reports: [{ topicId: TOPIC_ID, from: 1, parent: 0, leaderEpoch, cut }] })
+    this.decide(reportCuts, { reports: [{ topicId: TOPIC_ID, from: 1, parent: 0, leaderEpoch, cut }] })
   }
 
   reportMove(event: MoveEvent, brokerId = 1, partitionEpoch = this.partition().partitionEpoch): void {
     const report = { topicId: TOPIC_ID, from: 1, parent: 0, event, brokerId, partitionEpoch }
-    this.do('report-moves', { reports: [report], wallMs: 6 })
+    this.decide(reportMoves, { reports: [report], wallMs: 6 })
   }
 
   growToCopy(cut: number): this {
@@ -162,7 +167,7 @@ test('the hash of a topic whose records have moved cannot change', () => {
   play.reportMove('passed')
   for (const id of [1, 2, 3]) play.reportMove('dropped', id)
   const { name: topic } = play.committed.topics.byId(TOPIC_ID)!
-  const { error } = play.do('alter-growth', { topic, change: { type: 'hash', hash: 'crc32' } }).result
+  const { error } = play.decide(alterGrowth, { topic, change: { type: 'hash', hash: 'crc32' } }).result
   expect(error?.message).toMatch(/were moved by murmur2/)
 })
 
@@ -222,7 +227,7 @@ test('release 0.4.0 allows a growth, but shares no cluster with a protection fro
 
 test('a release lasts until it is taken back, and a deletion leaves nothing of a growth', () => {
   const play = new GrowthPlay().growToCut(7)
-  const alter = (type: 'release' | 'hold') => play.do('alter-growth', { topic: 't1', change: { type, group: 'g' } })
+  const alter = (type: 'release' | 'hold') => play.decide(alterGrowth, { topic: 't1', change: { type, group: 'g' } })
   alter('release')
   expect(releasedUpTo(play.committed, TOPIC_ID, 'g')).toBe(3)
   alter('hold')
@@ -235,12 +240,12 @@ test('a release lasts until it is taken back, and a deletion leaves nothing of a
 
 test('a restored growth must fit the partitions', () => {
   const play = new GrowthPlay().growToCut(7)
-  play.do('alter-growth', { topic: 't1', change: { type: 'forget' } })
+  play.decide(alterGrowth, { topic: 't1', change: { type: 'forget' } })
   expect(play.cuts).toBeUndefined()
 
   const restore = (to: number, cuts: number[]) => {
     const growth = { hash: 'crc32', steps: [{ from: 1, to, cuts }] } as const
-    return play.do('alter-growth', { topic: 't1', change: { type: 'restore', growth } }).result.error?.message
+    return play.decide(alterGrowth, { topic: 't1', change: { type: 'restore', growth } }).result.error?.message
   }
   for (const message of [restore(2, [5]), restore(3, []), restore(3, [-9])]) expect(message).toMatch(/does not fit/)
   expect([restore(3, [5]), play.cuts]).toEqual([undefined, [[5]]])

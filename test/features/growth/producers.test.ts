@@ -6,12 +6,14 @@ import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { NEXT_RECORD } from '../../../src/base/model/offset-marks.ts'
 import { SOFTWARE } from '../../../src/base/model/protocol-values.ts'
 import { apiVersionsApi } from '../../../src/base/wire/generated/18-api-versions.ts'
+import { callController } from '../../../src/client/admin/private-calls.ts'
 import { topicsOf } from '../../../src/client/admin/topics.ts'
 import * as apis from '../../../src/client/apis.ts'
 import { Client as AdminClient } from '../../../src/client/client.ts'
 import { offsetsAt } from '../../../src/client/offset-requests.ts'
 import { produceRequest } from '../../../src/client/record-requests.ts'
-import { callController, grownTopicsAt } from '../../../src/features/growth/admin/state.ts'
+import { grownTopicsAt } from '../../../src/features/growth/admin/state.ts'
+import { GROW_TOPIC } from '../../../src/features/growth/model/calls.ts'
 import { millrace } from '../../apps/cli/millrace.ts'
 import { batchOf } from '../../kit/batches.ts'
 import { alterTopic, type Client, createTopic, type ProduceOptions, produce, readAll } from '../../kit/client.ts'
@@ -69,7 +71,7 @@ async function topicNamed(topic: string) {
     },
     announce: () =>
       asAdmin((admin) =>
-        callController(admin, 'growTopic', {
+        callController(admin, GROW_TOPIC, {
           topic,
           from: 1,
           to: 2,

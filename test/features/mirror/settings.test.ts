@@ -3,6 +3,8 @@ import { expect, test } from 'vitest'
 import { describeSettings } from '../../../src/base/config/describe.ts'
 import { loadSettings } from '../../../src/base/config/settings.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import { alterMirrors } from '../../../src/features/mirror/controller/mirrors.ts'
+import { MIRROR_RULES } from '../../../src/features/mirror/controller/rules.ts'
 import { allMirrors } from '../../../src/features/mirror/metadata/mirrors.ts'
 import { changeOf, NEVER_MIRRORED, type TopicChange } from '../../../src/features/mirror/model/mirror.ts'
 import { ClusterPlay } from '../../cluster/controller/cluster-play.ts'
@@ -35,11 +37,11 @@ test.each([
 ])('%j is refused', (lines, message) => expect(() => load(...lines)).toThrow(message))
 
 test('the controller takes one change of each version, from reports of the present leaders', () => {
-  const play = new ClusterPlay().join(1).topic(1, [1])
+  const play = new ClusterPlay({ rules: [MIRROR_RULES] }).join(1).topic(1, [1])
   const stored = () =>
     allMirrors(play.committed).topics[0] ?? { name: 't1', topicId: uuid(1), partitionCount: 1, state: NEVER_MIRRORED }
   const submit = (change: TopicChange) =>
-    play.do('alter-mirrors', { links: [], topics: [{ ...change, newId: '' }] }).result[0]!.error?.code
+    play.decide(alterMirrors, { links: [], topics: [{ ...change, newId: '' }] }).result[0]!.error?.code
   const { leaderEpoch } = play.partition()
   const first = changeOf(stored(), {
     phase: 'stopping',

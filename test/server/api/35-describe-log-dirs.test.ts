@@ -14,7 +14,7 @@ const logs = [
 const context = {
   caller,
   authorizer: allowAll,
-  tier: async () => null,
+  features: [],
   isCordoned: () => false,
   queueNotices: async () => [],
   describeLogDirs: async () => [

@@ -5,12 +5,10 @@ import { expect, test } from 'vitest'
 import type { Disk } from '../../../src/base/lib/env.ts'
 import { realDisk } from '../../../src/base/lib/real-env.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
-import { isInSiteRange } from '../../../src/base/model/producer-ids.ts'
 import type { NewTopic } from '../../../src/cluster/controller/commands.ts'
 import { type MetadataBatch, MetadataImage } from '../../../src/cluster/metadata/image.ts'
 import { imageRecords } from '../../../src/cluster/metadata/image-records.ts'
 import { openLogDirectory } from '../../../src/cluster/raft/store/log-directory.ts'
-import { NEW_LINK } from '../../../src/features/mirror/model/mirror.ts'
 import { ControlPlane } from '../../../src/server/broker/control/control-plane.ts'
 import { featureRanges } from '../../../src/server/broker/registration.ts'
 import { uuid } from '../../cluster/metadata/records.ts'
@@ -106,20 +104,6 @@ test('a restart brings back topics, configs and producer ids; the broker leads i
   expect([second.epoch, second.image.nextProducerId]).toEqual([2, 1000])
   expect(await joinCluster(second, 2)).toBeGreaterThan(brokerEpoch)
   expect(second.image.topics.byName('a')?.partitions.map(({ leaderEpoch }) => leaderEpoch)).toEqual([1, 1])
-})
-
-test('a cluster whose mirror an earlier release has started moves to a site range of producer ids, once', async () => {
-  const disk = new FakeDisk()
-  const first = await start(disk)
-  await first.submit('alter-mirrors', { links: [{ ...NEW_LINK, name: 'east', version: 1 }], topics: [] })
-  expect(first.image.nextProducerId).toBe(0)
-  await first.close()
-
-  const second = await start(disk)
-  const { nextProducerId } = second.image
-  expect(isInSiteRange(nextProducerId)).toBe(true)
-  await second.close()
-  expect((await start(disk)).image.nextProducerId).toBe(nextProducerId)
 })
 
 test('a cluster with a metadata version that this node does not know is rejected', async () => {

@@ -1,13 +1,13 @@
 // The metrics of a mock broker.
 
+import { existsSync, readdirSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { Counters, createCountersMemory } from '../../../src/base/observe/counters.ts'
 import { createErrorCountsMemory, ErrorCounts } from '../../../src/base/observe/error-counts.ts'
 import { createHistogramsMemory, Histograms } from '../../../src/base/observe/histograms.ts'
+import type { Family } from '../../../src/base/observe/prometheus.ts'
 import { MetadataImage } from '../../../src/cluster/metadata/image.ts'
-import { mirrorMetrics } from '../../../src/features/mirror/control/metrics.ts'
-import { NEVER_MIRRORED, type PartitionReport } from '../../../src/features/mirror/model/mirror.ts'
 import { BrokerMetrics, type BrokerMetricsOptions } from '../../../src/server/broker/http/broker-metrics.ts'
 import type { ScrapedLags } from '../../../src/server/shard/reports/lag-scrapes.ts'
 
@@ -86,16 +86,12 @@ export function stage(options: Partial<BrokerMetricsOptions> = {}) {
   return { metrics, counters, histograms, errors, controlErrors }
 }
 
-/** The metrics of one mirror partition, which has caught up unless the arguments say otherwise. */
-export function stagedMirror(report: Partial<PartitionReport> = {}, problems: string[] = [], gaps: string[] = []) {
-  const lastKnown = gaps.map((text) => ({ kind: 'gap' as const, topics: null, text }))
-  const healthy = { topicId: 'id', partition: 0, lagRecords: 0, lagMs: 400, findings: [], problem: null }
-  return async () =>
-    mirrorMetrics({
-      sources: ['east'],
-      topics: [{ name: 'orders', topicId: 'id', partitionCount: 1, state: { ...NEVER_MIRRORED, source: 'east' } }],
-      partitions: [{ ...healthy, ...report } as PartitionReport],
-      passes: [{ source: 'east', linkVersion: 1, problems, notices: [], lastKnown }],
-      fetchedBytes: [new Map([['east', 0]])],
-    })
+/** Each feature that has metrics stages them in its own folder of tests. */
+export async function stagedFeatures(health: 'healthy' | 'failing'): Promise<{ metrics(): Promise<Family[]> }[]> {
+  const folder = new URL('../../features/', import.meta.url)
+  const files = readdirSync(folder)
+    .sort()
+    .map((name) => new URL(`${name}/staged-metrics.ts`, folder))
+  const modules = await Promise.all(files.filter((file) => existsSync(file)).map((file) => import(file.href)))
+  return modules.map((module) => ({ metrics: async () => module[health]() }))
 }

@@ -13,6 +13,8 @@ import type { MetadataBatch, MetadataImage } from '../../../src/cluster/metadata
 import { ShardFeed } from '../../../src/cluster/metadata/shard-feed.ts'
 import type { QuorumDriver } from '../../../src/cluster/raft/quorum-driver.ts'
 import type { IsrChange } from '../../../src/cluster/replication/isr-tracker.ts'
+import { reportCuts } from '../../../src/features/growth/controller/cuts.ts'
+import { reportMoves } from '../../../src/features/growth/controller/key-moves.ts'
 import type { ControlPlane } from '../../../src/server/broker/control/control-plane.ts'
 import { MetadataBarrier } from '../../../src/server/broker/control/metadata-barrier.ts'
 import { RunRecordKeeper } from '../../../src/server/broker/directories/run-record.ts'
@@ -405,9 +407,12 @@ class BrokerProcess {
           feature !== 'growth'
             ? undefined
             : {
-                reportCuts: async (reports: never) => void (await this.#request('report-cuts', { reports })),
+                reportCuts: async (reports: never) =>
+                  void (await this.#request('decide', (state) => reportCuts(state, { reports }))),
                 reportMoves: async (reports: never) =>
-                  void (await this.#request('report-moves', { reports, wallMs: world.wallMs })),
+                  void (await this.#request('decide', (state) =>
+                    reportMoves(state, { reports, wallMs: world.wallMs }),
+                  )),
               },
       },
     )

@@ -9,6 +9,7 @@ import { ConnectionError } from '../../../src/client/connection.ts'
 import type { Voter } from '../../../src/cluster/raft/machine/replicas.ts'
 import { formatDirectories } from '../../../src/cluster/raft/store/format-directories.ts'
 import { ControlPlane, type ControlPlaneOptions } from '../../../src/server/broker/control/control-plane.ts'
+import { CONTROL_FEATURES } from '../../../src/server/broker/features.ts'
 import { uuid } from '../../cluster/metadata/records.ts'
 import type { FakeDisk } from '../../cluster/raft/fake-disk.ts'
 import { connectNode } from '../quorum-peers.ts'
@@ -86,6 +87,7 @@ export function startPlane(
       replicationFactorDefault: 3,
       deleteTopicEnable: true,
       partitionsPerCommandMax: 10_000,
+      rules: CONTROL_FEATURES.map(({ rules }) => rules),
       cluster: {
         clusterId: CLUSTER.clusterId,
         nodeId: id,

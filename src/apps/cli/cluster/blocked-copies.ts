@@ -1,4 +1,6 @@
 // Finds the reassignments that wait because a new replica cannot reach its leader.
+
+import { DESCRIBE_LINKS } from '../../../base/model/private-calls.ts'
 import type { Cluster } from '../../../client/admin/cluster.ts'
 import { callBroker } from '../../../client/admin/private-calls.ts'
 import { nameOf } from '../../../client/partitions.ts'
@@ -14,7 +16,7 @@ export async function findBlockedCopies(
   const lines: string[] = []
   await cluster.eachBroker(async (broker, id) => {
     const copied = reassigning.filter(({ replicas, inSync }) => replicas.includes(id) && !inSync.includes(id))
-    const links = copied.length === 0 ? undefined : await callBroker(broker, 'describeLinks', {})
+    const links = copied.length === 0 ? undefined : await callBroker(broker, DESCRIBE_LINKS, {})
     for (const { to, role, error } of links?.failing ?? []) {
       const blocked = copied.find(({ leader }) => leader === to)
       if (role !== 'broker' || blocked === undefined) continue

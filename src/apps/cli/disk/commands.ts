@@ -1,5 +1,6 @@
 // `millrace disk`: shows a broker's log directories, and moves replicas between them.
 import type { Command } from 'commander'
+import { DESCRIBE_RELOCATIONS } from '../../../base/model/private-calls.ts'
 import { alterLogDirs, logDirsOf, nameOf } from '../../../client/admin/disks.ts'
 import { errorLines } from '../../../client/admin/errors.ts'
 import { callBroker } from '../../../client/admin/private-calls.ts'
@@ -63,7 +64,7 @@ async function atBroker(
 ): Promise<Result> {
   return usingCluster(client, NO_TIMEOUT, async (cluster) => {
     const { brokerIds } = cluster
-    const ownId = (await callBroker(client, 'describeRelocations', {}))?.nodeId
+    const ownId = (await callBroker(client, DESCRIBE_RELOCATIONS, {}))?.nodeId
     const isAlone = brokerIds.every((each) => each === (ownId ?? brokerIds[0]))
     const id = wanted ?? (isAlone ? (ownId ?? brokerIds[0]) : undefined)
     if (id === undefined) throw new InputError('the cluster has several brokers: name one with --broker')

@@ -1,6 +1,7 @@
 // Has a broker move replicas between its log directories, and waits until each has arrived or failed.
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { RelocationReport } from '../../../base/model/private-calls.ts'
+import { DESCRIBE_RELOCATIONS } from '../../../base/model/private-calls.ts'
 import { alterLogDirs, type DirectoryMove, type LogDir, logDirsOf, nameOf } from '../../../client/admin/disks.ts'
 import { errorLines } from '../../../client/admin/errors.ts'
 import { callBroker } from '../../../client/admin/private-calls.ts'
@@ -32,7 +33,7 @@ export interface SizedMove extends DirectoryMove {
 }
 
 export async function reportOf({ id, client }: Broker): Promise<RelocationReport> {
-  const report = await callBroker(client, 'describeRelocations', {})
+  const report = await callBroker(client, DESCRIBE_RELOCATIONS, {})
   if (report !== undefined) return report
   throw new InputError(`broker ${id} is Apache Kafka, or of a release that moves no replicas between its directories`)
 }

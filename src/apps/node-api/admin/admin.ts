@@ -9,6 +9,7 @@ import { configsOf, deleteConfigs, setConfigs } from '../../../client/admin/conf
 import { type Outcome, throwIfGroupError } from '../../../client/admin/errors.ts'
 import { deleteOffsets, type NewOffset, resetOffsets } from '../../../client/admin/group-offsets.ts'
 import { describeGroup, listAllGroups } from '../../../client/admin/groups.ts'
+import { callController } from '../../../client/admin/private-calls.ts'
 import { addPartitions, createTopic, deleteTopicsNamed, topicsOf } from '../../../client/admin/topics.ts'
 import { deleteGroups } from '../../../client/apis.ts'
 import { type Client, type ClientOptions, RefusedError, throwIfError } from '../../../client/client.ts'
@@ -22,7 +23,7 @@ import type { Router } from '../../../client/routing/router.ts'
 import { describeGrowths, type GrowthDescription } from '../../../features/growth/admin/describe.ts'
 import { growTopic } from '../../../features/growth/admin/grow.ts'
 import { type GrowthPlan, planGrowth } from '../../../features/growth/admin/plan.ts'
-import { callController } from '../../../features/growth/admin/state.ts'
+import { RELEASE_GROUP } from '../../../features/growth/model/calls.ts'
 import { namedValues } from '../opening.ts'
 import { type ReadFrom, timeOf } from '../topic.ts'
 import type {
@@ -158,7 +159,7 @@ export class Admin {
       throw new TypeError('releaseGroup takes a topic, a group, and perhaps a boolean')
     await this.#retry(async (_, broker) => {
       await partitionsOf(broker, topic)
-      await callController(broker, 'releaseGroup', { topic, group, isReleased })
+      await callController(broker, RELEASE_GROUP, { topic, group, isReleased })
     })
   }
 

@@ -7,6 +7,7 @@ import { formatAddress } from '../../../base/config/listeners.ts'
 import type { DamageReport } from '../../../base/model/damage.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { LinkReport } from '../../../base/model/links.ts'
+import { DESCRIBE_DAMAGE, DESCRIBE_LINKS, DESCRIBE_RELOCATIONS } from '../../../base/model/private-calls.ts'
 import { type BrokerTier, describeLogDirsApi } from '../../../base/wire/generated/35-describe-log-dirs.ts'
 import type { DescribeClusterResponse } from '../../../base/wire/generated/60-describe-cluster.ts'
 import { type Client, throwIfError } from '../../client.ts'
@@ -64,9 +65,9 @@ async function factsOf(broker: Client, node: number): Promise<BrokerFacts> {
     broker.request(describeLogDirsApi, { topics: [], onlyLoad: false }),
     configsOf(broker, [{ broker: `${node}` }], [ROLES, AUTHORIZER, OPEN_LISTENERS]),
     isElrOn(broker),
-    callBroker(broker, 'describeDamage', { isComplete: false }),
-    callBroker(broker, 'describeLinks', {}),
-    callBroker(broker, 'describeRelocations', {}),
+    callBroker(broker, DESCRIBE_DAMAGE, { isComplete: false }),
+    callBroker(broker, DESCRIBE_LINKS, {}),
+    callBroker(broker, DESCRIBE_RELOCATIONS, {}),
   ])
   throwIfError(directories.errorCode)
   // Another node that has taken over this one's address rejects the id.

@@ -5,15 +5,13 @@ import { topicConfigs, validateTopicConfigs } from '../../../base/config/topic-c
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { isInternalTopic } from '../../../base/model/internal-topics.ts'
 import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
-import { validateGrownConfigs } from '../../../features/growth/controller/obstacles.ts'
-import { mirrorStateOf } from '../../../features/mirror/metadata/mirrors.ts'
-import { isLocalConfig, isReadOnly, readOnlyMessage } from '../../../features/mirror/model/mirror.ts'
-import { isTrue, RESTORE_CONFIGS, TIERED, validateTieringChange } from '../../../features/tier/config/topic-tiering.ts'
+import { RESTORE_CONFIGS } from '../../../features/tier/config/topic-tiering.ts'
 import { RESOURCE_TOPIC, type ResourceConfigs } from '../../metadata/configs.ts'
 import type { ApiError, CommandOf, ConfigChanges, ResultOf } from '../commands.ts'
 import { validateProtecting } from '../deletion-protection.ts'
 import { clearedBy } from '../eligible-replicas.ts'
 import type { ControllerState, Outcome } from '../state.ts'
+import { refusalBy } from '../state.ts'
 import { validateTopicName } from '../topic-names.ts'
 import { applyChange, configRecords } from './config-changes.ts'
 
@@ -43,17 +41,10 @@ function alter(
     validateName(name) ??
     validateConfigs(before, after) ??
     validateInternalTopic(name, after) ??
-    validateGrownConfigs(state.image, name, after) ??
+    refusalBy(state, (rules) => rules.validateConfigs?.(state.image, name, after)) ??
     validateExistence(state, name)
   if (error !== null) return error
   const changed = [...configRecords(RESOURCE_TOPIC, name, before, after)]
-  const mirror = mirrorStateOf(state.image, name)
-  const copied = changed.find((each) => !isLocalConfig(each.name))
-  if (isReadOnly(mirror) && copied !== undefined)
-    return {
-      code: ErrorCode.PolicyViolation,
-      message: `${copied.name} follows the source. ${readOnlyMessage(name, mirror)}`,
-    }
   const refusal = validateProtecting(state, changed)
   if (refusal === null) records.push(...changed)
   return refusal
@@ -76,7 +67,7 @@ function validateName(name: string): ApiError | null {
 function validateConfigs(before: ResourceConfigs, configs: ResourceConfigs): ApiError | null {
   // A config that another release has stored must not block other changes.
   const judged = [...configs].filter(([name, value]) => topicConfigs.has(name) || before.get(name) !== value)
-  const message = validateTopicConfigs(new Map(judged)) ?? validateTieringChange(before, configs)
+  const message = validateTopicConfigs(new Map(judged))
   return message === null ? null : { code: ErrorCode.InvalidConfig, message }
 }
 
@@ -88,7 +79,6 @@ function validateInternalTopic(name: string, configs: ResourceConfigs): ApiError
     message: `The internal topic '${name}' ${why}.`,
   })
   if (configs.get('millrace.durability')?.trim() === 'os') return invalid('is durable')
-  if (isTrue(configs, TIERED)) return invalid('cannot be tiered')
   return configs.get('millrace.retention.hold.groups')?.trim() ? invalid('waits for no group') : null
 }
 

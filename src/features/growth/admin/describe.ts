@@ -4,6 +4,7 @@ import type { KeyHash } from '../../../base/model/key-hashes.ts'
 import type { Cluster } from '../../../client/admin/cluster.ts'
 import { callBroker } from '../../../client/admin/private-calls.ts'
 import type { Client } from '../../../client/client.ts'
+import { DESCRIBE_REFUSED_PRODUCERS } from '../model/calls.ts'
 import { hasCuts, isUnfinished, lastStepOf, type RefusedProducer, type TopicGrowth } from '../model/growth.ts'
 import { positionsOf } from './group-waits.ts'
 import { type MoveState, moveStatesOf, movesInWords } from './moves.ts'
@@ -145,7 +146,7 @@ function offlineInWords({ topic, offline }: TopicGrowth): string[] {
 async function refusedProducersOf(cluster: Cluster, { topic }: TopicGrowth) {
   const all: RefusedProducer[] = []
   const failures = await cluster.eachBroker(async (broker) => {
-    all.push(...((await callBroker(broker, 'describeRefusedProducers', { topic })) ?? []))
+    all.push(...((await callBroker(broker, DESCRIBE_REFUSED_PRODUCERS, { topic })) ?? []))
   })
   const byClient = groupBy(all, ({ clientId, clientHost, principal }) =>
     JSON.stringify([clientId, clientHost, principal]),

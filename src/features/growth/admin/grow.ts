@@ -2,12 +2,12 @@
 import { realClock } from '../../../base/lib/real-env.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { Cluster } from '../../../client/admin/cluster.ts'
-import { callBroker } from '../../../client/admin/private-calls.ts'
+import { callBroker, callController } from '../../../client/admin/private-calls.ts'
 import { RefusedError } from '../../../client/client.ts'
 import { ConnectionError } from '../../../client/connection.ts'
 import { pause } from '../../../client/routing/retries.ts'
+import { DESCRIBE_GROWTHS, GROW_TOPIC } from '../model/calls.ts'
 import type { GrowthPlan } from './plan.ts'
-import { callController } from './state.ts'
 
 const POLL_MS = 100
 /** A growth takes a second or two, and a failover some more. Beyond this a parent lacks its leader or its replicas. */
@@ -25,10 +25,10 @@ export async function growTopic(
   const { topic, from, to, hash, awaitsReconnects, isCompacted } = plan
   const call = { topic, from, to, hash, awaitsReconnects, isCompacted, validateOnly: false }
   const describe = async () =>
-    (await cluster.callAny((broker) => callBroker(broker, 'describeGrowths', { topics: [topic] })))?.[0]
+    (await cluster.callAny((broker) => callBroker(broker, DESCRIBE_GROWTHS, { topics: [topic] })))?.[0]
   const topicId = (await describe())?.topicId
   // The controller takes a repeated call for the same growth, so another broker may be tried.
-  await cluster.callAny((broker) => callController(broker, 'growTopic', call))
+  await cluster.callAny((broker) => callController(broker, GROW_TOPIC, call))
 
   const beginMs = realClock.nowMs()
   let deadlineMs = beginMs + FINISH_MS_MAX

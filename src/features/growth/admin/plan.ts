@@ -3,12 +3,14 @@ import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { KeyHash } from '../../../base/model/key-hashes.ts'
 import type { Cluster } from '../../../client/admin/cluster.ts'
 import { configsOf } from '../../../client/admin/configs.ts'
+import { callController } from '../../../client/admin/private-calls.ts'
 import { topicsOf } from '../../../client/admin/topics.ts'
 import { type Client, hasCode, RefusedError, throwIfError } from '../../../client/client.ts'
+import { GROW_TOPIC } from '../model/calls.ts'
 import { isLibrdkafka, type TopicUser } from '../model/growth.ts'
 import { chooseHash, sampleKeys } from './key-sample.ts'
 import { groupsReading, isHeld, type ReadingGroup, usersOf } from './readers.ts'
-import { acceptsStrays, callController, grownTopicsAt, STRAYS_CONFIG } from './state.ts'
+import { acceptsStrays, grownTopicsAt, STRAYS_CONFIG } from './state.ts'
 
 /** The options of a growth. */
 export interface GrowthOptions {
@@ -100,7 +102,7 @@ async function checkedPlan(
   if (force && named === undefined) throw refusal('a growth can be forced only with a named hash')
 
   // This refuses whatever the keys are, so it comes before the slower checks.
-  await callController(client, 'growTopic', {
+  await callController(client, GROW_TOPIC, {
     topic,
     from,
     to,

@@ -10,6 +10,7 @@ import { shareOffsetsAt } from '../../../client/admin/share-groups.ts'
 import type { Client } from '../../../client/client.ts'
 import { fetchOffsets } from '../../../client/offset-requests.ts'
 import { failureOf } from '../../../client/routing/brokers.ts'
+import { DESCRIBE_TOPIC_USERS } from '../model/calls.ts'
 import type { TopicUser } from '../model/growth.ts'
 import { isOrderedByKey, isStreams, type Place } from './group-waits.ts'
 
@@ -67,7 +68,7 @@ export async function groupsReading(cluster: Cluster, topics: readonly string[],
 export async function usersOf(cluster: Cluster, topic: string): Promise<{ users: TopicUser[]; errors: string[] }> {
   const users = new Map<string, TopicUser>()
   const failures = await cluster.eachBroker(async (broker) => {
-    for (const user of (await callBroker(broker, 'describeTopicUsers', { topic })) ?? [])
+    for (const user of (await callBroker(broker, DESCRIBE_TOPIC_USERS, { topic })) ?? [])
       users.set(JSON.stringify(user), user)
   })
   const sorted = [...users].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, user]) => user)

@@ -1,15 +1,8 @@
 // Reads and changes the stored state of grown topics. features/growth/README.md explains the terms.
-import {
-  type ControllerCalls,
-  type ControllerMethod,
-  controllerCall,
-  readOutcome,
-} from '../../../base/model/controller-calls.ts'
-import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { configsOf } from '../../../client/admin/configs.ts'
 import { callBroker } from '../../../client/admin/private-calls.ts'
-import { incrementalAlterConfigs } from '../../../client/apis.ts'
-import { type Client, RefusedError } from '../../../client/client.ts'
+import type { Client } from '../../../client/client.ts'
+import { DESCRIBE_GROWTHS } from '../model/calls.ts'
 import type { TopicGrowth } from '../model/growth.ts'
 
 export const STRAYS_CONFIG = 'millrace.growth.strays'
@@ -25,7 +18,7 @@ export async function grownTopicsAt(broker: Client, topics: readonly string[] | 
 /** This also has the compacted topics whose first growth is still hidden. */
 export async function growthsAt(broker: Client, topics: readonly string[] | null): Promise<TopicGrowth[]> {
   if (topics?.length === 0) return []
-  const described = await callBroker(broker, 'describeGrowths', { topics: topics ?? [] })
+  const described = await callBroker(broker, DESCRIBE_GROWTHS, { topics: topics ?? [] })
   return described?.filter(({ growth, comingGrowth }) => growth !== null || comingGrowth !== undefined) ?? []
 }
 
@@ -33,19 +26,4 @@ export async function growthsAt(broker: Client, topics: readonly string[] | null
 export async function acceptsStrays(broker: Client, topic: string): Promise<boolean> {
   const [result] = await configsOf(broker, [{ topic }], [STRAYS_CONFIG])
   return result?.configs.some(({ name, value }) => name === STRAYS_CONFIG && value === 'accept') ?? false
-}
-
-/** Rejects with a `RefusedError` unless the controller has carried the call out. */
-export async function callController<Method extends ControllerMethod>(
-  broker: Client,
-  method: Method,
-  argument: ControllerCalls[Method],
-): Promise<void> {
-  const { callResult } = await broker.request(incrementalAlterConfigs, controllerCall(method, argument))
-  const { result, error } = readOutcome(callResult)
-  if (error !== undefined) throw new RefusedError(error.code, error.message)
-  if (result === undefined) {
-    const message = 'the active controller is of Apache Kafka, or of a release of millrace before 0.4.0'
-    throw new RefusedError(ErrorCode.UnsupportedVersion, message)
-  }
 }

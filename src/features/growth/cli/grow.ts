@@ -5,12 +5,13 @@ import { shownText } from '../../../apps/cli/table.ts'
 import type { Terminal } from '../../../apps/cli/terminal.ts'
 import { CLIENTS_OF_HASH, KEY_HASHES } from '../../../base/model/key-hashes.ts'
 import { listAllGroups } from '../../../client/admin/groups.ts'
+import { callController } from '../../../client/admin/private-calls.ts'
 import { type Client, RefusedError } from '../../../client/client.ts'
 import { ConnectionError } from '../../../client/connection.ts'
 import { NO_TIMEOUT } from '../../../client/routing/brokers.ts'
 import { growTopic } from '../admin/grow.ts'
 import { checkHash, type GrowthOptions, type GrowthPlan, planGrowth } from '../admin/plan.ts'
-import { callController } from '../admin/state.ts'
+import { FORGET_GROWTH, RELEASE_GROUP, SET_KEY_HASH } from '../model/calls.ts'
 
 interface GrowOptions extends RemoteOptions, Partial<GrowthOptions> {
   readonly release?: string
@@ -126,7 +127,7 @@ async function alterGrowth(
   const group = release ?? hold
   if (group !== undefined) {
     const isReleased = release !== undefined
-    await callController(client, 'releaseGroup', { topic, group, isReleased })
+    await callController(client, RELEASE_GROUP, { topic, group, isReleased })
     const text = isReleased
       ? `released ${group}: it reads ${topic} without order`
       : `${group} reads ${topic} in order from its next rebalance on`
@@ -138,10 +139,10 @@ async function alterGrowth(
   }
   if (hash !== undefined) {
     if (!force) await usingCluster(client, NO_TIMEOUT, (cluster) => checkHash(cluster, client, topic, hash))
-    await callController(client, 'setKeyHash', { topic, hash })
+    await callController(client, SET_KEY_HASH, { topic, hash })
     return { json: { topic, hash }, text: `${topic} now takes keys as ${hash} places them` }
   }
-  await callController(client, 'forgetGrowth', { topic })
+  await callController(client, FORGET_GROWTH, { topic })
   return {
     json: { topic, isForgotten: true },
     text: `forgot the growth of ${topic}: its keys have no order across partitions`,

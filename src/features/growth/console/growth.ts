@@ -6,11 +6,12 @@ import type { GrowthPlanResponse, GrowthResponse } from '../../../apps/console/r
 import { describeTopic } from '../../../apps/console/topics.ts'
 import { KEY_HASHES } from '../../../base/model/key-hashes.ts'
 import type { Outcome } from '../../../client/admin/errors.ts'
+import { callController } from '../../../client/admin/private-calls.ts'
 import { closedInWords, describeGrowths, refusalsInWords } from '../admin/describe.ts'
 import { growTopic } from '../admin/grow.ts'
 import { movesInWords } from '../admin/moves.ts'
 import { planGrowth } from '../admin/plan.ts'
-import { callController } from '../admin/state.ts'
+import { RELEASE_GROUP } from '../model/calls.ts'
 
 export const WAITS_MAX = 500
 /** The copy of a large compacted topic outlasts a request. The topic's page then shows how far it is. */
@@ -59,7 +60,7 @@ export async function grow({ client, cluster }: Link, body: Body): Promise<Outco
 export function releaseGroup(isReleased: boolean) {
   return async ({ client }: Link, body: Body): Promise<Outcome<unknown>> => {
     const release = { topic: body.text('topic'), group: body.text('group'), isReleased }
-    await callController(client, 'releaseGroup', release)
+    await callController(client, RELEASE_GROUP, release)
     return { value: release, errors: [] }
   }
 }

@@ -1,39 +1,47 @@
 // Decides what an operator may change in a topic that has grown, and takes over the state of a restored one. Pure.
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
+import type { KeyHash } from '../../../base/model/key-hashes.ts'
 import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
-import type { ApiError, CommandOf, GrowthChange, ResultOf } from '../../../cluster/controller/commands.ts'
-import type { ControllerState, Outcome } from '../../../cluster/controller/state.ts'
+import type { ApiError } from '../../../cluster/controller/commands.ts'
+import type { ControllerState } from '../../../cluster/controller/state.ts'
+import { whyReadOnly } from '../../../cluster/controller/state.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
 import type { TopicImage } from '../../../cluster/metadata/topics.ts'
-import { mirrorStateOf } from '../../mirror/metadata/mirrors.ts'
-import { isReadOnly } from '../../mirror/model/mirror.ts'
 import { forgettingRecords, growthRecords, releasedGroups, releaseRecord, storedGrowthOf } from '../metadata/growths.ts'
 import { type Growth, isWellFormed, lastStepOf } from '../model/growth.ts'
 import { inherited, willMoveKeys } from '../model/key-moves.ts'
+import type { Decided } from './obstacles.ts'
 import { obstacleInNodes, refused, unknownTopic } from './obstacles.ts'
 
 /** These keep the metadata of one topic below a megabyte or two. */
 const RELEASED_GROUPS_MAX = 1000
 const GROUP_ID_CHARACTERS_MAX = 1000
 
+export type GrowthChange =
+  | { readonly type: 'hash'; readonly hash: KeyHash }
+  | { readonly type: 'release' | 'hold'; readonly group: string }
+  | { readonly type: 'forget' }
+  | { readonly type: 'restore'; readonly growth: Growth }
+
 export function alterGrowth(
-  { image }: ControllerState,
-  { topic: name, change }: CommandOf<'alter-growth'>,
-): Outcome<ResultOf<'alter-growth'>> {
-  const topic = image.topics.byName(name)
-  const decided = topic === undefined ? unknownTopic(name) : decide(image, topic, change)
+  state: ControllerState,
+  { topic: name, change }: { readonly topic: string; readonly change: GrowthChange },
+): Decided {
+  const topic = state.image.topics.byName(name)
+  const decided = topic === undefined ? unknownTopic(name) : decide(state, topic, change)
   return 'code' in decided ? { records: [], result: { error: decided } } : { records: decided, result: { error: null } }
 }
 
-function decide(image: MetadataImage, topic: TopicImage, change: GrowthChange): MetadataRecord[] | ApiError {
+function decide(state: ControllerState, topic: TopicImage, change: GrowthChange): MetadataRecord[] | ApiError {
+  const { image } = state
   const { name, topicId } = topic
   if (change.type === 'restore') return restore(image, topic, change.growth)
   const growth = storedGrowthOf(image, topicId)
   if (growth === null) return { code: ErrorCode.InvalidRequest, message: `The topic ${name} has no growth.` }
-  const mirror = mirrorStateOf(image, name)
   if (change.type === 'hash' || change.type === 'forget') {
-    if (isReadOnly(mirror)) return refused(`The topic ${name} is a mirror, and its growth follows the source.`)
+    if (whyReadOnly(state, name) !== null)
+      return refused(`The topic ${name} is a mirror, and its growth follows the source.`)
     if (willMoveKeys(growth))
       return refused(`The keys of ${name} are still moving to their new partitions: see \`millrace topic describe\`.`)
   }

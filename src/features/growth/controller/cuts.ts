@@ -4,18 +4,18 @@
 // taking strays before it leads.
 
 import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
-import type { CommandOf, ResultOf } from '../../../cluster/controller/commands.ts'
 import { noChange } from '../../../cluster/controller/partition-change.ts'
-import type { ControllerState, Outcome } from '../../../cluster/controller/state.ts'
+import type { ControllerState } from '../../../cluster/controller/state.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
 import { cutRecord, growthOf } from '../metadata/growths.ts'
 import { type CutReport, SEALED, SPENT, UNSEALED } from '../model/growth.ts'
+import type { Decided } from './obstacles.ts'
 
 /** A report that is out of date is dropped. Its leader repeats a report until the metadata shows it. */
 export function reportCuts(
   { image }: ControllerState,
-  { reports }: CommandOf<'report-cuts'>,
-): Outcome<ResultOf<'report-cuts'>> {
+  { reports }: { readonly reports: readonly CutReport[] },
+): Decided {
   return { records: reports.flatMap((report) => recordsOf(image, report)), result: { error: null } }
 }
 

@@ -4,14 +4,14 @@
 // The children of a compacted topic stay hidden until they have caught up with their parents: see key-moves.ts.
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
-import type { ApiError, CommandOf, ResultOf } from '../../../cluster/controller/commands.ts'
+import type { ApiError } from '../../../cluster/controller/commands.ts'
 import { addedPartitions } from '../../../cluster/controller/create-partitions.ts'
-import type { ControllerState, Outcome } from '../../../cluster/controller/state.ts'
+import type { ControllerState } from '../../../cluster/controller/state.ts'
+import { whyReadOnly } from '../../../cluster/controller/state.ts'
 import { HIDING } from '../../../cluster/metadata/hidden-partitions.ts'
 import type { TopicImage } from '../../../cluster/metadata/topics.ts'
-import { mirrorStateOf } from '../../mirror/metadata/mirrors.ts'
-import { isReadOnly, readOnlyMessage } from '../../mirror/model/mirror.ts'
 import { additionRecord, growthRecords, storedGrowthOf } from '../metadata/growths.ts'
+import type { GrowthRequest } from '../model/calls.ts'
 import {
   type Growth,
   type GrowthStep,
@@ -22,12 +22,13 @@ import {
   UNSEALED,
 } from '../model/growth.ts'
 import { MOVES_MAX } from '../model/key-moves.ts'
+import type { Decided } from './obstacles.ts'
 import { isCompacted, obstacleInConfigs, obstacleInNodes, refused, unknownTopic } from './obstacles.ts'
 
-type Command = CommandOf<'grow-topic'>
+type Command = GrowthRequest & { readonly wallMs: number }
 
 /** A command that is repeated after a lost response succeeds again, and changes nothing. */
-export function growTopic(state: ControllerState, command: Command): Outcome<ResultOf<'grow-topic'>> {
+export function growTopic(state: ControllerState, command: Command): Decided {
   const { image } = state
   const { topic: name, from, to, hash, wallMs, awaitsReconnects, validateOnly } = command
   const topic = image.topics.byName(name)
@@ -57,7 +58,8 @@ export function growTopic(state: ControllerState, command: Command): Outcome<Res
   return { records: validateOnly ? [] : records, result: { error: null } }
 }
 
-function validate({ image }: ControllerState, topic: TopicImage, { from, to, hash }: Command): ApiError | null {
+function validate(state: ControllerState, topic: TopicImage, { from, to, hash }: Command): ApiError | null {
+  const { image } = state
   const { name, topicId, partitions } = topic
   const invalid = (message: string): ApiError => ({ code: ErrorCode.InvalidPartitions, message })
   const before = storedGrowthOf(image, topicId)
@@ -68,8 +70,8 @@ function validate({ image }: ControllerState, topic: TopicImage, { from, to, has
   if (before !== null && before.hash !== hash) return refused(`The keys of ${name} are placed by ${before.hash}.`)
   if ((before?.steps.filter(({ moves }) => moves).length ?? 0) >= MOVES_MAX)
     return refused(`A compacted topic grows at most ${MOVES_MAX} times.`)
-  const mirror = mirrorStateOf(image, name)
-  if (isReadOnly(mirror)) return refused(readOnlyMessage(name, mirror))
+  const readOnly = whyReadOnly(state, name)
+  if (readOnly !== null) return refused(readOnly)
 
   const leaderless = partitions.findIndex(({ leader }) => leader < 0)
   if (leaderless >= 0) return refused(`${name}-${leaderless} has no leader, so its children could not open.`)

@@ -6,20 +6,20 @@
 import { groupBy } from '../../../base/lib/group-by.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
-import type { CommandOf, ResultOf } from '../../../cluster/controller/commands.ts'
 import { inSyncMinOf } from '../../../cluster/controller/partition-updates.ts'
-import type { ControllerState, Outcome } from '../../../cluster/controller/state.ts'
+import type { ControllerState } from '../../../cluster/controller/state.ts'
 import { HIDING } from '../../../cluster/metadata/hidden-partitions.ts'
 import type { PartitionImage } from '../../../cluster/metadata/topics.ts'
 import { additionRecord, growthRecords, storedGrowthOf } from '../metadata/growths.ts'
 import { type GrowthStep, type KeyMove, lastStepOf, SPENT } from '../model/growth.ts'
 import type { MoveReport } from '../model/key-moves.ts'
+import type { Decided } from './obstacles.ts'
 
 /** A report that is out of date is dropped. Its replica repeats a report until the metadata shows it. */
 export function reportMoves(
   state: ControllerState,
-  { reports, wallMs }: CommandOf<'report-moves'>,
-): Outcome<ResultOf<'report-moves'>> {
+  { reports, wallMs }: { readonly reports: readonly MoveReport[]; readonly wallMs: number },
+): Decided {
   const byTopic = groupBy(reports, ({ topicId }) => topicId)
   const records = [...byTopic].flatMap(([topicId, ofTopic]) => recordsOf(state, topicId, ofTopic, wallMs))
   return { records, result: { error: null } }

@@ -2,19 +2,19 @@
 
 import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
 import type { ApiError } from '../../../cluster/controller/commands.ts'
+import type { ArrivingTopic } from '../../../cluster/controller/state.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
-import type { TopicChange } from '../../mirror/model/mirror.ts'
 import { additionRecord, forgettingRecords, growthOf, growthRecords } from '../metadata/growths.ts'
+import type { Growth } from '../model/growth.ts'
 import { type GrowthStep, isWellFormed, SPENT } from '../model/growth.ts'
 import { inherited } from '../model/key-moves.ts'
 import { obstacleInNodes, refused } from './obstacles.ts'
 
-/** `oldCount` is null for a new topic. The records belong before those of the added partitions. */
 export function mirroredGrowthRecords(
   image: MetadataImage,
-  { topicId, partitionCount, growth, wallMs = 0 }: TopicChange & { readonly wallMs?: number },
-  oldCount: number | null,
+  { topicId, partitionCount, oldCount, wallMs, states }: ArrivingTopic,
 ): MetadataRecord[] | ApiError {
+  const { growth }: { readonly growth?: Growth } = states
   const before = growthOf(image, topicId)
   const isExtended = oldCount !== null && partitionCount > oldCount
   if (growth === undefined) {

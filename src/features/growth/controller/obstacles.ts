@@ -7,12 +7,15 @@ import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { BrokerFeature } from '../../../base/wire/generated/metadata-records.ts'
 import type { ApiError } from '../../../cluster/controller/commands.ts'
 import { softwareBefore } from '../../../cluster/controller/features.ts'
+import type { Outcome } from '../../../cluster/controller/state.ts'
 import type { ResourceConfigs } from '../../../cluster/metadata/configs.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
 import { grownTopicIds, storedGrowthOf } from '../metadata/growths.ts'
 import { hasCuts, SPENT } from '../model/growth.ts'
 
 const REVIVED_KEYS = 'With compaction, a key that is deleted in its new partition would come back from the old one.'
+
+export type Decided = Outcome<{ readonly error: ApiError | null }>
 
 export function refused(message: string): ApiError {
   return { code: ErrorCode.PolicyViolation, message }

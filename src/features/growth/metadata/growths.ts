@@ -9,7 +9,7 @@ import type { MetadataRecord } from '../../../base/wire/generated/metadata-recor
 import { HIDING } from '../../../cluster/metadata/hidden-partitions.ts'
 import type { ImageView } from '../../../cluster/metadata/image.ts'
 import { INTEGER, json, TEXT, TypedState, WORD } from '../../../cluster/metadata/typed-state.ts'
-import { type Addition, type Growth, type GrowthStep, type KeyMove, UNSEALED } from '../model/growth.ts'
+import { type Addition, type Growth, type GrowthStep, type KeyMove, lastStepOf, UNSEALED } from '../model/growth.ts'
 
 /** A coordinator needs an addition only until it has seen it once, so a few are plenty. */
 const ADDITIONS_KEPT = 16
@@ -90,6 +90,12 @@ export function growthOf(image: ImageView, topicId: Uuid | undefined): Growth | 
 /** This includes a step whose partitions are hidden. */
 export function storedGrowthOf(image: ImageView, topicId: Uuid | undefined): Growth | null {
   return topicId !== undefined && hasGrown(image, topicId) ? parsedOf(image, topicId).stored : null
+}
+
+/** Hidden partitions have records too, so a copy of the topic needs the step that has added them. */
+export function describeGrown(image: ImageView, topicId: Uuid): { partitions: number; growth: Growth } | null {
+  const growth = storedGrowthOf(image, topicId)
+  return growth && { partitions: lastStepOf(growth).to, growth }
 }
 
 function parsedOf(image: ImageView, topicId: Uuid): Parsed {

@@ -5,7 +5,7 @@
 import { Lazy } from '../../../base/lib/lazy.ts'
 import type { ShardFeature } from '../../../server/shard/shard-feature.ts'
 import type { OffsetLookUp } from '../coordinator/contract.ts'
-import { growthOf, storedGrowthOf } from '../metadata/growths.ts'
+import { describeGrown, growthOf, storedGrowthOf } from '../metadata/growths.ts'
 import type { GrowthShardCalls } from './control-calls.ts'
 import { GrownTopics } from './grown-topics.ts'
 import { GrowthListener } from './growth-listener.ts'
@@ -17,6 +17,7 @@ import { topicUsersOf } from './topic-users.ts'
 
 export const growthOnShard: ShardFeature = {
   name: 'growth',
+  describeTravelling: describeGrown,
   build(host) {
     const { core, logs, reading, options } = host
     const { image, clock } = core

@@ -4,12 +4,15 @@
 import { Operation } from '../../../base/model/acl.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { ApiError } from '../../../cluster/controller/commands.ts'
+import { decide } from '../../../cluster/controller/decide.ts'
 import { RESOURCE_TOPIC } from '../../../cluster/metadata/configs.ts'
-import { GROWTH_EXAMPLE, OPTIONAL_IN_GROWTH } from '../../../server/api/controller-calls.ts'
 import type { ControlContext } from '../../../server/api/define-api.ts'
 import { errorFields } from '../../../server/api/errors.ts'
 import { isLike, parsedJson } from '../../../server/api/json-shapes.ts'
 import { clusterDenied, isClusterAllowed } from '../../../server/api/permissions.ts'
+import { alterMirrors } from '../controller/mirrors.ts'
+import { ensureSiteRange } from '../controller/rules.ts'
+import type { MirrorQuery } from '../model/mirror.ts'
 import {
   type MirrorChanges,
   type MirrorState,
@@ -30,7 +33,7 @@ const STATE: MirrorState = {
   findings: [{ partition: 0, isStop: false, text: '' }],
 }
 
-const CHANGES: MirrorChanges = {
+const CHANGES = {
   links: [{ ...NEW_LINK, acls: [''], ignoresSchemas: true }],
   removedLinks: [{ name: '', version: 0 }],
   forgottenTopics: [{ source: '', name: '' }],
@@ -42,24 +45,26 @@ const CHANGES: MirrorChanges = {
       state: STATE,
       configs: [{ name: '', value: '' }],
       leaderEpochs: [0],
-      growth: GROWTH_EXAMPLE,
     },
   ],
-}
+} satisfies MirrorChanges
 
 /** These members of the examples may be missing. */
-const OPTIONAL_MEMBERS = ['ignoresSchemas', 'removedLinks', 'forgottenTopics', 'growth', ...OPTIONAL_IN_GROWTH]
+const OPTIONAL_MEMBERS = ['ignoresSchemas', 'removedLinks', 'forgottenTopics']
 
 /** The result is JSON, with either `result` or `error`. */
-export async function serveMirrorQuery(bytes: Uint8Array, context: ControlContext): Promise<Uint8Array> {
+export async function serveMirrorQuery(
+  bytes: Uint8Array,
+  context: ControlContext,
+  serve: (query: MirrorQuery) => Promise<unknown>,
+): Promise<Uint8Array> {
   const result = async () => {
     const query = parsedLike(bytes, { ...NO_QUERY, names: [''] })
-    if (query === null || !QUERY_TYPES.includes(query.type) || context.mirrors === undefined)
-      throw new Error('this node serves no such query')
+    if (query === null || !QUERY_TYPES.includes(query.type)) throw new Error('this node serves no such query')
     // The broker reads a source with its own credentials.
     if (query.type !== 'stored' && query.type !== 'broker' && !isClusterAllowed(context, Operation.Alter))
       throw new Error('this needs Alter on the cluster')
-    return { result: await context.mirrors.query(query) }
+    return { result: await serve(query) }
   }
   return Buffer.from(JSON.stringify(await result().catch(({ message }: Error) => ({ error: message }))))
 }
@@ -71,20 +76,28 @@ export async function serveMirrorChanges(bytes: Uint8Array, validateOnly: boolea
     resourceName,
   })
   if (!isClusterAllowed(context, Operation.Alter)) return [row('mirrors', clusterDenied)]
-  const changes = parsedLike(bytes, CHANGES)
+  const changes = parsedChanges(bytes, context)
   const isValid =
     changes?.links.every(({ name }) => /^[\w-]{1,64}$/.test(name)) &&
     changes.topics.every(({ state }) => PHASES.includes(state.phase))
   if (!isValid || validateOnly)
     return [row('mirrors', { code: ErrorCode.InvalidRequest, message: 'The changes are malformed.' })]
   // This comes first, so that no broker learns of a mirror before it has learnt to give up its old block of ids.
-  await context.submit('ensure-site-range', { seed: context.newUuid() })
+  await decide(context, ensureSiteRange, context.newUuid())
   const topics = changes!.topics.map((each) => ({ ...each, newId: context.newUuid(), wallMs: context.wallMs() }))
-  return (await context.submit('alter-mirrors', { ...changes!, topics })).map(({ name, error }) => row(name, error))
+  return (await decide(context, alterMirrors, { ...changes!, topics })).map(({ name, error }) => row(name, error))
+}
+
+/** A topic with the travelling state of a feature that this node lacks is malformed. */
+function parsedChanges(bytes: Uint8Array, { features }: ControlContext): MirrorChanges | null {
+  const shapes = features.flatMap(({ travelling }) => travelling ?? [])
+  const topic = Object.assign({}, CHANGES.topics[0], ...shapes.map(({ example }) => example))
+  const optional = [...OPTIONAL_MEMBERS, ...shapes.flatMap((shape) => shape.optional)]
+  return parsedLike<MirrorChanges>(bytes, { ...CHANGES, topics: [topic] }, optional)
 }
 
 /** Returns null unless the JSON has the members and types of the example. Every shard will read what is stored. */
-function parsedLike<Value>(bytes: Uint8Array, example: Value): Value | null {
+function parsedLike<Value>(bytes: Uint8Array, example: Value, optional: readonly string[] = []): Value | null {
   const value = parsedJson(bytes)
-  return isLike(value, example, OPTIONAL_MEMBERS) ? value : null
+  return isLike(value, example, optional) ? value : null
 }

@@ -2,8 +2,13 @@
 
 import { groupBy } from '../../../base/lib/group-by.ts'
 import { counter, type Family, gauge } from '../../../base/observe/prometheus.ts'
+import type { BrokerMirrors, MirrorTopic } from '../model/mirror.ts'
 import { currentLagOf, type MirrorState, type PartitionReport } from '../model/mirror.ts'
-import type { MirrorFacts } from './node-mirrors.ts'
+
+export interface MirrorFacts extends BrokerMirrors {
+  readonly topics: readonly MirrorTopic[]
+  readonly fetchedBytes: readonly ReadonlyMap<string, number>[]
+}
 
 export function mirrorMetrics({ topics, partitions, passes, fetchedBytes }: MirrorFacts): Family[] {
   const reportsOf = groupBy(partitions, ({ topicId }) => topicId)

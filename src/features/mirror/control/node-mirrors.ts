@@ -9,27 +9,33 @@ import { Limited } from '../../../base/lib/limited.ts'
 import { threadProgram } from '../../../base/lib/package-folder.ts'
 import { realClock } from '../../../base/lib/real-env.ts'
 import { isInSiteRange } from '../../../base/model/producer-ids.ts'
+import type { Family } from '../../../base/observe/prometheus.ts'
+import type { DescribeLogDirsRequest } from '../../../base/wire/generated/35-describe-log-dirs.ts'
 import { clientSecurityOf } from '../../../client/security.ts'
-import type { NodeSecurity } from '../../../server/broker/security/node-security.ts'
-import type { Service, ServingNode } from '../../../server/broker/service.ts'
+import type { MetadataImage } from '../../../cluster/metadata/image.ts'
+import type { ControlContext } from '../../../server/api/define-api.ts'
+import type { FeatureService, ServiceHost } from '../../../server/broker/control-feature.ts'
+import type { ServingNode } from '../../../server/broker/service.ts'
 import { ServiceThread } from '../../../server/broker/threads/service-thread.ts'
+import { serveMirrorQuery } from '../api/mirrors.ts'
 import type { MirrorSource } from '../config/sources.ts'
-import { allMirrors, deletedTopics, isMirrorConfig } from '../metadata/mirrors.ts'
+import { allMirrors, deletedTopics, isMirrorConfig, mirroredTopicOf, mirrorStateOf } from '../metadata/mirrors.ts'
 import {
   type BrokerMirrors,
   isReadOnly,
   type MirrorLink,
   type MirrorQuery,
   type MirrorResults,
-  type MirrorTopic,
   type Pass,
   QUERY_TYPES,
   type SourceSurvey,
   type StoredMirrors,
 } from '../model/mirror.ts'
 import type { MirrorThreadApi, MirrorThreadHost } from '../service/contract.ts'
-import type { MirrorShardCalls } from '../shard/feature.ts'
+import type { MirrorControlCalls, MirrorShardCalls } from '../shard/feature.ts'
 import type { ChargeMirror } from '../shard/mirror-leader.ts'
+import type { MirrorFacts } from './metrics.ts'
+import { mirrorMetrics } from './metrics.ts'
 
 const RESTART_MS = 1000
 /** The changes of this time share one reading of all mirrors. */
@@ -37,15 +43,9 @@ const REVIEW_MS = 50
 const NO_ROUTE =
   'a broker needs a listener and a login of its own for mirrors: set sasl.mechanism.inter.broker.protocol, and the username and password of its sasl.jaas.config'
 
-export interface MirrorFacts extends BrokerMirrors {
-  readonly topics: readonly MirrorTopic[]
-  readonly fetchedBytes: readonly ReadonlyMap<string, number>[]
-}
-
-type Options = NodeSecurity['options']
-
-export class NodeMirrors implements Service {
-  readonly #options: Options
+export class NodeMirrors implements FeatureService {
+  readonly calls: MirrorControlCalls = { charge: (source, bytes) => this.#charge(source, bytes) }
+  readonly #options: ServiceHost
   readonly #thread: ServiceThread<MirrorThreadApi, MirrorThreadHost>
   readonly #passes = new Map<string, Pass>()
   /** By source: the time until which its rate is used up. */
@@ -57,7 +57,7 @@ export class NodeMirrors implements Service {
   #stored: Omit<StoredMirrors, 'clusterId'> = { links: [], topics: [] }
   #isCoordinating = false
 
-  constructor(options: Options) {
+  constructor(options: ServiceHost) {
     this.#options = options
     this.#sources = options.settings.mirrorSources
     this.#thread = new ServiceThread<MirrorThreadApi, MirrorThreadHost>({
@@ -109,6 +109,7 @@ export class NodeMirrors implements Service {
       },
       batchApplied: () => this.#review(false),
     })
+    this.#watchSchemas(node.plane.image)
     this.#review(true)
   }
 
@@ -123,14 +124,29 @@ export class NodeMirrors implements Service {
     return [...needed].filter((source) => !this.#sources.some(({ name }) => name === source))
   }
 
-  async query(query: MirrorQuery): Promise<unknown> {
+  logDirsTunnel({ mirrorQuery }: DescribeLogDirsRequest, context: ControlContext) {
+    if (!mirrorQuery) return null
+    return serveMirrorQuery(mirrorQuery, context, (query) => this.#query(query)).then((mirrorResult) => ({
+      mirrorResult,
+    }))
+  }
+
+  async logDirsTags() {
+    return this.isActive ? { hasMirrors: true } : {}
+  }
+
+  async metrics(hasResponded: (shard: number) => boolean): Promise<Family[]> {
+    return this.isActive ? mirrorMetrics(await this.#facts(hasResponded)) : []
+  }
+
+  async #query(query: MirrorQuery): Promise<unknown> {
     if (this.#node === null) throw new Error('the broker is starting or stopping')
     const { plane, directories, ownRoute } = this.#node
     const { image } = plane
     if (query.type === 'stored')
       return { ...allMirrors(image), deletedTopics: deletedTopics(image), clusterId: directories.metadata.clusterId }
     if (query.type === 'broker') {
-      const { sources, partitions, passes } = await this.facts()
+      const { sources, partitions, passes } = await this.#facts()
       const hasRegistry = this.#options.settings['millrace.schema.registry.listener'] !== null
       const hasSiteRange = isInSiteRange(image.nextProducerId)
       return { sources, partitions, passes, queries: QUERY_TYPES, hasRegistry, hasSiteRange } satisfies BrokerMirrors
@@ -148,7 +164,7 @@ export class NodeMirrors implements Service {
   }
 
   /** A scrape leaves out the shards that hang. */
-  async facts(isAsked: (shard: number) => boolean = () => true): Promise<MirrorFacts> {
+  async #facts(isAsked: (shard: number) => boolean = () => true): Promise<MirrorFacts> {
     const shards = this.#node?.shards.filter((_, shard) => isAsked(shard)) ?? []
     const reports = (
       await Promise.all(shards.map((shard) => shard.feature<MirrorShardCalls>('mirror').report()))
@@ -165,7 +181,7 @@ export class NodeMirrors implements Service {
     }
   }
 
-  charge: ChargeMirror = async (source, bytes) => {
+  #charge: ChargeMirror = async (source, bytes) => {
     const nowMs = realClock.nowMs()
     const rate = this.#stored.links.find(({ name }) => name === source)?.bytesPerSecond ?? -1
     if (rate <= 0) return 0
@@ -195,6 +211,18 @@ export class NodeMirrors implements Service {
     ])
     if (after === null) return 'removed'
     return isDeepStrictEqual(before, after) ? 'unchanged' : 'changed'
+  }
+
+  /** A reversal truncates `_schemas`, and the registry must then forget the schemas that are gone. */
+  #watchSchemas(image: MetadataImage): void {
+    let wasTruncating = mirrorStateOf(image, '_schemas')?.phase === 'truncating'
+    const hiddenConfigChanged = (name: string) => {
+      if (mirroredTopicOf(image, name)?.name !== '_schemas') return
+      const isTruncating = mirrorStateOf(image, '_schemas')?.phase === 'truncating'
+      if (wasTruncating && !isTruncating) this.#options.onSchemasTruncated()
+      wasTruncating = isTruncating
+    }
+    image.listen({ hiddenConfigChanged })
   }
 
   #review(hasChanged: boolean): void {

@@ -6,19 +6,20 @@
 import { validateTopicConfigs } from '../../../base/config/topic-configs.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { isInternalTopic } from '../../../base/model/internal-topics.ts'
+import type { Uuid } from '../../../base/model/uuid.ts'
 import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
 import type { AnyMetadataRecord } from '../../../base/wire/metadata-record.ts'
-import type { ApiError, CommandOf, ResultOf } from '../../../cluster/controller/commands.ts'
+import type { ApiError } from '../../../cluster/controller/commands.ts'
 import { configRecords } from '../../../cluster/controller/configs/config-changes.ts'
 import { addedPartitions } from '../../../cluster/controller/create-partitions.ts'
 import { createTopics } from '../../../cluster/controller/create-topics.ts'
 import { validateProtecting } from '../../../cluster/controller/deletion-protection.ts'
 import { noChange } from '../../../cluster/controller/partition-change.ts'
+import type { ArrivingTopic } from '../../../cluster/controller/state.ts'
 import { type ControllerState, type Outcome, PAUSE, type Parts } from '../../../cluster/controller/state.ts'
 import { RESOURCE_TOPIC } from '../../../cluster/metadata/configs.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
 import type { TopicImage } from '../../../cluster/metadata/topics.ts'
-import { mirroredGrowthRecords } from '../../growth/controller/mirrored-growth.ts'
 import {
   allMirrors,
   deletedTopicRecord,
@@ -30,6 +31,7 @@ import {
   mirrorStateOf,
   mirrorStateRecords,
 } from '../metadata/mirrors.ts'
+import type { MirrorChanges } from '../model/mirror.ts'
 import {
   isCopying,
   isReadOnly,
@@ -41,7 +43,8 @@ import {
   type TopicChange,
 } from '../model/mirror.ts'
 
-type Change = CommandOf<'alter-mirrors'>['topics'][number]
+/** `newId` is used only if the topic is created. */
+type Change = TopicChange & { readonly newId: Uuid; readonly wallMs?: number }
 type Decided = readonly AnyMetadataRecord[] | ApiError
 
 const STALE: ApiError = { code: ErrorCode.InvalidUpdateVersion, message: 'The mirror has changed meanwhile.' }
@@ -51,8 +54,13 @@ const OWNED: readonly Phase[] = ['stopping', 'aborting', 'writable', 'fenced']
 
 export function alterMirrors(
   state: ControllerState,
-  { links, topics, removedLinks = [], forgottenTopics = [] }: CommandOf<'alter-mirrors'>,
-): Outcome<ResultOf<'alter-mirrors'>> {
+  {
+    links,
+    topics,
+    removedLinks = [],
+    forgottenTopics = [],
+  }: Omit<MirrorChanges, 'topics'> & { readonly topics: readonly Change[] },
+): Outcome<readonly { readonly name: string; readonly error: ApiError | null }[]> {
   const result: { name: string; error: ApiError | null }[] = []
   function* take({ name }: { readonly name: string }, decided: Decided) {
     result.push({ name, error: 'code' in decided ? decided : null })
@@ -75,7 +83,7 @@ export function alterMirrors(
 }
 
 /** Returns the records that go with a topic's deletion. A promoted topic leaves its name, so that it stays deleted. */
-export function mirrorDeletionRecords(image: MetadataImage, { name }: TopicImage): MetadataRecord[] {
+export function mirrorDeletionRecords(image: MetadataImage, name: string): MetadataRecord[] {
   const state = mirrorStateOf(image, name)
   const isKept = state !== null && OWNED.includes(state.phase) && linkOf(image, state.source) !== null
   return isKept ? [deletedTopicRecord({ source: state.source, name })] : []
@@ -98,11 +106,11 @@ function create(state: ControllerState, change: Change): Decided {
   if (!link?.isFollowing || isInternalTopic(change.name)) return STALE
   if (isDeletedTopic(state.image, { source: link.name, name: change.name })) return STALE
   const topic = { ...change, topicId: change.newId, replicationFactor: link.replicationFactor, assignments: [] }
-  const growth = mirroredGrowthRecords(state.image, topic, null)
-  if ('code' in growth) return growth
+  const arrived = arrivalRecords(state, topic, null)
+  if ('code' in arrived) return arrived
   const { records, result } = createTopics(state, { topics: [topic], validateOnly: false })
   const created = (records as Parts).next().value
-  return result[0]!.error ?? [...growth, ...created, ...mirrorStateRecords(state.image, topic.topicId, change.state)]
+  return result[0]!.error ?? [...arrived, ...created, ...mirrorStateRecords(state.image, topic.topicId, change.state)]
 }
 
 function alterTopic(state: ControllerState, change: Change): Decided {
@@ -125,16 +133,24 @@ function alterTopic(state: ControllerState, change: Change): Decided {
   if (refusal !== null) return refusal
   const added = partitionCount === topic.partitions.length ? [] : addedPartitions(state, name, partitionCount)
   if ('code' in added) return added
-  const growth = mirroredGrowthRecords(image, change, topic.partitions.length)
-  if ('code' in growth) return growth
+  const arrived = arrivalRecords(state, change, topic.partitions.length)
+  if ('code' in arrived) return arrived
   return [
     ...mirrorStateRecords(image, topicId, withAddedPartitions(before, change, topic.partitions.length)),
     ...forgettingRecords(image, deleted),
     ...configRecords(RESOURCE_TOPIC, name, new Map(), configs),
     ...(needsEpoch(before.phase, change.state.phase) ? newEpochs(topic) : []),
-    ...growth,
+    ...arrived,
     ...added,
   ]
+}
+
+/** Returns the records with which other features store their part of the change. */
+function arrivalRecords({ image, settings }: ControllerState, change: Change, oldCount: number | null): Decided {
+  const { topicId, partitionCount, wallMs = 0 } = change
+  const topic: ArrivingTopic = { topicId, partitionCount, oldCount, wallMs, states: change }
+  const decided = (settings.rules ?? []).map((rules) => rules.arrivalRecords?.(image, topic) ?? [])
+  return decided.find((each) => 'code' in each) ?? decided.flatMap((each) => ('code' in each ? [] : each))
 }
 
 /** Partitions that the source adds to a mirrored topic start at offset 0, however late the mirror learns of them. */

@@ -1,7 +1,5 @@
 // The stored state of mirrors, and what nodes and commands tell each other about it. All of it travels as JSON. Pure.
 
-import type { Growth } from '../../growth/model/growth.ts'
-
 /** mirror/README.md has the transitions. Only a `writable` topic takes records from producers. */
 export const PHASES = [
   'mirroring',
@@ -96,13 +94,11 @@ export interface MirrorTopic {
   readonly state: MirrorState
 }
 
-/** An empty `topicId` creates the topic. */
+/** An empty `topicId` creates the topic. Any other member is travelling state: see client/admin/travelling-state.ts. */
 export interface TopicChange extends MirrorTopic {
   readonly configs: readonly { readonly name: string; readonly value: string }[]
   /** Unless it is empty, the change rests on reports from leaders of these epochs. */
   readonly leaderEpochs: readonly number[]
-  /** The topic gets this growth together with its partitions. One without steps makes it forget its growth. */
-  readonly growth?: Growth
 }
 
 /** An earlier controller rejects members that it does not know, so optional ones are sent only when they are used. */

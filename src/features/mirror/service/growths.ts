@@ -7,6 +7,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { callBroker } from '../../../client/admin/private-calls.ts'
+import { DESCRIBE_GROWTHS } from '../../growth/model/calls.ts'
 import { type Growth, type GrowthStep, isUnfinished, lastStepOf, type TopicGrowth } from '../../growth/model/growth.ts'
 import type { PassContext } from './pass-context.ts'
 
@@ -27,8 +28,8 @@ export async function extentsOf(context: PassContext, names: readonly string[]):
   if (names.length === 0) return extents
 
   const [inSource, here] = await Promise.all([
-    source.callAnyBroker((broker) => callBroker(broker, 'describeGrowths', { topics: names })).then(byName),
-    callBroker(local.client, 'describeGrowths', { topics: [] }).then(byName),
+    source.callAnyBroker((broker) => callBroker(broker, DESCRIBE_GROWTHS, { topics: names })).then(byName),
+    callBroker(local.client, DESCRIBE_GROWTHS, { topics: [] }).then(byName),
   ])
   for (const name of names) {
     const partitionCount = metadata.topics.get(name)!.partitions.length

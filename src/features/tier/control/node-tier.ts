@@ -6,41 +6,55 @@
 // still refers to.
 
 import { threadProgram } from '../../../base/lib/package-folder.ts'
+import type { Family } from '../../../base/observe/prometheus.ts'
+import type { DescribeLogDirsRequest } from '../../../base/wire/generated/35-describe-log-dirs.ts'
+import type { AnyMetadataRecord } from '../../../base/wire/metadata-record.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
-import { tieredTopics } from '../../../cluster/metadata/protections.ts'
+import { PROBLEM_LENGTH_MAX } from '../../../server/api/35-describe-log-dirs.ts'
+import type { ControlContext } from '../../../server/api/define-api.ts'
 import type { ControlPlane } from '../../../server/broker/control/control-plane.ts'
+import type { FeatureService, ServiceHost } from '../../../server/broker/control-feature.ts'
 import type { DataDirectories } from '../../../server/broker/directories/data-directories.ts'
-import type { Service, ServingNode } from '../../../server/broker/service.ts'
+import type { ServingNode } from '../../../server/broker/service.ts'
 import { ServiceThread } from '../../../server/broker/threads/service-thread.ts'
 import type { ShardHandle } from '../../../server/broker/threads/shard-handle.ts'
 import type { StrayDirectory } from '../../../storage/shard-storage/disk/stray-directories.ts'
-import { defaultFolder, TIER_FOLDER } from '../config/topic-tiering.ts'
+import { defaultFolder, TIER_FOLDER, TIERED } from '../config/topic-tiering.ts'
+import { tieredTopics } from '../metadata/tiered-topics.ts'
 import { type CallTier, type RelayToTier, type TierReport, type TierTraffic, totalOf } from '../service/contract.ts'
 import { findLostRun, lastCopyWarning } from '../service/last-copies.ts'
-import type { ConnectTier } from '../service/tier-port.ts'
 import type { TierHost, TierStart, TierThreadApi } from '../service/tier-worker.ts'
-import type { TierShardCalls } from '../shard/feature.ts'
+import type { TierControlCalls, TierShardCalls } from '../shard/feature.ts'
+import { tierMetrics } from './metrics.ts'
 import { StoreDuties } from './store-duties.ts'
-import { TierDeletions, type TierDeletionsOptions } from './tier-deletions.ts'
+import { TierDeletions } from './tier-deletions.ts'
 
-export interface NodeTierOptions extends Pick<TierDeletionsOptions, 'env' | 'settings' | 'log'> {
-  readonly holds: SharedArrayBuffer
-  readonly onFatal: (error: Error) => void
-}
+const NO_TRAFFIC: TierTraffic = { uploaded: 0, downloaded: 0, cached: 0 }
 
-export class NodeTier implements Service {
-  /** These three are null until `prepare`. */
-  duties: StoreDuties | null = null
-  deletions: TierDeletions | null = null
+export class NodeTier implements FeatureService {
+  readonly calls: TierControlCalls = {
+    connect: async (port) => {
+      if (this.#thread === null) throw new Error('millrace.tier.url is not set')
+      return this.#thread.use().transferring(port).connect(port)
+    },
+  }
+  readonly #host: ServiceHost
+  /** It is null until `prepare`. */
+  #image: MetadataImage | null = null
+  /** These three stay null on a broker without a store. */
+  #duties: StoreDuties | null = null
+  #deletions: TierDeletions | null = null
   #thread: ServiceThread<TierThreadApi, TierHost> | null = null
-  readonly #options: NodeTierOptions
+  #lacksStore = false
 
-  constructor(options: NodeTierOptions) {
-    this.#options = options
+  constructor(host: ServiceHost) {
+    this.#host = host
   }
 
-  prepare({ image, deletedTopics }: ControlPlane, { firstPath: directory }: DataDirectories): Promise<void> {
-    const { env, settings, log, holds, onFatal } = this.#options
+  async prepare({ image, deletedTopics }: ControlPlane, { firstPath: directory }: DataDirectories): Promise<void> {
+    const { env, settings, log, descriptorHolds: holds, onFatal, describeTravelling } = this.#host
+    this.#image = image
+    if (settings.tier === null) return this.#warnOfMissingStore(image)
     this.#thread = new ServiceThread<TierThreadApi, TierHost>({
       name: 'the tier',
       program: threadProgram('features/tier/service/tier-worker'),
@@ -51,31 +65,59 @@ export class NodeTier implements Service {
         onFatal(error)
       },
     })
-    const options = { env, settings, directory, image, log, relay: this.#relay }
-    this.duties = new StoreDuties(options)
-    this.deletions = new TierDeletions(options)
-    return this.deletions.open(deletedTopics)
+    const options = { env, settings, directory, image, log, relay: this.#relay, describeTravelling }
+    this.#duties = new StoreDuties(options)
+    this.#deletions = new TierDeletions(options)
+    return this.#deletions.open(deletedTopics)
   }
 
   open({ directories, ownRoute }: ServingNode): void {
-    this.duties!.open(directories.onlineIds[0]!, ownRoute)
+    this.#duties?.open(directories.onlineIds[0]!, ownRoute)
   }
 
   close(): void {
-    this.duties?.close()
+    this.#duties?.close()
   }
 
   async end(): Promise<void> {
-    await Promise.all([this.deletions?.close(), this.#thread?.close()])
+    await Promise.all([this.#deletions?.close(), this.#thread?.close()])
   }
 
-  /** Resolves to null while the thread has not started. */
-  async traffic(): Promise<TierTraffic | null> {
-    return this.#thread?.running ? (this.#relay('traffic', []) as Promise<TierTraffic>) : null
+  onMetadata(records: readonly AnyMetadataRecord[]): void {
+    if (this.#deletions !== null) this.#deletions.onMetadata(records)
+    else if (this.#image !== null && records.some(mayChangeTiering)) this.#warnOfMissingStore(this.#image)
   }
 
-  /** Resolves to a warning if a stray's files, which begin at `from`, may have records that the tier has lost. */
-  async lastCopyWarningOf(image: MetadataImage, stray: StrayDirectory, from: number): Promise<string | null> {
+  async logDirsTags({ probe }: DescribeLogDirsRequest, { image }: ControlContext) {
+    const report = await this.#report(image, this.#host.shards())
+    const tierAdvice = this.#duties?.advice() ?? []
+    const problem = report?.problem?.slice(0, PROBLEM_LENGTH_MAX) ?? null
+    return {
+      tiers: report && [{ ...report, pendingMs: Math.round(report.pendingMs), problem }],
+      ...(tierAdvice.length > 0 && { tierAdvice }),
+      ...(probe !== undefined && { seesProbe: (await this.#duties?.seesProbe(probe)) ?? false }),
+    }
+  }
+
+  async metrics(hasResponded: (shard: number) => boolean): Promise<Family[]> {
+    const report = await this.#report(
+      this.#image!,
+      this.#host.shards().filter((_, shard) => hasResponded(shard)),
+    )
+    if (report === null) return []
+    const traffic = this.#thread?.running ? ((await this.#relay('traffic', [])) as TierTraffic) : NO_TRAFFIC
+    return tierMetrics({ ...report, ...traffic })
+  }
+
+  /** A stray is needed if it may have records that the tier has lost. */
+  async whyNeeded(image: MetadataImage, stray: StrayDirectory, from: number): Promise<string | null> {
+    if (this.#host.settings.tier === null) return null
+    return this.#lastCopyWarningOf(image, stray, from).catch(
+      ({ message }: Error) => `a stray is kept until its tier can be checked: ${message}`,
+    )
+  }
+
+  async #lastCopyWarningOf(image: MetadataImage, stray: StrayDirectory, from: number): Promise<string | null> {
     const { topicId, partition } = stray
     const name = image.topics.byId(topicId)?.name
     if (name === undefined || !tieredTopics(image).includes(name)) return null
@@ -85,22 +127,28 @@ export class NodeTier implements Service {
     return run === undefined ? null : lastCopyWarning(run)
   }
 
-  connect: ConnectTier = async (port) => this.#thread!.use().transferring(port).connect(port)
+  /** Resolves to null if the node has neither tiered topics nor a problem with its store. */
+  async #report(image: MetadataImage, shards: readonly ShardHandle[]): Promise<TierReport | null> {
+    const problems = [this.#deletions?.problem ?? [], this.#duties?.problems ?? []].flat()
+    if (problems.length === 0 && tieredTopics(image).length === 0) return null
+    if (this.#host.settings.tier === null) problems.push('there are tiered topics, but millrace.tier.url is not set')
+    const ofShards = await Promise.all(shards.map((shard) => shard.feature<TierShardCalls>('tier').report()))
+    return totalOf([...ofShards, { problem: problems[0] ?? null, failures: problems.length }])
+  }
+
+  #warnOfMissingStore(image: MetadataImage): void {
+    const hasWarned = this.#lacksStore
+    this.#lacksStore = tieredTopics(image).length > 0
+    if (!this.#lacksStore || hasWarned) return
+    this.#host.log.warn(
+      'the metadata has tiered topics, but millrace.tier.url is not set: this node uploads and evicts nothing',
+    )
+  }
 
   #relay: RelayToTier = async (name, args) => this.#thread!.use().call.call(name, args)
 }
 
-/**
- * Resolves to null if the node has neither tiered topics nor a problem with its store. Without a store `tier` is null.
- */
-export async function tierReport(
-  tier: NodeTier | null,
-  image: MetadataImage,
-  shards: readonly ShardHandle[],
-): Promise<TierReport | null> {
-  const problems = [tier?.deletions?.problem ?? [], tier?.duties?.problems ?? []].flat()
-  if (problems.length === 0 && tieredTopics(image).length === 0) return null
-  if (tier === null) problems.push('there are tiered topics, but millrace.tier.url is not set')
-  const ofShards = await Promise.all(shards.map((shard) => shard.feature<TierShardCalls>('tier').report()))
-  return totalOf([...ofShards, { problem: problems[0] ?? null, failures: problems.length }])
+/** The end of a transaction applies all its records. */
+function mayChangeTiering(record: AnyMetadataRecord): boolean {
+  return record.type === 'EndTransactionRecord' || (record.type === 'ConfigRecord' && record.name === TIERED)
 }

@@ -5,9 +5,9 @@
 
 import { clearTimeout, setTimeout } from '../../../base/lib/timers.ts'
 import type { NodeRoute } from '../../../client/routing/node-link.ts'
-import { tieredTopics } from '../../../cluster/metadata/protections.ts'
 import { someOf } from '../../../services/backup/report.ts'
 import { isTrue, TIER_PAUSED } from '../config/topic-tiering.ts'
+import { tieredTopics } from '../metadata/tiered-topics.ts'
 import type { TierDeletionsOptions } from './tier-deletions.ts'
 
 /** Some stores take one write a second to a key. A restore watches a heartbeat for two intervals. */

@@ -10,8 +10,9 @@ import type { Log } from '../../../base/observe/log.ts'
 import type { AnyMetadataRecord } from '../../../base/wire/metadata-record.ts'
 import { RESOURCE_TOPIC } from '../../../cluster/metadata/configs.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
-import { tieredTopics } from '../../../cluster/metadata/protections.ts'
+import type { DescribeTravelling } from '../../../cluster/metadata/travelling.ts'
 import { defaultFolder, isTrue, TIER_FOLDER, TIERED } from '../config/topic-tiering.ts'
+import { tieredTopics } from '../metadata/tiered-topics.ts'
 import { describeTopic, type RelayToTier } from '../service/contract.ts'
 import { emptyManifest, type TopicDescription } from '../service/format/manifest.ts'
 
@@ -31,6 +32,7 @@ export interface TierDeletionsOptions {
   readonly image: MetadataImage
   readonly relay: RelayToTier
   readonly log: Log
+  readonly describeTravelling: DescribeTravelling
 }
 
 export class TierDeletions {
@@ -86,14 +88,15 @@ export class TierDeletions {
   }
 
   #update(changed: readonly string[], deleted: ReadonlySet<string>): void {
-    const { image, env } = this.#options
+    const { image, env, describeTravelling } = this.#options
     const tiered = changed.flatMap(
       (name) => (isTrue(image.configs.ofTopic(name), TIERED) && image.topics.byName(name)?.topicId) || [],
     )
     const gone = [...deleted].filter(
       (id) => this.#known.get(id)?.deletedAtMs === null && image.topics.byId(id) === undefined,
     )
-    for (const id of tiered) this.#known.set(id, { topic: describeTopic(image, id), deletedAtMs: null })
+    for (const id of tiered)
+      this.#known.set(id, { topic: describeTopic(image, id, describeTravelling), deletedAtMs: null })
     for (const id of gone) this.#known.set(id, { ...this.#known.get(id)!, deletedAtMs: Math.floor(env.clock.wallMs()) })
     if (tiered.length + gone.length > 0) this.#store()
     this.#schedule(0)

@@ -14,11 +14,10 @@ import type { BrokerSettingLookup } from '../../../base/config/topic-configs.ts'
 import type { NodeRoute } from '../../../client/routing/node-link.ts'
 import type { ImageView } from '../../../cluster/metadata/image.ts'
 import { partitionOf } from '../../../cluster/metadata/topics.ts'
+import type { DescribeTravelling } from '../../../cluster/metadata/travelling.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { SnapshotProducer } from '../../../storage/log/producers/producer-state.ts'
 import type { TimedOffset } from '../../../storage/log/read/record-search.ts'
-import { storedGrowthOf } from '../../growth/metadata/growths.ts'
-import { lastStepOf } from '../../growth/model/growth.ts'
 import { inheritedConfigs } from '../config/inherited-configs.ts'
 import { defaultFolder } from '../config/topic-tiering.ts'
 import type { Heartbeat } from './cluster/heartbeats.ts'
@@ -200,6 +199,7 @@ export function placeOf(log: PartitionLog): Place {
 export function describeTopic(
   image: ImageView,
   topicId: string,
+  describeTravelling: DescribeTravelling,
   serverProperty?: BrokerSettingLookup,
 ): TopicDescription {
   const { topics, configs } = image
@@ -208,15 +208,13 @@ export function describeTopic(
   // During a reassignment a partition has both its old and its new replicas, so those being added are not counted.
   const { replicas = [], addingReplicas = [] } = partitionOf(topic, 0) ?? {}
   const topicConfigs = configs.ofTopic(name)
-  // Hidden partitions have manifests too, so a restore must find the step that has added them.
-  const growth = storedGrowthOf(image, topicId)
 
   const description = {
     name,
-    partitions: growth === null ? topics.partitionCountOf(topic) : lastStepOf(growth).to,
+    partitions: topics.partitionCountOf(topic),
     replicationFactor: replicas.length - addingReplicas.length,
     configs: Object.fromEntries(topicConfigs ?? []),
-    ...(growth !== null && { growth }),
+    ...describeTravelling(image, topicId),
   }
   if (!serverProperty) return description
   return { ...description, inherited: inheritedConfigs(topicConfigs, serverProperty) }

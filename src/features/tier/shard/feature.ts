@@ -29,7 +29,7 @@ export const tierOnShard: ShardFeature = {
     const control = host.control<TierControlCalls>()
     const port = control && tierPort(control.connect)
     const parts = new Lazy(
-      () => assembleTier(core, logs, port?.call),
+      () => assembleTier(host, port?.call),
       (built) => {
         if (logs.storage.isOpen) built.replicas.open()
         host.addParts(built.parts)

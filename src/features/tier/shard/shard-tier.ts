@@ -3,8 +3,7 @@
 // Owner: the shard. They are built with its first tiered log, so that any other shard spends nothing on them.
 
 import { cleanerSettings } from '../../../cluster/metadata/cleaner-settings.ts'
-import type { LocalLogs } from '../../../server/shard/local-logs.ts'
-import type { ShardCore } from '../../../server/shard/shard-core.ts'
+import type { FeatureHost } from '../../../server/shard/shard-feature.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import { AbortedSearch } from '../../../storage/log/read/aborted-search.ts'
 import type { Segment } from '../../../storage/log/segment/segment.ts'
@@ -20,7 +19,8 @@ import { Tiering } from './tiering.ts'
 
 export type ShardTier = ReturnType<typeof assembleTier>
 
-export function assembleTier(core: ShardCore, localLogs: LocalLogs, relayToTierThread: RelayToTier | undefined) {
+export function assembleTier(host: FeatureHost, relayToTierThread: RelayToTier | undefined) {
+  const { core, logs: localLogs, describeTravelling } = host
   const { settings, clock, disk, log: logger, wakeAgain } = core
   const { storage, manager, starts, upkeep, areAllInSync } = localLogs
   const logs = {
@@ -40,6 +40,7 @@ export function assembleTier(core: ShardCore, localLogs: LocalLogs, relayToTierT
     ...logs,
     logger,
     calls,
+    describeTravelling,
     tierFiles: files,
     abortedSearch: new AbortedSearch(disk, logs.storage.indexes, upkeep.abortedIndexes.rebuild),
     intervalMs: settings['remote.log.manager.task.interval.ms'],

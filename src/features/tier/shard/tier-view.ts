@@ -12,6 +12,7 @@
 // Eviction stops at that offset, so it never removes records of which the tier has only another version.
 
 import type { ImageView } from '../../../cluster/metadata/image.ts'
+import type { DescribeTravelling } from '../../../cluster/metadata/travelling.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { LogManager } from '../../../storage/shard-storage/log-manager.ts'
 import { describeTopic, type Place, placeOf } from '../service/contract.ts'
@@ -24,6 +25,7 @@ import { findCopiedRuns } from './local-records.ts'
 export interface TierViewOptions extends ComparisonOptions {
   image: ImageView
   manager: LogManager
+  describeTravelling: DescribeTravelling
   /**
    * The names of the runs that are marked as damaged in the store, of all partitions. tiering.ts replaces the set from
    * time to time, so it must be read from the options at each use.
@@ -76,10 +78,10 @@ export class TierView {
    * which the manifest keeps so that a restore can create the topic again.
    */
   describeLeader(): Leader {
-    const { image, manager } = this.#options
+    const { image, manager, describeTravelling } = this.#options
     const { topicId } = this.place
     const { partition, logStartOffset } = this.#log
-    const topic = describeTopic(image, topicId, manager.server)
+    const topic = describeTopic(image, topicId, describeTravelling, manager.server)
     // The image counts new partitions only after their last slice. A later round then corrects the manifest.
     const partitions = Math.max(topic.partitions, this.place.partition + 1)
     return {

@@ -17,12 +17,11 @@ import { dynamicSetting } from '../../../cluster/metadata/topic-defaults.ts'
 import type { ChangeVotersResponse } from '../../../cluster/raft/machine/quorum-messages.ts'
 import { NotLeaderError } from '../../../cluster/raft/proposals.ts'
 import type { AuditLog } from '../../../cluster/security/audit-log.ts'
-import type { GrowthShardCalls } from '../../../features/growth/shard/control-calls.ts'
-import { Sealer } from '../../../services/backup/sealed-keys.ts'
 import { type ConnectionList, joinLists } from '../../api/connection-list.ts'
 import type { ControlContext, PartitionName } from '../../api/define-api.ts'
 import type { Gate } from '../../api/gate.ts'
 import type { DataDirectories } from '../directories/data-directories.ts'
+import { CONTROL_FEATURES } from '../features.ts'
 import { internalTopics } from '../internal-topics.ts'
 import type { NodeSecurity } from '../security/node-security.ts'
 import type { ControlPlane } from './control-plane.ts'
@@ -36,10 +35,7 @@ interface ShardQueries extends Pick<ControlContext, 'activeProducers' | 'damage'
 }
 
 export interface ControlContextOptions
-  extends Pick<
-    ControlContext,
-    'load' | 'tier' | 'store' | 'mirrors' | 'queueNotices' | 'balancer' | 'links' | 'logLevel' | 'relocations'
-  > {
+  extends Pick<ControlContext, 'load' | 'queueNotices' | 'balancer' | 'links' | 'logLevel' | 'relocations'> {
   readonly env: Env
   readonly settings: Settings
   readonly plane: ControlPlane
@@ -48,6 +44,8 @@ export interface ControlContextOptions
   /** Null on a node without shards. */
   readonly shards: ShardQueries | null
   readonly allocateProducerIds: Allocate
+  /** These serve requests beside what the features serve on every node. */
+  readonly services: ControlContext['features']
 }
 
 /** The context that all requests share, and the gate that they pass. */
@@ -60,7 +58,6 @@ export function controlContext(options: ControlContextOptions): SharedContext {
   const { env, settings, plane, directories, security, shards, allocateProducerIds } = options
   const { gate, audit, quotas, tokens: secrets } = security.thread
   const { nodeId, clusterId } = directories.metadata
-  const growths = () => shards?.all.map((shard) => shard.feature<GrowthShardCalls>('growth')) ?? []
   return {
     gate,
     audit,
@@ -87,8 +84,6 @@ export function controlContext(options: ControlContextOptions): SharedContext {
     nameVoters: async (isTrial) => errorIn(await plane.quorum.nameVoters(isTrial)),
     activeProducers: async (partitions: readonly PartitionName[]) =>
       shards === null ? partitions.map(() => []) : shards.activeProducers(partitions),
-    topicUsers: async (topic) => (await Promise.all(growths().map((each) => each.topicUsers(topic)))).flat(),
-    refusedProducers: async () => (await Promise.all(growths().map((each) => each.refusedProducers()))).flat(),
     damage: async (isComplete) => (await shards?.damage(isComplete)) ?? NO_DAMAGE,
     acceptLosses: (acceptances) =>
       shards?.acceptLosses(acceptances) ?? Promise.reject(new Error('this node is not a broker')),
@@ -100,11 +95,8 @@ export function controlContext(options: ControlContextOptions): SharedContext {
     links: options.links,
     logLevel: options.logLevel,
     load: options.load,
-    tier: options.tier,
-    store: options.store,
-    mirrors: options.mirrors,
     relocations: options.relocations,
-    sealer: Sealer.of(settings['millrace.state.secret']),
+    features: [...CONTROL_FEATURES.map((feature) => feature.apiOf(settings)), ...options.services],
     queueNotices: options.queueNotices,
     describeLogDirs: async () => {
       const sizes = shards === null ? [] : await shards.logSizes()

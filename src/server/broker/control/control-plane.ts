@@ -39,7 +39,6 @@ import type { QuorumLeader } from '../../../cluster/raft/quorum-options.ts'
 import { CorruptLogError } from '../../../cluster/raft/store/log-scan.ts'
 import type { SnapshotTask } from '../../../cluster/raft/store/make-snapshot.ts'
 import type { RecoveredMetadata } from '../../../cluster/raft/store/recovery.ts'
-import { hasMirrorState } from '../../../features/mirror/metadata/mirrors.ts'
 import { ProducerIdMark } from '../directories/producer-id-mark.ts'
 import { hasRescueNote, removeRescueNote } from '../directories/rescue-note.ts'
 import { needsValidation, outlineOf, requireSupported } from '../metadata-guard.ts'
@@ -349,9 +348,10 @@ export class ControlPlane {
     if (isRescued) await removeRescueNote(env.disk, logDirectory)
     if (this.image.security.users.size > 0)
       await this.submit('ensure-decoy-key', { key: randomUuid((count) => env.random.bytes(count)) })
-    // An earlier release may have started mirrors without a site range.
-    if (hasMirrorState(this.image))
-      await this.submit('ensure-site-range', { seed: randomUuid((count) => env.random.bytes(count)) })
+    for (const rules of settings.rules ?? []) {
+      const decider = rules.whenActive?.(this.image, () => randomUuid((count) => env.random.bytes(count)))
+      if (decider) await this.submit('decide', decider)
+    }
   }
 
   #controllerSettings(): ControllerSettings {

@@ -18,11 +18,10 @@ import { Reader } from '../../../base/wire/reader.ts'
 import { OffsetWaiter } from '../../../cluster/metadata/offset-waiter.ts'
 import { NotLeaderError } from '../../../cluster/raft/proposals.ts'
 import { shown } from '../../../cluster/security/audit-log.ts'
-import type { CutReport } from '../../../features/growth/model/growth.ts'
-import type { MoveReport } from '../../../features/growth/model/key-moves.ts'
+import type { HandledByController } from '../../api/api-feature.ts'
 import { autoCreateTopics } from '../../api/auto-create-topics.ts'
 import { summarizeChange } from '../../api/change-summaries.ts'
-import type { ColdApi, ControlContext } from '../../api/define-api.ts'
+import type { ColdApi, ControlContext, OwnContext } from '../../api/define-api.ts'
 import { type BareRequest, type BareResponse, isForwarded } from '../../api/envelope.ts'
 import type { ApiTable } from '../../api/table.ts'
 import { ResponseWriter } from '../../net/response-writer.ts'
@@ -120,25 +119,13 @@ export class ControlRequests {
     return this.#barrier?.confirm() ?? true
   }
 
-  /** Makes one attempt, because a shard repeats its reports until the metadata shows them. Never rejects. */
-  reportCuts(reports: readonly CutReport[]): Promise<void> {
+  /** Makes one attempt in this node's name, and ignores a refusal. Rejects if no controller responds. */
+  async callController<Argument>(
+    { call, serve }: HandledByController<OwnContext, Argument>,
+    argument: Argument,
+  ): Promise<void> {
     const { shared, forwarding } = this.#options
-    return this.#report(() => forwarding?.call('reportCuts', { reports }) ?? shared.submit('report-cuts', { reports }))
-  }
-
-  /** This is like `reportCuts`. */
-  reportMoves(reports: readonly MoveReport[]): Promise<void> {
-    const { shared, forwarding } = this.#options
-    const submit = () => shared.submit('report-moves', { reports, wallMs: shared.wallMs() })
-    return this.#report(() => forwarding?.call('reportMoves', { reports }) ?? submit())
-  }
-
-  async #report(send: () => Promise<unknown>): Promise<void> {
-    try {
-      await send()
-    } catch (error) {
-      this.#options.log.write('warn', () => ({ err: error }), 'the controller has not learnt how far a topic has grown')
-    }
+    await (forwarding?.call(call, argument) ?? serve(argument, shared))
   }
 
   async #bodyOf(apis: ApiTable, request: BareRequest): Promise<Uint8Array> {
@@ -151,9 +138,9 @@ export class ControlRequests {
     // A request that will be forwarded is decoded too, so that a malformed one stops here.
     const decoded = api.readRequest(reader, apiVersion)
     const forwards = apis.kind === 'broker' && forwarding !== null && isForwarded(apiKey)
-    const isForController = forwards && api.isServedHere?.(decoded) !== true
     const warn = (message: string) => log.write('warn', () => ({ clientId: shown(caller.clientId ?? '') }), message)
     const context = { ...shared, apiVersion, caller, warn, authorizer: shared.gate.authorizerOf(apiKey) }
+    const isForController = forwards && api.isServedHere?.(decoded, context) !== true
     const rejection = isForController ? ((await api.rejectForwarding?.(decoded, context)) ?? null) : null
     if (isForController && rejection === null) {
       const responseBody = await forwarding.forward(request)
@@ -182,7 +169,7 @@ export class ControlRequests {
     response: unknown,
     errorCodes: ReadonlySet<number>,
   ): void {
-    const items = summarizeChange(apiKey, request, response)
+    const items = summarizeChange(apiKey, request, response, this.#options.shared.features)
     if (items === null || ('validateOnly' in request && request.validateOnly)) return
     const errors = Array.from(errorCodes, errorName)
     const fields = { api, items: items.slice(0, AUDITED_ITEMS_MAX).map(shown), itemCount: items.length, errors }

@@ -6,9 +6,9 @@
 import type { Settings } from '../../../base/config/settings.ts'
 import type { Clock } from '../../../base/lib/env.ts'
 import type { Caller } from '../../../base/model/caller.ts'
+import type { ControllerCall } from '../../../base/model/controller-calls.ts'
 import {
-  type ControllerCalls,
-  type ControllerMethod,
+  COMMIT_BARRIER,
   type ControllerOutcome,
   controllerCall,
   readOutcome,
@@ -126,20 +126,17 @@ export class Forwarding {
   }
 
   /** Rejects if no controller responds. */
-  async call<Method extends ControllerMethod>(
-    method: Method,
-    argument: ControllerCalls[Method],
-  ): Promise<ControllerOutcome> {
-    const { callResult } = await this.#options.channel.request(callAtController, controllerCall(method, argument))
+  async call<Argument>(call: ControllerCall<Argument>, argument: NoInfer<Argument>): Promise<ControllerOutcome> {
+    const { callResult } = await this.#options.channel.request(callAtController, controllerCall(call, argument))
     return readOutcome(callResult)
   }
 
   /**
    * Resolves to the offset behind a record that the controller has committed now, or rejects. A controller of Apache
-   * Kafka or of an earlier release does not know the call. No topic grows in order under it, so 0 will do.
+   * Kafka or of an earlier release does not know the call. It commits nothing that needs a barrier, so 0 will do.
    */
   async commitBarrier(): Promise<number> {
-    const { error, endOffset = 0 } = await this.call('commitBarrier', {})
+    const { error, endOffset = 0 } = await this.call(COMMIT_BARRIER, {})
     if (error !== undefined) throw new Error(error.message)
     return endOffset
   }

@@ -19,9 +19,6 @@ const NODE_COMMANDS: ReadonlySet<CommandType> = new Set<CommandType>([
   'alter-partition',
   'allocate-producer-ids',
   'assign-directories',
-  'report-cuts',
-  'report-moves',
-  'commit-barrier',
 ])
 
 export function notControllerSubmit(submit: Submit): Submit {

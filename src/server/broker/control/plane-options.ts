@@ -6,6 +6,7 @@ import type { Endpoint } from '../../../cluster/raft/machine/replicas.ts'
 import { withListenerFirst } from '../../../cluster/raft/machine/replicas.ts'
 import { QUORUM_TIMES } from '../../../cluster/raft/quorum-start.ts'
 import type { LogDirectory } from '../../../cluster/raft/store/log-directory.ts'
+import { CONTROL_FEATURES } from '../features.ts'
 import { advertisedOf, type BoundListener } from '../listeners.ts'
 import type { ControlPlaneOptions } from './control-plane.ts'
 
@@ -79,6 +80,7 @@ function controllerSettings(
     deleteTopicEnable: settings['delete.topic.enable'],
     protectsNewTopics: settings['millrace.deletion.protected.default'],
     partitionsPerCommandMax: PARTITIONS_PER_COMMAND_MAX,
+    rules: CONTROL_FEATURES.map(({ rules }) => rules),
     cluster:
       cluster === null
         ? null

@@ -19,6 +19,7 @@ import { apis } from '../../../base/wire/generated/apis.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
 import type { AllPartitionOffsets, PartitionOffsets, ReplicaLag } from '../../shard/reports/partition-offsets.ts'
 import type { ShardState } from '../../shard/reports/shard-state.ts'
+import type { FeatureService } from '../control-feature.ts'
 import type { ShardApi } from '../threads/thread-apis.ts'
 import { clientMetrics } from './client-metrics.ts'
 import { lagMetrics } from './lag-metrics.ts'
@@ -55,8 +56,7 @@ export interface BrokerMetricsOptions {
   /** The metrics of the metadata quorum. A single node has none. */
   readonly quorum?: () => QuorumMetrics
   readonly security?: () => Family[]
-  readonly mirrors?: (hasResponded: (shard: number) => boolean) => Promise<Family[]>
-  readonly tier?: (hasResponded: (shard: number) => boolean) => Promise<Family[]>
+  readonly features?: readonly Pick<FeatureService, 'metrics'>[]
 }
 
 /** The counters that are exported, each with one sample for each shard. */
@@ -206,8 +206,7 @@ export class BrokerMetrics {
       ...partitionMetrics(image, minIsrOf, quorum?.isLeaderHeard ?? true),
       ...(quorum?.families ?? []),
       ...(this.#options.security?.() ?? []),
-      ...((await this.#options.mirrors?.((shard) => states[shard] !== null)) ?? []),
-      ...((await this.#options.tier?.((shard) => states[shard] !== null)) ?? []),
+      ...(await this.#ofFeatures(states)),
       ...this.#partitionOffsets(offsets.filter((each) => each !== null)),
       ...lagMetrics(
         lags.filter((each) => each !== null),
@@ -249,6 +248,12 @@ export class BrokerMetrics {
     } finally {
       clearTimeout(timer)
     }
+  }
+
+  async #ofFeatures(states: readonly (ShardState | null)[]): Promise<Family[]> {
+    const { features = [] } = this.#options
+    const hasResponded = (shard: number) => states[shard] !== null
+    return (await Promise.all(features.map(async (feature) => (await feature.metrics?.(hasResponded)) ?? []))).flat()
   }
 
   #counted(): Family[] {

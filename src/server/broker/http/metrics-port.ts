@@ -12,11 +12,8 @@ import { ErrorCounts } from '../../../base/observe/error-counts.ts'
 import { Histograms } from '../../../base/observe/histograms.ts'
 import { LimitedLog } from '../../../base/observe/limited-log.ts'
 import { serverPropertyOf } from '../../../cluster/metadata/topic-defaults.ts'
-import { mirrorMetrics } from '../../../features/mirror/control/metrics.ts'
-import type { NodeMirrors } from '../../../features/mirror/control/node-mirrors.ts'
-import { tierMetrics } from '../../../features/tier/control/metrics.ts'
-import { type NodeTier, tierReport } from '../../../features/tier/control/node-tier.ts'
 import type { ControlPlane } from '../control/control-plane.ts'
+import type { FeatureService } from '../control-feature.ts'
 import { cannotListen } from '../listeners.ts'
 import type { NodeSecurity } from '../security/node-security.ts'
 import type { Service, ServingNode } from '../service.ts'
@@ -31,28 +28,20 @@ import type { RegistryThread } from './registry-thread.ts'
 import { securityMetrics } from './security-metrics.ts'
 
 const SHARD_STATE_TIMEOUT_MS = 2000
-const NO_TRAFFIC = { uploaded: 0, downloaded: 0, cached: 0 }
 
 export class MetricsPort implements Service {
   /** It is null until the port listens. */
   server: HttpServer | null = null
   readonly #security: NodeSecurity
   readonly #registry: RegistryThread | null
-  readonly #tier: NodeTier | null
-  readonly #mirrors: NodeMirrors | null
+  readonly #features: readonly FeatureService[]
   /** A node that serves no clients has no console. */
   #console: ConsoleThread | null = null
 
-  constructor(
-    security: NodeSecurity,
-    registry: RegistryThread | null,
-    tier: NodeTier | null,
-    mirrors: NodeMirrors | null,
-  ) {
-    this.#mirrors = mirrors
+  constructor(security: NodeSecurity, registry: RegistryThread | null, features: readonly FeatureService[]) {
     this.#security = security
     this.#registry = registry
-    this.#tier = tier
+    this.#features = features
   }
 
   async open(node: ServingNode): Promise<void> {
@@ -60,7 +49,7 @@ export class MetricsPort implements Service {
     const { options, certificates } = this.#security
     const { settings, log } = options
     const listener = settings['millrace.http.listener']!
-    const metrics = metricsOf(node, this.#security, this.#tier, this.#mirrors)
+    const metrics = metricsOf(node, this.#security, this.#features)
     if (listeners.length > 0) {
       const routes = () => consoleRoutes(settings, listeners, certificates.current)
       this.#console = new ConsoleThread(consoleNode(settings, node, this.#registry !== null), this.#registry, routes)
@@ -96,8 +85,7 @@ export class MetricsPort implements Service {
 function metricsOf(
   node: ServingNode,
   { options, certificates }: NodeSecurity,
-  tier: NodeTier | null,
-  mirrors: NodeMirrors | null,
+  features: readonly FeatureService[],
 ): BrokerMetrics {
   const { plane, listeners, shards, shared, counters, directories, failure } = node
   const { settings } = options
@@ -121,19 +109,7 @@ function metricsOf(
     }),
     security: () =>
       securityMetrics({ counters, expiries: certificates.expiries(), openListeners: settings.security.openListeners }),
-    tier: async (hasResponded) => {
-      // A controller has no shards, and no tier.
-      const report =
-        shards.length === 0
-          ? null
-          : await tierReport(
-              tier,
-              plane.image,
-              shards.filter((_, shard) => hasResponded(shard)),
-            )
-      return report === null ? [] : tierMetrics({ ...report, ...((await tier?.traffic()) ?? NO_TRAFFIC) })
-    },
-    mirrors: async (hasResponded) => (mirrors?.isActive ? mirrorMetrics(await mirrors.facts(hasResponded)) : []),
+    features,
     groupLagsMax: LIMITS.groupLagsMax,
     groupLagSumsMax: LIMITS.groupLagSumsMax,
     partitionOffsetsMax: LIMITS.partitionOffsetsMax,

@@ -8,8 +8,6 @@ import { brokerListeners } from '../../../base/config/settings.ts'
 import { installedPackage, threadProgram } from '../../../base/lib/package-folder.ts'
 import { setTimeout } from '../../../base/lib/timers.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../../../base/model/acl.ts'
-import type { MetadataImage } from '../../../cluster/metadata/image.ts'
-import { mirroredTopicOf, mirrorStateOf } from '../../../features/mirror/metadata/mirrors.ts'
 import type { RegistryApi, RegistryHost, RegistryLinks, RegistryStart } from '../../../services/registry/contract.ts'
 import { schemasTopic } from '../internal-topics.ts'
 import type { NodeSecurity } from '../security/node-security.ts'
@@ -59,7 +57,6 @@ export class RegistryThread implements Service {
 
   open(node: ServingNode): Promise<void> {
     this.#node = node
-    this.#watchTruncations(node.plane.image)
     return this.#start()
   }
 
@@ -75,20 +72,12 @@ export class RegistryThread implements Service {
     return this.#thread.close()
   }
 
-  /** A reversed mirror truncates `_schemas`, and only a new thread forgets the schemas that are gone. */
-  #watchTruncations(image: MetadataImage): void {
-    let wasTruncating = mirrorStateOf(image, '_schemas')?.phase === 'truncating'
-    const hiddenConfigChanged = (name: string) => {
-      if (mirroredTopicOf(image, name)?.name !== '_schemas') return
-      const isTruncating = mirrorStateOf(image, '_schemas')?.phase === 'truncating'
-      if (wasTruncating && !isTruncating && this.#isServing) {
-        this.#isServing = false
-        this.#thread.stop(new Error('_schemas was truncated'))
-        this.#restart()
-      }
-      wasTruncating = isTruncating
-    }
-    image.listen({ hiddenConfigChanged })
+  /** Only a new thread forgets the schemas that are gone. */
+  onTruncated(): void {
+    if (!this.#isServing) return
+    this.#isServing = false
+    this.#thread.stop(new Error('_schemas was truncated'))
+    this.#restart()
   }
 
   #restart(): void {

@@ -46,7 +46,7 @@ export interface LoadReporterOptions {
   readonly ledTraffic: () => Promise<LedTraffic[]>
   /** Returns a number that grows whenever a log of this broker is written or read. */
   readonly trafficBytes: () => number
-  /** Returns the sources of mirror topics that this broker's settings lack. */
+  /** See `FeatureService.missingSources`. */
   readonly missingSources: () => string[]
   /** Lets the disks relieve each other, and resolves to them as they will be then. */
   readonly relieveDisks: (measured: readonly ReportedDisk[]) => Promise<ReportedDisk[]>

@@ -5,6 +5,8 @@
 import { ErrorCode } from '../../../../src/base/model/error-codes.ts'
 import { hashOfKey, KEY_HASHES, type KeyHash } from '../../../../src/base/model/key-hashes.ts'
 import { offsetCommit } from '../../../../src/client/apis.ts'
+import { decide } from '../../../../src/cluster/controller/decide.ts'
+import { growTopic } from '../../../../src/features/growth/controller/grow-topic.ts'
 import { growthOf } from '../../../../src/features/growth/metadata/growths.ts'
 import { type Growth, isUnfinished } from '../../../../src/features/growth/model/growth.ts'
 import { isMoving } from '../../../../src/features/growth/model/key-moves.ts'
@@ -205,7 +207,7 @@ export class GrowthPlay {
     const coordinator = world.brokers[world.leaderOf('__consumer_offsets', 0) - 1]
     if (this.#climate.hasStaleCoordinator && coordinator !== undefined)
       coordinator.staleUntilMs = world.agenda.nowMs + STALE_MS
-    while ((await world.controllers.submit('grow-topic', { ...command, wallMs: world.wallMs }))?.error !== null)
+    while ((await decide(world.controllers, growTopic, { ...command, wallMs: world.wallMs }))?.error !== null)
       await world.sleep(100)
     if (!world.isHealed) this.outcome.growthsUnderFaults++
     while (this.#growth?.steps.at(-1)?.to !== to || isUnfinished(this.#growth)) await world.sleep(50)

@@ -7,6 +7,8 @@ import { ErrorCode } from '../../../../src/base/model/error-codes.ts'
 import { fingerprintOf } from '../../../../src/base/wire/batch-fingerprint.ts'
 import { batchProducerId } from '../../../../src/base/wire/record-batch.ts'
 import { noChange } from '../../../../src/cluster/controller/partition-change.ts'
+import { alterMirrors } from '../../../../src/features/mirror/controller/mirrors.ts'
+import { MIRROR_RULES } from '../../../../src/features/mirror/controller/rules.ts'
 import { allMirrors } from '../../../../src/features/mirror/metadata/mirrors.ts'
 import {
   changeOf,
@@ -39,7 +41,7 @@ export class World {
   readonly #bug: Bug | undefined
   readonly #random: Random
   readonly #source: SourceLog
-  readonly #play = new ClusterPlay().join(1, 2, 3).topic(1, [1, 2, 3])
+  readonly #play = new ClusterPlay({ rules: [MIRROR_RULES] }).join(1, 2, 3).topic(1, [1, 2, 3])
   readonly #replicas = [new Replica(), new Replica(), new Replica()]
   readonly #commits = new CopiedCommits()
   /**
@@ -126,7 +128,7 @@ export class World {
 
   #submit(change: TopicChange): boolean {
     const topics = [{ ...change, newId: '' }]
-    const { error } = this.#play.do('alter-mirrors', { links: [], topics }).result[0]!
+    const { error } = this.#play.decide(alterMirrors, { links: [], topics }).result[0]!
     if (error !== null) this.#counts.stale++
     return error === null
   }

@@ -1,0 +1,49 @@
+// Joins growth to the control thread, which passes calls on between the shards, the controller and the tools.
+
+import { atBroker } from '../../../server/api/private-calls.ts'
+import type { ControlFeature } from '../../../server/broker/control-feature.ts'
+import { CONTROLLER_CALLS, cutReports, moveReports } from '../api/controller-calls.ts'
+import { describeGrowths } from '../api/growths.ts'
+import { GROWTH_RULES } from '../controller/rules.ts'
+import { describeGrown } from '../metadata/growths.ts'
+import {
+  DESCRIBE_GROWTHS,
+  DESCRIBE_REFUSED_PRODUCERS,
+  DESCRIBE_TOPIC_USERS,
+  GROWTH_EXAMPLE,
+  OPTIONAL_IN_GROWTH,
+} from '../model/calls.ts'
+import type { GrowthControlCalls, GrowthShardCalls } from '../shard/control-calls.ts'
+
+export const growthOnControl: ControlFeature = {
+  name: 'growth',
+  rules: GROWTH_RULES,
+  apiOf: () => ({
+    controllerCalls: CONTROLLER_CALLS,
+    travelling: { example: { growth: GROWTH_EXAMPLE }, optional: ['growth', ...OPTIONAL_IN_GROWTH] },
+  }),
+  describeTravelling: describeGrown,
+  serviceOf(host) {
+    const shards = () => host.shards().map((shard) => shard.feature<GrowthShardCalls>('growth'))
+    // One attempt is enough, because a shard repeats its reports until the metadata shows them.
+    const warn = (error: Error) =>
+      host.clientLog.write('warn', () => ({ err: error }), 'the controller has not learnt how far a topic has grown')
+    const calls: GrowthControlCalls = {
+      reportCuts: (reports) => host.callController(cutReports, { reports }).catch(warn),
+      reportMoves: (reports) => host.callController(moveReports, { reports }).catch(warn),
+    }
+    return {
+      calls,
+      brokerCalls: [
+        atBroker(DESCRIBE_GROWTHS, async ({ topics }, context) => describeGrowths(topics, context)),
+        atBroker(DESCRIBE_REFUSED_PRODUCERS, async ({ topic }) => {
+          const refused = await Promise.all(shards().map((shard) => shard.refusedProducers()))
+          return refused.flat().filter((each) => each.topic === topic)
+        }),
+        atBroker(DESCRIBE_TOPIC_USERS, async ({ topic }) =>
+          (await Promise.all(shards().map((shard) => shard.topicUsers(topic)))).flat(),
+        ),
+      ],
+    }
+  },
+}

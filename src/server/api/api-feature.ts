@@ -1,0 +1,68 @@
+// Defines how a feature joins the requests that the control thread serves. `Context` is that of its handlers.
+
+import type { ControllerCall, ControllerOutcome } from '../../base/model/controller-calls.ts'
+import type { BrokerCall } from '../../base/model/private-calls.ts'
+import type { DescribeLogDirsRequest, DescribeLogDirsResponse } from '../../base/wire/generated/35-describe-log-dirs.ts'
+import type {
+  IncrementalAlterConfigsRequest,
+  IncrementalAlterConfigsResponse,
+} from '../../base/wire/generated/44-incremental-alter-configs.ts'
+import type { UserScramCredentialRecord } from '../../base/wire/generated/metadata-records.ts'
+import type { ApiError } from '../../cluster/controller/commands.ts'
+
+/** A handler gets only arguments that fit the call's example, from callers that have the right which the call needs. */
+export interface Handled<Call, Argument, Result, Context> {
+  readonly call: Call
+  serve(argument: Argument, context: Context): Promise<Result>
+}
+
+/** The handler rejects with the reason if it refuses the call. */
+export type HandledByBroker<Context, Argument = unknown, Result = unknown> = Handled<
+  BrokerCall<Argument, Result>,
+  Argument,
+  Result,
+  Context
+>
+
+/** The handler resolves to the error. After a success it resolves to null, or to what the caller learns. */
+export type HandledByController<Context, Argument = unknown> = Handled<
+  ControllerCall<Argument>,
+  Argument,
+  ApiError | Pick<ControllerOutcome, 'endOffset'> | null,
+  Context
+>
+
+type LogDirsTags = Promise<Partial<DescribeLogDirsResponse>>
+type AlteredResources = IncrementalAlterConfigsResponse['responses']
+
+export interface ApiFeature<Context> {
+  readonly brokerCalls?: readonly HandledByBroker<Context>[]
+  readonly controllerCalls?: readonly HandledByController<Context>[]
+  /** Returns why these topic configs need Alter on the cluster, or null. */
+  whyReserved?(configs: ReadonlyMap<string, string | null>): string | null
+  /** The state that arrives with a topic may have these members: see client/admin/travelling-state.ts. */
+  readonly travelling?: { readonly example: object; readonly optional: readonly string[] }
+
+  // The rest serves private tags that are released. Anything new is a call.
+
+  /** Serves a DescribeLogDirs in place of the core, or returns null if it lacks the feature's tag. */
+  logDirsTunnel?(request: DescribeLogDirsRequest, context: Context): LogDirsTags | null
+  /** Resolves to the feature's tags in an ordinary response to DescribeLogDirs. */
+  logDirsTags?(request: DescribeLogDirsRequest, context: Context): LogDirsTags
+  /** The active controller serves an IncrementalAlterConfigs with this in place of the core. */
+  readonly configsTunnel?: {
+    isUsedBy(request: IncrementalAlterConfigsRequest): boolean
+    serve(request: IncrementalAlterConfigsRequest, context: Context): Promise<AlteredResources>
+    /** The audit log says this about each resource of the response. */
+    readonly summary: string
+  }
+  /** Encrypts the users' credentials for DescribeUserScramCredentials. */
+  readonly sealer?: { seal(credentials: readonly UserScramCredentialRecord[]): Promise<Uint8Array> } | undefined
+}
+
+export function configsTunnelOf<Context>(
+  request: IncrementalAlterConfigsRequest,
+  features: readonly ApiFeature<Context>[],
+) {
+  return features.find(({ configsTunnel }) => configsTunnel?.isUsedBy(request))?.configsTunnel
+}
