@@ -55,6 +55,8 @@ export interface MetadataEvent {
   /** The topics that were created, or have more partitions than before. */
   readonly grownTopicIds: readonly Uuid[]
   readonly deletedTopicIds: readonly Uuid[]
+  /** The entries of typed state that were set or removed. A batch may have changed nothing else. */
+  readonly hiddenConfigNames?: readonly string[]
 }
 
 /** The effects that every machine has. */

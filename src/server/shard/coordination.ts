@@ -24,7 +24,7 @@ const MARKER_TIMEOUT_MS = 30_000
 
 export interface CoordinationOptions
   extends Pick<CoordinatorsOptions, 'scan' | 'suspect'>,
-    Pick<GroupCoordinatorsOptions, 'authorizer' | 'shareStates' | 'lookUpOffset' | 'confirmMetadata'>,
+    Pick<GroupCoordinatorsOptions, 'authorizer' | 'shareStates' | 'groupPolicies'>,
     Pick<TransactionsOptions, 'logs' | 'takeProducerId' | 'trustedMs' | 'defersTransaction'>,
     Pick<ShareCoordinatorsOptions, 'onShareCoordinator'>,
     Pick<MarkerWritesOptions, 'sync'>,

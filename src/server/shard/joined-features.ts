@@ -3,6 +3,7 @@
 // Owner: the shard.
 
 import type { TopicSettings } from '../../base/config/topic-configs.ts'
+import type { NewGroupPolicy } from '../../groups/coordinator/groups/policy.ts'
 import type { LogPolicy } from '../../storage/log/log-policy.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import type { Tier } from '../../storage/log/tier.ts'
@@ -12,13 +13,15 @@ import type { FeatureHooks } from './shard-feature.ts'
 import type { BarrierOf } from './share/share-barrier.ts'
 
 export class JoinedFeatures {
-  /** The core's parts are built first, and have this array before it is filled. */
+  /** The core's parts are built first, and have these arrays before they are filled. */
   readonly requestPolicies: RequestPolicy[] = []
+  readonly groupPolicies: NewGroupPolicy[] = []
   readonly #byName = new Map<string, FeatureHooks>()
 
   join(name: string, hooks: FeatureHooks): void {
     this.#byName.set(name, hooks)
     if (hooks.requests !== undefined) this.requestPolicies.push(hooks.requests)
+    if (hooks.groupPolicy !== undefined) this.groupPolicies.push(hooks.groupPolicy)
   }
 
   get all(): FeatureHooks[] {

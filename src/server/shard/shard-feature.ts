@@ -4,6 +4,7 @@ import type { TopicSettings } from '../../base/config/topic-configs.ts'
 import type { Calls } from '../../base/lib/thread-calls.ts'
 import type { ImageListener } from '../../cluster/metadata/listener.ts'
 import type { DescribeTravelling } from '../../cluster/metadata/travelling.ts'
+import type { NewGroupPolicy } from '../../groups/coordinator/groups/policy.ts'
 import type { LogPolicy } from '../../storage/log/log-policy.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import type { Tier } from '../../storage/log/tier.ts'
@@ -52,6 +53,8 @@ export interface FeatureHooks {
   /** Returns the policy for the logs of a topic that has these settings, or null if the feature leaves them alone. */
   policyOf?(topic: string, settings: TopicSettings): LogPolicy<PartitionLog> | null
   readonly requests?: RequestPolicy
+  /** Makes the feature's policy for each of the shard's group coordinators. */
+  readonly groupPolicy?: NewGroupPolicy
   /** It is asked only about a topic whose logs have a policy. */
   readonly barrierOf?: BarrierOf
   /** One feature may provide tiered storage. */

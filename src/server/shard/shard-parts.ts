@@ -7,7 +7,6 @@ import type { Calls } from '../../base/lib/thread-calls.ts'
 import { randomUuid } from '../../base/model/uuid.ts'
 import { MetadataImage } from '../../cluster/metadata/image.ts'
 import { describeTravellingOf } from '../../cluster/metadata/travelling.ts'
-import type { GrowthShardCalls } from '../../features/growth/shard/control-calls.ts'
 import { ClientTelemetry } from '../../services/telemetry/client-telemetry.ts'
 import { BatchScan } from '../../storage/shard-storage/batch-scan.ts'
 import { assembleCoordination, type Coordination } from './coordination.ts'
@@ -231,8 +230,7 @@ export abstract class ShardParts {
       trustedMs: () => upkeep.trustedMs(),
       authorizer: this.options.authorizer,
       takeProducerId: () => this.takeProducerId(),
-      lookUpOffset: (lookUp) => this.features.callsOf<GrowthShardCalls>('growth').lookUpOffset(lookUp),
-      confirmMetadata: async () => this.options.confirmMetadata?.() ?? true,
+      groupPolicies: this.features.groupPolicies,
       defersTransaction: this.features.defersTransaction,
       requestPolicies: this.features.requestPolicies,
       shareStates: () => this.shareGroups.get().shareStates,

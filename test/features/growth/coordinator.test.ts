@@ -3,7 +3,13 @@ import { expect, test } from 'vitest'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { BEGINNING, EARLIEST, LATEST } from '../../../src/base/model/offset-marks.ts'
 import { assignmentBytes, readAssignment } from '../../../src/base/wire/consumer-protocol.ts'
-import { NO_RESPONSE, type OffsetLookUp } from '../../../src/features/growth/coordinator/contract.ts'
+import {
+  type GroupGrowths,
+  type GrowthCalls,
+  NO_RESPONSE,
+  type OffsetLookUp,
+} from '../../../src/features/growth/coordinator/contract.ts'
+import { groupPolicy } from '../../../src/features/growth/coordinator/group-policy.ts'
 import {
   type Addition,
   type GrowthStep,
@@ -24,7 +30,7 @@ class Play {
   releasedUpTo = 0
   hasController = true
   readonly #additions: Addition[] = []
-  readonly bench = new Bench({ offsetsRetentionMs: 1e9 }, undefined, {
+  readonly #growths: GroupGrowths = {
     extendedTopics: () => (this.#additions.length > 0 ? ['orders'] : []),
     hasGrown: () => this.steps.length > 0,
     growthOf: () => (this.steps.length > 0 ? { hash: 'murmur2', steps: this.steps } : null),
@@ -32,7 +38,16 @@ class Play {
     additionsOf: () => this.#additions,
     leaderEpochOf: () => 0,
     leaderOf: () => 1,
-  })
+  }
+  readonly #lookUps: Parameters<GrowthCalls['lookUpOffset']>[] = []
+  readonly #confirmations: ((isConfirmed: boolean) => void)[] = []
+  readonly #calls: GrowthCalls = {
+    lookUpOffset: (...call) => this.#lookUps.push(call),
+    confirmMetadata: (onResult) => this.#confirmations.push(onResult),
+  }
+  readonly bench = new Bench({ offsetsRetentionMs: 1e9 }, undefined, [
+    (host) => groupPolicy(host, this.#growths, this.#calls),
+  ])
   #memberId = ''
   #generation = 0
 
@@ -68,6 +83,10 @@ class Play {
     })
   }
 
+  completeConfirmations(isConfirmed: boolean): void {
+    for (const onResult of this.#confirmations.splice(0)) onResult(isConfirmed)
+  }
+
   leave(): void {
     this.bench.leave([this.#memberId])
     this.#memberId = ''
@@ -89,8 +108,8 @@ class Play {
   next(offsetOf = (lookUp: OffsetLookUp) => lookUp.fromOffset ?? 0): number[] | null {
     for (let ms = 0; ms <= REBALANCE_INTERVAL_MS; ms += REVIEW_MS) {
       this.bench.pass(REVIEW_MS)
-      this.bench.completeLookUps(offsetOf)
-      this.bench.completeConfirmations(this.hasController)
+      for (const [lookUp, onFound] of this.#lookUps.splice(0)) onFound(offsetOf(lookUp))
+      this.completeConfirmations(this.hasController)
     }
     const error = this.bench.heartbeat(this.#memberId, this.#generation)
     return error === ErrorCode.RebalanceInProgress ? this.partitionsIn(this.rejoin()) : null
@@ -204,7 +223,7 @@ test('a leader that knows more partitions than the coordinator waits for its met
   play.bench.pass(REBALANCE_INTERVAL_MS)
   expect(play.bench.response(token)).toBeUndefined()
   play.add(2, [50])
-  play.bench.completeConfirmations(true)
+  play.completeConfirmations(true)
   expect(play.partitionsIn(token)).toEqual([0])
 })
 
@@ -214,7 +233,7 @@ test.each(['the controller returns', 'its coordinator changes'])(
     const play = new Play()
     play.hasController = false
     const token = play.rejoin(2)
-    play.bench.completeConfirmations(false)
+    play.completeConfirmations(false)
     expect([play.partitionsIn(token), play.next()]).toEqual([[0], null])
 
     play.add(2)
@@ -231,9 +250,9 @@ test('a partition that does not exist stays in an assignment, after a proof that
   play.rejoin(2)
   play.leave()
   const token = play.rejoin(3)
-  play.bench.completeConfirmations(true)
+  play.completeConfirmations(true)
   expect(play.bench.response(token)).toBeUndefined()
-  play.bench.completeConfirmations(true)
+  play.completeConfirmations(true)
   expect(play.partitionsIn(token)).toEqual([0, 1, 2])
 })
 
@@ -255,7 +274,7 @@ test('a proof covers only what a group has read before it began', () => {
   play.bench.topicsGrown(ORDERS)
   play.bench.pass(REVIEW_MS)
   play.commit({ 0: 50 })
-  play.bench.completeConfirmations(true)
+  play.completeConfirmations(true)
   expect(play.bench.committed(1)).toBe(10)
 })
 

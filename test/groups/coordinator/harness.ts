@@ -1,10 +1,10 @@
 // A group machine whose clock, log and clients are the test's. Appends are durable at once unless they are held.
 
 import { type GroupMetadataValue, readGroupMetadataValue } from '../../../src/base/wire/generated/group-records.ts'
-import type { GroupGrowths, OffsetLookUp } from '../../../src/features/growth/coordinator/contract.ts'
 import type { CoordinatorRecord, Marker, TransactionProducer } from '../../../src/groups/coordinator/contract.ts'
 import type { GroupEffects, GroupSettings } from '../../../src/groups/coordinator/groups/contract.ts'
 import { GroupMachine } from '../../../src/groups/coordinator/groups/group-machine.ts'
+import type { NewGroupPolicy } from '../../../src/groups/coordinator/groups/policy.ts'
 import { CoordinatorMemory } from '../../../src/groups/coordinator/memory.ts'
 import type { SharePartitionKey } from '../../../src/groups/coordinator/share/state-apis.ts'
 import { callerNamed } from '../../base/model/callers.ts'
@@ -73,12 +73,9 @@ export class Bench {
   holds = false
   /** The calls to share coordinators that wait for `completeShareCalls`. */
   readonly shareCalls: ShareCall[] = []
-  /** The look-ups of offsets that wait for `completeLookUps`. */
-  readonly lookUps: (OffsetLookUp & { readonly ticket: number })[] = []
-  readonly #confirmations: number[] = []
   readonly #settings: GroupSettings
   readonly #groupBytesMax: number
-  readonly #growths: GroupGrowths | undefined
+  readonly #policies: readonly NewGroupPolicy[]
   #machine!: GroupMachine
   #held: { ticket: number; records: readonly LoggedRecord[] }[] = []
   #tokens = 0
@@ -86,8 +83,12 @@ export class Bench {
   memory!: CoordinatorMemory
   readonly #responses = new Map<number, Response>()
 
-  constructor(settings: Partial<GroupSettings> = {}, groupBytesMax = Number.POSITIVE_INFINITY, growths?: GroupGrowths) {
-    this.#growths = growths
+  constructor(
+    settings: Partial<GroupSettings> = {},
+    groupBytesMax = Number.POSITIVE_INFINITY,
+    policies: readonly NewGroupPolicy[] = [],
+  ) {
+    this.#policies = policies
     this.#groupBytesMax = groupBytesMax
     this.#settings = { ...SETTINGS, ...settings }
     this.restart()
@@ -98,13 +99,11 @@ export class Bench {
     const newMemberId = (prefix: string): string => `${prefix}-${++this.#members}`
     this.#held = []
     this.shareCalls.length = 0
-    this.lookUps.length = 0
-    this.#confirmations.length = 0
     this.memory = new CoordinatorMemory(this.#groupBytesMax)
     this.#machine = new GroupMachine({
       settings: this.#settings,
       ...surroundings(this.topicIds, this.partitionCounts),
-      ...(this.#growths && { growths: this.#growths }),
+      policies: this.#policies,
       memory: this.memory.part(),
       newMemberId,
       trustedMs: () => this.#wallMs - this.jumpMs,
@@ -151,15 +150,6 @@ export class Bench {
 
   topicsGrown(...topicIds: string[]): void {
     this.#step({ type: 'metadata', grownTopicIds: topicIds, deletedTopicIds: [] })
-  }
-
-  completeLookUps(offsetOf: (lookUp: OffsetLookUp) => number): void {
-    for (const each of this.lookUps.splice(0))
-      this.#step({ type: 'offset', ticket: each.ticket, offset: offsetOf(each) })
-  }
-
-  completeConfirmations(isConfirmed: boolean): void {
-    for (const ticket of this.#confirmations.splice(0)) this.#step({ type: 'confirmation', ticket, isConfirmed })
   }
 
   /** Completes the calls that wait now, and returns them. */
@@ -343,11 +333,11 @@ export class Bench {
     initializeShareState: (ticket, key, stateEpoch, startOffset) => {
       this.shareCalls.push({ ticket, ...key, stateEpoch, startOffset })
     },
-    lookUpOffset: (ticket, lookUp) => {
-      this.lookUps.push({ ticket, ...lookUp })
-    },
-    confirmMetadata: (ticket) => {
-      this.#confirmations.push(ticket)
+    call: (ticket, start) => {
+      const machine = this.#machine
+      start((result) => {
+        if (machine === this.#machine) this.#step({ type: 'result', ticket, result })
+      })
     },
     deleteShareState: (ticket, key) => {
       this.shareCalls.push({ ticket, ...key })

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { assignmentBytes } from '../../../src/base/wire/consumer-protocol.ts'
 import { Random } from '../../kit/random.ts'
 import { benchWith, Consumer, describeGroup, settle } from './consumer/members.ts'
-import { type Bench, bytes, type Response, subscription } from './harness.ts'
+import { type Bench, bytes, ORDERS, type Response, subscription } from './harness.ts'
 
 const SEED = 44
 const lastOf = (bench: Bench): Response => describeGroup(bench, true).history.at(-1)
@@ -28,7 +28,7 @@ test(`100 rebalances of a consumer group have the right cause and member (seed $
     else if (cause === 'subscription') members.get(id)!.beat({ subscribedTopicNames: ['orders', `other-${i}`] })
     else if (cause === 'topics') {
       bench.partitionCounts.set('orders', 61 + i)
-      bench.topicsDeleted()
+      bench.topicsGrown(ORDERS)
     } else {
       if (cause === 'leave') members.get(id)!.beat({ memberEpoch: -1 })
       members.delete(id)

@@ -25,8 +25,7 @@ test('heartbeats of 10,000 members move no timer and get one response each', () 
     appendMarker: () => expect.unreachable(),
     initializeShareState: () => expect.unreachable(),
     deleteShareState: () => expect.unreachable(),
-    lookUpOffset: () => expect.unreachable(),
-    confirmMetadata: () => expect.unreachable(),
+    call: () => expect.unreachable(),
     respond(token: number, response: unknown): void {
       responses++
       const { memberId, errorCode } = response as { memberId?: string; errorCode: number }

@@ -197,7 +197,7 @@ test('a new coordinator finishes an initialization, assigns its result, and repe
 test('new partitions are initialized at once, and a topic made anew inherits nothing', () => {
   const bench = working()
   bench.partitionCounts.set('orders', 3)
-  bench.topicsDeleted()
+  bench.topicsGrown(ORDERS)
   expect([shown(bench.completeShareCalls()), told(beat(bench, 'a', 3))]).toEqual([
     ['initialize 2 at 0, epoch 3'],
     [4, [0, 1, 2]],
@@ -217,7 +217,7 @@ test('only an added partition begins at 0, also without members and under a new 
   bench.completeShareCalls()
   bench.restart()
   bench.partitionCounts.set('orders', 3)
-  bench.topicsDeleted()
+  bench.topicsGrown(ORDERS)
   bench.completeShareCalls(() => CoordinatorNotAvailable)
   bench.restart()
   expect(shown(bench.completeShareCalls())).toEqual(['initialize 2 at 0, epoch 3'])
@@ -230,7 +230,7 @@ test('a topic that is created under a waiting member begins at 0', () => {
   bench.topicIds.clear()
   beat(bench, 'a', 0)
   bench.topicIds.set('orders', ORDERS)
-  bench.topicsDeleted()
+  bench.topicsGrown(ORDERS)
   expect(bench.shareCalls.map(({ startOffset }) => startOffset)).toEqual([0, 0])
 })
 

@@ -8,7 +8,7 @@ import { sizeTopology } from '../../../src/groups/coordinator/groups/streams/top
 import { Random } from '../../kit/random.ts'
 import { internal, joining, STREAMS_UNCHANGED, subtopology } from '../../kit/streams-requests.ts'
 import { Consumer, describeGroup, recordTypes } from './consumer/members.ts'
-import { Bench, type Response, SETTINGS } from './harness.ts'
+import { Bench, ORDERS, type Response, SETTINGS } from './harness.ts'
 import { STREAMS_SETTINGS } from './topics.ts'
 
 const COUNTING = {
@@ -25,7 +25,7 @@ function benchWith(settings = {}, topics: Record<string, number> = { log: 6 }): 
 function create(bench: Bench, name: string, count: number): void {
   bench.topicIds.set(name, name.padEnd(22, 'A'))
   bench.partitionCounts.set(name, count)
-  bench.topicsDeleted()
+  bench.topicsGrown(ORDERS)
 }
 
 class Thread {
@@ -148,7 +148,7 @@ test('heartbeats keep their usual interval while a source topic is missing, beca
   create(bench, 'orders', 6)
   expect(a.beat().heartbeatIntervalMs).toBe(100)
   bench.topicIds.delete('orders')
-  bench.topicsDeleted()
+  bench.topicsDeleted(ORDERS)
   expect(a.beat().heartbeatIntervalMs).toBe(heartbeatIntervalMs)
 })
 

@@ -14,8 +14,8 @@ test('a batch of metadata is one event, with the topics that have grown and thos
   world.apply(topicRecord('b', 3), partitionRecord(3, 0))
   world.apply(partitionRecord(2, 2), { type: 'RemoveTopicRecord', topicId: uuid(3) })
   expect(step.mock.calls.map(([event]) => event)).toEqual([
-    { type: 'metadata', grownTopicIds: [uuid(2)], deletedTopicIds: [] },
-    { type: 'metadata', grownTopicIds: [uuid(3)], deletedTopicIds: [] },
-    { type: 'metadata', grownTopicIds: [uuid(2)], deletedTopicIds: [uuid(3)] },
+    { type: 'metadata', grownTopicIds: [uuid(2)], deletedTopicIds: [], hiddenConfigNames: [] },
+    { type: 'metadata', grownTopicIds: [uuid(3)], deletedTopicIds: [], hiddenConfigNames: [] },
+    { type: 'metadata', grownTopicIds: [uuid(2)], deletedTopicIds: [uuid(3)], hiddenConfigNames: [] },
   ])
 })

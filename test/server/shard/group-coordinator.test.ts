@@ -54,8 +54,6 @@ function world(blocks = 8) {
   const coordinator = new GroupCoordinator({} as PartitionRoute, host, machine as unknown as GroupMachine, {
     verifyTransaction: async () => ({ verification: null, error: ErrorCode.None }),
     shareStates: {} as never,
-    lookUpOffset: async () => -1,
-    confirmMetadata: async () => true,
   })
   const request = (name: string) =>
     coordinator.request(

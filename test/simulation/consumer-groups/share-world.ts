@@ -1,7 +1,7 @@
 // One run: workers and an operator use one share group while topics change, calls to the share coordinators fail or
 // arrive late, appends fail and the group coordinator restarts.
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
-import { Bench, type Response, type ShareCall } from '../../groups/coordinator/harness.ts'
+import { Bench, ORDERS, type Response, type ShareCall } from '../../groups/coordinator/harness.ts'
 import { SHARE_SETTINGS } from '../../groups/coordinator/topics.ts'
 import { Random } from '../../kit/random.ts'
 import { RETRY_MS } from './clients.ts'
@@ -90,7 +90,7 @@ export class ShareWorld {
       else Object.assign(worker, { topics, isFull: true, token: null })
     } else if (choice === 8) {
       bench.partitionCounts.set(topicName, bench.partitionCounts.get(topicName)! + 1)
-      bench.topicsDeleted()
+      bench.topicsGrown(ORDERS)
     } else if (choice === 9) this.#createAnew(topicName)
     else if (choice === 10) this.#restart(random.chance(3))
     else if (choice < 14) {

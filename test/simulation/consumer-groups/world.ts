@@ -120,7 +120,7 @@ export class World {
 
   #grow(topic: string): void {
     this.partitionCounts.set(topic, this.partitionCounts.get(topic)! + 1)
-    this.#bench.topicsDeleted()
+    this.#bench.topicsGrown(ORDERS)
   }
 
   #settle(): void {
@@ -220,7 +220,7 @@ export class World {
     for (const topic of TOPICS.filter((name) => partitionCounts.get(name) !== partitionCounts.get(`${name}-log`))) {
       topicIds.set(`${topic}-log`, `${topic}-log`.padEnd(22, 'A'))
       partitionCounts.set(`${topic}-log`, partitionCounts.get(topic)!)
-      this.#bench.topicsDeleted()
+      this.#bench.topicsGrown(ORDERS)
     }
   }
 

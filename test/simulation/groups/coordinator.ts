@@ -153,8 +153,7 @@ export class Coordinator {
       appendMarker: unexpected,
       initializeShareState: unexpected,
       deleteShareState: unexpected,
-      lookUpOffset: unexpected,
-      confirmMetadata: unexpected,
+      call: unexpected,
     }
   }
 

@@ -216,8 +216,7 @@ export class Node {
       shareStates: notSimulated,
       defersTransaction: () => false,
       requestPolicies: [],
-      lookUpOffset: notSimulated,
-      confirmMetadata: notSimulated,
+      groupPolicies: [],
       onShareCoordinator: notSimulated,
     })
     this.coordinators = coordinators

@@ -1,4 +1,4 @@
-// Defines what the group machine needs to know of grown topics. features/growth/README.md explains the terms.
+// Defines what the policy on groups needs to know of grown topics. features/growth/README.md explains the terms.
 
 import type { ListOffsetsPartition } from '../../../base/wire/generated/02-list-offsets.ts'
 import type { Addition, Growth } from '../model/growth.ts'
@@ -29,3 +29,10 @@ export const NO_RESPONSE = -2
 
 /** `onFound` is called once, and later. */
 export type LookUpOffset = (lookUp: OffsetLookUp, onFound: (offset: number) => void) => void
+
+/** The policy's shard makes these calls. Each reports once, and later. */
+export interface GrowthCalls {
+  readonly lookUpOffset: LookUpOffset
+  /** Tries to prove that the shard has all metadata that is committed now. */
+  confirmMetadata(onResult: (isConfirmed: boolean) => void): void
+}

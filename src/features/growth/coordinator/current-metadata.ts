@@ -5,6 +5,7 @@
 
 import type { GroupEffects } from '../../../groups/coordinator/groups/contract.ts'
 import { Timer, type Turn } from '../../../groups/coordinator/turn.ts'
+import type { GrowthCalls } from './contract.ts'
 
 /** An attempt fails at once at a controller that has just resigned. Its successor is known soon after. */
 const RETRY_MS = 250
@@ -19,11 +20,13 @@ export interface Decision {
 
 export class CurrentMetadata {
   readonly #turn: Turn<GroupEffects>
+  readonly #calls: GrowthCalls
   readonly #decisions = new Map<object, Decision>()
   readonly #retry = new Timer(() => this.#confirm())
   #isConfirming = false
 
-  constructor(turn: Turn<GroupEffects>) {
+  constructor(turn: Turn<GroupEffects>, calls: GrowthCalls) {
+    this.#calls = calls
     this.#turn = turn
   }
 
@@ -43,7 +46,9 @@ export class CurrentMetadata {
       if (isConfirmed) this.#onConfirmed(covered)
       else this.#onFailed()
     })
-    this.#turn.effects.confirmMetadata(ticket)
+    this.#turn.effects.call(ticket, (onResult) =>
+      this.#calls.confirmMetadata((isConfirmed) => onResult(Number(isConfirmed))),
+    )
   }
 
   #onFailed(): void {

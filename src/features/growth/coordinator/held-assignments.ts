@@ -13,6 +13,7 @@ import type { Group, GroupHome } from '../../../groups/coordinator/groups/group.
 import type { Groups } from '../../../groups/coordinator/groups/groups.ts'
 import type { Cause } from '../../../groups/coordinator/groups/history.ts'
 import { filter, type Partitions } from '../../../groups/coordinator/groups/modern/partitions.ts'
+import type { Assignments } from '../../../groups/coordinator/groups/policy.ts'
 import { Timer, type Turn } from '../../../groups/coordinator/turn.ts'
 import type { GroupGrowths } from './contract.ts'
 import type { CurrentMetadata } from './current-metadata.ts'
@@ -44,9 +45,6 @@ export interface HeldAssignmentsParts {
   readonly metadata: CurrentMetadata
   readonly rebalance: (group: ClassicGroup | ConsumerGroup, cause: Cause) => void
 }
-
-/** The assignments of a classic group's leader, by member id. */
-type Assignments = ReadonlyMap<string, Uint8Array>
 
 interface Pacing {
   lastRebalanceMs: number

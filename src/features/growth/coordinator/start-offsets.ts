@@ -58,9 +58,12 @@ export class StartOffsets {
   }
 
   /** Returns the group's durable offset, or else the start that it is about to get. */
-  offsetOf({ home, offsets }: Group, topic: string, partition: number): CommittedOffset | null {
-    const durable = offsets.durable(topic, partition)
-    if (durable !== null) return durable
+  offsetOf(group: Group, topic: string, partition: number): CommittedOffset | null {
+    return group.offsets.durable(topic, partition) ?? this.owedIn(group, topic, partition)
+  }
+
+  /** Returns the start that is set, but may not be durable yet. */
+  owedIn({ home }: Group, topic: string, partition: number): CommittedOffset | null {
     for (const starts of this.#owed.get(home) ?? []) {
       const value = starts.topic === topic ? startOf(starts, partition) : null
       if (value !== null) return value

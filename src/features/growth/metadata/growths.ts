@@ -54,9 +54,9 @@ export function grownTopicIdOf(configName: string): Uuid | undefined {
   return [HEADER, ...DETAILS].map((state) => state.keyOf(configName)).find(Boolean)?.topicId
 }
 
-/** Returns whether the hidden config is the move of a parent. */
-export function isMoveConfig(configName: string): boolean {
-  return MOVE.keyOf(configName) !== undefined
+/** Returns the id of the topic if the hidden config is the move of one of its parents. */
+export function movingTopicIdOf(configName: string): Uuid | undefined {
+  return MOVE.keyOf(configName)?.topicId
 }
 
 /** The topics whose growth was forgotten count too. */

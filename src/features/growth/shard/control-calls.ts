@@ -1,6 +1,5 @@
 // Defines what growth's part on the control thread and its part on a shard call on each other.
 
-import type { OffsetLookUp } from '../coordinator/contract.ts'
 import type { CutReport, RefusedProducer, TopicUser } from '../model/growth.ts'
 import type { MoveReport } from '../model/key-moves.ts'
 
@@ -14,5 +13,4 @@ export interface GrowthShardCalls {
   /** Resolves to the clients of this shard that use the topic in the next second. */
   topicUsers(topic: string): Promise<TopicUser[]>
   refusedProducers(): RefusedProducer[]
-  lookUpOffset(lookUp: OffsetLookUp): Promise<number>
 }

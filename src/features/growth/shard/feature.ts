@@ -1,12 +1,15 @@
-// Joins growth to a shard. Until a topic grows, the shard has nothing of it but a listener.
+// Joins growth to a shard. Until a topic grows, the shard has nothing of it but a listener and an idle policy on
+// groups.
 //
 // Owner: the shard.
 
 import { Lazy } from '../../../base/lib/lazy.ts'
 import type { ShardFeature } from '../../../server/shard/shard-feature.ts'
-import type { OffsetLookUp } from '../coordinator/contract.ts'
+import type { GrowthCalls, OffsetLookUp } from '../coordinator/contract.ts'
+import { groupPolicy } from '../coordinator/group-policy.ts'
 import { describeGrown, growthOf, storedGrowthOf } from '../metadata/growths.ts'
 import type { GrowthShardCalls } from './control-calls.ts'
+import { groupGrowths } from './group-growths.ts'
 import { GrownTopics } from './grown-topics.ts'
 import { GrowthListener } from './growth-listener.ts'
 import { GrowthPolicy, growthPolicyIn } from './growth-policy.ts'
@@ -39,7 +42,11 @@ export const growthOnShard: ShardFeature = {
           : []
       },
       refusedProducers: () => grown.built?.refusedProducers.recent() ?? [],
-      lookUpOffset,
+    }
+    const growths = groupGrowths(image)
+    const groupCalls: GrowthCalls = {
+      lookUpOffset: (lookUp, onFound) => void lookUpOffset(lookUp).then(onFound),
+      confirmMetadata: (onResult) => void Promise.resolve(options.confirmMetadata?.() ?? true).then(onResult),
     }
     return {
       calls,
@@ -59,6 +66,7 @@ export const growthOnShard: ShardFeature = {
         defersTransaction: (topic, producerId) =>
           grown.built?.wholeNudges.defersTransaction(image.topics.byName(topic)?.topicId ?? '', producerId) ?? false,
       },
+      groupPolicy: (machine) => groupPolicy(machine, growths, groupCalls),
       barrierOf(groupId, route, onChange) {
         if (growthOf(image, route.topic.image.topicId) === null) return null
         return new ParentHold(

@@ -2,7 +2,6 @@
 import type { Caller } from '../../../base/model/caller.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { Rebalance } from '../../../base/wire/generated/69-consumer-group-describe.ts'
-import type { GroupGrowths, OffsetLookUp } from '../../../features/growth/coordinator/contract.ts'
 import type { CoordinatorEffects, CoordinatorEvent, Marker, SharePartitionKey, Token } from '../contract.ts'
 import type { CoordinatorMemory } from '../memory.ts'
 
@@ -12,9 +11,8 @@ export type GroupEvent =
   | MarkerEvent
   /** A share coordinator has responded, or could not be reached in time. These results come in any order. */
   | { readonly type: 'share-state'; readonly ticket: number; readonly error: number }
-  /** A leader has responded to `lookUpOffset`. The offset is negative if it could not tell. */
-  | { readonly type: 'offset'; readonly ticket: number; readonly offset: number }
-  | { readonly type: 'confirmation'; readonly ticket: number; readonly isConfirmed: boolean }
+  /** A policy's `call` has its result. */
+  | { readonly type: 'result'; readonly ticket: number; readonly result: number }
 
 /** A Heartbeat gets this in place of an error if its connection is to be closed. It never reaches the wire. */
 export const HANG_UP = -100
@@ -38,10 +36,8 @@ export interface GroupEffects extends CoordinatorEffects {
   initializeShareState(ticket: number, key: SharePartitionKey, stateEpoch: number, startOffset: number): void
   /** `share-state` follows. */
   deleteShareState(ticket: number, key: SharePartitionKey): void
-  /** `offset` follows. */
-  lookUpOffset(ticket: number, lookUp: OffsetLookUp): void
-  /** Tries to prove that the machine has all metadata that is committed now. `confirmation` follows. */
-  confirmMetadata(ticket: number): void
+  /** Starts a policy's own call, such as a request to another broker. It reports once, and later. `result` follows. */
+  call(ticket: number, start: (onResult: (result: number) => void) => void): void
 }
 
 /** The hash of no topics. A hash is 16 hexadecimal digits. */
@@ -124,8 +120,6 @@ export interface ConsumerGroupSettings extends ModernGroupSettings {
 export interface GroupMachineOptions {
   readonly settings: GroupSettings
   readonly topics: GroupTopics
-  /** If omitted, no topic has had partitions added. */
-  readonly growths?: GroupGrowths
   /** The shard's machines share it: see modern/pace.ts. */
   readonly pace: { quickMs(usualMs: number, nowMs: number): number }
   readonly memory: CoordinatorMemory

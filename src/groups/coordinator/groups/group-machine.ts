@@ -6,8 +6,8 @@
 //   share/: heartbeats.ts → state-changes.ts                       a share group, and the state of its partitions
 //                                                                  (KIP-932)
 //   offset-commits.ts, offset-fetches.ts, removals.ts              committed offsets and their removal
-//   growth/                                                        added partitions, and the order of their keys
 //   transactional-commits.ts                                       offsets that wait for a transaction's marker
+//   policy.ts                                                      the place at which features join
 //
 // Invariants: a response that promises durability is sent only once the log holds the change. After a restart the state
 //             is exactly what the log holds: members, generations, assignments and offsets.
@@ -29,7 +29,6 @@ import { shareGroupDescribeCodec } from '../../../base/wire/generated/77-share-g
 import { streamsGroupHeartbeatCodec } from '../../../base/wire/generated/88-streams-group-heartbeat.ts'
 import { streamsGroupDescribeCodec } from '../../../base/wire/generated/89-streams-group-describe.ts'
 import { describeShareGroupOffsetsCodec } from '../../../base/wire/generated/90-describe-share-group-offsets.ts'
-import { GroupGrowth } from '../../../features/growth/coordinator/group-growth.ts'
 import type { CoordinatorMachine, MetadataEvent, RequestEvent } from '../contract.ts'
 import { Handlers } from '../handlers.ts'
 import { Turn } from '../turn.ts'
@@ -53,6 +52,7 @@ import { Loading, type Memberships } from './loading.ts'
 import { ModernGroup } from './modern/group.ts'
 import { OffsetCommits } from './offset-commits.ts'
 import { OffsetFetches } from './offset-fetches.ts'
+import { type GroupPolicy, type GroupPolicyHost, inSequence, type NewGroupPolicy } from './policy.ts'
 import { Removals } from './removals.ts'
 import { ShareGroup } from './share/group.ts'
 import { ShareMembership } from './share/membership.ts'
@@ -72,27 +72,28 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
   readonly #removals: Removals
   readonly #fetches: OffsetFetches
   readonly #transactionalCommits: TransactionalCommits
-  readonly #growth: GroupGrowth
+  readonly #policy: GroupPolicy
   readonly #handlers = new Handlers()
 
-  constructor(options: GroupMachineOptions) {
-    const { settings, topics, memory } = options
+  constructor(options: GroupMachineOptions & { readonly policies?: readonly NewGroupPolicy[] }) {
+    const { settings, topics, memory, policies = [] } = options
     const turn = this.#turn
     const groups: Groups = new Groups(memory, (home) => rebalances.newGroup(home))
     const writes = new GroupWrites(turn, memory, settings)
     const historian = new Historian(turn, options)
     const rebalances = new Rebalances(turn, groups, writes, historian, options)
     const conversions = new Conversions(groups, rebalances, options)
-    const commits = new OffsetCommits(turn, groups, rebalances, options, (group) => growth.added.beforeCommit(group))
-    const growth: GroupGrowth = new GroupGrowth({
+    const commits = new OffsetCommits(turn, groups, rebalances, options, (group) => policy.beforeCommit(group))
+    const host: GroupPolicyHost = {
       turn,
       groups,
       commits,
       options,
       rebalance: (group, cause) =>
         group instanceof ConsumerGroup ? membership.reassign(group, cause) : rebalances.prepare(group, cause),
-    })
-    const membership: Membership = new Membership(turn, writes, conversions, historian, growth.assignments, options)
+    }
+    const policy: GroupPolicy = inSequence(policies.map((newPolicy) => newPolicy(host)))
+    const membership: Membership = new Membership(turn, writes, conversions, historian, policy, options)
     const regexes = new Regexes(turn, groups, membership, options)
     const parts = { turn, groups, writes, membership, conversions, regexes, options }
     const consumerHeartbeats = new ConsumerHeartbeats(parts)
@@ -102,10 +103,10 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
     const shareMembership = new ShareMembership(turn, writes, historian, options)
     const share = new ShareGroups({ turn, groups, writes, membership: shareMembership, options }, this.#handlers)
     const joins = new Joins(turn, groups, rebalances, options)
-    const syncs = new Syncs(turn, groups, rebalances, growth.assignments)
-    const heartbeats = new Heartbeats(turn, groups, rebalances, growth.assignments)
+    const syncs = new Syncs(turn, groups, rebalances, policy)
+    const heartbeats = new Heartbeats(turn, groups, rebalances, policy)
     const transactionalCommits = new TransactionalCommits(turn, groups, commits, memory)
-    const fetches = new OffsetFetches(turn, groups, topics, growth.starts, growth.added.offered)
+    const fetches = new OffsetFetches(turn, groups, topics, policy)
     const removals = new Removals(turn, groups, rebalances, commits, writes, share, options)
     const descriptions = new Descriptions(turn, groups, fetches, options)
     this.#options = options
@@ -116,7 +117,7 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
     this.#loading = new Loading(groups, rebalances)
     this.#removals = removals
     this.#fetches = fetches
-    this.#growth = growth
+    this.#policy = policy
     this.#transactionalCommits = transactionalCommits
     const onJoin = this.#byKind(joins.onRequest.bind(joins), classicMembers.onJoin.bind(classicMembers))
     this.#handlers
@@ -164,17 +165,15 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
       case 'share-state':
         this.#turn.onResult(event.ticket, event.error)
         return
-      case 'offset':
-        this.#turn.onResult(event.ticket, event.offset)
-        return
-      case 'confirmation':
-        this.#turn.onResult(event.ticket, Number(event.isConfirmed))
+      case 'result':
+        this.#turn.onResult(event.ticket, event.result)
         return
       case 'time':
         this.#turn.fireDue()
         return
       case 'metadata':
-        this.#onMetadata(event)
+        if (event.grownTopicIds.length + event.deletedTopicIds.length > 0) this.#onTopicsChanged(event)
+        this.#policy.onMetadata(event)
         return
       case 'marker':
         this.#transactionalCommits.onMarker(event)
@@ -212,7 +211,7 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
     if (!areCommitted) this.#writes.awaitLoaded()
     this.#loading.finish(this.#memberships, this.#writes, this.#options)
     this.#removals.start()
-    this.#growth.onLoaded()
+    this.#policy.onLoaded()
   }
 
   close(): void {
@@ -232,7 +231,7 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
   }
 
   /** The leader of a classic group finds new topics and partitions by itself. */
-  #onMetadata(event: MetadataEvent): void {
+  #onTopicsChanged(event: MetadataEvent): void {
     const groups = [...this.#groups.all()].filter((group) => group instanceof ModernGroup)
     for (const group of groups) group.isHashStale = true
     this.#regexes.onTopicsChanged(groups.filter((group) => group instanceof ConsumerGroup))
@@ -240,6 +239,5 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
     for (const group of groups)
       if (group instanceof ShareGroup) this.#memberships.share.onTopicsChanged(group, (id) => deleted.has(id))
     this.#removals.onMetadata(event)
-    this.#growth.onMetadata(event)
   }
 }

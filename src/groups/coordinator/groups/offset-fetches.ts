@@ -10,14 +10,13 @@ import type {
   OffsetFetchResponsePartitions,
   OffsetFetchResponseTopics,
 } from '../../../base/wire/generated/09-offset-fetch.ts'
-import type { OfferedStarts } from '../../../features/growth/coordinator/offered-starts.ts'
-import type { StartOffsets } from '../../../features/growth/coordinator/start-offsets.ts'
 import type { RequestEvent } from '../contract.ts'
 import type { Turn } from '../turn.ts'
 import type { CommittedPosition, GroupTopics } from './contract.ts'
 import type { Group } from './group.ts'
 import type { Groups } from './groups.ts'
 import type { CommittedOffset } from './offsets.ts'
+import type { GroupPolicy } from './policy.ts'
 
 const GROUPS_FROM = 8
 /**
@@ -38,12 +37,10 @@ export class OffsetFetches {
   readonly #turn: Turn
   readonly #groups: Groups
   readonly #topics: GroupTopics
-  readonly #starts: StartOffsets
-  readonly #offered: OfferedStarts
+  readonly #policy: GroupPolicy
 
-  constructor(turn: Turn, groups: Groups, topics: GroupTopics, starts: StartOffsets, offered: OfferedStarts) {
-    this.#starts = starts
-    this.#offered = offered
+  constructor(turn: Turn, groups: Groups, topics: GroupTopics, policy: GroupPolicy) {
+    this.#policy = policy
     this.#turn = turn
     this.#groups = groups
     this.#topics = topics
@@ -108,11 +105,12 @@ export class OffsetFetches {
       const known = byId ? this.#topics.nameOf(topicId!) : name
       const errorCode = known === undefined ? ErrorCode.UnknownTopicId : ErrorCode.None
       const currentId = byId ? topicId : this.#topics.idOf(name)
-      const offered = group && currentId ? this.#offered.fetch(group, currentId, partitionIndexes) : null
+      const starts =
+        group && known && currentId ? this.#policy.startsIn(group, known, currentId, partitionIndexes) : null
       const partitions = partitionIndexes.map((index) => {
         if (isStable && known !== undefined && group?.offsets.isPending(known, index)) return unstable(index)
-        const stored = known === undefined || group === undefined ? null : this.#starts.offsetOf(group, known, index)
-        const value = stored ?? offered?.get(index)
+        const stored = known === undefined ? null : group?.offsets.durable(known, index)
+        const value = stored ?? starts?.get(index)
         return partitionResult(index, value && belongs(value, currentId) ? value : null, errorCode)
       })
       return { name, topicId: topicId ?? ZERO_UUID, partitions }

@@ -12,7 +12,6 @@ import type { Uuid } from '../../../base/model/uuid.ts'
 import { RecordBatchBuilder } from '../../../base/wire/record-batch-builder.ts'
 import type { ImageListener } from '../../../cluster/metadata/listener.ts'
 import type { TopicImage } from '../../../cluster/metadata/topics.ts'
-import { grownTopicIdOf, isMoveConfig } from '../../../features/growth/metadata/growths.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import { LogRecords } from '../../../storage/log/read/log-records.ts'
 import type { BatchScan } from '../../../storage/shard-storage/batch-scan.ts'
@@ -70,9 +69,10 @@ export class Coordinators implements CoordinatorHost, ImageListener {
   readonly #loads = new Limited(LOADED_AT_ONCE)
   /** The coordinators with outcomes of appends to pass to their machines. */
   #appended: AnyCoordinator[] = []
-  /** The topics that the current batch of metadata has changed. */
+  /** The topics and the typed state that the current batch of metadata has changed. */
   readonly #grownTopicIds = new Set<Uuid>()
   #deletedTopicIds: Uuid[] = []
+  #hiddenConfigNames: string[] = []
   #isOpen = false
 
   constructor(options: CoordinatorsOptions) {
@@ -109,9 +109,8 @@ export class Coordinators implements CoordinatorHost, ImageListener {
     if (this.#isOpen) this.#grownTopicIds.add(topicId)
   }
 
-  /** Groups begin behind the copy in a compacted topic's children as soon as their parent's move allows it. */
   hiddenConfigChanged(name: string): void {
-    if (this.#isOpen && isMoveConfig(name)) this.#grownTopicIds.add(grownTopicIdOf(name)!)
+    if (this.#isOpen) this.#hiddenConfigNames.push(name)
   }
 
   partitionAdded(topic: TopicImage, partition: number): void {
@@ -148,10 +147,17 @@ export class Coordinators implements CoordinatorHost, ImageListener {
    */
   batchApplied(): void {
     const deletedTopicIds = this.#deletedTopicIds
-    if (deletedTopicIds.length === 0 && this.#grownTopicIds.size === 0) return
-    const event = { type: 'metadata', grownTopicIds: [...this.#grownTopicIds], deletedTopicIds } as const
+    const hiddenConfigNames = this.#hiddenConfigNames
+    if (deletedTopicIds.length + this.#grownTopicIds.size + hiddenConfigNames.length === 0) return
+    const event = {
+      type: 'metadata',
+      grownTopicIds: [...this.#grownTopicIds],
+      deletedTopicIds,
+      hiddenConfigNames,
+    } as const
     this.#grownTopicIds.clear()
     this.#deletedTopicIds = []
+    this.#hiddenConfigNames = []
     for (const { coordinator } of this.#byHandle.values()) coordinator.onMetadata(event)
   }
 

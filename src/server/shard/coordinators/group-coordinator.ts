@@ -6,7 +6,6 @@
 import type { Caller } from '../../../base/model/caller.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { type TxnOffsetCommitRequest, txnOffsetCommitApi } from '../../../base/wire/generated/28-txn-offset-commit.ts'
-import type { OffsetLookUp } from '../../../features/growth/coordinator/contract.ts'
 import type {
   CommittedPosition,
   GroupEffects,
@@ -31,10 +30,6 @@ const ABORTABLE_FROM = 4
 
 export interface GroupServices {
   readonly verifyTransaction: Produces['verifyTransaction']
-  /** Resolves to a negative offset if the leader does not tell. Never rejects. */
-  readonly lookUpOffset: (lookUp: OffsetLookUp) => Promise<number>
-  /** Resolves to whether the shard is proven to have all metadata that was committed before. Never rejects. */
-  readonly confirmMetadata: () => Promise<boolean>
   readonly shareStates: () => {
     initialize(
       key: SharePartitionKey,
@@ -113,14 +108,8 @@ export class GroupCoordinator extends Coordinator<GroupEvent, GroupEffects> impl
     this.#report(ticket, this.#services.shareStates().delete(key))
   }
 
-  lookUpOffset(ticket: number, lookUp: OffsetLookUp): void {
-    void this.#services.lookUpOffset(lookUp).then((offset) => this.step({ type: 'offset', ticket, offset }))
-  }
-
-  confirmMetadata(ticket: number): void {
-    void this.#services
-      .confirmMetadata()
-      .then((isConfirmed) => this.step({ type: 'confirmation', ticket, isConfirmed }))
+  call(ticket: number, start: (onResult: (result: number) => void) => void): void {
+    start((result) => this.step({ type: 'result', ticket, result }))
   }
 
   #report(ticket: number, result: Promise<{ readonly errorCode: number }>): void {

@@ -11,10 +11,10 @@ import { LimitedLog } from '../../../base/observe/limited-log.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import type { ImageView } from '../../../cluster/metadata/image.ts'
 import { type Authorizer, allowAll } from '../../../cluster/security/authorizer.ts'
-import { groupGrowths } from '../../../features/growth/shard/group-growths.ts'
 import type { CommittedPosition, GroupMachineOptions } from '../../../groups/coordinator/groups/contract.ts'
 import { GroupMachine } from '../../../groups/coordinator/groups/group-machine.ts'
 import { HeartbeatPace } from '../../../groups/coordinator/groups/modern/pace.ts'
+import type { NewGroupPolicy } from '../../../groups/coordinator/groups/policy.ts'
 import { CoordinatorMemory } from '../../../groups/coordinator/memory.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
 import { shortened } from '../../api/errors.ts'
@@ -33,6 +33,7 @@ export interface GroupCoordinatorsOptions extends HistoryTopicOptions, GroupServ
   settings: Settings
   /** Decides which topics a regular expression may match. If omitted, all. */
   authorizer?: Authorizer | undefined
+  groupPolicies: readonly NewGroupPolicy[]
   counters: Pick<Counters, 'add'>
   clock: Clock
   random: Random
@@ -51,7 +52,7 @@ export class GroupCoordinators implements CoordinatorKind {
   readonly #log: LimitedLog
   readonly #history: HistoryTopic | null
   readonly #memory: CoordinatorMemory
-  readonly #shared: Pick<GroupMachineOptions, 'settings' | 'topics' | 'growths' | 'pace'>
+  readonly #shared: Pick<GroupMachineOptions, 'settings' | 'topics' | 'pace'>
   readonly #coordinators = new Set<GroupCoordinator>()
 
   constructor(options: GroupCoordinatorsOptions) {
@@ -59,7 +60,6 @@ export class GroupCoordinators implements CoordinatorKind {
     this.#shared = {
       settings: groupSettings(settings, image),
       topics: new ImageTopics(image, authorizer),
-      growths: groupGrowths(image),
       pace: new HeartbeatPace(),
     }
     this.#options = options
@@ -81,9 +81,10 @@ export class GroupCoordinators implements CoordinatorKind {
   }
 
   create(route: PartitionRoute, host: CoordinatorHost): GroupCoordinator {
-    const { random, trustedMs, counters } = this.#options
+    const { random, trustedMs, counters, groupPolicies } = this.#options
     const machine = new GroupMachine({
       ...this.#shared,
+      policies: groupPolicies,
       onRebalanced: (group, rebalance) => {
         counters.add(COUNTER[`rebalances:${rebalance.cause as RebalanceCause}`], 1)
         void this.#history?.append(group, rebalance)

@@ -107,7 +107,7 @@ test('an unsubscribed topic goes at once, even before the next target', () => {
 test('more partitions and a recreated topic reach the members', () => {
   const { bench, a, b } = pair()
   bench.partitionCounts.set('orders', 8)
-  bench.topicsDeleted()
+  bench.topicsGrown(ORDERS)
   settle(a, b)
   expect([a.partitions.length, b.partitions.length]).toEqual([4, 4])
   bench.topicIds.set('orders', 'secondAAAAAAAAAAAAAAAA')
@@ -128,7 +128,7 @@ test('a regular expression matches whole names that the caller may describe, and
   settle(a)
   expect(a.assignment.map(({ topicId }) => topicId)).toEqual([ORDERS])
   bench.topicIds.set('orders-2', 'secondAAAAAAAAAAAAAAAA')
-  bench.topicsDeleted()
+  bench.topicsGrown(ORDERS)
   bench.pass(1)
   settle(a)
   expect(a.partitions).toHaveLength(12)

@@ -8,12 +8,12 @@ import type {
   LeaveGroupResponse,
   MemberIdentity,
 } from '../../../../base/wire/generated/13-leave-group.ts'
-import type { HeldAssignments } from '../../../../features/growth/coordinator/held-assignments.ts'
 import type { RequestEvent } from '../../contract.ts'
 import type { Turn } from '../../turn.ts'
 import { HANG_UP } from '../contract.ts'
 import type { Groups } from '../groups.ts'
 import type { Cause } from '../history.ts'
+import type { GroupPolicy } from '../policy.ts'
 import type { ClassicGroup } from './group.ts'
 import { causeBy, type Rebalances } from './rebalance.ts'
 
@@ -27,10 +27,10 @@ export class Heartbeats {
   readonly #turn: Turn
   readonly #groups: Groups
   readonly #rebalances: Rebalances
-  readonly #held: HeldAssignments
+  readonly #policy: GroupPolicy
 
-  constructor(turn: Turn, groups: Groups, rebalances: Rebalances, held: HeldAssignments) {
-    this.#held = held
+  constructor(turn: Turn, groups: Groups, rebalances: Rebalances, policy: GroupPolicy) {
+    this.#policy = policy
     this.#turn = turn
     this.#groups = groups
     this.#rebalances = rebalances
@@ -49,7 +49,7 @@ export class Heartbeats {
     if (error !== ErrorCode.None) return error
     if (generationId !== group.generationOf(memberId)) return ErrorCode.IllegalGeneration
     this.#rebalances.renewSession(group.members.get(memberId)!)
-    if (this.#held.takeRefresh(group, memberId)) return HANG_UP
+    if (this.#policy.hangsUpOn(group, memberId)) return HANG_UP
     return group.state === 'PreparingRebalance' ? ErrorCode.RebalanceInProgress : ErrorCode.None
   }
 

@@ -2,11 +2,11 @@
 
 import { ErrorCode } from '../../../../base/model/error-codes.ts'
 import type { SyncGroupRequest, SyncGroupResponse } from '../../../../base/wire/generated/14-sync-group.ts'
-import type { HeldAssignments } from '../../../../features/growth/coordinator/held-assignments.ts'
 import { appendError } from '../../append-error.ts'
 import type { RequestEvent } from '../../contract.ts'
 import type { Turn } from '../../turn.ts'
 import type { Groups } from '../groups.ts'
+import type { GroupPolicy } from '../policy.ts'
 import type { ClassicGroup } from './group.ts'
 import { type GroupMember, NO_ASSIGNMENT } from './member.ts'
 import type { Rebalances } from './rebalance.ts'
@@ -17,10 +17,10 @@ export class Syncs {
   readonly #turn: Turn
   readonly #groups: Groups
   readonly #rebalances: Rebalances
-  readonly #held: HeldAssignments
+  readonly #policy: GroupPolicy
 
-  constructor(turn: Turn, groups: Groups, rebalances: Rebalances, held: HeldAssignments) {
-    this.#held = held
+  constructor(turn: Turn, groups: Groups, rebalances: Rebalances, policy: GroupPolicy) {
+    this.#policy = policy
     this.#turn = turn
     this.#groups = groups
     this.#rebalances = rebalances
@@ -45,7 +45,7 @@ export class Syncs {
     else if (group.leaderId === member.id && group.storingGeneration !== group.generation) {
       const given = new Map(request.assignments.map(({ memberId, assignment }) => [memberId, assignment]))
       group.storingGeneration = group.generation
-      this.#held.restrictAssignments(group, given, (assigned) => this.#store(group, assigned))
+      this.#policy.adjustAssignments(group, given, (assigned) => this.#store(group, assigned))
     }
   }
 

@@ -1,12 +1,12 @@
 // The steps by which a consumer group changes, beyond those in modern/edit.ts.
 import type { Uuid } from '../../../../base/model/uuid.ts'
-import type { HeldAssignments } from '../../../../features/growth/coordinator/held-assignments.ts'
 import type { Change } from '../change.ts'
 import type { GroupMachineOptions, TopicShape } from '../contract.ts'
 import { ModernEdit } from '../modern/edit.ts'
 import { isReconciled } from '../modern/member.ts'
 import type { Partitions } from '../modern/partitions.ts'
 import { reconcile } from '../modern/reconcile.ts'
+import type { GroupPolicy } from '../policy.ts'
 import { ASSIGNORS } from './assignors.ts'
 import type { ConsumerGroup, ResolvedRegex } from './group.ts'
 import type { Member, Subscription } from './member.ts'
@@ -14,11 +14,11 @@ import * as records from './records.ts'
 
 export class Edit extends ModernEdit<ConsumerGroup> {
   readonly #defaultAssignor: string
-  readonly #held: HeldAssignments
+  readonly #policy: GroupPolicy
 
-  constructor(group: ConsumerGroup, { topics, settings }: GroupMachineOptions, change: Change, held: HeldAssignments) {
+  constructor(group: ConsumerGroup, { topics, settings }: GroupMachineOptions, change: Change, policy: GroupPolicy) {
     super(group, records, topics, change)
-    this.#held = held
+    this.#policy = policy
     this.#defaultAssignor = settings.consumerGroup(group.id).assignors[0]!
   }
 
@@ -58,11 +58,14 @@ export class Edit extends ModernEdit<ConsumerGroup> {
 
   protected targetsOf(members: readonly Member[]): readonly Partitions[] {
     const topicsOf = this.#sharedTopics()
-    const assignor = ASSIGNORS.get(this.group.preferredAssignor ?? '') ?? ASSIGNORS.get(this.#defaultAssignor)!
-    const targets = assignor(
-      members.map((member) => ({ ...member, instanceId: member.subscription.instanceId, topics: topicsOf(member) })),
-    )
-    return this.#held.restrictTargets(this.group, targets)
+    const preferred = this.group.preferredAssignor ?? ''
+    const assignor = ASSIGNORS.has(preferred) ? preferred : this.#defaultAssignor
+    const candidates = members.map((member) => ({
+      ...member,
+      instanceId: member.subscription.instanceId,
+      topics: topicsOf(member),
+    }))
+    return this.#policy.adjustTargets(this.group, assignor, candidates, ASSIGNORS.get(assignor)!(candidates))
   }
 
   /** Returns a function that gives equal subscriptions the same array, and a topic the same object. */

@@ -1,13 +1,13 @@
 // The membership of consumer groups: what causes a new epoch, and when a group becomes classic again.
 import { isSameValue } from '../../../../base/lib/same-value.ts'
 import { ErrorCode } from '../../../../base/model/error-codes.ts'
-import type { HeldAssignments } from '../../../../features/growth/coordinator/held-assignments.ts'
 import type { Turn } from '../../turn.ts'
 import { Change } from '../change.ts'
 import type { ConsumerGroupSettings, GroupMachineOptions } from '../contract.ts'
 import type { GroupWrites } from '../group-writes.ts'
 import { type Cause, type Historian, rebalanceMember } from '../history.ts'
 import { ModernMembership } from '../modern/membership.ts'
+import type { GroupPolicy } from '../policy.ts'
 import type { Conversions } from './conversions.ts'
 import { Edit } from './edit.ts'
 import type { ConsumerGroup } from './group.ts'
@@ -15,23 +15,23 @@ import { isClassic, type Member, type Subscription } from './member.ts'
 
 export class Membership extends ModernMembership<ConsumerGroup, Edit> {
   readonly #conversions: Conversions
-  readonly #held: HeldAssignments
+  readonly #policy: GroupPolicy
 
   constructor(
     turn: Turn,
     writes: GroupWrites,
     conversions: Conversions,
     historian: Historian,
-    held: HeldAssignments,
+    policy: GroupPolicy,
     options: GroupMachineOptions,
   ) {
     super(turn, writes, historian, options)
     this.#conversions = conversions
-    this.#held = held
+    this.#policy = policy
   }
 
   edit(group: ConsumerGroup, change = new Change()): Edit {
-    return new Edit(group, this.options, change, this.#held)
+    return new Edit(group, this.options, change, this.#policy)
   }
 
   /** Raises the group's epoch, so that the next heartbeat computes the targets again. The caller retries a failure. */
