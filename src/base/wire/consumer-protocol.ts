@@ -50,22 +50,15 @@ export function assignmentBytes(assignedPartitions: NamedPartitions[], subscript
   return writer.written().slice()
 }
 
-/** Returns an assignment without some of its partitions. Its version and whatever follows the partitions are kept. */
-export function withoutPartitions(
-  assignment: Uint8Array,
-  isLeftOut: (topic: string, partition: number) => boolean,
-): Uint8Array {
+/** Replaces the partitions of an assignment, and keeps the rest. Returns null if the bytes are not an assignment. */
+export function withPartitions(assignment: Uint8Array, assignedPartitions: NamedPartitions[]): Uint8Array | null {
   const read = readVersioned(assignment, (reader, version) => ({
     version,
     ...readConsumerProtocolAssignment(reader, version),
     rest: assignment.subarray(reader.position),
   }))
-  if (!read?.assignedPartitions.some(({ topic, partitions }) => partitions.some((each) => isLeftOut(topic, each))))
-    return assignment
+  if (read === null) return null
 
-  const assignedPartitions = read.assignedPartitions
-    .map(({ topic, partitions }) => ({ topic, partitions: partitions.filter((each) => !isLeftOut(topic, each)) }))
-    .filter(({ partitions }) => partitions.length > 0)
   const writer = new Writer()
   writer.writeRaw(assignment.subarray(0, VERSION_BYTES))
   writeConsumerProtocolAssignment(writer, read.version, { assignedPartitions, userData: read.userData })

@@ -3,72 +3,20 @@ import { expect, test } from 'vitest'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { BEGINNING, EARLIEST, LATEST } from '../../../src/base/model/offset-marks.ts'
 import { assignmentBytes, readAssignment } from '../../../src/base/wire/consumer-protocol.ts'
-import {
-  type GroupGrowths,
-  type GrowthCalls,
-  NO_RESPONSE,
-  type OffsetLookUp,
-} from '../../../src/features/growth/coordinator/contract.ts'
-import { groupPolicy } from '../../../src/features/growth/coordinator/group-policy.ts'
-import {
-  type Addition,
-  type GrowthStep,
-  type KeyMove,
-  offsetOfBeginning,
-  UNSEALED,
-} from '../../../src/features/growth/model/growth.ts'
-import { Bench, ORDERS, SETTINGS, subscription } from '../../groups/coordinator/harness.ts'
-
-const REVIEW_MS = 250
-const REBALANCE_INTERVAL_MS = 3000
+import { NO_RESPONSE, type OffsetLookUp } from '../../../src/features/growth/coordinator/contract.ts'
+import { type KeyMove, offsetOfBeginning, UNSEALED } from '../../../src/features/growth/model/growth.ts'
+import { ORDERS, SETTINGS, subscription } from '../../groups/coordinator/harness.ts'
+import { GrownBench, REBALANCE_INTERVAL_MS, REVIEW_MS } from './grown-bench.ts'
 
 const begunAt = (timestamp: number) => offsetOfBeginning({ timestamp, mayBeFirst: false })
 
 /** One classic member reads `orders`, which begins with one partition. */
-class Play {
-  steps: GrowthStep[] = []
-  releasedUpTo = 0
-  hasController = true
-  readonly #additions: Addition[] = []
-  readonly #growths: GroupGrowths = {
-    extendedTopics: () => (this.#additions.length > 0 ? ['orders'] : []),
-    hasGrown: () => this.steps.length > 0,
-    growthOf: () => (this.steps.length > 0 ? { hash: 'murmur2', steps: this.steps } : null),
-    releasedUpTo: () => this.releasedUpTo,
-    additionsOf: () => this.#additions,
-    leaderEpochOf: () => 0,
-    leaderOf: () => 1,
-  }
-  readonly #lookUps: Parameters<GrowthCalls['lookUpOffset']>[] = []
-  readonly #confirmations: ((isConfirmed: boolean) => void)[] = []
-  readonly #calls: GrowthCalls = {
-    lookUpOffset: (...call) => this.#lookUps.push(call),
-    confirmMetadata: (onResult) => this.#confirmations.push(onResult),
-  }
-  readonly bench = new Bench({ offsetsRetentionMs: 1e9 }, undefined, [
-    (host) => groupPolicy(host, this.#growths, this.#calls),
-  ])
+class Play extends GrownBench {
   #memberId = ''
   #generation = 0
 
-  constructor() {
-    this.bench.partitionCounts.set('orders', 1)
-  }
-
-  get #count(): number {
-    return this.bench.partitionCounts.get('orders')!
-  }
-
-  /** Without cuts the partitions are added without order. */
-  add(to: number, cuts?: number[], isAnnounced = true): void {
-    if (cuts !== undefined) this.steps.push({ from: this.#count, to, cuts })
-    this.#additions.push({ from: this.#count, to, atMs: 1_000_000 + this.bench.nowMs })
-    this.bench.partitionCounts.set('orders', to)
-    if (isAnnounced) this.bench.topicsGrown(ORDERS)
-  }
-
   /** Joins, and assigns itself that many partitions. Returns the token of the SyncGroup. */
-  rejoin(count = this.#count): number {
+  rejoin(count = this.count): number {
     const { bench } = this
     const isFirst = this.#memberId === ''
     const { id, token } = isFirst
@@ -81,10 +29,6 @@ class Play {
     return bench.sync(id, this.#generation, {
       [id]: assignmentBytes([{ topic: 'orders', partitions }], subscription()),
     })
-  }
-
-  completeConfirmations(isConfirmed: boolean): void {
-    for (const onResult of this.#confirmations.splice(0)) onResult(isConfirmed)
   }
 
   leave(): void {
@@ -103,14 +47,10 @@ class Play {
 
   /**
    * Lets the time between two rebalances pass, while leaders respond. Returns the member's new partitions, or null if
-   * it need not rejoin. By default a parent has a record at every offset.
+   * it need not rejoin.
    */
-  next(offsetOf = (lookUp: OffsetLookUp) => lookUp.fromOffset ?? 0): number[] | null {
-    for (let ms = 0; ms <= REBALANCE_INTERVAL_MS; ms += REVIEW_MS) {
-      this.bench.pass(REVIEW_MS)
-      for (const [lookUp, onFound] of this.#lookUps.splice(0)) onFound(offsetOf(lookUp))
-      this.completeConfirmations(this.hasController)
-    }
+  next(offsetOf = this.leaders): number[] | null {
+    for (let ms = 0; ms <= REBALANCE_INTERVAL_MS; ms += REVIEW_MS) this.tick(offsetOf)
     const error = this.bench.heartbeat(this.#memberId, this.#generation)
     return error === ErrorCode.RebalanceInProgress ? this.partitionsIn(this.rejoin()) : null
   }

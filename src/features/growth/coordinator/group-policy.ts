@@ -51,7 +51,7 @@ export function groupPolicy(host: GroupPolicyHost, growths: GroupGrowths, calls:
       return found
     },
     adjustAssignments: (...given) => assignments.restrictAssignments(...given),
-    adjustTargets: (group, _assignor, _members, targets) => assignments.restrictTargets(group, targets),
+    adjustTargets: (...given) => assignments.restrictTargets(...given),
     hangsUpOn: (group, memberId) => assignments.takeRefresh(group, memberId),
   }
 }

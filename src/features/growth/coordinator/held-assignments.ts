@@ -4,26 +4,39 @@
 // nor assigned calls for a rebalance, and a new coordinator finds that out in the same way.
 
 import type { Uuid } from '../../../base/model/uuid.ts'
-import { readAssignment, withoutPartitions } from '../../../base/wire/consumer-protocol.ts'
 import { ClassicGroup } from '../../../groups/coordinator/groups/classic/group.ts'
 import { PROVISIONAL } from '../../../groups/coordinator/groups/classic/rebalance.ts'
+import type { Candidate } from '../../../groups/coordinator/groups/consumer/assignors.ts'
 import type { ConsumerGroup } from '../../../groups/coordinator/groups/consumer/group.ts'
 import type { GroupTopics } from '../../../groups/coordinator/groups/contract.ts'
 import type { Group, GroupHome } from '../../../groups/coordinator/groups/group.ts'
 import type { Groups } from '../../../groups/coordinator/groups/groups.ts'
 import type { Cause } from '../../../groups/coordinator/groups/history.ts'
-import { filter, type Partitions } from '../../../groups/coordinator/groups/modern/partitions.ts'
+import {
+  count,
+  each,
+  filter,
+  type Partitions,
+  partitionsOf,
+  some,
+  union,
+} from '../../../groups/coordinator/groups/modern/partitions.ts'
 import type { Assignments } from '../../../groups/coordinator/groups/policy.ts'
 import { Timer, type Turn } from '../../../groups/coordinator/turn.ts'
+import { withReadable } from './classic-assignments.ts'
 import type { GroupGrowths } from './contract.ts'
 import type { CurrentMetadata } from './current-metadata.ts'
 import type { Holds } from './holds.ts'
-import { canBeHeld, ownersOf } from './owners.ts'
+import { assignorOf, canBeHeld, claimsOf, namedIn, ownersOf } from './owners.ts'
+import { spread } from './spread.ts'
 
 /** A commit frees a child this much later at most, which is little beside the rebalance that follows. */
 const REVIEW_MS = 250
 /** The children of many parents open one after another. Each rebalance takes all that have opened in this time. */
 const REBALANCE_INTERVAL_MS = 3000
+/** A rebalance stops an eager group. While more children are to come, it reads this many times as long in between. */
+const READING_PER_PAUSE = 4
+const READING_MS_MAX = 30_000
 /**
  * A leader that omits children probably knows the old number of partitions. The interval doubles with each try, so
  * these take about as long as `metadata.max.age.ms`. After that its assignor is taken to omit them on purpose.
@@ -47,7 +60,10 @@ export interface HeldAssignmentsParts {
 }
 
 interface Pacing {
+  /** The interval until the next rebalance counts from here. */
   lastRebalanceMs: number
+  /** The time for which members of an eager group have waited for the others, since it was last asked to rebalance. */
+  pauseMs: number
   /** The number of assignments in a row that have omitted partitions of a grown topic. */
   staleCount: number
   mustRefreshLeader: boolean
@@ -73,15 +89,22 @@ export class HeldAssignments {
     }
   }
 
-  /** Takes the held children out of the targets of a consumer group (KIP-848). */
-  restrictTargets(group: ConsumerGroup, targets: readonly Partitions[]): readonly Partitions[] {
+  /** Takes the held children out of the targets of a consumer group (KIP-848), and spreads the other partitions. */
+  restrictTargets(
+    group: ConsumerGroup,
+    assignor: string,
+    members: readonly Candidate[],
+    targets: readonly Partitions[],
+  ): readonly Partitions[] {
     const held = new Map<Uuid, ReadonlySet<number>>()
     for (const topic of group.topicNames()) {
       const partitions = this.#heldAndWatched(group, topic)
       if (partitions !== null && partitions.size > 0) held.set(this.#parts.topics.idOf(topic)!, partitions)
     }
     if (held.size === 0) return targets
-    return targets.map((target) => filter(target, (topicId, partition) => !held.get(topicId)?.has(partition)))
+    const all = partitionsOf(targets.flatMap((target) => [...each(target)]))
+    const readable = filter(all, (topicId, partition) => !held.get(topicId)?.has(partition))
+    return spread(members, targets, readable, assignor === 'range')
   }
 
   /**
@@ -98,19 +121,19 @@ export class HeldAssignments {
     }
     const { topics, metadata } = this.#parts
     const { generation } = group
-    const assigned = partitionsByTopic(given)
-    const isUnknown = (topic: string, partition: number) => partition >= (topics.shapeOf(topic)?.partitionCount ?? 0)
-    const hasUnknown = [...assigned].some(([topic, partitions]) =>
-      [...partitions].some((partition) => isUnknown(topic, partition)),
+    const assigned = filter(
+      partitionsOf([...given.values()].flatMap((bytes) => [...each(namedIn(bytes))])),
+      (_, partition) => partition >= 0,
     )
+    const isUnknown = (topic: string, partition: number) => partition >= (topics.shapeOf(topic)?.partitionCount ?? 0)
 
-    const make = () => onRestricted(this.#withoutHeld(group, given, assigned))
+    const make = () => onRestricted(this.#withoutHeld(group, given, assigned, () => false))
     const isWanted = () => group.state === 'CompletingRebalance' && group.generation === generation
     const onUnproven = () => {
       this.#makeProvisional(group)
-      onRestricted(without(this.#withoutHeld(group, given, assigned), isUnknown))
+      onRestricted(this.#withoutHeld(group, given, assigned, isUnknown))
     }
-    if (hasUnknown) metadata.decide(group.home, { isWanted, make, onUnproven })
+    if (some(assigned, isUnknown)) metadata.decide(group.home, { isWanted, make, onUnproven })
     else make()
   }
 
@@ -131,21 +154,39 @@ export class HeldAssignments {
     })
   }
 
-  #withoutHeld(group: ClassicGroup, given: Assignments, assigned: Map<string, Set<number>>): Assignments {
+  #withoutHeld(
+    group: ClassicGroup,
+    given: Assignments,
+    assigned: Partitions,
+    isWithheld: (topic: string, partition: number) => boolean,
+  ): Assignments {
+    const { turn, topics } = this.#parts
     const held = new Map<string, ReadonlySet<number>>()
-    let isStale = false
-    for (const [topic, partitions] of assigned) {
+    for (const topic of assigned.keys()) {
       const ofTopic = this.#heldAndWatched(group, topic)
-      if (ofTopic === null) continue
-      held.set(topic, ofTopic)
-      isStale ||= partitions.size < this.#parts.topics.shapeOf(topic)!.partitionCount
+      if (ofTopic !== null) held.set(topic, ofTopic)
     }
-    if (held.size === 0) return given
+    if (held.size === 0 && !some(assigned, isWithheld)) return given
+
+    // A cooperative leader leaves out the partitions that it moves, until their owners have given them up.
+    const countOf = (topic: string) => topics.shapeOf(topic)?.partitionCount ?? 0
+    const claims = partitionsOf([...group.members.values()].flatMap((member) => [...each(claimsOf(group, member))]))
+    const exists = (topic: string, partition: number) =>
+      assigned.has(topic) && partition >= 0 && partition < countOf(topic)
+    const known = union(assigned, filter(claims, exists))
 
     const pacing = this.#pacingOf(group)
+    const isStale = [...held.keys()].some((topic) => known.get(topic)!.size < countOf(topic))
     pacing.staleCount = isStale ? pacing.staleCount + 1 : 0
     pacing.mustRefreshLeader = isStale && pacing.staleCount <= STALE_LEADER_TRIES_MAX
-    return without(given, (topic, partition) => held.get(topic)?.has(partition) === true)
+    // A member that gives up a partition rejoins by itself, and needs the time for that.
+    if (claims.size > 0) pacing.lastRebalanceMs = turn.nowMs
+
+    const readable = filter(
+      known,
+      (topic, partition) => !held.get(topic)?.has(partition) && !isWithheld(topic, partition),
+    )
+    return count(readable) === count(known) ? given : withReadable(group, given, known, readable)
   }
 
   /** Returns null for a topic that has not grown in order. */
@@ -181,12 +222,18 @@ export class HeldAssignments {
     const isSettled =
       group instanceof ClassicGroup ? group.state === 'Stable' : group.epoch === group.epochs.targetEpoch
     const pacing = this.#pacingOf(group)
+    if (group instanceof ClassicGroup && group.awaitingJoinCount > 0 && assignorOf(group)?.isEager) {
+      pacing.pauseMs += REVIEW_MS
+      pacing.lastRebalanceMs = turn.nowMs
+    }
     const hasMoves = (topic: string) => growths.growthOf(topic)?.steps.some(({ moves }) => moves) === true
     const opened: string[] = []
+    let awaitsMore = false
     for (const topic of watched) {
       const shape = topics.shapeOf(topic)
       const held = shape && holds.heldIn(group, topic, shape.id)
       if (held !== undefined && !isSettled) continue
+      awaitsMore ||= (held?.size ?? 0) > 0
 
       const owners = shape && ownersOf(group, topic, shape.id)
       // Only of a compacted topic may all partitions be held. Otherwise the group's assignor leaves the topic out.
@@ -196,8 +243,10 @@ export class HeldAssignments {
       else if (lacking.some((partition) => !held!.has(partition))) opened.push(topic)
     }
 
-    if (opened.length === 0 || turn.nowMs < pacing.lastRebalanceMs + REBALANCE_INTERVAL_MS * 2 ** pacing.staleCount)
-      return
+    const readingMs = awaitsMore ? Math.min(READING_PER_PAUSE * pacing.pauseMs, READING_MS_MAX) : 0
+    const intervalMs = Math.max(REBALANCE_INTERVAL_MS * 2 ** pacing.staleCount, readingMs)
+    if (opened.length === 0 || turn.nowMs < pacing.lastRebalanceMs + intervalMs) return
+    pacing.pauseMs = 0
     pacing.lastRebalanceMs = turn.nowMs
     // The next assignment that has the topic is watched again, so an assignor that leaves it out is asked only once.
     for (const topic of opened) if (ownersOf(group, topic, topics.idOf(topic)!).size === 0) watched.delete(topic)
@@ -207,28 +256,13 @@ export class HeldAssignments {
   #pacingOf({ home }: Group): Pacing {
     const pacing = this.#pacings.get(home) ?? {
       lastRebalanceMs: Number.NEGATIVE_INFINITY,
+      pauseMs: 0,
       staleCount: 0,
       mustRefreshLeader: false,
     }
     this.#pacings.set(home, pacing)
     return pacing
   }
-}
-
-function without(assignments: Assignments, isLeftOut: (topic: string, partition: number) => boolean): Assignments {
-  return new Map(Array.from(assignments, ([memberId, bytes]) => [memberId, withoutPartitions(bytes, isLeftOut)]))
-}
-
-function partitionsByTopic(assignments: Assignments): Map<string, Set<number>> {
-  const byTopic = new Map<string, Set<number>>()
-  for (const bytes of assignments.values()) {
-    for (const { topic, partitions } of readAssignment(bytes)?.assignedPartitions ?? []) {
-      const known = byTopic.get(topic) ?? new Set<number>()
-      for (const partition of partitions) if (partition >= 0) known.add(partition)
-      byTopic.set(topic, known)
-    }
-  }
-  return byTopic
 }
 
 function range(count: number): number[] {

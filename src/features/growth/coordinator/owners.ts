@@ -1,9 +1,12 @@
 // Reads who is to have the partitions of a topic, in a classic group or a consumer group. Pure.
 import type { Uuid } from '../../../base/model/uuid.ts'
-import { readAssignment } from '../../../base/wire/consumer-protocol.ts'
+import { readAssignment, readSubscription } from '../../../base/wire/consumer-protocol.ts'
+import type { NamedPartitions } from '../../../base/wire/generated/consumer-protocol.ts'
 import { ClassicGroup } from '../../../groups/coordinator/groups/classic/group.ts'
+import type { GroupMember } from '../../../groups/coordinator/groups/classic/member.ts'
 import { ConsumerGroup } from '../../../groups/coordinator/groups/consumer/group.ts'
 import type { Group } from '../../../groups/coordinator/groups/group.ts'
+import { fromList, NO_PARTITIONS, type Partitions } from '../../../groups/coordinator/groups/modern/partitions.ts'
 
 export interface Owner {
   readonly clientId: string
@@ -12,6 +15,27 @@ export interface Owner {
 
 /** Kafka Streams assigns tasks in bytes of its own, and fails if their partitions are missing. */
 const STREAMS_PROTOCOL = 'stream'
+
+interface ClassicAssignor {
+  readonly isByRanges: boolean
+  /** The members give up all their partitions before they rejoin. */
+  readonly isEager: boolean
+}
+
+const EVEN: ClassicAssignor = { isByRanges: false, isEager: true }
+/** The assignors that come with the client libraries, by their names in the protocol. */
+const CLASSIC_ASSIGNORS: ReadonlyMap<string | null, ClassicAssignor> = new Map([
+  ['range', { isByRanges: true, isEager: true }],
+  ['roundrobin', EVEN],
+  ['RoundRobinAssigner', EVEN],
+  ['sticky', EVEN],
+  ['cooperative-sticky', { isByRanges: false, isEager: false }],
+])
+
+/** Returns undefined for an application's own assignor, and for a group that is not classic. */
+export function assignorOf(group: Group): ClassicAssignor | undefined {
+  return group instanceof ClassicGroup ? CLASSIC_ASSIGNORS.get(group.protocolName) : undefined
+}
 
 /** Returns whether the coordinator can keep partitions from the group's members. */
 export function canBeHeld(group: Group | undefined): group is ClassicGroup | ConsumerGroup {
@@ -48,7 +72,26 @@ export function assignmentsOf(group: Group, topic: string, topicId: Uuid): Map<n
   return assignments
 }
 
+/** During a rebalance this is the assignment from before it. It is undefined for a member that has had none. */
+export function lastAssignmentOf(group: ClassicGroup, member: GroupMember): Uint8Array | undefined {
+  return group.state === 'Stable' ? member.assignment : group.assignmentsBefore.get(member.instanceId ?? member.id)
+}
+
+/** Returns the partitions that the member has kept while it has joined, by topic name. */
+export function claimsOf(group: ClassicGroup, member: GroupMember): Partitions {
+  if (assignorOf(group)?.isEager) return NO_PARTITIONS
+  return byName(readSubscription(member.metadataFor(group.protocolName))?.ownedPartitions)
+}
+
+/** Returns the partitions of a classic member's assignment, by topic name. */
+export function namedIn(assignment: Uint8Array | undefined): Partitions {
+  return byName(assignment && readAssignment(assignment)?.assignedPartitions)
+}
+
+function byName(named: readonly NamedPartitions[] = []): Partitions {
+  return fromList(named.map(({ topic, partitions }) => ({ topicId: topic, partitions })))
+}
+
 function partitionsIn(assignment: Uint8Array, topic: string): number[] {
-  const assigned = readAssignment(assignment)?.assignedPartitions ?? []
-  return assigned.filter((each) => each.topic === topic).flatMap(({ partitions }) => partitions)
+  return [...(namedIn(assignment).get(topic)?.keys() ?? [])]
 }

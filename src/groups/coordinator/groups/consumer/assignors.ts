@@ -42,7 +42,7 @@ function range(members: readonly Candidate[]): Partitions[] {
 }
 
 /** Evens out the numbers of partitions with the fewest moves. */
-function uniform(members: readonly Candidate[]): Partitions[] {
+export function uniform(members: readonly Candidate[]): Partitions[] {
   const loads = members.map(() => 0)
   // Topics with few subscribers leave the least choice.
   const pools = poolsOf(members).sort((a, b) => a.members.length - b.members.length)
