@@ -67,7 +67,7 @@ for (const topics of [10, PARTITIONS]) {
     clusterId: 'c',
     createTopics: null,
     isShown: () => true,
-    onTopicsShown: () => undefined,
+    onTopicNamed: () => undefined,
     async runSteps(steps) {
       while (!steps.next().done);
     },

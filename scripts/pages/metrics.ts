@@ -15,7 +15,10 @@ import { code, sections } from './markdown.ts'
 const FEATURES = await stagedFeatures('healthy')
 
 const SECTIONS: readonly (readonly [title: string, names: RegExp])[] = [
-  ['Requests and traffic', /^millrace_(request|connections|received|sent|sendfile|appended|misplaced|fetch|cold)/],
+  [
+    'Requests and traffic',
+    /^millrace_(request|connections|received|sent|sendfile|appended|misplaced|relayed|fetch|cold)/,
+  ],
   [
     'Partitions and replication',
     /^millrace_(topics|partition|moving|under|offline|replica|isr|dropped_records|link|throttled)/,

@@ -29,6 +29,7 @@ import { FrameLoop } from '../../src/server/net/frame-loop.ts'
 import { Requests } from '../../src/server/net/requests.ts'
 import type { Background } from '../../src/server/shard/background.ts'
 import { recompressAll } from '../../src/server/shard/produce/recompress.ts'
+import { repartitioned } from '../../src/server/shard/produce/repartition.ts'
 import { Shard } from '../../src/server/shard/shard.ts'
 import { createSharedMemory, type SharedMemory } from '../../src/server/shard/shared-memory.ts'
 import { cleanLog } from '../../src/storage/cleaner/clean-log.ts'
@@ -61,6 +62,7 @@ const RETENTION_NEVER = ['log.initial.task.delay.ms=9000000000000']
 const background: Background = {
   recompress: async (job) => recompressAll(job, standIn.crc32c),
   findRecord: async (search) => findRecord(search),
+  repartition: async (job) => repartitioned(job, standIn.crc32c),
   keepKeys: async (job) => withKeysOf(job, standIn.crc32c),
 }
 

@@ -33,3 +33,9 @@ export function siteRangeStart(seed: Uuid): number {
   const drawn = (words[0]! >>> 11) * 2 ** 32 + (words[3]! >>> 0)
   return SITE_RANGES_START + Math.floor((drawn / 2 ** 53) * SITE_RANGES_WIDTH)
 }
+
+/**
+ * A broker that relays a client's records to another partition writes them with an id of its own, and this epoch. A
+ * client's epoch begins at 0, and gets a new id before it is this high.
+ */
+export const RELAY_EPOCH = 0x7fff

@@ -23,6 +23,7 @@ export const COUNTER_NAMES = [
   'appendedRecords',
   'appendedBytes',
   'misplacedBatches',
+  'relayedBatches',
   'fetchedMemoryBytes',
   'fetchedFileBytes',
   /** The traffic of throttled replicas. */

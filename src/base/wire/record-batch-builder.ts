@@ -56,15 +56,7 @@ export class RecordBatchBuilder {
   }
 
   add(record: RecordToAppend): this {
-    const { header, record: body } = this
-    if (header.recordCount === 0) header.baseTimestamp = record.timestampMs
-    header.maxTimestamp = Math.max(header.maxTimestamp, record.timestampMs)
-    header.lastOffsetDelta = header.recordCount
-    body.rewind()
-    body.writeInt8(0)
-    body.writeVarlong(record.timestampMs - header.baseTimestamp)
-    body.writeVarint(header.recordCount++)
-    writeBytes(body, record.key ?? null)
+    const body = this.#beginRecord(record.timestampMs, record.key ?? null)
     writeBytes(body, record.value ?? null)
     const headers = record.headers ?? []
     body.writeVarint(headers.length)
@@ -74,6 +66,29 @@ export class RecordBatchBuilder {
     }
     writeBytes(this.batch, body.written())
     return this
+  }
+
+  /** Adds a record of another batch. `rest` has its value and headers, as they are encoded there. */
+  addEncoded(timestampMs: number, key: Uint8Array | null, rest: Uint8Array): this {
+    const body = this.#beginRecord(timestampMs, key)
+    body.writeRaw(rest)
+    writeBytes(this.batch, body.written())
+    return this
+  }
+
+  /** Returns the record's body, which is written up to its key. */
+  #beginRecord(timestampMs: number, key: Uint8Array | null): Writer {
+    const { header, record: body } = this
+    if (header.recordCount === 0) header.baseTimestamp = timestampMs
+    header.maxTimestamp = Math.max(header.maxTimestamp, timestampMs)
+    header.lastOffsetDelta = header.recordCount
+
+    body.rewind()
+    body.writeInt8(0)
+    body.writeVarlong(timestampMs - header.baseTimestamp)
+    body.writeVarint(header.recordCount++)
+    writeBytes(body, key)
+    return body
   }
 
   /** Adds a control record, which makes the batch a control batch. */

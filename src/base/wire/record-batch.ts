@@ -104,6 +104,11 @@ export const setBatchRecordCount = (view: DataView, at: number, count: number): 
 
 export const setBatchCrc = (view: DataView, at: number, crc: number): void => view.setUint32(at + CRC, crc)
 
+/** Returns -1 for a batch without a producer id, whatever its epoch is: kafkajs writes 0 there. */
+export function batchIdempotentEpoch(view: DataView, at: number): number {
+  return view.getInt8(at + PRODUCER_ID) < 0 ? -1 : view.getInt16(at + PRODUCER_EPOCH)
+}
+
 export function setBatchProducer(
   view: DataView,
   at: number,

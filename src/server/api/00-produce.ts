@@ -10,9 +10,10 @@
 
 import type { TopicSettings } from '../../base/config/topic-configs.ts'
 import { List } from '../../base/lib/list.ts'
-import { Operation, ResourceType } from '../../base/model/acl.ts'
-import { PRODUCER_BIT, topicBitOf, UNACKNOWLEDGED_BIT } from '../../base/model/connection-bits.ts'
+import { CLUSTER_NAME, Operation, ResourceType } from '../../base/model/acl.ts'
+import { IDEMPOTENT_PRODUCE, PLAIN_PRODUCE } from '../../base/model/connection-use.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { RELAY_EPOCH } from '../../base/model/producer-ids.ts'
 import { QuotaKey } from '../../base/model/quota.ts'
 import {
   type PartitionProduceResponse,
@@ -22,7 +23,7 @@ import {
   type TopicProduceData,
   writeProduceResponse,
 } from '../../base/wire/generated/00-produce.ts'
-import { BATCH_HEADER_BYTES, batchIsTransactional } from '../../base/wire/record-batch.ts'
+import { BATCH_HEADER_BYTES, batchIdempotentEpoch, batchIsTransactional } from '../../base/wire/record-batch.ts'
 import { ROWS_KEPT_MAX } from '../../base/wire/rows.ts'
 import type { Writer } from '../../base/wire/writer.ts'
 import type { BrokersImage } from '../../cluster/metadata/brokers.ts'
@@ -116,11 +117,15 @@ export class ProduceCall extends Call {
     return this.owner!.id
   }
 
+  get isIdempotent(): boolean {
+    const { topicData } = this.request
+    return topicData.count > 0 && this.#firstEpochOf(topicData.at(0)) >= 0
+  }
+
   start(context: ProduceContext): void {
     const { request } = this
     this.#context = context
     this.isSilent = request.acks === 0
-    this.owner!.topicBits |= this.isSilent ? PRODUCER_BIT | UNACKNOWLEDGED_BIT : PRODUCER_BIT
     this.#response.reset()
     this.#rows.clear()
     this.#recordErrors = 0
@@ -165,12 +170,14 @@ export class ProduceCall extends Call {
   #startTopic(context: ProduceContext, data: TopicProduceData, isIdAllowed: boolean): void {
     const byId = this.apiVersion >= TOPIC_IDS_FROM
     const topic = byId ? context.routes.topicById(data.topicId) : context.routes.topicByName(data.name)
-    if (topic !== undefined) this.owner!.topicBits |= topicBitOf(topic.image.topicId)
+    if (topic !== undefined) this.owner!.use.addTopic(topic.image.topicId)
     const row = this.#response.responses.add()
     row.name = data.name
     row.topicId = data.topicId
+    const epoch = this.#firstEpochOf(data)
+    this.owner!.use.kinds |= epoch < 0 ? PLAIN_PRODUCE : IDEMPOTENT_PRODUCE
     const authorizationError = isIdAllowed
-      ? this.#authorize(data.name, topic)
+      ? this.#authorize(data.name, topic, epoch === RELAY_EPOCH)
       : ErrorCode.TransactionalIdAuthorizationFailed
     for (let i = 0; i < data.partitionData.count; i++) {
       const { index, recordsOffset, recordsLength, expectedOffset } = data.partitionData.at(i)
@@ -209,8 +216,17 @@ export class ProduceCall extends Call {
     return true
   }
 
+  /** Returns the producer epoch of the topic's first batch. It is negative without idempotence, or without a batch. */
+  #firstEpochOf({ partitionData }: TopicProduceData): number {
+    if (partitionData.count === 0 || partitionData.at(0).recordsLength < BATCH_HEADER_BYTES) return -1
+    return batchIdempotentEpoch(this.#context.arena.view, partitionData.at(0).recordsOffset)
+  }
+
   /** Returns the authorization error for the topic, or ErrorCode.None. */
-  #authorize(name: string, topic: TopicRoute | undefined): ErrorCode {
+  #authorize(name: string, topic: TopicRoute | undefined, isRelayed: boolean): ErrorCode {
+    // The broker that relays the records has checked their producer's right.
+    if (isRelayed && this.#authorizer.allows(this.caller!, Operation.ClusterAction, ResourceType.Cluster, CLUSTER_NAME))
+      return ErrorCode.None
     // An unknown topic id is no secret, and there is no name to authorize.
     if (topic === undefined && this.apiVersion >= TOPIC_IDS_FROM) return ErrorCode.None
     const isAllowed = this.#authorizer.allows(

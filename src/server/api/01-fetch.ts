@@ -19,7 +19,7 @@
 import { LIMITS } from '../../base/config/limits.ts'
 import type { Timed } from '../../base/lib/deadlines.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../../base/model/acl.ts'
-import { CONSUMER_BIT } from '../../base/model/connection-bits.ts'
+import { FETCH } from '../../base/model/connection-use.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { LOG_END_READER } from '../../base/model/ids.ts'
 import { FETCH_TOPIC_IDS_FROM, NO_SESSION, OPENING_EPOCH, READ_COMMITTED } from '../../base/model/protocol-values.ts'
@@ -174,7 +174,7 @@ export class FetchCall extends Call implements Timed, PartOwner {
 
   /** Returns `isExempt`, since the call may have ended by then. */
   start(context: FetchContext): boolean {
-    this.owner!.topicBits |= CONSUMER_BIT
+    this.owner!.use.kinds |= FETCH
     const { replicaId, replicaState } = this.request
     // Each version has only one of the two fields. Any negative id is a consumer.
     this.replicaId = Math.max(replicaId, replicaState.replicaId)

@@ -8,7 +8,6 @@
 //   v10  topic ids in the response   v12  topics by id                     v13 error of the whole request
 
 import { OPERATIONS_OMITTED, Operation, ResourceType } from '../../base/model/acl.ts'
-import { topicBitOf } from '../../base/model/connection-bits.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { isInternalTopic } from '../../base/model/internal-topics.ts'
 import { ZERO_UUID } from '../../base/model/uuid.ts'
@@ -168,7 +167,7 @@ export function withoutPartitions(errorCode: ErrorCode, name: string | null, top
 }
 
 function found(topic: TopicView, request: MetadataRequest, context: ShardContext): TopicEntry {
-  context.onTopicsShown(topicBitOf(topic.topicId), request.wantsHangUp === true)
+  if (request.topics?.length) context.onTopicNamed(topic.topicId, request.wantsHangUp === true)
   return {
     errorCode: ErrorCode.None,
     name: topic.name,

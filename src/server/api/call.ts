@@ -2,7 +2,9 @@
 //
 // Owner: the connection's shard. Responses leave in request order: a call reports that it is ready, and encodes when
 // its turn comes. Produce and Fetch calls are pooled and carry their own state; nothing here is a promise.
+
 import type { Caller } from '../../base/model/caller.ts'
+import type { ConnectionUse } from '../../base/model/connection-use.ts'
 import type { Writer } from '../../base/wire/writer.ts'
 
 /** Values of `Call.shard`: the call has no partition yet, or has partitions on several shards. */
@@ -13,8 +15,7 @@ const SEVERAL_SHARDS = -2
 export interface CallOwner {
   /** This is unique among the node's open connections, except after very many others. */
   readonly id: number
-  /** See `topicBitOf` in features/growth/model/growth.ts. */
-  topicBits: number
+  readonly use: ConnectionUse
   /** The number of requests without a response. */
   readonly inFlight?: number
   /** The name and the version that the client has given, or empty. */

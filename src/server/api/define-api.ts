@@ -71,8 +71,8 @@ export interface ShardContext extends RequestContext {
   readonly routes: Routes
   readonly callOwner: CallOwner
   readonly requestPolicies: readonly RequestPolicy[]
-  /** The client is told the partitions of the topics with these bits: see `topicBitOf`. */
-  onTopicsShown(topicBits: number, wantsHangUp: boolean): void
+  /** The client has asked for this topic's partitions, and is told them: see `ConnectionUse`. */
+  onTopicNamed(topicId: Uuid, wantsHangUp: boolean): void
   /** Closes the connection in place of the response. */
   hangUp(): void
   /** Whether Metadata responses list the broker. */

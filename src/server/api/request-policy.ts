@@ -48,6 +48,8 @@ export interface ScreenedCall {
   readonly request: ProduceRequest
   readonly apiVersion: number
   readonly connectionId: number
+  /** The request's first batch has a producer id. */
+  readonly isIdempotent: boolean
   /** The response waits for this too. */
   respondAfter(wait: Promise<void>): void
 }

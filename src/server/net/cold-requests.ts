@@ -5,7 +5,6 @@
 
 import type { Settings } from '../../base/config/settings.ts'
 import type { Caller } from '../../base/model/caller.ts'
-import { OTHER_USE_BIT } from '../../base/model/connection-bits.ts'
 import type { ErrorCode } from '../../base/model/error-codes.ts'
 import { OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC } from '../../base/model/ids.ts'
 import { SOFTWARE } from '../../base/model/protocol-values.ts'
@@ -39,16 +38,6 @@ interface NodeData {
 }
 
 const OWN_SOFTWARE = `${SOFTWARE.clientSoftwareName} `
-const IDLE_PRODUCER_APIS: ReadonlySet<string> = new Set([
-  'ApiVersions',
-  'SaslHandshake',
-  'SaslAuthenticate',
-  'Metadata',
-  'FindCoordinator',
-  'InitProducerId',
-  'GetTelemetrySubscriptions',
-  'PushTelemetry',
-])
 
 export class ShardRequests implements ColdRequests {
   readonly #shard: Shard
@@ -70,7 +59,6 @@ export class ShardRequests implements ColdRequests {
     // Only ApiVersions passes the gate in a version that is not served.
     if (!brokerApis.serves(apiKey, apiVersion)) return Promise.resolve(writeUnsupportedApiVersions)
     const api = brokerApis.cold.get(apiKey)!
-    if (!IDLE_PRODUCER_APIS.has(api.name)) request.connection.topicBits |= OTHER_USE_BIT
     if (api.runsOn === 'control') return this.#forward(request, reader)
     const decoded = api.readRequest(reader, apiVersion)
     return this.#handleHere(api, request, decoded)
@@ -112,9 +100,9 @@ export class ShardRequests implements ColdRequests {
       routes: this.#shard.routes,
       callOwner: this.#shard.reading.ownerCalls.call,
       requestPolicies: this.#shard.features.requestPolicies,
-      onTopicsShown: (topicBits, wantsHangUp) => {
+      onTopicNamed: (topicId, wantsHangUp) => {
         // The commands of millrace do not reconnect, so its client is hung up on only where it asks for that.
-        if (wantsHangUp || !connection.clientSoftware.startsWith(OWN_SOFTWARE)) connection.topicBits |= topicBits
+        if (wantsHangUp || !connection.clientSoftware.startsWith(OWN_SOFTWARE)) connection.use.addTopic(topicId)
       },
       hangUp: () => (call.mustClose = true),
       isShown: (brokerId) => this.#shard.shownBrokers.has(brokerId),

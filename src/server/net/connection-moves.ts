@@ -49,7 +49,7 @@ export class ConnectionMoves {
     message.listener = connection.listener
     message.addressSlot = connection.addressSlot
     message.isKnown = true
-    message.topicBits = connection.topicBits
+    message.use = connection.use
     return connection.home.wanted
   }
 }

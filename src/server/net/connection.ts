@@ -4,6 +4,7 @@
 // as in Kafka, so that the next request sees its effects. Frames that arrive too early wait in the arena.
 
 import type { Timed } from '../../base/lib/deadlines.ts'
+import { ConnectionUse } from '../../base/model/connection-use.ts'
 import type { Login } from '../../base/sasl/server/login.ts'
 import { Session } from '../../cluster/security/session.ts'
 import type { Call, CallOwner } from '../api/call.ts'
@@ -22,7 +23,7 @@ export interface ConnectionLoop {
 export class Connection implements CallOwner, Timed {
   readonly number: number
   readonly id: number
-  topicBits = 0
+  use = new ConnectionUse()
   readonly listener: number
   readonly listenerName: string
   /** The slot that counts its end (address-counts.ts); negative if there is none. */

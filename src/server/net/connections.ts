@@ -5,6 +5,7 @@
 
 import type { Clock } from '../../base/lib/env.ts'
 import { ENGINE_LISTENER, ENGINE_PRINCIPAL } from '../../base/model/caller.ts'
+import type { ConnectionUse } from '../../base/model/connection-use.ts'
 import { ADD_TLS, ADD_TRUSTED, type Native, type Reactor } from '../../base/native/contract.ts'
 import { COUNTER, type Counters } from '../../base/observe/counters.ts'
 import type { LimitedLog } from '../../base/observe/limited-log.ts'
@@ -54,7 +55,7 @@ export class Connections {
   /**
    * Takes over an accepted socket. `isKnown` means that it moves here from another shard, which has served it before.
    */
-  accept(descriptor: number, listener: number, addressSlot: number, isKnown = false, topicBits = 0): void {
+  accept(descriptor: number, listener: number, addressSlot: number, isKnown = false, use?: ConnectionUse): void {
     const { shardIndex, loop, listenerNames, native, sessions, reactor, counters, log, mayMove } = this.#options
     const listenerName = listenerNames[listener]!
     const hasTls = sessions?.hasTls(listenerName) === true
@@ -74,7 +75,7 @@ export class Connections {
       this.#byNumber[number] = connection
       connection.countedFromMs = this.#options.clock.nowMs()
       connection.isTrusted = isKnown
-      connection.topicBits = topicBits
+      if (use !== undefined) connection.use = use
       connection.isIntroduced = isKnown
       counters.add(COUNTER.openConnections, 1)
     } catch (error) {

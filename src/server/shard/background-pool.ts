@@ -6,6 +6,7 @@ import type { KeepKeysJob } from '../../storage/cleaner/keep-keys.ts'
 import type { RecordSearch, TimedOffset } from '../../storage/log/read/record-search.ts'
 import type { Background } from './background.ts'
 import type { Recompressed, RecompressionJob } from './produce/recompress.ts'
+import type { RepartitionJob } from './produce/repartition.ts'
 
 export class BackgroundPool implements Background {
   readonly #threads: WorkerPool
@@ -28,6 +29,10 @@ export class BackgroundPool implements Background {
 
   keepKeys(job: KeepKeysJob): Promise<Uint8Array[]> {
     return this.#threads.run(job, { name: 'keepKeys' })
+  }
+
+  repartition(job: RepartitionJob): Promise<Map<number, Uint8Array[]>> {
+    return this.#threads.run(job, { name: 'repartition' })
   }
 
   close(): Promise<void> {

@@ -5,6 +5,8 @@ import type { KeepKeysJob } from '../../storage/cleaner/keep-keys.ts'
 import { withKeysOf } from '../../storage/cleaner/keep-keys.ts'
 import { findRecord } from '../../storage/log/read/record-search.ts'
 import { type Recompressed, type RecompressionJob, recompressAll } from './produce/recompress.ts'
+import type { RepartitionJob } from './produce/repartition.ts'
+import { repartitioned } from './produce/repartition.ts'
 
 const { crc32c } = loadNative()
 
@@ -16,4 +18,8 @@ export function recompress(job: RecompressionJob): Recompressed[] {
 
 export function keepKeys(job: KeepKeysJob): Uint8Array[] {
   return withKeysOf(job, crc32c)
+}
+
+export function repartition(job: RepartitionJob): Map<number, Uint8Array[]> {
+  return repartitioned(job, crc32c)
 }

@@ -3,6 +3,7 @@
 import type { KeepKeysJob } from '../../storage/cleaner/keep-keys.ts'
 import type { RecordSearch, TimedOffset } from '../../storage/log/read/record-search.ts'
 import type { Recompressed, RecompressionJob } from './produce/recompress.ts'
+import type { RepartitionJob } from './produce/repartition.ts'
 
 export interface Background {
   /** See `recompressAll`. */
@@ -11,4 +12,6 @@ export interface Background {
   findRecord(search: RecordSearch): Promise<TimedOffset | null>
   /** See storage/cleaner/keep-keys.ts. */
   keepKeys(job: KeepKeysJob): Promise<Uint8Array[]>
+  /** See produce/repartition.ts. */
+  repartition(job: RepartitionJob): Promise<Map<number, Uint8Array[]>>
 }

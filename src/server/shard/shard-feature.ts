@@ -13,6 +13,7 @@ import type { ProduceScreen, RequestPolicy } from '../api/request-policy.ts'
 import type { Coordination } from './coordination.ts'
 import type { Reading } from './fetch/reading.ts'
 import type { LocalLogs } from './local-logs.ts'
+import type { Produces } from './produce/produces.ts'
 import type { ShardCore } from './shard-core.ts'
 import type { ShardOptions } from './shard-options.ts'
 import type { ShardPart } from './shard-part.ts'
@@ -32,6 +33,7 @@ export interface FeatureHost {
   readonly core: ShardCore
   readonly options: ShardOptions
   readonly logs: LocalLogs
+  readonly produces: Produces
   readonly reading: Reading
   readonly coordination: Coordination
   readonly shareGroups: () => ShareGroups

@@ -94,8 +94,8 @@ export class ShardMessages {
     }
   }
 
-  #accept({ descriptor, listener, addressSlot, isKnown, topicBits }: AcceptedConnection): void {
-    this.#onAccepted(descriptor, listener, addressSlot, isKnown, topicBits)
+  #accept({ descriptor, listener, addressSlot, isKnown, use }: AcceptedConnection): void {
+    this.#onAccepted(descriptor, listener, addressSlot, isKnown, use)
   }
 
   onMetadataApplied(): void {

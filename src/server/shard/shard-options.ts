@@ -1,6 +1,7 @@
 // The options that a shard is started with. server/broker/threads/shard-thread.ts assembles them.
 
 import type { Arena, ArenaView } from '../../base/memory/arena.ts'
+import type { ConnectionUse } from '../../base/model/connection-use.ts'
 import type { DamageMark } from '../../base/model/damage.ts'
 import type { Native } from '../../base/native/contract.ts'
 import type { IsrChange } from '../../cluster/replication/isr-tracker.ts'
@@ -99,7 +100,7 @@ export interface ShardOptions extends CoreOptions, Omit<UpkeepSetup, 'native'> {
    * Receives a connection that the control thread has accepted for this shard or, if `isKnown`, that another shard
    * passes on.
    */
-  onAccepted: (descriptor: number, listener: number, addressSlot: number, isKnown: boolean, topicBits: number) => void
+  onAccepted: (descriptor: number, listener: number, addressSlot: number, isKnown: boolean, use: ConnectionUse) => void
   /** If omitted, the shard has no connections. */
   clients?: Clients
   /** See `GroupServices`. If omitted, the shard's metadata is always current. */
@@ -116,8 +117,7 @@ export interface Clients {
 
 export interface ClientConnection extends CallOwner {
   readonly clientSoftware: string
-  /** The number of its requests so far. */
-  readonly requests: number
+  readonly inFlight: number
   /** It has nothing in flight. */
   readonly isQuiet: boolean
   readonly isClosed: boolean

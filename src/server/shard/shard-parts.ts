@@ -143,11 +143,12 @@ export abstract class ShardParts {
   }
 
   #hostOf({ name }: ShardFeature): FeatureHost {
-    const { core, options, logs, reading, coordination } = this
+    const { core, options, logs, produces, reading, coordination } = this
     return {
       core,
       options,
       logs,
+      produces,
       reading,
       coordination,
       shareGroups: this.shareGroups.get,

@@ -1,6 +1,4 @@
 // What the partitions of a growing topic respond to Produce, request by request.
-//
-// The tests take turns, because a growth may also close the connections of another topic.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { NEXT_RECORD } from '../../../src/base/model/offset-marks.ts'
@@ -45,15 +43,25 @@ async function asAdmin<Result>(use: (admin: AdminClient) => Promise<Result>): Pr
 async function topicNamed(topic: string) {
   let client: Client = await broker.connect()
   await createTopic(client, topic, 1)
+  const sequences = [0, 0]
   async function connected(): Promise<Client> {
     if (client.isEnded) client = await broker.connect()
     return client
   }
   const cut = async () => (await asAdmin((admin) => grownTopicsAt(admin, [topic])))[0]!.growth.steps[0]!.cuts[0]!
 
-  async function send(partition: number, keys: (string | null)[], batch = {}, options: ProduceOptions = PLAIN_ERRORS) {
+  /** Without `batch`, the records come from one idempotent producer. */
+  async function send(
+    partition: number,
+    keys: (string | null)[],
+    batch?: object,
+    options: ProduceOptions = PLAIN_ERRORS,
+  ) {
     const records = keys.map((key) => ({ key, value: `${key}` }))
-    return (await produce(await connected(), topic, partition, batchOf(records, batch), options)).errorCode
+    const producer = batch ?? { producerId: 1, producerEpoch: 0, baseSequence: sequences[partition]! }
+    const { errorCode } = await produce(await connected(), topic, partition, batchOf(records, producer), options)
+    if (errorCode === None && batch === undefined) sequences[partition]! += keys.length
+    return errorCode
   }
 
   return {
@@ -114,10 +122,20 @@ test('a parent nudges and takes strays until its cut, and refuses them afterward
 
 test('a closed child and a nudge name the leader, but a nudge not to librdkafka', async () => {
   const { announce, untilCut } = await topicNamed('hints')
+  let nextId = 10
   async function nudgeFor(clientSoftwareName: string, partition = 0): Promise<number[]> {
     const client = await broker.connect()
     await client.call(apiVersionsApi, { ...SOFTWARE, clientSoftwareName })
-    const request = produceRequest('hints', [[partition, batchOf([{ key: MOVING, value: 'v' }])]], -1)
+    const request = produceRequest(
+      'hints',
+      [
+        [
+          partition,
+          batchOf([{ key: MOVING, value: 'v' }], { producerId: nextId++, producerEpoch: 0, baseSequence: 0 }),
+        ],
+      ],
+      -1,
+    )
     const { errorCode, currentLeader } = (await client.call(apis.produce, request)).responses
       .at(0)
       .partitionResponses.at(0)
@@ -151,7 +169,7 @@ test('the retry of a stray that was appended before the cut is acknowledged', as
   expect(await readAll(await connected(), 'retried', 0)).toEqual([MOVING])
 })
 
-test('an idle producer is hung up on, and an admin client of millrace is not', async () => {
+test('an idle idempotent producer is hung up on, and an admin client of millrace is not', async () => {
   const { announce, connected, send, untilCut } = await topicNamed('idle')
   await send(0, [MOVING])
   const producer = await connected()
@@ -164,24 +182,26 @@ test('an idle producer is hung up on, and an admin client of millrace is not', a
   })
 })
 
-test('librdkafka is hung up on where it has asked for nothing, and not where it has another use', async () => {
-  const { announce, untilCut } = await topicNamed('unasked')
-  const [unused, used] = await Promise.all([broker.connect(), broker.connect()])
-  await listGroups(used)
-  for (const client of [used, unused])
-    await client.call(apiVersionsApi, { ...SOFTWARE, clientSoftwareName: 'confluent-kafka-python' })
+test('no connection of another topic is closed, and none of a producer without idempotence', async () => {
+  const others = await Promise.all(Array.from({ length: 60 }, (_, i) => topicNamed(`other-${i}`)))
+  for (const { send } of others) await send(0, [MOVING])
+  const { announce, connected, send, untilCut } = await topicNamed('alone')
+  await send(0, [MOVING], {})
+  const unused = await broker.connect()
+  await unused.call(apiVersionsApi, { ...SOFTWARE, clientSoftwareName: 'confluent-kafka-python' })
+  const clients = [unused, await connected(), ...(await Promise.all(others.map((each) => each.connected())))]
   await announce()
-  await unused.closed
   await untilCut()
-  expect((await listGroups(used)).errorCode).toBe(None)
+  for (const client of clients) expect((await listGroups(client)).errorCode).toBe(None)
 })
 
-test('an old version of Produce is refused once as a whole, whatever its keys are', async () => {
+test('an idempotent producer with an old version of Produce is refused once as a whole, whatever its keys are', async () => {
   const { announce, deliver, send, untilCut } = await topicNamed('old')
   await announce()
   await untilCut()
-  expect(await send(0, [STAYING], {}, { version: 7 })).toBe(NotLeaderOrFollower)
-  expect(await deliver(0, [STAYING], {}, { version: 7 })).toBe(None)
+  expect(await send(0, [STAYING], {}, { version: 7 })).toBe(None)
+  expect(await send(0, [STAYING], undefined, { version: 7 })).toBe(NotLeaderOrFollower)
+  expect(await deliver(0, [STAYING], undefined, { version: 7 })).toBe(None)
 })
 
 test.each([true, false])('the cut waits for no transaction, and a reader does: commit %s', async (commits) => {

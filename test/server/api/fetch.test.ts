@@ -4,6 +4,7 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import { LIMITS } from '../../../src/base/config/limits.ts'
 import { Deadlines } from '../../../src/base/lib/deadlines.ts'
 import { ANONYMOUS } from '../../../src/base/model/caller.ts'
+import { ConnectionUse } from '../../../src/base/model/connection-use.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { FetchResponse, readFetchResponse } from '../../../src/base/wire/generated/01-fetch.ts'
 import type { MetadataRecord } from '../../../src/base/wire/generated/metadata-records.ts'
@@ -322,7 +323,7 @@ function begin(world: World, wanted: Request) {
   let response: Response | null = null
   call.owner = {
     id: 1,
-    topicBits: 0,
+    use: new ConnectionUse(),
     pin: () => {},
     ownSession: () => {},
     onReady() {

@@ -93,7 +93,7 @@ export function shardContext(image: MetadataImage, change: Partial<ShardContext>
     advertisedApis: [],
     supportedFeatures,
     requestPolicies: [],
-    onTopicsShown: () => undefined,
+    onTopicNamed: () => undefined,
     hangUp: () => undefined,
     isShown: (brokerId) => image.brokers.isAlive(brokerId),
     createTopics: null,

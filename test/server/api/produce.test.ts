@@ -5,6 +5,7 @@ import { compressedBatch } from '../../../src/base/compression/record-batches.ts
 import { type TopicSettings, topicSettings } from '../../../src/base/config/topic-configs.ts'
 import { ANONYMOUS } from '../../../src/base/model/caller.ts'
 import { Codec } from '../../../src/base/model/codec.ts'
+import { ConnectionUse } from '../../../src/base/model/connection-use.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { crc32c } from '../../../src/base/native/stand-in/crc32c.ts'
 import {
@@ -50,7 +51,7 @@ class World implements ProduceContext {
   authorizer: Authorizer = allowAll
   throttleTimeMs = 0
   /** The arena that holds the records of a request, from offset 0. */
-  arena = arenaOf(new Uint8Array(0))
+  arena = arenaOf(new Uint8Array(1 << 16))
   readonly appends: Append[] = []
   readonly ready: Call[] = []
   readonly pool: CallPool<ProduceCall> = new CallPool(
@@ -107,7 +108,7 @@ class World implements ProduceContext {
     call.caller = { principal: ANONYMOUS, clientId: '', clientHost: '', listenerName: 'PLAINTEXT' }
     call.owner = {
       id: 1,
-      topicBits: 0,
+      use: new ConnectionUse(),
       pin: () => {},
       ownSession: () => {},
       onReady: (ready) => this.ready.push(ready),

@@ -1,6 +1,8 @@
 // Ring messages between shards: each reads back what it wrote, and stays within its slot.
+
 import { readdirSync } from 'node:fs'
 import { expect, test } from 'vitest'
+import { ConnectionUse } from '../../../src/base/model/connection-use.ts'
 import { MESSAGE_WORDS } from '../../../src/base/ring/descriptor.ts'
 import { CallMessage } from '../../../src/server/shard/cross-shard/messages/call.ts'
 import { FetchResponseMessage } from '../../../src/server/shard/cross-shard/messages/fetch.ts'
@@ -30,6 +32,7 @@ const IN_ARENA: unknown[] = [
 ]
 /** The fields that are not single numbers. */
 const GIVEN: Record<string, object> = {
+  AcceptedConnection: { use: Object.assign(new ConnectionUse(), { kinds: 5 }) },
   OwnerCallMessage: {
     example: OFFSET_FOR.argument,
     argument: { timestamp: 2 ** 63, currentLeaderEpoch: -1, isolation: 1, timeoutMs: 5 },

@@ -40,6 +40,10 @@ class Jobs implements Background {
     return recompressAll(job, crc32c)
   }
 
+  repartition(): never {
+    throw new Error('no batch is repartitioned here')
+  }
+
   keepKeys(): never {
     throw new Error('no topic grows')
   }

@@ -3,6 +3,7 @@
 
 import { loadSettings, type Settings } from '../../../src/base/config/settings.ts'
 import { Pool } from '../../../src/base/lib/pool.ts'
+import { ConnectionUse } from '../../../src/base/model/connection-use.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { EARLIEST } from '../../../src/base/model/offset-marks.ts'
 import type { Log } from '../../../src/base/observe/log.ts'
@@ -344,7 +345,7 @@ export class Shard {
       isInFlight = false
       respond(this.#encoded(ready))
     }
-    call.owner = { id: 1, topicBits: 0, pin: () => undefined, ownSession: () => undefined, onReady }
+    call.owner = { id: 1, use: new ConnectionUse(), pin: () => undefined, ownSession: () => undefined, onReady }
     call.start(this.#fetches)
 
     const interrupt = () => isInFlight && call.onRequestBehind()

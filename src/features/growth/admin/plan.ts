@@ -44,7 +44,9 @@ export interface GrowthPlan {
   readonly sampledKeys: number
   /** The clients that were writing to the topic during the check. */
   readonly producers: readonly string[]
-  /** Some producers use librdkafka, which is slow to reconnect, so the new partitions open a second later. */
+  /**
+   * Some idempotent producers use librdkafka, which is slow to reconnect, so the new partitions open a second later.
+   */
   readonly awaitsReconnects: boolean
   /** The topic is compacted, so the records of the keys that move are copied to the new partitions first. */
   readonly isCompacted: boolean
@@ -59,13 +61,14 @@ export interface GrowthPlan {
 /** A mirror of millrace copies the cuts, so its groups are held too. */
 const MIRROR_CLIENT_PREFIX = 'millrace-mirror-'
 
-const SARAMA_WARNING =
-  'Sarama gives a record up after 0.3 s by default: raise Producer.Retry.Max and Backoff to cover five seconds'
-
 /** When its only connection ends, librdkafka opens one to another broker, and keeps the metadata that it has. */
 const LIBRDKAFKA_WARNING =
-  'a producer of librdkafka that is idle and has one connection misses the growth, and its next records may be refused'
+  'an idempotent producer of librdkafka that is idle and has one connection misses the growth, and its next records may be refused'
 
+/** Such a producer would fill its connection with newer records, which wait for the older ones behind them. */
+const BACKLOG_PROBLEM =
+  'producers without idempotence send their records late, and a backlog would be read out of order'
+const BACKLOG_ADVICE = 'Give them enable.idempotence=true, or grow when they have caught up'
 const REASONS = {
   share: 'it is a share group without order by key',
   assigning: 'it has had no member here, and gets the order only if its consumers subscribe',
@@ -129,32 +132,35 @@ async function checkedPlan(
       ),
     ...errors,
   ]
-  if (problems.length > 0 && !force) throw refusal(problems.join('; '))
 
   const { users, errors: unseen } = await usersOf(cluster, topic)
+  const producers = users.filter(({ isProducer }) => isProducer)
+  const backlogged = producers.filter(({ hasBacklog }) => hasBacklog).map(clientInWords)
+  if (backlogged.length > 0) problems.push(`${BACKLOG_PROBLEM}: ${backlogged.join(', ')}. ${BACKLOG_ADVICE}`)
+  if (problems.length > 0 && !force) throw refusal(problems.join('; '))
+
   const held = groups.filter((group) => isHeld(group) && !streams.includes(group))
   const peers = new Set(
     all.flatMap((each) => (each.partitions.length === from && each.name !== topic ? each.name! : [])),
   )
   const hash = 'hash' in chosen ? chosen.hash : named!
-  const producers = users.filter(({ isProducer }) => isProducer)
+  const awaitsReconnects = producers.some(({ software, isPlain }) => isLibrdkafka(software) && !isPlain)
   const warnings = [...problems, ...unseen]
   if (deniedGroups.length > 0)
     warnings.push(`this user may not describe ${deniedGroups.length} of the groups, so they were not checked`)
   if (from === 1 && hash !== 'crc32' && producers.some(({ software }) => isLibrdkafka(software)))
     warnings.push(`a producer uses librdkafka, whose default is crc32: unless it is set to ${hash}, it will be refused`)
-  if (producers.some(({ software }) => isLibrdkafka(software))) warnings.push(LIBRDKAFKA_WARNING)
+  if (awaitsReconnects) warnings.push(LIBRDKAFKA_WARNING)
   if (await acceptsStrays(client, topic))
     warnings.push(`${STRAYS_CONFIG}=accept takes misplaced records, which get no order`)
-  if (hash === 'fnv1a' || producers.some(({ software }) => /sarama/i.test(software))) warnings.push(SARAMA_WARNING)
   return {
     topic,
     from,
     to,
     hash,
     sampledKeys: sample.keyCount,
-    producers: producers.filter(({ isIdle }) => !isIdle).map(clientInWords),
-    awaitsReconnects: hash === 'crc32' || producers.some(({ software }) => isLibrdkafka(software)),
+    producers: [...new Set(producers.filter(({ isIdle }) => !isIdle).map(clientInWords))],
+    awaitsReconnects,
     isCompacted,
     heldGroups: held.map(({ description }) => description.group),
     unheldReaders: unheldReadersOf(groups, held, streams, users),

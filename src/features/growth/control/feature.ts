@@ -9,6 +9,7 @@ import { describeGrown } from '../metadata/growths.ts'
 import {
   DESCRIBE_GROWTHS,
   DESCRIBE_REFUSED_PRODUCERS,
+  DESCRIBE_STEADY_PARENTS,
   DESCRIBE_TOPIC_USERS,
   GROWTH_EXAMPLE,
   OPTIONAL_IN_GROWTH,
@@ -29,6 +30,8 @@ export const growthOnControl: ControlFeature = {
     const warn = (error: Error) =>
       host.clientLog.write('warn', () => ({ err: error }), 'the controller has not learnt how far a topic has grown')
     const calls: GrowthControlCalls = {
+      steadyParents: async (topicId) =>
+        (await Promise.all(shards().map((shard) => shard.steadyParents(topicId)))).flat(),
       reportCuts: (reports) => host.callController(cutReports, { reports }).catch(warn),
       reportMoves: (reports) => host.callController(moveReports, { reports }).catch(warn),
     }
@@ -40,6 +43,7 @@ export const growthOnControl: ControlFeature = {
           const refused = await Promise.all(shards().map((shard) => shard.refusedProducers()))
           return refused.flat().filter((each) => each.topic === topic)
         }),
+        atBroker(DESCRIBE_STEADY_PARENTS, ({ topicId }) => calls.steadyParents(topicId)),
         atBroker(DESCRIBE_TOPIC_USERS, async ({ topic }) =>
           (await Promise.all(shards().map((shard) => shard.topicUsers(topic)))).flat(),
         ),

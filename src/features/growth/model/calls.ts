@@ -4,7 +4,8 @@ import { Operation } from '../../../base/model/acl.ts'
 import type { ControllerCall } from '../../../base/model/controller-calls.ts'
 import type { KeyHash } from '../../../base/model/key-hashes.ts'
 import type { BrokerCall } from '../../../base/model/private-calls.ts'
-import type { CutReport, Growth, RefusedProducer, TopicGrowth, TopicUser } from './growth.ts'
+import type { Uuid } from '../../../base/model/uuid.ts'
+import type { CutReport, Growth, RefusedProducer, SteadyParent, TopicGrowth, TopicUser } from './growth.ts'
 import type { MoveReport } from './key-moves.ts'
 
 export interface GrowthRequest {
@@ -18,7 +19,7 @@ export interface GrowthRequest {
   readonly validateOnly: boolean
 }
 
-interface OfTopic {
+export interface OfTopic {
   readonly topic: string
 }
 
@@ -105,5 +106,13 @@ export const REPORT_MOVES: ControllerCall<{ readonly reports: readonly MoveRepor
   to: 'controller',
   method: 'reportMoves',
   example: { reports: [{ topicId: '', from: 0, parent: 0, event: 'copied', brokerId: 0, partitionEpoch: 0 }] },
+  needs: Operation.ClusterAction,
+}
+
+/** The leader of a child asks this of a parent's leader. */
+export const DESCRIBE_STEADY_PARENTS: BrokerCall<{ readonly topicId: Uuid }, readonly SteadyParent[]> = {
+  to: 'broker',
+  method: 'describeSteadyParents',
+  example: { topicId: '' },
   needs: Operation.ClusterAction,
 }

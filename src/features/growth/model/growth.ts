@@ -127,6 +127,17 @@ export interface TopicUser {
   readonly isProducer: boolean
   /** It is silent, and may have written to the topic before. Only its software is known. */
   readonly isIdle?: true
+  /** A producer has no idempotence. An earlier release lacks this member and the next. */
+  readonly isPlain?: true
+  /** Such a producer sends its records long after their timestamps, so it seems to have a backlog. */
+  readonly hasBacklog?: true
+}
+
+/** A parent that producers can reach, so that it has got the strays that were sent to it. */
+export interface SteadyParent {
+  readonly partition: number
+  /** The lowest timestamp of the strays that it has lately relayed, or null if there are none. */
+  readonly oldestStrayMs: number | null
 }
 
 export function lastStepOf({ steps }: Growth): GrowthStep {

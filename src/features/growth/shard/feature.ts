@@ -27,20 +27,21 @@ export const growthOnShard: ShardFeature = {
     const grown = new Lazy(
       () => new GrownTopics(host),
       (built) => {
-        host.addParts([built, built.toLeaders, built.toParents])
+        host.addParts([built, ...built.plainProducers.parts, built.toLeaders, built.toParents])
         host.addScreen((call) => built.wholeNudges.screen(call, core.routes))
       },
     )
-    const listener = new GrowthListener(image, logs.manager, grown.get)
+    const listener = new GrowthListener(core, logs.manager, grown.get)
     const lookUpOffset = (lookUp: OffsetLookUp) => grown.get().lookUpOffset(lookUp)
     const calls: GrowthShardCalls = {
       async topicUsers(name) {
         const topic = image.topics.byName(name)
         const { clients: connections } = options
         return topic && connections
-          ? topicUsersOf(topic, { clock, connections, sessions: reading.fetches.sessions })
+          ? topicUsersOf(topic, { clock, arena: core.arena, connections, sessions: reading.fetches.sessions })
           : []
       },
+      steadyParents: (topicId) => grown.built?.plainProducers.steadyParents(topicId) ?? [],
       refusedProducers: () => grown.built?.refusedProducers.recent() ?? [],
     }
     const growths = groupGrowths(image)

@@ -5,8 +5,8 @@
 // the cuts that retention has passed.
 
 import { RACK_AWARE_SELECTOR } from '../../../base/config/replica-selector.ts'
-import { topicBitOf } from '../../../base/model/connection-bits.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { RELAY_EPOCH } from '../../../base/model/producer-ids.ts'
 import { READ_COMMITTED } from '../../../base/model/protocol-values.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import { LimitedLog } from '../../../base/observe/limited-log.ts'
@@ -27,12 +27,12 @@ import type { GrowthControlCalls } from './control-calls.ts'
 import { type Announced, Cuts } from './cuts.ts'
 import { HANG_UPS_FROM_MS } from './grace-period.ts'
 import type { GrowthRules } from './growth-policy.ts'
-import type { HangUps } from './hang-ups.ts'
-import { hangUpsOf } from './hang-ups.ts'
+import { HangUps } from './hang-ups.ts'
 import { KeyGate } from './key-gate.ts'
 import { KeyMoves } from './moves/key-moves.ts'
 import { nextRecordIn } from './next-record.ts'
 import type { Parents } from './parent-calls.ts'
+import { PlainProducers } from './plain/plain-producers.ts'
 import { PositionNotes } from './position-notes.ts'
 import { RefusedProducers } from './refused-producers.ts'
 import { WholeNudges } from './whole-nudges.ts'
@@ -62,6 +62,7 @@ interface Announcement extends Announced {
 export class GrownTopics implements ShardPart {
   readonly rules: GrowthRules
   readonly wholeNudges: WholeNudges
+  readonly plainProducers: PlainProducers
   readonly refusedProducers: RefusedProducers
   readonly toLeaders: BrokersPart
   readonly toParents: BrokersPart
@@ -92,13 +93,20 @@ export class GrownTopics implements ShardPart {
     this.#clients = options.clients
     this.wholeNudges = new WholeNudges(clock)
     const gate = new KeyGate(core.nowMs, this.wholeNudges)
+    this.toLeaders = core.newBrokerRequests({ idleMsMax: LINK_IDLE_MS })
+    const plain = new PlainProducers(host, this.toLeaders, clientLog)
+    this.plainProducers = plain
     this.rules = {
-      admit: (parent, batch, shown) => gate.admit(parent, batch, shown),
-      accept: (parent, batch, shown) => gate.checkKeys(parent, batch, shown),
+      admit: (target, batch, shown) =>
+        batch.producerId < 0 ? plain.admit(target, batch, shown) : gate.admit(target, batch, shown),
+      accept(target, batch, shown) {
+        if (batch.producerId < 0) return plain.accept(target, batch, shown)
+        if (batch.producerEpoch === RELAY_EPOCH) plain.onRelayed(target)
+        return gate.checkKeys(target, batch, shown)
+      },
       onReadFromStart: (parent) => (this.#notesOf(parent).readFromStartMs = core.nowMs()),
     }
     this.refusedProducers = new RefusedProducers(clock, counters, clientLog)
-    this.toLeaders = core.newBrokerRequests({ idleMsMax: LINK_IDLE_MS })
     this.toParents = core.newBrokerRequests({ idleMsMax: LINK_IDLE_MS })
     this.#cuts = new Cuts({ ...core, gate, reportCuts })
     this.#search = {
@@ -129,9 +137,11 @@ export class GrownTopics implements ShardPart {
     if (growth === null) {
       this.#announcements.delete(topicId)
       this.wholeNudges.end(topicId)
+      this.plainProducers.forget(topicId)
     } else if (this.#announcements.get(topicId)?.to !== lastStepOf(growth).to) {
       const atMs = isNews ? clock.nowMs() : Number.NEGATIVE_INFINITY
-      const hangUps = isNews && this.#clients ? hangUpsOf(this.#clients, topicBitOf(topicId)) : null
+      this.#announcements.get(topicId)?.hangUps?.end()
+      const hangUps = isNews && this.#clients ? new HangUps(this.#clients, topicId) : null
       const addition = additionsOf(image, topicId).at(-1)
       const awaitsReconnects = addition?.awaitsReconnects === true
       this.#announcements.set(topicId, {
@@ -217,8 +227,10 @@ export class GrownTopics implements ShardPart {
   /** Returns the time until the topic's next step. */
   #step(topicId: Uuid, growth: Growth, announcement: Announcement, nowMs: number): number {
     const ageMs = nowMs - announcement.atMs
-    if (announcement.hangUps?.sweep(ageMs >= HANG_UPS_FROM_MS) === 0 || ageMs >= HANG_UPS_MS)
+    if (announcement.hangUps?.sweep(ageMs >= HANG_UPS_FROM_MS) === 0 || ageMs >= HANG_UPS_MS) {
+      announcement.hangUps?.end()
       announcement.hangUps = null
+    }
     this.#cuts.visit(topicId, growth, announcement, nowMs)
 
     if (isUnfinished(growth)) announcement.unfinishedMs = nowMs

@@ -6,20 +6,25 @@
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { ImageView } from '../../../cluster/metadata/image.ts'
 import type { ImageListener } from '../../../cluster/metadata/listener.ts'
+import type { TopicImage } from '../../../cluster/metadata/topics.ts'
+import type { ShardCore } from '../../../server/shard/shard-core.ts'
 import type { LogManager } from '../../../storage/shard-storage/log-manager.ts'
-import { grownTopicIdOf, grownTopicIds, storedGrowthOf } from '../metadata/growths.ts'
+import type { Routes } from '../../../storage/shard-storage/routes.ts'
+import { grownTopicIdOf, grownTopicIds, hasGrown, storedGrowthOf } from '../metadata/growths.ts'
 import type { GrownTopics } from './grown-topics.ts'
 import { growthPolicyIn } from './growth-policy.ts'
 
 export class GrowthListener implements ImageListener {
   readonly #image: ImageView
+  readonly #routes: Routes
   readonly #manager: LogManager
   readonly #grownTopics: () => GrownTopics
   /** The topics that the current batch has changed. It is null until the shard is open. */
   #changed: Set<Uuid> | null = null
 
-  constructor(image: ImageView, manager: LogManager, grownTopics: () => GrownTopics) {
+  constructor({ image, routes }: ShardCore, manager: LogManager, grownTopics: () => GrownTopics) {
     this.#image = image
+    this.#routes = routes
     this.#manager = manager
     this.#grownTopics = grownTopics
   }
@@ -39,6 +44,11 @@ export class GrowthListener implements ImageListener {
     if (topic === undefined) return
     const applied = growthPolicyIn(this.#manager.policiesOf(topic.name))?.stored ?? null
     if (applied !== storedGrowthOf(this.#image, topicId)) this.#manager.reconfigure(topic.name)
+  }
+
+  partitionChanged({ topicId }: TopicImage, partition: number): void {
+    const route = hasGrown(this.#image, topicId) ? this.#routes.topicById(topicId)?.partitions[partition] : undefined
+    if (route !== undefined) this.#grownTopics().plainProducers.onPartitionChanged(route)
   }
 
   batchApplied(): void {

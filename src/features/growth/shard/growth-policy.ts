@@ -10,7 +10,7 @@ import type { TopicView } from '../../../cluster/metadata/topics.ts'
 import type { KeyDrop } from '../../../storage/log/key-drop.ts'
 import type { LogPolicy, OfferedBatch } from '../../../storage/log/log-policy.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
-import { growthOf, storedGrowthOf } from '../metadata/growths.ts'
+import { additionsOf, growthOf, storedGrowthOf } from '../metadata/growths.ts'
 import type { Growth } from '../model/growth.ts'
 import { hasCuts, isUnfinished } from '../model/growth.ts'
 import { awaitsCopy, isCopiedProducer, isMoving, willMoveKeys } from '../model/key-moves.ts'
@@ -29,6 +29,8 @@ export interface ShownGrowth {
   readonly growth: Growth
   /** The topic takes a record whose key belongs in another partition. */
   readonly acceptsStrays: boolean
+  /** The wall-clock time at which clients could first see the newest partitions, or 0. */
+  readonly addedMs: number
 }
 
 export class GrowthPolicy implements LogPolicy<PartitionLog> {
@@ -50,7 +52,7 @@ export class GrowthPolicy implements LogPolicy<PartitionLog> {
     // Only decompressed keys can be hashed. A topic that accepts strays needs that only until its parents are cut.
     const hashesKeys = growth !== null && (!acceptsStrays || isUnfinished(growth))
     this.stored = stored
-    this.shown = growth && { growth, acceptsStrays }
+    this.shown = growth && { growth, acceptsStrays, addedMs: additionsOf(image, topicId).at(-1)?.atMs ?? 0 }
     this.moving = isMoving(stored) ? stored : null
     this.forbidsDeletion = this.moving !== null && willMoveKeys(stored)
     this.settings = {

@@ -1,7 +1,8 @@
-// Remembers what one partition of a grown topic has refused its producers for the time being. Pure.
+// Remembers what one partition of a grown topic has refused its idempotent producers for the time being. Pure.
 //
 // A nudge is a NOT_LEADER_OR_FOLLOWER for a stray, which makes its client fetch the new number of partitions. Most
 // clients retry the batch in the same partition, so the batch after a nudge is always decided for good.
+import { setNewest } from '../../../base/lib/set-newest.ts'
 
 /**
  * The batches that were in flight behind a nudged one are refused too, or they would overtake it. This is half of the
@@ -16,9 +17,6 @@ const RETRY_MS_MAX = 2000
 const IN_FLIGHT_MS_MAX = 30_000
 /** Above this number of senders the oldest are forgotten, which costs them at most one more nudge. */
 const SENDERS_MAX = 10_000
-
-/** An idempotent producer is known by its id, and any other by a negative number for its connection. */
-export type Sender = number
 
 interface Nudge {
   readonly atMs: number
@@ -38,7 +36,7 @@ export class Senders {
   lastStrayMs = Number.NEGATIVE_INFINITY
   /** A nudge is wasted until the other brokers show the new number of partitions. */
   mayNudgeEarly = false
-  readonly #nudges = new Map<Sender, Nudge>()
+  readonly #nudges = new Map<number, Nudge>()
   /** The first batch that was refused of each producer that the log does not know. */
   readonly #firstBatches = new Map<number, RefusedBatch>()
 
@@ -48,39 +46,43 @@ export class Senders {
     this.#nudges.clear()
   }
 
-  isPaused(sender: Sender, nowMs: number): boolean {
-    return this.#nudges.size > 0 && nowMs < (this.#nudges.get(sender)?.atMs ?? Number.NEGATIVE_INFINITY) + PAUSE_MS
+  isPaused(producerId: number, nowMs: number): boolean {
+    return this.#nudges.size > 0 && nowMs < (this.#nudges.get(producerId)?.atMs ?? Number.NEGATIVE_INFINITY) + PAUSE_MS
   }
 
   /** The sender's next batch in order has come. */
-  onBatch(sender: Sender, nowMs: number): void {
-    const nudge = this.#nudges.size > 0 ? this.#nudges.get(sender) : undefined
+  onBatch(producerId: number, nowMs: number): void {
+    const nudge = this.#nudges.size > 0 ? this.#nudges.get(producerId) : undefined
     if (nudge === undefined || nudge.isRetried) return
     nudge.isRetried = true
     if (nowMs < nudge.repeatAtMs) nudge.repeatAtMs = nowMs + REPEAT_MS
   }
 
   /** Returns whether the sender's stray is to be refused with a nudge. */
-  takeNudge(sender: Sender, nowMs: number): boolean {
-    if (nowMs < (this.#nudges.get(sender)?.repeatAtMs ?? nowMs)) return false
-    setNewest(this.#nudges, sender, { atMs: nowMs, repeatAtMs: nowMs + IN_FLIGHT_MS_MAX, isRetried: false })
+  takeNudge(producerId: number, nowMs: number): boolean {
+    if (nowMs < (this.#nudges.get(producerId)?.repeatAtMs ?? nowMs)) return false
+    setNewest(
+      this.#nudges,
+      producerId,
+      { atMs: nowMs, repeatAtMs: nowMs + IN_FLIGHT_MS_MAX, isRetried: false },
+      SENDERS_MAX,
+    )
     return true
   }
 
   /**
-   * Returns whether an idempotent producer has yet to retry a nudged stray. kafkajs is not waited for, because it sends
+   * Returns whether a producer has yet to retry a nudged stray. kafkajs is not waited for, because it sends
    * the records to their new partitions instead.
    */
   awaitsRetry(nowMs: number): boolean {
-    for (const [sender, { atMs, isRetried }] of this.#nudges)
-      if (sender >= 0 && !isRetried && nowMs < atMs + RETRY_MS_MAX) return true
+    for (const { atMs, isRetried } of this.#nudges.values()) if (!isRetried && nowMs < atMs + RETRY_MS_MAX) return true
     return false
   }
 
   /** A log takes any sequence from a producer that it does not know, so it must be told which one comes first. */
   onFirstBatchRefused(producerId: number, epoch: number, sequence: number, nowMs: number): void {
     if (!this.overtakes(producerId, epoch, sequence, nowMs))
-      setNewest(this.#firstBatches, producerId, { epoch, sequence, atMs: nowMs })
+      setNewest(this.#firstBatches, producerId, { epoch, sequence, atMs: nowMs }, SENDERS_MAX)
   }
 
   /** Returns whether an earlier batch of this unknown producer was refused, and will be retried. */
@@ -88,10 +90,4 @@ export class Senders {
     const first = this.#firstBatches.get(producerId)
     return first?.epoch === epoch && sequence > first.sequence && nowMs < first.atMs + IN_FLIGHT_MS_MAX
   }
-}
-
-function setNewest<Value>(map: Map<number, Value>, key: number, value: Value): void {
-  map.delete(key)
-  if (map.size >= SENDERS_MAX) map.delete(map.keys().next().value!)
-  map.set(key, value)
 }

@@ -3,8 +3,10 @@
 // Owner: the shard's loop. Nothing is recorded unless somebody watches.
 
 import type { Clock } from '../../../base/lib/env.ts'
-import { PRODUCER_BIT, topicBitOf } from '../../../base/model/connection-bits.ts'
+import { IDEMPOTENT_PRODUCE, PLAIN_PRODUCE } from '../../../base/model/connection-use.ts'
+import { RELAY_EPOCH } from '../../../base/model/producer-ids.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
+import { BATCH_HEADER_BYTES, batchIdempotentEpoch, batchMaxTimestamp } from '../../../base/wire/record-batch.ts'
 import type { TopicView } from '../../../cluster/metadata/topics.ts'
 import { ProduceCall } from '../../../server/api/00-produce.ts'
 import { FetchCall } from '../../../server/api/01-fetch.ts'
@@ -12,50 +14,77 @@ import type { Call } from '../../../server/api/call.ts'
 import type { FetchSessions } from '../../../server/api/fetch-sessions.ts'
 import type { ClientConnection, Clients } from '../../../server/shard/shard-options.ts'
 import type { TopicUser } from '../model/growth.ts'
-import { mayBeIdleProducer } from './hang-ups.ts'
 
 /** A consumer whose fetch is not waiting at the start sends its next one within this time, unless it is stuck. */
 const WATCH_MS = 1000
+/** A producer that keeps up sends its newest record within a few round trips. */
+const BACKLOG_MS = 500
+/** A producer with fewer requests in the watch is waiting for records, and not for the broker. */
+const BACKLOG_REQUESTS_MIN = 10
 const USERS_MAX = 1000
 const NAME_CHARACTERS_MAX = 200
 
 export interface TopicUsersOptions {
   readonly clock: Clock
+  /** It has the records of the requests. */
+  readonly arena: { readonly view: DataView }
   readonly connections: Clients
   readonly sessions: FetchSessions
 }
 
 export async function topicUsersOf(topic: TopicView, options: TopicUsersOptions): Promise<TopicUser[]> {
-  const { clock, connections, sessions } = options
+  const { clock, arena, connections, sessions } = options
   const users = new Map<string, TopicUser>()
-  const watcher = ({ clientSoftware }: ClientConnection, call: Call) => {
-    const isProducer = call instanceof ProduceCall && writes(call, topic)
-    if (users.size >= USERS_MAX || !(isProducer || (call instanceof FetchCall && reads(call, topic, sessions)))) return
+  /** The number of late requests in a row, by connection. */
+  const lateCounts = new Map<ClientConnection, number>()
+  const add = (user: TopicUser) => users.size < USERS_MAX && users.set(JSON.stringify(user), user)
+
+  const watcher = (connection: ClientConnection, call: Call) => {
+    const batchOffset = call instanceof ProduceCall ? firstBatchOf(call, topic) : -1
+    if (batchOffset < 0 && !(call instanceof FetchCall && reads(call, topic, sessions))) return
     const { clientId, clientHost } = call.caller!
-    const software = clientSoftware.slice(0, NAME_CHARACTERS_MAX)
-    const user = { clientId: clientId.slice(0, NAME_CHARACTERS_MAX), clientHost, software, isProducer }
-    users.set(JSON.stringify(user), user)
+    const user = {
+      clientId: shortened(clientId),
+      clientHost,
+      software: shortened(connection.clientSoftware),
+      isProducer: batchOffset >= 0,
+    }
+    const epoch = batchOffset < 0 ? 0 : batchIdempotentEpoch(arena.view, batchOffset)
+    if (epoch === RELAY_EPOCH) return
+    if (epoch >= 0) return void add(user)
+    const isLate = batchMaxTimestamp(arena.view, batchOffset) < clock.wallMs() - BACKLOG_MS
+    lateCounts.set(connection, isLate ? (lateCounts.get(connection) ?? 0) + 1 : 0)
+    add({ ...user, isPlain: true, ...(lateCounts.get(connection)! >= BACKLOG_REQUESTS_MIN && { hasBacklog: true }) })
   }
 
-  for (const connection of connections.open()) for (const call of connection.calls()) watcher(connection, call)
+  // The records of a Produce that has started may be gone.
+  for (const connection of connections.open())
+    for (const call of connection.calls()) if (call instanceof FetchCall) watcher(connection, call)
   const endWatch = connections.watch(watcher)
   await clock.sleep(WATCH_MS)
   endWatch()
 
-  const producerBits = PRODUCER_BIT | topicBitOf(topic.topicId)
-  for (const connection of connections.open()) {
-    const mayProduce = (connection.topicBits & producerBits) === producerBits || mayBeIdleProducer(connection)
-    if (!mayProduce || users.size >= USERS_MAX) continue
-    const software = connection.clientSoftware.slice(0, NAME_CHARACTERS_MAX)
-    users.set(software, { clientId: '', clientHost: '', software, isProducer: true, isIdle: true })
+  for (const { use, clientSoftware } of connections.open()) {
+    if ((use.kinds & (IDEMPOTENT_PRODUCE | PLAIN_PRODUCE)) === 0 || !use.hasTopic(topic.topicId)) continue
+    const isPlain = (use.kinds & IDEMPOTENT_PRODUCE) === 0
+    const software = shortened(clientSoftware)
+    add({ clientId: '', clientHost: '', software, isProducer: true, isIdle: true, ...(isPlain && { isPlain }) })
   }
   return [...users.values()]
 }
 
-function writes({ request: { topicData } }: ProduceCall, topic: TopicView): boolean {
-  for (let i = 0; i < topicData.count; i++)
-    if (isTopic(topicData.at(i).name, topicData.at(i).topicId, topic)) return true
-  return false
+function shortened(name: string): string {
+  return name.slice(0, NAME_CHARACTERS_MAX)
+}
+
+/** Returns the place of the request's first batch for the topic, or -1. */
+function firstBatchOf({ request: { topicData } }: ProduceCall, topic: TopicView): number {
+  for (let i = 0; i < topicData.count; i++) {
+    const { name, topicId, partitionData } = topicData.at(i)
+    if (!isTopic(name, topicId, topic) || partitionData.count === 0) continue
+    if (partitionData.at(0).recordsLength >= BATCH_HEADER_BYTES) return partitionData.at(0).recordsOffset
+  }
+  return -1
 }
 
 /** Followers do not count. */

@@ -1,5 +1,5 @@
-// Nudges the producers with an old version of Produce, which kafkajs is among, by refusing a whole request once on each
-// connection.
+// Nudges the idempotent producers with an old version of Produce, which kafkajs is among, by refusing a whole request
+// once on each connection.
 //
 // kafkajs splits a send among the leaders. If one of them refuses, it refreshes its metadata and places all records
 // again, but sends nothing to a leader that has succeeded. So it would drop the records that have moved there, and
@@ -76,8 +76,8 @@ export class WholeNudges {
   }
 
   screen(call: ScreenedCall, routes: Routes): number {
-    const { topicData, transactionalId, acks } = call.request
-    if (call.apiVersion > WHOLE_NUDGES_VERSION_MAX || acks === 0) return ErrorCode.None
+    const { topicData, transactionalId } = call.request
+    if (call.apiVersion > WHOLE_NUDGES_VERSION_MAX || !call.isIdempotent) return ErrorCode.None
     let isNudged = false
     for (let i = 0; i < topicData.count; i++) {
       const { name, partitionData } = topicData.at(i)

@@ -82,6 +82,11 @@ const COUNTED: readonly (readonly [CounterName, name: string, help: string])[] =
     'misplaced_batches_total',
     'Record batches that a grown topic refused, because their keys belong in other partitions.',
   ],
+  [
+    'relayedBatches',
+    'relayed_batches_total',
+    'Record batches of producers without idempotence that a grown topic passed on to the partitions of their keys.',
+  ],
   ['fetchedMemoryBytes', 'fetched_memory_bytes_total', 'Bytes of record batches fetched from memory.'],
   ['fetchedFileBytes', 'fetched_file_bytes_total', 'Bytes of record batches fetched from segment files.'],
   [

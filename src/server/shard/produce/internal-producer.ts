@@ -58,13 +58,19 @@ export class InternalProducer {
    * Resolves to the partition's error, and never rejects. After a timeout the records may be in the log all the same.
    */
   async produce(topic: TopicRoute, partition: number, records: readonly RecordToAppend[]): Promise<number> {
-    const { builder, brokerRequests } = this.#options
-    const leader = partitionOf(topic.image, partition)?.leader
-    if (leader === undefined) return ErrorCode.UnknownTopicOrPartition
+    const { builder } = this.#options
     builder.begin()
     for (const record of records) builder.add(record)
-    if (brokerRequests.isLocal(leader)) return this.#append(topic.partitions[partition]!, builder.finish())
-    const request = produceRequest(topic.image.name, [[partition, builder.finish().slice()]])
+    return this.send(topic, partition, builder.finish())
+  }
+
+  /** This is `produce` for a finished batch, whose bytes are copied at once. */
+  async send(topic: TopicRoute, partition: number, batch: Uint8Array): Promise<number> {
+    const { brokerRequests } = this.#options
+    const leader = partitionOf(topic.image, partition)?.leader
+    if (leader === undefined) return ErrorCode.UnknownTopicOrPartition
+    if (brokerRequests.isLocal(leader)) return this.#append(topic.partitions[partition]!, batch)
+    const request = produceRequest(topic.image.name, [[partition, batch.slice()]])
     request.timeoutMs = TIMEOUT_MS
     return (await brokerRequests.send(leader, codec, request)) ?? ErrorCode.LeaderNotAvailable
   }

@@ -1,16 +1,20 @@
 // Hands a connection to a shard, from the control thread or from the shard that has served it so far.
 
+import { ConnectionUse } from '../../../../base/model/connection-use.ts'
+import { MESSAGE_WORDS } from '../../../../base/ring/descriptor.ts'
 import { ACCEPTED } from './kinds.ts'
 import type { Message } from './message.ts'
 
-/** From the control thread `metadataVersion` and `topicBits` are 0, and `isKnown` false. */
+const USE_WORD = 7
+
+/** From the control thread `metadataVersion` is 0, `isKnown` false, and `use` empty. */
 export class AcceptedConnection implements Message {
   descriptor = 0
   metadataVersion = 0
   listener = 0
   addressSlot = 0
   isKnown = false
-  topicBits = 0
+  use = new ConnectionUse()
 
   write(words: Int32Array, at: number): void {
     words[at] = ACCEPTED
@@ -20,7 +24,7 @@ export class AcceptedConnection implements Message {
     words[at + 4] = this.listener
     words[at + 5] = this.addressSlot
     words[at + 6] = this.isKnown ? 1 : 0
-    words[at + 7] = this.topicBits
+    this.use.write(words, at + USE_WORD, MESSAGE_WORDS - USE_WORD)
   }
 
   read(words: Int32Array, at: number): this {
@@ -29,7 +33,7 @@ export class AcceptedConnection implements Message {
     this.listener = words[at + 4]!
     this.addressSlot = words[at + 5]!
     this.isKnown = words[at + 6] === 1
-    this.topicBits = words[at + 7]!
+    this.use = new ConnectionUse().read(words, at + USE_WORD, MESSAGE_WORDS - USE_WORD)
     return this
   }
 }
