@@ -1,10 +1,52 @@
-// Validates a config's value by Kafka's types, with Kafka's error messages. Values stay text, which is how they are
-// stored, described and compared. Pure.
+// Declares a config, and validates its value by Kafka's types, with Kafka's error messages. Values stay text, which is
+// how they are stored, described and compared. Pure.
 
 export type ConfigType = 'BOOLEAN' | 'STRING' | 'INT' | 'LONG' | 'DOUBLE' | 'LIST'
 
 /** Returns why a well-typed value is invalid, or null. */
 export type Rule = (value: string) => string | null
+
+export interface TopicConfig {
+  readonly name: string
+  readonly type: ConfigType
+  readonly default: string
+  readonly rule: Rule | null
+  /** The broker settings that give the default. The first that is set wins. */
+  readonly synonyms: readonly Synonym[]
+  readonly documentation: string
+  /**
+   * One of millrace's commands sets it. Tools that own a topic's configs neither see it as an override, nor remove it
+   * by leaving it out.
+   */
+  readonly isManaged?: true
+}
+
+export interface Synonym {
+  readonly name: string
+  /** The factor from the setting's unit to the topic config's: 3,600,000 for hours. */
+  readonly factor: number
+}
+
+type SynonymNotation = string | readonly [name: string, factor: number]
+
+export function topicConfig(
+  name: string,
+  type: ConfigType,
+  value: string,
+  rule: Rule | null,
+  ...synonyms: SynonymNotation[]
+) {
+  return (documentation: string): TopicConfig => ({
+    name,
+    type,
+    default: value,
+    rule,
+    synonyms: synonyms.map((each) =>
+      typeof each === 'string' ? { name: each, factor: 1 } : { name: each[0], factor: each[1] },
+    ),
+    documentation,
+  })
+}
 
 const BOUNDS = { INT: 2n ** 31n, LONG: 2n ** 63n }
 
@@ -42,6 +84,10 @@ export function validateConfigValue(
   }
   const why = rule?.(text) ?? null
   return why === null ? null : invalid(why)
+}
+
+export function isTrue(configs: ReadonlyMap<string, string | null> | undefined, name: string): boolean {
+  return configs?.get(name)?.trim().toLowerCase() === 'true'
 }
 
 /** Returns a list's items. The empty text is the empty list. */

@@ -3,8 +3,9 @@
 // Pure data. Kafka's facts (type, bounds, default) come from kafka-keys.ts; a default stands here only where ours
 // differs.
 
-import { OWN_TIER_DEFINITIONS, TIER_DEFINITIONS } from '../../features/tier/config/tier-definitions.ts'
 import { BALANCE_DEFINITIONS } from './balance-definitions.ts'
+import type { OfFeatures } from './features.ts'
+import { CONFIG_FEATURES } from './features.ts'
 import { OWN_SHARE_DEFINITIONS, SHARE_DEFINITIONS } from './groups/share-definitions.ts'
 import { KAFKA_KEYS } from './kafka-keys.ts'
 import { MILLRACE_DEFINITIONS } from './millrace-definitions.ts'
@@ -322,7 +323,7 @@ const KAFKA_DEFINITIONS = {
   },
   'group.streams.max.size': { documentation: 'The maximum number of members in a streams group.' },
   ...SHARE_DEFINITIONS,
-  ...TIER_DEFINITIONS,
+  ...ofFeatures('kafkaSettings'),
   'offset.metadata.max.bytes': { documentation: 'The maximum size of the metadata of a committed offset.' },
   'offsets.retention.minutes': { documentation: 'How long the committed offsets of an empty group are retained.' },
   'offsets.retention.check.interval.ms': {
@@ -405,7 +406,7 @@ const OWN_DEFINITIONS = {
   ...MILLRACE_DEFINITIONS,
   ...BALANCE_DEFINITIONS,
   ...OWN_SHARE_DEFINITIONS,
-  ...OWN_TIER_DEFINITIONS,
+  ...ofFeatures('settings'),
   ...OWN_SECURITY_DEFINITIONS,
 }
 
@@ -436,7 +437,19 @@ export const DEFINITIONS: ReadonlyMap<string, Definition> = new Map<string, Defi
     const facts: KeyFacts = KAFKA_KEYS[name as KafkaName]
     return [name, { name: name as KafkaName, ...facts, ...ours }]
   }),
-  ...Object.entries(OWN_DEFINITIONS).map(([name, facts]): [string, Definition] => {
+  ...inOrder(OWN_DEFINITIONS).map(([name, facts]): [string, Definition] => {
     return [name, { name: name as OwnName, ...facts }]
   }),
 ])
+
+function ofFeatures<Member extends 'kafkaSettings' | 'settings'>(member: Member): OfFeatures<Member> {
+  return Object.assign({}, ...CONFIG_FEATURES.map((feature) => feature[member]))
+}
+
+/** Returns the entries, with each one that has `after` behind the setting of that name. */
+function inOrder<Facts extends object>(definitions: Record<string, Facts>): [string, Facts][] {
+  const entries = Object.entries(definitions)
+  const placed = entries.filter(([, facts]) => 'after' in facts)
+  const behind = (name: string) => placed.filter(([, facts]) => 'after' in facts && facts.after === name)
+  return entries.flatMap((entry) => (placed.includes(entry) ? [] : [entry, ...behind(entry[0])]))
+}

@@ -5,9 +5,10 @@
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { DEFINITIONS } from './definitions.ts'
-import { factsOf, type Given, KNOWN_NAMES, quote } from './given.ts'
+import { factsOf, KNOWN_NAMES, quote } from './given.ts'
 import { countsWhenEmpty, isAboutSecurity, javaTlsWarnings, securitySettingOf } from './security/variables.ts'
 import { topicConfigs } from './topic-configs.ts'
+import type { Given } from './values.ts'
 
 export type Environment = Readonly<Record<string, string | undefined>>
 

@@ -1,21 +1,11 @@
-// Holds a setting as it was written, and quotes it for messages.
+// Quotes a setting for messages, and finds the facts of its key.
 //
 // Pure.
 import { DEFINITIONS } from './definitions.ts'
+import { CONFIG_FEATURES } from './features.ts'
 import { KAFKA_KEYS } from './kafka-keys.ts'
 import { KnownNames } from './names.ts'
-import type { KeyFacts } from './values.ts'
-
-export interface Given {
-  readonly key: string
-  readonly text: string
-  /** `file:line`, `-o`, or the name of an environment variable. */
-  readonly source: string
-  /** The text with its variables, if a config provider has resolved them. Messages show this one. */
-  readonly written?: string
-  /** Why a variable of the text could not be resolved. It matters only if the setting is used. */
-  readonly unresolved?: string
-}
+import type { Given, KeyFacts } from './values.ts'
 
 export const KNOWN_NAMES = new KnownNames([...DEFINITIONS.keys(), ...Object.keys(KAFKA_KEYS)])
 
@@ -52,11 +42,12 @@ export function withoutListener(key: string): string {
 /** The parameters of a config provider may be its credentials. */
 export const PROVIDER_SETTING = /^config\.providers\.[^.]+\.(class|param\..+)$/
 
-/** The prefix of a mirror source's settings, any of which may be a credential. */
-export const MIRROR_SETTING = /^millrace\.mirror\.source\.([\w-]{1,64})\./
+export function isSecretOfFeature(key: string): boolean {
+  return CONFIG_FEATURES.some(({ secretKeys }) => secretKeys?.test(key))
+}
 
 export function factsOf(key: string): KeyFacts | undefined {
-  if (MIRROR_SETTING.test(key)) return { type: 'PASSWORD', default: null }
+  if (isSecretOfFeature(key)) return { type: 'PASSWORD', default: null }
   if (PROVIDER_SETTING.test(key)) return { type: key.endsWith('.class') ? 'CLASS' : 'PASSWORD', default: null }
   const plainKey = withoutListener(key)
   return (

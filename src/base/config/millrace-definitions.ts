@@ -246,13 +246,6 @@ export const MILLRACE_DEFINITIONS = {
     documentation:
       'Lets the node run although it does not enforce these parts of the metadata. With `acls`, a node without an authorizer runs, and every client may do everything. With `tiering`, a log directory of Apache Kafka opens without the records that only its remote tier has.',
   },
-  'millrace.mirror.interval.ms': {
-    type: 'INT',
-    default: '5000',
-    min: 10,
-    documentation:
-      'How often topics, configs, committed offsets and ACLs are copied from the source of a mirror. Records are copied as they come.',
-  },
   'millrace.log.level': {
     type: 'STRING',
     default: 'info',

@@ -3,7 +3,6 @@
 //
 // It is pure, except for the directories. It reports every problem, not only the first.
 
-import { resolveTier, type StoreSettings } from '../../features/tier/config/resolve-tier.ts'
 import type { Machine } from '../lib/machine.ts'
 import { type AddressOverride, parseOverrides } from './connection-limits.ts'
 import type { Values } from './definitions.ts'
@@ -43,8 +42,6 @@ export interface Resolved {
 export interface Derived {
   /** This is null for a single node, which no other can join. */
   readonly cluster: ClusterSettings | null
-  /** This is null for a node without a store for tiered topics. */
-  readonly tier: StoreSettings | null
 }
 
 export type ResolvedValues = Omit<Values, keyof Resolved> & Resolved & Derived
@@ -63,8 +60,6 @@ export function resolveSettings(
   return {
     ...values,
     cluster,
-    tier: resolveTier(values, report),
-    'remote.log.storage.system.enable': Boolean(values['millrace.tier.url']),
     'node.id': nodeId,
     'process.roles': roles,
     listeners: listeners.all,

@@ -1,8 +1,8 @@
 // Reads a settings file: Java's .properties format, of bounded size, in the encodings that such files are saved in.
 import { closeSync, openSync, readSync } from 'node:fs'
-import type { Given } from './given.ts'
 import { PropertiesError, parseProperties } from './properties.ts'
 import { decodeSettings } from './settings-text.ts'
+import type { Given } from './values.ts'
 
 /** Settings are some kilobytes, with certificates among them some more. */
 const FILE_BYTES_MAX = 1_048_576

@@ -4,23 +4,21 @@
 // `settings['num.partitions']` is a value of its type, and dependent settings are resolved (log.dirs from log.dir,
 // log.roll.ms from hours).
 
-import {
-  type MirrorOrigin,
-  type MirrorSource,
-  mirrorOriginOf,
-  takeMirrorSources,
-} from '../../features/mirror/config/sources.ts'
 import { type Machine, thisMachine } from '../lib/machine.ts'
+import type { Resolution } from './config-feature.ts'
 import type { Definition, SettingName, Values } from './definitions.ts'
 import { DEFINITIONS } from './definitions.ts'
 import { addEnvironment, type Environment } from './environment.ts'
-import { factsOf, type Given, KNOWN_NAMES, PROVIDER_SETTING, quote, withoutUrlPassword } from './given.ts'
+import type { OfFeatures } from './features.ts'
+import { CONFIG_FEATURES } from './features.ts'
+import { factsOf, isSecretOfFeature, KNOWN_NAMES, PROVIDER_SETTING, quote, withoutUrlPassword } from './given.ts'
 import { assertLimits } from './limits.ts'
 import type { Listener } from './listeners.ts'
 import { validateIgnoredSetting } from './protective-settings.ts'
 import type { Report } from './report.ts'
 import type { ResolvedValues } from './resolve.ts'
 import { resolveSettings } from './resolve.ts'
+import { connectionSecurityOf } from './security/client-properties.ts'
 import { resolveVariables } from './security/config-providers.ts'
 import { isSecurityKey } from './security/definitions.ts'
 import { resolveSecurity } from './security/resolve-security.ts'
@@ -28,16 +26,15 @@ import { Scope } from './security/scope.ts'
 import type { SecuritySettings } from './security/security-settings.ts'
 import { readSettingsFile } from './settings-file.ts'
 import { topicConfigs } from './topic-configs.ts'
-import type { KeyFacts, Value } from './values.ts'
+import type { Given, KeyFacts, Value } from './values.ts'
 import { canonicalText, parseValue } from './values.ts'
 
-export type Settings = ResolvedValues & {
-  /** The settings that were written, in canonical form, without secrets and unknown names. */
-  readonly given: Readonly<Record<string, string>>
-  readonly security: SecuritySettings
-  readonly mirrorSources: readonly MirrorSource[]
-  readonly mirrorOrigin: MirrorOrigin
-}
+export type Settings = ResolvedValues &
+  OfFeatures<'resolve'> & {
+    /** The settings that were written, in canonical form, without secrets and unknown names. */
+    readonly given: Readonly<Record<string, string>>
+    readonly security: SecuritySettings
+  }
 
 export interface SettingsSources {
   /** A .properties file, usually Kafka's server.properties. */
@@ -85,7 +82,9 @@ export function loadSettings(
   }
   addEnvironment(given, sources.environment ?? {}, warnings, notes)
   resolveVariables(given, sources.environment ?? process.env)
-  const mirrorSources = takeMirrorSources(given, sources.environment ?? {}, problems, warnings)
+  // No secret of a feature is ever described.
+  const secrets = [...given.values()].filter(({ key }) => isSecretOfFeature(key))
+  for (const { key } of secrets) given.delete(key)
 
   const written: Record<string, Value | null> = {}
   for (const { name, ...facts } of DEFINITIONS.values()) {
@@ -113,12 +112,27 @@ export function loadSettings(
   }
   // Values that did not parse have their default here, so that the rest is still validated.
   const resolved = resolveSettings(written as unknown as Values, machine, sources.isSingleNode !== true, report)
+  const resolution: Resolution<Values> = {
+    values: written as unknown as Values,
+    report,
+    secrets: {
+      entries: secrets,
+      problems,
+      warnings,
+      quote,
+      securityOf: (entries, warn) => connectionSecurityOf(entries, sources.environment ?? {}, warn),
+    },
+    origin: { file: sources.file, overrides, hasEnvironment: sources.environment !== undefined },
+  }
+  const ofFeatures: OfFeatures<'resolve'> = Object.assign(
+    {},
+    ...CONFIG_FEATURES.map((feature) => feature.resolve?.(resolution as Resolution<never>)),
+  )
   const scope = Scope.of(given, sources.environment ?? {})
   const security = resolveSecurity(resolved, scope, report)
   const unused = ignored.filter((key) => !scope.used.has(key))
   if (unused.length > 0) warnings.push(`settings of Kafka that have no effect here: ${unused.join(', ')}`)
-  const mirrorOrigin = mirrorOriginOf(sources.file, overrides, sources.environment !== undefined)
-  const settings: Settings = { ...resolved, security, mirrorSources, mirrorOrigin, given: textsOf(given.values()) }
+  const settings: Settings = { ...resolved, ...ofFeatures, security, given: textsOf(given.values()) }
   problems.push(...scope.problems)
   warnings.push(...scope.warnings)
   problems.push(...assertLimits(settings))

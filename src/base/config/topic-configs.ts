@@ -2,46 +2,17 @@
 // default (`log.retention.ms` for `retention.ms`). millrace's own begin with `millrace.`. Pure data; the controller
 // validates by it, DescribeConfigs reports it, and a partition's log reads it through `topicSettings`.
 
-import {
-  TIER_FIRST_EPOCH,
-  TIER_FOLDER,
-  TIER_PAUSED,
-  validateTiering,
-} from '../../features/tier/config/topic-tiering.ts'
 import { codecNamed } from '../model/codec.ts'
 import { NO_HASH_ID } from '../model/key-hashes.ts'
 import { NO_TIERING, type TopicTiering } from '../model/tiering.ts'
 import { BALANCE_EXCLUDE } from './balance-definitions.ts'
-import {
-  atLeast,
-  between,
-  type ConfigType,
-  eachOf,
-  listOf,
-  oneOf,
-  type Rule,
-  validateConfigValue,
-} from './config-value.ts'
+import type { Synonym, TopicConfig } from './config-value.ts'
+import { atLeast, between, eachOf, listOf, oneOf, type Rule, topicConfig, validateConfigValue } from './config-value.ts'
 import { PROTECTED_CONFIG } from './deletion-protection.ts'
+import { CONFIG_FEATURES } from './features.ts'
 import { validateDeadLetterTopic } from './groups/dead-letter-topics.ts'
-import { DECOMPRESSED_LIMIT, NO_DECOMPRESSED_LIMIT, TOPIC_LIMITS } from './topic-limits.ts'
+import { KAFKA_KEYS } from './kafka-keys.ts'
 import { canonicalText } from './values.ts'
-
-export interface TopicConfig {
-  readonly name: string
-  readonly type: ConfigType
-  readonly default: string
-  readonly rule: Rule | null
-  /** The broker settings that give the default. The first that is set wins. */
-  readonly synonyms: readonly Synonym[]
-  readonly documentation: string
-}
-
-export interface Synonym {
-  readonly name: string
-  /** The factor from the setting's unit to the topic config's: 3,600,000 for hours. */
-  readonly factor: number
-}
 
 /** A string in a metadata record holds at most this many bytes. */
 const VALUE_BYTES_MAX = 32_767
@@ -50,6 +21,8 @@ const LONG_MAX = '9223372036854775807'
 const HOLD_GROUPS_MAX = 16
 const RECORD_PARTS = ['key', 'value'] as const
 const TOPIC_NAME_STRATEGY = 'io.confluent.kafka.serializers.subject.TopicNameStrategy'
+const DECOMPRESSED_LIMIT = 'max.decompressed.message.bytes'
+const NO_DECOMPRESSED_LIMIT = KAFKA_KEYS[DECOMPRESSED_LIMIT].max
 const minutes = 60_000
 const hours = 3_600_000
 
@@ -61,14 +34,11 @@ const throttledReplicas: Rule = (value) =>
 const gzipLevel: Rule = (value) =>
   Number(value) === -1 || between(1, 9)(value) === null ? null : 'Value must be between 1 and 9 or equal to -1'
 
-const folderName: Rule = (value) =>
-  /^([\w.-]{1,200}-[\w-]{22})?$/.test(value.trim()) ? null : 'Value must be a folder that `millrace tier list` shows'
-
 const fewGroups: Rule = (value) =>
   listOf(value).length > HOLD_GROUPS_MAX ? `There may be no more than ${HOLD_GROUPS_MAX} groups` : null
 
-const definitions: readonly TopicConfig[] = [
-  define(
+const definitions: TopicConfig[] = [
+  topicConfig(
     'cleanup.policy',
     'LIST',
     'delete',
@@ -77,28 +47,28 @@ const definitions: readonly TopicConfig[] = [
   )(
     'With delete, retention removes old segments by age and size. With compact, the latest record of each key is kept.',
   ),
-  define(
+  topicConfig(
     'compression.gzip.level',
     'INT',
     '-1',
     gzipLevel,
     'compression.gzip.level',
   )('The gzip level when the broker itself compresses. -1 is the default of the library.'),
-  define(
+  topicConfig(
     'compression.lz4.level',
     'INT',
     '9',
     between(1, 17),
     'compression.lz4.level',
   )('Accepted for compatibility. The broker compresses lz4 at one level only.'),
-  define(
+  topicConfig(
     'compression.type',
     'STRING',
     'producer',
     oneOf('uncompressed', 'zstd', 'lz4', 'snappy', 'gzip', 'producer'),
     'compression.type',
   )('The codec that batches are stored with. With producer, batches keep the codec of the producer.'),
-  define(
+  topicConfig(
     'compression.zstd.level',
     'INT',
     '3',
@@ -106,47 +76,47 @@ const definitions: readonly TopicConfig[] = [
     'compression.zstd.level',
   )('The zstd level when the broker itself compresses.'),
   ...RECORD_PARTS.flatMap((part) => [
-    define(
+    topicConfig(
       `confluent.${part}.schema.validation`,
       'BOOLEAN',
       'false',
       null,
     )(`Whether each ${part} must be null, or have a schema id of the subject TOPIC-${part}.`),
-    define(
+    topicConfig(
       `confluent.${part}.subject.name.strategy`,
       'STRING',
       TOPIC_NAME_STRATEGY,
       oneOf(TOPIC_NAME_STRATEGY),
     )('How schema validation finds the subject. No other strategy is supported.'),
   ]),
-  define(
+  topicConfig(
     'delete.retention.ms',
     'LONG',
     '86400000',
     atLeast(0),
     'log.cleaner.delete.retention.ms',
   )('How long a compacted topic retains tombstones, so that consumers can see them.'),
-  define(
+  topicConfig(
     'errors.deadletterqueue.group.enable',
     'BOOLEAN',
     'false',
     null,
   )('Whether share groups may use the topic for their dead letters.'),
-  define(
+  topicConfig(
     'file.delete.delay.ms',
     'LONG',
     '60000',
     atLeast(0),
     'log.segment.delete.delay.ms',
   )('Has no effect. Segment files are removed once the deletion is durable, and reads in flight keep them open.'),
-  define(
+  topicConfig(
     'flush.messages',
     'LONG',
     LONG_MAX,
     atLeast(1),
     'log.flush.interval.messages',
   )('With millrace.durability=os, fsync after this many records. Other topics are always fsynced.'),
-  define(
+  topicConfig(
     'flush.ms',
     'LONG',
     LONG_MAX,
@@ -154,68 +124,54 @@ const definitions: readonly TopicConfig[] = [
     'log.flush.interval.ms',
     'log.flush.scheduler.interval.ms',
   )('With millrace.durability=os, fsync at most this long after a write. Other topics are always fsynced.'),
-  define(
+  topicConfig(
     'follower.replication.throttled.replicas',
     'LIST',
     '',
     throttledReplicas,
   )('The replicas that the follower replication throttle applies to: partition:broker pairs, or *.'),
-  define(
+  topicConfig(
     'index.interval.bytes',
     'INT',
     '4096',
     atLeast(0),
     'log.index.interval.bytes',
   )('The approximate bytes of log between two entries of the offset index.'),
-  define(
+  topicConfig(
     'leader.replication.throttled.replicas',
     'LIST',
     '',
     throttledReplicas,
   )('The replicas that the leader replication throttle applies to: partition:broker pairs, or *.'),
-  define(
-    'local.retention.bytes',
-    'LONG',
-    '-2',
-    atLeast(-2),
-    'log.local.retention.bytes',
-  )('In a tiered topic, uploaded segments leave the disk above this partition size. -2 means retention.bytes.'),
-  define(
-    'local.retention.ms',
-    'LONG',
-    '-2',
-    atLeast(-2),
-    'log.local.retention.ms',
-  )('In a tiered topic, uploaded segments leave the disk at this age. -2 means retention.ms.'),
-  define(
+  topicConfig(
     'max.compaction.lag.ms',
     'LONG',
     LONG_MAX,
     atLeast(1),
     'log.cleaner.max.compaction.lag.ms',
   )('The maximum time before a dirty record makes its log eligible for compaction.'),
-  define(
+  topicConfig(
     'max.message.bytes',
     'INT',
     '1048588',
     atLeast(0),
     'message.max.bytes',
   )('The largest record batch that is accepted, after compression.'),
-  define(
+  topicConfig(
     'message.timestamp.after.max.ms',
     'LONG',
     '3600000',
     atLeast(0),
     'log.message.timestamp.after.max.ms',
   )('How far the timestamp of a record may be ahead of the broker clock.'),
-  define(
+  topicConfig(
     'message.timestamp.before.max.ms',
     'LONG',
     LONG_MAX,
     atLeast(0),
     'log.message.timestamp.before.max.ms',
   )('How far the timestamp of a record may be behind the broker clock.'),
-  define(
+  topicConfig(
     'message.timestamp.type',
     'STRING',
     'CreateTime',
@@ -223,7 +179,7 @@ const definitions: readonly TopicConfig[] = [
     'log.message.timestamp.type',
   )('Whether records keep the timestamp of the producer or get the time of the append.'),
   PROTECTED_CONFIG,
-  define(
+  topicConfig(
     'millrace.durability',
     'STRING',
     'durable',
@@ -232,21 +188,13 @@ const definitions: readonly TopicConfig[] = [
   )(
     'What acks=all guarantees. With durable, records are fsynced and survive a power cut. With os, they survive a process crash, as in Kafka.',
   ),
-  define(
+  topicConfig(
     BALANCE_EXCLUDE,
     'BOOLEAN',
     'false',
     null,
   )('Whether the balancer leaves the replicas of this topic where they are, even on a lost broker.'),
-  define(
-    'millrace.growth.strays',
-    'STRING',
-    'refuse',
-    oneOf('refuse', 'accept'),
-  )(
-    'Whether a topic that has grown with `millrace topic grow` refuses a record whose key belongs in another partition, or accepts it out of order.',
-  ),
-  define(
+  topicConfig(
     'millrace.records.check',
     'STRING',
     'full',
@@ -255,7 +203,7 @@ const definitions: readonly TopicConfig[] = [
   )(
     'Whether compressed batches are decompressed to validate their records, as in Kafka, or only batch headers are validated. Compacted topics are always validated in full.',
   ),
-  define(
+  topicConfig(
     'millrace.retention.hold.bytes',
     'LONG',
     '10737418240',
@@ -264,7 +212,7 @@ const definitions: readonly TopicConfig[] = [
   )(
     'The maximum bytes per partition that are retained only for millrace.retention.hold.groups. Above it, the oldest records are deleted unread.',
   ),
-  define(
+  topicConfig(
     'millrace.retention.hold.groups',
     'LIST',
     '',
@@ -273,88 +221,58 @@ const definitions: readonly TopicConfig[] = [
   )(
     'Up to 16 consumer groups that retention and compaction wait for. Records beyond their committed offsets are retained.',
   ),
-  define(
+  topicConfig(
     'millrace.retention.hold.ms',
     'LONG',
     '604800000',
     atLeast(1),
     'millrace.retention.hold.ms',
   )('The maximum time that records are retained only for millrace.retention.hold.groups.'),
-  define(
-    TIER_PAUSED,
-    'BOOLEAN',
-    'false',
-    null,
-  )(
-    'Whether retention and compaction leave a tiered topic alone. A restore sets it, and `millrace tier resume` ends it.',
-  ),
-  define(
-    TIER_FIRST_EPOCH,
-    'INT',
-    '0',
-    between(0, 2 ** 30),
-  )('The leader epoch with which a restored topic begins. `millrace tier restore` sets it.'),
-  define(
-    TIER_FOLDER,
-    'STRING',
-    '',
-    folderName,
-  )('The folder of a restored topic in the store. `millrace tier restore` sets it.'),
-  define(
+  topicConfig(
     'min.cleanable.dirty.ratio',
     'DOUBLE',
     '0.5',
     between(0, 1),
     'log.cleaner.min.cleanable.ratio',
   )('The dirty ratio that a log must reach before it is compacted.'),
-  define(
+  topicConfig(
     'min.compaction.lag.ms',
     'LONG',
     '0',
     atLeast(0),
     'log.cleaner.min.compaction.lag.ms',
   )('The minimum time that a record stays uncompacted.'),
-  define(
+  topicConfig(
     'min.insync.replicas',
     'INT',
     '1',
     atLeast(1),
     'min.insync.replicas',
   )('The minimum ISR size at which a partition accepts writes with acks=all. It is capped at the replication factor.'),
-  define(
+  topicConfig(
     'preallocate',
     'BOOLEAN',
     'false',
     null,
     'log.preallocate',
   )('Has no effect. A segment grows as it is written.'),
-  ...TOPIC_LIMITS,
-  define(
-    'remote.log.copy.disable',
-    'BOOLEAN',
-    'false',
-    null,
-  )('Stops uploads and eviction. The records in the tier stay readable.'),
-  define(
-    'remote.log.delete.on.disable',
-    'BOOLEAN',
-    'false',
-    null,
-  )('Allows remote.storage.enable to be switched off, which deletes the records in the tier.'),
-  define(
-    'remote.storage.enable',
-    'BOOLEAN',
-    'false',
-    null,
-  )('Whether sealed segments are uploaded to the store of millrace.tier.url.'),
-  define(
+  topicConfig(
+    DECOMPRESSED_LIMIT,
+    'INT',
+    `${NO_DECOMPRESSED_LIMIT}`,
+    between(1, NO_DECOMPRESSED_LIMIT),
+    DECOMPRESSED_LIMIT,
+  )(
+    'The largest record that is accepted in a compressed batch, after decompression. With a limit, batches are always validated in full.',
+  ),
+  topicConfig(
     'retention.bytes',
     'LONG',
     '-1',
     null,
     'log.retention.bytes',
   )('The partition size above which the oldest segments are deleted. -1 means no limit.'),
-  define(
+  topicConfig(
     'retention.ms',
     'LONG',
     '604800000',
@@ -363,27 +281,27 @@ const definitions: readonly TopicConfig[] = [
     ['log.retention.minutes', minutes],
     ['log.retention.hours', hours],
   )('A segment is deleted once its latest record is older than this. -1 means no limit.'),
-  define(
+  topicConfig(
     'segment.bytes',
     'INT',
     '1073741824',
     atLeast(1048576),
     'log.segment.bytes',
   )('The size at which a new segment is rolled.'),
-  define(
+  topicConfig(
     'segment.index.bytes',
     'INT',
     '10485760',
     atLeast(4),
     'log.index.size.max.bytes',
   )('The maximum size of the offset or time index of a segment.'),
-  define('segment.jitter.ms', 'LONG', '0', atLeast(0), 'log.roll.jitter.ms', ['log.roll.jitter.hours', hours])(
+  topicConfig('segment.jitter.ms', 'LONG', '0', atLeast(0), 'log.roll.jitter.ms', ['log.roll.jitter.hours', hours])(
     'The maximum random time subtracted from segment.ms, so that segments do not all roll at once.',
   ),
-  define('segment.ms', 'LONG', '604800000', atLeast(1), 'log.roll.ms', ['log.roll.hours', hours])(
+  topicConfig('segment.ms', 'LONG', '604800000', atLeast(1), 'log.roll.ms', ['log.roll.hours', hours])(
     'The age at which a new segment is rolled, even if the active one is not full.',
   ),
-  define(
+  topicConfig(
     'unclean.leader.election.enable',
     'BOOLEAN',
     'false',
@@ -392,22 +310,13 @@ const definitions: readonly TopicConfig[] = [
   )('Whether a replica outside the ISR may be elected leader as a last resort. Acknowledged records may be lost.'),
 ]
 
-export const topicConfigs: ReadonlyMap<string, TopicConfig> = new Map(definitions.map((each) => [each.name, each]))
-
-type SynonymNotation = string | readonly [name: string, factor: number]
-
-function define(name: string, type: ConfigType, value: string, rule: Rule | null, ...synonyms: SynonymNotation[]) {
-  return (documentation: string): TopicConfig => ({
-    name,
-    type,
-    default: value,
-    rule,
-    synonyms: synonyms.map((each) =>
-      typeof each === 'string' ? { name: each, factor: 1 } : { name: each[0], factor: each[1] },
-    ),
-    documentation,
-  })
+// A feature's config comes before the first one that follows it in the alphabet.
+for (const config of CONFIG_FEATURES.flatMap((feature) => feature.topicConfigs ?? [])) {
+  const at = definitions.findIndex(({ name }) => name > config.name)
+  definitions.splice(at < 0 ? definitions.length : at, 0, config)
 }
+
+export const topicConfigs: ReadonlyMap<string, TopicConfig> = new Map(definitions.map((each) => [each.name, each]))
 
 /**
  * Returns why these topic configs are invalid: an unknown name, a bad value, or two that conflict. It is null if they
@@ -429,7 +338,8 @@ export function validateTopicConfigs(configs: ReadonlyMap<string, string | null>
   if (Number(minLag) > Number(maxLag)) {
     return `conflict topic config setting min.compaction.lag.ms (${minLag}) > max.compaction.lag.ms (${maxLag})`
   }
-  return validateDeadLetterTopic(configs) ?? validateTiering(configs)
+  const ofFeatures = CONFIG_FEATURES.flatMap((feature) => feature.validateTopicConfigs?.(configs) ?? [])
+  return validateDeadLetterTopic(configs) ?? ofFeatures[0] ?? null
 }
 
 export type ConfigSource = 'topic' | 'server' | 'default'

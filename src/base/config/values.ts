@@ -28,6 +28,23 @@ export type ValueOf<Facts extends { type: ValueType }> = Facts['type'] extends '
         ? Member
         : string
 
+/** The values of these settings as they were written; null for one without a default. */
+export type ValuesOf<Definitions extends Record<string, KeyFacts>> = {
+  readonly [Name in keyof Definitions]: ValueOf<Definitions[Name]> | Extract<Definitions[Name]['default'], null>
+}
+
+/** A setting as it was written. */
+export interface Given {
+  readonly key: string
+  readonly text: string
+  /** `file:line`, `-o`, or the name of an environment variable. */
+  readonly source: string
+  /** The text with its variables, if a config provider has resolved them. Messages show this one. */
+  readonly written?: string
+  /** Why a variable of the text could not be resolved. It matters only if the setting is used. */
+  readonly unresolved?: string
+}
+
 export type Value = boolean | number | string | readonly string[]
 export type Parsed = { readonly value: Value } | { readonly problem: string }
 

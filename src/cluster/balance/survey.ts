@@ -11,9 +11,9 @@
 //   - A partition's traffic is taken from a report only if the broker led it from the first offset on.
 //   - A move's bytes are added to the reported disks until a report's second offset is past the end of the move.
 import { BALANCE_EXCLUDE } from '../../base/config/balance-definitions.ts'
+import { isTrue } from '../../base/config/config-value.ts'
 import type { Uuid } from '../../base/model/uuid.ts'
 import type { LoadReport, PartitionTraffic } from '../../base/wire/generated/63-broker-heartbeat.ts'
-import { isTrue } from '../../features/tier/config/topic-tiering.ts'
 import { avoidanceOf, type BalanceSettings } from '../metadata/balance-state.ts'
 import type { BrokerImage } from '../metadata/brokers.ts'
 import type { MetadataImage } from '../metadata/image.ts'

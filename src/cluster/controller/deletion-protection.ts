@@ -3,10 +3,10 @@
 // Invariant: this controller lets no topic be protected while a broker that does not know the config is registered.
 // Only the active controller deletes topics, but the refusal of a broker also stops a downgrade at its first node.
 
+import { isTrue } from '../../base/config/config-value.ts'
 import { PROTECTED, PROTECTED_DEFAULT, protectedMessage } from '../../base/config/deletion-protection.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { isInternalTopic } from '../../base/model/internal-topics.ts'
-import { isTrue } from '../../features/tier/config/topic-tiering.ts'
 import { RESOURCE_BROKER, RESOURCE_TOPIC } from '../metadata/configs.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import type { ApiError } from './commands.ts'

@@ -1,9 +1,9 @@
 // A topic's configs as DescribeConfigs and CreateTopics report them: the effective value and its source.
 
-import { effectiveTopicConfig, type TopicConfig, topicConfigs } from '../../base/config/topic-configs.ts'
+import type { TopicConfig } from '../../base/config/config-value.ts'
+import { effectiveTopicConfig, topicConfigs } from '../../base/config/topic-configs.ts'
 import { canonicalText } from '../../base/config/values.ts'
 import type { ResourceConfigs } from '../../cluster/metadata/configs.ts'
-import { RESTORE_CONFIGS } from '../../features/tier/config/topic-tiering.ts'
 import type { BrokerConfig } from './broker-config.ts'
 
 /** Kafka's numbers for config sources. */
@@ -35,7 +35,7 @@ export function topicConfigEntries(
   }
   return Array.from(topicConfigs.values(), (definition) => {
     const { value, source } = effectiveTopicConfig(definition, overrides, (name) => setAs(name)?.value ?? undefined)
-    if (RESTORE_CONFIGS.includes(definition.name)) return { definition, value, source: ConfigSource.default }
+    if (definition.isManaged) return { definition, value, source: ConfigSource.default }
     if (source !== 'server') return { definition, value, source: ConfigSource[source] }
     const set = definition.synonyms.map(({ name }) => setAs(name)).find((each) => each !== undefined)!
     return { definition, value, source: sourceOf(set) }

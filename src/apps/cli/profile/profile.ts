@@ -5,10 +5,11 @@
 // unencrypted.
 import { statSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { type Given, quote } from '../../../base/config/given.ts'
+import { quote } from '../../../base/config/given.ts'
 import { KnownNames } from '../../../base/config/names.ts'
 import { connectionSecurityOf } from '../../../base/config/security/client-properties.ts'
 import { readSettingsFile } from '../../../base/config/settings-file.ts'
+import type { Given } from '../../../base/config/values.ts'
 import { type ClientSecurity, clientSecurityOf, PLAINTEXT } from '../../../client/security.ts'
 
 const BROKERS = 'bootstrap.servers'

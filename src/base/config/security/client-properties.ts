@@ -1,7 +1,8 @@
 // Resolves the security settings of a client.properties, as Kafka's tools read it.
 import type { Environment } from '../environment.ts'
-import { type Given, quote } from '../given.ts'
+import { quote } from '../given.ts'
 import { isSecurityProtocol, SECURITY_PROTOCOLS } from '../listeners.ts'
+import type { Given } from '../values.ts'
 import { resolveVariables } from './config-providers.ts'
 import { isMechanism, resolveLogin, unknownMechanism } from './resolve-sasl.ts'
 import { resolveClientTls } from './resolve-tls.ts'

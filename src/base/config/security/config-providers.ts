@@ -6,10 +6,10 @@ import { realpathSync } from 'node:fs'
 import { basename, join, sep } from 'node:path'
 import { linearPattern } from '../../lib/linear-pattern.ts'
 import type { Environment } from '../environment.ts'
-import type { Given } from '../given.ts'
 import { parseProperties } from '../properties.ts'
 import { readBytes } from '../settings-file.ts'
 import { decodeSettings } from '../settings-text.ts'
+import type { Given } from '../values.ts'
 
 const VARIABLE = /\$\{([^{}:]+):(?:([^{}:]*):)?([^{}]*)\}/g
 const PACKAGE = 'org.apache.kafka.common.config.provider.'

@@ -4,7 +4,8 @@
 // A setting is validated when it is looked up, so one that nothing needs stops nothing.
 import { DEFINITIONS, type Values } from '../definitions.ts'
 import type { Environment } from '../environment.ts'
-import { type Given, quote, withoutListener } from '../given.ts'
+import { quote, withoutListener } from '../given.ts'
+import type { Given } from '../values.ts'
 import { parseValue } from '../values.ts'
 import { isSecurityKey, type SecurityKey } from './definitions.ts'
 

@@ -1,8 +1,9 @@
 // Reads the environment variables of TLS and SASL that the usual rule does not cover, and finds those that have no
 // effect.
 import { resolve } from 'node:path'
-import { factsOf, type Given, withoutListener } from '../given.ts'
+import { factsOf, withoutListener } from '../given.ts'
 import { readBytes } from '../settings-file.ts'
+import type { Given } from '../values.ts'
 import { isSecurityKey } from './definitions.ts'
 
 const SECRETS_DIRECTORY = '/etc/kafka/secrets'

@@ -5,7 +5,6 @@ import { topicConfigs, validateTopicConfigs } from '../../../base/config/topic-c
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { isInternalTopic } from '../../../base/model/internal-topics.ts'
 import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
-import { RESTORE_CONFIGS } from '../../../features/tier/config/topic-tiering.ts'
 import { RESOURCE_TOPIC, type ResourceConfigs } from '../../metadata/configs.ts'
 import type { ApiError, CommandOf, ConfigChanges, ResultOf } from '../commands.ts'
 import { validateProtecting } from '../deletion-protection.ts'
@@ -55,7 +54,7 @@ function alter(
  * which are not described as the topic's own.
  */
 function isKeptUnlessNamed(name: string): boolean {
-  return name === PROTECTED || RESTORE_CONFIGS.includes(name) || !topicConfigs.has(name)
+  return name === PROTECTED || !topicConfigs.has(name) || topicConfigs.get(name)!.isManaged === true
 }
 
 function validateName(name: string): ApiError | null {

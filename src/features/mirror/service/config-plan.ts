@@ -13,7 +13,6 @@ import { PROTECTED } from '../../../base/config/deletion-protection.ts'
 import { topicConfigs, validateTopicConfigs } from '../../../base/config/topic-configs.ts'
 import { canonicalText } from '../../../base/config/values.ts'
 import { someOf } from '../../../services/backup/report.ts'
-import { TIER_PAUSED, TIERED } from '../../tier/config/topic-tiering.ts'
 import { isLocalConfig } from '../model/mirror.ts'
 import type { DescribedConfig } from './describe-configs.ts'
 import { localOnlyHolds, missingHolds } from './holds.ts'
@@ -24,6 +23,8 @@ import type { Remarks } from './remarks.ts'
  * if one of them cannot be copied.
  */
 const DELETION_CONFIGS = ['cleanup.policy', 'retention.ms', 'retention.bytes']
+/** The source may have these configs even if this cluster does not know them. */
+const PAUSE_CONFIGS = ['remote.storage.enable', 'millrace.tier.cleanup.paused']
 const SCHEMA_VALIDATION_CONFIGS = ['confluent.key.schema.validation', 'confluent.value.schema.validation']
 
 type TopicConfigs = readonly DescribedConfig[]
@@ -123,7 +124,7 @@ function isValidHere({ name, value }: Pick<DescribedConfig, 'name' | 'value'>): 
 
 /** A tiered topic that was restored from its object store has its retention paused until an operator resumes it. */
 function isRetentionPaused(configs: TopicConfigs): boolean {
-  return isEnabled(configs, TIERED) && isEnabled(configs, TIER_PAUSED)
+  return PAUSE_CONFIGS.every((name) => isEnabled(configs, name))
 }
 
 function isEnabled(configs: TopicConfigs, name: string): boolean {

@@ -1,7 +1,8 @@
 // Resolves `millrace.tier.url` and the settings beside it into the description of a store. Pure.
 import { fileURLToPath } from 'node:url'
-import type { Values } from '../../../base/config/definitions.ts'
-import type { Report } from '../../../base/config/report.ts'
+import type { Resolution } from '../../../base/config/config-feature.ts'
+import type { ValuesOf } from '../../../base/config/values.ts'
+import type { OWN_TIER_DEFINITIONS } from './tier-definitions.ts'
 
 export interface S3Settings {
   readonly kind: 's3'
@@ -21,7 +22,10 @@ export type StoreSettings =
 const SECRET_LENGTH_MIN = 16
 const SWITCH = 'remote.log.storage.system.enable'
 
-export function resolveTier(values: Values, report: Report): StoreSettings | null {
+export type TierValues = ValuesOf<typeof OWN_TIER_DEFINITIONS> & { readonly [SWITCH]: boolean }
+type Report = Resolution<TierValues>['report']
+
+export function resolveTier(values: TierValues, report: Report): StoreSettings | null {
   if ((values['millrace.state.secret']?.trim().length ?? SECRET_LENGTH_MIN) < SECRET_LENGTH_MIN)
     report.problem('millrace.state.secret', `has fewer than ${SECRET_LENGTH_MIN} characters`)
   const url = values['millrace.tier.url']
@@ -50,7 +54,7 @@ function directoryOf(url: string): string | null {
   }
 }
 
-function resolveAccess(values: Values, report: Report): Pick<S3Settings, 'region' | 'endpoint' | 'keys'> {
+function resolveAccess(values: TierValues, report: Report): Pick<S3Settings, 'region' | 'endpoint' | 'keys'> {
   const id = 'millrace.tier.s3.access.key.id'
   const secret = 'millrace.tier.s3.secret.access.key'
   const accessKeyId = values[id]

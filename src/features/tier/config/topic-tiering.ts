@@ -1,15 +1,14 @@
 // The rules between the configs of a tiered topic. Pure.
 
+import { isTrue } from '../../../base/config/config-value.ts'
+
 type Configs = ReadonlyMap<string, string | null>
 
 export const TIERED = 'remote.storage.enable'
 export const TIER_FOLDER = 'millrace.tier.folder'
 export const TIER_FIRST_EPOCH = 'millrace.tier.first.epoch'
 export const TIER_PAUSED = 'millrace.tier.cleanup.paused'
-/**
- * A restore sets these. Tools that own a topic's configs neither see them as overrides, nor remove them by leaving them
- * out.
- */
+/** A restore sets these. */
 export const RESTORE_CONFIGS: readonly string[] = [TIER_FOLDER, TIER_FIRST_EPOCH, TIER_PAUSED]
 /** A local retention with this value is the total one. */
 export const AS_TOTAL = -2
@@ -19,10 +18,6 @@ export const TOPIC_PREFIX_LENGTH = 200
 
 export function defaultFolder(topic: string, topicId: string): string {
   return `${topic.slice(0, TOPIC_PREFIX_LENGTH)}-${topicId}`
-}
-
-export function isTrue(configs: Configs | undefined, name: string): boolean {
-  return configs?.get(name)?.trim().toLowerCase() === 'true'
 }
 
 export function validateTiering(configs: Configs): string | null {

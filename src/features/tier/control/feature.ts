@@ -1,9 +1,10 @@
 // Joins tiered storage and its backups to the control thread.
 
+import { isTrue } from '../../../base/config/config-value.ts'
 import type { Settings } from '../../../base/config/settings.ts'
 import type { ControlFeature } from '../../../server/broker/control-feature.ts'
 import { Sealer } from '../../../services/backup/sealed-keys.ts'
-import { isTrue, RESTORE_CONFIGS, TIERED } from '../config/topic-tiering.ts'
+import { RESTORE_CONFIGS, TIERED } from '../config/topic-tiering.ts'
 import { TIER_RULES } from '../controller/rules.ts'
 import { NodeTier } from './node-tier.ts'
 

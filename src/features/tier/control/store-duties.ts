@@ -3,10 +3,11 @@
 //
 // Thread: control. The tier's thread does the work.
 
+import { isTrue } from '../../../base/config/config-value.ts'
 import { clearTimeout, setTimeout } from '../../../base/lib/timers.ts'
 import type { NodeRoute } from '../../../client/routing/node-link.ts'
 import { someOf } from '../../../services/backup/report.ts'
-import { isTrue, TIER_PAUSED } from '../config/topic-tiering.ts'
+import { TIER_PAUSED } from '../config/topic-tiering.ts'
 import { tieredTopics } from '../metadata/tiered-topics.ts'
 import type { TierDeletionsOptions } from './tier-deletions.ts'
 

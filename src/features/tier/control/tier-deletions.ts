@@ -3,6 +3,8 @@
 //
 // Thread: control. Only a RemoveTopicRecord counts as a deletion: a topic that the metadata merely lacks keeps its
 // objects.
+
+import { isTrue } from '../../../base/config/config-value.ts'
 import type { Settings } from '../../../base/config/settings.ts'
 import type { Env } from '../../../base/lib/env.ts'
 import { readSpareFile, replaceSmallFile } from '../../../base/lib/files.ts'
@@ -11,7 +13,7 @@ import type { AnyMetadataRecord } from '../../../base/wire/metadata-record.ts'
 import { RESOURCE_TOPIC } from '../../../cluster/metadata/configs.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
 import type { DescribeTravelling } from '../../../cluster/metadata/travelling.ts'
-import { defaultFolder, isTrue, TIER_FOLDER, TIERED } from '../config/topic-tiering.ts'
+import { defaultFolder, TIER_FOLDER, TIERED } from '../config/topic-tiering.ts'
 import { tieredTopics } from '../metadata/tiered-topics.ts'
 import { describeTopic, type RelayToTier } from '../service/contract.ts'
 import { emptyManifest, type TopicDescription } from '../service/format/manifest.ts'

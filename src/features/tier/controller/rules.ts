@@ -1,9 +1,10 @@
 // Joins tiered storage to the controller's own commands. Pure.
 
+import { isTrue } from '../../../base/config/config-value.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { isInternalTopic } from '../../../base/model/internal-topics.ts'
 import type { FeatureRules } from '../../../cluster/controller/state.ts'
-import { isTrue, TIER_FIRST_EPOCH, TIERED, validateTieringChange } from '../config/topic-tiering.ts'
+import { TIER_FIRST_EPOCH, TIERED, validateTieringChange } from '../config/topic-tiering.ts'
 
 export const TIER_RULES: FeatureRules = {
   firstLeaderEpoch: (configs) => Number(configs.get(TIER_FIRST_EPOCH) ?? 0),

@@ -1,8 +1,9 @@
 // Finds the tiered topics in the metadata. Pure.
 
+import { isTrue } from '../../../base/config/config-value.ts'
 import { RESOURCE_TOPIC } from '../../../cluster/metadata/configs.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
-import { isTrue, TIERED } from '../config/topic-tiering.ts'
+import { TIERED } from '../config/topic-tiering.ts'
 
 export function tieredTopics({ configs }: MetadataImage): string[] {
   return [...configs.all()]

@@ -3,11 +3,11 @@
 //
 // Owner: the control thread.
 import { BALANCE_EXCLUDE } from '../../../base/config/balance-definitions.ts'
+import { isTrue } from '../../../base/config/config-value.ts'
 import type { ReportedDisk } from '../../../base/wire/generated/63-broker-heartbeat.ts'
 import { relieveOwnDisks } from '../../../cluster/balance/own-disks.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
 import { isReassigned } from '../../../cluster/metadata/topics.ts'
-import { isTrue } from '../../../features/tier/config/topic-tiering.ts'
 import type { LogSize } from '../../api/define-api.ts'
 import { type DataDirectories, partitionsByDirectory } from '../directories/data-directories.ts'
 import type { RelocationQueue } from './relocation-queue.ts'
