@@ -8,7 +8,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
   cluster: ['replication', 'metadata', 'raft', 'controller', 'balance', 'security', 'quota'],
   groups: ['share', 'coordinator'],
   storage: ['log', 'journal', 'cleaner', 'shard-storage', 'upkeep'],
-  services: ['telemetry', 'registry', 'backup', 'service'],
+  services: ['telemetry', 'registry', 'transfer', 'service'],
   server: ['api', 'shard', 'net', 'broker'],
   apps: ['node-api', 'engine', 'testing', 'console', 'cli'],
 }

@@ -48,7 +48,7 @@ export const SLOW_FILES = [
   'apps/testing/other-systems.test.ts',
   'base/native/deadlines.test.ts',
   'features/growth/compacted.test.ts',
-  'features/growth/copies.test.ts',
+  'features/together/copies.test.ts',
   'features/growth/operating.test.ts',
   'multi-node/balance-commands.test.ts',
   'multi-node/distant-broker.test.ts',

@@ -11,7 +11,7 @@
 import type { Result } from '../../../apps/cli/remote.ts'
 import { shownText } from '../../../apps/cli/table.ts'
 import { pause } from '../../../client/routing/retries.ts'
-import { someOf } from '../../../services/backup/report.ts'
+import { someOf } from '../../../services/transfer/report.ts'
 import { figuresOf, findingLines, problemLines } from '../admin/health.ts'
 import type { MirrorView, ViewedTopic } from '../admin/mirrors.ts'
 import { BELOW_MIN_ISR, changeOf, type OpenTransaction } from '../model/mirror.ts'

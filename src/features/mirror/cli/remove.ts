@@ -7,7 +7,7 @@
 
 import type { Result } from '../../../apps/cli/remote.ts'
 import { InputError } from '../../../apps/cli/terminal.ts'
-import { someOf } from '../../../services/backup/report.ts'
+import { someOf } from '../../../services/transfer/report.ts'
 import type { MirrorView } from '../admin/mirrors.ts'
 import { isReadOnly } from '../model/mirror.ts'
 import { namesOf } from '../service/local.ts'

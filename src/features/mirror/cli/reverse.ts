@@ -15,7 +15,7 @@
 // refuse.
 
 import type { Result } from '../../../apps/cli/remote.ts'
-import { someOf } from '../../../services/backup/report.ts'
+import { someOf } from '../../../services/transfer/report.ts'
 import { problemLines } from '../admin/health.ts'
 import type { MirrorView } from '../admin/mirrors.ts'
 import {

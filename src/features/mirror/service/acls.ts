@@ -15,7 +15,7 @@ import { type Acl, formatAcl, Operation, ResourceType } from '../../../base/mode
 import { allAcls, exactFilter } from '../../../client/admin/acls.ts'
 import { createAcls, deleteAcls } from '../../../client/apis.ts'
 import { type Client, throwIfError } from '../../../client/client.ts'
-import { NAMES_PER_REQUEST_MAX } from '../../../services/backup/session.ts'
+import { NAMES_PER_REQUEST_MAX } from '../../../services/transfer/session.ts'
 import { changeMirrors } from '../admin/mirrors.ts'
 import { deletedTopicsOf, isReadOnly } from '../model/mirror.ts'
 import { isAllow, isDeny, isRelevantTo } from './acl-matching.ts'

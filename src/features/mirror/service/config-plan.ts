@@ -12,7 +12,7 @@
 import { PROTECTED } from '../../../base/config/deletion-protection.ts'
 import { topicConfigs, validateTopicConfigs } from '../../../base/config/topic-configs.ts'
 import { canonicalText } from '../../../base/config/values.ts'
-import { someOf } from '../../../services/backup/report.ts'
+import { someOf } from '../../../services/transfer/report.ts'
 import { isLocalConfig } from '../model/mirror.ts'
 import type { DescribedConfig } from './describe-configs.ts'
 import { localOnlyHolds, missingHolds } from './holds.ts'

@@ -16,7 +16,7 @@ import type { Writer } from '../../../base/wire/writer.ts'
 import { TOPIC as TOPIC_RESOURCE_TYPE } from '../../../client/admin/configs.ts'
 import { type ClientApi, describeConfigs } from '../../../client/apis.ts'
 import { type Client, RefusedError } from '../../../client/client.ts'
-import { NAMES_PER_REQUEST_MAX } from '../../../services/backup/session.ts'
+import { NAMES_PER_REQUEST_MAX } from '../../../services/transfer/session.ts'
 import type { Remarks } from './remarks.ts'
 
 // The reader rejects an array whose count is too large for the response, by these two sizes of an element. The smallest

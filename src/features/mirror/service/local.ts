@@ -8,7 +8,7 @@
 
 import { Cluster } from '../../../client/admin/cluster.ts'
 import { NodeLink, type NodeRoute } from '../../../client/routing/node-link.ts'
-import type { ClusterSession } from '../../../services/backup/session.ts'
+import type { ClusterSession } from '../../../services/transfer/session.ts'
 import { type MirrorView, queryMirrors, viewMirrors } from '../admin/mirrors.ts'
 
 /**

@@ -9,12 +9,12 @@
 import { groupBy } from '../../../base/lib/group-by.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { hasCode } from '../../../client/client.ts'
-import { readSchemas, readSchemasAt } from '../../../services/backup/schemas.ts'
-import type { SavedSchemas } from '../../../services/backup/state.ts'
 import { TOPIC as SCHEMAS_TOPIC } from '../../../services/registry/schemas-topic.ts'
 import { contextOf, withoutContext } from '../../../services/registry/state/contexts.ts'
 import { isSameDefinition, type Version } from '../../../services/registry/state/records.ts'
 import { versionsIn } from '../../../services/registry/state/restoring.ts'
+import { readSchemas, readSchemasAt } from '../../../services/transfer/schemas.ts'
+import type { SavedSchemas } from '../../tier/service/backup/state.ts'
 import type { PassContext } from './pass-context.ts'
 
 /**

@@ -7,8 +7,8 @@
 //
 // Pure. source-sync.ts calls it in every pass.
 
-import { someOf } from '../../../services/backup/report.ts'
 import { TOPIC as SCHEMAS_TOPIC } from '../../../services/registry/schemas-topic.ts'
+import { someOf } from '../../../services/transfer/report.ts'
 import { findingsOf } from '../admin/mirrors.ts'
 import { isCopying } from '../model/mirror.ts'
 import { existsInSource, type PassContext } from './pass-context.ts'

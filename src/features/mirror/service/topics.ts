@@ -9,7 +9,7 @@
 // `deletedNamesLine`.
 
 import { partitionsOf } from '../../../client/routing/metadata.ts'
-import { someOf } from '../../../services/backup/report.ts'
+import { someOf } from '../../../services/transfer/report.ts'
 import { changeMirrors, type ViewedTopic } from '../admin/mirrors.ts'
 import { changeOf, deletedTopicsOf, type TopicChange } from '../model/mirror.ts'
 import { changedConfigs, initialConfigs, validatesSchemas } from './config-plan.ts'

@@ -7,9 +7,9 @@
 
 import { topicSettings } from '../../../base/config/topic-configs.ts'
 import { realClock } from '../../../base/lib/real-env.ts'
-import type { Configs } from '../../../services/backup/state.ts'
 import { dateOfRun } from '../../../storage/log/tier-state.ts'
 import { TIER_PAUSED } from '../config/topic-tiering.ts'
+import type { Configs } from '../service/backup/state.ts'
 import type { Folder } from '../service/folders.ts'
 import type { Manifest } from '../service/format/manifest.ts'
 import { bytesOf } from '../shard/plans.ts'

@@ -22,8 +22,8 @@ import type { Terminal } from '../../../apps/cli/terminal.ts'
 import { listOf } from '../../../base/config/config-value.ts'
 import { REPLICATION_FACTOR_MAX } from '../../../base/model/protocol-values.ts'
 import { NO_TIMEOUT } from '../../../client/routing/brokers.ts'
-import type { ClusterSession } from '../../../services/backup/session.ts'
-import { STATE_PARTS, type StatePart } from '../../../services/backup/state.ts'
+import type { ClusterSession } from '../../../services/transfer/session.ts'
+import { STATE_PARTS, type StatePart } from '../service/backup/state.ts'
 import type { TierFlags, TierOptions } from './options.ts'
 
 type ParsedFlags = TierFlags & RemoteOptions

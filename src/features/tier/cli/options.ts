@@ -4,7 +4,7 @@
 
 import { InputError } from '../../../apps/cli/terminal.ts'
 import { loadSettings, type Settings } from '../../../base/config/settings.ts'
-import type { StatePart } from '../../../services/backup/state.ts'
+import type { StatePart } from '../service/backup/state.ts'
 
 /** The parser of the command line derives these names from the flags: `--accept-loss` becomes `acceptLoss`. */
 export interface TierFlags {

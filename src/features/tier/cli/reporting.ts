@@ -7,7 +7,7 @@
 import type { Result } from '../../../apps/cli/remote.ts'
 import { shownText } from '../../../apps/cli/table.ts'
 import { InputError } from '../../../apps/cli/terminal.ts'
-import type { Report } from '../../../services/backup/report.ts'
+import type { Report } from '../../../services/transfer/report.ts'
 
 /**
  * `action` resolves to the value that `--json` prints. If it rejects, its error joins the report and that value is

@@ -7,15 +7,16 @@
 // 1. Check that the new brokers use this store (guards.ts).
 // 2. Choose the folders and the state (restore-choice.ts).
 // 3. Check that no running cluster still uses those folders (guards.ts).
-// 4. Restore each folder (restore-folder.ts). If there is a state, services/backup/restore-state.ts calls back for
+// 4. Restore each folder (restore-folder.ts). If there is a state, features/tier/service/backup/restore-state.ts calls
+// back for
 //    this step, because some parts of the state must come before the records and others after them.
 
 import type { Result } from '../../../apps/cli/remote.ts'
 import { InputError } from '../../../apps/cli/terminal.ts'
 import { topicsOf } from '../../../client/admin/topics.ts'
-import { restoreState, type TieredOutcomes } from '../../../services/backup/restore-state.ts'
-import { Sealer } from '../../../services/backup/sealed-keys.ts'
-import type { ClusterSession, RestoreContext } from '../../../services/backup/session.ts'
+import type { ClusterSession, RestoreContext } from '../../../services/transfer/session.ts'
+import { restoreState, type TieredOutcomes } from '../service/backup/restore-state.ts'
+import { Sealer } from '../service/backup/sealed-keys.ts'
 import type { Folder } from '../service/folders.ts'
 import { probeConditions } from '../service/stores/probe.ts'
 import { requireSameStore, requireUnused } from './guards.ts'

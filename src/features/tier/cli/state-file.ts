@@ -7,7 +7,7 @@
 
 import { randomUUID } from 'node:crypto'
 import { readFile, rename, rm, stat, writeFile } from 'node:fs/promises'
-import type { ClusterState } from '../../../services/backup/state.ts'
+import type { ClusterState } from '../service/backup/state.ts'
 import { encodeState, STATE_BYTES_MAX } from '../service/cluster/saved-states.ts'
 import { damageOf, decodeDocument } from '../service/format/documents.ts'
 

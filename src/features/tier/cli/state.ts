@@ -1,5 +1,5 @@
 // Implements the three subcommands of `millrace state`. The state of a cluster is all that it has beside its records:
-// topics, configs, schemas, committed offsets, ACLs, quotas and users (services/backup/state.ts).
+// topics, configs, schemas, committed offsets, ACLs, quotas and users (features/tier/service/backup/state.ts).
 // - `export` reads the state from a cluster, and writes it to a file.
 // - `import` adds the state in such a file to a cluster. It needs no store. It creates the topics empty, and reports
 //   each tiered one as an error instead.
@@ -11,13 +11,13 @@ import type { Result } from '../../../apps/cli/remote.ts'
 import { table } from '../../../apps/cli/table.ts'
 import { describeLogDirsApi } from '../../../base/wire/generated/35-describe-log-dirs.ts'
 import type { Client } from '../../../client/client.ts'
-import { readState } from '../../../services/backup/read-state.ts'
-import type { Report } from '../../../services/backup/report.ts'
-import { restoreState } from '../../../services/backup/restore-state.ts'
-import { Sealer } from '../../../services/backup/sealed-keys.ts'
-import { type ClusterSession, retryUntilReady } from '../../../services/backup/session.ts'
-import type { ClusterState } from '../../../services/backup/state.ts'
 import { versionCount } from '../../../services/registry/state/restoring.ts'
+import type { Report } from '../../../services/transfer/report.ts'
+import { type ClusterSession, retryUntilReady } from '../../../services/transfer/session.ts'
+import { readState } from '../service/backup/read-state.ts'
+import { restoreState } from '../service/backup/restore-state.ts'
+import { Sealer } from '../service/backup/sealed-keys.ts'
+import type { ClusterState } from '../service/backup/state.ts'
 import { withStore } from './opened-store.ts'
 import { loadBrokerSettings, type TierOptions } from './options.ts'
 import { withReport } from './reporting.ts'

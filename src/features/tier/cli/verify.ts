@@ -6,7 +6,7 @@
 // brokers show the damage, and makes a leader that still has the records upload them again.
 
 import type { Result } from '../../../apps/cli/remote.ts'
-import type { Report } from '../../../services/backup/report.ts'
+import type { Report } from '../../../services/transfer/report.ts'
 import type { Folder } from '../service/folders.ts'
 import { DamageMarks } from '../service/partition/damage-marks.ts'
 import type { Survey } from '../service/repair/survey.ts'

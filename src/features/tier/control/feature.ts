@@ -3,9 +3,9 @@
 import { isTrue } from '../../../base/config/config-value.ts'
 import type { Settings } from '../../../base/config/settings.ts'
 import type { ControlFeature } from '../../../server/broker/control-feature.ts'
-import { Sealer } from '../../../services/backup/sealed-keys.ts'
 import { RESTORE_CONFIGS, TIERED } from '../config/topic-tiering.ts'
 import { TIER_RULES } from '../controller/rules.ts'
+import { Sealer } from '../service/backup/sealed-keys.ts'
 import { NodeTier } from './node-tier.ts'
 
 export const tierOnControl: ControlFeature = {

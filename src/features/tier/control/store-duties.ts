@@ -6,7 +6,7 @@
 import { isTrue } from '../../../base/config/config-value.ts'
 import { clearTimeout, setTimeout } from '../../../base/lib/timers.ts'
 import type { NodeRoute } from '../../../client/routing/node-link.ts'
-import { someOf } from '../../../services/backup/report.ts'
+import { someOf } from '../../../services/transfer/report.ts'
 import { TIER_PAUSED } from '../config/topic-tiering.ts'
 import { tieredTopics } from '../metadata/tiered-topics.ts'
 import type { TierDeletionsOptions } from './tier-deletions.ts'

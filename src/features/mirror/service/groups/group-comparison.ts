@@ -10,7 +10,7 @@
 // partition have keys of the form `topic-partition`, from `nameOf`.
 
 import { nameOf, type TopicPartition } from '../../../../client/partitions.ts'
-import { someOf } from '../../../../services/backup/report.ts'
+import { someOf } from '../../../../services/transfer/report.ts'
 import type { ViewedTopic } from '../../admin/mirrors.ts'
 import type { Remark } from '../../model/mirror.ts'
 import type { PassContext } from '../pass-context.ts'

@@ -1,6 +1,6 @@
 // Saves a cluster's state in the store, and reads saved states back. The state is what a cluster has besides its
-// records, such as topics, committed offsets, users and schemas (see services/backup/state.ts). With it, a cluster can
-// be restored from the store alone. Each state is one gzipped document.
+// records, such as topics, committed offsets, users and schemas (see features/tier/service/backup/state.ts). With it, a
+// cluster can be restored from the store alone. Each state is one gzipped document.
 //
 // The tier thread calls `save` when features/tier/control/store-duties.ts asks for it. The `millrace tier` commands
 // call `list`, on an instance of their own.
@@ -12,8 +12,8 @@ import { gunzip, gzip } from 'node:zlib'
 import { Cluster } from '../../../../client/admin/cluster.ts'
 import { NO_TIMEOUT } from '../../../../client/routing/brokers.ts'
 import { NodeLink, type NodeRoute } from '../../../../client/routing/node-link.ts'
-import { readState } from '../../../../services/backup/read-state.ts'
-import type { ClusterState } from '../../../../services/backup/state.ts'
+import { readState } from '../backup/read-state.ts'
+import type { ClusterState } from '../backup/state.ts'
 import { Damaged, damageOf, decodeDocument, encodeDocument } from '../format/documents.ts'
 import { CLUSTER_FOLDER, type Store } from '../stores/store.ts'
 

@@ -9,8 +9,8 @@
 //   salt for scrypt (16) | nonce (12) | authentication tag (16) | the credentials as JSON, encrypted with AES-256-GCM
 
 import { createCipheriv, createDecipheriv, randomBytes, scrypt } from 'node:crypto'
-import type { ScramCredentialUpsertion } from '../../base/wire/generated/51-alter-user-scram-credentials.ts'
-import type { UserScramCredentialRecord } from '../../base/wire/generated/metadata-records.ts'
+import type { ScramCredentialUpsertion } from '../../../../base/wire/generated/51-alter-user-scram-credentials.ts'
+import type { UserScramCredentialRecord } from '../../../../base/wire/generated/metadata-records.ts'
 
 const CIPHER = 'aes-256-gcm'
 const KEY_BYTES = 32

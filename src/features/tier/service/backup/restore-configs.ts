@@ -4,17 +4,17 @@
 //
 // A saved config is left out, with a warning, where it could harm the new cluster: see `reasonToSkip`.
 
-import { brokerStates } from '../../base/config/balance-definitions.ts'
-import { changeableDefaults } from '../../base/config/changeable-defaults.ts'
-import { isConnectionLimit } from '../../base/config/connection-limits.ts'
-import { CORDONED } from '../../base/config/cordoned-directories.ts'
-import { CONFIG_SET } from '../../base/model/protocol-values.ts'
-import { errorLines } from '../../client/admin/errors.ts'
-import { incrementalAlterConfigs } from '../../client/apis.ts'
-import type { Client } from '../../client/client.ts'
-import { RESOURCE_BROKER, RESOURCE_GROUP } from '../../cluster/metadata/configs.ts'
-import { ALL_BROKERS, type ConfigResource, labelOf, readResources } from './configs.ts'
-import type { RestoreContext } from './session.ts'
+import { brokerStates } from '../../../../base/config/balance-definitions.ts'
+import { changeableDefaults } from '../../../../base/config/changeable-defaults.ts'
+import { isConnectionLimit } from '../../../../base/config/connection-limits.ts'
+import { CORDONED } from '../../../../base/config/cordoned-directories.ts'
+import { CONFIG_SET } from '../../../../base/model/protocol-values.ts'
+import { errorLines } from '../../../../client/admin/errors.ts'
+import { incrementalAlterConfigs } from '../../../../client/apis.ts'
+import type { Client } from '../../../../client/client.ts'
+import { RESOURCE_BROKER, RESOURCE_GROUP } from '../../../../cluster/metadata/configs.ts'
+import { ALL_BROKERS, type ConfigResource, labelOf, readResources } from '../../../../services/transfer/configs.ts'
+import type { RestoreContext } from '../../../../services/transfer/session.ts'
 import type { SavedResource } from './state.ts'
 
 interface ConfigChange {

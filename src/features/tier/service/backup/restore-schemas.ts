@@ -6,15 +6,20 @@
 // the saved state. A record has its schema's id in its bytes, so consumers would otherwise decode it wrongly.
 // services/registry/state/restoring.ts decides what conflicts, and what is missing.
 
-import { compressedBatch } from '../../base/compression/record-batches.ts'
-import { Codec } from '../../base/model/codec.ts'
-import { crc32c } from '../../base/native/stand-in/crc32c.ts'
-import { batchOf, produceBatch } from '../../client/records.ts'
-import { TOPIC as SCHEMAS_TOPIC } from '../registry/schemas-topic.ts'
-import type { StoredRecord } from '../registry/state/records.ts'
-import { conflictBetween, missingRecords, versionCount } from '../registry/state/restoring.ts'
-import { charactersOf, connectToSchemasLeader, readSchemas, SCHEMAS_PARTITION } from './schemas.ts'
-import { type RestoreContext, retryUntilReady } from './session.ts'
+import { compressedBatch } from '../../../../base/compression/record-batches.ts'
+import { Codec } from '../../../../base/model/codec.ts'
+import { crc32c } from '../../../../base/native/stand-in/crc32c.ts'
+import { batchOf, produceBatch } from '../../../../client/records.ts'
+import { TOPIC as SCHEMAS_TOPIC } from '../../../../services/registry/schemas-topic.ts'
+import type { StoredRecord } from '../../../../services/registry/state/records.ts'
+import { conflictBetween, missingRecords, versionCount } from '../../../../services/registry/state/restoring.ts'
+import {
+  charactersOf,
+  connectToSchemasLeader,
+  readSchemas,
+  SCHEMAS_PARTITION,
+} from '../../../../services/transfer/schemas.ts'
+import { type RestoreContext, retryUntilReady } from '../../../../services/transfer/session.ts'
 import type { ClusterState, SavedSchemas } from './state.ts'
 import { createIfMissing } from './topics.ts'
 

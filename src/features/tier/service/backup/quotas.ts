@@ -4,12 +4,12 @@
 // A restore sets only the quotas that the cluster lacks. One that has another value there keeps it, with a warning,
 // because an operator has chosen that value for the new cluster.
 
-import { chunksOf } from '../../base/lib/chunks.ts'
-import { entityKey, formatEntity } from '../../base/model/quota.ts'
-import { alterClientQuotas, describeClientQuotas } from '../../client/apis.ts'
-import { type Client, throwIfError } from '../../client/client.ts'
-import type { Report } from './report.ts'
-import { NAMES_PER_REQUEST_MAX, type RestoreContext } from './session.ts'
+import { chunksOf } from '../../../../base/lib/chunks.ts'
+import { entityKey, formatEntity } from '../../../../base/model/quota.ts'
+import { alterClientQuotas, describeClientQuotas } from '../../../../client/apis.ts'
+import { type Client, throwIfError } from '../../../../client/client.ts'
+import type { Report } from '../../../../services/transfer/report.ts'
+import { NAMES_PER_REQUEST_MAX, type RestoreContext } from '../../../../services/transfer/session.ts'
 import type { ClusterState, SavedQuota } from './state.ts'
 
 /** One operation of AlterClientQuotas. */

@@ -7,9 +7,9 @@ import { SavedStates } from '../../../src/features/tier/service/cluster/saved-st
 import { millrace } from '../../apps/cli/millrace.ts'
 import { storeOf } from '../../kit/object-store.ts'
 import { until } from '../../kit/until.ts'
+import { numbered, ordersIn } from '../growth/keys.ts'
 import { startSites, stopSites } from '../mirror/sites.ts'
 import { scratch, start } from '../tier/node.ts'
-import { numbered, ordersIn } from './keys.ts'
 
 afterAll(stopSites)
 

@@ -27,8 +27,8 @@ import {
   RESOURCE_GROUP,
   RESOURCE_TOPIC,
 } from '../../cluster/metadata/configs.ts'
+import type { SavedResource } from '../../features/tier/service/backup/state.ts'
 import { type ClusterSession, NAMES_PER_REQUEST_MAX } from './session.ts'
-import type { SavedResource } from './state.ts'
 
 export type ConfigResource = Pick<SavedResource, 'resourceType' | 'resourceName'>
 

@@ -5,11 +5,11 @@
 // A state is plain JSON. Brokers save it in the store of tiered storage, and `millrace state export` writes it to a
 // file. Later releases read those documents, so the names of the properties here are a stored format.
 
-import type { Acl } from '../../base/model/acl.ts'
-import type { QuotaEntity } from '../../base/model/quota.ts'
-import type { TopicPartition } from '../../client/partitions.ts'
-import type { Growth } from '../../features/growth/model/growth.ts'
-import type { StoredRecord } from '../registry/state/records.ts'
+import type { Acl } from '../../../../base/model/acl.ts'
+import type { QuotaEntity } from '../../../../base/model/quota.ts'
+import type { TopicPartition } from '../../../../client/partitions.ts'
+import type { StoredRecord } from '../../../../services/registry/state/records.ts'
+import type { Growth } from '../../../growth/model/growth.ts'
 
 /** These are the parts of a state that an operator can leave out of a restore, with `--skip`. */
 export const STATE_PARTS = ['schemas', 'configs', 'users', 'acls', 'topics', 'offsets', 'quotas'] as const

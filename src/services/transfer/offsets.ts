@@ -18,9 +18,9 @@ import { alterShareOffsets, shareOffsetsAt } from '../../client/admin/share-grou
 import { type Client, RefusedError, throwIfError } from '../../client/client.ts'
 import { commitOffsets, fetchOffsets } from '../../client/offset-requests.ts'
 import { nameOf } from '../../client/partitions.ts'
+import type { SavedGroup, SavedOffset } from '../../features/tier/service/backup/state.ts'
 import { type Report, someOf } from './report.ts'
 import { type ClusterSession, NAMES_PER_REQUEST_MAX, type RestoreContext, retryUntilReady } from './session.ts'
-import type { SavedGroup, SavedOffset } from './state.ts'
 
 /**
  * Each group takes several round trips, so this many are restored at a time. More would finish sooner, and put more

@@ -4,14 +4,14 @@
 // Invariant: every Deny is created before the first Allow. A Deny often narrows a wider Allow, so in the other order a
 // restore that is interrupted or refused halfway would leave more allowed than the old cluster did.
 
-import { chunksOf } from '../../base/lib/chunks.ts'
-import type { Acl } from '../../base/model/acl.ts'
-import { ErrorCode } from '../../base/model/error-codes.ts'
-import { allAcls, namedAcl, requireHostRanges } from '../../client/admin/acls.ts'
-import { createAcls } from '../../client/apis.ts'
-import { type Client, RefusedError, throwIfError } from '../../client/client.ts'
-import { isDeny } from '../../cluster/metadata/acl-meaning.ts'
-import { NAMES_PER_REQUEST_MAX, type RestoreContext } from './session.ts'
+import { chunksOf } from '../../../../base/lib/chunks.ts'
+import type { Acl } from '../../../../base/model/acl.ts'
+import { ErrorCode } from '../../../../base/model/error-codes.ts'
+import { allAcls, namedAcl, requireHostRanges } from '../../../../client/admin/acls.ts'
+import { createAcls } from '../../../../client/apis.ts'
+import { type Client, RefusedError, throwIfError } from '../../../../client/client.ts'
+import { isDeny } from '../../../../cluster/metadata/acl-meaning.ts'
+import { NAMES_PER_REQUEST_MAX, type RestoreContext } from '../../../../services/transfer/session.ts'
 import type { ClusterState } from './state.ts'
 
 /** Resolves to an empty list if the cluster has no authorizer. */

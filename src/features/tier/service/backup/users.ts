@@ -6,14 +6,14 @@
 //
 // A user that the cluster has already is left alone, so that a restore never brings back a password that was replaced.
 
-import { chunksOf } from '../../base/lib/chunks.ts'
-import { groupBy } from '../../base/lib/group-by.ts'
-import type { ScramCredentialUpsertion } from '../../base/wire/generated/51-alter-user-scram-credentials.ts'
-import { alterUserScramCredentials, describeUserScramCredentials } from '../../client/apis.ts'
-import { type Client, throwIfError } from '../../client/client.ts'
-import { someOf } from './report.ts'
+import { chunksOf } from '../../../../base/lib/chunks.ts'
+import { groupBy } from '../../../../base/lib/group-by.ts'
+import type { ScramCredentialUpsertion } from '../../../../base/wire/generated/51-alter-user-scram-credentials.ts'
+import { alterUserScramCredentials, describeUserScramCredentials } from '../../../../client/apis.ts'
+import { type Client, throwIfError } from '../../../../client/client.ts'
+import { someOf } from '../../../../services/transfer/report.ts'
+import { NAMES_PER_REQUEST_MAX, type RestoreContext } from '../../../../services/transfer/session.ts'
 import type { Sealer } from './sealed-keys.ts'
-import { NAMES_PER_REQUEST_MAX, type RestoreContext } from './session.ts'
 import type { ClusterState } from './state.ts'
 
 interface DescribedUsers {

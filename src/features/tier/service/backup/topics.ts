@@ -4,22 +4,27 @@
 // Nothing here touches records. features/tier/cli/restore-folder.ts creates a tiered topic with `createSavedTopic`, and
 // then gives it the records that are in the store.
 
-import { groupBy } from '../../base/lib/group-by.ts'
-import { ErrorCode } from '../../base/model/error-codes.ts'
-import { EARLIEST, LATEST_TIERED } from '../../base/model/offset-marks.ts'
-import type { MetadataResponseTopic } from '../../base/wire/generated/03-metadata.ts'
-import type { DescribeConfigsResult } from '../../base/wire/generated/32-describe-configs.ts'
-import type { Cluster } from '../../client/admin/cluster.ts'
-import { createTopic, topicsOf } from '../../client/admin/topics.ts'
-import { throwIfError } from '../../client/client.ts'
-import type { TopicPartition } from '../../client/partitions.ts'
-import { RESOURCE_TOPIC } from '../../cluster/metadata/configs.ts'
-import { pinnedConfigs } from '../../features/tier/config/inherited-configs.ts'
-import { defaultFolder, RESTORE_CONFIGS, TIER_FOLDER, TIERED } from '../../features/tier/config/topic-tiering.ts'
-import { describeResources, listResources, ownConfigs, readBrokerSettings } from './configs.ts'
+import { groupBy } from '../../../../base/lib/group-by.ts'
+import { ErrorCode } from '../../../../base/model/error-codes.ts'
+import { EARLIEST, LATEST_TIERED } from '../../../../base/model/offset-marks.ts'
+import type { MetadataResponseTopic } from '../../../../base/wire/generated/03-metadata.ts'
+import type { DescribeConfigsResult } from '../../../../base/wire/generated/32-describe-configs.ts'
+import type { Cluster } from '../../../../client/admin/cluster.ts'
+import { createTopic, topicsOf } from '../../../../client/admin/topics.ts'
+import { throwIfError } from '../../../../client/client.ts'
+import type { TopicPartition } from '../../../../client/partitions.ts'
+import { RESOURCE_TOPIC } from '../../../../cluster/metadata/configs.ts'
+import {
+  describeResources,
+  listResources,
+  ownConfigs,
+  readBrokerSettings,
+} from '../../../../services/transfer/configs.ts'
+import { someOf } from '../../../../services/transfer/report.ts'
+import type { ClusterSession, RestoreContext } from '../../../../services/transfer/session.ts'
+import { pinnedConfigs } from '../../config/inherited-configs.ts'
+import { defaultFolder, RESTORE_CONFIGS, TIER_FOLDER, TIERED } from '../../config/topic-tiering.ts'
 import { withGrowths } from './growths.ts'
-import { someOf } from './report.ts'
-import type { ClusterSession, RestoreContext } from './session.ts'
 import type { ClusterState, Configs, SavedTopic, TieredRange } from './state.ts'
 
 /**

@@ -6,15 +6,15 @@
 // missing part would destroy the only copy of that part. The dynamic configs of a fenced broker are the exception: they
 // are left out, so that offsets are still saved while a broker is down.
 
-import { realClock } from '../../base/lib/real-env.ts'
-import { describeBrokers } from '../../client/routing/brokers.ts'
-import { inheritedConfigs } from '../../features/tier/config/inherited-configs.ts'
+import { realClock } from '../../../../base/lib/real-env.ts'
+import { describeBrokers } from '../../../../client/routing/brokers.ts'
+import { readBrokerSettings, readResources } from '../../../../services/transfer/configs.ts'
+import { readGroups } from '../../../../services/transfer/offsets.ts'
+import { readSchemas } from '../../../../services/transfer/schemas.ts'
+import type { ClusterSession } from '../../../../services/transfer/session.ts'
+import { inheritedConfigs } from '../../config/inherited-configs.ts'
 import { readAcls } from './acls.ts'
-import { readBrokerSettings, readResources } from './configs.ts'
-import { readGroups } from './offsets.ts'
 import { readQuotas } from './quotas.ts'
-import { readSchemas } from './schemas.ts'
-import type { ClusterSession } from './session.ts'
 import type { ClusterState, SavedSchemas } from './state.ts'
 import { readTopics } from './topics.ts'
 import { readUsers } from './users.ts'

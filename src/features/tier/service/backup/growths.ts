@@ -1,12 +1,12 @@
 // Saves and restores the growths of topics, so that the groups of a restored topic wait for the same cuts.
 // features/growth/README.md explains the terms.
 
-import { callController } from '../../client/admin/private-calls.ts'
-import type { Client } from '../../client/client.ts'
-import { grownTopicsAt } from '../../features/growth/admin/state.ts'
-import { RELEASE_GROUP, RESTORE_GROWTH } from '../../features/growth/model/calls.ts'
-import { isWellFormed, lastStepOf, SPENT, UNSEALED } from '../../features/growth/model/growth.ts'
-import { type RestoreContext, retryUntilReady } from './session.ts'
+import { callController } from '../../../../client/admin/private-calls.ts'
+import type { Client } from '../../../../client/client.ts'
+import { type RestoreContext, retryUntilReady } from '../../../../services/transfer/session.ts'
+import { grownTopicsAt } from '../../../growth/admin/state.ts'
+import { RELEASE_GROUP, RESTORE_GROWTH } from '../../../growth/model/calls.ts'
+import { isWellFormed, lastStepOf, SPENT, UNSEALED } from '../../../growth/model/growth.ts'
 import type { SavedGrowth, SavedTopic } from './state.ts'
 
 /** Rejects if a topic has grown since it was described, because its saved growth would not fit its partitions. */

@@ -11,10 +11,10 @@ import { EARLIEST, LATEST } from '../../base/model/offset-marks.ts'
 import { topicsOf } from '../../client/admin/topics.ts'
 import { type Client, RefusedError, throwIfError } from '../../client/client.ts'
 import { fetchOnce } from '../../client/records.ts'
+import type { SavedSchemas } from '../../features/tier/service/backup/state.ts'
 import { TOPIC as SCHEMAS_TOPIC } from '../registry/schemas-topic.ts'
 import type { StoredRecord } from '../registry/state/records.ts'
 import type { ClusterSession } from './session.ts'
-import type { SavedSchemas } from './state.ts'
 
 /** A registry needs one order of all its records, so it uses only this partition. */
 export const SCHEMAS_PARTITION = 0

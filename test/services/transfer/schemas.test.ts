@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { readSchemasAt } from '../../../src/services/backup/schemas.ts'
+import { readSchemasAt } from '../../../src/services/transfer/schemas.ts'
 
 test('known schemas are dropped when the log start has passed their end', async () => {
   const known = { topicId: 'schemas', endOffset: 3, records: [{ key: 'a', value: 'b' }] }
