@@ -34,3 +34,13 @@ export function topicRows<Each extends TopicPartition, Fields>(all: readonly Eac
     partitions: partitions.map((each) => ({ partitionIndex: each.partition, ...fieldsOf(each) })),
   }))
 }
+
+export function partitionsOfTopic({
+  name,
+  partitions,
+}: {
+  readonly name: string
+  readonly partitions: number
+}): TopicPartition[] {
+  return Array.from({ length: partitions }, (_, partition) => ({ topic: name, partition }))
+}

@@ -1,9 +1,7 @@
 // Reads configs from a cluster, with ListConfigResources and DescribeConfigs. A resource is Kafka's word for anything
 // that has configs: a topic, a broker, a group, or a subscription to client metrics.
 //
-// read-state.ts saves the dynamic configs of all resources but topics with `readResources`, and restore-configs.ts
-// writes them back. Other files of this folder, the tier commands and the mirror use the other functions. This file
-// changes nothing in the cluster, and runs on the thread that owns the connections.
+// This file changes nothing in the cluster, and runs on the thread that owns the connections.
 
 import { SETTER_CONFIGS } from '../../base/config/groups/dead-letter-topics.ts'
 import { GROUP_CONFIGS } from '../../base/config/groups/group-configs.ts'
@@ -27,7 +25,7 @@ import {
   RESOURCE_GROUP,
   RESOURCE_TOPIC,
 } from '../../cluster/metadata/configs.ts'
-import type { SavedResource } from '../../features/tier/service/backup/state.ts'
+import type { SavedResource } from './saved.ts'
 import { type ClusterSession, NAMES_PER_REQUEST_MAX } from './session.ts'
 
 export type ConfigResource = Pick<SavedResource, 'resourceType' | 'resourceName'>

@@ -1,6 +1,5 @@
 // Reads and restores the positions of groups: the committed offsets of consumer groups, and the start offsets of share
-// groups. read-state.ts and restore-state.ts call it, on the thread that owns their connections. The mirror commands
-// also read groups with it, before they truncate a topic.
+// groups. It runs on the thread that owns the connections.
 //
 // A restore keeps two rules:
 // - It never replaces an offset that the cluster has, because a consumer may have gone on from there already.
@@ -18,8 +17,8 @@ import { alterShareOffsets, shareOffsetsAt } from '../../client/admin/share-grou
 import { type Client, RefusedError, throwIfError } from '../../client/client.ts'
 import { commitOffsets, fetchOffsets } from '../../client/offset-requests.ts'
 import { nameOf } from '../../client/partitions.ts'
-import type { SavedGroup, SavedOffset } from '../../features/tier/service/backup/state.ts'
 import { type Report, someOf } from './report.ts'
+import type { SavedGroup, SavedOffset } from './saved.ts'
 import { type ClusterSession, NAMES_PER_REQUEST_MAX, type RestoreContext, retryUntilReady } from './session.ts'
 
 /**

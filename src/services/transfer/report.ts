@@ -1,5 +1,5 @@
-// Defines the report in which a restore collects its lines for the operator. The commands in features/tier/cli create a
-// report, pass it to each step, and print it at the end. This file is pure.
+// Defines the report in which a restore collects its lines for the operator. A command creates a report, passes it to
+// each step, and prints it at the end. This file is pure.
 
 export interface Report {
   /** These lines say what was done. They go to stdout. */

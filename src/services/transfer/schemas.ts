@@ -1,19 +1,17 @@
 // Reads `_schemas`, the compacted topic in which a schema registry keeps all that it knows, and reduces it to the last
-// record of each key. A tombstone is kept, with a null value. read-state.ts saves the result, and restore-schemas.ts
-// writes it back. The mirror uses the same functions to compare the registries of two clusters. They run on the
-// caller's thread: the tier's, the mirror's or the command's.
+// record of each key. A tombstone is kept, with a null value. It runs on the thread that owns the connections.
 //
-// Both the save and the mirror read the topic again and again. So a caller may pass in its last result, and only the
-// records that were appended since then are fetched.
+// Callers read the topic again and again. So one may pass in its last result, and only the records that were appended
+// since then are fetched.
 
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { EARLIEST, LATEST } from '../../base/model/offset-marks.ts'
 import { topicsOf } from '../../client/admin/topics.ts'
 import { type Client, RefusedError, throwIfError } from '../../client/client.ts'
 import { fetchOnce } from '../../client/records.ts'
-import type { SavedSchemas } from '../../features/tier/service/backup/state.ts'
 import { TOPIC as SCHEMAS_TOPIC } from '../registry/schemas-topic.ts'
 import type { StoredRecord } from '../registry/state/records.ts'
+import type { SavedSchemas } from './saved.ts'
 import type { ClusterSession } from './session.ts'
 
 /** A registry needs one order of all its records, so it uses only this partition. */

@@ -1,6 +1,5 @@
-// Defines how the files of this folder reach a cluster. They read and restore its *state* (state.ts) as an ordinary
-// admin client, so the same code runs in a broker's tier thread and in the `millrace` command. Mirrors use these
-// definitions too. The caller opens the connections, owns them, and closes them.
+// Defines how the files of this folder reach a cluster. They are ordinary admin clients, so the same code runs in a
+// broker's thread and in the `millrace` command. The caller opens the connections, owns them, and closes them.
 
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { Cluster } from '../../client/admin/cluster.ts'

@@ -1,8 +1,8 @@
 // Mirrors and restores keep what a later group needs to read a grown topic in order.
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
+import { changedGrowth } from '../../../src/features/growth/admin/travelling.ts'
 import { SPENT, UNSEALED } from '../../../src/features/growth/model/growth.ts'
-import { changedGrowth } from '../../../src/features/mirror/service/growths.ts'
 import { SavedStates } from '../../../src/features/tier/service/cluster/saved-states.ts'
 import { millrace } from '../../apps/cli/millrace.ts'
 import { storeOf } from '../../kit/object-store.ts'

@@ -8,9 +8,8 @@
 import { InputError } from '../../../apps/cli/terminal.ts'
 import { LATEST } from '../../../base/model/offset-marks.ts'
 import { topicsOf } from '../../../client/admin/topics.ts'
-import { nameOf } from '../../../client/partitions.ts'
+import { nameOf, partitionsOfTopic } from '../../../client/partitions.ts'
 import { someOf } from '../../../services/transfer/report.ts'
-import { partitionsOf } from '../../tier/service/backup/topics.ts'
 import { type MirrorTopic, NEVER_MIRRORED, type SurveyedTopic } from '../model/mirror.ts'
 import { type Local, namesOf } from '../service/local.ts'
 
@@ -47,7 +46,7 @@ export async function findAdoptableTopics(
 
   // The controller does not repeat this check. A record that arrives before the adoption is left to the leader, which
   // compares its log with the source's before it copies.
-  const ends = await cluster.offsets(existingTopics.flatMap(partitionsOf), LATEST)
+  const ends = await cluster.offsets(existingTopics.flatMap(partitionsOfTopic), LATEST)
   const namesWithRecords = new Set(ends.filter(({ offset }) => offset > 0).map(({ topic }) => topic))
   const conflictingTopics = existingTopics.filter(({ name, partitions, sourceTopic }) => {
     // A topic can gain partitions, but cannot lose any.

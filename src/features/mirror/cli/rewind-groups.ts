@@ -12,7 +12,7 @@ import { throwIfError } from '../../../client/client.ts'
 import { commitOffsets } from '../../../client/offset-requests.ts'
 import type { TopicPartition } from '../../../client/partitions.ts'
 import { readGroups } from '../../../services/transfer/offsets.ts'
-import type { SavedGroup } from '../../tier/service/backup/state.ts'
+import type { SavedGroup } from '../../../services/transfer/saved.ts'
 import type { Local } from '../service/local.ts'
 import { refusal } from './refusal.ts'
 

@@ -13,8 +13,8 @@ import { TOPIC as SCHEMAS_TOPIC } from '../../../services/registry/schemas-topic
 import { contextOf, withoutContext } from '../../../services/registry/state/contexts.ts'
 import { isSameDefinition, type Version } from '../../../services/registry/state/records.ts'
 import { versionsIn } from '../../../services/registry/state/restoring.ts'
+import type { SavedSchemas } from '../../../services/transfer/saved.ts'
 import { readSchemas, readSchemasAt } from '../../../services/transfer/schemas.ts'
-import type { SavedSchemas } from '../../tier/service/backup/state.ts'
 import type { PassContext } from './pass-context.ts'
 
 /**

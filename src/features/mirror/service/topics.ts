@@ -1,5 +1,5 @@
 // The step of a mirror's pass that creates a mirror topic for each new topic of the source, and that keeps the
-// partitions, growths and configs of the existing ones up to date. config-plan.ts decides which configs are
+// partitions, travelling state and configs of the existing ones up to date. config-plan.ts decides which configs are
 // set. A mirror topic is never deleted here, even if the source has deleted its topic.
 //
 // A mirror topic is created with its state and its configs in one change at the controller, instead of by CreateTopics.
@@ -10,11 +10,11 @@
 
 import { partitionsOf } from '../../../client/routing/metadata.ts'
 import { someOf } from '../../../services/transfer/report.ts'
+import { followTravellingStates } from '../../../services/transfer/travelling.ts'
 import { changeMirrors, type ViewedTopic } from '../admin/mirrors.ts'
 import { changeOf, deletedTopicsOf, type TopicChange } from '../model/mirror.ts'
 import { changedConfigs, initialConfigs, validatesSchemas } from './config-plan.ts'
 import { describeTopicConfigs } from './describe-configs.ts'
-import { extentsOf } from './growths.ts'
 import { namesOf } from './local.ts'
 import type { PassContext } from './pass-context.ts'
 import { newState } from './phases.ts'
@@ -90,12 +90,13 @@ export async function createMirrors(
   const configsByTopic = await describeTopicConfigs((send) => source.callAnyBroker(send), acceptedNames, remarks)
 
   const changes: TopicChange[] = []
-  for (const [name, extent] of await extentsOf(context, [...configsByTopic.keys()])) {
+  for (const [name, { partitionCount, states }] of await extentsOf(context, [...configsByTopic.keys()])) {
     const sourceTopicId = metadata.topics.get(name)!.topicId
     changes.push({
       name,
       topicId: NEW_TOPIC_ID,
-      ...extent,
+      partitionCount,
+      ...states,
       state: newState(link, name, sourceTopicId),
       configs: initialConfigs(configsByTopic.get(name)!),
       leaderEpochs: [],
@@ -124,16 +125,42 @@ export async function updateMirrors(context: PassContext, topics: readonly Viewe
 
     // A broker of the source that shows fewer partitions is behind.
     const inSource = extents.get(topic.name)
-    const { partitionCount } = topic
-    const extent = inSource !== undefined && inSource.partitionCount >= partitionCount ? inSource : { partitionCount }
+    const isCurrent = inSource !== undefined && inSource.partitionCount >= topic.partitionCount
+    const { partitionCount, states }: Extent = isCurrent ? inSource : { partitionCount: topic.partitionCount }
 
-    const hasChanged = configs.length > 0 || extent.partitionCount > partitionCount || 'growth' in extent
-    if (hasChanged) changes.push(changeOf(topic, {}, { configs, ...extent }))
+    const hasChanged = configs.length > 0 || partitionCount > topic.partitionCount || states !== undefined
+    if (hasChanged) changes.push(changeOf(topic, {}, { configs, partitionCount, ...states }))
   }
   if (!context.isValidateOnly) await submitChanges(context, changes)
 
   const validating = [...sourceConfigsByTopic].filter(([, configs]) => validatesSchemas(configs))
   return validating.map(([name]) => name)
+}
+
+/** The part of a topic's change that follows the source's partitions. */
+interface Extent {
+  readonly partitionCount: number
+  /** The members are the travelling states that change together with the partitions. */
+  readonly states?: object | undefined
+}
+
+/** A topic whose travelling state cannot follow is missing, and gets a remark. The next pass then tries again. */
+async function extentsOf(context: PassContext, names: readonly string[]): Promise<Map<string, Extent>> {
+  const { source, metadata, local, remarks } = context
+  const extents = new Map<string, Extent>()
+  if (names.length === 0) return extents
+
+  const counts = new Map(names.map((name) => [name, metadata.topics.get(name)!.partitions.length]))
+  const { changes, obstacles } = await followTravellingStates(
+    (send) => source.callAnyBroker(send),
+    local.client,
+    counts,
+  )
+  for (const [name, partitionCount] of counts) {
+    if (obstacles.has(name)) remarks.add('failure', [name], `${name}: ${obstacles.get(name)}`)
+    else extents.set(name, { partitionCount, states: changes.get(name) })
+  }
+  return extents
 }
 
 function matchingNames({ metadata, link }: PassContext): string[] {

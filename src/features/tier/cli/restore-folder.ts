@@ -3,7 +3,7 @@
 // 1. Have the controller validate the topic, without creating it.
 // 2. Survey the folder, which compares its manifests with its objects (survey.ts).
 // 3. Repair the folder. With `--as`, copy it instead, and leave the original as it is.
-// 4. Create the topic, with a config that names the folder. A topic that has grown gets its cuts back.
+// 4. Create the topic, with a config that names the folder. It gets its travelling state back.
 // 5. Hand the folder over: write the new topic's id into each manifest as its owner. Only the owner's replicas may use
 //    a folder, so this admits the new leaders and fences the old ones.
 // 6. Wait until the leaders serve the restored offsets.
@@ -19,15 +19,15 @@ import { LATEST } from '../../../base/model/offset-marks.ts'
 import { configsOf } from '../../../client/admin/configs.ts'
 import { topicsOf } from '../../../client/admin/topics.ts'
 import { throwIfError } from '../../../client/client.ts'
-import { nameOf } from '../../../client/partitions.ts'
+import { nameOf, partitionsOfTopic } from '../../../client/partitions.ts'
 import { readBrokerSettings } from '../../../services/transfer/configs.ts'
 import type { Report } from '../../../services/transfer/report.ts'
 import { type RestoreContext, retryUntilReady } from '../../../services/transfer/session.ts'
+import { restoreTravellingStates } from '../../../services/transfer/travelling.ts'
 import { inheritedConfigs, pinnedConfigs } from '../config/inherited-configs.ts'
 import { TIER_FIRST_EPOCH, TIER_FOLDER, TIER_PAUSED, TIERED } from '../config/topic-tiering.ts'
-import { restoreGrowth } from '../service/backup/growths.ts'
 import type { Configs } from '../service/backup/state.ts'
-import { createSavedTopic, partitionsOf } from '../service/backup/topics.ts'
+import { createSavedTopic } from '../service/backup/topics.ts'
 import type { Folder } from '../service/folders.ts'
 import { REMOVED_EPOCH } from '../service/partition/removal.ts'
 import { planned } from '../service/repair/rebuild.ts'
@@ -102,7 +102,7 @@ export async function restoreFolder(
     }
 
     const { topicId, firstEpoch } = await createOrFindTopic(folder, oldDefaults, context)
-    if (topic.growth !== undefined) await restoreGrowth(topic.name, topic.growth, context)
+    await restoreTravellingStates(topic, 'kept', context)
     await folders.handOver(folder, topicId, firstEpoch)
     await retryUntilReady(() => requireServed(folder, context))
   }
@@ -160,7 +160,7 @@ async function findTopicOfEarlierRun(folder: Folder, { client }: RestoreContext)
 
 /** Throws unless the leader of each partition has reached the end offset of its manifest. */
 async function requireServed({ topic, manifests }: Folder, { cluster }: RestoreContext): Promise<void> {
-  for (const end of await cluster.offsets(partitionsOf(topic), LATEST)) {
+  for (const end of await cluster.offsets(partitionsOfTopic(topic), LATEST)) {
     const failure = `${nameOf(end)} is not served yet: see \`millrace status\`, and restore again`
     throwIfError(end.errorCode, failure)
 

@@ -12,8 +12,8 @@ import type { Crc32c } from '../../../base/lib/crc32c.ts'
 import type { Random } from '../../../base/lib/env.ts'
 import { forEachLimited } from '../../../base/lib/limited.ts'
 import { randomUuid } from '../../../base/model/uuid.ts'
+import { withMergedStates } from '../../../services/transfer/travelling.ts'
 import { defaultFolder } from '../config/topic-tiering.ts'
-import { agreedGrowth } from './backup/growths.ts'
 import type { ClusterState, SavedTopic } from './backup/state.ts'
 import { Damaged, damageOf } from './format/documents.ts'
 import { emptyManifest, type Manifest, type TopicDescription } from './format/manifest.ts'
@@ -268,7 +268,5 @@ function widestDescription(
 ): TopicDescription {
   const widest = descriptions.reduce((best, candidate) => (candidate.partitions > best.partitions ? candidate : best))
   const partitions = storedPartitions.reduce((count, partition) => Math.max(count, partition + 1), widest.partitions)
-  const { growth: _, ...description } = widest
-  const growth = agreedGrowth(descriptions, partitions)
-  return { ...description, partitions, ...(growth !== null && { growth }) }
+  return withMergedStates({ ...widest, partitions }, descriptions)
 }

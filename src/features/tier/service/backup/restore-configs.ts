@@ -14,8 +14,8 @@ import { incrementalAlterConfigs } from '../../../../client/apis.ts'
 import type { Client } from '../../../../client/client.ts'
 import { RESOURCE_BROKER, RESOURCE_GROUP } from '../../../../cluster/metadata/configs.ts'
 import { ALL_BROKERS, type ConfigResource, labelOf, readResources } from '../../../../services/transfer/configs.ts'
+import type { SavedResource } from '../../../../services/transfer/saved.ts'
 import type { RestoreContext } from '../../../../services/transfer/session.ts'
-import type { SavedResource } from './state.ts'
 
 interface ConfigChange {
   readonly name: string

@@ -13,6 +13,7 @@ import { batchOf, produceBatch } from '../../../../client/records.ts'
 import { TOPIC as SCHEMAS_TOPIC } from '../../../../services/registry/schemas-topic.ts'
 import type { StoredRecord } from '../../../../services/registry/state/records.ts'
 import { conflictBetween, missingRecords, versionCount } from '../../../../services/registry/state/restoring.ts'
+import type { SavedSchemas } from '../../../../services/transfer/saved.ts'
 import {
   charactersOf,
   connectToSchemasLeader,
@@ -20,7 +21,7 @@ import {
   SCHEMAS_PARTITION,
 } from '../../../../services/transfer/schemas.ts'
 import { type RestoreContext, retryUntilReady } from '../../../../services/transfer/session.ts'
-import type { ClusterState, SavedSchemas } from './state.ts'
+import type { ClusterState } from './state.ts'
 import { createIfMissing } from './topics.ts'
 
 /**

@@ -18,14 +18,15 @@ import { RESOURCE_BROKER } from '../../../../cluster/metadata/configs.ts'
 import { TOPIC as SCHEMAS_TOPIC } from '../../../../services/registry/schemas-topic.ts'
 import { restoreGroups } from '../../../../services/transfer/offsets.ts'
 import { type Report, someOf } from '../../../../services/transfer/report.ts'
+import type { SavedGroup, SavedOffset } from '../../../../services/transfer/saved.ts'
 import type { RestoreContext } from '../../../../services/transfer/session.ts'
+import { restoreTravellingStates } from '../../../../services/transfer/travelling.ts'
 import { restoreAcls } from './acls.ts'
-import { restoreUntieredGrowths } from './growths.ts'
 import { restoreQuotas } from './quotas.ts'
 import { restoreResources } from './restore-configs.ts'
 import { restoreSchemas } from './restore-schemas.ts'
 import type { Sealer } from './sealed-keys.ts'
-import type { ClusterState, SavedGroup, SavedOffset, StatePart } from './state.ts'
+import type { ClusterState, StatePart } from './state.ts'
 import { restoreEmptyTopics } from './topics.ts'
 import { restoreUsers } from './users.ts'
 
@@ -86,8 +87,9 @@ export async function restoreState(
   })
   await restorePart('offsets', async () => {
     const whole = state.topics.filter(({ name, partitions }) => availableTopics.get(name) === partitions)
-    const emptyNames = new Set(whole.flatMap(({ name }) => (existingTopics.has(name) ? [] : name)))
-    await restoreUntieredGrowths(whole, emptyNames, context)
+    // An operator who copies the records restores the offsets last. Until then, a topic must take each record as it is.
+    for (const topic of whole.filter(({ tier }) => tier === undefined))
+      await restoreTravellingStates(topic, existingTopics.has(topic.name) ? 'copied' : 'none', context)
     const groups = restorableGroups(state.groups, availableTopics, context.report)
     return restoreGroups(groups, context)
   })

@@ -7,9 +7,7 @@
 
 import type { Acl } from '../../../../base/model/acl.ts'
 import type { QuotaEntity } from '../../../../base/model/quota.ts'
-import type { TopicPartition } from '../../../../client/partitions.ts'
-import type { StoredRecord } from '../../../../services/registry/state/records.ts'
-import type { Growth } from '../../../growth/model/growth.ts'
+import type { SavedGroup, SavedResource, SavedSchemas } from '../../../../services/transfer/saved.ts'
 
 /** These are the parts of a state that an operator can leave out of a restore, with `--skip`. */
 export const STATE_PARTS = ['schemas', 'configs', 'users', 'acls', 'topics', 'offsets', 'quotas'] as const
@@ -21,11 +19,7 @@ export type Configs = Readonly<Record<string, string>>
 /** A range includes its start offset, and excludes its end offset. */
 export type TieredRange = readonly [start: number, end: number]
 
-export interface SavedGrowth extends Growth {
-  /** These groups do not wait for the cuts. The manifests of the tier do not have them. */
-  readonly releasedGroups?: readonly string[]
-}
-
+/** A topic may also have members with travelling state: see client/admin/travelling-state.ts. */
 export interface SavedTopic {
   readonly name: string
   readonly topicId: string
@@ -34,8 +28,6 @@ export interface SavedTopic {
   readonly replicationFactor: number
   /** These configs are set on the topic itself. Those that come from the brokers are in `ClusterState.inherited`. */
   readonly configs: Configs
-  /** Only a topic that has grown with its keys in order has this. */
-  readonly growth?: SavedGrowth
   /** Only a tiered topic has this. It lets a repair tell which records the store has lost. */
   readonly tier?: {
     /** The topic's objects are in this folder of the store. */
@@ -43,36 +35,6 @@ export interface SavedTopic {
     /** The store had these offsets of each partition. A range is null if it was empty or unknown. */
     readonly ranges: readonly (TieredRange | null)[]
   }
-}
-
-export interface SavedOffset extends TopicPartition {
-  readonly offset: number
-  readonly metadata: string
-}
-
-export interface SavedGroup {
-  readonly groupId: string
-  readonly isShareGroup: boolean
-  /** These are the committed offsets of a consumer group, or the start offsets of a share group. */
-  readonly offsets: readonly SavedOffset[]
-}
-
-/** The dynamic configs of a broker, of all brokers, of a group, or of a subscription to client metrics. */
-export interface SavedResource {
-  readonly resourceType: number
-  /** As in Kafka's protocol, the empty name stands for the default of all brokers. */
-  readonly resourceName: string
-  /** A sensitive config has the value null, because DescribeConfigs does not reveal it. */
-  readonly configs: Readonly<Record<string, string | null>>
-}
-
-/** The content of `_schemas`, the topic in which the schema registry keeps all that it knows. */
-export interface SavedSchemas {
-  readonly topicId: string
-  /** The topic has been read up to this offset, so the next read can continue there. */
-  readonly endOffset: number
-  /** The list has the last record of each key, in the order of the log. */
-  readonly records: readonly StoredRecord[]
 }
 
 export interface SavedQuota {

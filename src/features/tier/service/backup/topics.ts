@@ -12,7 +12,7 @@ import type { DescribeConfigsResult } from '../../../../base/wire/generated/32-d
 import type { Cluster } from '../../../../client/admin/cluster.ts'
 import { createTopic, topicsOf } from '../../../../client/admin/topics.ts'
 import { throwIfError } from '../../../../client/client.ts'
-import type { TopicPartition } from '../../../../client/partitions.ts'
+import { partitionsOfTopic } from '../../../../client/partitions.ts'
 import { RESOURCE_TOPIC } from '../../../../cluster/metadata/configs.ts'
 import {
   describeResources,
@@ -22,9 +22,9 @@ import {
 } from '../../../../services/transfer/configs.ts'
 import { someOf } from '../../../../services/transfer/report.ts'
 import type { ClusterSession, RestoreContext } from '../../../../services/transfer/session.ts'
+import { withTravellingStates } from '../../../../services/transfer/travelling.ts'
 import { pinnedConfigs } from '../../config/inherited-configs.ts'
 import { defaultFolder, RESTORE_CONFIGS, TIER_FOLDER, TIERED } from '../../config/topic-tiering.ts'
-import { withGrowths } from './growths.ts'
 import type { ClusterState, Configs, SavedTopic, TieredRange } from './state.ts'
 
 /**
@@ -49,7 +49,7 @@ export async function readTopics({
   }
 
   return {
-    topics: await withTieredRanges(cluster, await withGrowths(client, topics)),
+    topics: await withTieredRanges(cluster, await withTravellingStates(client, topics)),
     topicIds: Array.from(metadataByName.values(), ({ topicId }) => topicId),
   }
 }
@@ -75,7 +75,7 @@ function savedTopicOf({ topicId, partitions }: MetadataResponseTopic, descriptio
 
 /** Asks the leaders of the tiered topics which offsets are in the store, and returns the topics with those ranges. */
 async function withTieredRanges(cluster: Cluster, topics: readonly SavedTopic[]): Promise<SavedTopic[]> {
-  const partitions = topics.filter(({ tier }) => tier !== undefined).flatMap(partitionsOf)
+  const partitions = topics.filter(({ tier }) => tier !== undefined).flatMap(partitionsOfTopic)
   const logStarts = await cluster.offsets(partitions, EARLIEST)
   const lastUploads = await cluster.offsets(partitions, LATEST_TIERED)
 
@@ -96,10 +96,6 @@ async function withTieredRanges(cluster: Cluster, topics: readonly SavedTopic[])
 function tieredRangeOf(logStartOffset: number, lastTieredOffset: number): TieredRange | null {
   if (logStartOffset < 0 || lastTieredOffset < logStartOffset) return null
   return [logStartOffset, lastTieredOffset + 1]
-}
-
-export function partitionsOf({ name, partitions }: Pick<SavedTopic, 'name' | 'partitions'>): TopicPartition[] {
-  return Array.from({ length: partitions }, (_, partition) => ({ topic: name, partition }))
 }
 
 /**

@@ -12,7 +12,6 @@
 import { assert } from '../../../../base/lib/assert.ts'
 import type { OffsetRange } from '../../../../base/model/damage.ts'
 import type { EpochStarts, TieredRun } from '../../../../storage/log/tier-state.ts'
-import type { Growth } from '../../../growth/model/growth.ts'
 
 /** Every error about a log that contradicts its tier ends with these words. */
 export const SEE_CONFLICTS = 'see "A log and its tier differ" in docs/tiered-storage.md'
@@ -37,7 +36,10 @@ export interface Run extends TieredRun {
   readonly lostOffsets?: readonly OffsetRange[]
 }
 
-/** A manifest describes its topic, so that a restore can create the topic again. */
+/**
+ * A manifest describes its topic, so that a restore can create the topic again. A description may also have members
+ * with travelling state: see client/admin/travelling-state.ts.
+ */
 export interface TopicDescription {
   readonly name: string
   readonly partitions: number
@@ -49,8 +51,6 @@ export interface TopicDescription {
    * restore into a cluster with a shorter default retention would delete history. Earlier releases did not store them.
    */
   readonly inherited?: Readonly<Record<string, string>>
-  /** Only a topic that has grown with its keys in order has this. */
-  readonly growth?: Growth
 }
 
 export interface Manifest {
