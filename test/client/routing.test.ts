@@ -10,8 +10,6 @@ import { NodeLink } from '../../src/client/routing/node-link.ts'
 import { pause, retrying } from '../../src/client/routing/retries.ts'
 import { Router } from '../../src/client/routing/router.ts'
 import { TopicLeaders } from '../../src/client/routing/topic-leaders.ts'
-import { SavedStates } from '../../src/features/tier/service/cluster/saved-states.ts'
-import { MemoryStore } from '../../src/features/tier/service/stores/memory-store.ts'
 import { TestBroker } from '../kit/test-broker.ts'
 
 const HOUR_MS = 3_600_000
@@ -81,19 +79,6 @@ test('a link closes when its identity changes', async () => {
   const login = { mechanism: 'PLAIN', username: 'node', password: 'new' } as const
   expect(link.renewed({ ...route, login }).route.login).toBe(login)
   await client.ended
-})
-
-test('states are saved over one connection, which is replaced when it is lost', async () => {
-  const route = await startBroker()
-  const states = new SavedStates(new MemoryStore())
-  const connect = vi.spyOn(Client, 'connect')
-  onTestFinished(() => connect.mockRestore())
-  for (let i = 0; i < 3; i++) await states.save('node', structuredClone(route))
-  expect(connect).toHaveBeenCalledOnce()
-  const client: Client = await connect.mock.results[0]!.value
-  client.close()
-  await vi.waitFor(() => states.save('node', route), 30_000)
-  expect(connect).toHaveBeenCalledTimes(2)
 })
 
 test('a command that keeps running never goes on in another cluster', async () => {

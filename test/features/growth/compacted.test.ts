@@ -1,5 +1,5 @@
 // A compacted topic grows: its keys are copied to the new partitions, and then dropped in the old ones.
-import { afterAll, afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, test } from 'vitest'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { CHILD_RECORDS } from '../../../src/base/model/offset-marks.ts'
 import { listOffsetsApi } from '../../../src/base/wire/generated/02-list-offsets.ts'
@@ -12,15 +12,9 @@ import { type Client, produce } from '../../kit/client.ts'
 import { TestBroker } from '../../kit/test-broker.ts'
 import { addPartitions, endTransaction, initProducer, readCommitted } from '../../kit/transaction-client.ts'
 import { retry, until } from '../../kit/until.ts'
-import { startSites, stopSites } from '../mirror/sites.ts'
-import { start } from '../tier/node.ts'
-import { keyFor, misplacedIn, numbered, ordersIn } from './keys.ts'
+import { COMPACTED, commandsAt, KEEPS_HISTORY, QUICK } from './compacted.ts'
+import { keyFor, misplacedIn, ordersIn } from './keys.ts'
 
-const QUICK = { 'group.initial.rebalance.delay.ms': 0, 'transaction.state.log.num.partitions': 1 }
-const COMPACTED = '--config cleanup.policy=compact'
-/** A parent rolls to drop its keys. The cleaner would then compact the histories that a test compares. */
-const KEEPS_HISTORY = '--config min.compaction.lag.ms=3600000'
-const MOVING = /the keys that (leave|have left)/
 let broker: TestBroker
 
 // A growth may close the connections of any topic, so each test has a broker of its own.
@@ -28,29 +22,13 @@ beforeEach(async () => {
   broker = await TestBroker.start({ ...QUICK, 'millrace.shards': 2, 'log.cleaner.backoff.ms': 100 })
 })
 afterEach(() => broker.destroy())
-afterAll(stopSites)
 
-/** Resolves to the lines of a command that must succeed. */
-async function ok(line: string, input = '', port = broker.port): Promise<string[]> {
-  const [exit, ...lines] = await millrace(line, `127.0.0.1:${port}`, { input: [input] })
-  expect(exit, `${line}\n${lines.join('\n')}`).toBe('exit 0')
-  return lines
-}
-
+const { ok, described, untilMoved, recordsIn, fill } = commandsAt(() => broker.port)
 const failure = async (line: string) => (await millrace(line, `127.0.0.1:${broker.port}`)).join('\n')
-const described = async (topic: string, port?: number) => (await ok(`topic describe ${topic}`, '', port)).join('\n')
-const untilMoved = (topic: string, port?: number) =>
-  retry(async () => expect(await described(topic, port)).not.toMatch(MOVING), 60_000)
-const recordsIn = async (topic: string, port?: number) =>
-  (await ok(`consume ${topic} --from beginning --until-end --json`, '', port)).map((line) => JSON.parse(line))
 
 /** A growth closes the idle connections of its producers. */
 function connected<Result>(request: (client: Client) => Promise<Result>): Promise<Result> {
   return retry(async () => request(await broker.connect()))
-}
-
-function fill(topic: string, from: number, to: number, port?: number): Promise<string[]> {
-  return ok(`produce ${topic} --key-separator :`, numbered(from, to), port)
 }
 
 test('groups get each record once, and the parents drop the keys only when all have read them', async () => {
@@ -177,52 +155,4 @@ test('a parent keeps its keys if a child has records that the parent has lost', 
   await fill('diverged', 1, 2)
   expect(ordersIn(await ok('consume diverged --group of-diverged --until-end'))).toEqual(['0,1'])
   await ok('topic grow diverged --forget')
-})
-
-test('a mirror drops the keys by itself, also if it has missed the whole move', async () => {
-  const { east, west } = await startSites({ east: {}, west: {} })
-  await east.ok(`topic create table --partitions 1 ${COMPACTED} ${KEEPS_HISTORY}`)
-  await fill('table', 0, 2, east.broker.port)
-  await west.ok('mirror start east --topics table')
-  await until(async () => (await recordsIn('table', west.broker.port).catch(() => [])).length === 40)
-  await west.broker.stop()
-  await east.ok('topic grow table --times 3 --hash murmur2')
-  await fill('table', 2, 3, east.broker.port)
-  await untilMoved('table', east.broker.port)
-
-  await west.start()
-  await west.untilStatus(/table +mirroring +3/)
-  await untilMoved('table', west.broker.port)
-  await until(async () => (await recordsIn('table', west.broker.port)).length === 60)
-  expect(misplacedIn(await recordsIn('table', west.broker.port), 3)).toEqual([])
-  await west.ok('mirror promote east')
-  await fill('table', 3, 4, west.broker.port)
-  expect(ordersIn(await west.ok('consume table --group later --until-end'))).toEqual(['0,1,2,3'])
-})
-
-test('the keys leave the tier too, and a restore in the middle of the move finishes it', async () => {
-  const old = await start({ ...QUICK, 'millrace.tier.roll.ms': 1000 }, null)
-  const tiered = '--config remote.storage.enable=true --config local.retention.bytes=1'
-  const untilUploaded = (node: typeof old) => until(async () => (await node.command('status')).includes(', 0 not yet'))
-  await ok(`topic create table --partitions 2 ${COMPACTED} ${tiered} ${KEEPS_HISTORY}`, '', old.broker.port)
-  await fill('table', 0, 2, old.broker.port)
-  await untilUploaded(old)
-  await old.command('group reset-offsets slow --topic table --to-earliest')
-  await ok('topic grow table --times 2', '', old.broker.port)
-  await fill('table', 2, 3, old.broker.port)
-  await untilUploaded(old)
-  await old.untilSaved()
-  await old.broker.stop()
-
-  const restored = await start(old.settings, null)
-  expect(await restored.restore('--all --force')).toMatch(/^exit 0/)
-  expect(await restored.resume('--all --yes')).toMatch(/^exit 0/)
-  await untilMoved('table', restored.broker.port)
-  await restored.untilSaved()
-  await restored.broker.stop()
-
-  const again = await start(old.settings, null)
-  expect(await again.restore('--all --force')).toMatch(/^exit 0/)
-  expect(misplacedIn(await recordsIn('table', again.broker.port), 4)).toEqual([])
-  expect(ordersIn(await ok('consume table --group slow --until-end', '', again.broker.port))).toEqual(['0,1,2'])
 })

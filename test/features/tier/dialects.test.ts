@@ -1,7 +1,8 @@
 // Buckets that are busy, or differ from S3.
 import { expect, test } from 'vitest'
 import { probeConditions } from '../../../src/features/tier/service/stores/probe.ts'
-import { type BucketResponse, storeOf } from '../../kit/object-store.ts'
+import type { BucketResponse } from './buckets.ts'
+import { storeOf } from './buckets.ts'
 import { bucket } from './node.ts'
 
 type Respond = Awaited<ReturnType<typeof bucket>>['respond']

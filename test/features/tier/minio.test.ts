@@ -2,7 +2,9 @@
 import { writeFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { removeDirectory, temporaryDirectory } from '../../kit/directories.ts'
-import { keysIn, type Minio, SECRET, startMinio, storeOf, WITH_MINIO } from '../../kit/object-store.ts'
+import { WITH_MINIO } from '../../kit/object-store.ts'
+import type { Minio } from './buckets.ts'
+import { keysIn, SECRET, startMinio, storeOf } from './buckets.ts'
 import { expectContract } from './store-contract.ts'
 
 describe('MinIO', WITH_MINIO, () => {

@@ -4,11 +4,11 @@ import { SavedStates } from '../../../src/features/tier/service/cluster/saved-st
 import { millrace } from '../../apps/cli/millrace.ts'
 import { createTopic } from '../../kit/client.ts'
 import { removeDirectory, temporaryDirectory } from '../../kit/directories.ts'
-import { keysIn, startBucket, storeOf } from '../../kit/object-store.ts'
 import { runToEnd } from '../../kit/run.ts'
 import { type NodeSettings, propertiesOf } from '../../kit/settings.ts'
 import { PLACE_BY_TIER, TestBroker } from '../../kit/test-broker.ts'
 import { until } from '../../kit/until.ts'
+import { keysIn, startBucket, storeOf } from './buckets.ts'
 import { fill, OFTEN, TIERED, untilEvicted } from './history.ts'
 
 export function scratch(): string {

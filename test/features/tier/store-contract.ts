@@ -2,7 +2,7 @@
 import { expect } from 'vitest'
 import { probeConditions } from '../../../src/features/tier/service/stores/probe.ts'
 import type { Store } from '../../../src/features/tier/service/stores/store.ts'
-import { keysIn } from '../../kit/object-store.ts'
+import { keysIn } from './buckets.ts'
 
 export async function expectContract(store: Store, name: string): Promise<void> {
   await probeConditions(store, name)

@@ -8,7 +8,7 @@ import { realDisk } from '../../../src/base/lib/real-env.ts'
 import { MemoryStore } from '../../../src/features/tier/service/stores/memory-store.ts'
 import { probeConditions } from '../../../src/features/tier/service/stores/probe.ts'
 import { removeDirectory, temporaryDirectory } from '../../kit/directories.ts'
-import { SECRET, storeOf } from '../../kit/object-store.ts'
+import { SECRET, storeOf } from './buckets.ts'
 import { expectContract } from './store-contract.ts'
 
 const files = temporaryDirectory('store')

@@ -5,10 +5,10 @@ import { changedGrowth } from '../../../src/features/growth/admin/travelling.ts'
 import { SPENT, UNSEALED } from '../../../src/features/growth/model/growth.ts'
 import { SavedStates } from '../../../src/features/tier/service/cluster/saved-states.ts'
 import { millrace } from '../../apps/cli/millrace.ts'
-import { storeOf } from '../../kit/object-store.ts'
 import { until } from '../../kit/until.ts'
 import { numbered, ordersIn } from '../growth/keys.ts'
 import { startSites, stopSites } from '../mirror/sites.ts'
+import { storeOf } from '../tier/buckets.ts'
 import { scratch, start } from '../tier/node.ts'
 
 afterAll(stopSites)

@@ -1,39 +1,15 @@
 // The services of a broker in this process. Its shard runs on the calling thread, so every worker is a service's.
 import { once } from 'node:events'
 import { createServer } from 'node:net'
-import type { Worker } from 'node:worker_threads'
-import { expect, onTestFinished, test } from 'vitest'
-import { TIERED } from '../../features/tier/history.ts'
-import { Client, createTopic } from '../../kit/client.ts'
+import { expect, test } from 'vitest'
 import { send } from '../../kit/http.ts'
 import { freePorts } from '../../kit/ports.ts'
 import { retry, until } from '../../kit/until.ts'
-import { millracePackage, numbered, Rest } from '../../services/registry/rest.ts'
+import { numbered, Rest } from '../../services/registry/rest.ts'
+import { start, watchWorkers } from './service-threads.ts'
 
 const HTTP = 'millrace.http.listener'
 const REGISTRY = 'millrace.schema.registry.listener'
-
-/** Collects the workers that start during a test. All must have ended with it. */
-function watchWorkers(): Worker[] {
-  const workers: Worker[] = []
-  const onWorker = (worker: Worker) => workers.push(worker)
-  process.on('worker', onWorker)
-  onTestFinished(() => {
-    process.off('worker', onWorker)
-    expect(workers.filter(({ threadId }) => threadId >= 0)).toHaveLength(0)
-  })
-  return workers
-}
-
-async function start(ports: Record<string, number | undefined> = {}) {
-  const listeners = Object.fromEntries(Object.entries(ports).map(([name, port]) => [name, `127.0.0.1:${port}`]))
-  const broker = await millracePackage.Broker.start({
-    memory: true,
-    settings: { ...listeners, 'millrace.log.level': 'fatal' },
-  })
-  onTestFinished(() => broker.close())
-  return broker
-}
 
 async function occupy(port: number) {
   const server = createServer().listen(port, '127.0.0.1').unref()
@@ -78,13 +54,4 @@ test('a console that dies returns with the next request', async () => {
   await send(port!, '/console/api/topics')
   await workers[0]!.terminate()
   expect((await send(port!, '/console/api/topics')).status).toBe(200)
-})
-
-test("the death of the tier's thread fails the broker", async () => {
-  const workers = watchWorkers()
-  const broker = await start()
-  await createTopic(await Client.connect(broker.port), 'events', 1, TIERED)
-  await until(() => workers.length > 0)
-  await workers[0]!.terminate()
-  expect((await broker.failed).message).toBe("the tier's thread has ended")
 })

@@ -13,8 +13,6 @@ import type { MetadataBatch, MetadataImage } from '../../../src/cluster/metadata
 import { ShardFeed } from '../../../src/cluster/metadata/shard-feed.ts'
 import type { QuorumDriver } from '../../../src/cluster/raft/quorum-driver.ts'
 import type { IsrChange } from '../../../src/cluster/replication/isr-tracker.ts'
-import { reportCuts } from '../../../src/features/growth/controller/cuts.ts'
-import { reportMoves } from '../../../src/features/growth/controller/key-moves.ts'
 import type { ControlPlane } from '../../../src/server/broker/control/control-plane.ts'
 import { MetadataBarrier } from '../../../src/server/broker/control/metadata-barrier.ts'
 import { RunRecordKeeper } from '../../../src/server/broker/directories/run-record.ts'
@@ -403,17 +401,7 @@ class BrokerProcess {
         alterIsr: (changes, shard) => this.#alterIsr(changes, shard),
         markDamaged: (marks) => this.#marks!.submit(marks),
         confirmMetadata: () => this.#confirmMetadata(),
-        controlOf: (feature) =>
-          feature !== 'growth'
-            ? undefined
-            : {
-                reportCuts: async (reports: never) =>
-                  void (await this.#request('decide', (state) => reportCuts(state, { reports }))),
-                reportMoves: async (reports: never) =>
-                  void (await this.#request('decide', (state) =>
-                    reportMoves(state, { reports, wallMs: world.wallMs }),
-                  )),
-              },
+        controlOf: (feature) => world.growth?.controlOf(feature, (decider) => this.#request('decide', decider)),
       },
     )
     node.msPerTick = world.stepMs

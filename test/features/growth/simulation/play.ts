@@ -6,10 +6,14 @@ import { ErrorCode } from '../../../../src/base/model/error-codes.ts'
 import { hashOfKey, KEY_HASHES, type KeyHash } from '../../../../src/base/model/key-hashes.ts'
 import { offsetCommit } from '../../../../src/client/apis.ts'
 import { decide } from '../../../../src/cluster/controller/decide.ts'
+import type { Decider } from '../../../../src/cluster/controller/state.ts'
+import { reportCuts } from '../../../../src/features/growth/controller/cuts.ts'
 import { growTopic } from '../../../../src/features/growth/controller/grow-topic.ts'
+import { reportMoves } from '../../../../src/features/growth/controller/key-moves.ts'
 import { growthOf } from '../../../../src/features/growth/metadata/growths.ts'
 import { type Growth, isUnfinished } from '../../../../src/features/growth/model/growth.ts'
 import { isMoving } from '../../../../src/features/growth/model/key-moves.ts'
+import type { GrowthControlCalls } from '../../../../src/features/growth/shard/control-calls.ts'
 import { KeyOrder } from '../../../kit/key-order.ts'
 import type { Replica } from '../../../simulation/cluster/check.ts'
 import { Caller } from '../../../simulation/cluster/clients.ts'
@@ -71,6 +75,16 @@ export class GrowthPlay {
     this.topic = topic
     this.#hash = world.oneOf(KEY_HASHES)
     this.#climate = { hasStaleCoordinator: world.chance() < 0.2, ...climate }
+  }
+
+  /** Returns what a broker's control thread serves to its shard. `submit` reaches the active controller. */
+  controlOf(feature: string, submit: (decider: Decider<unknown>) => Promise<unknown>): GrowthControlCalls | undefined {
+    if (feature !== 'growth') return undefined
+    return {
+      reportCuts: async (reports) => void (await submit((state) => reportCuts(state, { reports }))),
+      reportMoves: async (reports) =>
+        void (await submit((state) => reportMoves(state, { reports, wallMs: this.world.wallMs }))),
+    }
   }
 
   begin(): void {
