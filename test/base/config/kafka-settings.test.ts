@@ -1,33 +1,12 @@
-// Each of Apache Kafka's settings is acted on, harmless, or rejected.
+// Each of Apache Kafka's settings is acted on, harmless, or rejected. features/tier/settings.test.ts counts them.
 import { expect, test } from 'vitest'
-import { DEFINITIONS } from '../../../src/base/config/definitions.ts'
 import type { Environment } from '../../../src/base/config/environment.ts'
-import { HARMLESS_SETTINGS } from '../../../src/base/config/harmless-settings.ts'
-import { KAFKA_KEYS } from '../../../src/base/config/kafka-keys.ts'
-import { PROTECTIVE_SETTINGS } from '../../../src/base/config/protective-settings.ts'
+import { CONFIG_FEATURES } from '../../../src/base/config/features.ts'
 import { loadSettings } from '../../../src/base/config/settings.ts'
 import { topicConfigs, topicSettings } from '../../../src/base/config/topic-configs.ts'
 
 const load = (overrides: string[], environment: Environment = {}) =>
   loadSettings({ overrides, environment }, { hostName: 'mill', coreCount: 2 })
-
-const patterns = HARMLESS_SETTINGS.flatMap(({ names }) => names)
-const matches = (pattern: string, name: string) =>
-  pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : name === pattern
-
-test('every setting of Kafka 4.4.0 is in exactly one class', () => {
-  const names = Object.keys(KAFKA_KEYS)
-  expect(names).toHaveLength(379)
-  const classesOf = (name: string) =>
-    [
-      // The controller reads it as the default of a topic config.
-      DEFINITIONS.has(name) || name === 'unclean.leader.election.enable',
-      PROTECTIVE_SETTINGS.has(name),
-      ...patterns.map((pattern) => matches(pattern, name)),
-    ].filter(Boolean).length
-  expect(names.filter((name) => classesOf(name) !== 1)).toEqual([])
-  expect(patterns.filter((pattern) => !names.some((name) => matches(pattern, name)))).toEqual([])
-})
 
 test('every config of a topic is read, rejected, or harmless', () => {
   const read = new Set<string>()
@@ -49,7 +28,10 @@ test('every config of a topic is read, rejected, or harmless', () => {
     'millrace.balance.exclude': 'The balancer reads it.',
     'millrace.deletion.protected': 'The controller reads it.',
     preallocate: 'It is as harmless as log.preallocate.',
+    'unclean.leader.election.enable': 'The controller reads it.',
   }
+  // The tests of each feature cover its own configs.
+  for (const { name } of CONFIG_FEATURES.flatMap((feature) => feature.topicConfigs ?? [])) read.add(name)
   expect([...topicConfigs.keys()].filter((name) => !read.has(name)).sort()).toEqual(Object.keys(others).sort())
 })
 

@@ -59,8 +59,6 @@ test.each([
   ],
   ['retention.bytes', '-100', null],
   ['foo', 'bar', 'Unknown topic config name: foo'],
-  ['remote.storage.enable', 'true', null],
-  ['remote.storage.enable', 'false', null],
   ['millrace.durability', 'os', null],
   ['millrace.retention.hold.groups', 'billing, audit', null],
   ['millrace.retention.hold.groups', 'é'.repeat(16_383), null],

@@ -112,12 +112,6 @@ export class NodeTier implements FeatureService {
   /** A stray is needed if it may have records that the tier has lost. */
   async whyNeeded(image: MetadataImage, stray: StrayDirectory, from: number): Promise<string | null> {
     if (this.#host.settings.tier === null) return null
-    return this.#lastCopyWarningOf(image, stray, from).catch(
-      ({ message }: Error) => `a stray is kept until its tier can be checked: ${message}`,
-    )
-  }
-
-  async #lastCopyWarningOf(image: MetadataImage, stray: StrayDirectory, from: number): Promise<string | null> {
     const { topicId, partition } = stray
     const name = image.topics.byId(topicId)?.name
     if (name === undefined || !tieredTopics(image).includes(name)) return null

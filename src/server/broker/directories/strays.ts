@@ -145,7 +145,9 @@ export class Strays {
 
   async #isNeeded(stray: StrayDirectory): Promise<boolean> {
     const { env, whyNeeded, log } = this.#options
-    const reason = await whyNeeded?.(stray, await firstOffsetIn(env.disk, stray))
+    const reason = await whyNeeded?.(stray, await firstOffsetIn(env.disk, stray)).catch(
+      ({ message }: Error) => `a stray is kept until its tier can be checked: ${message}`,
+    )
     if (reason) log.warn({ path: stray.path }, reason)
     return Boolean(reason)
   }
