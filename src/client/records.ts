@@ -1,9 +1,11 @@
 // Produces and fetches records through the client, encoding and decoding their batches.
+
 import { isUtf8 } from 'node:buffer'
 import { isUint8Array } from 'node:util/types'
 import { decompressedBatch } from '../base/compression/record-batches.ts'
 import { checkValueless } from '../base/config/options.ts'
 import { realClock } from '../base/lib/real-env.ts'
+import { viewOf } from '../base/lib/view-of.ts'
 import {
   BATCH_HEADER_BYTES,
   batchAttributes,
@@ -220,10 +222,6 @@ function headersAt(bytes: Uint8Array, cursor: RecordCursor): readonly RecordHead
 }
 
 /** @internal */
-export function viewOf(bytes: Uint8Array): DataView {
-  return new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
-}
-
 function bytesOf(text: string | Uint8Array | null): Uint8Array | null {
   if (typeof text === 'string') return encodeText(text)
   if (text === null || text === undefined || isUint8Array(text)) return text

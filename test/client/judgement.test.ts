@@ -33,11 +33,11 @@ function statusOf({
 }
 
 test.each([
+  ['of a feature', { findings: [{ problems: ['of a feature'] }] }],
   ['is fenced', { isFenced: true }],
   ['does not respond', { facts: { unknown: 'timeout' } }],
   ['the disk of /a is full', { facts: { fullDirectories: ['/a'] } }],
   ['offline log directory: /a', { facts: { failedDirectories: ['/a'] } }],
-  ['tiered storage fails on node 1: down (and 1 more)', { facts: { tier: { problem: 'down', failures: 2 } } }],
   [
     'node 1 cannot reach broker 2 at node-2:9092, for 8 s now: ETIMEDOUT',
     { facts: { links: { failing: [LINK] } }, voters: [LIVE, { ...LIVE, node: 2 }] },

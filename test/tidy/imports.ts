@@ -32,6 +32,7 @@ const FEATURE_PARTS: Readonly<Record<string, string>> = {
   api: 'src/server/api',
   shard: 'src/server/shard',
   control: 'src/server/broker',
+  'node-api': 'src/apps/node-api',
   console: 'src/apps/console',
   page: 'src/apps/console',
   cli: 'src/apps/cli',
@@ -103,6 +104,33 @@ export function upwardImportsOfSubfolders(sources: readonly Source[]): string[] 
       .filter(({ target, isOurs }) => isOurs && folderOf(target) === folderOf(path) && placeOf(target) > placeOf(path))
       .map(({ target }) => `${path} imports ${target}, which is above it`)
   })
+}
+
+/** A feature is imported by at most this many files outside its folder. */
+const LISTS_MAX = 8
+
+function featureOf(path: string): string | undefined {
+  return /^src\/features\/([^/]+)\//.exec(path)?.[1]
+}
+
+/** Only the lists, which are named `features.ts`, know features. So neither the core nor another feature does. */
+export function featureImports(sources: readonly Source[]): string[] {
+  const imports = sources.flatMap(({ path, imports }) =>
+    imports
+      .map(({ target }) => ({ path, target, feature: featureOf(target) }))
+      .filter(({ feature }) => feature !== undefined && feature !== featureOf(path)),
+  )
+  const isList = (path: string) => path.endsWith('/features.ts') && featureOf(path) === undefined
+  const listsOf = (name: string | undefined) =>
+    new Set(imports.flatMap(({ path, feature }) => (feature === name && isList(path) ? path : [])))
+  return [
+    ...imports
+      .filter(({ path }) => !isList(path))
+      .map(({ path, target }) => `${path} is no list, and imports ${target}`),
+    ...[...new Set(imports.map(({ feature }) => feature))]
+      .filter((name) => listsOf(name).size > LISTS_MAX)
+      .map((name) => `${name} is in more than ${LISTS_MAX} lists`),
+  ]
 }
 
 export function impureImports(sources: readonly Source[]): string[] {

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { bannedUses } from './banned.ts'
 import {
+  featureImports,
   folderCycles,
   folderOf,
   importCycles,
@@ -41,6 +42,7 @@ describe('the project', () => {
   test('imports run downwards only', () => expect(upwardImports(sources)).toEqual([]))
   test('so do those between subfolders', () => expect(upwardImportsOfSubfolders(sources)).toEqual([]))
   test('machines import nothing that touches the world', () => expect(impureImports(sources)).toEqual([]))
+  test('only the lists import a feature', () => expect(featureImports(sources)).toEqual([]))
   test('no import cycles', () => expect(importCycles(sources)).toEqual([]))
   test('no circle of folders, types included', () => expect(folderCycles(sources)).toEqual([]))
   test('time, chance, timers, BigInt and console stay in their rooms', () => expect(bannedUses(sources)).toEqual([]))
@@ -125,6 +127,16 @@ describe('each rule bites', () => {
         `import '../../base/lib/assert.ts'; import '../../base/wire/generated/records.ts'`,
       ),
     ).toEqual([])
+  })
+
+  test('a feature in the core, in another feature, or in too many lists', () => {
+    const importing = (...paths: string[]) =>
+      featureImports(parsed(Object.fromEntries(paths.map((path) => [path, `import '../../features/a/model/b.ts'`]))))
+    const lists = Array.from({ length: 9 }, (_, i) => `src/apps/${i}/features.ts`)
+    expect(importing('src/storage/log/a.ts')).toHaveLength(1)
+    expect(importing('src/features/other/a.ts')).toHaveLength(1)
+    expect(importing('src/features/a/c.ts', ...lists.slice(1))).toEqual([])
+    expect(importing(...lists)).toEqual(['a is in more than 8 lists'])
   })
 
   test('crowded folders', () => {

@@ -1,8 +1,6 @@
 // Registers every command except `millrace start`.
 
 import type { Command } from 'commander'
-import { addMirrorCommands } from '../../features/mirror/cli/commands.ts'
-import { addTierCommands } from '../../features/tier/cli/commands.ts'
 import { addApplyCommand } from './apply/command.ts'
 import { addBundleCommand } from './bundle.ts'
 import { addClusterCommands } from './cluster/try.ts'
@@ -10,8 +8,9 @@ import { addCompletionCommand } from './completion/command.ts'
 import { addConfigCommands } from './config.ts'
 import { addDiskCommands } from './disk/commands.ts'
 import { addDoctorCommand } from './doctor/doctor.ts'
-import { addExamples } from './examples.ts'
+import { addExamples, EXAMPLES } from './examples.ts'
 import { addFeatureCommands } from './feature.ts'
+import { COMMAND_FEATURES } from './features.ts'
 import { addFormatCommand } from './format.ts'
 import { addGroupCommands } from './group/commands.ts'
 import { addLogCommands } from './offline/commands.ts'
@@ -41,8 +40,7 @@ export function addCommands(command: Command, terminal: Terminal, program: strin
   addGroupCommands(command, terminal)
   addTransactionCommands(command, terminal)
   addSchemaCommands(command, terminal)
-  addTierCommands(command, terminal)
-  addMirrorCommands(command, terminal)
+  for (const feature of COMMAND_FEATURES) feature.addCommands?.(command, terminal)
   addAclCommands(command, terminal)
   addUserCommands(command, terminal)
   addQuotaCommands(command, terminal)
@@ -56,5 +54,5 @@ export function addCommands(command: Command, terminal: Terminal, program: strin
   addBundleCommand(command, terminal)
   addProfileCommands(command, terminal)
   addCompletionCommand(command, terminal)
-  addExamples(command)
+  addExamples(command, Object.assign({}, EXAMPLES, ...COMMAND_FEATURES.map(({ examples }) => examples)))
 }

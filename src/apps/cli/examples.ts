@@ -3,7 +3,9 @@
 import type { Command } from 'commander'
 
 /** The key is the command's path below `millrace`. */
-const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
+type Examples = Readonly<Record<string, readonly string[]>>
+
+export const EXAMPLES: Examples = {
   '': ['millrace start', "echo 'a kettle' | millrace produce orders", 'millrace consume orders --from beginning'],
   start: [
     'millrace start',
@@ -40,10 +42,6 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
     'millrace topic create orders --replication-factor 3 --config retention.ms=86400000',
   ],
   'topic alter': ['millrace topic alter orders --partitions 6'],
-  'topic grow': [
-    'millrace topic grow orders --times 3 --dry-run',
-    'millrace topic grow orders --times 2 --hash murmur2',
-  ],
   'topic delete-records': [
     'millrace topic delete-records orders --all',
     'millrace topic delete-records orders:0,1 --before 4711',
@@ -166,42 +164,6 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   ],
   'schema check': ['millrace schema check orders-value order.avsc'],
   'schema delete': ['millrace schema delete orders-value:1', 'millrace schema delete orders-value --permanent'],
-  mirror: ["millrace mirror start east --topics 'orders.*'", 'millrace mirror status'],
-  'mirror start': [
-    "millrace mirror start east --topics '.*' --acls",
-    'millrace mirror start east --bytes-per-second 50000000',
-  ],
-  'mirror status': ['millrace mirror status east --json'],
-  'mirror pause': ['millrace mirror pause east'],
-  'mirror resume': ['millrace mirror resume east', 'millrace mirror resume east --topics orders --discard'],
-  'mirror promote': ['millrace mirror promote east --dry-run', "millrace mirror promote east --topics 'orders.*'"],
-  'mirror failover': ['millrace mirror failover east'],
-  'mirror reload': ['millrace mirror reload east'],
-  'mirror remove': ['millrace mirror remove east'],
-  'mirror reverse': ['millrace mirror reverse west', 'millrace mirror reverse west --discard'],
-  tier: ['millrace tier list server.properties', 'millrace tier restore server.properties --all'],
-  'tier list': [
-    'millrace tier list server.properties',
-    'millrace tier list -o millrace.tier.url=file:///mnt/history --json',
-  ],
-  'tier restore': [
-    'millrace tier restore server.properties --all',
-    'millrace tier restore server.properties --topic orders --as orders-drill',
-  ],
-  'tier verify': [
-    'millrace tier verify server.properties',
-    'millrace tier verify server.properties --topic orders --quick',
-  ],
-  'tier repair': ['millrace tier repair server.properties --topic orders'],
-  'tier resume': ['millrace tier resume server.properties --all'],
-  state: ['millrace state export state.json', 'millrace state import state.json server.properties'],
-  'state export': ['millrace state export state.json'],
-  'state import': [
-    'millrace state import state.json server.properties',
-    'millrace state import state.json --skip users,acls',
-  ],
-  'state list': ['millrace state list server.properties'],
-  'tier remove': ['millrace tier remove server.properties --folder orders-q1Sh-9_ISia_zwGINzRvyQ'],
   feature: ['millrace feature list', 'millrace feature set eligible.leader.replicas.version=1'],
   'feature list': ['millrace feature list', 'millrace feature list --json'],
   'feature set': [
@@ -218,10 +180,10 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
 }
 
 /** Throws if a command has no example. */
-export function addExamples(command: Command, words: readonly string[] = []): void {
+export function addExamples(command: Command, all: Examples, words: readonly string[] = []): void {
   const path = words.join(' ')
-  const examples = EXAMPLES[path]
+  const examples = all[path]
   if (examples === undefined) throw new Error(`no example of millrace ${path}`)
   command.addHelpText('after', ['', 'Examples:', ...examples.map((each) => `  $ ${each}`)].join('\n'))
-  for (const each of command.commands) addExamples(each, [...words, each.name()])
+  for (const each of command.commands) addExamples(each, all, [...words, each.name()])
 }

@@ -1,13 +1,14 @@
 // `millrace status`: prints the health of the cluster, which client/admin/health/ determines.
 //
 // Exit code 0: nothing is wrong. 1: something is wrong or unknown, or the cluster is unreachable.
+
 import type { Command } from 'commander'
 import { statusOf } from '../../client/admin/health/health.ts'
 import type { Quorum, Status } from '../../client/admin/health/report.ts'
 import { summaryOf } from '../../client/admin/health/unhealthy-partitions.ts'
 import { topicsOf } from '../../client/admin/topics.ts'
-import { mirrorLine } from '../../features/mirror/cli/status.ts'
 import { balanceLine, moveLines } from './cluster/balance.ts'
+import { COMMAND_FEATURES } from './features.ts'
 import { type RemoteOptions, remote, runRemote, usingCluster } from './remote.ts'
 import { type Cell, shownText, table } from './table.ts'
 import type { Terminal } from './terminal.ts'
@@ -44,8 +45,7 @@ function textOf(status: Status): string {
       ...(moving ? [`${moving} being reassigned`] : []),
       ...(quorum === null ? ['as last known'] : []),
     ].join(', '),
-    ...tierLine(status),
-    ...(status.mirrors?.map(mirrorLine) ?? []),
+    ...COMMAND_FEATURES.flatMap((feature) => feature.statusLines?.(status) ?? []),
     '',
     nodeTable(status),
     ...unhealthyTable(status),
@@ -60,15 +60,6 @@ function quorumLine(quorum: Quorum | null): string {
   if (quorum === null) return 'controllers: no active controller is known'
   const voters = quorum.voters.map(({ node }) => node).join(', ')
   return `controllers: node ${quorum.leader} is active in epoch ${quorum.epoch}; voters are ${voters}`
-}
-
-function tierLine({ tier }: Status): string[] {
-  if (tier === undefined) return []
-  const { tieredBytes, pendingBytes, pendingMs, waitsFor } = tier
-  const age = pendingMs > 0 ? `, the oldest sealed ${Math.round(pendingMs / 1000)} s ago` : ''
-  return [
-    `tiered storage: ${tieredBytes} bytes uploaded, ${pendingBytes} not yet${age}${waitsFor === null ? '' : `: ${shownText(waitsFor)}`}`,
-  ]
 }
 
 function nodeTable({ nodes, brokers }: Status): string {

@@ -5,8 +5,8 @@ import { deleteConfigs, setConfigs } from '../../client/admin/configs.ts'
 import type { Outcome } from '../../client/admin/errors.ts'
 import { resetOffsets } from '../../client/admin/group-offsets.ts'
 import { createTopic, deleteTopicsNamed } from '../../client/admin/topics.ts'
-import { grow, releaseGroup } from '../../features/growth/console/growth.ts'
 import type { Link } from './broker-link.ts'
+import { CONSOLE_FEATURES } from './features.ts'
 import { BadRequest, type Body } from './query.ts'
 import { retryJob } from './queues/dead-jobs.ts'
 import { produce, replay } from './records/writes.ts'
@@ -16,6 +16,7 @@ import { describeTopic } from './topics.ts'
 export type Change = (link: Link, body: Body) => Promise<Outcome<unknown>>
 
 export const CHANGES: Readonly<Record<string, Change>> = {
+  ...Object.fromEntries(CONSOLE_FEATURES.flatMap(({ changes = {} }) => Object.entries(changes))),
   produce,
   replay,
   'retry-job': retryJob,
@@ -27,9 +28,6 @@ export const CHANGES: Readonly<Record<string, Change>> = {
       ...(replicationFactor !== null && { replicationFactor }),
     })
   },
-  'grow-topic': grow,
-  'release-group': releaseGroup(true),
-  'hold-group': releaseGroup(false),
   'delete-topic': ({ client }, body) => deleteTopicsNamed(client, [body.text('topic')]),
   'alter-config': ({ client }, body) => {
     const topic = body.text('topic')

@@ -4,10 +4,10 @@ import { Operation } from '../../base/model/acl.ts'
 import { statusOf } from '../../client/admin/health/health.ts'
 import { requireClusterRights } from '../../client/admin/health/rights.ts'
 import { hotSpotsOf } from '../../client/admin/hot-keys.ts'
-import { growthOf } from '../../features/growth/console/growth.ts'
 import type { ConsoleNode } from '../../server/broker/http/console-node.ts'
 import type { Link } from './broker-link.ts'
 import { brokerConfigsOf, brokerOf } from './brokers.ts'
+import { CONSOLE_FEATURES } from './features.ts'
 import { groupOf, groupsOf } from './groups.ts'
 import { clusterLoadOf, loadOf } from './load.ts'
 import type { Query } from './query.ts'
@@ -47,7 +47,6 @@ export const ENDPOINTS: Readonly<Record<string, Endpoint>> = {
   topics: (link, query, { topics }) => topics.page(link, query),
   partitions: partitionsOf,
   configs: topicConfigsOf,
-  growth: growthOf,
   hot: ({ cluster }, query): Promise<HotSpots> => hotSpotsOf(cluster, query.required('topic'), HOT_MINUTES, Date.now()),
   messages: messagesOf,
   message: messageOf,
@@ -58,4 +57,5 @@ export const ENDPOINTS: Readonly<Record<string, Endpoint>> = {
   groups: groupsOf,
   group: groupOf,
   jobs: jobsOf,
+  ...Object.fromEntries(CONSOLE_FEATURES.flatMap(({ endpoints = {} }) => Object.entries(endpoints))),
 }

@@ -4,7 +4,8 @@ import { ErrorCode, errorName } from '../../base/model/error-codes.ts'
 import { LATEST } from '../../base/model/offset-marks.ts'
 import type { Cluster } from '../../client/admin/cluster.ts'
 import { dataLossLines } from '../../client/admin/data-loss.ts'
-import { describeAt, describeGroup, historyOf, listAllGroups, progressOf } from '../../client/admin/groups.ts'
+import { describeWithWaits } from '../../client/admin/group-waits.ts'
+import { describeAt, historyOf, listAllGroups, progressOf } from '../../client/admin/groups.ts'
 import { pastRebalance } from '../../client/admin/rebalances.ts'
 import { shareOffsetsAt } from '../../client/admin/share-groups.ts'
 import { unknownLines } from '../../client/admin/unknown-offsets.ts'
@@ -12,7 +13,6 @@ import { type Client, RefusedError } from '../../client/client.ts'
 import { fetchOffsets } from '../../client/offset-requests.ts'
 import { nameOf, type TopicPartition } from '../../client/partitions.ts'
 import { unknownOf } from '../../client/routing/brokers.ts'
-import { WAITS_MAX } from '../../features/growth/console/growth.ts'
 import type { Link } from './broker-link.ts'
 import { pageOf } from './listing.ts'
 import type { Query } from './query.ts'
@@ -170,7 +170,7 @@ async function committedAt(
 }
 
 export async function groupOf({ cluster }: Link, query: Query): Promise<GroupResponse> {
-  const described = await describeGroup(cluster, query.required('group'))
+  const described = await describeWithWaits(cluster, query.required('group'))
   const { group, state, protocol, members, offsets, unknown, isShareGroup = false, waits = [] } = described
   const atMs = performance.now()
   const history = await historyOf(cluster, group).catch((error) => {
@@ -217,6 +217,6 @@ export async function groupOf({ cluster }: Link, query: Query): Promise<GroupRes
       )
       .slice(0, OFFSETS_MAX),
     offsetCount: offsets.length,
-    ...(waits.length > 0 && { waits: waits.slice(0, WAITS_MAX) }),
+    ...(waits.length > 0 && { waits: waits.slice(0, OFFSETS_MAX) }),
   }
 }

@@ -2,6 +2,7 @@
 
 import type { ShownBytes } from '../../base/model/shown-bytes.ts'
 import type { Status as ClusterStatus } from '../../client/admin/health/report.ts'
+import type { ParentWait } from '../../client/admin/parent-wait.ts'
 import type { PastRebalance } from '../../client/admin/rebalances.ts'
 
 export type { ShownBytes }
@@ -110,40 +111,6 @@ export interface TopicResponse {
    */
   readonly offsets: number | null
   readonly problems: readonly string[]
-}
-
-/** A group does not get `partitions` until it has read `parent` up to the cut. */
-export interface WaitRow {
-  readonly group: string
-  readonly topic: string
-  readonly partitions: readonly number[]
-  readonly parent: number
-  readonly offset: number | null
-  readonly cut: number | null
-  readonly behind: number | null
-}
-
-export interface GrowthResponse {
-  /** It is null for a topic that has not grown with its keys in order. */
-  readonly hash: string | null
-  /** The numbers of partitions that the topic has had. */
-  readonly counts: readonly number[]
-  readonly waits: readonly WaitRow[]
-  readonly releasedGroups: readonly string[]
-  readonly problems: readonly string[]
-}
-
-export interface GrowthPlanResponse {
-  readonly topic: string
-  readonly from: number
-  readonly to: number
-  readonly hash: string
-  readonly sampledKeys: number
-  readonly isCompacted: boolean
-  readonly producers: readonly string[]
-  readonly heldGroups: readonly string[]
-  readonly unheldReaders: readonly { readonly reader: string; readonly reason: string }[]
-  readonly warnings: readonly string[]
 }
 
 export interface ResetResponse {
@@ -255,8 +222,8 @@ export interface GroupResponse {
     readonly records?: Readonly<Record<'inFlight' | 'waiting' | 'redeliveries' | 'deadLetters', number | null>>
   }[]
   readonly offsetCount: number
-  /** It is absent unless the group waits for a parent of a grown topic. */
-  readonly waits?: readonly WaitRow[]
+  /** It is absent unless the group waits for some partitions. */
+  readonly waits?: readonly ParentWait[]
 }
 
 export interface SubjectRow {

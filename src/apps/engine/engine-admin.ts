@@ -2,6 +2,7 @@
 
 import { UnsupportedError } from '../../client/log/errors.ts'
 import type { Admin, LogAdmin } from '../node-api/admin/admin.ts'
+import NODE_API_FEATURES from '../node-api/admin/features.ts'
 import type { NewTopicOptions } from '../node-api/admin/shapes.ts'
 
 export interface EngineAdminParts {
@@ -19,9 +20,12 @@ export function engineAdmin({ clientAdmin, noteReplicas }: EngineAdminParts): Lo
     }) as LogAdmin[Name]
 
   // The type lacks these calls, so only a program without types gets to them.
-  const refused = (name: string) => async () => {
-    throw new UnsupportedError(`${name} needs a cluster: no topic of an engine grows in order. Use addPartitions`)
-  }
+  const refused = NODE_API_FEATURES.flatMap(({ adminCalls, refusalOnEngine }) =>
+    Object.keys(adminCalls(null as never)).map((name) => [
+      name,
+      () => Promise.reject(new UnsupportedError(`${name} needs a cluster: ${refusalOnEngine}`)),
+    ]),
+  )
 
   async function createTopic(topic: string, options: NewTopicOptions = {}): Promise<boolean> {
     const admin = clientAdmin()
@@ -30,7 +34,7 @@ export function engineAdmin({ clientAdmin, noteReplicas }: EngineAdminParts): Lo
     return admin.createTopic(topic, { ...options, replicas: 1 })
   }
 
-  const calls: Record<keyof Admin, unknown> & LogAdmin = {
+  const calls: LogAdmin = {
     listTopics: passed('listTopics'),
     createTopic,
     describeTopic: passed('describeTopic'),
@@ -47,9 +51,6 @@ export function engineAdmin({ clientAdmin, noteReplicas }: EngineAdminParts): Lo
     resetOffsets: passed('resetOffsets'),
     deleteOffsets: passed('deleteOffsets'),
     deleteGroup: passed('deleteGroup'),
-    growTopicInOrder: refused('growTopicInOrder'),
-    describeGrowth: refused('describeGrowth'),
-    releaseGroup: refused('releaseGroup'),
   }
-  return calls
+  return { ...Object.fromEntries(refused), ...calls }
 }

@@ -12,12 +12,8 @@ export {
   type RecordToProduce,
 } from '../../client/records.ts'
 export type { ClientTlsOptions, PasswordLogin, TokenLogin } from '../../client/security.ts'
-export type { GrowthDescription, GrowthStepDescription } from '../../features/growth/admin/describe.ts'
-export type { MoveState } from '../../features/growth/admin/moves.ts'
-export type { GrowthOptions, GrowthPlan, UnheldReader } from '../../features/growth/admin/plan.ts'
-export type { RefusedProducer } from '../../features/growth/model/growth.ts'
 export type { Admin } from './admin/admin.ts'
-export type { GrowInOrderOptions } from './admin/shapes.ts'
+export * from './admin/features.ts'
 export { type ConnectOptions, connect } from './connect.ts'
 export type { BrokerFailure, ConnectionEvents, RemoteLog, RemoteTopicOptions } from './remote-log.ts'
 export * from './shared-exports.ts'

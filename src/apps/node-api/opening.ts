@@ -9,15 +9,16 @@ import {
 import { formatAddress } from '../../base/config/listeners.ts'
 import { realClock } from '../../base/lib/real-env.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
-import type { KeyHash } from '../../base/model/key-hashes.ts'
 import { configsOf, type NamedValue, type Resource, setConfigs } from '../../client/admin/configs.ts'
+import { producerLeaders } from '../../client/admin/key-placement.ts'
 import { createTopic, type NewTopic } from '../../client/admin/topics.ts'
-import { type Client, hasCode, RefusedError, throwIfError } from '../../client/client.ts'
+import { type Client, hasCode, throwIfError } from '../../client/client.ts'
 import type { Address } from '../../client/connection.ts'
 import { InvalidTopicError, TopicNotFoundError, UnsupportedError } from '../../client/log/errors.ts'
 import { metadataOf, NO_LEADER } from '../../client/routing/metadata.ts'
 import {
   Failures,
+  ignoreRefusal,
   ignoreTransient,
   isTransient,
   mayPass,
@@ -26,7 +27,6 @@ import {
 } from '../../client/routing/retries.ts'
 import type { Router } from '../../client/routing/router.ts'
 import { TopicLeaders } from '../../client/routing/topic-leaders.ts'
-import { grownTopicsAt } from '../../features/growth/admin/state.ts'
 
 const PROPAGATION_MS = 5000
 /** A sender of delayed jobs notices a new retention after this time. It was chosen, not measured. */
@@ -56,8 +56,8 @@ export class Opening {
     role: 'producer' | 'consumer',
     onLost: (error: unknown) => void,
   ): Promise<TopicLeaders> {
-    const leaders = new TopicLeaders(this.#router, topic, role)
-    if (role === 'producer') leaders.lookUpHash = grownHashOf
+    const leaders =
+      role === 'producer' ? producerLeaders(this.#router, topic) : new TopicLeaders(this.#router, topic, role)
     await this.retry(topic, () => {
       // A program may consume a topic in the turn in which it has created it.
       return leaders.open(onLost, true).catch((cause) => {
@@ -167,12 +167,6 @@ function retentionMsIn(configs: ReadonlyMap<string, string | null>): number {
   return expires && retentionMs >= 0 ? retentionMs : Number.POSITIVE_INFINITY
 }
 
-/** A user who may only write to the topic gets no answer, and keeps the default hash. */
-async function grownHashOf(broker: Client, topic: string): Promise<KeyHash | null> {
-  const grown = await grownTopicsAt(broker, [topic]).catch(ignoreRefusal)
-  return grown?.[0]?.growth.hash ?? null
-}
-
 /** Without the right to read a broker's configs, millrace checks the prefix itself, and Kafka has the usual one. */
 async function deadLetterRulesAt(broker: Client): Promise<{ prefix: string; hasDeadLetters: boolean }> {
   const isMillrace = broker.servesShareExtensions
@@ -188,10 +182,6 @@ async function nodeIdOf(broker: Client): Promise<number | undefined> {
   const { brokers } = await metadataOf(broker, [])
   const isSelf = (each: Address) => brokers.length === 1 || formatAddress(each) === formatAddress(broker.address)
   return brokers.find(isSelf)?.nodeId
-}
-
-function ignoreRefusal(error: unknown): undefined {
-  if (isTransient(error) || !(error instanceof RefusedError)) throw error
 }
 
 async function describe(broker: Client, resource: Resource): Promise<Map<string, string | null>> {

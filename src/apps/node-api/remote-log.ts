@@ -28,7 +28,7 @@ import { Failures } from '../../client/routing/retries.ts'
 import { Router } from '../../client/routing/router.ts'
 import type { TopicLeaders } from '../../client/routing/topic-leaders.ts'
 import { PLAINTEXT } from '../../client/security.ts'
-import { Admin } from './admin/admin.ts'
+import { type Admin, CommonAdmin } from './admin/admin.ts'
 import { type CloseOptions, closeTimeoutOf } from './close-options.ts'
 import { type Consumer, type ConsumerContext, throwIfAborted } from './consumer.ts'
 import { type BatchOptions, type ConsumedBatch, type ConsumeOptions, consume, consumeBatches } from './consuming.ts'
@@ -151,7 +151,9 @@ export class RemoteLog extends EventEmitter<ConnectionEvents> implements Log {
     this.#sending = { router, codec, timeoutMs: sendTimeoutMs, accumulator }
     this.#sender = new Sender(this.#sending, new IdempotentIdentity(router))
     this.opening = new Opening(router, router.closed, sendTimeoutMs)
-    this.admin = new Admin(router, dial, { clientId, security: bootstrap[0]?.security }, (name) => this.#refresh(name))
+    this.admin = new CommonAdmin(router, dial, { clientId, security: bootstrap[0]?.security }, (name) =>
+      this.#refresh(name),
+    ) as Admin
     this.#unwatch = watchUntilClosed(this.#sending.accumulator)
   }
 

@@ -1,5 +1,6 @@
 // The exports that `millrace` and `millrace/client` both have.
 
+export type { ParentWait } from '../../client/admin/parent-wait.ts'
 export { RefusedError } from '../../client/client.ts'
 export {
   AppendRefusedError,
@@ -29,8 +30,7 @@ export type {
   RecordInput,
   SentRecord,
 } from '../../client/log/records.ts'
-export type { ParentWait } from '../../features/growth/admin/waits.ts'
-export type { LogAdmin } from './admin/admin.ts'
+export type { CommonAdmin, LogAdmin } from './admin/admin.ts'
 export type {
   ConfigResource,
   GroupDescription,

@@ -5,6 +5,7 @@
 // Invariant: at most half of the slots are taken, and collisions are resolved by linear probing.
 
 import { assert } from '../lib/assert.ts'
+import { viewOf } from '../lib/view-of.ts'
 import { encodeText } from './text.ts'
 import { setUuid, UUID_BYTES } from './uuid.ts'
 
@@ -120,10 +121,6 @@ export function uuidTable(countMax: number): InternTable {
 
 export const noNames = nameTable(0)
 export const noUuids = uuidTable(0)
-
-function viewOf(bytes: Uint8Array): DataView {
-  return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-}
 
 /** Hashes four bytes at a time. */
 function hashOf(view: DataView, offset: number, length: number): number {

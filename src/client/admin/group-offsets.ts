@@ -1,13 +1,14 @@
 // Resets and deletes the committed offsets of a group, which must not be consuming them.
+
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { EARLIEST, LATEST } from '../../base/model/offset-marks.ts'
-import { requireChildrenInReset } from '../../features/growth/admin/resets.ts'
 import { offsetDelete } from '../apis.ts'
 import { type Client, RefusedError } from '../client.ts'
 import { commitOffsets } from '../offset-requests.ts'
 import { nameOf, type TopicChoice, type TopicPartition, topicRows } from '../partitions.ts'
 import { type Cluster, chosenPartitions } from './cluster.ts'
 import { groupErrorLines, throwIfGroupError } from './errors.ts'
+import { ADMIN_FEATURES } from './features.ts'
 import { committedOffsetsAt, describeAt } from './groups.ts'
 import { alterShareOffsets, deleteShareOffsets, shareOffsetsOf } from './share-groups.ts'
 
@@ -48,7 +49,8 @@ export async function resetOffsets(
   const planned = await planOf(cluster, current, to)
   errors.push(...planned.errors)
   let { resets } = planned
-  if (!isShareGroup) await requireChildrenInReset(coordinator, groupId, resets, offsets)
+  if (!isShareGroup)
+    for (const feature of ADMIN_FEATURES) await feature.validateReset?.(coordinator, groupId, resets, offsets)
   if (!isDryRun && resets.length > 0) {
     const store = isShareGroup || createsShareGroup ? alterShareOffsets : commitOffsets
     const failed = failuresIn(await store(coordinator, groupId, resets))

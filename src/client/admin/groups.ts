@@ -20,8 +20,6 @@ import {
   streamsGroupDescribeApi,
 } from '../../base/wire/generated/89-streams-group-describe.ts'
 import type { NamedPartitions } from '../../base/wire/generated/consumer-protocol.ts'
-import { groupWaitsOf, type Place } from '../../features/growth/admin/group-waits.ts'
-import type { ParentWait } from '../../features/growth/admin/waits.ts'
 import { describeGroups, listGroups } from '../apis.ts'
 import { type Client, RefusedError, throwIfError } from '../client.ts'
 import { fetchOffsets } from '../offset-requests.ts'
@@ -80,8 +78,6 @@ export interface GroupDescription {
   readonly offsets: readonly GroupOffset[]
   /** The partitions whose end offset is unknown. */
   readonly unknown: readonly FoundOffset[]
-  /** The partitions of grown topics that the group does not get yet. It is absent if there are none. */
-  readonly waits?: readonly ParentWait[]
 }
 
 /**
@@ -134,7 +130,6 @@ export async function describeGroup(cluster: Cluster, groupId: string): Promise<
     protocolType,
     protocol,
     members,
-    ...(await waitsField(cluster, group, committed)),
     unknown: ends.filter(({ errorCode }) => errorCode !== ErrorCode.None),
     offsets: ends.map((end) => {
       const { topic, partition, offset } = end
@@ -193,15 +188,9 @@ async function describeShareGroup(cluster: Cluster, described: DescribedMembers)
   }
   return {
     ...group,
-    ...(await waitsField(cluster, described, starts)),
     unknown: ends.filter(({ errorCode }) => errorCode !== ErrorCode.None),
     offsets: starts.map(offsetOf),
   }
-}
-
-async function waitsField(cluster: Cluster, group: DescribedMembers, places: readonly Place[]) {
-  const waits = await groupWaitsOf(cluster, group, places)
-  return waits.length === 0 ? {} : { waits }
 }
 
 function forecastOf(lag: number | null, seconds = Number.NaN): Pick<GroupOffset, 'secondsToDataLoss'> {

@@ -10,12 +10,14 @@
 // - Every record before `firstUnfinished` is finished, so that offset is safe to commit.
 // - With the order `key`, the tasks of one key run one after the other. With the other orders, all tasks do.
 // - `finishedAhead` has only finished records, so the partition's next owner may pass them.
+
 import { Queue } from '../../base/lib/queue.ts'
 import { MIB } from '../../base/lib/units.ts'
+import { viewOf } from '../../base/lib/view-of.ts'
 import { NO_EPOCH } from '../../base/model/ids.ts'
 import { batchBaseOffset, batchLastOffset, batchLeaderEpoch } from '../../base/wire/record-batch.ts'
 import type { FinishedRange } from '../commit-metadata.ts'
-import { plainBatch, viewOf } from '../records.ts'
+import { plainBatch } from '../records.ts'
 import type { OffsetAndEpoch } from './positions.ts'
 
 /**

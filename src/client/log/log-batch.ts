@@ -2,7 +2,9 @@
 //
 // It runs on the calling thread. Bytes from a disk are hostile, so lengths and the CRC are checked before the records
 // are read.
+
 import type { Crc32c } from '../../base/lib/crc32c.ts'
+import { viewOf } from '../../base/lib/view-of.ts'
 import {
   BATCH_HEADER_BYTES,
   batchAttributes,
@@ -18,7 +20,7 @@ import {
 } from '../../base/wire/record-batch.ts'
 import { RecordCursor } from '../../base/wire/record-cursor.ts'
 import { type AbortedTransaction, Aborts } from '../fetched-batches.ts'
-import { plainBatch, viewOf } from '../records.ts'
+import { plainBatch } from '../records.ts'
 import { LogReadError } from './errors.ts'
 import type { LogHeader, LogRecord } from './records.ts'
 

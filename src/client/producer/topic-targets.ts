@@ -13,7 +13,7 @@ export interface TopicSinks {
   readonly name: string
   readonly batchBytesMax: number
   partitionCount(): number
-  /** A topic that has grown in order takes a key only where this hash puts it. */
+  /** A topic may take a key only where this hash puts it. */
   requiredHash?(): KeyHash | null
   hasLeader(partition: number): boolean
   sinkOf(partition: number): BatchSink

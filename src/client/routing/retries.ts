@@ -136,3 +136,8 @@ export class Failures {
     }
   }
 }
+
+/** Rethrows any error but a refusal that would last. */
+export function ignoreRefusal(error: unknown): undefined {
+  if (isTransient(error) || !(error instanceof RefusedError)) throw error
+}

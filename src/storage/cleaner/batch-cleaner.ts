@@ -12,9 +12,11 @@
 // A batch keeps its first and last offset, producer and sequence, whichever records are left. It is retained even when
 // empty if it is its producer's last batch, which gives the next sequence, or the last batch of the cleaned range,
 // which gives the next offset.
+
 import { compressedBatch, decompressedBatch } from '../../base/compression/record-batches.ts'
 import { LIMITS } from '../../base/config/limits.ts'
 import type { Crc32c } from '../../base/lib/crc32c.ts'
+import { viewOf } from '../../base/lib/view-of.ts'
 import { Reader } from '../../base/wire/reader.ts'
 import {
   BATCH_CRC_FROM,
@@ -238,10 +240,6 @@ export class BatchCleaner {
     setBatchCrc(view, 0, this.#rules.crc32c(batch, BATCH_CRC_FROM, batch.length - BATCH_CRC_FROM, 0))
     return batch
   }
-}
-
-function viewOf({ buffer, byteOffset, byteLength }: Uint8Array): DataView {
-  return new DataView(buffer, byteOffset, byteLength)
 }
 
 /** The size of `value` as `writeVarlong` encodes it: seven bits a byte, the sign included. */

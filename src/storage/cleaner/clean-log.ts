@@ -5,10 +5,12 @@
 // memory. It needs the offset map and a few buffers, and more only for a batch that is larger than those.
 //
 // A corrupt batch fails the pass, because rewriting it would hide the corruption behind a new CRC.
+
 import { decompressedBatch } from '../../base/compression/record-batches.ts'
 import { LIMITS } from '../../base/config/limits.ts'
 import type { Crc32c } from '../../base/lib/crc32c.ts'
 import type { Disk, DiskFile } from '../../base/lib/env.ts'
+import { viewOf } from '../../base/lib/view-of.ts'
 import {
   BATCH_MAGIC,
   batchBaseOffset,
@@ -336,10 +338,6 @@ async function sizeOf(disk: Disk, path: string): Promise<number> {
   } finally {
     await file.close()
   }
-}
-
-function viewOf({ buffer, byteOffset, byteLength }: Uint8Array): DataView {
-  return new DataView(buffer, byteOffset, byteLength)
 }
 
 /**

@@ -1,9 +1,11 @@
 // `millrace group describe`: prints the committed offsets and lag of groups, or their members.
+
 import type { Cluster } from '../../../client/admin/cluster.ts'
 import { dataLossLines } from '../../../client/admin/data-loss.ts'
-import { describeGroup, type GroupDescription } from '../../../client/admin/groups.ts'
+import type { WaitingGroup } from '../../../client/admin/group-waits.ts'
+import { describeWithWaits } from '../../../client/admin/group-waits.ts'
+import { waitInWords } from '../../../client/admin/parent-wait.ts'
 import { connectionFailuresOf, UNKNOWN, unknownLines } from '../../../client/admin/unknown-offsets.ts'
-import { waitInWords } from '../../../features/growth/admin/waits.ts'
 import { forEachNamed, type Result } from '../remote.ts'
 import { NONE, shownText, table } from '../table.ts'
 
@@ -12,7 +14,7 @@ export async function describeGroupsOf(
   groups: readonly string[],
   { members = false, offsets = !members }: { readonly members?: boolean; readonly offsets?: boolean },
 ): Promise<Result> {
-  const { results, errors } = await forEachNamed(groups, (group) => describeGroup(cluster, group))
+  const { results, errors } = await forEachNamed(groups, (group) => describeWithWaits(cluster, group))
   const unknown = results.flatMap((result) => result.unknown)
   const notes = [...results.flatMap(({ waits = [] }) => waits.map(waitInWords)), ...dataLossLines(results)]
   const tables = [
@@ -30,14 +32,14 @@ export async function describeGroupsOf(
 }
 
 /** Share groups have a table of their own. */
-function offsetsTables(groups: readonly GroupDescription[]): string {
+function offsetsTables(groups: readonly WaitingGroup[]): string {
   const shared = groups.filter(({ isShareGroup }) => isShareGroup)
   const others = groups.filter(({ isShareGroup }) => !isShareGroup)
   if (shared.length === 0) return offsetsTable(others)
   return others.length === 0 ? shareTable(shared) : `${offsetsTable(others)}\n\n${shareTable(shared)}`
 }
 
-function shareTable(groups: readonly GroupDescription[]): string {
+function shareTable(groups: readonly WaitingGroup[]): string {
   return table(
     ['GROUP', 'TOPIC', 'PARTITION', 'START OFFSET', 'LAG', 'IN FLIGHT', 'WAITING', 'REDELIVERIES', 'DEAD LETTERS'],
     groups.flatMap(({ group, offsets }) =>
@@ -52,7 +54,7 @@ function shareTable(groups: readonly GroupDescription[]): string {
   )
 }
 
-function offsetsTable(groups: readonly GroupDescription[]): string {
+function offsetsTable(groups: readonly WaitingGroup[]): string {
   return table(
     [
       'GROUP',
@@ -83,7 +85,7 @@ function offsetsTable(groups: readonly GroupDescription[]): string {
   )
 }
 
-function membersTable(groups: readonly GroupDescription[]): string {
+function membersTable(groups: readonly WaitingGroup[]): string {
   return table(
     ['GROUP', 'STATE', 'MEMBER', 'INSTANCE', 'HOST', 'CLIENT', 'ASSIGNMENT'],
     groups.flatMap(({ group, state, members }) =>

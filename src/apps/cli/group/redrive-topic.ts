@@ -2,13 +2,13 @@
 
 import { Codec } from '../../../base/model/codec.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { type Placement, placementOf } from '../../../client/admin/key-placement.ts'
 import { throwIfError } from '../../../client/client.ts'
 import { type FetchedBatches, readBatches } from '../../../client/fetched-batches.ts'
 import { fetchRequest } from '../../../client/record-requests.ts'
 import type { FetchedRecord } from '../../../client/records.ts'
 import type { TopicLeaders } from '../../../client/routing/topic-leaders.ts'
 import { fetchWithinQuota } from '../../../client/within-quota.ts'
-import { type Placement, placementOf } from '../../../features/growth/admin/placement.ts'
 import { RecordSender } from '../records/record-sender.ts'
 
 /** An evicted segment takes a while to come from its store. */

@@ -1,7 +1,9 @@
 // `millrace perf`: measures the throughput and the latency of any broker that speaks Kafka's protocol.
+
 import { type Command, Option } from 'commander'
 import { Codec, codecNamed } from '../../../base/model/codec.ts'
 import { crc32c } from '../../../base/native/stand-in/crc32c.ts'
+import { producerLeaders } from '../../../client/admin/key-placement.ts'
 import { TopicLeaders } from '../../../client/routing/topic-leaders.ts'
 import { COMPRESSIONS, integerParser } from '../arguments.ts'
 import { showingProgress } from '../progress.ts'
@@ -97,7 +99,7 @@ function measure(
 ): Promise<void> {
   const { records, seconds = records === undefined ? SECONDS : undefined, warmUp, json } = options
   const router = routerOf(options, terminal)
-  const leaders = new TopicLeaders(router, topic, role)
+  const leaders = role === 'producer' ? producerLeaders(router, topic) : new TopicLeaders(router, topic, role)
   const ending = new AbortController()
   let timer: NodeJS.Timeout | undefined
   let lost: unknown = null

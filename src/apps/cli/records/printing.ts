@@ -9,7 +9,7 @@ import { BACKOFF_MS, onAbort } from '../../../client/routing/retries.ts'
 import { type TopicLeaders, topicsByName } from '../../../client/routing/topic-leaders.ts'
 import { ShareReading, type ShareTaker } from '../../../client/share/share-reading.ts'
 import type { Acquired } from '../../../client/share/share-session.ts'
-import { expectsChildren } from '../../../features/growth/cli/held-partitions.ts'
+import { COMMAND_FEATURES } from '../features.ts'
 import type { RecordOutput } from './record-output.ts'
 
 const FETCHED_BYTES_MAX = 32 << 20
@@ -69,12 +69,11 @@ export function printInGroup({ topics }: Printing, reading: Reading<FetchedRecor
     topics: topicsByName(topics),
     protocol: 'classic',
     rebalanceTimeoutMs: REBALANCE_MS,
-    expectsMore: () =>
-      expectsChildren(
-        router,
-        groupId,
-        topics.map(({ topic }) => topic),
-      ),
+    async expectsMore() {
+      const names = topics.map(({ topic }) => topic)
+      const expected = COMMAND_FEATURES.map((feature) => feature.expectsPartitions?.(router, groupId, names))
+      return (await Promise.all(expected)).includes(true)
+    },
   })
   return group.run(router.closed)
 }

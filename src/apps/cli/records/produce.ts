@@ -1,12 +1,14 @@
 // `millrace produce`: lines of the standard input, or whole files, become records.
+
 import { createReadStream } from 'node:fs'
 import type { Readable } from 'node:stream'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { Codec, codecNamed } from '../../../base/model/codec.ts'
 import type { NamedValue } from '../../../client/admin/configs.ts'
+import { producerLeaders } from '../../../client/admin/key-placement.ts'
 import { letterNumber, letterText } from '../../../client/dead-letter-headers.ts'
 import type { RecordHeader } from '../../../client/records.ts'
-import { TopicLeaders } from '../../../client/routing/topic-leaders.ts'
+import type { TopicLeaders } from '../../../client/routing/topic-leaders.ts'
 import { COMPRESSIONS, collect, collectConfig } from '../arguments.ts'
 import { bootstrapped } from '../bootstrap.ts'
 import { type Amount, progressText, showingProgress } from '../progress.ts'
@@ -88,7 +90,7 @@ export function addProduceCommand(parent: Command, terminal: Terminal): void {
 async function produceLines(topic: string, options: ProduceOptions, terminal: Terminal): Promise<void> {
   const { input, inputRead } = terminal.streams!
   const router = routerOf(options, terminal)
-  const leaders = new TopicLeaders(router, topic, 'producer')
+  const leaders = producerLeaders(router, topic)
   const failing = new AbortController()
   try {
     const encode = await encoderOf(topic, options)

@@ -1,4 +1,5 @@
 // `millrace topic`: lists, describes, creates, alters and deletes topics, and deletes their records.
+
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { AcceptLossOptions } from '../../../client/admin/losses.ts'
@@ -12,8 +13,8 @@ import {
 } from '../../../client/admin/topics.ts'
 import type { Client } from '../../../client/client.ts'
 import type { TopicChoice } from '../../../client/partitions.ts'
-import { addGrowCommand } from '../../../features/growth/cli/grow.ts'
 import { collectConfig, parseOffset, parseTopicChoice } from '../arguments.ts'
+import { COMMAND_FEATURES } from '../features.ts'
 import {
   changing,
   type RemoteOptions,
@@ -87,13 +88,17 @@ export function addTopicCommands(parent: Command, terminal: Terminal): void {
       runRemote(options, terminal, async (client) => {
         const { partitions, dryRun = false } = options
         if ((await chosenOf(client, [name], options)).length === 0) return skipped(name, 'does not exist')
-        return resultOf(
+        const warnings = await Promise.all(
+          COMMAND_FEATURES.map((feature) => feature.warnOfNewPartitions?.(client, name) ?? []),
+        )
+        const result = resultOf(
           await addPartitions(client, name, partitions, dryRun),
           () => `altered ${name}: partitions ${partitions}`,
         )
+        return result.errors?.length ? result : { ...result, warnings: warnings.flat() }
       }),
     )
-  addGrowCommand(topic, terminal)
+  for (const feature of COMMAND_FEATURES) feature.addTopicCommands?.(topic, terminal)
   const deleting = topic.command('delete-records').description('Permanently delete the oldest records of partitions.')
   changing(deleting)
     .argument('<topic[:partition,...]>', 'a topic, or some of its partitions', parseTopicChoice)

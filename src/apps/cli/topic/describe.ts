@@ -9,24 +9,29 @@ import { connectionFailuresOf, UNKNOWN, unknownLines } from '../../../client/adm
 import type { Client } from '../../../client/client.ts'
 import { nameOf } from '../../../client/partitions.ts'
 import { VIEW_TIMEOUT_MS } from '../../../client/routing/connections.ts'
-import { describeGrowths, growthInWords } from '../../../features/growth/admin/describe.ts'
+import { COMMAND_FEATURES } from '../features.ts'
 import { type Result, usingCluster } from '../remote.ts'
 import { shownText, table } from '../table.ts'
 
 export async function describeTopics(client: Client, names: readonly string[]): Promise<Result> {
   const topics = await topicsOf(client, names.length === 0 ? null : names)
   const known = topics.filter(({ errorCode }) => errorCode === 0)
-  const [{ offsetsOf, lagsOf, ends }, growths] = await usingCluster(client, VIEW_TIMEOUT_MS, (cluster) =>
-    Promise.all([offsetsIn(cluster, known), describeGrowths(cluster, client, names.length === 0 ? null : names)]),
+  const [{ offsetsOf, lagsOf, ends }, ...ofFeatures] = await usingCluster(client, VIEW_TIMEOUT_MS, (cluster) =>
+    Promise.all([
+      offsetsIn(cluster, known),
+      ...COMMAND_FEATURES.map(
+        (feature) => feature.describeTopics?.(cluster, client, names.length === 0 ? null : names) ?? [],
+      ),
+    ]),
   )
-  const growthOf = (topic: string | null) => growths.find((each) => each.topic === topic)
+  const parts = ofFeatures.flat()
   const hasFollowers = known.some(({ partitions }) => partitions.some(({ replicaNodes }) => replicaNodes.length > 1))
   return {
     json: known.map(({ name, topicId, isInternal, partitions }) => ({
       topic: name,
       topicId,
       isInternal,
-      ...(growthOf(name) && { growth: growthOf(name) }),
+      ...Object.assign({}, ...parts.flatMap(({ topic, members }) => (topic === name ? members : []))),
       partitions: partitions.map((partition) => ({
         partition: partition.partitionIndex,
         leader: partition.leaderId,
@@ -74,7 +79,7 @@ export async function describeTopics(client: Client, names: readonly string[]): 
         ),
       ),
       ...unknownLines(ends),
-      ...growths.flatMap(growthInWords).map(shownText),
+      ...parts.flatMap(({ lines }) => lines).map(shownText),
     ].join('\n'),
     errors: [
       ...topics.flatMap(({ name, errorCode }) => errorLines(name ?? '', errorCode, null)),

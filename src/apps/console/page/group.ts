@@ -1,10 +1,10 @@
 // The view of one group: its consumer lag over time, its committed offsets, its members, and its rebalances.
 
-import { waitTable } from '../../../features/growth/page/growth.ts'
 import type { GroupResponse } from '../responses.ts'
 import { get, isDenied } from './api.ts'
 import { resetOffsets } from './changes.ts'
 import { button, element, fill, linkTo, problemList } from './dom.ts'
+import { PAGE_FEATURES } from './features.ts'
 import { count, NONE, plural, rounded, UNKNOWN } from './format.ts'
 import { Plot } from './plot.ts'
 import { Samples } from './samples.ts'
@@ -63,8 +63,9 @@ export function showGroup(context: ViewContext): void {
         ? element('p', {}, element('a', { href: linkTo('jobs', { name }) }, 'Show its jobs'))
         : element('p', {}, element('a', { href: linkTo('jobs', { name, tab: 'letters' }) }, 'Show its dead letters')),
       problemList([...group.problems, ...group.dataLoss]),
-      group.waits === undefined ? null : element('h2', {}, 'Waits for parents'),
-      group.waits === undefined ? null : waitTable(group.waits, 'topic', access.mayChange ? () => pollNow() : null),
+      ...PAGE_FEATURES.flatMap(
+        (feature) => feature.groupParts?.(group, access.mayChange ? () => pollNow() : null) ?? [],
+      ),
     )
     const { timesMs } = samples
     lag.draw({

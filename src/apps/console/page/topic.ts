@@ -1,11 +1,11 @@
-// The view of one topic: its messages, partitions, groups, hot keys, growth and configs.
+// The view of one topic: its messages, partitions, groups, hot keys and configs, and the tabs of features.
 
-import { showGrowth } from '../../../features/growth/page/growth.ts'
 import type { ConfigRow, HotSpots, Page, PartitionRow, TopicResponse } from '../responses.ts'
 import { get } from './api.ts'
 import { alterConfig, deleteTopic } from './changes.ts'
 import { showConfigs } from './configs.ts'
 import { button, element, fill, linkTo, problemList, tabs } from './dom.ts'
+import { PAGE_FEATURES } from './features.ts'
 import { bytes, count, plural, UNKNOWN } from './format.ts'
 import { showTopicGroups } from './groups.ts'
 import { showMessages } from './records/messages.ts'
@@ -13,12 +13,13 @@ import { pager, table } from './table.ts'
 import type { ViewContext } from './view.ts'
 
 const ROWS = 100
+const FEATURE_TABS = PAGE_FEATURES.flatMap(({ topicTab }) => topicTab ?? [])
 const TABS = {
   messages: 'Messages',
   partitions: 'Partitions',
   groups: 'Groups',
   hot: 'Hot keys',
-  growth: 'Growth',
+  ...Object.fromEntries(FEATURE_TABS.map(({ id, title }) => [id, title])),
   configs: 'Configs',
 } as const
 
@@ -38,10 +39,11 @@ export function showTopic(context: ViewContext): void {
     section,
   )
   showSummary(context, summary, name)
+  const featureTab = FEATURE_TABS.find(({ id }) => id === chosen)
   if (chosen === 'partitions') showPartitions(context, section, name)
   else if (chosen === 'hot') showHotSpots(context, section, name)
   else if (chosen === 'configs') showTopicConfigs(context, section, name)
-  else if (chosen === 'growth') showGrowth(context, section, name, () => showSummary(context, summary, name))
+  else if (featureTab) featureTab.show(context, section, name, () => showSummary(context, summary, name))
   else if (chosen === 'groups') showTopicGroups(context, section, name)
   else showMessages(context, section, name)
 }

@@ -2,13 +2,13 @@
 // came.
 import { randomInt } from 'node:crypto'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { placementOf } from '../../../client/admin/key-placement.ts'
 import { Client, hasCode, isRequestFailure, RefusedError } from '../../../client/client.ts'
 import type { EngineError } from '../../../client/log/errors.ts'
 import type { RecordInput } from '../../../client/log/records.ts'
 import { partitionOfKey } from '../../../client/partitioner.ts'
 import type { TopicPartition } from '../../../client/partitions.ts'
 import { secured } from '../../../client/routing/connect.ts'
-import { placementOf } from '../../../features/growth/admin/placement.ts'
 import { RemoteLog } from '../../node-api/remote-log.ts'
 import { CLIENT, type Link } from '../broker-link.ts'
 import { BadRequest, type Body } from '../query.ts'
@@ -63,7 +63,7 @@ export async function replay(link: Link, body: Body): Promise<{ value: Replayed;
   return { value: { written, rest }, errors: [] }
 }
 
-/** The copy gets the present time. It goes to the partition of its key if the topic has grown since. */
+/** The copy gets the present time. It goes to another partition if the topic demands that for its key. */
 export async function writeOne(
   link: Link,
   origin: TopicPartition,

@@ -2,14 +2,13 @@
 
 import { checkChoice, checkOptions, checkWholeNumber } from '../../../base/config/options.ts'
 import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
-import { KEY_HASHES } from '../../../base/model/key-hashes.ts'
 import { EARLIEST, LATEST } from '../../../base/model/offset-marks.ts'
 import { Cluster, chosenPartitions, type FoundOffset } from '../../../client/admin/cluster.ts'
 import { configsOf, deleteConfigs, setConfigs } from '../../../client/admin/configs.ts'
 import { type Outcome, throwIfGroupError } from '../../../client/admin/errors.ts'
 import { deleteOffsets, type NewOffset, resetOffsets } from '../../../client/admin/group-offsets.ts'
-import { describeGroup, listAllGroups } from '../../../client/admin/groups.ts'
-import { callController } from '../../../client/admin/private-calls.ts'
+import { describeWithWaits } from '../../../client/admin/group-waits.ts'
+import { listAllGroups } from '../../../client/admin/groups.ts'
 import { addPartitions, createTopic, deleteTopicsNamed, topicsOf } from '../../../client/admin/topics.ts'
 import { deleteGroups } from '../../../client/apis.ts'
 import { type Client, type ClientOptions, RefusedError, throwIfError } from '../../../client/client.ts'
@@ -20,18 +19,16 @@ import { Connections, type Dial } from '../../../client/routing/connections.ts'
 import { metadataOf } from '../../../client/routing/metadata.ts'
 import { Failures } from '../../../client/routing/retries.ts'
 import type { Router } from '../../../client/routing/router.ts'
-import { describeGrowths, type GrowthDescription } from '../../../features/growth/admin/describe.ts'
-import { growTopic } from '../../../features/growth/admin/grow.ts'
-import { type GrowthPlan, planGrowth } from '../../../features/growth/admin/plan.ts'
-import { RELEASE_GROUP } from '../../../features/growth/model/calls.ts'
 import { namedValues } from '../opening.ts'
 import { type ReadFrom, timeOf } from '../topic.ts'
+import { checkName, noTopic, partitionsOf } from './checks.ts'
+import NODE_API_FEATURES, { type FeatureCalls } from './features.ts'
+import type { AdminHost, Operation } from './node-api-feature.ts'
 import type {
   ConfigResource,
   GroupDescription,
   GroupListing,
   GroupOffset,
-  GrowInOrderOptions,
   MovedOffset,
   NewTopicOptions,
   PartitionDescription,
@@ -39,17 +36,18 @@ import type {
   TopicSelection,
 } from './shapes.ts'
 
-type Operation<Result> = (cluster: Cluster, broker: Client) => Promise<Result>
+/** The admin calls that every `Log` has. */
+export type LogAdmin = Omit<CommonAdmin, never>
 
-/** The admin calls that every `Log` has. Only a cluster grows a topic with its keys in order. */
-export type LogAdmin = Omit<Admin, 'growTopicInOrder' | 'describeGrowth' | 'releaseGroup'>
+/** The admin calls of a connection to a cluster. */
+export type Admin = CommonAdmin & FeatureCalls
 
 /**
  * Manages topics, configs, groups and offsets; `log.admin` is one. A call resolves only if all of it has succeeded. A
  * refusal rejects with a `RefusedError`. Calls are repeated during an outage of up to 30 s, except for those that
  * create or delete.
  */
-export class Admin {
+export class CommonAdmin {
   readonly #router: Router
   readonly #dial: Dial
   readonly #options: ClientOptions
@@ -67,6 +65,12 @@ export class Admin {
     this.#dial = dial
     this.#options = options
     this.#onPartitionsChanged = onPartitionsChanged
+    const host: AdminHost = {
+      retry: (operation) => this.#retry(operation),
+      once: (operation) => this.#once(operation),
+      onPartitionsChanged,
+    }
+    for (const feature of NODE_API_FEATURES) Object.assign(this, feature.adminCalls(host))
   }
 
   /** Resolves to the names of all topics but the internal ones, in order. */
@@ -115,51 +119,6 @@ export class Admin {
       const starts = offsetsIn(await cluster.offsets(all, EARLIEST))
       const ends = offsetsIn(await cluster.offsets(all, LATEST))
       return starts.map(({ partition, offset }, i) => ({ partition, start: offset, end: ends[i]!.offset }))
-    })
-  }
-
-  /**
-   * Multiplies the topic's partitions, and keeps each key's records in order for groups. It resolves once the new
-   * partitions take records, and rejects with the reason if the order cannot be kept.
-   */
-  async growTopicInOrder(topic: string, options: GrowInOrderOptions): Promise<GrowthPlan> {
-    checkName('growTopicInOrder', topic)
-    checkOptions('growTopicInOrder', options, {
-      times: ['number'],
-      hash: ['string'],
-      force: ['boolean'],
-      dryRun: ['boolean'],
-    })
-    checkWholeNumber('times', options.times, 2, 100_000)
-    if (options.hash !== undefined) checkChoice('hash', options.hash, KEY_HASHES)
-    const plan = await this.#retry(async (cluster, broker) => {
-      await partitionsOf(broker, topic)
-      return planGrowth(cluster, broker, topic, options)
-    })
-    if (options.dryRun) return plan
-
-    await this.#once((cluster) => growTopic(cluster, plan))
-    await this.#onPartitionsChanged(topic)
-    return plan
-  }
-
-  /** Resolves to the cuts of a topic that has grown in order, and to the groups that wait. It is null for any other. */
-  async describeGrowth(topic: string): Promise<GrowthDescription | null> {
-    checkName('describeGrowth', topic)
-    return this.#retry(async (cluster, broker) => {
-      await partitionsOf(broker, topic)
-      return (await describeGrowths(cluster, broker, [topic]))[0] ?? null
-    })
-  }
-
-  /** Gives a group all partitions of a grown topic now, out of order. With `isReleased` false it waits again. */
-  async releaseGroup(topic: string, group: string, isReleased = true): Promise<void> {
-    checkName('releaseGroup', topic)
-    if (typeof group !== 'string' || typeof isReleased !== 'boolean')
-      throw new TypeError('releaseGroup takes a topic, a group, and perhaps a boolean')
-    await this.#retry(async (_, broker) => {
-      await partitionsOf(broker, topic)
-      await callController(broker, RELEASE_GROUP, { topic, group, isReleased })
     })
   }
 
@@ -250,7 +209,7 @@ export class Admin {
   /** Resolves to a group's members, offsets and lag. */
   async describeGroup(group: string): Promise<GroupDescription> {
     checkName('describeGroup', group)
-    const { state, members, offsets, waits } = await this.#retry((cluster) => describeGroup(cluster, group))
+    const { state, members, offsets, waits } = await this.#retry((cluster) => describeWithWaits(cluster, group))
     return {
       state,
       ...(waits && { waits }),
@@ -346,24 +305,9 @@ function resultOf<Value>({ value, errors }: Outcome<Value>): Value {
   throw error
 }
 
-async function partitionsOf(broker: Client, topic: string) {
-  const { errorCode, partitions } = (await topicsOf(broker, [topic]))[0]!
-  if (errorCode === ErrorCode.UnknownTopicOrPartition) throw noTopic(topic)
-  throwIfError(errorCode, topic)
-  return partitions
-}
-
-function noTopic(topic: string): TopicNotFoundError {
-  return new TopicNotFoundError(`there is no topic ${topic}`)
-}
-
 function offsetsIn(found: readonly FoundOffset[]): MovedOffset[] {
   for (const each of found) throwIfError(each.errorCode, nameOf(each))
   return found.map(({ topic, partition, offset }) => ({ topic, partition, offset }))
-}
-
-function checkName(call: string, name: unknown): void {
-  if (typeof name !== 'string' || name === '') throw new TypeError(`${call} takes a name as its first argument`)
 }
 
 function checkResource(call: string, resource: ConfigResource): void {

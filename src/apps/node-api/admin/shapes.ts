@@ -1,6 +1,5 @@
 // The arguments and results of `Admin`.
-import type { GrowthOptions } from '../../../features/growth/admin/plan.ts'
-import type { ParentWait } from '../../../features/growth/admin/waits.ts'
+import type { ParentWait } from '../../../client/admin/parent-wait.ts'
 import type { PartitionName } from '../reports.ts'
 
 /** The options of `createTopic`. The defaults are the brokers'. */
@@ -11,12 +10,6 @@ export interface NewTopicOptions {
   readonly replicas?: number
   /** Its configs, by Kafka's names. */
   readonly config?: Readonly<Record<string, string | number | boolean>>
-}
-
-/** The options of `growTopicInOrder`. */
-export interface GrowInOrderOptions extends GrowthOptions {
-  /** Only checks the growth, and says what it would do. */
-  readonly dryRun?: boolean
 }
 
 /** One partition of a topic, with its brokers. */
@@ -92,7 +85,7 @@ export interface GroupDescription {
   readonly members: readonly MemberDescription[]
   /** Its place in each partition that it reads or has read. */
   readonly offsets: readonly GroupOffset[]
-  /** The partitions of grown topics that it does not get yet. It is absent if there are none. */
+  /** The partitions that it does not get yet, because their topic has grown. It is absent if there are none. */
   readonly waits?: readonly ParentWait[]
 }
 

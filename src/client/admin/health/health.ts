@@ -5,11 +5,10 @@
 
 import { Operation } from '../../../base/model/acl.ts'
 import type { MetadataResponseTopic } from '../../../base/wire/generated/03-metadata.ts'
-import { growthAdvice } from '../../../features/growth/admin/health.ts'
-import { surveyMirrors } from '../../../features/mirror/admin/health.ts'
 import type { Client } from '../../client.ts'
-import { describeBrokers, unknownOf } from '../../routing/brokers.ts'
+import { describeBrokers } from '../../routing/brokers.ts'
 import type { Cluster } from '../cluster.ts'
+import { ADMIN_FEATURES } from '../features.ts'
 import { surveyBrokers } from './brokers.ts'
 import { surveyControllers } from './controllers.ts'
 import { judge } from './judgement.ts'
@@ -45,11 +44,8 @@ async function survey(client: Client, cluster: Cluster, readTopics: ReadTopics, 
   const lacking = await surveyPartitions(client, cluster, topics, reassignments, brokers)
   const hasAcls = brokers.some(({ facts }) => 'hasAuthorizer' in facts && facts.hasAuthorizer)
   const hiddenTopics = hasAcls ? await countHiddenTopics(client, topics) : 0
-  const mirrors = await surveyMirrors(cluster, brokers).catch(unknownOf)
-  const growths = await growthAdvice(client, cluster).catch((error) => [
-    `grown topics are unknown: ${unknownOf(error).unknown}`,
-  ])
-  const status = judge({
+  const findings = await Promise.all(ADMIN_FEATURES.map((feature) => feature.survey?.(client, cluster, brokers) ?? {}))
+  return judge({
     clusterId: described.clusterId,
     controllers,
     brokers,
@@ -57,8 +53,7 @@ async function survey(client: Client, cluster: Cluster, readTopics: ReadTopics, 
     hiddenTopics,
     lacking,
     transactions,
-    mirrors,
+    findings,
     excuse,
   })
-  return { ...status, advice: [...status.advice, ...growths] }
 }

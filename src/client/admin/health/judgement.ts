@@ -4,8 +4,6 @@
 // the next node on this verdict.
 
 import type { MetadataResponseTopic } from '../../../base/wire/generated/03-metadata.ts'
-import { judgeMirrors } from '../../../features/mirror/admin/health.ts'
-import { judgeTier, tierAdvice } from '../../../features/tier/admin/health.ts'
 import { nameOf } from '../../partitions.ts'
 import type { Unknown } from '../../routing/brokers.ts'
 import type { SurveyedBroker } from './brokers.ts'
@@ -15,16 +13,7 @@ import { ELR_ADVICE } from './elr-advice.ts'
 import { brokenLinksOf, linkDoubtOf, linkProblems, strandedProblem } from './links.ts'
 import { isTimeout } from './own-delay.ts'
 import { queueAdvice } from './queues.ts'
-import type {
-  Balance,
-  MirrorStatus,
-  NodeState,
-  NodeStatus,
-  Quorum,
-  Replica,
-  Status,
-  UnhealthyPartition,
-} from './report.ts'
+import type { Balance, Findings, NodeState, NodeStatus, Quorum, Replica, Status, UnhealthyPartition } from './report.ts'
 import { DENIED, type StuckTransaction } from './transactions.ts'
 import { summaryOf, unhealthyTopics } from './unhealthy-partitions.ts'
 
@@ -46,7 +35,7 @@ export interface Survey {
   readonly hiddenTopics: number
   readonly lacking: readonly UnhealthyPartition[]
   readonly transactions: readonly StuckTransaction[] | Unknown | typeof DENIED
-  readonly mirrors?: readonly MirrorStatus[] | Unknown
+  readonly findings?: readonly Findings[]
   /** Why the command's own delays explain its timeouts. No node is blamed for those then. */
   readonly excuse?: string | null
 }
@@ -59,8 +48,7 @@ export function judge(survey: Survey): Status {
   const known = 'unknown' in controllers ? null : controllers
   const quorum = known?.quorum ?? null
   const judged = nodeIdsOf(brokers, quorum).map((node) => judgeNode(node, brokers, quorum, topics, isExcused))
-  const { tier, problems: tierProblems } = judgeTier(brokers)
-  const { mirrors, ...ofMirrors } = judgeMirrors(survey.mirrors ?? [])
+  const { findings = [] } = survey
   const { damaged, problems: damageProblems } = judgeDamage(brokers)
   const brokenLinks = brokenLinksOf(brokers, heardIdsOf(controllers))
   const problems = [
@@ -78,8 +66,7 @@ export function judge(survey: Survey): Status {
       ? []
       : transactionProblems(transactions)),
     ...damageProblems,
-    ...tierProblems,
-    ...ofMirrors.problems,
+    ...findings.flatMap((each) => each.problems ?? []),
   ]
   const advice = [
     ...metadataAdvice(brokers),
@@ -87,8 +74,7 @@ export function judge(survey: Survey): Status {
     ...(known?.balance ? balanceAdvice(known.balance, brokers) : []),
     ...queueAdvice(brokers),
     ...openListenerAdvice(brokers),
-    ...tierAdvice(brokers),
-    ...ofMirrors.advice,
+    ...findings.flatMap((each) => each.advice ?? []),
     ...elrAdvice(brokers),
     ...(transactions === DENIED ? [TRANSACTIONS_DENIED] : []),
   ]
@@ -108,8 +94,7 @@ export function judge(survey: Survey): Status {
     ...(known?.balance && { balance: known.balance }),
     ...(damaged.length > 0 && { damaged }),
     ...(brokenLinks.length > 0 && { brokenLinks }),
-    ...(tier && { tier }),
-    ...(mirrors && { mirrors }),
+    ...Object.assign({}, ...findings.map(({ members }) => members)),
   }
 }
 

@@ -12,6 +12,14 @@ export interface ReplicaDamage extends DamagedReplica {
   readonly node: number
 }
 
+/** A feature's part of the health. */
+export interface Findings {
+  readonly problems?: readonly string[]
+  readonly advice?: readonly string[]
+  /** These members are added to the `Status`, and the feature has their type. */
+  readonly members?: object
+}
+
 export interface Status {
   readonly clusterId: string
   /** True only if `problems` is empty. */
@@ -44,15 +52,6 @@ export interface Status {
   readonly damaged?: readonly ReplicaDamage[]
   /** It is missing unless a link between nodes keeps failing. */
   readonly brokenLinks?: readonly BrokenLink[]
-  /** It is missing without mirrors. */
-  readonly mirrors?: readonly MirrorStatus[]
-  /** The sums over the brokers that responded. It is missing without tiered topics. */
-  readonly tier?: {
-    readonly tieredBytes: number
-    readonly pendingBytes: number
-    readonly pendingMs: number
-    readonly waitsFor: string | null
-  }
 }
 
 export interface Balance {
@@ -172,28 +171,4 @@ export interface UnhealthyPartition {
 export interface UnhealthyTopic extends UnhealthyPartition {
   /** It counts all unhealthy partitions of the topic, such as `2 offline, 5 under-replicated`. */
   readonly summary: string
-}
-
-export interface MirrorStatus {
-  readonly source: string
-  /** New topics and ACLs follow. */
-  readonly isFollowing: boolean
-  /** These are the sum and the largest of the read-only topics. They are null if any is unknown. */
-  readonly lagRecords: number | null
-  readonly lagSeconds: number | null
-  readonly stoppedCount: number
-  readonly topics: readonly MirrorTopicStatus[]
-  /** Stopped partitions and missed records. They stay until `millrace mirror resume`. */
-  readonly findings: readonly string[]
-  /** These errors are being retried. */
-  readonly problems: readonly string[]
-  readonly notices: readonly string[]
-}
-
-export interface MirrorTopicStatus extends Pick<MirrorStatus, 'lagRecords' | 'lagSeconds' | 'stoppedCount'> {
-  readonly topic: string
-  readonly state: string
-  /** The topic should be copying, and a partition is not. It is absent otherwise. */
-  readonly isFailing?: boolean
-  readonly partitionCount: number
 }

@@ -1,7 +1,10 @@
 // Describes grown topics for the command, the console and the Node API: their cuts, who waits, and who is refused.
+
 import { groupBy } from '../../../base/lib/group-by.ts'
 import type { KeyHash } from '../../../base/model/key-hashes.ts'
 import type { Cluster } from '../../../client/admin/cluster.ts'
+import type { ParentWait } from '../../../client/admin/parent-wait.ts'
+import { waitInWords } from '../../../client/admin/parent-wait.ts'
 import { callBroker } from '../../../client/admin/private-calls.ts'
 import type { Client } from '../../../client/client.ts'
 import { DESCRIBE_REFUSED_PRODUCERS } from '../model/calls.ts'
@@ -10,7 +13,7 @@ import { positionsOf } from './group-waits.ts'
 import { type MoveState, moveStatesOf, movesInWords } from './moves.ts'
 import { groupsReading, isHeld, reads } from './readers.ts'
 import { acceptsStrays, growthsAt } from './state.ts'
-import { type ParentWait, skipsInWords, waitInWords, waitsOf } from './waits.ts'
+import { skipsInWords, waitsOf } from './waits.ts'
 
 /** One growth of a topic. The partition `c` from `from` on has taken its keys from the parent `c % from`. */
 export interface GrowthStepDescription {

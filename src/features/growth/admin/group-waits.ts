@@ -1,19 +1,15 @@
 // Finds what one described group waits for in the grown topics that it reads.
+
 import type { NamedPartitions } from '../../../base/wire/generated/consumer-protocol.ts'
+import type { Place } from '../../../client/admin/admin-feature.ts'
 import type { Cluster } from '../../../client/admin/cluster.ts'
 import { configsOf } from '../../../client/admin/configs.ts'
+import type { ParentWait } from '../../../client/admin/parent-wait.ts'
 import type { Client } from '../../../client/client.ts'
 import { grownTopicsAt } from './state.ts'
-import { type ParentWait, type Positions, waitsOf } from './waits.ts'
+import { type Positions, waitsOf } from './waits.ts'
 
 const ORDERING = 'millrace.share.ordering'
-
-/** A committed offset, or the start offset of a share group. It is negative if there is none. */
-export interface Place {
-  readonly topic: string
-  readonly partition: number
-  readonly offset: number
-}
 
 /** These parts of a group's description decide what it waits for. */
 interface WaitingGroup {

@@ -2,9 +2,9 @@
 // for ever.
 
 import type { Cluster } from '../../../client/admin/cluster.ts'
+import { waitInWords } from '../../../client/admin/parent-wait.ts'
 import type { Client } from '../../../client/client.ts'
 import { closedInWords, describeGrowths, refusalsInWords } from './describe.ts'
-import { waitInWords } from './waits.ts'
 
 const NAMED_MAX = 10
 /** A group without members waits for nothing. */

@@ -1,8 +1,12 @@
 // Checks whether a topic can grow with its keys in order, and says who will get that order. It changes nothing.
+
+import { Operation } from '../../../base/model/acl.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { KeyHash } from '../../../base/model/key-hashes.ts'
+import type { MetadataResponseTopic } from '../../../base/wire/generated/03-metadata.ts'
 import type { Cluster } from '../../../client/admin/cluster.ts'
 import { configsOf } from '../../../client/admin/configs.ts'
+import { countHiddenTopics, lackingOnCluster } from '../../../client/admin/health/rights.ts'
 import { callController } from '../../../client/admin/private-calls.ts'
 import { topicsOf } from '../../../client/admin/topics.ts'
 import { type Client, hasCode, RefusedError, throwIfError } from '../../../client/client.ts'
@@ -18,7 +22,10 @@ export interface GrowthOptions {
   readonly times: number
   /** The producers' hash. It is needed only where the topic's last records do not show it. */
   readonly hash?: KeyHash | undefined
-  /** With `hash`, the topic grows although sampled keys do not fit, or a reader would come to harm. */
+  /**
+   * With `hash`, the topic grows although sampled keys do not fit, a reader or a producer would come to harm, or the
+   * check cannot see them all.
+   */
   readonly force?: boolean | undefined
 }
 
@@ -85,7 +92,10 @@ export function planGrowth(
 ): Promise<GrowthPlan> {
   return checkedPlan(cluster, client, topic, options).catch((error) => {
     if (!hasCode(error, ErrorCode.TopicAuthorizationFailed)) throw error
-    throw new RefusedError(ErrorCode.TopicAuthorizationFailed, 'a growth needs Alter, Read and DescribeConfigs on it')
+    throw new RefusedError(
+      ErrorCode.TopicAuthorizationFailed,
+      'a growth needs Alter, Read and DescribeConfigs on it, and Describe on the cluster and its groups',
+    )
   })
 }
 
@@ -131,10 +141,13 @@ async function checkedPlan(
         ({ description }) => `it is compacted, and the share group ${description.group} would get its records again`,
       ),
     ...errors,
+    ...(await blindSpotsOf(client, all, groups, deniedGroups)),
   ]
 
   const { users, errors: unseen } = await usersOf(cluster, topic)
   const producers = users.filter(({ isProducer }) => isProducer)
+  // A user without the right has been told so already.
+  if (problems.length === 0 || force) problems.push(...unseen)
   const backlogged = producers.filter(({ hasBacklog }) => hasBacklog).map(clientInWords)
   if (backlogged.length > 0) problems.push(`${BACKLOG_PROBLEM}: ${backlogged.join(', ')}. ${BACKLOG_ADVICE}`)
   if (problems.length > 0 && !force) throw refusal(problems.join('; '))
@@ -145,9 +158,7 @@ async function checkedPlan(
   )
   const hash = 'hash' in chosen ? chosen.hash : named!
   const awaitsReconnects = producers.some(({ software, isPlain }) => isLibrdkafka(software) && !isPlain)
-  const warnings = [...problems, ...unseen]
-  if (deniedGroups.length > 0)
-    warnings.push(`this user may not describe ${deniedGroups.length} of the groups, so they were not checked`)
+  const warnings = [...problems]
   if (from === 1 && hash !== 'crc32' && producers.some(({ software }) => isLibrdkafka(software)))
     warnings.push(`a producer uses librdkafka, whose default is crc32: unless it is set to ${hash}, it will be refused`)
   if (awaitsReconnects) warnings.push(LIBRDKAFKA_WARNING)
@@ -166,6 +177,24 @@ async function checkedPlan(
     unheldReaders: unheldReadersOf(groups, held, streams, users),
     warnings: [...warnings, ...held.flatMap((group) => warningsOf(group, topic, peers))],
   }
+}
+
+/** Brokers leave out of their lists what a user may not describe, and a reader that is not seen may come to harm. */
+async function blindSpotsOf(
+  client: Client,
+  topics: readonly MetadataResponseTopic[],
+  groups: readonly ReadingGroup[],
+  deniedGroups: readonly string[],
+): Promise<string[]> {
+  if ((await lackingOnCluster(client, [Operation.Describe])).length > 0)
+    return ['this user cannot see all groups and clients that use it: that needs Describe on the cluster']
+  if (deniedGroups.length > 0)
+    return [`this user may not describe ${deniedGroups.length} of the groups, so it is unknown whether they read it`]
+  // Only its internal topics give a stopped application of Kafka Streams away.
+  const stopped = groups.filter(({ kind, description }) => kind === 'consumer' && description.members.length === 0)
+  if (stopped.length === 0 || (await countHiddenTopics(client, topics)) === 0) return []
+  const names = stopped.map(({ description }) => description.group).join(', ')
+  return [`this user may not describe all topics, so it is unknown whether Kafka Streams reads it as ${names}`]
 }
 
 /** Rejects with a `RefusedError` if the records since the topic's last cuts show another hash. */

@@ -3,6 +3,7 @@
 import { chunksOf } from '../../../base/lib/chunks.ts'
 import { groupBy } from '../../../base/lib/group-by.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
+import type { Place } from '../../../client/admin/admin-feature.ts'
 import type { Cluster } from '../../../client/admin/cluster.ts'
 import { type DescribedMembers, describeAt, listAllGroups } from '../../../client/admin/groups.ts'
 import { callBroker } from '../../../client/admin/private-calls.ts'
@@ -12,7 +13,7 @@ import { fetchOffsets } from '../../../client/offset-requests.ts'
 import { failureOf } from '../../../client/routing/brokers.ts'
 import { DESCRIBE_TOPIC_USERS } from '../model/calls.ts'
 import type { TopicUser } from '../model/growth.ts'
-import { isOrderedByKey, isStreams, type Place } from './group-waits.ts'
+import { isOrderedByKey, isStreams } from './group-waits.ts'
 
 /** The offsets of this many groups fit one response with ease. */
 const GROUPS_PER_REQUEST = 100

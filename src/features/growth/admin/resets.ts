@@ -1,22 +1,18 @@
 // Refuses a reset that would take a group back before a parent's cut without the parent's children. The group would
 // get the older records of the keys that have moved once more, and never their newer ones.
-import { ErrorCode } from '../../../base/model/error-codes.ts'
-import { type Client, RefusedError } from '../../../client/client.ts'
-import { nameOf, type TopicPartition } from '../../../client/partitions.ts'
-import { type Cut, childrenOf, cutsBefore } from '../model/growth.ts'
-import type { Place } from './group-waits.ts'
-import { grownTopicsAt } from './state.ts'
 
-interface Reset extends TopicPartition {
-  readonly currentOffset: number | null
-  readonly newOffset: number
-}
+import { ErrorCode } from '../../../base/model/error-codes.ts'
+import type { Place, PlannedReset } from '../../../client/admin/admin-feature.ts'
+import { type Client, RefusedError } from '../../../client/client.ts'
+import { nameOf } from '../../../client/partitions.ts'
+import { type Cut, childrenOf, cutsBefore } from '../model/growth.ts'
+import { grownTopicsAt } from './state.ts'
 
 /** `places` are all offsets of the group. A released group has given up the order, and may be reset in any way. */
 export async function requireChildrenInReset(
   broker: Client,
   group: string,
-  resets: readonly Reset[],
+  resets: readonly PlannedReset[],
   places: readonly Place[],
 ): Promise<void> {
   const byName = new Map(resets.map((reset) => [nameOf(reset), reset]))
@@ -42,6 +38,6 @@ export async function requireChildrenInReset(
   }
 }
 
-function goesBack({ currentOffset, newOffset }: Reset): boolean {
+function goesBack({ currentOffset, newOffset }: PlannedReset): boolean {
   return currentOffset !== null && newOffset < currentOffset
 }

@@ -2,6 +2,7 @@
 
 import { NEXT_RECORD } from '../../../base/model/offset-marks.ts'
 import type { Cluster, FoundOffset } from '../../../client/admin/cluster.ts'
+import type { ParentWait } from '../../../client/admin/parent-wait.ts'
 import { offsetsAt } from '../../../client/offset-requests.ts'
 import { type Cut, childrenOf, cutsBefore } from '../model/growth.ts'
 import { movingStepOf } from '../model/key-moves.ts'
@@ -14,24 +15,6 @@ export interface Positions {
   readonly offsets: ReadonlyMap<number, number>
   /** The partitions that members of a consumer group have. */
   readonly assigned: ReadonlySet<number>
-}
-
-/** A group does not get some partitions of a grown topic until it has read an older one up to its cut. */
-export interface ParentWait {
-  /** The group's id. */
-  readonly group: string
-  /** The topic's name. */
-  readonly topic: string
-  /** The partitions that the group does not get yet. */
-  readonly partitions: readonly number[]
-  /** The partition that has earlier records of their keys. */
-  readonly parent: number
-  /** The group's offset in the parent, or null if it has none. */
-  readonly offset: number | null
-  /** The offset that the group must reach there. It is null while the topic is still growing. */
-  readonly cut: number | null
-  /** The number of offsets that the group has yet to read before the cut, or null if that is unknown. */
-  readonly behind: number | null
 }
 
 export async function waitsOf(cluster: Cluster, grown: GrownTopic, positions: Positions): Promise<ParentWait[]> {
@@ -68,15 +51,6 @@ export async function waitsOf(cluster: Cluster, grown: GrownTopic, positions: Po
     waits.set(keyOf(awaited), wait)
   }
   return [...waits.values()]
-}
-
-/** Says what a group waits for, as a sentence without a full stop. */
-export function waitInWords({ group, topic, partitions, parent, offset, cut, behind }: ParentWait): string {
-  const head = `group ${group} does not get ${topic}:${partitions.join(',')}`
-  if (cut === null) return `${head} until ${topic}-${parent} is cut`
-  const distance = behind === null ? '' : `, and is ${behind} behind`
-  const place = offset === null ? 'it has committed nothing there' : `it is at ${offset}${distance}`
-  return `${head} until it has committed offset ${cut} of ${topic}-${parent}: ${place}`
 }
 
 /** Names the children that a group lacks only because its coordinator has yet to move it behind their copy. */

@@ -39,7 +39,7 @@ export function addGrowCommand(topic: Command, terminal: Terminal): void {
         KEY_HASHES,
       ),
     )
-    .option('--force', 'go on with the named hash although sampled keys do not fit, or a reader would come to harm')
+    .option('--force', 'go on with the named hash although the check objects, or cannot see all clients')
     .addOption(alone('--release <group>', 'give the group all partitions now, out of order', 'release'))
     .addOption(alone('--hold <group>', 'make a released group wait for the order again', 'hold'))
     .addOption(alone('--forget', 'give the order up: hold no group, and take any key in any partition', 'forget'))

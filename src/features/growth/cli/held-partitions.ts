@@ -2,11 +2,11 @@
 // gets only after their parents.
 
 import { usingCluster } from '../../../apps/cli/remote.ts'
-import { describeGroup } from '../../../client/admin/groups.ts'
+import { describeWithWaits } from '../../../client/admin/group-waits.ts'
+import { waitInWords } from '../../../client/admin/parent-wait.ts'
 import { NO_TIMEOUT } from '../../../client/routing/brokers.ts'
 import type { Router } from '../../../client/routing/router.ts'
 import { grownTopicsAt } from '../admin/state.ts'
-import { waitInWords } from '../admin/waits.ts'
 
 /**
  * Resolves to whether the group is about to get more partitions. If it is not, the user is told of those that it still
@@ -17,7 +17,9 @@ export function expectsChildren(router: Router, groupId: string, topics: readonl
     const grown = await grownTopicsAt(broker, topics)
     if (grown.length === 0) return false
 
-    const { members, waits = [] } = await usingCluster(broker, NO_TIMEOUT, (cluster) => describeGroup(cluster, groupId))
+    const { members, waits = [] } = await usingCluster(broker, NO_TIMEOUT, (cluster) =>
+      describeWithWaits(cluster, groupId),
+    )
     const accounted = [...members.flatMap(({ assignment }) => assignment ?? []), ...waits]
     const countOf = (topic: string) =>
       new Set(accounted.flatMap((each) => (each.topic === topic ? each.partitions : []))).size

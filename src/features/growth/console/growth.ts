@@ -2,7 +2,6 @@
 
 import type { Link } from '../../../apps/console/broker-link.ts'
 import { BadRequest, type Body, type Query } from '../../../apps/console/query.ts'
-import type { GrowthPlanResponse, GrowthResponse } from '../../../apps/console/responses.ts'
 import { describeTopic } from '../../../apps/console/topics.ts'
 import { KEY_HASHES } from '../../../base/model/key-hashes.ts'
 import type { Outcome } from '../../../client/admin/errors.ts'
@@ -12,8 +11,9 @@ import { growTopic } from '../admin/grow.ts'
 import { movesInWords } from '../admin/moves.ts'
 import { planGrowth } from '../admin/plan.ts'
 import { RELEASE_GROUP } from '../model/calls.ts'
+import type { GrowthPlanResponse, GrowthResponse } from './responses.ts'
 
-export const WAITS_MAX = 500
+const WAITS_MAX = 500
 /** The copy of a large compacted topic outlasts a request. The topic's page then shows how far it is. */
 const COPY_WAIT_MS_MAX = 5000
 

@@ -6,7 +6,8 @@ import { button, element, fill, linkTo, problemList } from '../../../apps/consol
 import { count, NONE, UNKNOWN } from '../../../apps/console/page/format.ts'
 import { type Column, table } from '../../../apps/console/page/table.ts'
 import { keepPolling, type ViewContext } from '../../../apps/console/page/view.ts'
-import type { GrowthPlanResponse, GrowthResponse, WaitRow } from '../../../apps/console/responses.ts'
+import type { ParentWait } from '../../../client/admin/parent-wait.ts'
+import type { GrowthPlanResponse, GrowthResponse } from '../console/responses.ts'
 
 const POLL_MS = 5000
 const DETECTED = 'as the last records show'
@@ -43,11 +44,11 @@ export function showGrowth(context: ViewContext, section: HTMLElement, topic: st
 
 /** `first` names the column that the rows differ in. Without `onReleased` there are no buttons. */
 export function waitTable(
-  waits: readonly WaitRow[],
+  waits: readonly ParentWait[],
   first: 'group' | 'topic',
   onReleased: (() => void) | null,
 ): HTMLElement {
-  const columns: Column<WaitRow>[] = [
+  const columns: Column<ParentWait>[] = [
     {
       title: first === 'group' ? 'Group' : 'Topic',
       cell: (wait) => element('a', { href: linkTo(first, { name: wait[first] }) }, wait[first]),
@@ -107,7 +108,7 @@ function previewOf(values: Values, plan: GrowthPlanResponse, onDone: () => void)
   }
 }
 
-function releaseGroup({ topic, group }: WaitRow, onDone: () => void): void {
+function releaseGroup({ topic, group }: ParentWait, onDone: () => void): void {
   openDialog({
     title: `Release ${group}?`,
     text: `It gets all partitions of ${topic} now, and may read a key's records out of order.`,

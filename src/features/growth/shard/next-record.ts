@@ -3,10 +3,11 @@
 //
 // Owner: the shard of the log.
 
+import { viewOf } from '../../../base/lib/view-of.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { batchIsControl } from '../../../base/wire/record-batch.ts'
 import type { BatchCursor, BatchCursorOptions } from '../../../server/shard/share/batch-cursor.ts'
-import { isCompacted, offsetsIn, viewOf } from '../../../server/shard/share/batch-records.ts'
+import { isCompacted, offsetsIn } from '../../../server/shard/share/batch-records.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import { AwaitedCursor } from './awaited-cursor.ts'
 import type { FoundOffset, OffsetRange } from './parent-calls.ts'

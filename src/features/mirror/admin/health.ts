@@ -3,9 +3,10 @@
 import { groupBy } from '../../../base/lib/group-by.ts'
 import type { Cluster } from '../../../client/admin/cluster.ts'
 import type { SurveyedBroker } from '../../../client/admin/health/brokers.ts'
-import type { MirrorStatus, Status } from '../../../client/admin/health/report.ts'
+import type { Findings } from '../../../client/admin/health/report.ts'
 import type { Unknown } from '../../../client/routing/brokers.ts'
 import { currentLagOf, isCopying, isReadOnly } from '../model/mirror.ts'
+import type { MirrorStatus, StatusOfMirrors } from '../model/status.ts'
 import { findingsOf, type MirrorView, queryMirrors, type ViewedTopic, viewMirrors } from './mirrors.ts'
 
 const LINES_MAX = 5
@@ -88,9 +89,7 @@ export async function surveyMirrors(cluster: Cluster, brokers: readonly Surveyed
 }
 
 /** A retried problem is only advice: an outage of the source must not stop a rolling restart here. */
-export function judgeMirrors(
-  mirrors: readonly MirrorStatus[] | Unknown,
-): Pick<Status, 'problems' | 'advice' | 'mirrors'> {
+export function judgeMirrors(mirrors: readonly MirrorStatus[] | Unknown): Findings {
   if ('unknown' in mirrors) return { problems: [`the state of mirrors is unknown: ${mirrors.unknown}`], advice: [] }
   const lines = (key: 'findings' | 'problems') =>
     mirrors.flatMap(({ source, [key]: all }) =>
@@ -99,5 +98,9 @@ export function judgeMirrors(
         ...(all.length > LINES_MAX ? [`${all.length - LINES_MAX} more: see millrace mirror status`] : []),
       ].map((line) => `mirror ${source}: ${line}`),
     )
-  return { problems: lines('findings'), advice: lines('problems'), ...(mirrors.length > 0 && { mirrors }) }
+  return {
+    problems: lines('findings'),
+    advice: lines('problems'),
+    members: (mirrors.length > 0 ? { mirrors } : {}) satisfies StatusOfMirrors,
+  }
 }

@@ -9,10 +9,10 @@ import type { Result } from '../../../apps/cli/remote.ts'
 import { shownText, table } from '../../../apps/cli/table.ts'
 import { InputError } from '../../../apps/cli/terminal.ts'
 import type { Cluster } from '../../../client/admin/cluster.ts'
-import type { MirrorStatus } from '../../../client/admin/health/report.ts'
 import type { Client } from '../../../client/client.ts'
 import { mirrorStatuses } from '../admin/health.ts'
 import { queryMirrors, viewMirrors } from '../admin/mirrors.ts'
+import type { MirrorStatus } from '../model/status.ts'
 
 /** LAG counts records. SECONDS is the longest time since a partition was caught up. STOPPED counts partitions. */
 const COLUMNS = ['TOPIC', 'STATE', 'PARTITIONS', 'LAG', 'SECONDS', 'STOPPED']

@@ -3,7 +3,7 @@
 import { element, linkTo } from '../../../apps/console/page/dom.ts'
 import { count, plural, UNKNOWN } from '../../../apps/console/page/format.ts'
 import { table } from '../../../apps/console/page/table.ts'
-import type { MirrorStatus } from '../../../client/admin/health/report.ts'
+import type { MirrorStatus } from '../model/status.ts'
 
 const ROWS_MAX = 100
 

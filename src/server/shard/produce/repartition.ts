@@ -4,13 +4,13 @@
 import { compressedBatch, decompressedBatch } from '../../../base/compression/record-batches.ts'
 import { LIMITS } from '../../../base/config/limits.ts'
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
+import { viewOf } from '../../../base/lib/view-of.ts'
 import { Codec } from '../../../base/model/codec.ts'
 import type { KeyHash } from '../../../base/model/key-hashes.ts'
 import { hashOfKey, UNPLACED } from '../../../base/model/key-hashes.ts'
 import { batchBaseTimestamp, batchCompression } from '../../../base/wire/record-batch.ts'
 import { RecordBatchBuilder } from '../../../base/wire/record-batch-builder.ts'
 import { RecordCursor } from '../../../base/wire/record-cursor.ts'
-import { viewOf } from '../share/batch-records.ts'
 
 export interface RepartitionJob {
   /** They have been validated. */

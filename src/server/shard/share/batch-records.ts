@@ -1,7 +1,9 @@
 // Opens a batch of the log, for the features of share groups that look at its records. Owner: the shard.
+
 import { CorruptCompressionError, DecompressedTooLongError } from '../../../base/compression/errors.ts'
 import { decompressedBatch } from '../../../base/compression/record-batches.ts'
 import { LIMITS } from '../../../base/config/limits.ts'
+import { viewOf } from '../../../base/lib/view-of.ts'
 import { Codec } from '../../../base/model/codec.ts'
 import { DecodeError } from '../../../base/wire/errors.ts'
 import {
@@ -12,10 +14,6 @@ import {
   batchRecordCount,
 } from '../../../base/wire/record-batch.ts'
 import { RecordCursor } from '../../../base/wire/record-cursor.ts'
-
-export function viewOf({ buffer, byteOffset, byteLength }: Uint8Array): DataView {
-  return new DataView(buffer, byteOffset, byteLength)
-}
 
 /**
  * Visits each record, whose fields are positions in `bytes`. Returns false if it comes to one that cannot be read: a

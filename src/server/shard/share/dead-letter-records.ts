@@ -2,12 +2,13 @@
 // shard.
 
 import { DEAD_LETTER_HEADER } from '../../../base/config/groups/dead-letter-topics.ts'
+import { viewOf } from '../../../base/lib/view-of.ts'
 import { BATCH_HEADER_BYTES, batchLastOffset } from '../../../base/wire/record-batch.ts'
 import type { RecordToAppend } from '../../../base/wire/record-batch-builder.ts'
 import { encodeText } from '../../../base/wire/text.ts'
 import { type FetchedRecord, recordAt } from '../../../client/records.ts'
 import type { DeadLetter } from '../../../groups/share/contract.ts'
-import { forEachRecord, viewOf } from './batch-records.ts'
+import { forEachRecord } from './batch-records.ts'
 
 /** The lengths and deltas of a record, and the lengths of a header, take no more. */
 const RECORD_OVERHEAD_BYTES = 32

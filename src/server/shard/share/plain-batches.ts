@@ -1,8 +1,9 @@
 // Keeps the compressed batches that were opened last in their plain form. Workers that take one record at a time would
 // otherwise have the whole batch decompressed for each. Owner: the shard.
+import { viewOf } from '../../../base/lib/view-of.ts'
 import { Codec } from '../../../base/model/codec.ts'
 import { batchBaseOffset, batchCompression, batchCrc } from '../../../base/wire/record-batch.ts'
-import { plainBatch, viewOf } from './batch-records.ts'
+import { plainBatch } from './batch-records.ts'
 
 const KEPT_MAX = 256
 const KEPT_BYTES_MAX = 16 << 20

@@ -2,6 +2,7 @@
 // `millrace-deliver-at`.
 //
 // Owner: the shard. A record that cannot be read has no key and no delay, since no worker can read it either.
+import { viewOf } from '../../../base/lib/view-of.ts'
 import { DELIVER_AT_HEADER } from '../../../base/model/acknowledge-type.ts'
 import {
   batchAttributes,
@@ -13,7 +14,7 @@ import {
 } from '../../../base/wire/record-batch.ts'
 import type { RecordCursor } from '../../../base/wire/record-cursor.ts'
 import { NO_FACTS, type RecordFacts, type ShareSettings } from '../../../groups/share/contract.ts'
-import { forEachRecord, viewOf } from './batch-records.ts'
+import { forEachRecord } from './batch-records.ts'
 
 const DELIVER_AT = Buffer.from(DELIVER_AT_HEADER)
 const ZERO = 0x30

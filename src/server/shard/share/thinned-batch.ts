@@ -1,6 +1,8 @@
 // Copies the acquired records of a batch into one that compaction could have left: it keeps its offsets, producer and
 // sequence. A member would otherwise get a whole batch for each record of it. Owner: the shard.
+
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
+import { viewOf } from '../../../base/lib/view-of.ts'
 import {
   BATCH_CRC_FROM,
   BATCH_HEADER_BYTES,
@@ -13,7 +15,7 @@ import {
   setBatchRecordCount,
 } from '../../../base/wire/record-batch.ts'
 import type { OffsetRange } from '../../../groups/share/contract.ts'
-import { forEachRecord, viewOf } from './batch-records.ts'
+import { forEachRecord } from './batch-records.ts'
 
 /**
  * `acquired` ascends, and may have offsets of other batches. The copy is not compressed. Returns `batch` itself if the

@@ -1,5 +1,7 @@
 // Finds the first record of a batch at or after a timestamp. Pure.
+
 import { decompressedBatch } from '../../../base/compression/record-batches.ts'
+import { viewOf } from '../../../base/lib/view-of.ts'
 import { Codec } from '../../../base/model/codec.ts'
 import {
   batchAttributes,
@@ -50,8 +52,4 @@ export function findRecord({ batch, timestamp, from, decompressedBytesMax }: Rec
     if (recordTimestamp >= timestamp && offset >= from) return { offset, timestamp: recordTimestamp }
   }
   return null
-}
-
-function viewOf(bytes: Uint8Array): DataView {
-  return new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
 }

@@ -81,6 +81,7 @@ export class GrowthPlay {
   controlOf(feature: string, submit: (decider: Decider<unknown>) => Promise<unknown>): GrowthControlCalls | undefined {
     if (feature !== 'growth') return undefined
     return {
+      steadyParents: async () => [],
       reportCuts: async (reports) => void (await submit((state) => reportCuts(state, { reports }))),
       reportMoves: async (reports) =>
         void (await submit((state) => reportMoves(state, { reports, wallMs: this.world.wallMs }))),

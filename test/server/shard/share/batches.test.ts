@@ -1,6 +1,8 @@
 // What share groups read from a batch, and what they leave of one.
+
 import { describe, expect, test } from 'vitest'
 import { compressedBatch } from '../../../../src/base/compression/record-batches.ts'
+import { viewOf } from '../../../../src/base/lib/view-of.ts'
 import { Codec } from '../../../../src/base/model/codec.ts'
 import { crc32c } from '../../../../src/base/native/stand-in/crc32c.ts'
 import {
@@ -11,7 +13,6 @@ import {
   setBatchMaxTimestamp,
 } from '../../../../src/base/wire/record-batch.ts'
 import { RecordBatchBuilder } from '../../../../src/base/wire/record-batch-builder.ts'
-import { viewOf } from '../../../../src/server/shard/share/batch-records.ts'
 import { recordFactsOf } from '../../../../src/server/shard/share/record-facts.ts'
 import { thinnedBatch } from '../../../../src/server/shard/share/thinned-batch.ts'
 import { rangesOf } from '../../../groups/share/history.ts'

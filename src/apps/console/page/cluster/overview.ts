@@ -1,10 +1,10 @@
 // The overview: the health of the cluster, its nodes, and their load.
 import type { NodeStatus } from '../../../../client/admin/health/report.ts'
-import { mirrorParts } from '../../../../features/mirror/page/mirrors.ts'
 import type { Status } from '../../responses.ts'
 import { get, isDenied } from '../api.ts'
 import { element, facts, fill, linkTo, problemList } from '../dom.ts'
-import { bytes, count, NONE, plural, UNKNOWN } from '../format.ts'
+import { PAGE_FEATURES } from '../features.ts'
+import { count, NONE, plural, UNKNOWN } from '../format.ts'
 import { table } from '../table.ts'
 import { keepPolling, type ViewContext } from '../view.ts'
 import { balanceParts } from './balance.ts'
@@ -50,20 +50,20 @@ function drawDenied(state: HTMLElement, nodes: HTMLElement): void {
 }
 
 function drawState(section: HTMLElement, status: Status): void {
-  const { isWell, clusterId, topics, partitionCount, moving, lackingCount, brokers, problems, advice, tier } = status
+  const { isWell, clusterId, topics, partitionCount, moving, lackingCount, brokers, problems, advice } = status
   fill(
     section,
     element('h1', { class: isWell ? 'well' : 'ill' }, isWell ? 'All is well' : 'Something is wrong'),
     element('p', { class: 'quiet' }, `Cluster ${clusterId}`),
     problemList(problems),
-    ...(tier?.waitsFor ? [element('p', {}, `The upload of ${tier.waitsFor}.`)] : []),
+    ...PAGE_FEATURES.flatMap((feature) => feature.statusNotes?.(status) ?? []).map((text) => element('p', {}, text)),
     ...advice.map((text) => element('p', {}, `Advice: ${text}`)),
     facts({
       Topics: count(topics),
       Partitions: count(partitionCount),
       Brokers: count(brokers.length),
       ...(moving !== 0 && { Reassignments: count(moving, UNKNOWN) }),
-      ...(tier && { 'In the tier': bytes(tier.tieredBytes), 'Not uploaded': bytes(tier.pendingBytes) }),
+      ...Object.assign({}, ...PAGE_FEATURES.map((feature) => feature.statusFacts?.(status))),
     }),
     ...(lackingCount === 0 ? [] : unhealthyTable(status)),
   )
@@ -98,7 +98,8 @@ function unhealthyTable({ lackingCount, lackingTopics, lackingTopicCount }: Stat
   ]
 }
 
-function drawNodes(section: HTMLElement, { quorum, brokers, nodes, balance, mirrors = [] }: Status): void {
+function drawNodes(section: HTMLElement, status: Status): void {
+  const { quorum, brokers, nodes, balance } = status
   const brokerOf = (id: number) => brokers.find(({ node }) => node === id)
   const rolesOf = ({ node, roles }: NodeStatus) =>
     roles.map((role) => (role === 'controller' && node === quorum?.leader ? 'active controller' : role)).join(', ')
@@ -120,7 +121,7 @@ function drawNodes(section: HTMLElement, { quorum, brokers, nodes, balance, mirr
       ],
       nodes,
     ),
-    ...mirrors.flatMap(mirrorParts),
+    ...PAGE_FEATURES.flatMap((feature) => feature.statusParts?.(status) ?? []),
     ...(balance !== undefined && balance.brokers.length > 1 ? balanceParts(balance) : []),
   )
 }

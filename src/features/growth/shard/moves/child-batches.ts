@@ -5,6 +5,7 @@
 // leader of the child finds out whether the parent has lost records meanwhile.
 
 import type { Crc32c } from '../../../../base/lib/crc32c.ts'
+import { viewOf } from '../../../../base/lib/view-of.ts'
 import {
   batchIsTransactional,
   batchLeaderEpoch,
@@ -15,7 +16,6 @@ import {
   sealBatch,
   setBatchProducer,
 } from '../../../../base/wire/record-batch.ts'
-import { viewOf } from '../../../../server/shard/share/batch-records.ts'
 import { COPIED_PRODUCER_IDS } from '../../model/key-moves.ts'
 
 /** Changes batches that have only the child's keys left, and returns them back to back. */

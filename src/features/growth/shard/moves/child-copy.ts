@@ -8,6 +8,7 @@
 // transaction, whose producer may be waiting for the child.
 
 import type { Limited } from '../../../../base/lib/limited.ts'
+import { viewOf } from '../../../../base/lib/view-of.ts'
 import { ErrorCode, errorName } from '../../../../base/model/error-codes.ts'
 import { CHILD_RECORDS } from '../../../../base/model/offset-marks.ts'
 import { CONSUMER_REPLICA_ID } from '../../../../base/model/protocol-values.ts'
@@ -31,7 +32,6 @@ import {
   type CopyHost,
   onCommitted,
 } from '../../../../server/shard/replica/copied-batches.ts'
-import { viewOf } from '../../../../server/shard/share/batch-records.ts'
 import type { PartitionLog } from '../../../../storage/log/partition-log.ts'
 import type { TransactionalProducer } from '../../../../storage/log/producers/transactions.ts'
 import { headerAt } from '../../../../storage/shard-storage/header-at.ts'

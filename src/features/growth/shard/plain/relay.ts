@@ -6,6 +6,7 @@
 // Invariant: a record is written only when all earlier ones of its key are committed, or were refused to their
 // producer.
 
+import { viewOf } from '../../../../base/lib/view-of.ts'
 import { ErrorCode, isRetriable } from '../../../../base/model/error-codes.ts'
 import { RELAY_EPOCH } from '../../../../base/model/producer-ids.ts'
 import { COUNTER } from '../../../../base/observe/counters.ts'
@@ -13,7 +14,6 @@ import { batchRecordCount, sealBatch, setBatchProducer } from '../../../../base/
 import type { Background } from '../../../../server/shard/background.ts'
 import type { InternalProducer } from '../../../../server/shard/produce/internal-producer.ts'
 import type { ShardCore } from '../../../../server/shard/shard-core.ts'
-import { viewOf } from '../../../../server/shard/share/batch-records.ts'
 import type { OfferedBatch } from '../../../../storage/log/log-policy.ts'
 import type { PartitionLog } from '../../../../storage/log/partition-log.ts'
 import { growthOf } from '../../metadata/growths.ts'

@@ -1,0 +1,8 @@
+// Joins growth to the console's server.
+import type { ConsoleFeature } from '../../../apps/console/console-feature.ts'
+import { grow, growthOf, releaseGroup } from './growth.ts'
+
+export const growthInConsole: ConsoleFeature = {
+  endpoints: { growth: growthOf },
+  changes: { 'grow-topic': grow, 'release-group': releaseGroup(true), 'hold-group': releaseGroup(false) },
+}
