@@ -1,6 +1,7 @@
 // The rules for the logs of a topic that is a mirror, or has been one.
 //
-// Owner: the shard.
+// Owner: the shard. mirror-leader.ts is loaded from another bundle, which has its own copy of this file. So a policy is
+// known by a member and not by its class, and only a policy's methods use the maps below.
 
 import type { TopicSettings } from '../../../base/config/topic-configs.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
@@ -18,9 +19,10 @@ const NO_RETENTION = { retentionMs: Number.POSITIVE_INFINITY, retentionBytes: Nu
 const copiedProducers = new WeakMap<PartitionLog, ProducerState>()
 
 /** The source has deleted the records before this offset. Here they are due too, but a retention hold keeps them. */
-export const heldSourceStarts = new WeakMap<RetentionHold, number>()
+const heldSourceStarts = new WeakMap<RetentionHold, number>()
 
 export class MirrorPolicy implements LogPolicy<PartitionLog> {
+  readonly isMirror = true
   readonly state: MirrorState
   readonly settings: Partial<TopicSettings>
   readonly forbidsDeletion: boolean
@@ -69,6 +71,11 @@ export class MirrorPolicy implements LogPolicy<PartitionLog> {
     return copiedProducers.get(log) ?? null
   }
 
+  /** With 0, the hold keeps nothing that the source has deleted. */
+  setSourceStart(hold: RetentionHold, offset: number): void {
+    heldSourceStarts.set(hold, offset)
+  }
+
   expiredBefore({ retentionHold, partition, logStartOffset }: PartitionLog): number {
     if (retentionHold === null || !partition.isLeader || this.state.phase !== 'mirroring') return 0
     const sourceStart = heldSourceStarts.get(retentionHold) ?? 0
@@ -91,5 +98,9 @@ export class MirrorPolicy implements LogPolicy<PartitionLog> {
 
 /** Returns null for a topic that was never a mirror. */
 export function stateIn(policies: readonly LogPolicy<PartitionLog>[]): MirrorState | null {
-  return policies.find((policy) => policy instanceof MirrorPolicy)?.state ?? null
+  return mirrorPolicyIn(policies)?.state ?? null
+}
+
+export function mirrorPolicyIn(policies: readonly LogPolicy<PartitionLog>[]): MirrorPolicy | undefined {
+  return policies.find((policy): policy is MirrorPolicy => 'isMirror' in policy)
 }

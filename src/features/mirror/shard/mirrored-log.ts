@@ -33,7 +33,7 @@ import {
 import { firstLineOf } from '../service/error-line.ts'
 import type { MirrorPartition } from '../service/fetch-state.ts'
 import { type FetchedPartition, PartitionCopy } from '../service/partition-copy.ts'
-import { heldSourceStarts, stateIn } from './mirror-policy.ts'
+import { mirrorPolicyIn, stateIn } from './mirror-policy.ts'
 
 /** A partition whose replicas or memory take longer holds up the others of its response no more. */
 const PATIENCE_MS = 1000
@@ -72,7 +72,7 @@ export class MirroredLog implements MirrorPartition {
     this.partition = route.partition
     this.#leaderEpoch = log.partition.leaderEpoch
     this.#attempt = this.state.attempt
-    if (log.retentionHold !== null) heldSourceStarts.delete(log.retentionHold)
+    if (log.retentionHold !== null) mirrorPolicyIn(log.policies)?.setSourceStart(log.retentionHold, 0)
   }
 
   get state(): MirrorState {
@@ -141,7 +141,7 @@ export class MirroredLog implements MirrorPartition {
     const { retentionHold } = this.log
     const startOffset = this.#copy?.startOffset ?? 0
     if (retentionHold === null) return startOffset
-    heldSourceStarts.set(retentionHold, startOffset)
+    mirrorPolicyIn(this.log.policies)?.setSourceStart(retentionHold, startOffset)
     return 0
   }
 
