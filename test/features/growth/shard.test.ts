@@ -48,9 +48,13 @@ test('a parent tells where a reader has begun, and in doubt that it does not kno
     if (isFirstFetched) notes.readFromStartMs = 100
     return beginningOfOffset(offsetOfBeginning(notes.beginningOf(7, 50, true)))
   }
-  expect(beginningAfter([LATEST, MAX_TIMESTAMP])).toEqual({ timestamp: LATEST, mayBeFirst: false })
-  expect(beginningAfter([1000, 2000, LATEST], true)).toEqual({ timestamp: 1000, mayBeFirst: false })
-  expect(beginningAfter([0, EARLIEST])).toEqual({ timestamp: 0, mayBeFirst: true })
+  expect(beginningAfter([LATEST, MAX_TIMESTAMP])).toEqual({ timestamp: LATEST, mayBeFirst: false, isFirstUnread: true })
+  expect(beginningAfter([1000, 2000, LATEST], true)).toEqual({
+    timestamp: 1000,
+    mayBeFirst: false,
+    isFirstUnread: false,
+  })
+  expect(beginningAfter([0, EARLIEST])).toEqual({ timestamp: 0, mayBeFirst: true, isFirstUnread: true })
   expect(beginningAfter([1000, EARLIEST], true)).toBeNull()
   expect(beginningAfter([EARLIEST])).toBeNull()
   expect(beginningAfter([Number.MAX_SAFE_INTEGER])).toBeNull()

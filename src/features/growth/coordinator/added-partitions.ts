@@ -1,7 +1,5 @@
 // Has a group that reads a topic begin each added partition at its first record. Without an offset there, a member with
 // `auto.offset.reset=latest` would skip whatever was written before it got the partition (KIP-1327). Pure.
-//
-// Invariant: after a plain addition, a consumer group without offsets gets none stored until it commits by itself.
 
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { GroupTopics } from '../../../groups/coordinator/groups/contract.ts'
@@ -10,8 +8,6 @@ import type { Groups } from '../../../groups/coordinator/groups/groups.ts'
 import type { Turn } from '../../../groups/coordinator/turn.ts'
 import type { Addition } from '../model/growth.ts'
 import type { GroupGrowths } from './contract.ts'
-import { OfferedStarts } from './offered-starts.ts'
-import { canBeHeld } from './owners.ts'
 import type { StartOffsets } from './start-offsets.ts'
 
 /**
@@ -21,7 +17,6 @@ import type { StartOffsets } from './start-offsets.ts'
 const RECENT_MS = 300_000
 
 export class AddedPartitions {
-  readonly offered = new OfferedStarts()
   readonly #turn: Turn
   readonly #groups: Groups
   readonly #topics: GroupTopics
@@ -53,12 +48,6 @@ export class AddedPartitions {
     }
   }
 
-  /** Runs before the commit is written, so that the start remains if the commit's transaction aborts. */
-  beforeCommit(group: Group): void {
-    for (const starts of this.offered.take(group))
-      this.#starts.set(group, { ...starts, commitTimestampMs: this.#turn.wallMs })
-  }
-
   /** `isRecent` says whether every group that reads the topic now is taken to have read it before the addition. */
   #handle(topic: string, isRecent: (addition: Addition) => boolean): void {
     const topicId = this.#topics.idOf(topic)
@@ -71,16 +60,9 @@ export class AddedPartitions {
       for (const group of this.#groups.all()) {
         const commitTimestampMs = this.#timeOfReading(group, topic, topicId, isRecent(addition) ? null : addition)
         if (commitTimestampMs === null) continue
-        const starts = { topic, topicId, from, to, commitTimestampMs, offsetOf: () => 0 }
-        if (this.#mayNeverCommit(group, topic)) this.offered.offer(group, starts)
-        else this.#starts.set(group, starts)
+        this.#starts.give(group, { topic, topicId, from, to, commitTimestampMs, offsetOf: () => 0 })
       }
     }
-  }
-
-  /** Kafka Streams always commits. In a topic that has grown in order, a group gets no child unless it does. */
-  #mayNeverCommit(group: Group, topic: string): boolean {
-    return group.offsets.isEmpty && canBeHeld(group) && this.#growths.growthOf(topic) === null
   }
 
   /**

@@ -41,15 +41,11 @@ export function groupPolicy(host: GroupPolicyHost, growths: GroupGrowths, calls:
       added.onMetadata(changed, deletedTopicIds)
       watch(changed.flatMap((topicId) => topics.nameOf(topicId) ?? []))
     },
-    beforeCommit: (group) => added.beforeCommit(group),
-    startsIn(group, topic, topicId, partitions) {
-      const found = new Map(added.offered.fetch(group, topicId, partitions))
-      for (const partition of partitions) {
-        const owed = starts.owedIn(group, topic, partition)
-        if (owed !== null) found.set(partition, owed)
-      }
-      return found
+    beforeCommit(group) {
+      holds.endIfStopped(group)
+      starts.beforeCommit(group)
     },
+    startsIn: (...which) => starts.fetch(...which),
     adjustAssignments: (...given) => assignments.restrictAssignments(...given),
     adjustTargets: (...given) => assignments.restrictTargets(...given),
     hangsUpOn: (group, memberId) => assignments.takeRefresh(group, memberId),

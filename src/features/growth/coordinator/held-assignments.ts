@@ -49,6 +49,12 @@ const OPENED: Cause = {
   reason: 'it may now read more partitions of a topic that has grown',
 }
 
+const RECALLED: Cause = {
+  kind: 'topics',
+  member: null,
+  reason: 'it has no commit in a partition of a topic that has grown, and must show where it begins there',
+}
+
 export interface HeldAssignmentsParts {
   readonly turn: Turn
   readonly groups: Groups
@@ -96,6 +102,7 @@ export class HeldAssignments {
     members: readonly Candidate[],
     targets: readonly Partitions[],
   ): readonly Partitions[] {
+    this.#parts.holds.onAssigning(group)
     const held = new Map<Uuid, ReadonlySet<number>>()
     for (const topic of group.topicNames()) {
       const partitions = this.#heldAndWatched(group, topic)
@@ -119,7 +126,8 @@ export class HeldAssignments {
       onRestricted(given)
       return
     }
-    const { topics, metadata } = this.#parts
+    const { topics, holds, metadata } = this.#parts
+    holds.onAssigning(group)
     const { generation } = group
     const assigned = filter(
       partitionsOf([...given.values()].flatMap((bytes) => [...each(namedIn(bytes))])),
@@ -195,7 +203,7 @@ export class HeldAssignments {
     const topicId = growths.hasGrown(topic) ? topics.idOf(topic) : undefined
     if (topicId === undefined) return null
     this.#watch(group, topic)
-    return holds.heldIn(group, topic, topicId)
+    return holds.heldIn(group, topic, topicId).partitions
   }
 
   #watch({ id }: Group, topic: string): void {
@@ -211,7 +219,7 @@ export class HeldAssignments {
       else topics.clear()
       if (topics.size > 0) continue
       this.#watched.delete(id)
-      if (group !== undefined) holds.onIdle(group)
+      if (group !== undefined) holds.endIfStopped(group)
     }
     if (this.#watched.size > 0) turn.schedule(this.#timer, REVIEW_MS)
   }
@@ -229,28 +237,32 @@ export class HeldAssignments {
     const hasMoves = (topic: string) => growths.growthOf(topic)?.steps.some(({ moves }) => moves) === true
     const opened: string[] = []
     let awaitsMore = false
+    let isRecalling = false
     for (const topic of watched) {
       const shape = topics.shapeOf(topic)
       const held = shape && holds.heldIn(group, topic, shape.id)
       if (held !== undefined && !isSettled) continue
-      awaitsMore ||= (held?.size ?? 0) > 0
+      awaitsMore ||= (held?.partitions.size ?? 0) > 0
 
       const owners = shape && ownersOf(group, topic, shape.id)
-      // Only of a compacted topic may all partitions be held. Otherwise the group's assignor leaves the topic out.
-      const isRead = owners !== undefined && (owners.size > 0 || (hasMoves(topic) && group.isSubscribedTo(topic)))
+      // A classic group without any partition has an assignor that leaves the topic out, unless its keys move.
+      const mayHaveNone = (group.kind === 'consumer' || hasMoves(topic)) && group.isSubscribedTo(topic)
+      const isRead = owners !== undefined && (owners.size > 0 || mayHaveNone)
+      isRecalling ||= held?.recalled.some((parent) => owners!.has(parent)) === true
       const lacking = isRead ? range(shape!.partitionCount).filter((partition) => !owners.has(partition)) : []
       if (lacking.length === 0 || pacing.staleCount > STALE_LEADER_TRIES_MAX) watched.delete(topic)
-      else if (lacking.some((partition) => !held!.has(partition))) opened.push(topic)
+      else if (lacking.some((partition) => !held!.partitions.has(partition))) opened.push(topic)
     }
 
     const readingMs = awaitsMore ? Math.min(READING_PER_PAUSE * pacing.pauseMs, READING_MS_MAX) : 0
     const intervalMs = Math.max(REBALANCE_INTERVAL_MS * 2 ** pacing.staleCount, readingMs)
-    if (opened.length === 0 || turn.nowMs < pacing.lastRebalanceMs + intervalMs) return
+    if ((opened.length === 0 && !isRecalling) || turn.nowMs < pacing.lastRebalanceMs + intervalMs) return
     pacing.pauseMs = 0
-    pacing.lastRebalanceMs = turn.nowMs
+    // A recalled parent is given back without a wait.
+    if (!isRecalling) pacing.lastRebalanceMs = turn.nowMs
     // The next assignment that has the topic is watched again, so an assignor that leaves it out is asked only once.
     for (const topic of opened) if (ownersOf(group, topic, topics.idOf(topic)!).size === 0) watched.delete(topic)
-    rebalance(group, OPENED)
+    rebalance(group, opened.length > 0 ? OPENED : RECALLED)
   }
 
   #pacingOf({ home }: Group): Pacing {

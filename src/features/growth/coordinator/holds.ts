@@ -1,26 +1,41 @@
 // Decides which partitions of a grown topic a group must not have yet. Pure.
 //
-// Invariant: a group gets a child only when its durable commits have passed every cut before that child. An offset of
-// an open transaction does not count. copy-skips.ts says what a compacted topic adds to that.
+// Invariant: a group gets a child only when it has passed every cut before that child: by its durable commits, or, in a
+// parent in which it has none, by where its member has begun. An offset of an open transaction does not count, and
+// neither does a fetch. copy-skips.ts says what a compacted topic adds to that.
 
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { Group, GroupHome } from '../../../groups/coordinator/groups/group.ts'
 import { type Cut, childrenOf, cutsBefore, type Growth, lastStepOf, SPENT } from '../model/growth.ts'
 import { movingStepOf } from '../model/key-moves.ts'
-import { LateStart, type LateStartParts } from './late-start.ts'
-import { canBeHeld, ownersOf } from './owners.ts'
+import { LateStart, type LateStartParts, type Reading } from './late-start.ts'
+import { canBeHeld, isStarting, keptIn, ownersOf } from './owners.ts'
 import { ParentReads } from './parent-reads.ts'
+import { pollIntervalMsOf } from './recall.ts'
 
-const NONE: ReadonlySet<number> = new Set()
+export const NOTHING_HELD: Held = { partitions: new Set(), recalled: [] }
 /** A small parent has dropped its moved keys long before. After this, a group rather reads some records twice. */
 const DROP_WAIT_MS_MAX = 60_000
+
+/** A run of a group lasts until it has lost all its members. */
+interface Run {
+  /** The wall-clock time of its first assignment. */
+  readonly sinceMs: number
+  readonly lateStarts: Map<Uuid, LateStart>
+}
+
+export interface Held {
+  readonly partitions: ReadonlySet<number>
+  /** These parents are among them only until their members have given them up: see recall.ts. */
+  readonly recalled: readonly number[]
+}
 
 export class Holds {
   readonly #parts: LateStartParts
   readonly #parentReads: ParentReads
   /** By group and topic, since when the group has been waiting for parents to drop their moved keys. */
   readonly #dropWaits = new WeakMap<GroupHome, Map<Uuid, number>>()
-  readonly #lateStarts = new WeakMap<GroupHome, Map<Uuid, LateStart>>()
+  readonly #runs = new WeakMap<GroupHome, Run>()
 
   constructor(parts: LateStartParts) {
     this.#parts = parts
@@ -28,16 +43,18 @@ export class Holds {
   }
 
   /** A child may be held only because a leader has yet to respond. The caller asks again later. */
-  heldIn(group: Group, topic: string, topicId: Uuid): ReadonlySet<number> {
+  heldIn(group: Group, topic: string, topicId: Uuid): Held {
     const { growths, starts } = this.#parts
     const growth = growths.growthOf(topic)
-    if (growth === null) return NONE
+    if (growth === null) return NOTHING_HELD
 
     const releasedUpTo = growths.releasedUpTo(topic, group.id)
-    const positionIn = (partition: number) => {
+    const late = this.#lateStartOf(group, topic, topicId)
+    const storedIn = (partition: number) => {
       const value = starts.offsetOf(group, topic, partition)
-      return value?.topicId === topicId ? value.offset : -1
+      return value?.topicId === topicId && value.offset >= 0 ? value.offset : undefined
     }
+    const positionIn = (partition: number) => storedIn(partition) ?? late.positions.get(partition) ?? -1
     const isPassed = (cut: Cut) =>
       cut.from < releasedUpTo || this.#parentReads.hasRead(topic, topicId, cut, positionIn(cut.parent))
 
@@ -49,20 +66,32 @@ export class Holds {
     }
 
     if (this.#awaitsDrop(group, topic, topicId, growth, isPassed))
-      return new Set(Array.from({ length: lastStepOf(growth).to }, (_, partition) => partition))
+      return { partitions: new Set(Array.from({ length: lastStepOf(growth).to }, (_, i) => i)), recalled: [] }
 
-    const held = new Set<number>()
-    let lateStart = this.#lateStarts.get(group.home)?.get(topicId)
-    for (const child of childrenOf(growth)) {
-      // Every cut is looked at, so that the leaders are asked side by side.
-      const waits = cutsBefore(growth, child).map(isPassed).includes(false) || meetsCopy(child)
-      if (waits && positionIn(child) < 0) {
-        lateStart ??= this.#beginLate(group, topic, topicId, growth)
-        lateStart.onHeld(child)
-      }
-      if (lateStart?.isUndecided(group, child) || waits) held.add(child)
+    const reading: Reading = {
+      group,
+      growth,
+      owners: ownersOf(group, topic, topicId),
+      isKept: keptIn(group, topic, topicId),
+      hasStart: (partition) => storedIn(partition) !== undefined || starts.offered.isUnused(group, topicId, partition),
     }
-    return held
+    const held = new Set<number>()
+    const awaited = new Map<number, Cut>()
+    for (const child of childrenOf(growth)) {
+      if (reading.owners.has(child)) late.given.add(child)
+      if (late.given.has(child) && storedIn(child) === undefined) continue
+      const cuts = cutsBefore(growth, child).filter((cut) => !isPassed(cut))
+      for (const cut of cuts) if (cut.from > (awaited.get(cut.parent)?.from ?? 0)) awaited.set(cut.parent, cut)
+      const waits = cuts.length > 0 || meetsCopy(child)
+      if (waits && positionIn(child) < 0 && !reading.hasStart(child)) late.onHeld(reading, child)
+      if (waits || late.isPending(child)) held.add(child)
+    }
+
+    const recalled: number[] = []
+    for (const [parent, cut] of awaited)
+      if (!held.has(parent) && !group.offsets.has(topic, parent) && late.onAwaited(reading, cut)) recalled.push(parent)
+    late.advance(reading)
+    return { partitions: new Set([...held, ...recalled]), recalled }
   }
 
   hasRead(topic: string, topicId: Uuid, cut: Cut, position: number): boolean {
@@ -71,14 +100,20 @@ export class Holds {
 
   /** Returns whether it is still being found out where a new group begins the child. */
   awaitsStart({ home }: Group, topicId: Uuid, child: number): boolean {
-    return this.#lateStarts.get(home)?.get(topicId)?.isPending(child) === true
+    return this.#runs.get(home)?.lateStarts.get(topicId)?.isPending(child) === true
   }
 
-  /** The group waits for nothing, or has no members. */
-  onIdle(group: Group): void {
-    for (const lateStart of this.#lateStarts.get(group.home)?.values() ?? []) lateStart.finish(group)
-    this.#lateStarts.delete(group.home)
-    if (canBeHeld(group) && group.members.size === 0) this.#dropWaits.delete(group.home)
+  /** The group is about to get an assignment. */
+  onAssigning(group: Group): void {
+    if (!isStarting(group)) return
+    this.#endRun(group)
+    this.#runs.set(group.home, { sinceMs: Math.floor(this.#parts.turn.wallMs), lateStarts: new Map() })
+  }
+
+  endIfStopped(group: Group): void {
+    if (canBeHeld(group) && group.members.size > 0) return
+    this.#endRun(group)
+    this.#dropWaits.delete(group.home)
   }
 
   onTopicDeleted(topicId: Uuid): void {
@@ -106,9 +141,20 @@ export class Holds {
     return turn.nowMs < waits.get(topicId)! + DROP_WAIT_MS_MAX
   }
 
-  #beginLate(group: Group, topic: string, topicId: Uuid, growth: Growth): LateStart {
-    const lateStart = new LateStart(this.#parts, group, topic, topicId, growth)
-    this.#lateStarts.set(group.home, (this.#lateStarts.get(group.home) ?? new Map()).set(topicId, lateStart))
-    return lateStart
+  /** A run that has begun under an earlier coordinator counts as one poll interval old. */
+  #lateStartOf(group: Group, topic: string, topicId: Uuid): LateStart {
+    const run = this.#runs.get(group.home) ?? {
+      sinceMs: Math.max(0, Math.floor(this.#parts.turn.wallMs - pollIntervalMsOf(group))),
+      lateStarts: new Map<Uuid, LateStart>(),
+    }
+    this.#runs.set(group.home, run)
+    if (!run.lateStarts.has(topicId))
+      run.lateStarts.set(topicId, new LateStart(this.#parts, topic, topicId, run.sinceMs))
+    return run.lateStarts.get(topicId)!
+  }
+
+  #endRun(group: Group): void {
+    for (const lateStart of this.#runs.get(group.home)?.lateStarts.values() ?? []) lateStart.end(group)
+    this.#runs.delete(group.home)
   }
 }

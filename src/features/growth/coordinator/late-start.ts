@@ -1,154 +1,178 @@
-// Finds where a group begins the children of a topic that it first reads after the growth. Pure.
+// Finds where a running group is in those partitions of a grown topic in which it has no offsets. Pure.
 //
-// Such a group has no offsets, and its members apply `auto.offset.reset` to a child only when they get it. That is
-// right for `earliest`. But `latest` and `by_duration` would skip what the child has got while it was held.
+// In a parent, that is where its member has begun: see beginning.ts. A member that has begun at the end has nothing to
+// read before the cut, and may never commit.
 //
-// No request tells the coordinator that setting. The parent's leader knows, however, which offsets the member has asked
-// for. If it has begun at the end, the children begin where they ended when the group began. If it has begun at a time,
-// so do the children. In any other case they begin at their first records, so that doubt never skips a record.
+// Members apply `auto.offset.reset` to a child only when they get it. That is right for `earliest`. But `latest` and
+// `by_duration` would skip what the child has got while it was held. So if the group has begun at the end, the children
+// begin where they ended then. If it has begun at a time, so do the children. In any other case they begin at their
+// first records, so that doubt never skips a record.
 
-import { BEGINNING, EARLIEST, LATEST } from '../../../base/model/offset-marks.ts'
+import { EARLIEST, LATEST } from '../../../base/model/offset-marks.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { Group } from '../../../groups/coordinator/groups/group.ts'
-import type { Turn } from '../../../groups/coordinator/turn.ts'
-import { beginningOfOffset, type Growth, readerOf } from '../model/growth.ts'
-import { type GroupGrowths, type LookUpOffset, NO_RESPONSE } from './contract.ts'
-import { ownersOf } from './owners.ts'
+import type { Cut, Growth } from '../model/growth.ts'
+import { isMoving } from '../model/key-moves.ts'
+import { Beginning, type BeginningParts } from './beginning.ts'
+import { NO_RESPONSE } from './contract.ts'
+import { assignorOf, isStarting, type Owner } from './owners.ts'
+import { Recall } from './recall.ts'
 import type { StartOffsets } from './start-offsets.ts'
 
-/** The question takes time to reach the leader, and the member's request may be the first thing after the start. */
-const TRAVEL_MS = 1000
-/** A member that has committed nothing has found its position by then. */
-const POSITIONED_MS = 10_000
-
-export interface LateStartParts {
-  readonly turn: Turn
-  readonly growths: GroupGrowths
+export interface LateStartParts extends BeginningParts {
   readonly starts: StartOffsets
-  readonly lookUp: LookUpOffset
 }
 
-/** The descendants of one of the topic's original partitions. */
-interface Family {
-  /** The original partition's. Another leader would not know what the member has asked for. */
-  readonly leaderEpoch: number
-  /** The end offset of each child that was held. It is undefined unless its leader has told. */
-  readonly endOffsets: Map<number, number | undefined>
-  /** The end offset of the original partition when the group began. It is negative unless its leader has told. */
-  rootEndOffset: number
-  /** The member that was last seen with the original partition, as its leader knows it. */
-  reader: number | null
-  state: 'held' | 'asking' | 'decided'
+/** The group's present state in the topic. */
+export interface Reading {
+  readonly group: Group
+  readonly growth: Growth
+  readonly owners: ReadonlyMap<number, Owner>
+  /** Returns whether a member has the partition, and so keeps its position. */
+  isKept(partition: number): boolean
+  /** Returns whether OffsetFetch gives the partition's member an offset. */
+  hasStart(partition: number): boolean
 }
+
+/** The children that wait for their starts, with the end offsets that their leaders have told. */
+type Family = Map<number, number | undefined>
 
 export class LateStart {
+  /** The group has nothing to read before these offsets, by partition. */
+  readonly positions = new Map<number, number>()
+  /** The group keeps these children while it has no offsets there, because it has nothing to show a new coordinator. */
+  readonly given = new Set<number>()
   readonly #parts: LateStartParts
   readonly #topic: string
   readonly #topicId: Uuid
-  readonly #originalCount: number
-  readonly #sinceMs: number
-  /** The group has begun under an earlier coordinator, so nobody knows where. */
-  readonly #isResumed: boolean
+  readonly #runningSinceMs: number
+  readonly #beginnings = new Map<number, Beginning>()
+  readonly #recalls = new Map<number, Recall>()
+  /** By parent, the last cut that the group has waited for. */
+  readonly #cuts = new Map<number, number>()
+  /** The key is the original partition from which the children descend. */
   readonly #families = new Map<number, Family>()
+  /** The children that have no start yet, also while it is being looked up. */
+  readonly #pending = new Set<number>()
+  #isOver = false
 
-  constructor(parts: LateStartParts, group: Group, topic: string, topicId: Uuid, growth: Growth) {
+  constructor(parts: LateStartParts, topic: string, topicId: Uuid, runningSinceMs: number) {
     this.#parts = parts
     this.#topic = topic
     this.#topicId = topicId
-    this.#originalCount = growth.steps[0]!.from
-    this.#sinceMs = parts.turn.nowMs
-    this.#isResumed = hasOffsets(group, topic)
+    this.#runningSinceMs = runningSinceMs
   }
 
-  onHeld(child: number): void {
-    const { growths, lookUp } = this.#parts
-    const root = child % this.#originalCount
-    if (!this.#families.has(root)) {
-      const leaderEpoch = growths.leaderEpochOf(this.#topic, root)
-      const family: Family = { leaderEpoch, endOffsets: new Map(), rootEndOffset: -1, reader: null, state: 'held' }
-      this.#families.set(root, family)
-      lookUp({ topic: this.#topic, partition: root, timestamp: LATEST }, (offset) => (family.rootEndOffset = offset))
-    }
-    const { endOffsets, state } = this.#families.get(root)!
-    if (state !== 'held' || endOffsets.has(child)) return
+  /** The child is held, and has no start. It gets one even while it is held, because the group may leave before. */
+  onHeld(reading: Reading, child: number): void {
+    if (this.#pending.has(child)) return
+    const root = child % reading.growth.steps[0]!.from
+    const family: Family = this.#families.get(root) ?? new Map()
+    this.#families.set(root, family.set(child, undefined))
+    this.#pending.add(child)
+    // A group with offsets has begun earlier, and nobody knows where.
+    if (hasOffsets(reading.group, this.#topic)) return
 
-    endOffsets.set(child, undefined)
-    lookUp({ topic: this.#topic, partition: child, timestamp: LATEST }, (offset) => {
-      if (offset >= 0) endOffsets.set(child, offset)
+    this.#follow(reading, root)
+    this.#parts.lookUp({ topic: this.#topic, partition: child, timestamp: LATEST }, (offset) => {
+      if (offset >= 0) family.set(child, offset)
     })
   }
 
-  /**
-   * Returns whether the child must wait for its start. That is decided even while the child is held, because the group
-   * may leave before it gets the child.
-   */
-  isUndecided(group: Group, child: number): boolean {
-    const root = child % this.#originalCount
-    const family = this.#families.get(root)
-    if (family === undefined || !family.endOffsets.has(child)) return false
-    if (family.state !== 'held') return family.state !== 'decided'
+  /** The group waits for the cut, and has no offset in its parent. Returns whether the parent is recalled. */
+  onAwaited(reading: Reading, { parent, cut }: Cut): boolean {
+    this.#cuts.set(parent, cut)
+    this.#follow(reading, parent)
+    if (!reading.isKept(parent)) {
+      this.#recalls.get(parent)?.onGivenUp()
+      return false
+    }
+    // A member that is known to have begun at the end has done so before the cut.
+    const beginning = this.#beginnings.get(parent)
+    if (cut < 0 || (beginning !== undefined && beginning.timestamp !== LATEST)) return false
 
-    const owner = ownersOf(group, this.#topic, this.#topicId).get(root)
-    if (owner !== undefined) family.reader = readerOf(owner)
-    if (this.#ageMs >= POSITIONED_MS || group.offsets.durable(this.#topic, root) !== null)
-      this.#ask(group, root, family)
-    return true
+    if (this.#recalls.get(parent)?.cut !== cut)
+      this.#recalls.set(parent, new Recall(this.#parts, this.#topic, parent, cut))
+    return this.#recalls.get(parent)!.isDue(reading.group, this.#runningSinceMs)
+  }
+
+  advance({ group, owners, isKept }: Reading): void {
+    for (const [parent, beginning] of this.#beginnings)
+      beginning.advance(isKept(parent) ? owners.get(parent) : undefined, this.#hasCommitted(group, parent))
+    for (const root of this.#families.keys()) this.#startFamily(group, root)
   }
 
   /** Returns whether the child is about to get a start. */
   isPending(child: number): boolean {
-    const family = this.#families.get(child % this.#originalCount)
-    return family?.endOffsets.has(child) === true && family.state !== 'decided'
+    return this.#pending.has(child)
   }
 
-  /** The group has lost its last member. One without offsets begins anew next time. */
-  finish(group: Group): void {
+  /** The members have gone. A group without offsets begins anew next time. */
+  end(group: Group): void {
+    this.#isOver = true
+    this.#parts.starts.offered.withdraw(group, this.#topicId, this.positions)
     if (!hasOffsets(group, this.#topic)) return
-    for (const [root, family] of this.#families) if (family.state === 'held') this.#ask(group, root, family)
+    for (const [parent, beginning] of this.#beginnings) beginning.ask(this.#hasCommitted(group, parent))
   }
 
-  get #ageMs(): number {
-    return Math.ceil(this.#parts.turn.nowMs - this.#sinceMs)
+  #hasCommitted({ offsets }: Group, partition: number): boolean {
+    return offsets.durable(this.#topic, partition) !== null
   }
 
-  #ask(group: Group, root: number, family: Family): void {
-    const topic = this.#topic
-    const { leaderEpoch: currentLeaderEpoch, reader } = family
-    family.state = 'asking'
-    if (reader === null || this.#isResumed) {
-      this.#decide(group, root, family, EARLIEST)
-      return
-    }
+  #follow({ group, growth, isKept, hasStart }: Reading, parent: number): void {
+    if (isKept(parent) || this.#beginnings.get(parent)?.isUsed === false) return
+    this.#beginnings.delete(parent)
+    // A member that gets an offset looks nothing up for its position.
+    if (hasStart(parent)) return
 
-    const hasCommitted = group.offsets.durable(topic, root) !== null
-    const question = { currentLeaderEpoch, reader, withinMs: this.#ageMs + TRAVEL_MS }
-    this.#parts.lookUp({ topic, partition: root, timestamp: BEGINNING, ...question }, (found) => {
-      const beginning = beginningOfOffset(found)
-      // A member that has committed has fetched too.
-      const isKnown = beginning !== null && (!beginning.mayBeFirst || hasCommitted)
-      this.#decide(group, root, family, isKnown ? beginning.timestamp : EARLIEST)
+    const beginning: Beginning = new Beginning(this.#parts, this.#topic, parent, isStarting(group), () => {
+      if (this.#beginnings.get(parent) !== beginning) return
+      this.#startParent(group, growth, parent, beginning)
+      this.#startFamily(group, parent)
+    })
+    this.#beginnings.set(parent, beginning)
+  }
+
+  /**
+   * The parent gets a start too, so that the member skips nothing in the rebalance that brings the children. A move of
+   * keys would wait for a group with an offered start, and only stored offsets can skip its copy.
+   */
+  #startParent(group: Group, growth: Growth, parent: number, { timestamp, endOffset }: Beginning): void {
+    if (timestamp === EARLIEST || endOffset === undefined) return
+    this.#findStart(parent, timestamp!, endOffset, (offset) => {
+      const cut = this.#cuts.get(parent) ?? -1
+      this.positions.set(parent, offset)
+      if (cut < 0 || offset < cut || (isMoving(growth) && group.offsets.isEmpty)) return
+      this.#give(group, new Map([[parent, offset]]), assignorOf(group)?.isEager === true)
     })
   }
 
-  /** `timestamp` is where the group has begun: EARLIEST, LATEST or a time. */
-  #decide(group: Group, root: number, family: Family, timestamp: number): void {
-    const { turn, starts } = this.#parts
-    const endOffsets = new Map(family.endOffsets)
-    // A group that commits nothing would otherwise wait for cuts that it has never been before.
-    if (timestamp !== EARLIEST && family.rootEndOffset >= 0) endOffsets.set(root, family.rootEndOffset)
+  #startFamily(group: Group, root: number): void {
+    const family = this.#families.get(root)
+    const beginning = this.#beginnings.get(root)
+    if (family === undefined || beginning?.timestamp === null) return
+    this.#families.delete(root)
 
     const offsets = new Map<number, number>()
-    const to = [...endOffsets.keys()].reduce((most, child) => Math.max(most, child + 1), 0)
-    const range = { topic: this.#topic, topicId: this.#topicId, from: root, to }
-    let pendingCount = endOffsets.size
-    for (const [partition, endOffset] of endOffsets) {
-      this.#findStart(partition, timestamp, endOffset, (offset) => {
-        offsets.set(partition, offset)
-        if (--pendingCount > 0) return
-        family.state = 'decided'
-        starts.set(group, { ...range, commitTimestampMs: turn.wallMs, offsetOf: (each) => offsets.get(each) })
+    for (const [child, endOffset] of family) {
+      this.#findStart(child, beginning?.timestamp ?? EARLIEST, endOffset, (offset) => {
+        if (offsets.set(child, offset).size < family.size) return
+        for (const [each, start] of offsets) {
+          this.#pending.delete(each)
+          this.positions.set(each, start)
+        }
+        this.#give(group, offsets, false)
       })
     }
+  }
+
+  #give(group: Group, offsets: ReadonlyMap<number, number>, isForNextAssignment: boolean): void {
+    const { turn, starts } = this.#parts
+    if (this.#isOver && !hasOffsets(group, this.#topic)) return
+    const partitions = [...offsets.keys()].sort((a, b) => a - b)
+    const range = { topic: this.#topic, topicId: this.#topicId, from: partitions[0]!, to: partitions.at(-1)! + 1 }
+    const offsetOf = (partition: number) => offsets.get(partition)
+    starts.give(group, { ...range, commitTimestampMs: turn.wallMs, offsetOf }, isForNextAssignment)
   }
 
   /** No start lies beyond `endOffset`, where the partition ended when the group began. */

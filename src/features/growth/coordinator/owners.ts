@@ -50,9 +50,31 @@ export function ownersOf(group: Group, topic: string, topicId: Uuid): Map<number
       for (const partition of target.get(topicId)?.keys() ?? []) owners.set(partition, subscription)
   } else if (group instanceof ClassicGroup) {
     for (const member of group.members.values())
-      for (const partition of partitionsIn(member.assignment, topic)) owners.set(partition, member)
+      for (const partition of partitionsIn(lastAssignmentOf(group, member), topic)) owners.set(partition, member)
   }
   return owners
+}
+
+/**
+ * Returns the partitions that members are reading, and so keep their positions in. Only a classic group that is about
+ * to get its assignment is known to have given up the others.
+ */
+export function keptIn(group: Group, topic: string, topicId: Uuid): (partition: number) => boolean {
+  if (group instanceof ConsumerGroup) return (partition) => group.ownerOf(topicId, partition) !== undefined
+  const kept = new Set(
+    group instanceof ClassicGroup && group.state === 'CompletingRebalance'
+      ? [...group.members.values()].flatMap((member) => [...(claimsOf(group, member).get(topic)?.keys() ?? [])])
+      : ownersOf(group, topic, topicId).keys(),
+  )
+  return (partition) => kept.has(partition)
+}
+
+/** Returns whether the group is getting an assignment, and none of its members has had one before. */
+export function isStarting(group: Group): boolean {
+  if (group instanceof ClassicGroup)
+    return [...group.members.values()].every((member) => lastAssignmentOf(group, member) === undefined)
+  const members = group instanceof ConsumerGroup ? [...group.members.values()] : []
+  return members.every(({ current }) => current.epoch === 0 && current.assigned.size === 0)
 }
 
 /**
@@ -92,6 +114,6 @@ function byName(named: readonly NamedPartitions[] = []): Partitions {
   return fromList(named.map(({ topic, partitions }) => ({ topicId: topic, partitions })))
 }
 
-function partitionsIn(assignment: Uint8Array, topic: string): number[] {
+function partitionsIn(assignment: Uint8Array | undefined, topic: string): number[] {
   return [...(namedIn(assignment).get(topic)?.keys() ?? [])]
 }

@@ -1,7 +1,8 @@
-// Commits the offsets at which a group is to begin partitions that it has no offsets in. Pure.
+// Gives out the offsets at which a group is to begin partitions that it has no offsets in. Pure.
 //
-// Invariants: `set` never replaces an offset. OffsetFetch returns a start from the moment at which it is set, also
-// while the log does not take it, because a member that got no offset would begin at the end.
+// Invariants: a start never replaces an offset. A consumer group without offsets gets none stored until it commits by
+// itself. OffsetFetch returns a start from the moment at which it is given, also while the log does not take it,
+// because a member that got no offset would begin at the end.
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
@@ -12,24 +13,16 @@ import type { OffsetCommits } from '../../../groups/coordinator/groups/offset-co
 import type { CommittedOffset, OffsetWrite } from '../../../groups/coordinator/groups/offsets.ts'
 import { CHARACTER_BYTES_MAX, TOMBSTONE_BYTES } from '../../../groups/coordinator/record-bytes.ts'
 import { Timer, type Turn } from '../../../groups/coordinator/turn.ts'
+import { OfferedStarts } from './offered-starts.ts'
+import { canBeHeld } from './owners.ts'
+import { type Starts, startOf } from './starts.ts'
 
 const RETRY_MS = 1000
 /** This bounds the value of a start in the log: its numbers, the topic's id and an empty text. */
 const VALUE_BYTES_MAX = 64
 
-/** The starts of the partitions from `from` up to before `to`. */
-export interface Starts {
-  readonly topic: string
-  readonly topicId: Uuid
-  readonly from: number
-  readonly to: number
-  /** The offsets count as committed at this time, which decides when they expire. */
-  readonly commitTimestampMs: number
-  /** Returns undefined for a partition that gets no start. */
-  offsetOf(partition: number): number | undefined
-}
-
 export class StartOffsets {
+  readonly offered = new OfferedStarts()
   readonly #turn: Turn
   readonly #groups: Groups
   readonly #commits: OffsetCommits
@@ -44,7 +37,28 @@ export class StartOffsets {
     this.#options = options
   }
 
-  set({ home }: Group, starts: Starts): void {
+  /** A group that may never commit is only offered the starts. Kafka Streams always commits. */
+  give(group: Group, starts: Starts, isForNextAssignment = false): void {
+    if (group.offsets.isEmpty && canBeHeld(group)) this.offered.offer(group, starts, isForNextAssignment)
+    else this.#store(group, starts)
+  }
+
+  /** Runs before the commit is written, so that the starts remain if the commit's transaction aborts. */
+  beforeCommit(group: Group): void {
+    for (const starts of this.offered.take(group, this.#turn.wallMs)) this.#store(group, starts)
+  }
+
+  /** Returns the starts for an OffsetFetch. */
+  fetch(group: Group, topic: string, topicId: Uuid, partitions: readonly number[]): Map<number, CommittedOffset> {
+    const found = this.offered.fetch(group, topicId, partitions)
+    for (const partition of partitions) {
+      const owed = this.#owedIn(group, topic, partition)
+      if (owed !== null) found.set(partition, owed)
+    }
+    return found
+  }
+
+  #store({ home }: Group, starts: Starts): void {
     this.#owed.set(home, (this.#owed.get(home) ?? new Set<Starts>()).add(starts))
     this.#write(home, starts, starts.from)
   }
@@ -59,11 +73,10 @@ export class StartOffsets {
 
   /** Returns the group's durable offset, or else the start that it is about to get. */
   offsetOf(group: Group, topic: string, partition: number): CommittedOffset | null {
-    return group.offsets.durable(topic, partition) ?? this.owedIn(group, topic, partition)
+    return group.offsets.durable(topic, partition) ?? this.#owedIn(group, topic, partition)
   }
 
-  /** Returns the start that is set, but may not be durable yet. */
-  owedIn({ home }: Group, topic: string, partition: number): CommittedOffset | null {
+  #owedIn({ home }: Group, topic: string, partition: number): CommittedOffset | null {
     for (const starts of this.#owed.get(home) ?? []) {
       const value = starts.topic === topic ? startOf(starts, partition) : null
       if (value !== null) return value
@@ -104,11 +117,4 @@ export class StartOffsets {
 
 function hasRoomFor({ memory, offsets }: Group, writes: readonly OffsetWrite[]): boolean {
   return memory.hasRoomToGrow(writes.reduce((sum, write) => sum + offsets.growthOf(write), 0))
-}
-
-export function startOf(starts: Starts, partition: number): CommittedOffset | null {
-  const { from, to, topicId, commitTimestampMs } = starts
-  const offset = partition >= from && partition < to ? starts.offsetOf(partition) : undefined
-  if (offset === undefined) return null
-  return { offset, leaderEpoch: -1, metadata: '', commitTimestampMs, expireTimestampMs: -1, topicId }
 }

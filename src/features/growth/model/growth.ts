@@ -80,16 +80,27 @@ export interface Beginning {
   readonly timestamp: number
   /** The reader has also looked up the first record, and may yet begin there if it has not fetched. */
   readonly mayBeFirst: boolean
+  /** No consumer has fetched the first record meanwhile. A leader of release 0.4 never says so. */
+  readonly isFirstUnread?: boolean
 }
+
+/** As the `toOffset` of BEGINNING, this asks for `isFirstUnread`, which a coordinator of release 0.4 cannot decode. */
+export const ASKS_FOR_UNREAD = 1
+/** The offsets with `isFirstUnread` count down from here, because -1 and -2 are failures. */
+const UNREAD_BELOW = -2
 
 /** Returns the offset of a response to BEGINNING. A null beginning is unknown. */
 export function offsetOfBeginning(beginning: Beginning | null): number {
-  const offset = beginning === null ? 0 : 2 * (beginning.timestamp + 1) + (beginning.mayBeFirst ? 2 : 1)
+  if (beginning === null) return 0
+  const code = 2 * (beginning.timestamp + 1) + (beginning.mayBeFirst ? 2 : 1)
+  const offset = beginning.isFirstUnread ? UNREAD_BELOW - code : code
   return Number.isSafeInteger(offset) ? offset : 0
 }
 
 export function beginningOfOffset(offset: number): Beginning | null {
-  return offset <= 0 ? null : { timestamp: Math.floor((offset - 1) / 2) - 1, mayBeFirst: offset % 2 === 0 }
+  const isFirstUnread = offset < UNREAD_BELOW
+  const code = isFirstUnread ? UNREAD_BELOW - offset : offset
+  return code <= 0 ? null : { timestamp: Math.floor((code - 1) / 2) - 1, mayBeFirst: code % 2 === 0, isFirstUnread }
 }
 
 /** Partitions that were added to a topic, with or without order. */

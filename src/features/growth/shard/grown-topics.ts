@@ -21,7 +21,7 @@ import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
 import { NO_RESPONSE, type OffsetLookUp } from '../coordinator/contract.ts'
 import { additionsOf, growthOf, storedGrowthOf } from '../metadata/growths.ts'
-import { type Growth, hasCuts, isUnfinished, lastStepOf, offsetOfBeginning } from '../model/growth.ts'
+import { ASKS_FOR_UNREAD, type Growth, hasCuts, isUnfinished, lastStepOf, offsetOfBeginning } from '../model/growth.ts'
 import { isMoving } from '../model/key-moves.ts'
 import type { GrowthControlCalls } from './control-calls.ts'
 import { type Announced, Cuts } from './cuts.ts'
@@ -214,13 +214,14 @@ export class GrownTopics implements ShardPart {
       if (log !== null) this.#notesOf(log).note(reader, timestamp, this.#core.clock.nowMs())
       return { error: ErrorCode.None }
     },
-    beginningOf: async (log, { reader, withinMs, currentLeaderEpoch }) => {
+    beginningOf: async (log, { reader, withinMs, currentLeaderEpoch, toOffset }) => {
       const error = log?.partition.checkLeaderEpoch(currentLeaderEpoch) ?? ErrorCode.NotLeaderOrFollower
       if (error !== ErrorCode.None) return { error, offset: -1 }
       const { clock, settings } = this.#core
       const seesAllFetches = settings['replica.selector.class'] !== RACK_AWARE_SELECTOR
       const beginning = this.#notesOf(log!).beginningOf(reader, clock.nowMs() - withinMs, seesAllFetches)
-      return { error, offset: offsetOfBeginning(beginning) }
+      const isFirstUnread = toOffset === ASKS_FOR_UNREAD && beginning?.isFirstUnread === true
+      return { error, offset: offsetOfBeginning(beginning && { ...beginning, isFirstUnread }) }
     },
   }
 

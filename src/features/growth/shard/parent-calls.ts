@@ -10,7 +10,7 @@ import type { RequestPolicy } from '../../../server/api/request-policy.ts'
 import type { OwnerCalls } from '../../../server/shard/cross-shard/owner-calls.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import { growthOf } from '../metadata/growths.ts'
-import { readerOf } from '../model/growth.ts'
+import { lastStepOf, readerOf } from '../model/growth.ts'
 
 /** See NEXT_RECORD in base/model/offset-marks.ts. */
 export interface OffsetRange {
@@ -50,7 +50,7 @@ export interface Parents {
   /** See BEGINNING. */
   beginningOf(
     log: PartitionLog | null,
-    question: { reader: number; withinMs: number; currentLeaderEpoch: number },
+    question: { reader: number; withinMs: number; currentLeaderEpoch: number; toOffset: number },
   ): Promise<FoundOffset>
   childRecords(log: PartitionLog | null, read: ChildRead): Promise<ChildRecords>
 }
@@ -74,7 +74,7 @@ export function parentCalls(
     (log, note: Argument<'notePosition'>) => parents().notePosition(log, note),
   )
   const beginningOf = ownerCalls.define(
-    { reader: 0, withinMs: 0, currentLeaderEpoch: 0 },
+    { reader: 0, withinMs: 0, currentLeaderEpoch: 0, toOffset: 0 },
     found,
     (log, question: Argument<'beginningOf'>) => parents().beginningOf(log, question),
   )
@@ -103,10 +103,10 @@ export function parentCalls(
         if (growth === null) return { errorCode: ErrorCode.InvalidRequest }
         const { error, offset } = await (timestamp === NEXT_RECORD
           ? nextRecord(route, { fromOffset, toOffset })
-          : beginningOf(route, { reader, withinMs, currentLeaderEpoch }))
+          : beginningOf(route, { reader, withinMs, currentLeaderEpoch, toOffset }))
         return { errorCode: error, timestamp, offset }
       }
-      if (growth !== null && route.partition < growth.steps[0]!.from && isFromConsumer)
+      if (growth !== null && route.partition < lastStepOf(growth).from && isFromConsumer)
         await notePosition(route, { reader: readerOf(caller), timestamp })
       return null
     },

@@ -1,5 +1,5 @@
 // Remembers which offsets each reader has lately looked up in one parent. A group's coordinator learns from this where
-// a new member has begun: see features/growth/coordinator/late-start.ts. Pure.
+// a new member has begun: see features/growth/coordinator/beginning.ts. Pure.
 
 import { EARLIEST, LATEST } from '../../../base/model/offset-marks.ts'
 import type { Beginning } from '../model/growth.ts'
@@ -57,6 +57,6 @@ export class PositionNotes {
     // Programs that report their lag ask for both ends.
     const mayBeFirst = lookUps.startMs >= sinceMs
     const mayHaveReadFirst = !seesAllFetches || this.readFromStartMs >= sinceMs
-    return mayBeFirst && mayHaveReadFirst ? null : { timestamp, mayBeFirst }
+    return mayBeFirst && mayHaveReadFirst ? null : { timestamp, mayBeFirst, isFirstUnread: !mayHaveReadFirst }
   }
 }

@@ -3,7 +3,7 @@
 import { ErrorCode } from '../../../../src/base/model/error-codes.ts'
 import { AddedPartitions } from '../../../../src/features/growth/coordinator/added-partitions.ts'
 import { CurrentMetadata, type Decision } from '../../../../src/features/growth/coordinator/current-metadata.ts'
-import { Holds } from '../../../../src/features/growth/coordinator/holds.ts'
+import { Holds, NOTHING_HELD } from '../../../../src/features/growth/coordinator/holds.ts'
 import { KeyGate } from '../../../../src/features/growth/shard/key-gate.ts'
 import { ParentDrop } from '../../../../src/features/growth/shard/moves/parent-drop.ts'
 import { ParentSource } from '../../../../src/features/growth/shard/moves/parent-source.ts'
@@ -18,7 +18,7 @@ export const CANARIES: Readonly<Record<string, Canary<GrowthClimate>>> = {
   },
   'a group gets a child before it has read the parent': {
     breaks: /reads out of order/,
-    install: () => replaceMethod(Holds.prototype, 'heldIn', () => () => new Set<number>()),
+    install: () => replaceMethod(Holds.prototype, 'heldIn', () => () => NOTHING_HELD),
   },
   'a coordinator takes its metadata to be current': {
     breaks: /would skip its records|reads out of order/,
