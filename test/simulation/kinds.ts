@@ -1,8 +1,9 @@
 // The simulations that `npm run sim` plays, by the flag that chooses each.
 
+import { GrowingWorld } from '../features/growth/simulation/world.ts'
 import { World as WorldOfMirrors } from '../features/mirror/simulation/world.ts'
 import { World as WorldOfBalance } from './balance/world.ts'
-import { DamagedWorld, GrowingWorld, World as WorldOfBrokers } from './cluster/world.ts'
+import { DamagedWorld, World as WorldOfBrokers } from './cluster/world.ts'
 import { World as WorldOfQuorum } from './quorum/world.ts'
 import { World as WorldOfNodes } from './quorum-nodes/world.ts'
 import { World as WorldOfReplicas } from './replication/world.ts'

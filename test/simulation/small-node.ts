@@ -229,7 +229,7 @@ export class SmallNode {
         settings: {
           ...settings,
           'millrace.journal.bytes': journalBytes,
-          'millrace.journal.bytes.max': journalBytes * this.journalGrowthMax,
+          'millrace.journal.bytes.max': journalBytes * this.journalTimesMax,
           'millrace.shard.index.bytes.max': 0,
         },
         env: { ...fakeEnv(disk, shardIndex), clock: this.clock },
@@ -278,7 +278,7 @@ export class SmallNode {
     return true
   }
 
-  protected get journalGrowthMax(): number {
+  protected get journalTimesMax(): number {
     return 1
   }
 
@@ -581,7 +581,7 @@ export class LoneNode extends SmallNode {
 
 /** A node whose journals grow under load. */
 export class GrowingNode extends SmallNode {
-  protected override get journalGrowthMax(): number {
+  protected override get journalTimesMax(): number {
     return 2
   }
 }

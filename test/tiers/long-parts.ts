@@ -1,7 +1,7 @@
 // The parts of `npm run test:long`, each with the folders whose changes it would catch.
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { typescriptCommand } from '../verify/lib/verify.ts'
+import { ROOT, typescriptCommand } from '../verify/lib/verify.ts'
 import { MANUAL_FILES, SLOW_FILES, TEST_FILES, TEST_FOLDER } from './files.ts'
 import { type Part, verifyCommand, vitestCommand } from './part.ts'
 
@@ -30,9 +30,11 @@ const BALANCE = ['src/cluster/balance']
 const GROUPS = ['src/groups/coordinator/groups']
 const TRANSACTIONS = ['src/groups/coordinator/transactions', 'src/storage/log/producers']
 const SHARE = ['src/groups/share', 'src/groups/coordinator/share']
-const GROWTH = ['src/features/growth']
-const MIRROR = ['src/features/mirror']
-const TIER = ['src/features/tier', 'src/services/transfer']
+/** It is empty in a copy that verify/take-out.ts has taken the feature out of. */
+const folderOf = (feature: string) => [`src/features/${feature}`].filter((path) => existsSync(join(ROOT, path)))
+const GROWTH = folderOf('growth')
+const MIRROR = folderOf('mirror')
+const TIER = [...folderOf('tier'), 'src/services/transfer']
 const COMPRESSION = ['src/base/compression']
 const CLIENT = ['src/client', 'src/apps/node-api']
 const COMMAND = ['src/apps/cli']
@@ -49,7 +51,7 @@ function files(name: string, paths: readonly string[], ...folders: (readonly str
 /** A feature's simulation is a part of its own. */
 function featureFiles(name: string): LongPart {
   const paths = TEST_FILES.filter((path) => path.startsWith(`features/${name}/`) && !path.includes('/simulation/'))
-  return files(`files/${name}`, paths, [`src/features/${name}`])
+  return files(`files/${name}`, paths, folderOf(name))
 }
 
 function slowFiles(name: string, pattern: RegExp, ...folders: (readonly string[])[]): LongPart {
@@ -131,9 +133,10 @@ export const LONG_PARTS: readonly LongPart[] = [
   script('consumer-groups', GROUPS),
   script('share-groups', SHARE),
   script('share-responses', SHARE),
-  script('key-order', GROWTH),
-  script('mirror', MIRROR),
-  script('tiering', TIER),
+  ...folderOf('growth').map(() => script('key-order', GROWTH)),
+  ...folderOf('mirror').map(() => script('mirror', MIRROR)),
+  ...folderOf('tier').map(() => script('tiering', TIER)),
+  script('take-out', ['src/features']),
   script('schemas', ['src/services/registry']),
   script('telemetry', ['src/services/telemetry']),
   script('compaction', CLEANER),

@@ -1,8 +1,10 @@
 // A part is one process that a runner starts: a script, or vitest with some files.
+
 import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
 import { type Environment, run, TIMED_OUT } from '../kit/run.ts'
+import { SCRIPTS } from '../verify/lib/scripts.ts'
 import { ROOT, typescriptCommand } from '../verify/lib/verify.ts'
 import { hasPassed, type Result, readResults } from './results.ts'
 
@@ -26,7 +28,7 @@ export interface PartResult extends Result {
 /** `line` has the name of a script of `verify`, and its flags. */
 export function verifyCommand(line: string): string[] {
   const [script, ...flags] = line.split(' ')
-  return typescriptCommand(`test/verify/${script}.ts`, ...flags)
+  return typescriptCommand(SCRIPTS.get(script!)!, ...flags)
 }
 
 export function vitestCommand(...words: readonly string[]): string[] {

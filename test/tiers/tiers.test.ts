@@ -3,6 +3,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { PAGES, parseBlocks, ROOT, runnerOf } from '../docs/manual.ts'
+import { SCRIPTS } from '../verify/lib/scripts.ts'
 import { DURATIONS_MS, GATE_FILES, QUICK_FILES, TEST_FILES, TEST_FOLDER } from './files.ts'
 import { GATE_SCRIPTS } from './gate-parts.ts'
 import { LONG_PARTS } from './long-parts.ts'
@@ -36,11 +37,10 @@ describe('the measured times', () => {
 
 describe('the long tests', () => {
   const scriptsOf = (parts: typeof LONG_PARTS) =>
-    new Set(parts.flatMap(({ command }) => /test\/verify\/([\w-]+)\.ts/.exec(command.join(' '))?.[1] ?? []))
+    new Set(parts.flatMap(({ command }) => /\/verify\/([\w-]+)\.ts/.exec(command.join(' '))?.[1] ?? []))
 
   test('have every script of verify', () => {
-    const scripts = readdirSync(join(TEST_FOLDER, 'verify')).flatMap((file) => /^(.*)\.ts$/.exec(file)?.[1] ?? [])
-    expect(new Set([...scriptsOf(LONG_PARTS), 'all'])).toEqual(new Set(scripts))
+    expect(scriptsOf(LONG_PARTS)).toEqual(new Set(SCRIPTS.keys()))
   })
 
   test('play every script that has blocks of the manual', () => {

@@ -1,29 +1,24 @@
-// Runs scripts of this folder, one after another and each in its own process, and prints a summary.
+// Runs the scripts of lib/scripts.ts, one after another and each in its own process, and prints a summary.
 //
 //   npm run verify -- NAME … [flags, which are passed on]
 //
 // Without a name it runs all, which takes many hours. `npm run test:long` runs all at their small size.
 import { spawnSync } from 'node:child_process'
-import { readdirSync } from 'node:fs'
-import { join, parse } from 'node:path'
+import { join } from 'node:path'
+import { SCRIPTS } from './lib/scripts.ts'
 import { ROOT, typescriptCommand } from './lib/verify.ts'
 
-const FOLDER = join(ROOT, 'test/verify')
-
 const words = process.argv.slice(2).map((word) => (word === '--quick' ? '--small' : word))
-const scripts = readdirSync(FOLDER)
-  .map((file) => parse(file))
-  .filter(({ name, ext }) => ext === '.ts' && name !== 'all')
-  .map(({ name }) => name)
+const scripts = [...SCRIPTS.keys()]
 // The value of a flag may be the name of a script too.
 const isName = (word: string, i: number) => scripts.includes(word) && !/^--(only|part)$/.test(words[i - 1] ?? '')
 const named = words.filter(isName)
 const flags = words.filter((word, i) => !isName(word, i))
-if (flags[0]?.startsWith('-') === false) throw new Error(`test/verify has no script named ${flags[0]}`)
+if (flags[0]?.startsWith('-') === false) throw new Error(`there is no script named ${flags[0]}`)
 
 const lines = (named.length > 0 ? named : scripts).map((name) => {
   const startedMs = performance.now()
-  const [node, ...parameters] = typescriptCommand(join(FOLDER, `${name}.ts`), ...flags)
+  const [node, ...parameters] = typescriptCommand(join(ROOT, SCRIPTS.get(name)!), ...flags)
   const { status } = spawnSync(node!, parameters, { stdio: 'inherit' })
   if (status !== 0) process.exitCode = 1
   const seconds = ((performance.now() - startedMs) / 1000).toFixed(0)

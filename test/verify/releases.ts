@@ -10,11 +10,11 @@
 // `--only data` checks only that this build finds what the releases have stored.
 import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { fill, OFTEN, offsetOf, read, TIERED, untilEvicted } from '../features/tier/history.ts'
 import { type BrokerProcess, startBroker } from '../kit/broker-process.ts'
 import { alterTopic, Client } from '../kit/client.ts'
 import { kafkaClassPath, kafkaCommand } from '../kit/kafka.ts'
 import { type Environment, run, runToEnd } from '../kit/run.ts'
+import { fill, OFTEN, offsetOf, read, TIERED, untilEvicted } from '../kit/tiered-topic.ts'
 import { until } from '../kit/until.ts'
 import { append, createTopic, initProducerId, recordBatch } from './lib/records.ts'
 import { installRelease, RELEASES, releaseOf, unpackRelease } from './lib/releases.ts'

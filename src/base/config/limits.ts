@@ -128,7 +128,7 @@ export const LIMITS = {
   journalFiles: 4,
   journalFilesFree: 2,
   /** Unless its size is set, a journal may grow to this many times its size. */
-  journalGrowthMax: 8,
+  journalTimesMax: 8,
   /**
    * A busy journal grows by this much for each segment that a checkpoint fsyncs. A start replays up to as much for
    * each.

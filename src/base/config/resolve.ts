@@ -124,7 +124,7 @@ function resolveJournalBytes(values: Values, report: Report): number {
 function resolveJournalBytesMax(values: Values, journalBytes: number, report: Report): number {
   const key = 'millrace.journal.bytes.max'
   const bytes = values[key]
-  if (bytes === null) return journalBytes * (report.isGiven('millrace.journal.bytes') ? 1 : LIMITS.journalGrowthMax)
+  if (bytes === null) return journalBytes * (report.isGiven('millrace.journal.bytes') ? 1 : LIMITS.journalTimesMax)
   if (bytes < journalBytes) report.problem(key, `is less than millrace.journal.bytes=${journalBytes}`)
   return bytes
 }

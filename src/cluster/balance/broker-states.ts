@@ -5,7 +5,7 @@
 // after a restart, its peers may be unable to connect to it, or it may lack the settings to lead a mirror topic.
 
 import type { BrokerHeartbeatRequest } from '../../base/wire/generated/63-broker-heartbeat.ts'
-import { isApacheKafka } from '../controller/features.ts'
+import { isApacheKafka } from '../controller/feature-levels.ts'
 import { avoidanceOf } from '../metadata/balance-state.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import { conditions, type Durations } from './durations.ts'

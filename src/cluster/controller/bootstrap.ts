@@ -13,7 +13,7 @@ import {
   TRANSACTION_FEATURE,
   TRANSACTION_VERSION,
   VERSION_FEATURE,
-} from './features.ts'
+} from './feature-levels.ts'
 import { fence } from './heartbeats.ts'
 import { isLeaderless, updatePartitions } from './partition-updates.ts'
 import { skipLostProducerIds } from './producer-ids.ts'

@@ -10,7 +10,7 @@ import { isInternalTopic } from '../../base/model/internal-topics.ts'
 import { RESOURCE_BROKER, RESOURCE_TOPIC } from '../metadata/configs.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import type { ApiError } from './commands.ts'
-import { type RegisteredRanges, softwareBefore } from './features.ts'
+import { type RegisteredRanges, softwareBefore } from './feature-levels.ts'
 import type { ControllerState } from './state.ts'
 
 const SINCE_RELEASE = '0.5.0'

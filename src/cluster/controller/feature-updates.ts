@@ -5,7 +5,7 @@ import { ELR_FEATURE } from '../../base/model/ids.ts'
 import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
 import type { ApiError, CommandOf, FeatureUpdate, ResultOf } from './commands.ts'
 import { commonInSyncMin } from './eligible-replicas.ts'
-import { registeredFeatures } from './features.ts'
+import { registeredFeatures } from './feature-levels.ts'
 import type { ControllerState, Outcome } from './state.ts'
 
 /**

@@ -1,5 +1,5 @@
 // Maps the releases of Apache Kafka that millrace supports to their levels of metadata.version. Pure.
-import { METADATA_VERSION, METADATA_VERSION_MAX } from './features.ts'
+import { METADATA_VERSION, METADATA_VERSION_MAX } from './feature-levels.ts'
 
 const RELEASES: readonly (readonly [level: number, name: string])[] = [
   [25, '4.0-IV3'],

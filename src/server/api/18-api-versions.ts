@@ -15,7 +15,7 @@ import {
   apiVersionsCodec,
 } from '../../base/wire/generated/18-api-versions.ts'
 import type { Writer } from '../../base/wire/writer.ts'
-import { servedFeatures } from '../../cluster/controller/features.ts'
+import { servedFeatures } from '../../cluster/controller/feature-levels.ts'
 import { type AdvertisedApi, defineShardApi, type ShardContext } from './define-api.ts'
 
 const SOFTWARE_VERSION = 3

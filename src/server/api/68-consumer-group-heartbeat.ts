@@ -6,7 +6,7 @@
 import { Operation } from '../../base/model/acl.ts'
 import { consumerGroupHeartbeatCodec } from '../../base/wire/generated/68-consumer-group-heartbeat.ts'
 import type { ApiError } from '../../cluster/controller/commands.ts'
-import { GROUP_FEATURE } from '../../cluster/controller/features.ts'
+import { GROUP_FEATURE } from '../../cluster/controller/feature-levels.ts'
 import { defineShardApi } from './define-api.ts'
 import { validateFeature } from './group-calls.ts'
 import { groupDenied, isGroupAllowed, isTopicAllowed, topicDenied } from './permissions.ts'

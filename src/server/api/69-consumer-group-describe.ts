@@ -13,7 +13,7 @@ import {
   type DescribedConsumerGroup,
   type LossForecast,
 } from '../../base/wire/generated/69-consumer-group-describe.ts'
-import { GROUP_FEATURE } from '../../cluster/controller/features.ts'
+import { GROUP_FEATURE } from '../../cluster/controller/feature-levels.ts'
 import { callForEach } from '../../groups/coordinator/coordinator-calls.ts'
 import { undescribed } from '../../groups/coordinator/groups/consumer/descriptions.ts'
 import { authorizedOperations } from './authorized-operations.ts'

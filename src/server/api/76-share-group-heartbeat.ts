@@ -3,7 +3,7 @@
 
 import { Operation } from '../../base/model/acl.ts'
 import { shareGroupHeartbeatCodec } from '../../base/wire/generated/76-share-group-heartbeat.ts'
-import { SHARE_FEATURE } from '../../cluster/controller/features.ts'
+import { SHARE_FEATURE } from '../../cluster/controller/feature-levels.ts'
 import { shareFailure } from '../../groups/coordinator/groups/share/heartbeats.ts'
 import { defineShardApi } from './define-api.ts'
 import { validateGroupCall } from './group-calls.ts'

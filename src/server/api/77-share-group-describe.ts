@@ -8,7 +8,7 @@ import {
   type ShareGroupDescribeRequest,
   shareGroupDescribeCodec,
 } from '../../base/wire/generated/77-share-group-describe.ts'
-import { SHARE_FEATURE } from '../../cluster/controller/features.ts'
+import { SHARE_FEATURE } from '../../cluster/controller/feature-levels.ts'
 import { callForEach } from '../../groups/coordinator/coordinator-calls.ts'
 import { undescribedShare } from '../../groups/coordinator/groups/share/descriptions.ts'
 import { authorizedOperations } from './authorized-operations.ts'

@@ -9,7 +9,7 @@ import {
   type StreamsGroupDescribeRequest,
   streamsGroupDescribeCodec,
 } from '../../base/wire/generated/89-streams-group-describe.ts'
-import { STREAMS_FEATURE } from '../../cluster/controller/features.ts'
+import { STREAMS_FEATURE } from '../../cluster/controller/feature-levels.ts'
 import { callForEach } from '../../groups/coordinator/coordinator-calls.ts'
 import { undescribedStreams } from '../../groups/coordinator/groups/streams/descriptions.ts'
 import { topicsOf } from '../../groups/coordinator/groups/streams/topology.ts'

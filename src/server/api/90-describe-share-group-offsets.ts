@@ -14,7 +14,7 @@ import {
   type DescribeShareGroupOffsetsResponseGroup as ResponseGroup,
   type DescribeShareGroupOffsetsResponseTopic as ResponseTopic,
 } from '../../base/wire/generated/90-describe-share-group-offsets.ts'
-import { SHARE_FEATURE } from '../../cluster/controller/features.ts'
+import { SHARE_FEATURE } from '../../cluster/controller/feature-levels.ts'
 import { partitionOf } from '../../cluster/metadata/topics.ts'
 import { callForEach } from '../../groups/coordinator/coordinator-calls.ts'
 import { withoutOffset } from '../../groups/coordinator/groups/share/descriptions.ts'

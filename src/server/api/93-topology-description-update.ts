@@ -5,7 +5,7 @@
 import { Operation } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { streamsGroupTopologyDescriptionUpdateCodec } from '../../base/wire/generated/93-topology-description-update.ts'
-import { STREAMS_FEATURE } from '../../cluster/controller/features.ts'
+import { STREAMS_FEATURE } from '../../cluster/controller/feature-levels.ts'
 import { defineShardApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
 import { validateGroupCall } from './group-calls.ts'

@@ -23,7 +23,7 @@ import type { PartitionResult as ShareSummary } from '../../base/wire/generated/
 import type { Api } from '../../base/wire/generated/apis.ts'
 import type { Writer } from '../../base/wire/writer.ts'
 import type { ApiError, CommandOf, CommandType, ResultOf } from '../../cluster/controller/commands.ts'
-import type { SupportedFeature } from '../../cluster/controller/features.ts'
+import type { SupportedFeature } from '../../cluster/controller/feature-levels.ts'
 import type { ProducerIdPool } from '../../cluster/controller/producer-id-pool.ts'
 import type { ImageView, MetadataImage } from '../../cluster/metadata/image.ts'
 import type { Quotas } from '../../cluster/quota/quotas.ts'

@@ -6,7 +6,7 @@
 import { isConnectionLimit, parseOverrides } from '../../base/config/connection-limits.ts'
 import { blocksClients } from '../../base/config/protective-settings.ts'
 import { addressToBytes, javaAddress } from '../../base/lib/ip-address.ts'
-import { isEarlierRelease } from '../../cluster/controller/features.ts'
+import { isEarlierRelease } from '../../cluster/controller/feature-levels.ts'
 import { RESOURCE_BROKER } from '../../cluster/metadata/configs.ts'
 import type { ForwardingContext } from './define-api.ts'
 

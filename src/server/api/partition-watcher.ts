@@ -1,6 +1,6 @@
 // Waits until a partition has more for one reader, on whichever shard owns the partition.
 
-import { GrowthWatcher } from '../../storage/log/growth-watchers.ts'
+import { LogWatcher } from '../../storage/log/log-watchers.ts'
 import { type FetchIsolation, HIGH_WATERMARK } from '../../storage/log/read/commit-limit.ts'
 import type { PartitionRoute } from '../../storage/shard-storage/routes.ts'
 
@@ -9,7 +9,7 @@ export interface RemoteWatch {
   cancel(): void
 }
 
-export abstract class PartitionWatcher extends GrowthWatcher {
+export abstract class PartitionWatcher extends LogWatcher {
   /** Null if there is no such partition here. */
   route: PartitionRoute | null = null
   /** Decides where reading stops: see storage/log/read/commit-limit.ts. */

@@ -6,7 +6,7 @@
 // on its disk, before it writes there.
 
 import type { AnyMetadataRecord } from '../../base/wire/metadata-record.ts'
-import { validateFeatureLevels } from '../../cluster/controller/features.ts'
+import { validateFeatureLevels } from '../../cluster/controller/feature-levels.ts'
 import { type MetadataBatch, MetadataImage } from '../../cluster/metadata/image.ts'
 import { type JudgedSettings, mayProtect, validateProtections } from '../../cluster/metadata/protections.ts'
 import { isSecurityRecord } from '../../cluster/metadata/security.ts'

@@ -3,7 +3,7 @@
 // takes only what was written. A copy-on-write file system allocates at each write anyway, out of the disk's reserve.
 //
 // Owner: the shard. The files are created one by one while the shard already serves, because a new data directory needs
-// some time for them. The journal starts as soon as it has one. storage/shard-storage/checkpoint/journal-growth.ts adds
+// some time for them. The journal starts as soon as it has one. storage/shard-storage/checkpoint/journal-sizing.ts adds
 // more under load.
 //
 // Invariant: before the journal writes to a file, its name is durable and the manifest counts it. The files that are

@@ -4,7 +4,7 @@
 // Owner: the shard of the partition.
 import { OffsetPromises } from '../../base/lib/offset-promises.ts'
 import { type AwaitsOffset, CommitQueue } from './commit-queue.ts'
-import { GrowthWatchers } from './growth-watchers.ts'
+import { LogWatchers } from './log-watchers.ts'
 
 /** A message between shards has three bytes for the count. The highest bit of those marks a partition without a log. */
 const COUNT_MASK = 0x7fffff
@@ -25,23 +25,23 @@ export class LogWaits {
   /** Producers with acks=all, until the high watermark has reached their batch. */
   readonly commits = new CommitQueue()
   /** Consumers at the high watermark. */
-  readonly consumers = new GrowthWatchers()
+  readonly consumers = new LogWatchers()
   /** Followers at the log's end. Null until there is one. */
-  #followers: GrowthWatchers | null = null
+  #followers: LogWatchers | null = null
   /** Followers that serve consumers (KIP-392), and so wait for the high watermark too. Null until there is one. */
-  #promptFollowers: GrowthWatchers | null = null
+  #promptFollowers: LogWatchers | null = null
   /** Producers with acks=1, until the kernel has their batch. Null until there is one. */
   #writes: CommitQueue | null = null
   /** Callers that wait for durability alone. Null until there is one. */
   #syncs: OffsetPromises | null = null
 
-  get followers(): GrowthWatchers {
-    this.#followers ??= new GrowthWatchers()
+  get followers(): LogWatchers {
+    this.#followers ??= new LogWatchers()
     return this.#followers
   }
 
-  get promptFollowers(): GrowthWatchers {
-    this.#promptFollowers ??= new GrowthWatchers()
+  get promptFollowers(): LogWatchers {
+    this.#promptFollowers ??= new LogWatchers()
     return this.#promptFollowers
   }
 

@@ -33,7 +33,7 @@ import { Carrier } from './checkpoint/carrier.ts'
 import { CheckpointPace } from './checkpoint/checkpoint-pace.ts'
 import { Checkpointer } from './checkpoint/checkpointer.ts'
 import { JournalClearer } from './checkpoint/journal-clearer.ts'
-import { JournalGrowth } from './checkpoint/journal-growth.ts'
+import { JournalSizing } from './checkpoint/journal-sizing.ts'
 import { RowChanges } from './checkpoint/row-changes.ts'
 import { DiskQueues } from './disk/disk-queues.ts'
 import { DiskSpace } from './disk/disk-space.ts'
@@ -84,7 +84,7 @@ export class Storage {
   #journal: Journal | null = null
   #journalFiles: JournalFiles | null = null
   #clearer: JournalClearer | null = null
-  #growth: JournalGrowth | null = null
+  #growth: JournalSizing | null = null
   #checkpointer: Checkpointer | null = null
   #checkpointWriter: CheckpointWriter | null = null
   #nowMs = 0
@@ -408,7 +408,7 @@ export class Storage {
     if (filesMax > LIMITS.journalFiles && !this.#options.isOnlyMemory) {
       const onRetiring = () => this.#clearer!.start()
       const parts = { journal: this.#journal, files: this.#journalFiles, space: this.#space }
-      this.#growth = new JournalGrowth({ ...parts, fileBytes, filesMax, onRetiring, onResized })
+      this.#growth = new JournalSizing({ ...parts, fileBytes, filesMax, onRetiring, onResized })
     }
     this.#space.setPatient(true)
     for (const log of logs()) this.reroute(log)

@@ -3,7 +3,11 @@ import { ErrorCode, errorName } from '../../../src/base/model/error-codes.ts'
 import type { AnyMetadataRecord } from '../../../src/base/wire/metadata-record.ts'
 import type { CommandOf, CommandType, NewTopic, ResultOf } from '../../../src/cluster/controller/commands.ts'
 import { Controller } from '../../../src/cluster/controller/controller.ts'
-import { METADATA_VERSION, servedFeatures, validateFeatureLevels } from '../../../src/cluster/controller/features.ts'
+import {
+  METADATA_VERSION,
+  servedFeatures,
+  validateFeatureLevels,
+} from '../../../src/cluster/controller/feature-levels.ts'
 import type { ControllerSettings, Decision } from '../../../src/cluster/controller/state.ts'
 import { MetadataImage } from '../../../src/cluster/metadata/image.ts'
 import { imageRecords } from '../../../src/cluster/metadata/image-records.ts'

@@ -10,10 +10,10 @@ import { Client } from '../../kit/client.ts'
 import { type Cluster, startCluster } from '../../kit/cluster.ts'
 import { removeDirectory, temporaryDirectory } from '../../kit/directories.ts'
 import { findCoordinators, heartbeat, join, sync } from '../../kit/group-client.ts'
+import { numbered, ordersIn } from '../../kit/keyed-records.ts'
 import { suspend } from '../../kit/node-process.ts'
 import { QUICK_SETTINGS } from '../../kit/settings.ts'
 import { retry, until } from '../../kit/until.ts'
-import { numbered, ordersIn } from './keys.ts'
 
 /** The first node is the only controller. The second coordinates all groups. */
 const CONTROLLER = 1

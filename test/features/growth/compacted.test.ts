@@ -9,11 +9,11 @@ import { COPIED_PRODUCER_IDS } from '../../../src/features/growth/model/key-move
 import { millrace } from '../../apps/cli/millrace.ts'
 import { batchOf } from '../../kit/batches.ts'
 import { type Client, produce } from '../../kit/client.ts'
+import { keyFor, misplacedIn, ordersIn } from '../../kit/keyed-records.ts'
 import { TestBroker } from '../../kit/test-broker.ts'
 import { addPartitions, endTransaction, initProducer, readCommitted } from '../../kit/transaction-client.ts'
 import { retry, until } from '../../kit/until.ts'
 import { COMPACTED, commandsAt, KEEPS_HISTORY, QUICK } from './compacted.ts'
-import { keyFor, misplacedIn, ordersIn } from './keys.ts'
 
 let broker: TestBroker
 

@@ -1,8 +1,8 @@
 // The commands with which tests fill a compacted topic, and watch its keys move.
 import { expect } from 'vitest'
 import { millrace } from '../../apps/cli/millrace.ts'
+import { numbered } from '../../kit/keyed-records.ts'
 import { retry } from '../../kit/until.ts'
-import { numbered } from './keys.ts'
 
 export const QUICK = { 'group.initial.rebalance.delay.ms': 0, 'transaction.state.log.num.partitions': 1 }
 export const COMPACTED = '--config cleanup.policy=compact'

@@ -4,9 +4,9 @@ import type { RemoteLog } from '../../../src/apps/node-api/index.ts'
 import { millrace } from '../../apps/cli/millrace.ts'
 import { connect, EARLIEST, gate, QUICK_GROUPS } from '../../apps/node-api/package.ts'
 import { bearer, send } from '../../kit/http.ts'
+import { keyFor, numbered, ordersIn } from '../../kit/keyed-records.ts'
 import { TestBroker } from '../../kit/test-broker.ts'
 import { until } from '../../kit/until.ts'
-import { keyFor, numbered, ordersIn } from './keys.ts'
 
 const TOKEN = 'a-token-of-some-length'
 let broker: TestBroker

@@ -8,9 +8,9 @@ import { millrace } from '../../apps/cli/millrace.ts'
 import { withClient } from '../../kit/admin.ts'
 import { batchOf } from '../../kit/batches.ts'
 import { type Client, createTopic, produce, produceSilently, readAll } from '../../kit/client.ts'
+import { keyFor } from '../../kit/keyed-records.ts'
 import { TestBroker } from '../../kit/test-broker.ts'
 import { until } from '../../kit/until.ts'
-import { keyFor } from './keys.ts'
 
 const { None, InvalidRecord } = ErrorCode
 const STAYING = keyFor(0, 2)

@@ -16,10 +16,10 @@ import { millrace } from '../../apps/cli/millrace.ts'
 import { batchOf } from '../../kit/batches.ts'
 import { alterTopic, type Client, createTopic, type ProduceOptions, produce, readAll } from '../../kit/client.ts'
 import { listGroups } from '../../kit/group-client.ts'
+import { keyFor } from '../../kit/keyed-records.ts'
 import { TestBroker } from '../../kit/test-broker.ts'
 import { endTransaction, initProducer, whenComplete, write } from '../../kit/transaction-client.ts'
 import { until } from '../../kit/until.ts'
-import { keyFor } from './keys.ts'
 
 const { None, InvalidRecord, NotEnoughReplicas, NotLeaderOrFollower } = ErrorCode
 const STAYING = keyFor(0, 2)

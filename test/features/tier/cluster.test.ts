@@ -10,8 +10,8 @@ import { batchOf } from '../../kit/batches.ts'
 import { alterTopic, Client, deleteRecords, epochEnd, produce } from '../../kit/client.ts'
 import { removeDirectory, temporaryDirectory } from '../../kit/directories.ts'
 import { SmallCluster } from '../../kit/small-cluster.ts'
+import { FIRST_MS, fill, numbers, OFTEN, offsetOf, read, TIERED, untilEvicted } from '../../kit/tiered-topic.ts'
 import { until } from '../../kit/until.ts'
-import { FIRST_MS, fill, numbers, OFTEN, offsetOf, read, TIERED, untilEvicted } from './history.ts'
 
 async function start(replicas: number[], settings = {}, configs = {}) {
   const directory = temporaryDirectory('tier')

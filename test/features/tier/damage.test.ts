@@ -8,9 +8,9 @@ import { millrace } from '../../apps/cli/millrace.ts'
 import { batchOf } from '../../kit/batches.ts'
 import { alterTopic, createTopic, fetch, offsetAt, produce } from '../../kit/client.ts'
 import { FIELD, flipBit, storedBatchAt } from '../../kit/damage.ts'
+import { fill, numbers, offsetOf, read, TIERED, untilEvicted } from '../../kit/tiered-topic.ts'
 import { until } from '../../kit/until.ts'
 import { storeOf } from './buckets.ts'
-import { fill, numbers, offsetOf, read, TIERED, untilEvicted } from './history.ts'
 import { bucket, start, startFilled } from './node.ts'
 
 async function startUploaded(settings = {}) {

@@ -5,10 +5,10 @@ import { expect, test } from 'vitest'
 import { batchOf } from '../../kit/batches.ts'
 import { produce } from '../../kit/client.ts'
 import { Random } from '../../kit/random.ts'
+import { numbers, offsetOf, RETAINING, untilEvicted } from '../../kit/tiered-topic.ts'
 import { endTransaction, initProducer, whenComplete, write } from '../../kit/transaction-client.ts'
 import { until } from '../../kit/until.ts'
 import { FIRST_SEED, seedsOf } from '../../simulation/seeds.ts'
-import { numbers, offsetOf, RETAINING, untilEvicted } from './history.ts'
 import { scratch, start } from './node.ts'
 
 const SEEDS = seedsOf(4)

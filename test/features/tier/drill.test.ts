@@ -11,8 +11,8 @@ import { Cluster } from '../../kit/cluster.ts'
 import { removeDirectory } from '../../kit/directories.ts'
 import { freePorts } from '../../kit/ports.ts'
 import { type NodeSettings, propertiesOf } from '../../kit/settings.ts'
+import { numbers } from '../../kit/tiered-topic.ts'
 import { retry, until } from '../../kit/until.ts'
-import { numbers } from './history.ts'
 import { scratch, untilSaved } from './node.ts'
 
 const schemaOf = (name: string, field: string) =>

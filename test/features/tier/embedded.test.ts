@@ -3,9 +3,9 @@ import { existsSync, readdirSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
 import { Client, createTopic } from '../../kit/client.ts'
 import { removeDirectory, temporaryDirectory } from '../../kit/directories.ts'
+import { fill, numbers, padded, read, TIERED, untilEvicted } from '../../kit/tiered-topic.ts'
 import { until } from '../../kit/until.ts'
 import { millracePackage } from '../../services/registry/rest.ts'
-import { fill, numbers, padded, read, TIERED, untilEvicted } from './history.ts'
 
 const { Broker, Cluster, Engine } = millracePackage
 const settings = { 'remote.log.manager.task.interval.ms': 50 }

@@ -7,9 +7,9 @@ import { removeDirectory, temporaryDirectory } from '../../kit/directories.ts'
 import { runToEnd } from '../../kit/run.ts'
 import { type NodeSettings, propertiesOf } from '../../kit/settings.ts'
 import { PLACE_BY_TIER, TestBroker } from '../../kit/test-broker.ts'
+import { fill, OFTEN, TIERED, untilEvicted } from '../../kit/tiered-topic.ts'
 import { until } from '../../kit/until.ts'
 import { keysIn, startBucket, storeOf } from './buckets.ts'
-import { fill, OFTEN, TIERED, untilEvicted } from './history.ts'
 
 export function scratch(): string {
   const directory = temporaryDirectory('tier')

@@ -23,10 +23,21 @@ import { NodeProcess } from '../../kit/node-process.ts'
 import { WITH_MINIO } from '../../kit/object-store.ts'
 import { hasProgram, runToEnd } from '../../kit/run.ts'
 import { LONG } from '../../kit/tier.ts'
+import {
+  FIRST_MS,
+  fill,
+  numbers,
+  OFTEN,
+  offsetOf,
+  padded,
+  RETAINING,
+  read,
+  TIERED,
+  untilEvicted,
+} from '../../kit/tiered-topic.ts'
 import { endTransaction, initProducer, whenComplete, write } from '../../kit/transaction-client.ts'
 import { until } from '../../kit/until.ts'
 import { keysIn, SECRET, startMinio, storeOf } from './buckets.ts'
-import { FIRST_MS, fill, numbers, OFTEN, offsetOf, padded, RETAINING, read, TIERED, untilEvicted } from './history.ts'
 
 import { scratch, start, startFilled } from './node.ts'
 

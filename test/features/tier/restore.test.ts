@@ -6,8 +6,8 @@ import { millrace } from '../../apps/cli/millrace.ts'
 import { batchOf } from '../../kit/batches.ts'
 import { createTopic, deleteTopic, fetch, produce } from '../../kit/client.ts'
 import type { NodeSettings } from '../../kit/settings.ts'
+import { fill, numbers, offsetOf, RETAINING, read, TIERED, untilEvicted } from '../../kit/tiered-topic.ts'
 import { until } from '../../kit/until.ts'
-import { fill, numbers, offsetOf, RETAINING, read, TIERED, untilEvicted } from './history.ts'
 
 import { scratch, start, startFilled } from './node.ts'
 

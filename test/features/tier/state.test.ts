@@ -6,9 +6,9 @@ import { AUTHORIZER_SETTINGS } from '../../kit/certificates.ts'
 import { deleteTopic } from '../../kit/client.ts'
 import { freePort } from '../../kit/ports.ts'
 import { setScramPassword } from '../../kit/security.ts'
+import { fill } from '../../kit/tiered-topic.ts'
 import { retry } from '../../kit/until.ts'
 import { storeOf } from './buckets.ts'
-import { fill } from './history.ts'
 import { scratch, start, startFilled } from './node.ts'
 
 const NO_STORE = { 'millrace.tier.url': '' }

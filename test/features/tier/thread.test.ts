@@ -1,9 +1,9 @@
 // The tier's thread, as a service of a broker in this process.
 import { expect, test } from 'vitest'
 import { Client, createTopic } from '../../kit/client.ts'
+import { TIERED } from '../../kit/tiered-topic.ts'
 import { until } from '../../kit/until.ts'
 import { start, watchWorkers } from '../../server/broker/service-threads.ts'
-import { TIERED } from './history.ts'
 
 test("the death of the tier's thread fails the broker", async () => {
   const workers = watchWorkers()

@@ -7,7 +7,7 @@ import { type TierPortApi, tierPort } from '../../../src/features/tier/service/t
 import { Client, createTopic } from '../../kit/client.ts'
 import { send } from '../../kit/http.ts'
 import { freePorts } from '../../kit/ports.ts'
-import { fill, numbers, read, TIERED, untilEvicted } from './history.ts'
+import { fill, numbers, read, TIERED, untilEvicted } from '../../kit/tiered-topic.ts'
 
 /** This worker is the control thread of a broker. A message blocks it until `gate` is set, or for half a minute. */
 const CONTROL_THREAD = `

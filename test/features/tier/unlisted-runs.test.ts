@@ -15,7 +15,7 @@ import { planned } from '../../../src/features/tier/service/repair/rebuild.ts'
 import { surveyPartition } from '../../../src/features/tier/service/repair/survey.ts'
 import { MemoryStore } from '../../../src/features/tier/service/stores/memory-store.ts'
 import { KeyHash } from '../../../src/storage/cleaner/key-hash.ts'
-import { numbers } from './history.ts'
+import { numbers } from '../../kit/tiered-topic.ts'
 
 const topic = { name: 't', partitions: 1, replicationFactor: 1, configs: {} }
 const empty = emptyManifest('id', topic)

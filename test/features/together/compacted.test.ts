@@ -1,8 +1,8 @@
 // The keys of a compacted topic that has grown also leave the parents of its mirror, and of its tier.
 import { afterAll, expect, test } from 'vitest'
+import { misplacedIn, ordersIn } from '../../kit/keyed-records.ts'
 import { until } from '../../kit/until.ts'
 import { COMPACTED, commandsAt, KEEPS_HISTORY, QUICK } from '../growth/compacted.ts'
-import { misplacedIn, ordersIn } from '../growth/keys.ts'
 import { startSites, stopSites } from '../mirror/sites.ts'
 import { start } from '../tier/node.ts'
 

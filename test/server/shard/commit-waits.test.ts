@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { LIMITS } from '../../../src/base/config/limits.ts'
 import { LATEST, MAX_TIMESTAMP } from '../../../src/base/model/offset-marks.ts'
 import { CommitWaits } from '../../../src/server/shard/fetch/commit-waits.ts'
-import { GrowthWatchers } from '../../../src/storage/log/growth-watchers.ts'
+import { LogWatchers } from '../../../src/storage/log/log-watchers.ts'
 import type { PartitionLog } from '../../../src/storage/log/partition-log.ts'
 import { partitionRecord, topicRecord } from '../../cluster/metadata/records.ts'
 import { FakeDisk } from '../../cluster/raft/fake-disk.ts'
@@ -17,7 +17,7 @@ function world(highWatermark: number) {
     endOffset: 10,
     isClosed: false,
     partition: { isLeader: true, isAlone: true },
-    waits: { consumers: new GrowthWatchers() },
+    waits: { consumers: new LogWatchers() },
   }
   const told: string[] = []
   let nowMs = 5000

@@ -8,7 +8,7 @@ import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { NO_BROKER } from '../../../src/base/model/ids.ts'
 import { createLog } from '../../../src/base/observe/log.ts'
 import type { CommandOf, CommandType, Registration, ResultOf } from '../../../src/cluster/controller/commands.ts'
-import { GENERATION, registeredFeatures } from '../../../src/cluster/controller/features.ts'
+import { GENERATION, registeredFeatures } from '../../../src/cluster/controller/feature-levels.ts'
 import type { MetadataBatch, MetadataImage } from '../../../src/cluster/metadata/image.ts'
 import { ShardFeed } from '../../../src/cluster/metadata/shard-feed.ts'
 import type { QuorumDriver } from '../../../src/cluster/raft/quorum-driver.ts'
@@ -304,7 +304,7 @@ class BrokerProcess {
       brokerId: id,
       incarnationId: this.#incarnationId,
       endPoints: [{ name: 'PLAINTEXT', host: addressOf(id), port: 9092, securityProtocol: 0 }],
-      features: [...registeredFeatures, ...(this.#world.growth === null ? [] : [GENERATION])].map(
+      features: [...registeredFeatures, ...(this.#world.play === null ? [] : [GENERATION])].map(
         ({ name, minVersion, maxVersion }) => ({
           name,
           minSupportedVersion: minVersion,
@@ -401,7 +401,7 @@ class BrokerProcess {
         alterIsr: (changes, shard) => this.#alterIsr(changes, shard),
         markDamaged: (marks) => this.#marks!.submit(marks),
         confirmMetadata: () => this.#confirmMetadata(),
-        controlOf: (feature) => world.growth?.controlOf(feature, (decider) => this.#request('decide', decider)),
+        controlOf: (feature) => world.play?.controlOf(feature, (decider) => this.#request('decide', decider)),
       },
     )
     node.msPerTick = world.stepMs

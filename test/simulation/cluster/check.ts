@@ -33,8 +33,8 @@ export async function checkLogs(world: World): Promise<Replica[]> {
         checkReplica(replica, disk(world, replica), known.partitions[partition]!.leader)
       }
       checked.push(...replicas)
-      // A growth has keys of its own, and checks them itself.
-      if (topic?.isCompacted && world.growth !== null) continue
+      // A play has keys of its own, and checks them itself.
+      if (topic?.isCompacted && world.play !== null) continue
       if (topic?.isCompacted || topic === undefined) requireSameKeys(replicas, topic, partition)
       else requireSameBytes(replicas)
       if (topic === undefined || topic.isCompacted || topic.kind === 'shrinking' || topic.mayLose) continue

@@ -7,20 +7,15 @@
 import { isMarkedDamaged } from '../../../src/base/model/directory-ids.ts'
 import { RECOVERING } from '../../../src/base/model/protocol-values.ts'
 import type { MetadataRecord } from '../../../src/base/wire/generated/metadata-records.ts'
+import type { Decider } from '../../../src/cluster/controller/state.ts'
 import { RESOURCE_BROKER } from '../../../src/cluster/metadata/configs.ts'
 import type { PartitionLog } from '../../../src/storage/log/partition-log.ts'
 import { uuid } from '../../cluster/metadata/records.ts'
-import {
-  GROUP_SETTINGS,
-  type GrowthClimate,
-  type GrowthOutcome,
-  GrowthPlay,
-} from '../../features/growth/simulation/play.ts'
 import { ClientHistory } from '../../kit/client-history.ts'
 import { seededRandom } from '../../kit/random.ts'
 import { Agenda } from '../agenda.ts'
 import { SimulatedBroker } from './broker.ts'
-import { checkLogs } from './check.ts'
+import { checkLogs, type Replica } from './check.ts'
 import { Committer, Consumer, Producer } from './clients.ts'
 import { BROKERS } from './control-thread.ts'
 import { Controllers } from './controllers.ts'
@@ -52,7 +47,25 @@ export class Violation extends Error {
   override name = 'Violation'
 }
 
-export interface Outcome extends Partial<GrowthOutcome> {
+/** A feature's clients take the place of the usual ones, on a single topic. */
+export interface Play {
+  /** Its counts join those of the world. */
+  readonly outcome: object
+  /** It says what has yet to happen, or is null. */
+  readonly awaited: string | null
+  begin(): void
+  check(replicas: readonly Replica[]): void
+  /** Returns what the feature's service would serve to a broker's shards. */
+  controlOf(feature: string, decide: (decider: Decider<unknown>) => Promise<unknown>): object | undefined
+}
+
+export interface PlaySetup {
+  /** These are added to the settings of the brokers. */
+  readonly settings: readonly string[]
+  create(world: World, topic: SimulatedTopic): Play
+}
+
+export interface Outcome {
   powerCuts: number
   /** Power cuts of all brokers at once. */
   blackouts: number
@@ -121,7 +134,7 @@ export class World {
   readonly stepMs: number
   readonly inSyncMin: number
   readonly damages: Damages | null
-  readonly growth: GrowthPlay | null
+  readonly play: Play | null
   /** Says what was damaged, for debugging a seed. */
   readonly harms: string[] = []
   isHealed = false
@@ -157,20 +170,15 @@ export class World {
   readonly #seen = new Map<string, SeenLog>()
 
   /**
-   * With `damage`, one broker's disk damages its files, and every committed record has two replicas. With `growth`, the
-   * cluster has one topic, which grows, and the clients of growth/play.ts.
+   * With `damage`, one broker's disk damages its files, and every committed record has two replicas.
    */
-  constructor(
-    seed: number,
-    damage: Partial<DamageClimate> | null = null,
-    growth: Partial<GrowthClimate> | null = null,
-  ) {
-    const grows = growth !== null
+  constructor(seed: number, damage: Partial<DamageClimate> | null = null, play: PlaySetup | null = null) {
+    const hasPlay = play !== null
     const hasDamage = damage !== null
     this.#seed = seed
     this.random = seededRandom(seed)
     for (let i = 0; i < 4; i++) this.random()
-    this.stepMs = this.oneOf(grows ? [8, 16] : [4, 8])
+    this.stepMs = this.oneOf(hasPlay ? [8, 16] : [4, 8])
     const valueBytesMax = this.oneOf([50, 400, 2500])
     this.setup = {
       isElrEnabled: this.chance() < 0.7 || hasDamage,
@@ -191,10 +199,10 @@ export class World {
         'log.initial.task.delay.ms=50',
         'log.cleaner.backoff.ms=100',
         ...(hasDamage ? [`millrace.scrub.interval.ms=${SCRUB_MS}`] : []),
-        ...(grows ? GROUP_SETTINGS : []),
+        ...(play?.settings ?? []),
       ],
-      chaosMs: this.oneOf(grows ? [3000, 6000] : [1500, 3000]),
-      calmMs: this.oneOf(grows ? [1000, 2500] : [300, 1000]),
+      chaosMs: this.oneOf(hasPlay ? [3000, 6000] : [1500, 3000]),
+      calmMs: this.oneOf(hasPlay ? [1000, 2500] : [300, 1000]),
     }
     this.network = new Network(this.agenda, () => this.chance(), this.oneOf([1, 5, 30]))
     this.inSyncMin = this.oneOf(hasDamage ? [2] : [1, 2, 2])
@@ -204,21 +212,21 @@ export class World {
       'segment.bytes': `${(2 * valueBytesMax + 500) * this.oneOf([3, 10])}`,
       'index.interval.bytes': this.oneOf(['0', '4096']),
     }
-    const growingKind = seed % COMPACTED_EVERY === 0 ? 'compacted' : 'durable'
-    const kinds = grows ? ([growingKind] as const) : [KIND_NAMES[seed % KIND_NAMES.length]!, this.oneOf(KIND_NAMES)]
+    const kindOfPlay = seed % COMPACTED_EVERY === 0 ? 'compacted' : 'durable'
+    const kinds = hasPlay ? ([kindOfPlay] as const) : [KIND_NAMES[seed % KIND_NAMES.length]!, this.oneOf(KIND_NAMES)]
     this.topics = kinds.map(
       (kind, i) =>
         new SimulatedTopic(
           i + 1,
           kind,
-          this.oneOf(grows ? [1, 2] : [1, 2, 3]),
+          this.oneOf(hasPlay ? [1, 2] : [1, 2, 3]),
           this.oneOf(hasDamage ? [3] : [2, 3, 3]),
           configs,
           () => this.#faults.exceedsDurability,
         ),
     )
     this.damages = hasDamage ? new Damages(this, damage) : null
-    this.growth = grows ? new GrowthPlay(this, this.topics[0]!, growth) : null
+    this.play = play?.create(this, this.topics[0]!) ?? null
   }
 
   /**
@@ -293,7 +301,7 @@ export class World {
       this.#heal()
       await this.#settle()
       const replicas = await checkLogs(this)
-      this.growth?.check(replicas)
+      this.play?.check(replicas)
       this.#sum()
       if (this.#violation !== null) throw this.#violation
     } catch (error) {
@@ -407,8 +415,8 @@ export class World {
   }
 
   #begin(): void {
-    if (this.growth === null) this.#startClients()
-    else this.growth.begin()
+    if (this.play === null) this.#startClients()
+    else this.play.begin()
     this.#faults.begin()
     this.damages?.begin()
   }
@@ -444,12 +452,12 @@ export class World {
       await this.#until('the damaged replicas are repaired', HEALING_MS, () => damages.tendVictim())
     }
     await this.#until('every partition has a leader', LED_MS, () => partitions().every(({ leader }) => leader > 0))
-    const { growth } = this
-    if (growth !== null)
+    const { play } = this
+    if (play !== null)
       await this.#until(
-        () => growth.awaited!,
+        () => play.awaited!,
         GROWING_MS,
-        () => growth.awaited === null,
+        () => play.awaited === null,
       )
     await this.#until('all replicas are in sync', HEALING_MS, () => {
       return partitions().every(({ leader, isr, replicas, addingReplicas, removingReplicas }) => {
@@ -492,7 +500,7 @@ export class World {
     outcome.acknowledged = this.history.acknowledgedCount
     outcome.elections = controllers.elections
     outcome.simulatedMs = this.agenda.nowMs
-    Object.assign(outcome, this.growth?.outcome)
+    Object.assign(outcome, this.play?.outcome)
     for (const record of controllers.batches.flatMap(({ records }) => records)) {
       if (record.type !== 'PartitionChangeRecord') continue
       if (record.leader >= 0) outcome.leaders++
@@ -542,12 +550,6 @@ export class World {
       return `${id} ${process === null ? 'is down' : process.isUnfenced ? 'serves' : process.isOpen ? 'is open' : 'starts'}`
     })
     return `\n${[...brokers, ...partitions, ...this.harms].join('\n')}`
-  }
-}
-
-export class GrowingWorld extends World {
-  constructor(seed: number, climate: Partial<GrowthClimate> = {}) {
-    super(seed, null, climate)
   }
 }
 

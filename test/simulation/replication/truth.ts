@@ -3,7 +3,7 @@
 import type { AnyMetadataRecord } from '../../../src/base/wire/metadata-record.ts'
 import type { MetadataBatch, MetadataImage } from '../../../src/cluster/metadata/image.ts'
 import type { PartitionImage } from '../../../src/cluster/metadata/topics.ts'
-import { GrowthWatcher } from '../../../src/storage/log/growth-watchers.ts'
+import { LogWatcher } from '../../../src/storage/log/log-watchers.ts'
 import type { PartitionLog } from '../../../src/storage/log/partition-log.ts'
 import type { Broker } from './broker.ts'
 import type { TopicPlan } from './climate.ts'
@@ -425,7 +425,7 @@ export class Truth {
 const COMPARED = 20
 
 /** A watcher that wakes whenever the log's high watermark moves. */
-class CommitWatch extends GrowthWatcher {
+class CommitWatch extends LogWatcher {
   readonly broker: Broker
   readonly log: PartitionLog
   readonly partition: Partition

@@ -4,7 +4,7 @@
 import { nextTurn } from '../../../src/base/lib/timers.ts'
 import { ELR_FEATURE } from '../../../src/base/model/ids.ts'
 import type { AnyMetadataRecord } from '../../../src/base/wire/metadata-record.ts'
-import { METADATA_VERSION } from '../../../src/cluster/controller/features.ts'
+import { METADATA_VERSION } from '../../../src/cluster/controller/feature-levels.ts'
 import type { MetadataBatch } from '../../../src/cluster/metadata/image.ts'
 import type { PartitionLog } from '../../../src/storage/log/partition-log.ts'
 import { uuid } from '../../cluster/metadata/records.ts'

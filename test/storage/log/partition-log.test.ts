@@ -5,7 +5,7 @@ import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { LeaderEpochs } from '../../../src/cluster/replication/leader-epochs.ts'
 import { Batch } from '../../../src/storage/log/batch.ts'
 import type { AwaitsOffset } from '../../../src/storage/log/commit-queue.ts'
-import { GrowthWatcher } from '../../../src/storage/log/growth-watchers.ts'
+import { LogWatcher } from '../../../src/storage/log/log-watchers.ts'
 import { PartitionLog } from '../../../src/storage/log/partition-log.ts'
 import { HIGH_WATERMARK, LOG_END, watchersOf } from '../../../src/storage/log/read/commit-limit.ts'
 import { Segment } from '../../../src/storage/log/segment/segment.ts'
@@ -399,7 +399,7 @@ describe('producers that wait for an offset', () => {
 })
 
 describe('waiters', () => {
-  class Told extends GrowthWatcher {
+  class Told extends LogWatcher {
     count = 0
     readonly action: () => void
 

@@ -1,8 +1,8 @@
 // The overview of a cluster with a tiered topic, whose store goes away.
 import { mkdirSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
-import { fill, OFTEN, TIERED, untilEvicted } from '../../features/tier/history.ts'
 import { createTopics } from '../../kit/admin.ts'
+import { fill, OFTEN, TIERED, untilEvicted } from '../../kit/tiered-topic.ts'
 import type { Report } from '../lib/verify.ts'
 import type { Browser } from './browser.ts'
 import { type Secured, withSecured } from './secured.ts'

@@ -6,7 +6,7 @@ import { apiVersionsApi } from '../../../src/base/wire/generated/18-api-versions
 import { createTopicsApi } from '../../../src/base/wire/generated/19-create-topics.ts'
 import { createDelegationTokenApi } from '../../../src/base/wire/generated/38-create-delegation-token.ts'
 import { updateFeaturesApi } from '../../../src/base/wire/generated/57-update-features.ts'
-import { METADATA_VERSION_MAX, VERSION_FEATURE } from '../../../src/cluster/controller/features.ts'
+import { METADATA_VERSION_MAX, VERSION_FEATURE } from '../../../src/cluster/controller/feature-levels.ts'
 import type { ListenerKind } from '../../../src/server/api/table.ts'
 import { loadCodecs, type Plain } from '../../base/wire/support/messages.ts'
 import { startNode } from '../../kit/broker-process.ts'

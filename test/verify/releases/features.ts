@@ -2,11 +2,11 @@
 // them.
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
 import { millrace } from '../../apps/cli/millrace.ts'
-import { fill, numbers, OFTEN, read, TIERED, untilEvicted } from '../../features/tier/history.ts'
 import { type BrokerProcess, startBroker } from '../../kit/broker-process.ts'
 import { Client } from '../../kit/client.ts'
 import { freePort } from '../../kit/ports.ts'
 import { runToEnd } from '../../kit/run.ts'
+import { fill, numbers, OFTEN, read, TIERED, untilEvicted } from '../../kit/tiered-topic.ts'
 import { retry } from '../../kit/until.ts'
 import { createTopic } from '../lib/records.ts'
 import type { Report } from '../lib/verify.ts'

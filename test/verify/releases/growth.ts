@@ -1,7 +1,7 @@
 // The data that came with format 5: a topic that has grown in order, with a group that has yet to read its parents.
 import { millrace } from '../../apps/cli/millrace.ts'
-import { numbered, ordersIn } from '../../features/growth/keys.ts'
 import { millraceCommand, startBroker } from '../../kit/broker-process.ts'
+import { numbered, ordersIn } from '../../kit/keyed-records.ts'
 import { runToEnd } from '../../kit/run.ts'
 import type { Report } from '../lib/verify.ts'
 

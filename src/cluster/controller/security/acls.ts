@@ -19,7 +19,7 @@ import type { AccessControlEntryRecord, MetadataRecord } from '../../../base/wir
 import { hasKnownHost, isDeny, unknownPartsOf } from '../../metadata/acl-meaning.ts'
 import type { AclsImage } from '../../metadata/acls.ts'
 import type { ApiError, CommandOf, ResultOf } from '../commands.ts'
-import { VERSION_FEATURE } from '../features.ts'
+import { VERSION_FEATURE } from '../feature-levels.ts'
 import type { ControllerState, Outcome } from '../state.ts'
 
 /** Each filter with a wildcard is compared with every ACL, and the thread has other work too. */

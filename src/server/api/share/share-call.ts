@@ -14,7 +14,7 @@ import type {
   ShareAcknowledgeResponse,
 } from '../../../base/wire/generated/79-share-acknowledge.ts'
 import { listOf } from '../../../base/wire/rows.ts'
-import { SHARE_FEATURE } from '../../../cluster/controller/features.ts'
+import { SHARE_FEATURE } from '../../../cluster/controller/feature-levels.ts'
 import type { ImageView } from '../../../cluster/metadata/image.ts'
 import { partitionOf } from '../../../cluster/metadata/topics.ts'
 import type { AcknowledgementBatch } from '../../../groups/share/contract.ts'

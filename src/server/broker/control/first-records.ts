@@ -3,7 +3,7 @@
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
 import type { Disk } from '../../../base/lib/env.ts'
 import type { AnyMetadataRecord } from '../../../base/wire/metadata-record.ts'
-import { validateFeatureLevels } from '../../../cluster/controller/features.ts'
+import { validateFeatureLevels } from '../../../cluster/controller/feature-levels.ts'
 import { readBootstrapCheckpoint } from '../../../cluster/raft/store/bootstrap-checkpoint.ts'
 
 /**

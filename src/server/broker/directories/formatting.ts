@@ -16,7 +16,7 @@ import {
   SHARE_FEATURE,
   TRANSACTION_FEATURE,
   TRANSACTION_VERSION,
-} from '../../../cluster/controller/features.ts'
+} from '../../../cluster/controller/feature-levels.ts'
 import { knownReleases, levelOfRelease } from '../../../cluster/controller/releases.ts'
 import type { Endpoint, Voter } from '../../../cluster/raft/machine/replicas.ts'
 import {

@@ -3,7 +3,7 @@
 import { type GroupConfigOf, groupConfigsOf } from '../../../base/config/groups/group-configs.ts'
 import { type OffsetReset, offsetResetOf } from '../../../base/config/groups/offset-reset.ts'
 import type { Settings } from '../../../base/config/settings.ts'
-import { SHARE_ARCHIVING_VERSION, SHARE_FEATURE } from '../../../cluster/controller/features.ts'
+import { SHARE_ARCHIVING_VERSION, SHARE_FEATURE } from '../../../cluster/controller/feature-levels.ts'
 import { RESOURCE_GROUP, type ResourceConfigs } from '../../../cluster/metadata/configs.ts'
 import type { ImageView } from '../../../cluster/metadata/image.ts'
 import { ASSIGNORS } from '../../../groups/coordinator/groups/consumer/assignors.ts'

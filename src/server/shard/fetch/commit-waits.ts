@@ -8,7 +8,7 @@
 import { LIMITS } from '../../../base/config/limits.ts'
 import { Deadlines, type Timed } from '../../../base/lib/deadlines.ts'
 import type { Clock } from '../../../base/lib/env.ts'
-import { GrowthWatcher } from '../../../storage/log/growth-watchers.ts'
+import { LogWatcher } from '../../../storage/log/log-watchers.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import { awaitsSync } from '../../../storage/log/read/commit-limit.ts'
 
@@ -59,7 +59,7 @@ export class CommitWaits {
   }
 }
 
-class CommitWait extends GrowthWatcher implements Timed {
+class CommitWait extends LogWatcher implements Timed {
   readonly #owner: CommitWaits
   readonly #log: PartitionLog
   readonly #offset: number

@@ -3,7 +3,7 @@
 // Owner: the shard.
 import { Pool } from '../../../base/lib/pool.ts'
 import type { SliceTables } from '../../../base/memory/slices.ts'
-import { GrowthWatcher } from '../../../storage/log/growth-watchers.ts'
+import { LogWatcher } from '../../../storage/log/log-watchers.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { Routes } from '../../../storage/shard-storage/routes.ts'
 import { FetchMessage, FetchResponseMessage } from '../cross-shard/messages/fetch.ts'
@@ -114,7 +114,7 @@ export class CrossShardFetches {
 }
 
 /** Another shard's watch on a partition here. */
-class GuestWatch extends GrowthWatcher {
+class GuestWatch extends LogWatcher {
   readonly #owner: CrossShardFetches
   thread = 0
   ticket = 0

@@ -8,7 +8,7 @@ import { Codec } from '../../../base/model/codec.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { COUNTER } from '../../../base/observe/counters.ts'
 import type { EpochEnd } from '../../../cluster/replication/leader-epochs.ts'
-import type { GrowthWatchers } from '../../../storage/log/growth-watchers.ts'
+import type { LogWatchers } from '../../../storage/log/log-watchers.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { AbortedSearch } from '../../../storage/log/read/aborted-search.ts'
 import {
@@ -116,7 +116,7 @@ export class PartitionReads {
   }
 
   /** Returns the list in which a fetch waits for more, or null if it must read again instead. */
-  watchersOf(route: PartitionRoute | undefined, seen: Waiting): GrowthWatchers | null {
+  watchersOf(route: PartitionRoute | undefined, seen: Waiting): LogWatchers | null {
     if (route === undefined) return null
     const { log } = route
     if (log === null) return this.#options.replication?.emptyPartitions.watchersOf(route, seen.changeCount) ?? null

@@ -12,8 +12,8 @@ import type { ImageListener } from '../../../cluster/metadata/listener.ts'
 import { isSameList, type PartitionImage, type TopicImage } from '../../../cluster/metadata/topics.ts'
 import { type IsrChangeResponse, IsrTracker, verdictOf } from '../../../cluster/replication/isr-tracker.ts'
 import { fencingErrorOf } from '../../../cluster/replication/partition.ts'
-import { GrowthWatchers } from '../../../storage/log/growth-watchers.ts'
 import { changeCountWithoutLog } from '../../../storage/log/log-waits.ts'
+import { LogWatchers } from '../../../storage/log/log-watchers.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import { otherReplicasOf } from '../../../storage/shard-storage/replica-roles.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
@@ -35,7 +35,7 @@ export interface EmptyPartitionsOptions
 
 /** An empty partition that this broker leads, from the first fetch of a follower on. */
 interface LedPartition {
-  readonly followers: GrowthWatchers
+  readonly followers: LogWatchers
   /** The metadata as of the partition's last change. */
   state: PartitionImage
   /** It has a bit for each of `state.replicas` that has fetched. Unlike a set, it needs no allocation. */
@@ -76,7 +76,7 @@ export class EmptyPartitions implements ImageListener {
   }
 
   /** Returns the list in which a follower waits, or null if the partition has changed since its `read`. */
-  watchersOf(route: PartitionRoute, changeCount: number): GrowthWatchers | null {
+  watchersOf(route: PartitionRoute, changeCount: number): LogWatchers | null {
     const led = this.#find(route)
     return led !== undefined && changeCount === this.#changeCountOf(led) ? led.followers : null
   }
@@ -134,7 +134,7 @@ export class EmptyPartitions implements ImageListener {
   }
 
   #add(route: PartitionRoute): LedPartition {
-    const led = { followers: new GrowthWatchers(), state: stateOf(route), fetchedBits: 0, proposal: null }
+    const led = { followers: new LogWatchers(), state: stateOf(route), fetchedBits: 0, proposal: null }
     this.#led.set(route.topic.image.topicId, route.partition, led)
     return led
   }

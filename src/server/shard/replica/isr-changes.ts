@@ -17,7 +17,7 @@ import {
   verdictOf,
   withIsr,
 } from '../../../cluster/replication/isr-tracker.ts'
-import { GrowthWatcher } from '../../../storage/log/growth-watchers.ts'
+import { LogWatcher } from '../../../storage/log/log-watchers.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { PartitionFetch } from '../cross-shard/partition-fetch.ts'
 import type { ShardCore } from '../shard-core.ts'
@@ -277,7 +277,7 @@ function changeOf({ identity, partition: { leaderEpoch } }: PartitionLog, tracke
 }
 
 /** Waits for the log's next record, from which on the followers lag. So no append has to note its time. */
-class EndWatcher extends GrowthWatcher {
+class EndWatcher extends LogWatcher {
   readonly #owner: IsrChanges
   readonly #log: PartitionLog
   #endOffset = 0

@@ -15,7 +15,7 @@ import type { OpenKind, OpenRecords } from '../../../base/model/open-records.ts'
 import { COUNTER, type Counters } from '../../../base/observe/counters.ts'
 import type { AcknowledgementBatch } from '../../../groups/share/contract.ts'
 import { SharePartition } from '../../../groups/share/share-partition.ts'
-import { GrowthWatcher } from '../../../storage/log/growth-watchers.ts'
+import { LogWatcher } from '../../../storage/log/log-watchers.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
 import type { AcquiredPart, Room } from '../../api/share/contract.ts'
@@ -69,7 +69,7 @@ export interface DriverOwner {
   onEnded(driver: PartitionDriver, addedCount: number): void
 }
 
-export class PartitionDriver extends GrowthWatcher implements Timed, AcquireSource {
+export class PartitionDriver extends LogWatcher implements Timed, AcquireSource {
   readonly groupId: string
   readonly route: PartitionRoute
   readonly cursor: BatchCursor

@@ -2,7 +2,7 @@
 // segment's file. `LogReader` returns nothing beyond it.
 
 import { LOG_END_TIMESTAMP, offsetToVerifyOf, REPLICA_SYNCED } from '../../../base/model/offset-marks.ts'
-import type { GrowthWatchers } from '../growth-watchers.ts'
+import type { LogWatchers } from '../log-watchers.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import type { AbortedTransaction } from '../producers/aborted-transactions.ts'
 import type { Segment } from '../segment/segment.ts'
@@ -52,7 +52,7 @@ export function isHighWatermarkStale({ highWatermark, leaderEpochs }: PartitionL
  * Returns the watchers that wake when the reader's limit moves. A follower that waited for the high watermark would
  * wait for itself.
  */
-export function watchersOf(log: PartitionLog, kind: FetchIsolation): GrowthWatchers {
+export function watchersOf(log: PartitionLog, kind: FetchIsolation): LogWatchers {
   if (kind === LOG_END_PROMPT) return log.waits.promptFollowers
   return kind === LOG_END ? log.waits.followers : log.waits.consumers
 }

@@ -1,8 +1,8 @@
 // A topic grows in a cluster of whole brokers under faults. More seeds: `npm run sim -- --growth --seeds 1000`.
 
-import { GrowingWorld } from '../../../simulation/cluster/world.ts'
 import { atAll, testCanaries, testHistories } from '../../../simulation/histories.ts'
 import { CANARIES } from './canaries.ts'
+import { GrowingWorld } from './world.ts'
 
 const SEEDS = 2
 const CANARY_SEEDS = 300

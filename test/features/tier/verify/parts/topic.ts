@@ -2,9 +2,9 @@
 import { createHash } from 'node:crypto'
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { createTopics, type NewTopic, withClient } from '../../kit/admin.ts'
-import { until } from '../../kit/until.ts'
-import { forEachLine, kcat, numberLines, type Part, readCorpus, splitLines } from '../lib/corpus.ts'
+import { createTopics, type NewTopic, withClient } from '../../../../kit/admin.ts'
+import { until } from '../../../../kit/until.ts'
+import { forEachLine, kcat, numberLines, type Part, readCorpus, splitLines } from '../../../../verify/lib/corpus.ts'
 
 export const TOPIC = 'events'
 export const MIB = 1 << 20

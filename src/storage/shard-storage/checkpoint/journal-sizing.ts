@@ -13,7 +13,7 @@ const BUSY_FILE_MS = 1000
 /** The journal shrinks when it has not been busy for this long. */
 const SHRINK_MS = 120_000
 
-export interface JournalGrowthOptions {
+export interface JournalSizingOptions {
   journal: Journal
   files: JournalFiles
   space: DiskSpace
@@ -24,8 +24,8 @@ export interface JournalGrowthOptions {
   onResized: () => void
 }
 
-export class JournalGrowth {
-  readonly #options: JournalGrowthOptions
+export class JournalSizing {
+  readonly #options: JournalSizingOptions
   #state: 'steady' | 'changing' | 'retiring' = 'steady'
   #nowMs = 0
   #fileFullAtMs = Number.NEGATIVE_INFINITY
@@ -33,7 +33,7 @@ export class JournalGrowth {
   /** The number of segments that the last checkpoint fsynced. */
   #segments = 0
 
-  constructor(options: JournalGrowthOptions) {
+  constructor(options: JournalSizingOptions) {
     this.#options = options
   }
 

@@ -1,7 +1,7 @@
 // Two producers of one client, which take turns on the same keys, and the groups that read them.
-import { KeyOrder } from '../../kit/key-order.ts'
-import { until } from '../../kit/until.ts'
-import { type ClientProgram, Running } from './programs.ts'
+import { KeyOrder } from '../../../../kit/key-order.ts'
+import { until } from '../../../../kit/until.ts'
+import { type ClientProgram, Running } from '../../../../verify/key-order/programs.ts'
 
 /** A shared key's next record goes to the other producer, once the last one is decided. */
 const SHARED_KEYS = 120

@@ -11,10 +11,10 @@
 //   kills       transactions on three nodes with 20 kills of leaders; then a restore on wiped disks, and a deletion
 //   replica     a new replica of 1 GB
 //   kafka       the history of a topic that Apache Kafka has tiered comes over, and goes back
-import { runParts } from './lib/parts.ts'
-import { type Report, requirePrograms, verify } from './lib/verify.ts'
-import { kafka, kills, replica } from './tiering/clusters.ts'
-import { cache, compaction, disk, history, outage, requests } from './tiering/one-node.ts'
+import { runParts } from '../../../verify/lib/parts.ts'
+import { type Report, requirePrograms, verify } from '../../../verify/lib/verify.ts'
+import { kafka, kills, replica } from './parts/clusters.ts'
+import { cache, compaction, disk, history, outage, requests } from './parts/one-node.ts'
 
 await verify('tiering', { only: { type: 'string' } }, ({ only, small }, report) => {
   requirePrograms('kcat', 'micromamba')

@@ -11,17 +11,17 @@
 //   compacted-kills  The same with transactions, and a leader killed during each copy and while the keys are dropped.
 //   released      The lagging groups are released. They skip nothing, and the judge must see disorder.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { groupBy } from '../../src/base/lib/group-by.ts'
-import { createTopics, withClient } from '../kit/admin.ts'
-import { millraceCommand } from '../kit/broker-process.ts'
-import { startCluster } from '../kit/cluster.ts'
-import { run } from '../kit/run.ts'
-import { retry, until } from '../kit/until.ts'
-import { Faults, ROLES, type Role, type Step } from './key-order/faults.ts'
-import { type ClientProgram, PROGRAMS } from './key-order/programs.ts'
-import { NAP_MS, type Reader, Workload } from './key-order/workload.ts'
-import { listed, runParts } from './lib/parts.ts'
-import { type Report, verify } from './lib/verify.ts'
+import { groupBy } from '../../../../src/base/lib/group-by.ts'
+import { createTopics, withClient } from '../../../kit/admin.ts'
+import { millraceCommand } from '../../../kit/broker-process.ts'
+import { startCluster } from '../../../kit/cluster.ts'
+import { run } from '../../../kit/run.ts'
+import { retry, until } from '../../../kit/until.ts'
+import { type ClientProgram, PROGRAMS } from '../../../verify/key-order/programs.ts'
+import { listed, runParts } from '../../../verify/lib/parts.ts'
+import { type Report, verify } from '../../../verify/lib/verify.ts'
+import { Faults, ROLES, type Role, type Step } from './parts/faults.ts'
+import { NAP_MS, type Reader, Workload } from './parts/workload.ts'
 
 const TOPIC = 'orders'
 const SEND_MS_MAX = 3000

@@ -3,10 +3,10 @@
 //
 // Owner: the shard of the partition. A watcher stays until it leaves; waking does not remove it.
 
-export abstract class GrowthWatcher {
-  before: GrowthWatcher | null = null
-  after: GrowthWatcher | null = null
-  list: GrowthWatchers | null = null
+export abstract class LogWatcher {
+  before: LogWatcher | null = null
+  after: LogWatcher | null = null
+  list: LogWatchers | null = null
 
   /** The reader's limit has moved, or the log is gone. This watcher and others may leave the list during the call. */
   abstract onGrown(): void
@@ -16,16 +16,16 @@ export abstract class GrowthWatcher {
   }
 }
 
-export class GrowthWatchers {
-  #first: GrowthWatcher | null = null
+export class LogWatchers {
+  #first: LogWatcher | null = null
   /** The watcher that `wake` calls next. */
-  #next: GrowthWatcher | null = null
+  #next: LogWatcher | null = null
 
   get isEmpty(): boolean {
     return this.#first === null
   }
 
-  add(watcher: GrowthWatcher): void {
+  add(watcher: LogWatcher): void {
     watcher.list = this
     watcher.before = null
     watcher.after = this.#first
@@ -33,7 +33,7 @@ export class GrowthWatchers {
     this.#first = watcher
   }
 
-  remove(watcher: GrowthWatcher): void {
+  remove(watcher: LogWatcher): void {
     if (watcher.list !== this) return
     if (this.#next === watcher) this.#next = watcher.after
     if (watcher.before === null) this.#first = watcher.after

@@ -1,7 +1,7 @@
 // Writes and reads the numbered records of a tiered topic. A hundred of them fill a segment.
-import { batchOf } from '../../kit/batches.ts'
-import { type Client, offsetAt, produce, readAll } from '../../kit/client.ts'
-import { retry, until } from '../../kit/until.ts'
+import { batchOf } from './batches.ts'
+import { type Client, offsetAt, produce, readAll } from './client.ts'
+import { retry, until } from './until.ts'
 
 export const TIERED = {
   'remote.storage.enable': 'true',

@@ -4,10 +4,10 @@
 //   npm run verify -- mirror [--small] [--only newest|oldest] [--seed N] [--keep]     needs a JDK, and Maven and
 //     micromamba once
 
-import { KAFKA_VERSION } from '../kit/kafka.ts'
-import { runParts } from './lib/parts.ts'
-import { requirePrograms, SEED_OPTION, verify } from './lib/verify.ts'
-import { mirrorKafka } from './mirror/kafka-source.ts'
+import { KAFKA_VERSION } from '../../../kit/kafka.ts'
+import { runParts } from '../../../verify/lib/parts.ts'
+import { requirePrograms, SEED_OPTION, verify } from '../../../verify/lib/verify.ts'
+import { mirrorKafka } from './parts/kafka-source.ts'
 
 await verify('mirror', { only: { type: 'string' }, seed: SEED_OPTION }, async ({ small, only, seed }, report) => {
   requirePrograms('javac', 'mvn', 'micromamba')

@@ -2,13 +2,13 @@
 // ZooKeeper.
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { jarsOf } from '../../../scripts/clients/lib/java.ts'
-import { metadataOf, withClient } from '../../kit/admin.ts'
-import { cached, install } from '../../kit/cache.ts'
-import { NodeProcess } from '../../kit/node-process.ts'
-import { freePort } from '../../kit/ports.ts'
-import { type NodeSettings, propertiesOf } from '../../kit/settings.ts'
-import { until } from '../../kit/until.ts'
+import { jarsOf } from '../../../../../scripts/clients/lib/java.ts'
+import { metadataOf, withClient } from '../../../../kit/admin.ts'
+import { cached, install } from '../../../../kit/cache.ts'
+import { NodeProcess } from '../../../../kit/node-process.ts'
+import { freePort } from '../../../../kit/ports.ts'
+import { type NodeSettings, propertiesOf } from '../../../../kit/settings.ts'
+import { until } from '../../../../kit/until.ts'
 
 const LOG_SETTINGS =
   'log4j.rootLogger=INFO,out\nlog4j.appender.out=org.apache.log4j.ConsoleAppender\nlog4j.appender.out.layout=org.apache.log4j.SimpleLayout\nlog4j.appender.out.target=System.err\n'

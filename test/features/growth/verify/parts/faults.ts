@@ -1,12 +1,12 @@
 // Kills a node in one of its roles at a step of a growth, and starts it again.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { coordinatorPartition } from '../../../src/base/model/coordinator-partition.ts'
-import { OFFSETS_TOPIC } from '../../../src/base/model/ids.ts'
-import { growthsAt } from '../../../src/features/growth/admin/state.ts'
-import { type GrowthStep, SPENT, UNSEALED } from '../../../src/features/growth/model/growth.ts'
-import { leadersOf, partitionsOf, withClient } from '../../kit/admin.ts'
-import type { Cluster } from '../../kit/cluster.ts'
-import { until } from '../../kit/until.ts'
+import { coordinatorPartition } from '../../../../../src/base/model/coordinator-partition.ts'
+import { OFFSETS_TOPIC } from '../../../../../src/base/model/ids.ts'
+import { growthsAt } from '../../../../../src/features/growth/admin/state.ts'
+import { type GrowthStep, SPENT, UNSEALED } from '../../../../../src/features/growth/model/growth.ts'
+import { leadersOf, partitionsOf, withClient } from '../../../../kit/admin.ts'
+import type { Cluster } from '../../../../kit/cluster.ts'
+import { until } from '../../../../kit/until.ts'
 
 export const ROLES = ['leader', 'coordinator', 'controller'] as const
 export type Role = (typeof ROLES)[number]

@@ -1,5 +1,5 @@
 // Keys for the tests of growing topics, which place them by murmur2.
-import { hashOfKey } from '../../../src/base/model/key-hashes.ts'
+import { hashOfKey } from '../../src/base/model/key-hashes.ts'
 
 /** Returns a key that belongs in that partition of so many. */
 export function keyFor(partition: number, partitionCount: number): string {
