@@ -193,6 +193,7 @@ export const LONG_PARTS: readonly LongPart[] = [
   featureFiles('growth'),
   featureFiles('mirror'),
   featureFiles('tier'),
+  slowFiles('together', /^features\/together\//, GROWTH, MIRROR, TIER),
   slowFiles('registry', /^services\/registry\//, ['src/services/registry']),
   slowFiles('command', /^apps\/(cli|console)\//, COMMAND, ['src/apps/console']),
   slowFiles('libraries', /^apps\/(engine|node-api|testing)\//, CLIENT, ['src/apps/engine', 'src/apps/testing']),
