@@ -72,9 +72,25 @@ export function looseDependencies(files: Files): string[] {
   ])
 }
 
-/** The pages that explain the source: src/README.md, and one in some folders. */
+const GLOSSARY = 'src/glossary.md'
+
+/** The pages that explain the source: src/README.md, the glossary, and a README in some folders. */
 function sourcePages(files: Files): [path: string, text: string][] {
-  return [...files].filter(([path]) => /^src\/([\w-]+\/)*README\.md$/.test(path))
+  return [...files].filter(([path]) => path === GLOSSARY || /^src\/([\w-]+\/)*README\.md$/.test(path))
+}
+
+/** A term has one meaning if only the glossary defines terms, and each once. A row may define several. */
+export function ambiguousTerms(files: Files): string[] {
+  const cells = [...(files.get(GLOSSARY) ?? '').matchAll(/^\| (?!Term \||-)(.+?) \|/gm)]
+  const terms = cells.flatMap(([, cell]) => cell!.toLowerCase().split(', '))
+  return [
+    ...terms.filter((term, i) => terms.indexOf(term) < i).map((term) => `${GLOSSARY} defines ${term} twice`),
+    ...[...files]
+      .filter(
+        ([path, text]) => /^(src|native)\/.*\.md$/.test(path) && path !== GLOSSARY && /^\| *Term *\|/im.test(text),
+      )
+      .map(([path]) => `${path} has a table of terms: they belong in ${GLOSSARY}`),
+  ]
 }
 
 /** Checks each `file.ts:name` in the pages of the source. A path starts at src/, or else at the root of the project. */

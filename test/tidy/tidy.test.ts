@@ -12,6 +12,7 @@ import {
 import { missingImports } from './script-imports.ts'
 import { type Files, parseSources, projectFiles } from './source-files.ts'
 import {
+  ambiguousTerms,
   crowdedFolders,
   deadLinks,
   deadReferences,
@@ -69,6 +70,7 @@ describe('the project', () => {
   test('no trace of a machine, nothing left for later', () => expect(traces(files)).toEqual([]))
   test('dependencies are pinned and explained', () => expect(looseDependencies(files)).toEqual([]))
   test('what the pages of the source point to is there', () => expect(deadReferences(files)).toEqual([]))
+  test('each term has one meaning', () => expect(ambiguousTerms(files)).toEqual([]))
   test('links of the manual lead somewhere', () => expect(deadLinks(files)).toEqual([]))
   test('figures of the manual were measured', () => expect(unmeasuredFigures(files)).toEqual([]))
   test('programs find what they import', () => expect(missingImports(files)).toEqual([]))
@@ -231,6 +233,20 @@ describe('each rule bites', () => {
     expect(loose('^10.4.0', '- `pino`: log lines')).toEqual(['pino ^10.4.0 is not pinned to one version'])
     expect(loose('10.4.0', '- `pino-pretty`: no')).toEqual(['docs/contributing.md does not say why pino'])
     expect(loose('10.4.0', '- `pino`: log lines')).toEqual([])
+  })
+
+  test('a term that stands twice, or outside the glossary', () => {
+    const table = (terms: string) => `| Term | Meaning |\n| --- | --- |\n| ${terms} | Something. |\n`
+    const ambiguous = (glossary: string, readme = '') =>
+      ambiguousTerms(pieces({ 'src/glossary.md': glossary, 'src/net/README.md': readme }))
+    expect(ambiguous(table('stray record') + table('stray replica'))).toEqual([])
+    expect(ambiguous(table('hot, cold') + table('Cold'))).toEqual(['src/glossary.md defines cold twice'])
+    expect(ambiguous('', table('tick'))).toHaveLength(1)
+  })
+
+  test('dead references and links in the glossary', () => {
+    const glossary = pieces({ 'src/glossary.md': '`net/a.ts`, [net](net/README.md)' })
+    expect([deadReferences(glossary).length, deadLinks(glossary).length]).toEqual([1, 1])
   })
 
   test('dead references', () => {

@@ -4,13 +4,13 @@
 // The local log would go on with that transaction open, and the marker of the producer's next transaction would decide
 // it. Aborted records could become committed, or committed ones aborted.
 //
-// A removed marker leaves a hole, which is either a range of missing offsets or a control batch without a record. The
-// mirror cannot stop at every hole, because compaction leaves many harmless ones. The cleaner's rule tells them apart:
+// A removed marker leaves a compaction gap: a range of missing offsets, or a control batch without a record. The
+// mirror cannot stop at every gap, because compaction leaves many harmless ones. The cleaner's rule tells them apart:
 // it keeps a marker while any batch of its transaction is left, and then for `delete.retention.ms` more.
 //
-// Invariant: the local log passes a hole only if, for each transaction that is open in it, one of these is true:
+// Invariant: the local log passes a gap only if, for each transaction that is open in it, one of these is true:
 // - The source had a batch of the transaction within the last `delete.retention.ms`.
-// - The source had a batch of it after the hole was seen. To find that out, a search fetches the source again from the
+// - The source had a batch of it after the gap was seen. To find that out, a search fetches the source again from the
 //   first offset of the open transactions, and appends nothing.
 // If a search finds no batch of a transaction, its outcome is unknown, and the partition stops copying.
 //
@@ -50,7 +50,7 @@ interface TransactionSearch {
   /** The transactions of which no batch has been found yet, by producer id. */
   readonly missing: Map<number, OpenLogTransaction>
   /**
-   * By producer id: the offset of the producer's first marker in the response that had the hole, or the end offset of
+   * By producer id: the offset of the producer's first marker in the response that had the gap, or the end offset of
    * that response if it had no such marker.
    */
   readonly markerOffsets: ReadonlyMap<number, number>
@@ -88,7 +88,7 @@ export class MarkerWatch {
 
   /**
    * Returns the position up to which the batches from `startPosition` on may be appended: that of the first batch after
-   * a hole that may hide a marker, or else the end of the records. If the very first batch follows such a hole, this
+   * a gap that may hide a marker, or else the end of the records. If the very first batch follows such a gap, this
    * begins a search. For a later one, the batches before it are appended first, and the next response begins with it.
    *
    * `trustedSinceMs` is the present time minus `delete.retention.ms`.
@@ -99,7 +99,7 @@ export class MarkerWatch {
     let position = startPosition
 
     while (atRisk.size > 0 && isWholeBatch(records, position)) {
-      // The offset of an emptied marker is itself part of the hole.
+      // The offset of an emptied marker is itself part of the gap.
       const isEmptied = isEmptiedMarker(records, position)
       const holeEndOffset = batchBaseOffset(records, position) + (isEmptied ? 1 : 0)
       const hasHole = holeEndOffset > expectedOffset
@@ -152,7 +152,7 @@ export class MarkerWatch {
       const baseOffset = batchBaseOffset(records, position)
       if (baseOffset < transaction.firstOffset || baseOffset >= endOffset) continue
 
-      // The source still has a batch of the transaction, so it had not removed the marker when it sent the hole.
+      // The source still has a batch of the transaction, so it had not removed the marker when it sent the gap.
       const { producerId } = transaction
       search.missing.delete(producerId)
       this.#lastSeenMs.set(producerId, wallMs)
@@ -185,7 +185,7 @@ export class MarkerWatch {
     return false
   }
 
-  /** `records` is the response that has the hole. The search takes over the map `missing`, and empties it. */
+  /** `records` is the response that has the gap. The search takes over the map `missing`, and empties it. */
   #beginSearch(missing: Map<number, OpenLogTransaction>, records: DataView, startPosition: number): void {
     const responseEndOffset = endOffsetOf(records)
     const markerOffsets = new Map<number, number>()
