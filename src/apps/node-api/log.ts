@@ -36,7 +36,7 @@ export interface LogTopicOptions {
   readonly schema?: boolean | SchemaChoice | undefined
   /**
    * The hash that gives a key its partition: `murmur2` as in Java's client, `crc32` as in librdkafka, or `fnv1a` as in
-   * Sarama. The default is `murmur2`, or the hash by which the topic has grown in order.
+   * Sarama. The default is `murmur2`, unless the topic takes keys only by another hash.
    */
   readonly partitioner?: KeyHash | undefined
 }

@@ -181,7 +181,7 @@ export class RemoteLog extends EventEmitter<ConnectionEvents> implements Log {
       })
     const parts = await this.partsOf(name)
     const topic = new Topic<unknown>({ ...parts, ...chosen })
-    // The topic may have grown, or have been created again, since it was first opened.
+    // The topic may have got more partitions, or have been created again, since it was first opened.
     if (partitions > 0 && partitions !== topic.partitions) await this.#refresh(name)
     if (topic.partitions < partitions)
       throw new InvalidTopicError(`${name} has ${topic.partitions} partitions, not ${partitions}`)

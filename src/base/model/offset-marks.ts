@@ -28,7 +28,7 @@ export const ARRIVED_PARTLY = -1006
  * `toOffset` if there is none before that.
  */
 export const NEXT_RECORD = -1007
-/** Asks where `reader` has begun to read `withinMs`. The response's offset is a `Beginning` of growth.ts. */
+/** Asks where `reader` has begun to read `withinMs`. The feature that serves it defines the response's offset. */
 export const BEGINNING = -1008
 /** Asks a parent of a compacted topic for the records of `child` from `fromOffset` on. Only brokers may. */
 export const CHILD_RECORDS = -1009

@@ -1,5 +1,5 @@
-// Decides when each leader gets its next Fetch request. Consumers (`client/consumer/fetcher.ts`) and mirrors
-// (`features/mirror/service/`) share this loop. It runs on the thread of its caller, and has no timer of its own.
+// Decides when each leader gets its next Fetch request. Consumers (`client/consumer/fetcher.ts`) and features that
+// copy topics share this loop. It runs on the thread of its caller, and has no timer of its own.
 //
 // - The *reader* is the consumer or mirror that owns the loop. It has an object of its own for each partition, which is
 //   the type parameter `ReaderPartition`. Members call such an object a *source*. The loop never looks inside it.

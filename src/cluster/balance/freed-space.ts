@@ -27,13 +27,13 @@ export class FreedSpace {
    */
   measure(usedBytes: number, logBytes: number, nowMs: number): number {
     const otherBytes = usedBytes - logBytes
-    const otherGrowthBytes = otherBytes - this.#lastOtherBytes
-    const logShrinkageBytes = Math.max(0, this.#lastLogBytes - logBytes)
+    const otherIncreaseBytes = otherBytes - this.#lastOtherBytes
+    const logDecreaseBytes = Math.max(0, this.#lastLogBytes - logBytes)
     this.#lastLogBytes = logBytes
     this.#lastOtherBytes = otherBytes
 
     // The change is positive for a new deletion, and negative when space has been freed.
-    const changeBytes = Math.min(otherGrowthBytes, logShrinkageBytes)
+    const changeBytes = Math.min(otherIncreaseBytes, logDecreaseBytes)
     if (changeBytes > 0) this.#lastDeletionMs = nowMs
 
     const hasExpired = nowMs - this.#lastDeletionMs > DELETION_MS_MAX

@@ -120,8 +120,8 @@ function measureRate(history: CopyHistory, nowMs: number): void {
   const elapsedMs = nowMs - history.rateWindow.beganMs
   if (elapsedMs < RATE_WINDOW_MS) return
 
-  const growthBytes = Math.max(0, copiedBytes - history.rateWindow.copiedBytes)
-  history.bytesPerSecond = (growthBytes * 1000) / elapsedMs
+  const addedBytes = Math.max(0, copiedBytes - history.rateWindow.copiedBytes)
+  history.bytesPerSecond = (addedBytes * 1000) / elapsedMs
   history.rateWindow = { beganMs: nowMs, copiedBytes }
 }
 

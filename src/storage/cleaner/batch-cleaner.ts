@@ -7,7 +7,7 @@
 //   tombstone.
 //
 // Beyond Kafka's rules, expired tombstones and markers may be held for groups that have not read them: see
-// storage/log/retention-hold.ts. A growth of the topic also filters records by their keys.
+// storage/log/retention-hold.ts. A policy of the log may also have keys dropped: see storage/log/key-drop.ts.
 //
 // A batch keeps its first and last offset, producer and sequence, whichever records are left. It is retained even when
 // empty if it is its producer's last batch, which gives the next sequence, or the last batch of the cleaned range,

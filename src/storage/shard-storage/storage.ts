@@ -84,7 +84,7 @@ export class Storage {
   #journal: Journal | null = null
   #journalFiles: JournalFiles | null = null
   #clearer: JournalClearer | null = null
-  #growth: JournalSizing | null = null
+  #sizing: JournalSizing | null = null
   #checkpointer: Checkpointer | null = null
   #checkpointWriter: CheckpointWriter | null = null
   #nowMs = 0
@@ -271,7 +271,7 @@ export class Storage {
   nextDeadlineMs(): number {
     if (this.#isLost) return Number.POSITIVE_INFINITY
     const pollAtMs = this.#journal?.mustPoll ? this.#nowMs + POLL_MS : Number.POSITIVE_INFINITY
-    const shrinkAtMs = this.#growth?.nextDeadlineMs() ?? Number.POSITIVE_INFINITY
+    const shrinkAtMs = this.#sizing?.nextDeadlineMs() ?? Number.POSITIVE_INFINITY
     const sealAtMs = this.#sealTimer?.dueAtMs ?? Number.POSITIVE_INFINITY
     const checkpointAtMs = this.#checkpointPace.dueAtMs
     return Math.min(
@@ -324,7 +324,7 @@ export class Storage {
         // This runs between ticks, so the clock is read again for a journal write that has waited for a free file.
         tick.read(env.clock.nowMs())
         this.#journal?.release(sequence)
-        this.#growth?.onCheckpoint(segments)
+        this.#sizing?.onCheckpoint(segments)
         this.#clearer?.start()
         // A batch that is too long for the journal may have waited for its log's row.
         if (!this.commits.isIdle) this.#options.wake()
@@ -367,7 +367,7 @@ export class Storage {
         tick,
         onWriteDurable,
         onFileFull: () => {
-          this.#growth?.onFileFull()
+          this.#sizing?.onFileFull()
           this.#clearer!.start()
         },
         onFailure: (error) => this.onFailure(error),
@@ -408,7 +408,7 @@ export class Storage {
     if (filesMax > LIMITS.journalFiles && !this.#options.isOnlyMemory) {
       const onRetiring = () => this.#clearer!.start()
       const parts = { journal: this.#journal, files: this.#journalFiles, space: this.#space }
-      this.#growth = new JournalSizing({ ...parts, fileBytes, filesMax, onRetiring, onResized })
+      this.#sizing = new JournalSizing({ ...parts, fileBytes, filesMax, onRetiring, onResized })
     }
     this.#space.setPatient(true)
     for (const log of logs()) this.reroute(log)
@@ -425,7 +425,7 @@ export class Storage {
     this.#journal?.pump()
     // The journal may have found that the directory has failed.
     if (this.#isLost) return
-    if (!this.#isClosing) this.#growth?.run(nowMs)
+    if (!this.#isClosing) this.#sizing?.run(nowMs)
     this.#queues.poll()
     if (this.#journal === null) return
     this.#threshold.run(nowMs)

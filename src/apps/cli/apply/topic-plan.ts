@@ -40,7 +40,7 @@ export async function planTopics(
     const count = old.partitions.length
     if (partitions !== undefined && partitions < count)
       refuse(`${name} has ${count} partitions, and cannot go down to ${partitions}: partitions are never removed`)
-    if (partitions !== undefined && partitions > count) steps.push(growth(topic, count, partitions))
+    if (partitions !== undefined && partitions > count) steps.push(morePartitions(topic, count, partitions))
     const otherFactor = replicationFactor === undefined ? undefined : await factorOtherThan(replicationFactor, old)
     if (otherFactor !== undefined) {
       const found = `${name} has replication factor ${otherFactor}, not ${replicationFactor}`
@@ -97,7 +97,7 @@ function creation({ name, source, partitions, replicationFactor, configs }: Want
   }
 }
 
-function growth({ name, source }: WantedTopic, from: number, to: number): Step {
+function morePartitions({ name, source }: WantedTopic, from: number, to: number): Step {
   const note = 'keys move to other partitions'
   return {
     source,

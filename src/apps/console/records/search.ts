@@ -19,7 +19,7 @@ const REST_MS_MAX = 50
 const FIRST_STEP = 1000
 const STEP_BYTES = 2 << 20
 const STEP_BYTES_MAX = 16 << 20
-const STEP_GROWTH_MAX = 8
+const STEP_FACTOR_MAX = 8
 const PROBLEMS_MAX = 5
 const IN_LIST = { bytesMax: 400, headersMax: 8 }
 
@@ -115,14 +115,14 @@ class Scan {
     const before = reader.bytes
     for (let at = first; at < range.to; at = await this.#read(at, add)) {
       if (reader.bytes - before < STEP_BYTES_MAX) continue
-      this.#stepBack = Math.ceil(offsets / STEP_GROWTH_MAX)
+      this.#stepBack = Math.ceil(offsets / STEP_FACTOR_MAX)
       return false
     }
     range.to = newest.length === room ? newest[0]!.offset : first
     found.push(...newest.reverse())
     // The step never shrinks here, because a batch of any size is read whole.
-    const growth = Math.min(STEP_GROWTH_MAX, Math.max(1, STEP_BYTES / (reader.bytes - before)))
-    this.#stepBack = Math.ceil(offsets * growth)
+    const factor = Math.min(STEP_FACTOR_MAX, Math.max(1, STEP_BYTES / (reader.bytes - before)))
+    this.#stepBack = Math.ceil(offsets * factor)
     return true
   }
 

@@ -85,7 +85,7 @@ export interface GroupDescription {
   readonly members: readonly MemberDescription[]
   /** Its place in each partition that it reads or has read. */
   readonly offsets: readonly GroupOffset[]
-  /** The partitions that it does not get yet, because their topic has grown. It is absent if there are none. */
+  /** The partitions that it does not get yet, because it must read others first. It is absent if there are none. */
   readonly waits?: readonly ParentWait[]
 }
 

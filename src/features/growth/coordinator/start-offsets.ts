@@ -116,5 +116,5 @@ export class StartOffsets {
 }
 
 function hasRoomFor({ memory, offsets }: Group, writes: readonly OffsetWrite[]): boolean {
-  return memory.hasRoomToGrow(writes.reduce((sum, write) => sum + offsets.growthOf(write), 0))
+  return memory.hasRoomToGrow(writes.reduce((sum, write) => sum + offsets.addedBytesOf(write), 0))
 }

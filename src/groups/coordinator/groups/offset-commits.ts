@@ -56,8 +56,8 @@ export class OffsetCommits {
     const groupError =
       group?.validateCommit({ memberId, instanceId, epoch, isTransactional: false, apiVersion, every }) ??
       missingError(epoch, apiVersion)
-    const growthOf = (write: OffsetWrite) => group!.offsets.growthOf(write)
-    const { errors, writes } = this.validateOffsets(group, groupError, request, event.apiVersion, growthOf)
+    const addedBytesOf = (write: OffsetWrite) => group!.offsets.addedBytesOf(write)
+    const { errors, writes } = this.validateOffsets(group, groupError, request, event.apiVersion, addedBytesOf)
     const respond = (writeError: number): void => {
       const topics = request.topics.map(({ name, topicId, partitions }, i) => ({
         name,
@@ -95,7 +95,7 @@ export class OffsetCommits {
   }
 
   /**
-   * Returns the offsets that may be written, and an error for each partition. `growthOf` returns the memory that an
+   * Returns the offsets that may be written, and an error for each partition. `addedBytesOf` returns the memory that an
    * offset needs.
    */
   validateOffsets(
@@ -103,10 +103,10 @@ export class OffsetCommits {
     groupError: ErrorCode,
     { topics, retentionTimeMs }: RequestedOffsets,
     apiVersion: number,
-    growthOf: (write: OffsetWrite) => number,
+    addedBytesOf: (write: OffsetWrite) => number,
   ): { readonly errors: readonly (readonly ErrorCode[])[]; readonly writes: readonly OffsetWrite[] } {
     const writes: OffsetWrite[] = []
-    let growth = 0
+    let addedBytes = 0
     const errors = topics.map(({ name, topicId, partitions }) => {
       const found = this.#topicOf(name, topicId, apiVersion)
       return partitions.map((partition) => {
@@ -116,9 +116,9 @@ export class OffsetCommits {
           return ErrorCode.OffsetMetadataTooLarge
         const value = this.#valueOf(partition, found.id, retentionTimeMs)
         const write = { topic: found.name, partition: partition.partitionIndex, value }
-        const more = growthOf(write)
-        if (more > 0 && !group!.memory.hasRoomFor(growth + more)) return ErrorCode.CoordinatorNotAvailable
-        growth += Math.max(more, 0)
+        const more = addedBytesOf(write)
+        if (more > 0 && !group!.memory.hasRoomFor(addedBytes + more)) return ErrorCode.CoordinatorNotAvailable
+        addedBytes += Math.max(more, 0)
         writes.push(write)
         return ErrorCode.None
       })

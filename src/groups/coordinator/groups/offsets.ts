@@ -97,7 +97,7 @@ export class GroupOffsets {
   }
 
   /** Returns the memory that the write adds once it is durable. */
-  growthOf({ topic, partition, value }: OffsetWrite): number {
+  addedBytesOf({ topic, partition, value }: OffsetWrite): number {
     const partitions = this.#topics.get(topic)
     const entry = partitions?.get(partition)
     if (entry) return valueBytes(value) - valueBytes(entry.latest)
@@ -105,7 +105,7 @@ export class GroupOffsets {
   }
 
   /** Returns the memory that a transactional write adds until its transaction ends. */
-  pendingGrowthOf({ topic, partition, value }: OffsetWrite): number {
+  pendingAddedBytesOf({ topic, partition, value }: OffsetWrite): number {
     const partitions = this.#topics.get(topic)
     const entryBytes = partitions?.has(partition) ? 0 : ENTRY_BYTES
     return (partitions ? 0 : topicBytes(topic)) + entryBytes + PENDING_BYTES + valueBytes(value)

@@ -48,8 +48,8 @@ export class TransactionalCommits {
     const version = event.apiVersion >= TXN_OFFSET_COMMIT_TOPIC_IDS_FROM ? BY_ID_VERSION : BY_NAME_VERSION
     const requested = { topics: request.topics, retentionTimeMs: -1 }
     const groupError = validateCommit(group, event, this.#commits.everyOf(requested, version))
-    const growthOf = (write: OffsetWrite) => group!.offsets.pendingGrowthOf(write)
-    const { errors, writes } = this.#commits.validateOffsets(group, groupError, requested, version, growthOf)
+    const addedBytesOf = (write: OffsetWrite) => group!.offsets.pendingAddedBytesOf(write)
+    const { errors, writes } = this.#commits.validateOffsets(group, groupError, requested, version, addedBytesOf)
     const respond = (writeError: number): void => {
       const results = request.topics.map(({ name, topicId, partitions }, i) => ({
         name,

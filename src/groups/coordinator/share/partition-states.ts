@@ -110,7 +110,7 @@ export class PartitionStates {
   update(state: PartitionState, update: Update): ErrorCode {
     const { memory, settings } = this.#options
     const records = this.#recordsOf(state, update)
-    const error = this.#writes.validate(BACKLOG, [records[0]!]) || this.#validateGrowth(state, update)
+    const error = this.#writes.validate(BACKLOG, [records[0]!]) || this.#validateSize(state, update)
     if (error !== ErrorCode.None) return error
     const { heldBytes } = state
     state.applyUpdate(update)
@@ -178,7 +178,7 @@ export class PartitionStates {
   }
 
   /** A state must fit into memory. An update that does not enlarge it always passes. */
-  #validateGrowth(state: PartitionState, { startOffset, stateBatches }: Update): ErrorCode {
+  #validateSize(state: PartitionState, { startOffset, stateBatches }: Update): ErrorCode {
     const { count } = state.batches
     const errorOf = (added: number) => {
       const hasRoom = this.#options.memory.hasRoomToGrow(rangesHeldBytes(count + added) - rangesHeldBytes(count))

@@ -25,7 +25,7 @@ import type { TransactionalIds } from './transactional-ids.ts'
 
 const BROKER_VERSIONS_FROM = 4
 const PRODUCER_FENCED_FROM = 2
-/** This is the last version that kafkajs has: see features/growth/shard/whole-nudges.ts. */
+/** A policy may defer a transaction up to this version, which is the last that kafkajs has. */
 const DEFERRED_VERSION_MAX = 1
 
 export class AddPartitions {

@@ -69,7 +69,7 @@ export interface TransactionMachineOptions {
   readonly memory: CoordinatorMemory
   /** Returns the partition of __consumer_offsets that a group belongs to. */
   readonly offsetsPartitionOf: (groupId: string) => number
-  /** Returns whether an old client is to refresh its metadata before it begins a transaction in a grown topic. */
+  /** Returns whether an old client is to refresh its metadata before it begins a transaction in the topic. */
   readonly defersTransaction?: (topic: string, producerId: number) => boolean
   /** Reports a rejected marker to the operator. */
   readonly onMarkerRejected?: (rejected: RejectedMarker) => void

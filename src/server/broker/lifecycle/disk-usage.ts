@@ -61,8 +61,8 @@ export class DiskUsage {
       if (now === null) return true
 
       const percentOf = (bytes: number) => Math.ceil((100 * bytes) / reported.totalBytes)
-      const growthBytes = now.usedBytes - fileBytes
-      if (percentOf(reported.usedBytes + growthBytes) !== percentOf(reported.usedBytes)) return true
+      const addedBytes = now.usedBytes - fileBytes
+      if (percentOf(reported.usedBytes + addedBytes) !== percentOf(reported.usedBytes)) return true
     }
     return false
   }

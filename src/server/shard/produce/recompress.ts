@@ -25,7 +25,7 @@ export interface RecompressionRules {
   readonly checksRecords: boolean
   /** The parts of a record whose schema ids are wanted. */
   readonly schemaParts?: readonly RecordPart[]
-  /** The keys of a grown topic are hashed. */
+  /** The keys are hashed with this, for a policy of the log. */
   readonly keyHash?: KeyHash
   /** The limit on the uncompressed records of one batch. */
   readonly decompressedBytesMax: number

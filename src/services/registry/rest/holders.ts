@@ -9,7 +9,7 @@ import type { Version } from '../state/records.ts'
 import type { Call } from './call.ts'
 
 /** Each question to the control thread covers this many times the subjects of the last, so few questions cover all. */
-const GROWTH = 8
+const SUBJECTS_FACTOR = 8
 
 /** Resolves to all visible holders. There is at least one. */
 export function holdersOf(call: Call): Promise<readonly Version[]> {
@@ -75,7 +75,7 @@ async function firstVisible({ rights }: Call, candidates: Iterable<Version>): Pr
     const visible = await rights.visible(asked)
     if (visible.length > 0) return visible
     asked = []
-    count *= GROWTH
+    count *= SUBJECTS_FACTOR
   }
   return rights.visible(asked)
 }

@@ -79,9 +79,9 @@ export class Syncs {
 }
 
 function hasRoomFor(group: ClassicGroup, assignmentOf: (member: GroupMember) => Uint8Array): boolean {
-  let growth = 0
-  for (const member of group.members.values()) growth += assignmentOf(member).length - member.assignment.length
-  return group.memory.hasRoomToGrow(growth)
+  let addedBytes = 0
+  for (const member of group.members.values()) addedBytes += assignmentOf(member).length - member.assignment.length
+  return group.memory.hasRoomToGrow(addedBytes)
 }
 
 function validateSync(group: ClassicGroup | undefined, request: SyncGroupRequest, apiVersion: number): ErrorCode {

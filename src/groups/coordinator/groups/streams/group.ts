@@ -90,9 +90,9 @@ export class StreamsGroup extends ModernGroup<Subscription> {
     if ((taskOffsets ?? taskEndOffsets) === null) return
     const old = this.taskOffsetsOf(id)
     const next = { taskOffsets: taskOffsets ?? old.taskOffsets, taskEndOffsets: taskEndOffsets ?? old.taskEndOffsets }
-    const growth = offsetBytes(next) - offsetBytes(old)
-    if (growth > 0 && !this.memory.hasRoomFor(growth)) return
-    this.memory.add(growth)
+    const addedBytes = offsetBytes(next) - offsetBytes(old)
+    if (addedBytes > 0 && !this.memory.hasRoomFor(addedBytes)) return
+    this.memory.add(addedBytes)
     this.#taskOffsets.set(id, next)
   }
 
