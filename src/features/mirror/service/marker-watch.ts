@@ -101,9 +101,9 @@ export class MarkerWatch {
     while (atRisk.size > 0 && isWholeBatch(records, position)) {
       // The offset of an emptied marker is itself part of the gap.
       const isEmptied = isEmptiedMarker(records, position)
-      const holeEndOffset = batchBaseOffset(records, position) + (isEmptied ? 1 : 0)
-      const hasHole = holeEndOffset > expectedOffset
-      if (hasHole && this.#mayHaveMarkerBefore(atRisk, holeEndOffset)) {
+      const gapEndOffset = batchBaseOffset(records, position) + (isEmptied ? 1 : 0)
+      const hasGap = gapEndOffset > expectedOffset
+      if (hasGap && this.#mayHaveMarkerBefore(atRisk, gapEndOffset)) {
         if (position === startPosition) this.#beginSearch(atRisk, records, startPosition)
         return position
       }
