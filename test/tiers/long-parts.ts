@@ -1,6 +1,7 @@
 // The parts of `npm run test:long`, each with the folders whose changes it would catch.
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { SCRIPTS } from '../verify/lib/scripts.ts'
 import { ROOT, typescriptCommand } from '../verify/lib/verify.ts'
 import { MANUAL_FILES, SLOW_FILES, TEST_FILES, TEST_FOLDER } from './files.ts'
 import { type Part, verifyCommand, vitestCommand } from './part.ts'
@@ -52,6 +53,11 @@ function files(name: string, paths: readonly string[], ...folders: (readonly str
 function featureFiles(name: string): LongPart {
   const paths = TEST_FILES.filter((path) => path.startsWith(`features/${name}/`) && !path.includes('/simulation/'))
   return files(`files/${name}`, paths, folderOf(name))
+}
+
+/** The script leaves with its feature. */
+function featureScript(name: string, ...folders: (readonly string[])[]): LongPart[] {
+  return SCRIPTS.has(name) ? [script(name, ...folders)] : []
 }
 
 function slowFiles(name: string, pattern: RegExp, ...folders: (readonly string[])[]): LongPart {
@@ -133,9 +139,10 @@ export const LONG_PARTS: readonly LongPart[] = [
   script('consumer-groups', GROUPS),
   script('share-groups', SHARE),
   script('share-responses', SHARE),
-  ...folderOf('growth').map(() => script('key-order', GROWTH)),
-  ...folderOf('mirror').map(() => script('mirror', MIRROR)),
-  ...folderOf('tier').map(() => script('tiering', TIER)),
+  ...featureScript('key-order', GROWTH),
+  ...featureScript('mirror', MIRROR),
+  ...featureScript('tiering', TIER),
+  ...featureScript('upgrade', GROWTH, MIRROR, TIER),
   script('take-out', ['src/features']),
   script('schemas', ['src/services/registry']),
   script('telemetry', ['src/services/telemetry']),

@@ -1,5 +1,6 @@
 // Is each feature one folder? In a copy of the project, its folder and its lines in the lists are deleted. The rest
-// must compile, and pass `npm test`. Only the generated pages of the manual are written anew.
+// must compile, and pass `npm test`. The generated pages of the manual are written anew. Its prose still describes the
+// feature, so the two test files that look up the prose's names in the source are left out.
 //
 //   npm run verify -- take-out [--only NAME] [--keep]
 import { cpSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
@@ -9,20 +10,22 @@ import { ROOT, verify } from './lib/verify.ts'
 
 /** These are lists too, beside each `features.ts`. A line goes if it has the path of the feature or of its tests. */
 const LISTS_OF_PATHS = ['rolldown.config.ts', 'src/README.md', 'test/quick-tier.json', 'test/tiers/files.ts']
+const OF_THE_PROSE = ['test/docs/coverage.test.ts', 'test/docs/extensions.test.ts']
 const NOT_COPIED = /^\/(\.git|node_modules|\.cache|dist|build-sanitized|api-reference)$/
 
 await verify('take-out', { only: { type: 'string' } }, async ({ only }, report) => {
   for (const feature of only?.split(',') ?? readdirSync(join(ROOT, 'src/features'))) {
     const cwd = join(report.directory, feature)
     cpSync(ROOT, cwd, { recursive: true, filter: (path) => !NOT_COPIED.test(`/${relative(ROOT, path)}`) })
-    symlinkSync(join(ROOT, 'node_modules'), join(cwd, 'node_modules'))
     const lineCount = takeOut(feature, cwd)
     // The tidy tests ask git which files there are.
     await runToEnd(['git', 'init', '--quiet'], { cwd })
     await runToEnd(['git', 'add', '--all'], { cwd })
+    symlinkSync(join(ROOT, 'node_modules'), join(cwd, 'node_modules'))
     await runToEnd(['npm', 'run', 'format'], { cwd })
     await runToEnd(['npm', 'run', 'docs:pages'], { cwd })
-    const { code, stdout, stderr } = await run(['npm', 'test'], { cwd, env: { NO_COLOR: '1' }, timeoutSeconds: 1200 })
+    const command = ['npm', 'test', '--', ...OF_THE_PROSE.map((file) => `--exclude=${file}`)]
+    const { code, stdout, stderr } = await run(command, { cwd, env: { NO_COLOR: '1' }, timeoutSeconds: 1200 })
     const summary = code === 0 ? /Tests +(.*)/.exec(stdout)?.[1] : `${stdout}${stderr}`.slice(-20_000)
     report.check(code === 0, `without ${feature} and ${lineCount} lines of the source's lists: ${summary}`)
   }
