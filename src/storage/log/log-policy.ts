@@ -92,6 +92,6 @@ export interface PostponedBatch {
   readonly timeoutMs: number
   /** Offers the batch again, at once. */
   resume(): void
-  /** Responds with the error, or with None and no offset. The log does not get the batch. */
+  /** Responds with the error, or with None and a negative offset. The log does not get the batch. */
   finish(error: number): void
 }

@@ -1,6 +1,10 @@
 // What becomes of the batches of producers without idempotence while a topic grows from one partition to two.
+
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { viewOf } from '../../../src/base/lib/view-of.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import { crc32c } from '../../../src/base/native/stand-in/crc32c.ts'
+import { NO_TIMESTAMP, sealBatch, setBatchMaxTimestamp } from '../../../src/base/wire/record-batch.ts'
 import { callController } from '../../../src/client/admin/private-calls.ts'
 import { grownTopicsAt } from '../../../src/features/growth/admin/state.ts'
 import { GROW_TOPIC } from '../../../src/features/growth/model/calls.ts'
@@ -60,7 +64,8 @@ test.concurrent('a parent relays strays in order, and acknowledges them without 
     send(client, 0, keyed(MOVING, 'm2'), keyed(STAYING, 's3')),
   ])
   expect(results.map(({ errorCode }) => errorCode)).toEqual([None, None, None])
-  expect(results[0]!.baseOffset).toBe(-1)
+  // Some clients add a record's place in its batch, whatever the sign.
+  expect(results[0]!.baseOffset + 2).toBeLessThan(0)
   expect([await read(0), await read(1)]).toEqual([
     ['s1', 'n1', 's2', 's3'],
     ['m1', 'm2'],
@@ -112,10 +117,35 @@ test.concurrent('a producer that has missed two growths loses nothing, also with
   for (const partition of [0, 1, 2, 3]) expect(await read(partition)).toEqual([`${partition}`, `${partition}`])
 })
 
+test.concurrent('the first batch for a child does not overtake one that waits in its parent', async () => {
+  const { client, grow, send, read } = await topicNamed('chained')
+  await grow()
+  await grow(2)
+  const other = await broker.connect()
+  const key = keyFor(3, 4)
+  await Promise.all([send(client, 1, keyed(key, 'older')), send(other, 3, keyed(key, 'newer'))])
+  expect(await read(3)).toEqual(['older', 'newer'])
+})
+
 test.concurrent('a key that no number of partitions puts there is refused', async () => {
   const { client, grow, send } = await topicNamed('misplaced')
   await grow()
   expect((await send(client, 1, keyed(STAYING, 'wrong'))).errorCode).toBe(InvalidRecord)
+})
+
+test('a batch without the timestamp of its latest record, as Sarama sends it, is no backlog', async () => {
+  const { client } = await topicNamed('unstamped')
+  let isOver = false
+  const growing = millrace('topic grow unstamped --times 2 --hash murmur2', `127.0.0.1:${broker.port}`).finally(
+    () => (isOver = true),
+  )
+  while (!isOver) {
+    const batch = batchOf([keyed(MOVING, 'prompt')])
+    setBatchMaxTimestamp(viewOf(batch), 0, NO_TIMESTAMP)
+    sealBatch(batch, crc32c)
+    expect((await produce(client, 'unstamped', 0, batch)).errorCode).toBe(None)
+  }
+  expect((await growing)[0]).toBe('exit 0')
 })
 
 test('the command refuses while a producer has a backlog, and names it', async () => {

@@ -256,7 +256,9 @@ function warningsOf(
   return [
     ...(hasCommitted
       ? []
-      : [`group ${group} has committed nothing in ${topic}, and gets no new partition until it does`]),
+      : [
+          `group ${group} has committed nothing in ${topic}: unless it has begun at the end, it gets no new partition until it does`,
+        ]),
     ...(joined.length === 0
       ? []
       : [`group ${group} also reads ${joined.join(', ')}: topics that it joins by partition must grow alike`]),

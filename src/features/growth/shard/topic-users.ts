@@ -6,7 +6,13 @@ import type { Clock } from '../../../base/lib/env.ts'
 import { IDEMPOTENT_PRODUCE, PLAIN_PRODUCE } from '../../../base/model/connection-use.ts'
 import { RELAY_EPOCH } from '../../../base/model/producer-ids.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
-import { BATCH_HEADER_BYTES, batchIdempotentEpoch, batchMaxTimestamp } from '../../../base/wire/record-batch.ts'
+import {
+  BATCH_HEADER_BYTES,
+  batchBaseTimestamp,
+  batchIdempotentEpoch,
+  batchMaxTimestamp,
+  NO_TIMESTAMP,
+} from '../../../base/wire/record-batch.ts'
 import type { TopicView } from '../../../cluster/metadata/topics.ts'
 import { ProduceCall } from '../../../server/api/00-produce.ts'
 import { FetchCall } from '../../../server/api/01-fetch.ts'
@@ -52,7 +58,9 @@ export async function topicUsersOf(topic: TopicView, options: TopicUsersOptions)
     const epoch = batchOffset < 0 ? 0 : batchIdempotentEpoch(arena.view, batchOffset)
     if (epoch === RELAY_EPOCH) return
     if (epoch >= 0) return void add(user)
-    const isLate = batchMaxTimestamp(arena.view, batchOffset) < clock.wallMs() - BACKLOG_MS
+    // Sarama sets only the first of the two.
+    const timestamp = Math.max(batchBaseTimestamp(arena.view, batchOffset), batchMaxTimestamp(arena.view, batchOffset))
+    const isLate = timestamp !== NO_TIMESTAMP && timestamp < clock.wallMs() - BACKLOG_MS
     lateCounts.set(connection, isLate ? (lateCounts.get(connection) ?? 0) + 1 : 0)
     add({ ...user, isPlain: true, ...(lateCounts.get(connection)! >= BACKLOG_REQUESTS_MIN && { hasBacklog: true }) })
   }

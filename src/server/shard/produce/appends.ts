@@ -61,6 +61,11 @@ const RUNS_PER_CALL = 4096
 /** Produce before this version may not carry zstd. */
 const ZSTD_FROM = 7
 
+/**
+ * librdkafka and Sarama add a record's place in its batch to any base offset. With -1 they would name other records.
+ */
+const NOT_APPENDED = -(2 ** 31)
+
 const RUN_ERRORS: Record<number, number> = {
   [RUN_CORRUPT]: ErrorCode.CorruptMessage,
   [RUN_BAD_CRC]: ErrorCode.CorruptMessage,
@@ -356,6 +361,7 @@ export class Appends {
         wakeAgain()
       },
       finish: (error) => {
+        append.baseOffset = NOT_APPENDED
         this.reject(append, error)
         wakeAgain()
       },

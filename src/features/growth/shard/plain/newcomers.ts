@@ -12,12 +12,12 @@ import { partitionOf } from '../../../../cluster/metadata/topics.ts'
 import type { ShardCore } from '../../../../server/shard/shard-core.ts'
 import type { OfferedBatch } from '../../../../storage/log/log-policy.ts'
 import type { PartitionLog } from '../../../../storage/log/partition-log.ts'
-import type { SteadyParent } from '../../model/growth.ts'
+import type { Growth, SteadyParent } from '../../model/growth.ts'
 import { growthPolicyIn } from '../growth-policy.ts'
 import { ancestorsOf, isOpenChild } from '../placement.ts'
 import { STILL_GROWING } from '../refusals.ts'
 import type { Waiting } from './waiting.ts'
-import { postpone, QUIET_MS } from './waiting.ts'
+import { Departures, postpone, QUIET_MS } from './waiting.ts'
 
 const POLL_MS = 100
 /** A producer with timestamps of its own may send old-looking strays for minutes, and must not stop the others. */
@@ -34,7 +34,7 @@ export interface NewcomersHost {
   readonly isClosed: boolean
 }
 
-/** A connection's first batch for any of the children shows that its producer has learnt of the growth. */
+/** A connection's first batch for any of a step's children shows that its producer has learnt of that step. */
 interface Learnt {
   readonly atMs: number
   /** The producer's older records have no later timestamp. */
@@ -51,11 +51,13 @@ interface Queue {
 export class Newcomers {
   readonly #host: NewcomersHost
   readonly #topicId: Uuid
-  readonly #learnt = new Map<number, Learnt>()
+  /** By connection and step. */
+  readonly #learnt = new Map<string, Learnt>()
   /** By child, the connections that need not wait any more. */
   readonly #admitted = new WeakMap<PartitionLog, Set<number>>()
   /** By child and connection. */
   readonly #queues = new Map<PartitionLog, Map<number, Queue>>()
+  readonly #departures = new WeakMap<PartitionLog, Departures>()
   /** The brokers that have a question in flight. */
   readonly #asked = new Set<number>()
   /** The last response of each broker, with the time of its question. */
@@ -75,19 +77,27 @@ export class Newcomers {
     return this.#admitted.get(log)?.has(connectionId) === true
   }
 
-  forgetLearnt(): void {
-    this.#learnt.clear()
+  /** A child of one step may be a parent in a later one. The batches that wait in it are then strays on their way. */
+  oldestTimestamp(log: PartitionLog, nowMs: number): number {
+    const waiting = [...(this.#queues.get(log)?.values() ?? [])].flatMap(({ batches }) => batches)
+    return this.#departuresOf(log).oldestTimestamp(waiting, nowMs)
   }
 
-  add(log: PartitionLog, batch: OfferedBatch): void {
+  #departuresOf(log: PartitionLog): Departures {
+    if (!this.#departures.has(log)) this.#departures.set(log, new Departures())
+    return this.#departures.get(log)!
+  }
+
+  add(log: PartitionLog, batch: OfferedBatch, { steps }: Growth): void {
     const { connectionId, maxTimestamp } = batch
     const { clock, nowMs } = this.#host.core
+    const key = `${connectionId} ${steps.findIndex(({ to }) => log.identity.partition < to)}`
     // The broker's clock covers a producer whose timestamps are those of past events.
-    const learnt = this.#learnt.get(connectionId) ?? {
+    const learnt = this.#learnt.get(key) ?? {
       atMs: nowMs(),
       timestamp: Math.max(maxTimestamp, clock.wallMs()),
     }
-    setNewest(this.#learnt, connectionId, learnt, CONNECTIONS_MAX)
+    setNewest(this.#learnt, key, learnt, CONNECTIONS_MAX)
     const queues = this.#queues.get(log) ?? new Map<number, Queue>()
     const queue = queues.get(connectionId) ?? { learnt, batches: [], steadySinceMs: nowMs() }
     this.#queues.set(log, queues.set(connectionId, queue))
@@ -111,6 +121,7 @@ export class Newcomers {
         const isLost = log.isClosed || !log.partition.isLeader
         if (!isOverdue && !isLost && !this.#mayPass(log, queue, nowMs, mayAsk)) continue
         queues.delete(connectionId)
+        this.#departuresOf(log).add(queue.batches, nowMs)
         if (!isOverdue && !isLost) this.#admit(log, connectionId)
         // A log that is not led here any more gives the batches its usual error.
         for (const { batch } of queue.batches) {

@@ -22,7 +22,7 @@ import type { PartitionLog } from '../../../../storage/log/partition-log.ts'
 import type { PartitionRoute } from '../../../../storage/shard-storage/routes.ts'
 import { growthOf } from '../../metadata/growths.ts'
 import { DESCRIBE_STEADY_PARENTS } from '../../model/calls.ts'
-import type { Growth, SteadyParent } from '../../model/growth.ts'
+import type { SteadyParent } from '../../model/growth.ts'
 import { lastStepOf } from '../../model/growth.ts'
 import type { GrowthControlCalls } from '../control-calls.ts'
 import type { ShownGrowth } from '../growth-policy.ts'
@@ -44,8 +44,8 @@ export class PlainProducers implements ShardPart {
   readonly #host: RelayHost & NewcomersHost & { isClosed: boolean }
   readonly #watches = new ParentWatches()
   readonly #relays = new WeakMap<PartitionLog, Relay>()
-  /** By topic id, for the growth to `to` partitions. */
-  readonly #newcomers = new Map<Uuid, { readonly to: number; readonly newcomers: Newcomers }>()
+  /** By topic id. */
+  readonly #newcomers = new Map<Uuid, Newcomers>()
   /** The last time at which a child has got relayed records. */
   readonly #relayedMs = new WeakMap<PartitionLog, { wallMs: number }>()
 
@@ -73,14 +73,14 @@ export class PlainProducers implements ShardPart {
   admit(log: PartitionLog, batch: OfferedBatch, shown: ShownGrowth): number {
     const { growth, acceptsStrays, addedMs } = shown
     if (log.identity.partition < growth.steps[0]!.from) return ErrorCode.None
-    const newcomers = this.#newcomersOf(log, growth)
+    const newcomers = this.#newcomersOf(log.identity.topicId)
     const { connectionId } = batch
     if (!newcomers.isWaiting(log, connectionId) && isOpenChild(growth, log)) {
       if (acceptsStrays || newcomers.isAdmitted(log, connectionId)) return ErrorCode.None
       const staleMs = Math.max(addedMs, this.#relayedMs.get(log)?.wallMs ?? 0)
       if (this.#core.clock.wallMs() >= staleMs + STALE_MS) return ErrorCode.None
     }
-    newcomers.add(log, batch)
+    newcomers.add(log, batch, growth)
     return POSTPONED
   }
 
@@ -121,19 +121,15 @@ export class PlainProducers implements ShardPart {
       const log = route?.shard === shardIndex ? routes.logOf(route) : null
       if (log === null || log.isClosed || !log.partition.isLeader || !this.#watches.isSteady(route!, log, nowMs))
         return []
-      return { partition: route!.partition, oldestStrayMs: this.#relays.get(log)?.oldestTimestamp(nowMs) ?? null }
+      const relayed = this.#relays.get(log)?.oldestTimestamp(nowMs) ?? Number.POSITIVE_INFINITY
+      const oldest = Math.min(relayed, this.#newcomersOf(topicId).oldestTimestamp(log, nowMs))
+      return { partition: route!.partition, oldestStrayMs: Number.isFinite(oldest) ? oldest : null }
     })
   }
 
-  /** A producer learns of each growth anew. */
-  #newcomersOf({ identity: { topicId } }: PartitionLog, growth: Growth): Newcomers {
-    const { to } = lastStepOf(growth)
-    const known = this.#newcomers.get(topicId)
-    if (known?.to === to) return known.newcomers
-    const newcomers = known?.newcomers ?? new Newcomers(this.#host, topicId)
-    newcomers.forgetLearnt()
-    this.#newcomers.set(topicId, { to, newcomers })
-    return newcomers
+  #newcomersOf(topicId: Uuid): Newcomers {
+    if (!this.#newcomers.has(topicId)) this.#newcomers.set(topicId, new Newcomers(this.#host, topicId))
+    return this.#newcomers.get(topicId)!
   }
 }
 

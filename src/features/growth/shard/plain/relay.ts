@@ -21,7 +21,7 @@ import type { Growth } from '../../model/growth.ts'
 import { lastStepOf } from '../../model/growth.ts'
 import { STILL_GROWING } from '../refusals.ts'
 import type { Waiting } from './waiting.ts'
-import { postpone, QUIET_MS } from './waiting.ts'
+import { Departures, postpone } from './waiting.ts'
 
 /** A closed child opens within moments, and a producer is waiting. */
 const RETRY_MS = 50
@@ -41,7 +41,6 @@ export interface RelayHost {
 
 interface Relayed extends Waiting {
   readonly connectionId: number
-  readonly minTimestamp: number
 }
 
 /** The producer as which the relay writes to one partition. */
@@ -58,8 +57,7 @@ export class Relay {
   /** The number of those batches, by connection. */
   readonly #counts = new Map<number, number>()
   readonly #writers = new Map<number, Writer>()
-  /** The rounds that have ended lately, the oldest first. */
-  readonly #ended: { readonly atMs: number; readonly minTimestamp: number }[] = []
+  readonly #departures = new Departures()
 
   #lastGrowth: Growth
 
@@ -75,22 +73,16 @@ export class Relay {
   }
 
   add(batch: OfferedBatch): void {
-    const { connectionId, minTimestamp } = batch
+    const { connectionId } = batch
     const { core } = this.#host
     core.counters.add(COUNTER.relayedBatches, 1)
     this.#counts.set(connectionId, (this.#counts.get(connectionId) ?? 0) + 1)
-    if (this.#queue.push({ ...postpone(batch, core.nowMs()), connectionId, minTimestamp }) === 1) void this.#run()
+    if (this.#queue.push({ ...postpone(batch, core.nowMs()), connectionId }) === 1) void this.#run()
   }
 
   /** Returns the lowest timestamp of the records that are on their way, or were within QUIET_MS. */
-  oldestTimestamp(nowMs: number): number | null {
-    this.#forgetRounds(nowMs)
-    const all = [...this.#ended, ...this.#queue]
-    return all.length === 0 ? null : minTimestampOf(all)
-  }
-
-  #forgetRounds(nowMs: number): void {
-    while (this.#ended.length > 0 && this.#ended[0]!.atMs < nowMs - QUIET_MS) this.#ended.shift()
+  oldestTimestamp(nowMs: number): number {
+    return this.#departures.oldestTimestamp(this.#queue, nowMs)
   }
 
   async #run(): Promise<void> {
@@ -105,9 +97,7 @@ export class Relay {
         onFailure(failure)
         return ErrorCode.KafkaStorageError
       })
-      const nowMs = core.clock.nowMs()
-      this.#forgetRounds(nowMs)
-      this.#ended.push({ atMs: nowMs, minTimestamp: minTimestampOf(round) })
+      this.#departures.add(round, core.clock.nowMs())
       // The batches behind a retriable error fail too, so that their producers retry them in order.
       this.#finish(error === STILL_GROWING ? this.#queue.length : round.length, error)
     }
@@ -212,8 +202,4 @@ export class Relay {
     this.#lastGrowth = growthOf(this.#host.core.image, this.#log.identity.topicId) ?? this.#lastGrowth
     return this.#lastGrowth
   }
-}
-
-function minTimestampOf(batches: readonly { readonly minTimestamp: number }[]): number {
-  return batches.reduce((lowest, { minTimestamp }) => Math.min(lowest, minTimestamp), Number.POSITIVE_INFINITY)
 }
