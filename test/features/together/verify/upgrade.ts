@@ -70,7 +70,8 @@ await verify('upgrade', {}, async (_, report) => {
   }
 
   async function play(stage: number, name: string): Promise<void> {
-    const [from, to] = [stage * TIERED_COUNT, (stage + 1) * TIERED_COUNT]
+    const from = stage * TIERED_COUNT
+    const to = from + TIERED_COUNT
     await produceOrders(stage + 1)
     await inRelease('produce imports --key-separator :', east, numbered(stage, stage + 1))
     await inRelease('produce events', west, `${numbers(from, to).map(padded).join('\n')}\n`)
