@@ -163,14 +163,6 @@ test('a worker can share the dead-letter topic that a consumer has created', asy
   await Promise.all([consumer.close(), worker.close()])
 })
 
-test('a producer takes the hash by which its topic has grown', async () => {
-  await log.topic('grown', { partitions: 1 })
-  await log.admin.growTopicInOrder('grown', { times: 7, hash: 'crc32' })
-  const topic = await log.topic('grown', { partitions: 7 })
-  expect(await topic.send({ key: '123456789', value: 'a' })).toMatchObject({ partition: 0xcbf43926 % 7 })
-  await expect(log.topic('grown', { partitioner: 'murmur2' })).rejects.toThrow('has grown by the hash crc32')
-})
-
 test('connect waits for its broker, and then tells when that goes and returns', async () => {
   const bootstrap = `127.0.0.1:${await freePort()}`
   await expect(connect({ bootstrap, connectTimeoutMs: 200 })).rejects.toMatchObject({ name: 'ConnectionError' })

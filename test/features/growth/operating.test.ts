@@ -1,8 +1,12 @@
 // A topic grows by the command, the Node API and the console, and its groups and queues read each key in order.
+
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { RemoteLog } from '../../../src/apps/node-api/index.ts'
+import { callController } from '../../../src/client/admin/private-calls.ts'
+import { RESTORE_GROWTH } from '../../../src/features/growth/model/calls.ts'
 import { millrace } from '../../apps/cli/millrace.ts'
 import { connect, EARLIEST, gate, QUICK_GROUPS } from '../../apps/node-api/package.ts'
+import { withClient } from '../../kit/admin.ts'
 import { bearer, send } from '../../kit/http.ts'
 import { keyFor, numbered, ordersIn } from '../../kit/keyed-records.ts'
 import { TestBroker } from '../../kit/test-broker.ts'
@@ -12,7 +16,7 @@ const TOKEN = 'a-token-of-some-length'
 let broker: TestBroker
 let log: RemoteLog
 
-// A growth may close the connections of any topic, so each test has a broker of its own.
+// Some tests look at all topics and groups, so each has a broker of its own.
 beforeEach(async () => {
   const http = { 'millrace.http.listener': '127.0.0.1:0', 'millrace.http.token': TOKEN }
   broker = await TestBroker.start({ ...QUICK_GROUPS, ...http, 'millrace.shards': 2 })
@@ -92,6 +96,19 @@ test('a group need not read what has been deleted before a cut', async () => {
   expect(values.filter((value) => value.endsWith(' 2'))).toHaveLength(20)
 })
 
+test('a group is asked for no offset beyond the end of a parent that has lost records before its cut', async () => {
+  await run('topic create shortened --partitions 2')
+  await run('produce shortened --partition 0', 'a\nb\nc\n')
+  await run('group reset-offsets slow --topic shortened --to-earliest')
+  const growth = { hash: 'murmur2', steps: [{ from: 1, to: 2, cuts: [10] }] } as const
+  await withClient({ port: broker.port }, (client) =>
+    callController(client, RESTORE_GROWTH, { topic: 'shortened', growth }),
+  )
+  expect(await run('topic describe shortened')).toContain(
+    'committed offset 3 of shortened-0: it is at 0, and is 3 behind',
+  )
+})
+
 test('a group that begins at the end skips nothing in a partition that is added without order', async () => {
   await run('topic create added --partitions 1')
   await run('group reset-offsets of-added --topic added --to-latest')
@@ -151,6 +168,14 @@ test('dead letters and replayed records return to the partitions that their keys
   expect(await run('group redrive mailers')).toMatch(/^exit 0/)
   expect(await api('replay', { topic: 'mails', records: '0:0' })).toMatchObject({ written: [{ partition: 1 }] })
   expect(await run('consume mails:1 --until-end')).toBe('exit 0\nfirst\nsecond\nfirst')
+})
+
+test('a producer takes the hash by which its topic has grown', async () => {
+  await log.topic('grown', { partitions: 1 })
+  await log.admin.growTopicInOrder('grown', { times: 7, hash: 'crc32' })
+  const topic = await log.topic('grown', { partitions: 7 })
+  expect(await topic.send({ key: '123456789', value: 'a' })).toMatchObject({ partition: 0xcbf43926 % 7 })
+  await expect(log.topic('grown', { partitioner: 'murmur2' })).rejects.toThrow('has grown by the hash crc32')
 })
 
 test('the console grows a topic once for each preview, and releases a group', async () => {
