@@ -29,14 +29,19 @@ export const NO_SCHEMA_REGISTRY = -103
 /** The codes of `refusal` begin here, and go down. */
 const REFUSALS = -1000
 const REASONS_MAX = 16
+const refusals = new Set<number>()
 
 /**
  * Returns a code by which a policy of a log refuses a whole batch. The client gets `code`, and `RequestPolicy.explain`
- * tells the reasons with the same code apart by their numbers.
+ * tells the reasons with the same code apart by their numbers. All features share those, so a thread with one that is
+ * taken twice does not start.
  */
 export function refusal(code: ErrorCode, reason: number): number {
   assert(code > 0 && reason >= 0 && reason < REASONS_MAX, 'a refusal has an error and a small reason')
-  return REFUSALS - code * REASONS_MAX - reason
+  const error = REFUSALS - code * REASONS_MAX - reason
+  assert(!refusals.has(error), `the error ${code} has a refusal with the reason ${reason} already`)
+  refusals.add(error)
+  return error
 }
 
 const MESSAGES: Readonly<Record<number, string>> = {

@@ -15,7 +15,10 @@ export interface LogPolicy<Log> {
 
   /** This comes before anything is remembered of the batch, and again whenever it returns from another thread. */
   admit?(log: Log, batch: OfferedBatch): number
-  /** This comes last, when the records and the sequence are valid. The retry of a stored batch does not get here. */
+  /**
+   * This comes when the records and the sequence are valid, so the retry of a stored batch does not get here. After it,
+   * only the condition of a conditional batch can keep the batch out.
+   */
   accept?(log: Log, batch: OfferedBatch): number
 
   /** A batch that has its offsets from another log is about to be appended. */
@@ -61,6 +64,9 @@ export const POSTPONED = -300
 
 /** A batch that is about to be appended. The object is reused, so it is valid only during the call. */
 export interface OfferedBatch {
+  readonly recordCount: number
+  /** The number of its bytes. */
+  readonly length: number
   /** It is negative for a producer without idempotence. */
   readonly producerId: number
   readonly producerEpoch: number

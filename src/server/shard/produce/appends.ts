@@ -1,4 +1,4 @@
-// Appends the batches of produce requests: validates them, assigns their offsets, and hands them to storage/write/.
+// Appends the batches of produce requests: validates them, assigns their offsets, and hands them to the write path.
 //
 // Owner: the shard. Once a tick, one native call validates all batches that arrived by socket or ring. Then they are
 // appended in order of arrival. A batch that is slow to decompress first goes through `Decompressions`, and one whose
