@@ -20,6 +20,7 @@ await verify('take-out', { only: { type: 'string' } }, async ({ only }, report) 
     const lineCount = takeOut(feature, cwd)
     // The tidy tests ask git which files there are.
     await runToEnd(['git', 'init', '--quiet'], { cwd })
+    writeFileSync(join(cwd, '.git/info/exclude'), 'node_modules\n')
     await runToEnd(['git', 'add', '--all'], { cwd })
     symlinkSync(join(ROOT, 'node_modules'), join(cwd, 'node_modules'))
     await runToEnd(['npm', 'run', 'format'], { cwd })

@@ -3,6 +3,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { viewOf } from '../../../src/base/lib/view-of.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import { LATEST } from '../../../src/base/model/offset-marks.ts'
 import { crc32c } from '../../../src/base/native/stand-in/crc32c.ts'
 import { NO_TIMESTAMP, sealBatch, setBatchMaxTimestamp } from '../../../src/base/wire/record-batch.ts'
 import { callController } from '../../../src/client/admin/private-calls.ts'
@@ -11,7 +12,7 @@ import { GROW_TOPIC } from '../../../src/features/growth/model/calls.ts'
 import { millrace } from '../../apps/cli/millrace.ts'
 import { withClient } from '../../kit/admin.ts'
 import { batchOf } from '../../kit/batches.ts'
-import { type Client, createTopic, produce, produceSilently, readAll } from '../../kit/client.ts'
+import { type Client, createTopic, offsetAt, produce, produceSilently, readAll } from '../../kit/client.ts'
 import { keyFor } from '../../kit/keyed-records.ts'
 import { TestBroker } from '../../kit/test-broker.ts'
 import { until } from '../../kit/until.ts'
@@ -146,6 +147,17 @@ test('a batch without the timestamp of its latest record, as Sarama sends it, is
     expect((await produce(client, 'unstamped', 0, batch)).errorCode).toBe(None)
   }
   expect((await growing)[0]).toBe('exit 0')
+})
+
+test('a shutdown stores the batches with acks=0 that wait in a child', async () => {
+  const { client, grow, read } = await topicNamed('stopped')
+  await grow()
+  produceSilently(client, 'stopped', 1, batchOf([keyed(MOVING, 'silent')]))
+  // The response shows that the broker has read the request before.
+  await offsetAt(client, 'stopped', 0, LATEST)
+  await broker.stop()
+  await broker.start()
+  expect(await read(1)).toEqual(['silent'])
 })
 
 test('the command refuses while a producer has a backlog, and names it', async () => {

@@ -105,6 +105,11 @@ export class Newcomers {
     if (!this.#isPolling) void this.#poll()
   }
 
+  /** The logs still take batches now. */
+  onClosing(): void {
+    this.#review(false)
+  }
+
   async #poll(): Promise<void> {
     this.#isPolling = true
     // The caller is the append path, in which no batch may be resumed.
@@ -122,10 +127,12 @@ export class Newcomers {
         if (!isOverdue && !isLost && !this.#mayPass(log, queue, nowMs, mayAsk)) continue
         queues.delete(connectionId)
         this.#departuresOf(log).add(queue.batches, nowMs)
-        if (!isOverdue && !isLost) this.#admit(log, connectionId)
+        // A producer with acks=0 would never learn of a refusal, so its batches rather lose their order.
+        const isRefused = isOverdue && (queue.batches[0]!.acks !== 0 || !isOpen(log))
+        if (!isRefused && !isLost) this.#admit(log, connectionId)
         // A log that is not led here any more gives the batches its usual error.
         for (const { batch } of queue.batches) {
-          if (isOverdue) batch.finish(STILL_GROWING)
+          if (isRefused) batch.finish(STILL_GROWING)
           else batch.resume()
         }
       }
@@ -142,12 +149,11 @@ export class Newcomers {
   #mayPass(log: PartitionLog, queue: Queue, nowMs: number, mayAsk: boolean): boolean {
     const shown = growthPolicyIn(log.policies)?.shown
     if (!shown) return true
-    const isOpen = isOpenChild(shown.growth, log)
-    if (isOpen && shown.acceptsStrays) return true
+    if (isOpen(log) && shown.acceptsStrays) return true
     const oldest = ancestorsOf(shown.growth, log.identity.partition).map((parent) =>
       this.#oldestStrayIn(parent, queue.learnt, nowMs, mayAsk),
     )
-    if (!isOpen || oldest.includes(undefined)) {
+    if (!isOpen(log) || oldest.includes(undefined)) {
       queue.steadySinceMs = nowMs
       return false
     }
@@ -174,4 +180,9 @@ export class Newcomers {
     this.#asked.delete(leader)
     this.#review(false)
   }
+}
+
+function isOpen(child: PartitionLog): boolean {
+  const shown = growthPolicyIn(child.policies)?.shown
+  return !shown || isOpenChild(shown.growth, child)
 }

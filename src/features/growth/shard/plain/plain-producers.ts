@@ -68,6 +68,7 @@ export class PlainProducers implements ShardPart {
 
   beginClose(): void {
     this.#host.isClosed = true
+    for (const newcomers of this.#newcomers.values()) newcomers.onClosing()
   }
 
   admit(log: PartitionLog, batch: OfferedBatch, shown: ShownGrowth): number {
@@ -121,7 +122,10 @@ export class PlainProducers implements ShardPart {
       const log = route?.shard === shardIndex ? routes.logOf(route) : null
       if (log === null || log.isClosed || !log.partition.isLeader || !this.#watches.isSteady(route!, log, nowMs))
         return []
-      const relayed = this.#relays.get(log)?.oldestTimestamp(nowMs) ?? Number.POSITIVE_INFINITY
+      const relay = this.#relays.get(log)
+      if (relay?.isStalled(nowMs)) return []
+
+      const relayed = relay?.oldestTimestamp(nowMs) ?? Number.POSITIVE_INFINITY
       const oldest = Math.min(relayed, this.#newcomersOf(topicId).oldestTimestamp(log, nowMs))
       return { partition: route!.partition, oldestStrayMs: Number.isFinite(oldest) ? oldest : null }
     })

@@ -21,7 +21,7 @@ import type { Growth } from '../../model/growth.ts'
 import { lastStepOf } from '../../model/growth.ts'
 import { STILL_GROWING } from '../refusals.ts'
 import type { Waiting } from './waiting.ts'
-import { Departures, postpone } from './waiting.ts'
+import { Departures, postpone, QUIET_MS } from './waiting.ts'
 
 /** A closed child opens within moments, and a producer is waiting. */
 const RETRY_MS = 50
@@ -83,6 +83,11 @@ export class Relay {
   /** Returns the lowest timestamp of the records that are on their way, or were within QUIET_MS. */
   oldestTimestamp(nowMs: number): number {
     return this.#departures.oldestTimestamp(this.#queue, nowMs)
+  }
+
+  /** A partition of the round may be unavailable, and the producers may then have older records than the relay. */
+  isStalled(nowMs: number): boolean {
+    return this.#queue.length > 0 && nowMs >= this.#queue[0]!.sinceMs + QUIET_MS
   }
 
   async #run(): Promise<void> {

@@ -16,13 +16,21 @@ export interface Waiting {
   readonly batch: PostponedBatch
   /** The batch is refused with a retriable error then. */
   readonly deadlineMs: number
+  readonly sinceMs: number
   readonly minTimestamp: number
+  readonly acks: number
 }
 
 export function postpone(offered: OfferedBatch, nowMs: number): Waiting {
-  const { minTimestamp } = offered
+  const { minTimestamp, acks } = offered
   const batch = offered.postpone()
-  return { batch, minTimestamp, deadlineMs: nowMs + Math.min(WAIT_MS_MAX, Math.max(WAIT_MS_MIN, batch.timeoutMs)) }
+  return {
+    batch,
+    minTimestamp,
+    acks,
+    sinceMs: nowMs,
+    deadlineMs: nowMs + Math.min(WAIT_MS_MAX, Math.max(WAIT_MS_MIN, batch.timeoutMs)),
+  }
 }
 
 /** The batches that have stopped waiting in one partition within QUIET_MS. More of their producers' may follow. */
