@@ -5,9 +5,13 @@ import { randomInt, randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer } from 'node:net'
 import { pathToFileURL } from 'node:url'
+import { DEFINITIONS } from '../../base/config/definitions.ts'
 import { SECURITY_PROTOCOLS } from '../../base/model/protocol-values.ts'
 import type { PasswordLogin } from '../../client/security.ts'
 import { type GivenSettings, memorySettings } from '../../server/broker/embedded-settings.ts'
+
+/** Only a build with tiered storage has this setting. */
+const STORE_URL = 'millrace.tier.url'
 
 export const NODES_LISTENER = 'NODES'
 const CONTROLLER = 'CONTROLLER'
@@ -75,14 +79,13 @@ export async function nodeSettings(
   const ports = Array.from({ length: count }, () => free.splice(0, names.length))
   const replicas = Math.min(count, 3)
   const minInSync = count < 3 ? 1 : 2
+  const hasStore = DEFINITIONS.has(STORE_URL) && `${given['remote.log.storage.system.enable']}` !== 'false'
   return ports.map((ofNode, i) => {
     const registry = hasRegistry ? `${HOST}:${free[i]}` : null
     const all = {
       ...memorySettings(`${directory}/node-${i + 1}`, given),
       ...QUICK,
-      ...(`${given['remote.log.storage.system.enable']}` !== 'false' && {
-        'millrace.tier.url': pathToFileURL(directory).href,
-      }),
+      ...(hasStore && { [STORE_URL]: pathToFileURL(directory).href }),
       'millrace.log.level': 'error',
       'default.replication.factor': replicas,
       'min.insync.replicas': minInSync,
