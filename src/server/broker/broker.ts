@@ -384,6 +384,7 @@ class LocalBroker implements EngineBroker {
 
   async #shutDown(): Promise<void> {
     await Promise.race([this.#relocations?.close(), this.failed])
+    await Promise.race([Promise.all(this.#services.all.map((service) => service.beforeLeaving?.())), this.failed])
     // Clients are served until other brokers have taken over the leaderships.
     await Promise.race([this.#membership.leave(), this.failed])
     await this.#stopServing()

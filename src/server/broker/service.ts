@@ -18,6 +18,8 @@ export interface Service {
   prepare?(plane: ControlPlane, directories: DataDirectories): Promise<void>
   /** The node serves clients. A rejection fails its start. */
   open?(node: ServingNode): void | Promise<void>
+  /** A clean shutdown begins, and the broker still leads its partitions. It must resolve within seconds. */
+  beforeLeaving?(): Promise<void>
   /** The node stops serving clients, and its shards still run. */
   close?(): void | Promise<void>
   /** The shards have ended. */

@@ -16,6 +16,10 @@ import {
 } from '../model/calls.ts'
 import type { GrowthControlCalls, GrowthShardCalls } from '../shard/control-calls.ts'
 
+/** A newcomer waits for one second, or for two after a cut. */
+const LEAVING_MS_MAX = 3000
+const POLL_MS = 100
+
 export const growthOnControl: ControlFeature = {
   name: 'growth',
   rules: GROWTH_RULES,
@@ -37,6 +41,16 @@ export const growthOnControl: ControlFeature = {
     }
     return {
       calls,
+      // A batch with acks=0 that still waits when the leadership ends is lost.
+      async beforeLeaving() {
+        const { clock } = host.env
+        // A shard that hangs must not delay the handover either.
+        let isOver = false
+        const deadline = clock.sleep(LEAVING_MS_MAX).then(() => (isOver = true))
+        const ask = () => Promise.all(shards().map((shard) => shard.hasNewcomers().catch(() => false)))
+        const haveNewcomers = () => Promise.race([deadline, ask().then((answers) => answers.includes(true))])
+        while ((await haveNewcomers()) && !isOver) await clock.sleep(POLL_MS)
+      },
       brokerCalls: [
         atBroker(DESCRIBE_GROWTHS, async ({ topics }, context) => describeGrowths(topics, context)),
         atBroker(DESCRIBE_REFUSED_PRODUCERS, async ({ topic }) => {

@@ -17,5 +17,7 @@ export interface GrowthShardCalls {
   /** Resolves to the clients of this shard that use the topic in the next second. */
   topicUsers(topic: string): Promise<TopicUser[]>
   refusedProducers(): RefusedProducer[]
+  /** Returns whether any batch waits in a child. */
+  hasNewcomers(): boolean
   steadyParents(topicId: Uuid): SteadyParent[]
 }

@@ -42,6 +42,7 @@ export const growthOnShard: ShardFeature = {
           : []
       },
       steadyParents: (topicId) => grown.built?.plainProducers.steadyParents(topicId) ?? [],
+      hasNewcomers: () => grown.built?.plainProducers.hasNewcomers === true,
       refusedProducers: () => grown.built?.refusedProducers.recent() ?? [],
     }
     const growths = groupGrowths(image)

@@ -69,6 +69,10 @@ export class Newcomers {
     this.#topicId = topicId
   }
 
+  get isEmpty(): boolean {
+    return this.#queues.size === 0
+  }
+
   isWaiting(log: PartitionLog, connectionId: number): boolean {
     return this.#queues.get(log)?.has(connectionId) === true
   }

@@ -66,6 +66,10 @@ export class PlainProducers implements ShardPart {
     }
   }
 
+  get hasNewcomers(): boolean {
+    return [...this.#newcomers.values()].some(({ isEmpty }) => !isEmpty)
+  }
+
   beginClose(): void {
     this.#host.isClosed = true
     for (const newcomers of this.#newcomers.values()) newcomers.onClosing()
