@@ -10,7 +10,9 @@
 //   compacted     A compacted topic without faults. In the end each key is in its own partition, and in no other.
 //   compacted-kills  The same with transactions, and a leader killed during each copy and while the keys are dropped.
 //   released      The lagging groups are released. They skip nothing, and the judge must see disorder.
+
 import { setTimeout as sleep } from 'node:timers/promises'
+import { electPreferredLeaders } from '../../../../src/apps/cli/cluster/reassignment-run.ts'
 import { groupBy } from '../../../../src/base/lib/group-by.ts'
 import { createTopics, withClient } from '../../../kit/admin.ts'
 import { millraceCommand } from '../../../kit/broker-process.ts'
@@ -108,6 +110,8 @@ async function play(program: ClientProgram, scenario: Scenario, shift: number, r
     }
     const { longestMs } = workload
 
+    // A new leader would not know where a group has just begun, so the balancer must have nothing left to move.
+    await cluster.withClient(1, (client) => electPreferredLeaders(client, null))
     readers.push(...(await (isReleased ? releasedReaders : laterReaders)(workload, program, command)))
     if (isCompacted) readers.push(await readerAfterMove(workload, program, faults, killTurn !== undefined))
     await sleep(3000)
