@@ -12,9 +12,8 @@
 //   released      The lagging groups are released. They skip nothing, and the judge must see disorder.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { electPreferredLeaders } from '../../../../src/apps/cli/cluster/reassignment-run.ts'
 import { groupBy } from '../../../../src/base/lib/group-by.ts'
-import { createTopics, withClient } from '../../../kit/admin.ts'
+import { createTopics, electPreferredLeaders, withClient } from '../../../kit/admin.ts'
 import { millraceCommand } from '../../../kit/broker-process.ts'
 import { startCluster } from '../../../kit/cluster.ts'
 import { run } from '../../../kit/run.ts'
