@@ -38,6 +38,11 @@ function takeOut(feature: string, root: string): number {
     rmSync(join(root, folder), { recursive: true })
   const path = new RegExp(`features/(${feature}|together)/`)
   for (const list of LISTS_OF_PATHS) deleteLines(join(root, list), path)
+  // The generated pages may lose the sections that the prose links to.
+  for (const page of readdirSync(join(root, 'docs')).filter((file) => file.endsWith('.md'))) {
+    const file = join(root, 'docs', page)
+    writeFileSync(file, readFileSync(file, 'utf8').replace(/\((settings|metrics)\.md#[\w-]+\)/g, '($1.md)'))
+  }
   const name = new RegExp(feature, 'i')
   deleteLines(join(root, 'test/simulation/kinds.ts'), name)
   const files = readdirSync(join(root, 'src'), { recursive: true, encoding: 'utf8' })
