@@ -235,7 +235,8 @@ export class Appends {
     if (append.decompressed === null && this.#offload(log, batch)) return POSTPONED
 
     error = this.#checkRecords(log, batch)
-    if (error === ErrorCode.None) error = this.#checkProducer(log, batch)
+    if (error !== ErrorCode.None) return error
+    error = this.#checkProducer(log, batch)
     if (error === SEQUENCE_DUPLICATE) return this.#completeDuplicate(append)
     if (error === ErrorCode.None && hasPolicies) error = accept(log, batch)
     if (error !== ErrorCode.None) return error

@@ -52,7 +52,8 @@ interface Producer {
 
 /** `check` returns a Kafka error code or one of these. */
 export const SEQUENCE_OK = 0
-export const SEQUENCE_DUPLICATE = -100
+/** It differs from the other internal results of an append: see server/api/record-errors.ts. */
+export const SEQUENCE_DUPLICATE = -400
 
 export class ProducerState {
   readonly #producers = new Map<number, Producer>()
