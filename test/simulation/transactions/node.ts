@@ -237,6 +237,7 @@ export class Node {
       wallMs: () => clock.wallMs(),
     } as unknown as FollowerAppendsOptions)
     this.#context = {
+      requestPolicies: [],
       nodeId,
       image,
       routes,
