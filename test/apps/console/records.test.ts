@@ -1,7 +1,7 @@
 // The console's endpoints for records, over HTTP: search, tail, transactions, produce, replay and export.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { recordFromJson } from '../../../src/apps/cli/records/record-json.ts'
-import type { Message, Messages } from '../../../src/apps/console/records/responses.ts'
+import type { Message } from '../../../src/apps/console/records/responses.ts'
 import { compressedBatch } from '../../../src/base/compression/record-batches.ts'
 import { Codec } from '../../../src/base/model/codec.ts'
 import { crc32c } from '../../../src/base/native/stand-in/crc32c.ts'
@@ -11,6 +11,7 @@ import { type Client, createTopic, produce } from '../../kit/client.ts'
 import { bearer, send } from '../../kit/http.ts'
 import { TestBroker } from '../../kit/test-broker.ts'
 import { endTransaction, initProducer, whenComplete, write } from '../../kit/transaction-client.ts'
+import { searchAll } from './search-all.ts'
 
 const TOKEN = 'a-token-of-some-length'
 let broker: TestBroker
@@ -36,20 +37,6 @@ async function api(path: string, body?: object, headers: Record<string, string> 
 async function append(topic: string, partition: number, records: RecordToProduce[], codec: number = Codec.None) {
   const batch = Buffer.from(compressedBatch(batchOf(records), codec, crc32c))
   expect((await produce(client, topic, partition, batch)).errorCode).toBe(0)
-}
-
-/** Follows the cursor to its end. */
-async function searchAll(query: string): Promise<{ messages: Message[]; covered: number; problems: string[] }> {
-  const all = { messages: [] as Message[], covered: 0, problems: [] as string[] }
-  for (let at: string | null = ''; at !== null; ) {
-    const found: Messages = await api(encodeURI(`messages?${query}&at=${at}`))
-    expect(found).toMatchObject({ status: 200, ...(found.next === null && { remaining: 0 }) })
-    all.messages.push(...found.messages)
-    all.problems.push(...found.problems)
-    all.covered += found.covered
-    at = found.next
-  }
-  return all
 }
 
 const offsetsOf = ({ messages }: { messages: readonly Message[] }) => messages.map(({ offset }) => offset)
@@ -79,10 +66,10 @@ test('a search looks in keys, values and headers, in batches of every codec', as
     'text=Oslo': [],
   }
   for (const [query, rows] of Object.entries(expected)) {
-    const found = await searchAll(`topic=places&from=oldest&${query}`)
+    const found = await searchAll(api, `topic=places&from=oldest&${query}`)
     expect(offsetsOf(found), query).toEqual(codecs.flatMap((_, batch) => rows.map((row) => 5 * batch + row)))
   }
-  const { messages } = await searchAll('topic=places&text=town')
+  const { messages } = await searchAll(api, 'topic=places&text=town')
   expect(messages[0]!.headers.map(({ name }) => name)).toEqual(['a', 'town'])
 })
 
@@ -98,7 +85,7 @@ test('rare and frequent matches come once each from either end, and the progress
   for (const text of ['rare', 'often']) {
     const expected = Array.from({ length: 20_000 }, (_, i) => i).filter((i) => valueAt(i).startsWith(text))
     for (const from of ['oldest', 'newest']) {
-      const found = await searchAll(`topic=long&from=${from}&text=${text}&limit=30`)
+      const found = await searchAll(api, `topic=long&from=${from}&text=${text}&limit=30`)
       expect(offsetsOf(found)).toEqual(from === 'oldest' ? expected : expected.toReversed())
       expect(found.covered).toBe(20_000)
     }
@@ -108,7 +95,7 @@ test('rare and frequent matches come once each from either end, and the progress
 test('a search reaches more partitions than one request does', async () => {
   await createTopic(client, 'wide', 70)
   await Promise.all(Array.from({ length: 70 }, (_, partition) => append('wide', partition, [{ value: 'here' }])))
-  const { messages } = await searchAll('topic=wide&text=here&limit=40')
+  const { messages } = await searchAll(api, 'topic=wide&text=here&limit=40')
   expect([messages.length, new Set(messages.map(({ partition }) => partition)).size]).toEqual([70, 70])
 })
 
@@ -117,7 +104,7 @@ test('a batch that decompresses to too much is skipped, with a notice', async ()
   await append('bomb', 0, [{ value: Buffer.alloc(33 << 20, 'a') }], Codec.Gzip)
   await append('bomb', 0, [{ value: 'after' }])
   for (const from of ['oldest', 'newest']) {
-    const found = await searchAll(`topic=bomb&text=a&from=${from}`)
+    const found = await searchAll(api, `topic=bomb&text=a&from=${from}`)
     expect([offsetsOf(found), found.problems]).toEqual([[1], [expect.stringMatching(/^partition 0, offsets 0 to 0: /)]])
   }
 })
@@ -147,7 +134,7 @@ test('records of aborted and open transactions are marked, and copied only on re
     return producer
   }
   const marks = async () =>
-    (await searchAll('topic=paid&from=oldest')).messages.map((each) => `${each.value!.text}: ${each.transaction}`)
+    (await searchAll(api, 'topic=paid&from=oldest')).messages.map((each) => `${each.value!.text}: ${each.transaction}`)
   await transact('a', true)
   await transact('b', false)
   const open = await transact('c')
@@ -185,7 +172,7 @@ test('produce writes keys, headers and tombstones, and needs the token from this
     expect((await api(what, body, {})).status).toBe(401)
     expect((await api(what, body, { ...bearer(TOKEN), 'sec-fetch-site': 'cross-site' })).status).toBe(403)
   }
-  expect((await searchAll('topic=made&from=oldest')).messages).toMatchObject([
+  expect((await searchAll(api, 'topic=made&from=oldest')).messages).toMatchObject([
     { key: { text: 'ké' }, value: { text: '' }, headers: [{ name: 'h', value: { text: 'v' } }, { value: null }] },
     { key: null, value: null },
   ])

@@ -4,6 +4,7 @@ import { loadSettings } from '../../../src/base/config/settings.ts'
 import { Operation, Permission, ResourceType } from '../../../src/base/model/acl.ts'
 import { createDelegationTokenApi } from '../../../src/base/wire/generated/38-create-delegation-token.ts'
 import { millrace } from '../../apps/cli/millrace.ts'
+import { searchAll } from '../../apps/console/search-all.ts'
 import { AUTHORIZER_SETTINGS, PASSWORDS, TestAuthority } from '../../kit/certificates.ts'
 import { Client } from '../../kit/client.ts'
 import { bearer, send } from '../../kit/http.ts'
@@ -130,8 +131,8 @@ test('the command and the console act as their user', async () => {
       { input },
     )
   }
-  await run('admin', 'produce orders --schema', {}, ['{"f2":7}'])
-  await run('admin', 'produce orders --schema salaries-value:1', {}, ['{"f1":8}'])
+  expect((await run('admin', 'produce orders --schema', {}, ['{"f2":7}']))[0]).toBe('exit 0')
+  expect((await run('admin', 'produce orders --schema salaries-value:1', {}, ['{"f1":8}']))[0]).toBe('exit 0')
   expect((await run('bob', 'schema list'))[1]).toContain('--registry')
   expect(
     await run('bob', 'consume orders -e -n 1 --decode', { 'schema.registry.url': broker.schemaRegistryUrl }),
@@ -147,7 +148,7 @@ test('the command and the console act as their user', async () => {
     )
   expect((await get('subjects')).rows).toMatchObject([{ subject: 'orders-value' }])
   expect(await get('subject?name=salaries-value')).toMatchObject({ isDenied: true })
-  expect((await get('messages?topic=orders&from=oldest')).messages).toMatchObject([
+  expect((await searchAll(get, 'topic=orders&from=oldest')).messages).toMatchObject([
     { value: { text: '{"f2":7}' } },
     { value: { schema: { problem: expect.stringContaining('needs Describe') } } },
   ])

@@ -4,6 +4,7 @@ import { afterAll, expect, test } from 'vitest'
 import { withSchemaId } from '../../../src/base/wire/schema-id.ts'
 import { produceRecords } from '../../../src/client/records.ts'
 import { millrace } from '../../apps/cli/millrace.ts'
+import { searchAll } from '../../apps/console/search-all.ts'
 import { withClient } from '../../kit/admin.ts'
 import { bearer, send } from '../../kit/http.ts'
 import { freePort } from '../../kit/ports.ts'
@@ -106,7 +107,7 @@ test('ids in prefixes and in headers are decoded and searched, and other records
     expect.stringContaining('Schema 999 not found'),
   ])
   const found = async (query: string) =>
-    (await get(`messages?topic=mixed&${query}`)).messages.map(({ offset }: { offset: number }) => offset)
+    (await searchAll(get, `topic=mixed&${query}`)).messages.map(({ offset }) => offset)
   expect([await found('text=42'), await found('text=F1&case=ignore'), await found('text=f1&in=key')]).toEqual([
     [2, 0],
     [1, 0],
