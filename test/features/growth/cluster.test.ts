@@ -2,15 +2,17 @@
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { assignmentBytes } from '../../../src/base/wire/consumer-protocol.ts'
-import { callController } from '../../../src/client/admin/private-calls.ts'
-import { GROW_TOPIC } from '../../../src/features/growth/model/calls.ts'
+import { callBroker, callController } from '../../../src/client/admin/private-calls.ts'
+import { grownTopicsAt } from '../../../src/features/growth/admin/state.ts'
+import { DESCRIBE_STEADY_PARENTS, GROW_TOPIC } from '../../../src/features/growth/model/calls.ts'
 import { millrace } from '../../apps/cli/millrace.ts'
 import { createTopics, partitionsOf } from '../../kit/admin.ts'
-import { Client } from '../../kit/client.ts'
+import { batchOf } from '../../kit/batches.ts'
+import { Client, produce } from '../../kit/client.ts'
 import { type Cluster, startCluster } from '../../kit/cluster.ts'
 import { removeDirectory, temporaryDirectory } from '../../kit/directories.ts'
 import { findCoordinators, heartbeat, join, sync } from '../../kit/group-client.ts'
-import { numbered, ordersIn } from '../../kit/keyed-records.ts'
+import { keyFor, numbered, ordersIn } from '../../kit/keyed-records.ts'
 import { suspend } from '../../kit/node-process.ts'
 import { QUICK_SETTINGS } from '../../kit/settings.ts'
 import { retry, until } from '../../kit/until.ts'
@@ -88,6 +90,29 @@ test('an assignment keeps the partitions that do not exist', async () => {
   const { assign } = await joinAsLeader('tasks')
   const assignment = assignmentOf('no-such-topic', [0, 7])
   expect(await assign(assignment)).toEqual({ errorCode: 0, assignment: `${assignment}` })
+})
+
+test('a parent is not steady while its relay waits for a child', async () => {
+  await create('stalled', CONTROLLER)
+  await grow('stalled', 3)
+  const client = await Client.connect(cluster.portOf(CONTROLLER))
+  onTestFinished(() => client.close())
+  const partitions = await cluster.withClient(CONTROLLER, (admin) => partitionsOf(admin, 'stalled'))
+  const child = partitions.findIndex(({ leaderId }) => leaderId === SPARE)
+  const { topicId } = (await cluster.withClient(CONTROLLER, (admin) => grownTopicsAt(admin, ['stalled'])))[0]!
+  const isSteady = async () =>
+    (await cluster.withClient(CONTROLLER, (admin) => callBroker(admin, DESCRIBE_STEADY_PARENTS, { topicId })))!.length >
+    0
+  const relay = (value: string) => produce(client, 'stalled', 0, batchOf([{ key: keyFor(child, 3), value }]))
+  await until(async () => (await relay('first')).baseOffset < 0)
+  await until(isSteady)
+
+  const { pid } = cluster.processOf(SPARE)
+  await suspend(pid)
+  const relayed = relay('second')
+  await until(async () => !(await isSteady())).finally(() => process.kill(pid, 'SIGCONT'))
+  expect((await relayed).errorCode).toBe(ErrorCode.None)
+  await until(isSteady)
 })
 
 test('a copy waits for the node that has a hidden partition, and says so', async () => {
