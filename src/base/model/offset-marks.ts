@@ -32,6 +32,10 @@ export const NEXT_RECORD = -1007
 export const BEGINNING = -1008
 /** Asks a parent of a compacted topic for the records of `child` from `fromOffset` on. Only brokers may. */
 export const CHILD_RECORDS = -1009
+/**
+ * Asks for how many milliseconds no consumer has fetched before `toOffset`. The first such question begins the count.
+ */
+export const UNFETCHED_FOR = -1010
 const ARRIVED = -1_000_000
 const ARRIVED_MINUTES_MAX = 1_000_000
 

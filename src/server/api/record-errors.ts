@@ -1,11 +1,18 @@
 // Batches that are rejected because of some of their records, and the errors of those records (KIP-467).
 //
-// The codes below replace Kafka's between shards, and never reach the wire. The connection's shard still holds the
-// records when it gets one, so it can find the invalid ones for the response.
+// The codes of base/model/append-results.ts replace Kafka's between shards, and never reach the wire. The connection's
+// shard still holds the records when it gets one, so it can find the invalid ones for the response.
 
 import { decompressedBatch } from '../../base/compression/record-batches.ts'
 import type { TopicSettings } from '../../base/config/topic-configs.ts'
 import { assert } from '../../base/lib/assert.ts'
+import {
+  NO_SCHEMA_REGISTRY,
+  RECORDS_WITH_INVALID_TIMESTAMP,
+  RECORDS_WITH_UNKNOWN_SCHEMA,
+  RECORDS_WITHOUT_KEY,
+  REFUSALS,
+} from '../../base/model/append-results.ts'
 import { Codec } from '../../base/model/codec.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { PartitionProduceResponse } from '../../base/wire/generated/00-produce.ts'
@@ -18,16 +25,6 @@ import {
 } from '../../base/wire/record-batch.ts'
 import { RecordCursor } from '../../base/wire/record-cursor.ts'
 
-/** INVALID_RECORD: the topic is compacted. */
-export const RECORDS_WITHOUT_KEY = -100
-/** INVALID_TIMESTAMP: a timestamp is outside the allowed range. */
-export const RECORDS_WITH_INVALID_TIMESTAMP = -101
-/** INVALID_RECORD: the topic has schema validation, which the batch fails, or which this broker cannot do. */
-export const RECORDS_WITH_UNKNOWN_SCHEMA = -102
-export const NO_SCHEMA_REGISTRY = -103
-
-/** The codes of `refusal` begin here, and go down. */
-const REFUSALS = -1000
 const REASONS_MAX = 16
 const refusals = new Set<number>()
 

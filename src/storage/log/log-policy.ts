@@ -46,8 +46,8 @@ export interface LogPolicy<Log> {
   /** Returns the producers that `forgetProducers` has set aside, so that their retries are recognised. */
   formerProducers?(log: Log): ProducerState | null
 
-  /** A consumer fetches the log's first record. */
-  onReadFromStart?(log: Log): void
+  /** A consumer fetches from this offset. */
+  onFetch?(log: Log, fetchOffset: number): void
   /** Corrects the response to a consumer's OffsetForLeaderEpoch. */
   epochEndForConsumer?(log: Log, found: EndOfEpoch): EndOfEpoch
 }
@@ -58,9 +58,6 @@ export interface EndOfEpoch {
 }
 
 export const NO_POLICIES: readonly never[] = []
-
-/** Whatever the batch waits for will offer it again. A policy returns this after `OfferedBatch.postpone`. */
-export const POSTPONED = -300
 
 /** A batch that is about to be appended. The object is reused, so it is valid only during the call. */
 export interface OfferedBatch {

@@ -1,6 +1,6 @@
 // A group gets the children when it has nothing to read in their parent, although it has no commit there.
 import { expect, test } from 'vitest'
-import { BEGINNING, EARLIEST, LATEST } from '../../../src/base/model/offset-marks.ts'
+import { BEGINNING, EARLIEST, LATEST, UNFETCHED_FOR } from '../../../src/base/model/offset-marks.ts'
 import { NO_RESPONSE, type OffsetLookUp } from '../../../src/features/growth/coordinator/contract.ts'
 import { offsetOfBeginning, readerOf } from '../../../src/features/growth/model/growth.ts'
 import { PositionNotes } from '../../../src/features/growth/shard/position-notes.ts'
@@ -60,6 +60,10 @@ class Play extends GrownBench {
     this.#notes[partition]!.note(READER, LATEST, this.bench.nowMs)
   }
 
+  fetch(partition: number, offset: number): void {
+    this.#notes[partition]!.noteFetch(offset, 0, this.bench.nowMs)
+  }
+
   #begin(partition: number): void {
     const committed = this.bench.committed(partition)
     const notes = this.#notes[partition]!
@@ -69,10 +73,12 @@ class Play extends GrownBench {
     // librdkafka remembers the first offset of a partition that it has fetched.
     const knowsFirst = this.reset === EARLIEST && this.begun[partition]!.length > 1
     if (committed < 0 && !knowsFirst) notes.note(READER, this.reset, this.bench.nowMs)
-    if (offset === 0) notes.readFromStartMs = this.bench.nowMs
+    this.fetch(partition, offset)
   }
 
-  #find({ partition, timestamp, fromOffset, reader, withinMs }: OffsetLookUp): number {
+  #find({ partition, timestamp, fromOffset, toOffset, reader, withinMs }: OffsetLookUp): number {
+    const { nowMs } = this.bench
+    if (timestamp === UNFETCHED_FOR) return nowMs - this.#notes[partition]!.unfetchedSince(toOffset!, 0, nowMs)
     if (timestamp === BEGINNING)
       return offsetOfBeginning(this.#notes[partition]!.beginningOf(reader!, this.bench.nowMs - withinMs!, true))
     if (timestamp >= 0) return timestamp > this.lastRecordMs ? -1 : 50
@@ -100,7 +106,7 @@ test.each(TEAM_KINDS)('a %s group that never commits gets the children, and repl
   const play = new Play(kind, LATEST).run(POLL_INTERVAL_MS)
   play.write(0, 5)
   play.grow().write(2, 7)
-  play.team.pass(SERVED_MS)
+  play.team.pass(POLL_INTERVAL_MS + SERVED_MS)
   expect([play.partitions, play.begun[2]]).toEqual([[0, 1, 2, 3], [0]])
 
   for (const _ of [1, 2]) {
@@ -130,19 +136,19 @@ test.each(TEAM_KINDS)('a %s group that never commits follows a second growth', (
   const play = new Play(kind, LATEST).grow().run(POLL_INTERVAL_MS)
   play.write(0, 5)
   play.write(2, 5)
-  play.grow().team.pass(SERVED_MS)
+  play.grow().team.pass(POLL_INTERVAL_MS + SERVED_MS)
   expect(play.partitions).toEqual([0, 1, 2, 3, 4, 5, 6, 7])
 })
 
-test.each(TEAM_KINDS)('a %s group that began at the first record waits, however late its first commit is', (kind) => {
+test.each(TEAM_KINDS)('a %s group that began at the first record waits while it fetches before the cuts', (kind) => {
   const play = new Play(kind, EARLIEST).run(1000).grow()
   for (let ms = 0; ms < LONG_MS; ms += 1000) {
     // Another client with the same id and host asks for the end.
     play.lookUpEnd(0)
+    if (ms % (POLL_INTERVAL_MS / 2) === 0) for (const parent of [0, 1]) play.fetch(parent, 49)
     play.team.pass(1000)
     expect(play.partitions.filter((partition) => partition >= 2)).toEqual([])
   }
-  expect(play.begun[0]).toEqual([0, 0])
   play.team.commit({ 0: 50 })
   play.team.pass(SERVED_MS)
   expect([play.partitions, play.begun[2]]).toEqual([[0, 1, 2], [0]])
@@ -153,10 +159,34 @@ test.each(TEAM_KINDS)('a %s group that has run from the end is held when it retu
   play.write(2, 7)
   play.run(SERVED_MS).stop()
   play.reset = EARLIEST
-  expect(play.run(LONG_MS).partitions).toEqual([0, 1])
+  expect(play.run(POLL_INTERVAL_MS).partitions).toEqual([0, 1])
   play.team.commit({ 0: 50 })
   play.team.pass(SERVED_MS)
   expect(play.begun[2]).toEqual([7, 0])
+})
+
+test.each(TEAM_KINDS)(
+  'a %s group without commits gets a child a poll interval after its last fetch before the cut',
+  (kind) => {
+    const play = new Play(kind, EARLIEST).run(1000).grow()
+    play.write(2, 7)
+    play.team.pass(SERVED_MS)
+    play.fetch(0, 49)
+    play.fetch(1, 49)
+    play.team.pass(POLL_INTERVAL_MS - 1000)
+    expect(play.partitions).toEqual([0, 1])
+    play.fetch(0, 50)
+    play.fetch(1, 49)
+    play.team.pass(SERVED_MS)
+    expect([play.partitions, play.begun[2]]).toEqual([[0, 1, 2], [0]])
+  },
+)
+
+test.each(NOT_EAGER)('a %s group without commits keeps a parent that has records, and so skips none', (kind) => {
+  const play = new Play(kind, LATEST).run(LONG_MS)
+  play.write(0, 5)
+  play.grow().team.pass(LONG_MS)
+  expect([play.partitions, play.begun[0]]).toEqual([[0, 1, 2, 3], [50]])
 })
 
 test.each(NOT_EAGER)('a %s group that commits keeps a parent whose records it may have yet to handle', (kind) => {
@@ -173,7 +203,8 @@ test.each([
 ])('a group that has read a parent before stays held if its leader %s', (_, response) => {
   const play = new Play('classic range', LATEST).run(1000).grow()
   const { leaders } = play
-  play.leaders = (lookUp) => (lookUp.timestamp === BEGINNING ? response : leaders(lookUp))
+  play.leaders = (lookUp) =>
+    ({ [BEGINNING]: response, [UNFETCHED_FOR]: NO_RESPONSE })[lookUp.timestamp] ?? leaders(lookUp)
   play.team.pass(LONG_MS)
   expect(play.partitions).toEqual([0, 1])
 })

@@ -2,6 +2,7 @@
 // test decides when the background thread finishes a job.
 import { afterEach, describe, expect, test } from 'vitest'
 import { compressedBatch, decompressedBatch } from '../../../src/base/compression/record-batches.ts'
+import { RECORDS_WITHOUT_KEY } from '../../../src/base/model/append-results.ts'
 import { Codec } from '../../../src/base/model/codec.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import {
@@ -14,7 +15,6 @@ import {
   setBatchCrc,
 } from '../../../src/base/wire/record-batch.ts'
 import { type BatchOptions, RecordBatchBuilder } from '../../../src/base/wire/record-batch-builder.ts'
-import { RECORDS_WITHOUT_KEY } from '../../../src/server/api/record-errors.ts'
 import type { Background } from '../../../src/server/shard/background.ts'
 import { recompressAll } from '../../../src/server/shard/produce/recompress.ts'
 import { configRecord, partitionRecord, topicRecord, uuid } from '../../cluster/metadata/records.ts'

@@ -1,9 +1,11 @@
 // A producer's queue against a partition with the broker's own sequence check. Connections break, their requests still
 // arrive, leaders lose what is not committed, and a rival appends.
+
 import { ok } from 'node:assert'
+import { SEQUENCE_DUPLICATE } from '../../../src/base/model/append-results.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { PartitionQueue, type Queued, type Stamp } from '../../../src/client/producer/partition-queue.ts'
-import { ProducerState, SEQUENCE_DUPLICATE, SEQUENCE_OK } from '../../../src/storage/log/producers/producer-state.ts'
+import { ProducerState, SEQUENCE_OK } from '../../../src/storage/log/producers/producer-state.ts'
 import type { Random } from '../../kit/random.ts'
 
 const RECORDS_MAX = 3

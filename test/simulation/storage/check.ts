@@ -1,13 +1,14 @@
 // The invariants after every start. Every acknowledged record is there, in order and without a gap. The node's state of
 // its logs matches a scan of their files. All of it is fsynced, because it is served from now on.
 
+import { SEQUENCE_DUPLICATE } from '../../../src/base/model/append-results.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import type { PartitionLog } from '../../../src/storage/log/partition-log.ts'
 import {
   type AbortedTransaction,
   readAbortedTransactions,
 } from '../../../src/storage/log/producers/aborted-transactions.ts'
-import { SEQUENCE_DUPLICATE, SEQUENCE_OK } from '../../../src/storage/log/producers/producer-state.ts'
+import { SEQUENCE_OK } from '../../../src/storage/log/producers/producer-state.ts'
 import { loadIndexes } from '../../../src/storage/log/segment/index-files.ts'
 import type { OffsetIndex } from '../../../src/storage/log/segment/offset-index.ts'
 import { Segment } from '../../../src/storage/log/segment/segment.ts'

@@ -1,11 +1,7 @@
 import { expect, test } from 'vitest'
+import { SEQUENCE_DUPLICATE } from '../../../src/base/model/append-results.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
-import {
-  ProducerState,
-  SEQUENCE_DUPLICATE,
-  SEQUENCE_OK,
-  sequenceAfter,
-} from '../../../src/storage/log/producers/producer-state.ts'
+import { ProducerState, SEQUENCE_OK, sequenceAfter } from '../../../src/storage/log/producers/producer-state.ts'
 
 const GAP = ErrorCode.OutOfOrderSequenceNumber
 

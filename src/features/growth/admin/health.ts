@@ -1,5 +1,5 @@
-// Lists what an operator should know of grown topics: closed partitions, refused producers, and groups that would wait
-// for ever.
+// Lists what an operator should know of grown topics: closed partitions, refused producers, and groups that wait
+// without a commit.
 
 import type { Cluster } from '../../../client/admin/cluster.ts'
 import { waitInWords } from '../../../client/admin/parent-wait.ts'

@@ -257,7 +257,7 @@ function warningsOf(
     ...(hasCommitted
       ? []
       : [
-          `group ${group} has committed nothing in ${topic}: unless it has begun at the end, it gets no new partition until it does`,
+          `group ${group} has committed nothing in ${topic}: unless it has begun at the end, it gets the new partitions only when it does, or max.poll.interval.ms after it has fetched all older records`,
         ]),
     ...(joined.length === 0
       ? []

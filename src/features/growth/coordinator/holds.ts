@@ -2,7 +2,7 @@
 //
 // Invariant: a group gets a child only when it has passed every cut before that child: by its durable commits, or, in a
 // parent in which it has none, by where its member has begun. An offset of an open transaction does not count, and
-// neither does a fetch. copy-skips.ts says what a compacted topic adds to that.
+// fetches count only for a group without any commit. copy-skips.ts says what a compacted topic adds to that.
 
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { Group, GroupHome } from '../../../groups/coordinator/groups/group.ts'

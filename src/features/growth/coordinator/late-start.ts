@@ -1,7 +1,8 @@
 // Finds where a running group is in those partitions of a grown topic in which it has no offsets. Pure.
 //
 // In a parent, that is where its member has begun: see beginning.ts. A member that has begun at the end has nothing to
-// read before the cut, and may never commit.
+// read before the cut, and may never commit. A group without any commit also passes a cut by its fetches: see
+// fetch-watch.ts.
 //
 // Members apply `auto.offset.reset` to a child only when they get it. That is right for `earliest`. But `latest` and
 // `by_duration` would skip what the child has got while it was held. So if the group has begun at the end, the children
@@ -15,8 +16,9 @@ import type { Cut, Growth } from '../model/growth.ts'
 import { isMoving } from '../model/key-moves.ts'
 import { Beginning, type BeginningParts } from './beginning.ts'
 import { NO_RESPONSE } from './contract.ts'
-import { assignorOf, isStarting, type Owner } from './owners.ts'
-import { Recall } from './recall.ts'
+import { FetchWatch } from './fetch-watch.ts'
+import { assignmentsOf, assignorOf, isStarting, type Owner } from './owners.ts'
+import { pollIntervalMsOf, Recall } from './recall.ts'
 import type { StartOffsets } from './start-offsets.ts'
 
 export interface LateStartParts extends BeginningParts {
@@ -47,6 +49,7 @@ export class LateStart {
   readonly #topicId: Uuid
   readonly #runningSinceMs: number
   readonly #beginnings = new Map<number, Beginning>()
+  readonly #watches = new Map<number, FetchWatch>()
   readonly #recalls = new Map<number, Recall>()
   /** By parent, the last cut that the group has waited for. */
   readonly #cuts = new Map<number, number>()
@@ -87,6 +90,7 @@ export class LateStart {
       this.#recalls.get(parent)?.onGivenUp()
       return false
     }
+    if (cut >= 0 && reading.group.offsets.isEmpty) this.#watchFetches(reading.group, parent, cut)
     // A member that is known to have begun at the end has done so before the cut.
     const beginning = this.#beginnings.get(parent)
     if (cut < 0 || (beginning !== undefined && beginning.timestamp !== LATEST)) return false
@@ -117,6 +121,16 @@ export class LateStart {
 
   #hasCommitted({ offsets }: Group, partition: number): boolean {
     return offsets.durable(this.#topic, partition) !== null
+  }
+
+  #watchFetches(group: Group, parent: number, cut: number): void {
+    const assignment = assignmentsOf(group, this.#topic, this.#topicId).get(parent)
+    if (assignment === undefined) return
+    const known = this.#watches.get(parent)
+    const isCurrent = known?.cut === cut && known.assignment === assignment
+    const watch = isCurrent ? known : new FetchWatch(this.#parts, this.#topic, parent, cut, assignment)
+    this.#watches.set(parent, watch)
+    if (watch.isPassed(pollIntervalMsOf(group))) this.positions.set(parent, cut)
   }
 
   #follow({ group, growth, isKept, hasStart }: Reading, parent: number): void {

@@ -4,8 +4,7 @@
 // nothing to read. It may also have fetched every record and handled none. No broker can tell these apart.
 //
 // A member that begins at the end again skips what it has not committed. A growth makes an eager group rebalance
-// anyway. From any other group a parent is recalled only if it has had no record since the group began, or if the group
-// does not commit.
+// anyway. From any other group a parent is recalled only if it has had no record since the group began.
 
 import { ClassicGroup } from '../../../groups/coordinator/groups/classic/group.ts'
 import { ConsumerGroup } from '../../../groups/coordinator/groups/consumer/group.ts'
@@ -45,8 +44,7 @@ export class Recall {
     const { turn, lookUp } = this.#parts
     if (this.#state === 'waiting' && turn.nowMs >= this.#dueMs) {
       this.#dueMs = turn.nowMs + COMMIT_WAIT_MS
-      const neverCommits = group.offsets.isEmpty && turn.wallMs >= runningSinceMs + pollIntervalMsOf(group)
-      if (neverCommits || assignorOf(group)?.isEager) this.#state = 'recalled'
+      if (assignorOf(group)?.isEager) this.#state = 'recalled'
       else {
         lookUp({ topic: this.#topic, partition: this.#parent, timestamp: runningSinceMs }, (offset) => {
           if (offset === NO_RECORD && this.#state === 'waiting') this.#state = 'recalled'

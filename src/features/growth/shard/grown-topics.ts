@@ -6,6 +6,7 @@
 
 import { RACK_AWARE_SELECTOR } from '../../../base/config/replica-selector.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { UNFETCHED_FOR } from '../../../base/model/offset-marks.ts'
 import { RELAY_EPOCH } from '../../../base/model/producer-ids.ts'
 import { READ_COMMITTED } from '../../../base/model/protocol-values.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
@@ -104,7 +105,7 @@ export class GrownTopics implements ShardPart {
         if (batch.producerEpoch === RELAY_EPOCH) plain.onRelayed(target)
         return gate.checkKeys(target, batch, shown)
       },
-      onReadFromStart: (parent) => (this.#notesOf(parent).readFromStartMs = core.nowMs()),
+      onFetch: (parent, offset) => this.#notesOf(parent).noteFetch(offset, parent.logStartOffset, core.nowMs()),
     }
     this.refusedProducers = new RefusedProducers(clock, counters, clientLog)
     this.toParents = core.newBrokerRequests({ idleMsMax: LINK_IDLE_MS })
@@ -203,7 +204,9 @@ export class GrownTopics implements ShardPart {
       queueMicrotask(() => (this.#lookUps = null))
     }
     const found = await this.#lookUps.lookUp(topic, partition, timestamp, details)
-    return 'unknown' in found ? NO_RESPONSE : found.offset
+    if ('unknown' in found) return NO_RESPONSE
+    // A leader of release 0.4 takes this mark for a time.
+    return timestamp === UNFETCHED_FOR && found.timestamp !== timestamp ? NO_RESPONSE : found.offset
   }
 
   readonly parents: Parents = {
@@ -217,12 +220,23 @@ export class GrownTopics implements ShardPart {
     beginningOf: async (log, { reader, withinMs, currentLeaderEpoch, toOffset }) => {
       const error = log?.partition.checkLeaderEpoch(currentLeaderEpoch) ?? ErrorCode.NotLeaderOrFollower
       if (error !== ErrorCode.None) return { error, offset: -1 }
-      const { clock, settings } = this.#core
-      const seesAllFetches = settings['replica.selector.class'] !== RACK_AWARE_SELECTOR
-      const beginning = this.#notesOf(log!).beginningOf(reader, clock.nowMs() - withinMs, seesAllFetches)
+      const sinceMs = this.#core.clock.nowMs() - withinMs
+      const beginning = this.#notesOf(log!).beginningOf(reader, sinceMs, this.#seesAllFetches)
       const isFirstUnread = toOffset === ASKS_FOR_UNREAD && beginning?.isFirstUnread === true
       return { error, offset: offsetOfBeginning(beginning && { ...beginning, isFirstUnread }) }
     },
+    unfetchedFor: async (log, { toOffset }) => {
+      if (log === null || !log.partition.isLeader) return { error: ErrorCode.NotLeaderOrFollower, offset: -1 }
+      // A consumer may wait for an open transaction before that offset, and fetch nothing meanwhile.
+      if (!this.#seesAllFetches || log.lastStableOffset < toOffset) return { error: ErrorCode.None, offset: 0 }
+      const nowMs = this.#core.clock.nowMs()
+      const sinceMs = this.#notesOf(log).unfetchedSince(toOffset, log.partition.leaderEpoch, nowMs)
+      return { error: ErrorCode.None, offset: Math.floor(nowMs - sinceMs) }
+    },
+  }
+
+  get #seesAllFetches(): boolean {
+    return this.#core.settings['replica.selector.class'] !== RACK_AWARE_SELECTOR
   }
 
   /** Returns the time until the topic's next step. */

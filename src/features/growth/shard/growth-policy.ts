@@ -22,7 +22,7 @@ export const keyDrops = new WeakMap<PartitionLog, KeyDrop>()
 export interface GrowthRules {
   admit(log: PartitionLog, batch: OfferedBatch, policy: ShownGrowth): number
   accept(log: PartitionLog, batch: OfferedBatch, policy: ShownGrowth): number
-  onReadFromStart(log: PartitionLog): void
+  onFetch(log: PartitionLog, fetchOffset: number): void
 }
 
 export interface ShownGrowth {
@@ -83,8 +83,8 @@ export class GrowthPolicy implements LogPolicy<PartitionLog> {
     return this.moving !== null && isCopiedProducer(producerId)
   }
 
-  onReadFromStart(log: PartitionLog): void {
-    if (this.shown !== null) this.#rules().onReadFromStart(log)
+  onFetch(log: PartitionLog, fetchOffset: number): void {
+    if (this.shown !== null) this.#rules().onFetch(log, fetchOffset)
   }
 }
 

@@ -4,7 +4,7 @@
 // Owner: the shard of the connection.
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
-import { BEGINNING, CHILD_RECORDS, NEXT_RECORD } from '../../../base/model/offset-marks.ts'
+import { BEGINNING, CHILD_RECORDS, NEXT_RECORD, UNFETCHED_FOR } from '../../../base/model/offset-marks.ts'
 import type { ImageView } from '../../../cluster/metadata/image.ts'
 import type { RequestPolicy } from '../../../server/api/request-policy.ts'
 import type { OwnerCalls } from '../../../server/shard/cross-shard/owner-calls.ts'
@@ -52,6 +52,8 @@ export interface Parents {
     log: PartitionLog | null,
     question: { reader: number; withinMs: number; currentLeaderEpoch: number; toOffset: number },
   ): Promise<FoundOffset>
+  /** See UNFETCHED_FOR. */
+  unfetchedFor(log: PartitionLog | null, question: { toOffset: number }): Promise<FoundOffset>
   childRecords(log: PartitionLog | null, read: ChildRead): Promise<ChildRecords>
 }
 
@@ -78,13 +80,16 @@ export function parentCalls(
     found,
     (log, question: Argument<'beginningOf'>) => parents().beginningOf(log, question),
   )
+  const unfetchedFor = ownerCalls.define({ toOffset: 0 }, found, (log, question: Argument<'unfetchedFor'>) =>
+    parents().unfetchedFor(log, question),
+  )
   const childRecords = ownerCalls.define(
     { child: 0, fromOffset: 0, lastFetchedEpoch: 0, currentLeaderEpoch: 0 },
     { ...found, leaderEpoch: 0, stableOffset: 0, isExhausted: 0 },
     (log, read: ChildRead) => parents().childRecords(log, read),
   )
   return {
-    offsetMarks: new Map([NEXT_RECORD, BEGINNING, CHILD_RECORDS].map((mark) => [mark, TAGS_FROM])),
+    offsetMarks: new Map([NEXT_RECORD, BEGINNING, UNFETCHED_FOR, CHILD_RECORDS].map((mark) => [mark, TAGS_FROM])),
     async listOffset({ route, requested, isFromConsumer }, { caller, isBroker }) {
       const { timestamp, currentLeaderEpoch, fromOffset = 0, toOffset = 0, reader = 0, withinMs = 0 } = requested
       if (timestamp === CHILD_RECORDS) {
@@ -99,11 +104,13 @@ export function parentCalls(
         return { ...result, errorCode: error, timestamp, isExhausted: isExhausted === 1 }
       }
       const growth = growthOf(image, route.topic.image.topicId)
-      if (timestamp === NEXT_RECORD || timestamp === BEGINNING) {
+      if (timestamp === NEXT_RECORD || timestamp === BEGINNING || timestamp === UNFETCHED_FOR) {
         if (growth === null) return { errorCode: ErrorCode.InvalidRequest }
-        const { error, offset } = await (timestamp === NEXT_RECORD
-          ? nextRecord(route, { fromOffset, toOffset })
-          : beginningOf(route, { reader, withinMs, currentLeaderEpoch, toOffset }))
+        const { error, offset } = await {
+          [NEXT_RECORD]: () => nextRecord(route, { fromOffset, toOffset }),
+          [BEGINNING]: () => beginningOf(route, { reader, withinMs, currentLeaderEpoch, toOffset }),
+          [UNFETCHED_FOR]: () => unfetchedFor(route, { toOffset }),
+        }[timestamp]()
         return { errorCode: error, timestamp, offset }
       }
       if (growth !== null && route.partition < lastStepOf(growth).from && isFromConsumer)

@@ -1,5 +1,5 @@
-// Remembers which offsets each reader has lately looked up in one parent. A group's coordinator learns from this where
-// a new member has begun: see features/growth/coordinator/beginning.ts. Pure.
+// Remembers which offsets readers have lately looked up and fetched in one parent. A group's coordinator learns from
+// this where a group without commits is: see beginning.ts and fetch-watch.ts in features/growth/coordinator. Pure.
 
 import { EARLIEST, LATEST } from '../../../base/model/offset-marks.ts'
 import type { Beginning } from '../model/growth.ts'
@@ -25,6 +25,20 @@ export class PositionNotes {
   readonly #byReader = new Map<number, LookUps>()
   /** The notes have everything from this time on. */
   #completeFromMs = NEVER
+  /** No consumer has fetched before this offset since that time. */
+  #unfetched: { readonly before: number; readonly leaderEpoch: number; sinceMs: number } | null = null
+
+  noteFetch(offset: number, logStartOffset: number, nowMs: number): void {
+    if (offset <= logStartOffset) this.readFromStartMs = nowMs
+    if (this.#unfetched !== null && offset < this.#unfetched.before) this.#unfetched.sinceMs = nowMs
+  }
+
+  /** Returns the time of the last fetch before the offset, or of the first such question if that is later. */
+  unfetchedSince(before: number, leaderEpoch: number, nowMs: number): number {
+    if (this.#unfetched === null || this.#unfetched.before < before || this.#unfetched.leaderEpoch !== leaderEpoch)
+      this.#unfetched = { before, leaderEpoch, sinceMs: nowMs }
+    return Math.max(this.#unfetched.sinceMs, this.#completeFromMs)
+  }
 
   note(reader: number, timestamp: number, nowMs: number): void {
     if (this.#byReader.size >= READERS_MAX) this.beginAnew(nowMs)

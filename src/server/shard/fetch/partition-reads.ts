@@ -75,8 +75,8 @@ export class PartitionReads {
     }
     // A consumer that waits at the log end counts too, because it will want the next records.
     if (fetch.replicaId < 0) log.writes.onRead()
-    if (log.policies.length > 0 && fetch.replicaId < 0 && fetchOffset <= log.logStartOffset)
-      for (const policy of log.policies) policy.onReadFromStart?.(log)
+    if (log.policies.length > 0 && fetch.replicaId < 0)
+      for (const policy of log.policies) policy.onFetch?.(log, fetchOffset)
     result.mayIdle = !result.hasUncommitted && hasAll(log, fetch)
     if (fetchOffset >= limitOf(log, isolation) || bytesMax === OFFSETS_ONLY) return true
     result.isThrottled =

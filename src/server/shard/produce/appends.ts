@@ -7,6 +7,12 @@
 import { LIMITS } from '../../../base/config/limits.ts'
 import type { TopicSettings } from '../../../base/config/topic-configs.ts'
 import { Pool } from '../../../base/lib/pool.ts'
+import {
+  POSTPONED,
+  RECORDS_WITH_INVALID_TIMESTAMP,
+  RECORDS_WITHOUT_KEY,
+  SEQUENCE_DUPLICATE,
+} from '../../../base/model/append-results.ts'
 import { Codec } from '../../../base/model/codec.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import {
@@ -38,14 +44,13 @@ import {
 } from '../../../base/wire/record-batch.ts'
 import type { Batch } from '../../../storage/log/batch.ts'
 import type { OfferedBatch, PostponedBatch } from '../../../storage/log/log-policy.ts'
-import { POSTPONED } from '../../../storage/log/log-policy.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
-import { SEQUENCE_DUPLICATE, SEQUENCE_OK } from '../../../storage/log/producers/producer-state.ts'
+import { SEQUENCE_OK } from '../../../storage/log/producers/producer-state.ts'
 import { lastEpochOf, validateMarker } from '../../../storage/log/producers/transaction-marker.ts'
 import type { Commits } from '../../../storage/shard-storage/write/commits.ts'
 import type { DirectWrites } from '../../../storage/shard-storage/write/direct-writes.ts'
 import type { Drainer } from '../../../storage/shard-storage/write/drainer.ts'
-import { isRecordError, RECORDS_WITH_INVALID_TIMESTAMP, RECORDS_WITHOUT_KEY } from '../../api/record-errors.ts'
+import { isRecordError } from '../../api/record-errors.ts'
 import type { ShardCore } from '../shard-core.ts'
 import { Acknowledgements } from './acknowledgements.ts'
 import { Append } from './append.ts'
@@ -54,7 +59,7 @@ import { CommitTimeouts } from './commit-timeouts.ts'
 import type { Decompressions } from './decompressions.ts'
 import type { Recompressions } from './recompressions.ts'
 import { checkSiteSequence, mayComeFromOtherSite } from './site-sequences.ts'
-import { type TransactionVerifications, VERIFYING } from './transaction-verification.ts'
+import type { TransactionVerifications } from './transaction-verification.ts'
 import { ValidatedBatch } from './validated-batch.ts'
 
 const RUNS_PER_CALL = 4096
@@ -231,7 +236,7 @@ export class Appends {
     // A transaction's coordinator may have to confirm the partition, and another thread to read the records.
     if (batch.isTransactional)
       error = this.#options.verifications.admit(append, batch.producerId, batch.producerEpoch, batch.baseSequence)
-    if (error !== ErrorCode.None) return error === VERIFYING ? POSTPONED : error
+    if (error !== ErrorCode.None) return error
     if (append.decompressed === null && this.#offload(log, batch)) return POSTPONED
 
     error = this.#checkRecords(log, batch)

@@ -2,9 +2,9 @@
 //
 // Owner: the shard. Only topics with schema validation come here, with the ids that `Recompressions` has found.
 
+import { NO_SCHEMA_REGISTRY, RECORDS_WITH_UNKNOWN_SCHEMA } from '../../../base/model/append-results.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { SchemaId } from '../../../base/wire/schema-id.ts'
-import { NO_SCHEMA_REGISTRY, RECORDS_WITH_UNKNOWN_SCHEMA } from '../../api/record-errors.ts'
 import type { Recompressed } from './recompress.ts'
 
 /** A deleted version passes for this long. */

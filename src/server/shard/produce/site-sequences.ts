@@ -13,6 +13,7 @@
 
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
 import type { ArenaView } from '../../../base/memory/arena.ts'
+import { SEQUENCE_DUPLICATE } from '../../../base/model/append-results.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { isInSiteRange, isRetiredProducerId } from '../../../base/model/producer-ids.ts'
 import {
@@ -31,7 +32,7 @@ import {
 } from '../../../base/wire/record-batch.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import { formerProducersOf } from '../../../storage/log/policy-answers.ts'
-import { type ProducerBatch, SEQUENCE_DUPLICATE, SEQUENCE_OK } from '../../../storage/log/producers/producer-state.ts'
+import { type ProducerBatch, SEQUENCE_OK } from '../../../storage/log/producers/producer-state.ts'
 import type { Append } from './append.ts'
 
 /** These verdicts come from comparing a batch with earlier ones of its id, so the log knows that id. */

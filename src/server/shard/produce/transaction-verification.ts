@@ -5,10 +5,12 @@
 //
 // A verification is also a guard, like Kafka's VerificationGuard. It ends with the first appended batch, or with the
 // transaction's marker. Otherwise a late response could let a batch of an ended transaction into the next one.
+
 import { LIMITS } from '../../../base/config/limits.ts'
 import { nextBackoffMs } from '../../../base/lib/backoff.ts'
 import { Deadlines, type Timed } from '../../../base/lib/deadlines.ts'
 import type { ArenaView } from '../../../base/memory/arena.ts'
+import { POSTPONED } from '../../../base/model/append-results.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { batchProducerEpoch, NO_SEQUENCE } from '../../../base/wire/record-batch.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
@@ -52,9 +54,6 @@ export interface VerificationResult {
   readonly verification: TransactionVerification | null
   readonly error: ErrorCode
 }
-
-/** `admit` returns this in place of an error code if the batch waits here. */
-export const VERIFYING = -200
 
 export class TransactionVerification implements Timed {
   readonly log: PartitionLog
@@ -116,7 +115,7 @@ export class TransactionVerifications {
   }
 
   /**
-   * Returns None if the transactional batch may proceed to `validate`, VERIFYING if it waits here, or else the error
+   * Returns None if the transactional batch may proceed to `validate`, POSTPONED if it waits here, or else the error
    * that rejects it.
    */
   admit(append: Append, producerId: number, producerEpoch: number, baseSequence: number): number {
@@ -147,7 +146,7 @@ export class TransactionVerifications {
     }
     verification.queue.push(append)
     if (!isWaiting) this.#begin(verification)
-    return VERIFYING
+    return POSTPONED
   }
 
   /**

@@ -3,6 +3,7 @@
 //
 // Pure. Owner: the shard of the partition. Call `check` before an append, and `record` after it and on replay. The
 // state at an earlier offset is this one without the later batches.
+import { SEQUENCE_DUPLICATE } from '../../../base/model/append-results.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { Transactions } from './transactions.ts'
 
@@ -50,10 +51,8 @@ interface Producer {
   isShared?: boolean
 }
 
-/** `check` returns a Kafka error code or one of these. */
+/** `check` returns this, SEQUENCE_DUPLICATE or a Kafka error code. */
 export const SEQUENCE_OK = 0
-/** It differs from the other internal results of an append: see server/api/record-errors.ts. */
-export const SEQUENCE_DUPLICATE = -400
 
 export class ProducerState {
   readonly #producers = new Map<number, Producer>()

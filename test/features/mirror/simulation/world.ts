@@ -3,6 +3,7 @@
 // Brokers are models.
 
 import { ok } from 'node:assert'
+import { SEQUENCE_DUPLICATE } from '../../../../src/base/model/append-results.ts'
 import { ErrorCode } from '../../../../src/base/model/error-codes.ts'
 import { fingerprintOf } from '../../../../src/base/wire/batch-fingerprint.ts'
 import { batchProducerId } from '../../../../src/base/wire/record-batch.ts'
@@ -24,7 +25,7 @@ import { CopiedCommits } from '../../../../src/features/mirror/service/commits.t
 import { PartitionCopy } from '../../../../src/features/mirror/service/partition-copy.ts'
 import { hasReachedTargets, newState, nextChange } from '../../../../src/features/mirror/service/phases.ts'
 import { MirrorPolicy } from '../../../../src/features/mirror/shard/mirror-policy.ts'
-import { SEQUENCE_DUPLICATE, SEQUENCE_OK } from '../../../../src/storage/log/producers/producer-state.ts'
+import { SEQUENCE_OK } from '../../../../src/storage/log/producers/producer-state.ts'
 import { lastEpochOf } from '../../../../src/storage/log/producers/transaction-marker.ts'
 import { ClusterPlay } from '../../../cluster/controller/cluster-play.ts'
 import { uuid } from '../../../cluster/metadata/records.ts'

@@ -4,6 +4,7 @@
 //
 // Owner: the shard. It runs for each such batch, and allocates nothing for one that passes.
 
+import { POSTPONED } from '../../../../base/model/append-results.ts'
 import { ErrorCode } from '../../../../base/model/error-codes.ts'
 import type { CallOutcome } from '../../../../base/model/private-calls.ts'
 import type { Uuid } from '../../../../base/model/uuid.ts'
@@ -17,7 +18,6 @@ import type { ShardCore } from '../../../../server/shard/shard-core.ts'
 import type { FeatureHost } from '../../../../server/shard/shard-feature.ts'
 import type { ShardPart } from '../../../../server/shard/shard-part.ts'
 import type { OfferedBatch } from '../../../../storage/log/log-policy.ts'
-import { POSTPONED } from '../../../../storage/log/log-policy.ts'
 import type { PartitionLog } from '../../../../storage/log/partition-log.ts'
 import type { PartitionRoute } from '../../../../storage/shard-storage/routes.ts'
 import { growthOf } from '../../metadata/growths.ts'
