@@ -8,6 +8,13 @@
 
 // These four bytes cannot occur in a value, which is all letters.
 static constexpr uint32_t STAMP_MAGIC = 0xfe57a3b1;
+// The producer's id, its epoch and the base sequence follow each other in the header.
+static constexpr size_t PRODUCER_AT = 43;
+static constexpr size_t PRODUCER_BYTES = 14;
+
+static std::shared_ptr<const ZerosAfter> zeros_after_producer(const Bytes& batch) {
+  return std::make_shared<ZerosAfter>(batch.size() - PRODUCER_AT - PRODUCER_BYTES);
+}
 
 BatchTemplate BatchTemplate::encode(int records, int value_bytes, bool is_stamped) {
   if (is_stamped && value_bytes < static_cast<int>(STAMP_BYTES)) {
@@ -58,6 +65,7 @@ BatchTemplate BatchTemplate::encode(int records, int value_bytes, bool is_stampe
   }
   made.crc_ = crc32c(&made.bytes_[21], made.bytes_.size() - 21);
   store_at(&made.bytes_[17], made.crc_, 4);
+  made.zeros_after_producer_ = zeros_after_producer(made.bytes_);
   return made;
 }
 
@@ -78,6 +86,7 @@ BatchTemplate BatchTemplate::read(const std::string& path) {
   if (const char* corruption = corruption_of(view)) fail("batch=" + path + ": " + corruption);
   made.records_ = view.records();
   made.crc_ = view.crc();
+  made.zeros_after_producer_ = zeros_after_producer(made.bytes_);
   return made;
 }
 
@@ -89,6 +98,18 @@ uint32_t BatchTemplate::stamp(uint8_t* at, const Stamp& stamp) const {
   store_at(place + 12, static_cast<uint64_t>(stamp.sequence), 8);
   store_at(place + 20, static_cast<uint64_t>(stamp.intended_ns), 8);
   const uint32_t crc = crc_ ^ (*zeros_after_)(crc32c_raw(0, place, STAMP_BYTES));
+  store_at(at + 17, crc, 4);
+  return crc;
+}
+
+uint32_t BatchTemplate::sign(uint8_t* at, uint32_t crc, const ProducerId& producer, int32_t base_sequence) const {
+  uint8_t* place = at + PRODUCER_AT;
+  store_at(place, static_cast<uint64_t>(producer.id), 8);
+  store_at(place + 8, static_cast<uint64_t>(producer.epoch), 2);
+  store_at(place + 10, static_cast<uint64_t>(base_sequence), 4);
+  uint8_t change[PRODUCER_BYTES];
+  for (size_t index = 0; index < PRODUCER_BYTES; index++) change[index] = place[index] ^ bytes_[PRODUCER_AT + index];
+  crc ^= (*zeros_after_producer_)(crc32c_raw(0, change, PRODUCER_BYTES));
   store_at(at + 17, crc, 4);
   return crc;
 }

@@ -2,7 +2,7 @@
 //
 // The stamp is in the first record's value. It has the run, the lane, the batch's number in that lane and partition,
 // and the time at which it was due. Stamping costs only the checksum of the stamp, whatever the batch's length (see
-// ZerosAfter).
+// ZerosAfter). So does writing an idempotent producer's id and sequence into the header.
 #pragma once
 
 #include <cstdint>
@@ -22,6 +22,11 @@ struct Stamp {
   int64_t intended_ns = 0;
 };
 
+struct ProducerId {
+  int64_t id = -1;
+  int16_t epoch = -1;
+};
+
 /** The batch that every request sends. */
 class BatchTemplate {
  public:
@@ -30,7 +35,7 @@ class BatchTemplate {
    * least STAMP_BYTES.
    */
   static BatchTemplate encode(int records, int value_bytes, bool is_stamped);
-  /** Reads a batch from a file, compressed or not. It is sent unchanged. */
+  /** Reads a batch from a file, compressed or not. It cannot be stamped. */
   static BatchTemplate read(const std::string& path);
 
   const Bytes& bytes() const { return bytes_; }
@@ -40,6 +45,8 @@ class BatchTemplate {
 
   /** Stamps a copy of bytes() at `at`, and returns its CRC. */
   uint32_t stamp(uint8_t* at, const Stamp& stamp) const;
+  /** Makes a copy of bytes() at `at` an idempotent producer's. Takes its CRC before that, and returns the new one. */
+  uint32_t sign(uint8_t* at, uint32_t crc, const ProducerId& producer, int32_t base_sequence) const;
 
  private:
   Bytes bytes_;
@@ -47,6 +54,7 @@ class BatchTemplate {
   uint32_t crc_ = 0;
   size_t stamp_at_ = 0;
   std::shared_ptr<const ZerosAfter> zeros_after_;
+  std::shared_ptr<const ZerosAfter> zeros_after_producer_;
 };
 
 /** A batch within a response. Only its header has been validated. */

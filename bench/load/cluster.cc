@@ -6,7 +6,6 @@
 
 #include "clock.h"
 #include "fail.h"
-#include "socket.h"
 
 static constexpr int64_t PATIENCE_NS = 30 * NS_A_SECOND;
 static constexpr size_t LISTED_AT_ONCE = 5000;
@@ -111,6 +110,23 @@ static void list_offsets(Sockets& sockets, Cluster& cluster, int64_t timestamp, 
       }
       if (error != 0) pause_or_fail(deadline, "ListOffsets: " + kafka::error_name(error));
     }
+  }
+}
+
+ProducerId init_producer(Socket& socket, const Cluster& cluster) {
+  static constexpr int16_t LOADING = 14;
+  static constexpr int16_t UNAVAILABLE = 15;
+  const int64_t deadline = now_ns() + PATIENCE_NS;
+  for (;;) {
+    const Bytes response = socket.call(kafka::init_producer_id_request(cluster.versions.at(kafka::INIT_PRODUCER_ID)));
+    Reader in = reader_of(response);
+    ProducerId producer;
+    const int16_t error = kafka::read_init_producer_id(in, producer);
+    if (error == 0) return producer;
+    const std::string words = "InitProducerId: " + kafka::error_name(error);
+    // A broker gives these two while it waits for a block of ids from the controller.
+    if (error != LOADING && error != UNAVAILABLE) fail(words);
+    pause_or_fail(deadline, words);
   }
 }
 

@@ -11,6 +11,7 @@
 
 #include "kafka.h"
 #include "options.h"
+#include "socket.h"
 
 struct PartitionPlace {
   int32_t leader = -1;
@@ -27,3 +28,6 @@ struct Cluster {
 
 /** Requests metadata, creates the topic if the options say so, and waits until every partition's leader serves it. */
 Cluster discover(const Options& options);
+
+/** Requests the id of a new idempotent producer. */
+ProducerId init_producer(Socket& socket, const Cluster& cluster);

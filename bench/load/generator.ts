@@ -1,7 +1,7 @@
 // Builds the load generator and the null broker if they are out of date, and runs them as child processes. README.md
 // lists the options.
 
-import { spawn } from 'node:child_process'
+import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { text } from 'node:stream/consumers'
 import { buildLoad } from '../../scripts/build-load.mjs'
@@ -103,6 +103,11 @@ export async function runLoad({ mode, onMeasuring, ...options }: LoadOptions): P
   } finally {
     clearTimeout(deadline)
   }
+}
+
+/** Returns the CPU time of the processes so far, to the nanosecond, with their threads that have exited. */
+export function exactCpuSeconds(pids: readonly number[]): number {
+  return Number(execFileSync(buildLoad().load, ['cpu', ...pids.map(String)], { encoding: 'utf8', stdio: 'pipe' })) / 1e9
 }
 
 /** The head of null_broker.cc lists the options. The broker exits when its stdin closes, and so with this process. */

@@ -16,6 +16,8 @@ std::string error_name(int code) {
       {18, "record list too large"}, {19, "not enough replicas"}, {20, "not enough replicas after append"},
       {21, "invalid required acks"}, {29, "topic authorization failed"}, {35, "unsupported version"},
       {36, "topic already exists"}, {41, "not controller"}, {42, "invalid request"}, {56, "storage error"},
+      {14, "coordinator load in progress"}, {15, "coordinator not available"}, {31, "cluster authorization failed"},
+      {45, "out of order sequence number"}, {47, "invalid producer epoch"}, {59, "unknown producer id"},
       {74, "fenced leader epoch"}, {75, "unknown leader epoch"}, {87, "invalid record"},
       {89, "throttling quota exceeded"}, {100, "unknown topic id"}, {103, "inconsistent topic id"}};
   const auto found = names.find(code);
@@ -189,6 +191,28 @@ std::map<int32_t, ListedOffset> read_list_offsets(Reader& in) {
   }
   if (!in.is_ok()) fail("ListOffsets: a malformed response");
   return listed;
+}
+
+Writer init_producer_id_request(int16_t version) {
+  Writer out;
+  begin_frame(out, INIT_PRODUCER_ID, version, 0);
+  out.null();  // transactional id
+  out.int32(INT32_MAX);
+  out.int64(-1);
+  out.int16(-1);
+  out.no_tags();
+  end_frame(out);
+  return out;
+}
+
+int16_t read_init_producer_id(Reader& in, ProducerId& producer) {
+  in.tags();
+  in.int32();  // throttle
+  const int16_t error = in.int16();
+  producer.id = in.int64();
+  producer.epoch = in.int16();
+  if (!in.is_ok()) fail("InitProducerId: a malformed response");
+  return error;
 }
 
 }  // namespace kafka

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "batch.h"
 #include "bytes.h"
 
 namespace kafka {
@@ -19,6 +20,7 @@ enum Key : int16_t {
   METADATA = 3,
   API_VERSIONS = 18,
   CREATE_TOPICS = 19,
+  INIT_PRODUCER_ID = 22,
 };
 
 struct Range {
@@ -28,8 +30,8 @@ struct Range {
 };
 
 /** The supported versions. Produce below v9 lacks the flexible encoding (KIP-482), and is not supported. */
-constexpr Range SPOKEN[] = {{PRODUCE, 9, 13}, {FETCH, 12, 17},       {LIST_OFFSETS, 6, 9},
-                            {METADATA, 9, 12}, {CREATE_TOPICS, 5, 7}};
+constexpr Range SPOKEN[] = {{PRODUCE, 9, 13},  {FETCH, 12, 17},       {LIST_OFFSETS, 6, 9},
+                            {METADATA, 9, 12}, {CREATE_TOPICS, 5, 7}, {INIT_PRODUCER_ID, 3, 4}};
 constexpr int16_t API_VERSIONS_VERSION = 3;
 
 /** The greatest version of each API that every broker and this program support. */
@@ -82,6 +84,10 @@ int16_t read_create_topic(Reader& in, int16_t version, std::string& message);
 Writer list_offsets_request(const std::string& topic, const std::vector<int32_t>& partitions, int64_t timestamp,
                             int16_t version);
 std::map<int32_t, ListedOffset> read_list_offsets(Reader& in);
+
+Writer init_producer_id_request(int16_t version);
+/** Returns the error code. */
+int16_t read_init_producer_id(Reader& in, ProducerId& producer);
 
 /** Writes a topic's id from v13 of Produce and Fetch on (KIP-516), and its name before. */
 inline void write_topic(Writer& out, const Topic& topic, bool by_id) {

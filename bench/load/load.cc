@@ -81,8 +81,9 @@ static int64_t connect_all(Run& run, std::vector<std::unique_ptr<Worker>>& worke
     if (static_cast<int64_t>(plan.assignments.size()) < options.batches_per_request) {
       fail("batchesPerRequest: a connection has only " + std::to_string(plan.assignments.size()) + " partitions");
     }
-    const int descriptor = connect_to(run.cluster, plan.broker);
-    next_worker().add_producer(descriptor, number++, std::move(plan.assignments), options.batches_per_request);
+    Socket socket(run.cluster.brokers.at(plan.broker));
+    const ProducerId id = options.idempotent != 0 ? init_producer(socket, run.cluster) : ProducerId{};
+    next_worker().add_producer(socket.release(), number++, id, std::move(plan.assignments), options.batches_per_request);
   }
   return connections;
 }
@@ -138,10 +139,29 @@ static void read_histogram() {
   std::puts(json.out.c_str());
 }
 
+/**
+ * A process's CPU clock is the sum that the scheduler keeps for its threads. Unlike their schedstat files it includes
+ * those that have exited, and unlike /proc/PID/stat it is not rounded to ticks. Node.js cannot read it.
+ */
+static void print_cpu(int count, char** pids) {
+  int64_t total_ns = 0;
+  for (int index = 0; index < count; index++) {
+    const pid_t pid = std::atoi(pids[index]);
+    clockid_t clock;
+    timespec time;
+    if (pid <= 0 || clock_getcpuclockid(pid, &clock) != 0 || clock_gettime(clock, &time) != 0) {
+      fail(std::string("cpu: there is no process ") + pids[index]);
+    }
+    total_ns += time.tv_sec * NS_A_SECOND + time.tv_nsec;
+  }
+  std::puts(std::to_string(total_ns).c_str());
+}
+
 int main(int argc, char** argv) {
   const std::string mode = argc > 1 ? argv[1] : "";
   if (mode == "help") std::puts(options_help().c_str());
   else if (mode == "histogram") read_histogram();
+  else if (mode == "cpu") print_cpu(argc - 2, argv + 2);
   else run_load(parse_options(argc, argv));
   return 0;
 }

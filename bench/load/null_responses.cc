@@ -46,6 +46,18 @@ void NullServer::serve_api_versions(Accepted& client, const Header& header) {
   end_response(out, at);
 }
 
+/** It hands out ids, and checks no sequences. */
+void NullServer::serve_init_producer_id(Accepted& client, const Header& header) {
+  Writer& out = client.output;
+  const size_t at = begin_response(out, header.correlation);
+  out.int32(0);
+  out.int16(0);
+  out.int64(producers_++);
+  out.int16(0);
+  out.no_tags();
+  end_response(out, at);
+}
+
 bool NullServer::serve_metadata(Accepted& client, const Header& header, Reader& in) {
   if (in.count() != 1) return false;
   if (header.version >= 10) in.uuid();

@@ -125,6 +125,7 @@ bool NullServer::serve_request(size_t index, const uint8_t* frame, size_t length
     case kafka::METADATA: return serve_metadata(client, header, in);
     case kafka::CREATE_TOPICS: return serve_create_topics(client, header, in);
     case kafka::API_VERSIONS: serve_api_versions(client, header); return true;
+    case kafka::INIT_PRODUCER_ID: serve_init_producer_id(client, header); return true;
     default: return false;
   }
 }

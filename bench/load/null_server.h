@@ -75,6 +75,7 @@ class NullServer {
   std::vector<size_t> touched_;
   std::vector<Fetch> waiting_;
   int64_t produced_ = 0;
+  int64_t producers_ = 0;
 
   void watch(int descriptor, uint64_t tag);
   void accept_one();
@@ -88,6 +89,7 @@ class NullServer {
   bool serve_metadata(Accepted& client, const Header& header, Reader& in);
   bool serve_create_topics(Accepted& client, const Header& header, Reader& in);
   void serve_api_versions(Accepted& client, const Header& header);
+  void serve_init_producer_id(Accepted& client, const Header& header);
   int16_t append(int32_t partition, const uint8_t* at, size_t length, int64_t& base_offset);
   bool can_respond(const Fetch& fetch) const;
   void send_fetched(const Fetch& fetch);

@@ -33,6 +33,7 @@ static const std::vector<Option>& all_options() {
       {"inflight", &Options::inflight, "produce requests in flight on a connection", 1, 10'000},
       {"batchesPerRequest", &Options::batches_per_request, "partitions that share a produce request", 1, 100'000},
       {"acks", &Options::acks, "0, 1 or -1 (all)", -1, 1},
+      {"idempotent", &Options::idempotent, "1: each connection is an idempotent producer", 0, 1},
       {"records", &Options::records, "in a batch", 1, 1'000'000},
       {"recordBytes", &Options::record_bytes, "of a record's value", 0, 16 << 20},
       {"compression", &Options::compression, "of batch=FILE: none, gzip, snappy, lz4, zstd"},
@@ -69,7 +70,7 @@ static void preset(Options& options) {
                                              {"partitions", Mode::produce}};
   const auto found = modes.find(options.mode_name);
   if (found == modes.end()) {
-    fail("the first argument is produce, fetch, end-to-end, connections, partitions, histogram or help");
+    fail("the first argument is produce, fetch, end-to-end, connections, partitions, histogram, cpu or help");
   }
   options.mode = found->second;
   if (options.mode_name == "connections") options.connections = 100;
@@ -113,6 +114,9 @@ static void check(const Options& options) {
                 "a batch from a file is sent as it is: it carries no number to verify and no time");
   require(options.verify == 0 || !options.counts_errors(),
                 "verify=1 with errors=count: a rejected batch may or may not be in the log");
+  require(options.idempotent == 0 || options.acks == -1, "idempotent=1 needs acks=-1");
+  require(options.idempotent == 0 || !options.counts_errors(),
+                "idempotent=1 with errors=count: a rejected batch leaves a gap in the sequence");
   require(options.verify == 0 || options.repeat == 0, "verify=1 with repeat=1: all would be there twice");
   require(options.produces() || (options.records_max == INT64_MAX || options.verify == 0),
                 "verify=1 reads to the end: no recordsMax");
@@ -160,7 +164,8 @@ std::string options_help() {
       "  end-to-end   both at once: from when a record is due until it is fetched (rate=1000 if not given)\n"
       "  connections  produce on many connections (100 if not given)\n"
       "  partitions   produce to many partitions in turn\n"
-      "  histogram    percentiles of the numbers on stdin\n";
+      "  histogram    percentiles of the numbers on stdin\n"
+      "  cpu PID …    the CPU nanoseconds of these processes so far, with their threads that have exited\n";
   for (const Option& option : all_options()) {
     const std::string name = option.name;
     help += "  " + name + std::string(20 - name.size(), ' ') + option.help + "\n";

@@ -27,6 +27,7 @@ struct Options {
   int64_t batches_per_request = 1;
 
   int64_t acks = -1;
+  int64_t idempotent = 0;
   int64_t records = 1;
   int64_t record_bytes = 100;
   std::string compression = "none";

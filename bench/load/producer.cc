@@ -35,12 +35,13 @@ ProduceFrame::ProduceFrame(const Run& run, int64_t slots) {
   records = run.batch.records() * slots;
 }
 
-Producer::Producer(Run& run, Tally& tally, Checksum& written, ProduceFrame& frame, int64_t number,
+Producer::Producer(Run& run, Tally& tally, Checksum& written, ProduceFrame& frame, int64_t number, ProducerId id,
                    std::vector<Assignment> assignments)
     : Client(run, tally),
       written_(written),
       frame_(frame),
       number_(number),
+      id_(id),
       assignments_(std::move(assignments)),
       has_responses_(run.options.acks != 0),
       intended_ns_(static_cast<size_t>(run.options.inflight)),
@@ -94,9 +95,14 @@ void Producer::begin(int64_t now) {
     const int64_t batch = begun_ * slots() + index;
     const Assignment& assignment = assignments_[static_cast<size_t>(batch % partitions)];
     store_at(frame + slot.partition_at, static_cast<uint64_t>(assignment.partition), 4);
-    if (!run_.batch.is_stamped()) continue;
+    uint8_t* at = frame + slot.batch_at;
     const Stamp stamp{run_.id, assignment.lane, batch / partitions, intended};
-    crcs_[place * frame_.slots.size() + static_cast<size_t>(index)] = run_.batch.stamp(frame + slot.batch_at, stamp);
+    uint32_t crc = run_.batch.is_stamped() ? run_.batch.stamp(at, stamp) : run_.batch.crc();
+    if (run_.options.idempotent != 0) {
+      // Sequences count records, and wrap around to 0.
+      crc = run_.batch.sign(at, crc, id_, static_cast<int32_t>((stamp.sequence * run_.batch.records()) & INT32_MAX));
+    }
+    crcs_[place * frame_.slots.size() + static_cast<size_t>(index)] = crc;
   }
   intended_ns_[place] = intended;
   begun_++;

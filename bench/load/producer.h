@@ -4,7 +4,7 @@
 // when it was due. In a closed loop, the next request is due when there is room for it.
 //
 // Invariants: responses come in the order of the requests. Batch k of a connection goes to its partition k modulo their
-// number, so a batch's number in its lane follows from its request's.
+// number, so a batch's number in its lane follows from its request's, and so does its sequence.
 #pragma once
 
 #include "client.h"
@@ -26,7 +26,7 @@ struct ProduceFrame {
 
 class Producer : public Client {
  public:
-  Producer(Run& run, Tally& tally, Checksum& written, ProduceFrame& frame, int64_t number,
+  Producer(Run& run, Tally& tally, Checksum& written, ProduceFrame& frame, int64_t number, ProducerId id,
            std::vector<Assignment> assignments);
 
   void advance(int64_t now) override;
@@ -45,6 +45,8 @@ class Producer : public Client {
   Checksum& written_;
   ProduceFrame& frame_;
   const int64_t number_;
+  /** It is used only with idempotent=1. */
+  const ProducerId id_;
   const std::vector<Assignment> assignments_;
   const bool has_responses_;
   int64_t begun_ = 0;

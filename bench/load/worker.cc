@@ -29,9 +29,10 @@ void Worker::add(std::unique_ptr<Client> client, int descriptor, size_t input_by
   active_++;
 }
 
-void Worker::add_producer(int descriptor, int64_t number, std::vector<Assignment> assignments, int64_t slots) {
+void Worker::add_producer(int descriptor, int64_t number, ProducerId id, std::vector<Assignment> assignments,
+                          int64_t slots) {
   if (frame_ == nullptr) frame_ = std::make_unique<ProduceFrame>(run_, slots);
-  auto producer = std::make_unique<Producer>(run_, produced, written, *frame_, number, std::move(assignments));
+  auto producer = std::make_unique<Producer>(run_, produced, written, *frame_, number, id, std::move(assignments));
   producers_.push_back(producer.get());
   // A response takes few bytes for each partition.
   add(std::move(producer), descriptor, PRODUCER_INPUT_BYTES);

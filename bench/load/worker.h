@@ -16,7 +16,7 @@ class Worker {
   ~Worker();
 
   /** `descriptor` is connected and does not block. */
-  void add_producer(int descriptor, int64_t number, std::vector<Assignment> assignments, int64_t slots);
+  void add_producer(int descriptor, int64_t number, ProducerId id, std::vector<Assignment> assignments, int64_t slots);
   void add_consumer(int descriptor, std::vector<Assignment> assignments);
 
   void run();

@@ -5,9 +5,11 @@ import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { Worker } from 'node:worker_threads'
 import { afterEach, beforeAll, describe, expect, test } from 'vitest'
 import type { CeilingRun } from '../../bench/load/ceiling.ts'
 import {
+  exactCpuSeconds,
   type Latency,
   type LoadOptions,
   type LoadResult,
@@ -15,7 +17,8 @@ import {
   startNullBroker,
 } from '../../bench/load/generator.ts'
 import { buildLoad } from '../../scripts/build-load.mjs'
-import { batchOf } from '../kit/batches.ts'
+import { batchBaseSequence, batchProducerId } from '../../src/base/wire/record-batch.ts'
+import { batchOf, forEachBatch } from '../kit/batches.ts'
 import { startBroker } from '../kit/broker-process.ts'
 import { Client, fetch } from '../kit/client.ts'
 import { temporaryDirectory } from '../kit/directories.ts'
@@ -202,6 +205,21 @@ test('a null broker that sends files outlives a client that disconnects in the m
   expect((await runLoad({ mode: 'fetch', port, bytesMax: 1e6 })).fetched!.bytes).toBeGreaterThanOrEqual(1e6)
 })
 
+test('the null broker serves idempotent producers, whose batches have valid CRCs', async () => {
+  const port = await nullBroker({ keep: 1, partitions: 2 })
+  const written = await runLoad({ mode: 'produce', port, connections: 3, requestsMax: 60, idempotent: 1, verify: 1 })
+  expect((await readBack(written, { mode: 'fetch', port })).fetched!.records).toBe(60)
+})
+
+test('the CPU time of a process includes a thread that has exited', async () => {
+  const before = exactCpuSeconds([process.pid])
+  const spin = `const used = () => parseInt(require('node:fs').readFileSync('/proc/thread-self/schedstat', 'latin1'))
+    while (used() < 2e8);`
+  await once(new Worker(spin, { eval: true }), 'exit')
+  expect(exactCpuSeconds([process.pid]) - before).toBeGreaterThanOrEqual(0.2)
+  expect(() => exactCpuSeconds([0])).toThrow('there is no process 0')
+})
+
 test('invalid options are rejected with a message', async () => {
   const rejected = (options: LoadOptions) => expect(runLoad(options)).rejects
   await rejected({ mode: 'sing' }).toThrow(/the first argument is produce/)
@@ -209,6 +227,8 @@ test('invalid options are rejected with a message', async () => {
   await rejected({ mode: 'produce', connections: 'many' }).toThrow(/connections=many is not a number/)
   await rejected({ mode: 'produce', acks: 2 }).toThrow(/acks=2 is out of range/)
   await rejected({ mode: 'produce', compression: 'lz4' }).toThrow(/give a prebuilt batch with batch=FILE/)
+  await rejected({ mode: 'produce', idempotent: 1, acks: 1 }).toThrow(/idempotent=1 needs acks=-1/)
+  await rejected({ mode: 'produce', idempotent: 1, errors: 'count' }).toThrow(/a gap in the sequence/)
   await rejected({ mode: 'fetch', rate: 5 }).toThrow(/rate applies only to modes that produce/)
   const directory = temporaryDirectory('load')
   atEnd.push(async () => rmSync(directory, { recursive: true }))
@@ -236,6 +256,19 @@ describe('against millrace', () => {
       { mode: 'produce', partitions: 4, connections: 6, inflight: 3, records: 10, acks: 1, requestsMax: 300 },
     ],
     ['produce-0', { mode: 'produce', partitions: 2, connections: 3, acks: 0, requestsMax: 300 }],
+    [
+      'idempotent',
+      {
+        mode: 'produce',
+        partitions: 10,
+        connections: 2,
+        inflight: 5,
+        batchesPerRequest: 3,
+        records: 7,
+        idempotent: 1,
+        requestsMax: 100,
+      },
+    ],
     ['paced', { mode: 'produce', partitions: 3, rate: 2000, seconds: 0.2 }],
     ['connections', { mode: 'connections', partitions: 3, requestsMax: 300 }],
     ['partitions', { mode: 'partitions', partitions: 100, connections: 2, batchesPerRequest: 20, requestsMax: 50 }],
@@ -265,6 +298,27 @@ describe('against millrace', () => {
     const { produced } = await runLoad({ mode: 'produce', port, topic, create: 1, batch, requestsMax: 10 })
     const { fetched } = await runLoad({ mode: 'fetch', port, topic })
     expect([produced!.records, fetched!.records, fetched!.bytes]).toEqual([30, 30, produced!.bytes])
+  })
+
+  test('each idempotent connection has its own id and sequence, also with a batch from a file', async () => {
+    const directory = temporaryDirectory('load')
+    atEnd.push(async () => rmSync(directory, { recursive: true }))
+    const batch = join(directory, 'batch')
+    writeFileSync(batch, batchOf(['one', 'two', 'three']))
+    const topic = 'signed'
+    await runLoad({ mode: 'produce', port, topic, create: 1, batch, connections: 2, idempotent: 1, requestsMax: 6 })
+
+    const client = await Client.connect(port)
+    atEnd.push(async () => client.close())
+    const sequences = new Map<number, number[]>()
+    forEachBatch((await fetch(client, topic, 0, 0)).bytes, (view, at) => {
+      const id = batchProducerId(view, at)
+      sequences.set(id, [...(sequences.get(id) ?? []), batchBaseSequence(view, at)])
+    })
+    expect([...sequences.values()]).toEqual([
+      [0, 3, 6],
+      [0, 3, 6],
+    ])
   })
 
   test('fetch follow=1 continues with new records', async () => {
