@@ -4,7 +4,7 @@
 //
 //   --rows       numbers of bench/rows; by default all
 //   --pairs      how many valid pairs to take
-//   --peers      names of bench/peers, or commits of this repository; they share millrace's samples
+//   --peers      names of bench/peers; they share millrace's samples
 //   --settings   names of settings, one comparison for each; a side that lacks a name uses `tuned`
 //   --ours       the name of millrace's settings, if it differs from the peer's, such as two-shards
 //   --variants   names of the rows' variants; by default all
@@ -33,7 +33,6 @@ import { keepResult, printResult, printSample } from './compare/report.ts'
 import { type Result, readResult, resultName, type VariantResult } from './compare/results.ts'
 import { loadRows, type Row, Run, rowFor } from './compare/run.ts'
 import { warmUp } from './compare/warm-up.ts'
-import { earlierPeer, isEarlier } from './peers/earlier.ts'
 import * as millrace from './peers/millrace.ts'
 
 type Sides = [ours: Side, ...peers: Side[]]
@@ -49,7 +48,7 @@ const { values: given } = parseArgs({
     variants: { type: 'string' },
     directory: { type: 'string', default: tmpdir() },
     disk: { type: 'string' },
-    'disk-gb': { type: 'string', default: '12' },
+    'disk-gb': { type: 'string' },
     'cap-mb': { type: 'string' },
     'cap-writes': { type: 'string' },
     output: { type: 'string' },
@@ -66,16 +65,14 @@ const rows = await rowsOf(given.rows)
 const { directory, name: diskName } = openDisk({
   parent: given.directory,
   fileSystem: given.disk,
-  gigabytes: positive('disk-gb')!,
+  gigabytes: positive('disk-gb'),
   megabytesPerSecond: positive('cap-mb'),
   writesPerSecond: positive('cap-writes'),
 })
 const machine = describeMachine(directory)
 
 for (const [key, value] of Object.entries(machine)) console.log(`# ${key}: ${value}`)
-const peers: Peer[] = await Promise.all(
-  given.peers.split(',').map((name) => (isEarlier(name) ? earlierPeer(name) : import(`./peers/${name}.ts`))),
-)
+const peers: Peer[] = await Promise.all(given.peers.split(',').map((name) => import(`./peers/${name}.ts`)))
 for (const peer of peers) console.log(`# ${millrace.install()} against ${peer.install()}`)
 for (const settings of given.settings.split(',')) await compareWith(settings)
 process.exit()

@@ -1,6 +1,6 @@
 // The admin requests whose duration is measured, or that wait until a topic can take load.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { listOffsets } from '../../src/client/apis.ts'
+import { incrementalAlterConfigs, listOffsets } from '../../src/client/apis.ts'
 import type { Client } from '../../src/client/client.ts'
 import { produceRecords } from '../../src/client/records.ts'
 import * as admin from '../../test/kit/admin.ts'
@@ -8,6 +8,10 @@ import { POLL_MS, type Server } from './server.ts'
 
 const TOPIC_TIMEOUT_MS = 120_000
 const LATEST = -1
+const TOPIC = 2
+const BROKER = 4
+const SET = 0
+const DELETE = 1
 
 type Nodes = Pick<Server, 'ports'>
 export type Topic = Pick<admin.NewTopic, 'replicationFactor' | 'configs'> & { partitions: number }
@@ -40,6 +44,15 @@ export async function createTopic(server: Nodes, name: string, topic: Topic): Pr
 
 export function deleteTopic(server: Nodes, name: string): Promise<void> {
   return withFirstNode(server, (client) => admin.deleteTopic(client, name))
+}
+
+/** Sets a config of a topic, or with null for the topic a default of all brokers. A null value deletes it. */
+export async function setConfig(client: Client, topic: string | null, name: string, value: string | null) {
+  const configs = [{ name, configOperation: value === null ? DELETE : SET, value }]
+  const resources = [{ resourceType: topic === null ? BROKER : TOPIC, resourceName: topic ?? '', configs }]
+  const { responses } = await client.request(incrementalAlterConfigs, { resources, validateOnly: false })
+  const { errorCode, errorMessage } = responses[0]!
+  if (errorCode !== 0) throw new Error(`${name} was not set, with error ${errorCode}: ${errorMessage}`)
 }
 
 /** Retries one record with acks=all until it is acknowledged. */

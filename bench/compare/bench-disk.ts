@@ -13,7 +13,7 @@ export interface DiskChoice extends Cap {
   parent: string
   /** `xfs` or `ext4`. Without it the parent's own file system is used. */
   fileSystem?: string | undefined
-  gigabytes: number
+  gigabytes?: number | undefined
 }
 
 export interface BenchDisk {
@@ -27,7 +27,7 @@ export interface BenchDisk {
 
 /** Everything is removed when this process exits. */
 export function openDisk(choice: DiskChoice): BenchDisk {
-  const { parent, fileSystem, gigabytes, megabytesPerSecond, writesPerSecond } = choice
+  const { parent, fileSystem, gigabytes = 12, megabytesPerSecond, writesPerSecond } = choice
   const isCapped = megabytesPerSecond !== undefined || writesPerSecond !== undefined
   if (isCapped && fileSystem === undefined) throw new Error('a cap needs --disk, so that it slows nothing else down')
   if (fileSystem !== undefined && !['xfs', 'ext4'].includes(fileSystem)) throw new Error('--disk is xfs or ext4')

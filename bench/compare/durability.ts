@@ -29,6 +29,5 @@ export function durabilityText({ durability }: Row, ours: Side, theirs: Side): s
   if (typeof durability !== 'string' && theirs.shown?.['log.flush.interval.messages'] === 1) {
     return 'both fsync a batch before they acknowledge it with acks=all, Kafka by flush.messages=1'
   }
-  const text = typeof durability === 'string' ? durability : durability[level]
-  return theirs.peer.durability === undefined ? text : `${text}; ${theirs.peer.durability}`
+  return typeof durability === 'string' ? durability : durability[level]
 }

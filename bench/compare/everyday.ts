@@ -6,6 +6,7 @@ import { compressedBatch } from '../../src/base/compression/record-batches.ts'
 import { crc32c } from '../../src/base/native/stand-in/crc32c.ts'
 import { batchOf } from '../../test/kit/batches.ts'
 import { seededFractions } from '../../test/kit/random.ts'
+import type { Topic } from './admin.ts'
 import type { Shape } from './peer.ts'
 import type { Run, Workload } from './run.ts'
 import {
@@ -24,7 +25,7 @@ import {
 
 /** The index is the codec's id in a batch. */
 export const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd']
-const EVENTS_PER_BATCH = 200
+export const EVENTS_PER_BATCH = 200
 const EVENT_BYTES = 200
 
 const { throughput, cpuPerGb } = BYTE_MEASURES
@@ -43,11 +44,12 @@ const REQUESTS = {
 /** An open loop has no pace: a broker that falls behind shows it in its latencies. */
 const LATENCY = { measures: { cores: chargedCpu('cores'), p50, ...SHARED }, valuesOf: latencyValues }
 
-type Traffic = { partitions: number; compression?: string } & {
+export type Traffic = { partitions: number; compression?: string } & {
   [key in
     | 'records'
     | 'recordBytes'
     | 'batchesPerRequest'
+    | 'idempotent'
     | 'rate'
     | 'verify'
     | 'threads'
@@ -72,6 +74,7 @@ function variant(
 /** The loads by name, for a row's `byVariant`. */
 export const EVERYDAY = {
   java: variant(BYTES, 12, 5, { partitions: 12, records: 16, recordBytes: 1000 }),
+  'java-idempotent': variant(BYTES, 12, 5, { partitions: 12, records: 16, recordBytes: 1000, idempotent: 1 }),
   'java-48': variant(BYTES, 48, 5, { partitions: 48, records: 16, recordBytes: 1000 }),
   wide: variant(BYTES, 12, 2, { partitions: 600, records: 4, recordBytes: 500, batchesPerRequest: 20 }),
   large: variant(BYTES, 6, 4, { partitions: 6, records: 128, recordBytes: 1000 }),
@@ -97,15 +100,25 @@ export function bytesInFlight({ records = 1, recordBytes = 0, batchesPerRequest 
   return shape.connections * shape.inflight * batchesPerRequest * records * recordBytes
 }
 
-async function send(run: Run, { seconds = 6, warmUpSeconds = 3, ...load }: Traffic) {
-  const { nodes = 1 } = run.options.row
-  const configs = nodes > 1 ? { 'min.insync.replicas': 2 } : {}
-  return run.charged(load.rate === undefined ? 'produce' : 'end-to-end', {
-    topic: await run.topic({ partitions: load.partitions, replicationFactor: nodes, configs }),
-    ...load,
+export function topicFor({ partitions }: Traffic, nodes: number): Topic {
+  return { partitions, replicationFactor: nodes, configs: nodes > 1 ? { 'min.insync.replicas': 2 } : {} }
+}
+
+/** Returns the generator's mode, and its options without any times. A compressed batch is written to `directory`. */
+export function generatorLoadOf({ seconds: _, warmUpSeconds: __, ...load }: Traffic, directory: string) {
+  return {
+    mode: load.rate === undefined ? 'produce' : 'end-to-end',
+    options: { ...load, acks: -1, batch: load.compression && writeEvents(directory, load.compression) },
+  }
+}
+
+async function send(run: Run, load: Traffic) {
+  const { seconds = 6, warmUpSeconds = 3 } = load
+  const { mode, options } = generatorLoadOf(load, run.options.directory)
+  return run.charged(mode, {
+    topic: await run.topic(topicFor(load, run.options.row.nodes ?? 1)),
+    ...options,
     ...run.shape,
-    acks: -1,
-    batch: load.compression && writeEvents(run.options.directory, load.compression),
     seconds: run.size(seconds, 0.5),
     ...(load.rate === undefined && { warmUpSeconds: run.size(warmUpSeconds, warmUpSeconds / 30) }),
   })
@@ -121,13 +134,13 @@ export function compressed(batch: Uint8Array, codec: string): Uint8Array {
   return compressedBatch(batch, CODECS.indexOf(codec), crc32c)
 }
 
-/** Writes one compressed batch of JSON events, the same each time, and returns the file's path. */
-function writeEvents(directory: string, compression: string): string {
+/** Returns JSON events of 200 bytes, the same each time. */
+export function jsonEvents(count: number): Buffer[] {
   const random = seededFractions(1)
   const pick = (count: number) => Math.floor(random() * count)
   const words = Array.from({ length: 100 }, () => pick(36 ** 6).toString(36))
   const word = () => words[Math.floor(random() ** 2 * words.length)]
-  const events = Array.from({ length: EVENTS_PER_BATCH }, (_, index) => {
+  return Array.from({ length: count }, (_, index) => {
     const event = {
       time: 1.8e12 + index * 7,
       id: pick(2 ** 48).toString(16),
@@ -139,7 +152,11 @@ function writeEvents(directory: string, compression: string): string {
     const text = Array.from({ length: EVENT_BYTES }, word).join(' ')
     return Buffer.from(JSON.stringify({ ...event, text: text.slice(0, EVENT_BYTES - JSON.stringify(event).length) }))
   })
+}
+
+/** Writes one compressed batch of JSON events, and returns the file's path. */
+function writeEvents(directory: string, compression: string): string {
   const path = join(directory, `events.${compression}`)
-  writeFileSync(path, compressed(batchNow(events), compression))
+  writeFileSync(path, compressed(batchNow(jsonEvents(EVENTS_PER_BATCH)), compression))
   return path
 }

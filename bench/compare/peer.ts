@@ -26,7 +26,6 @@ export interface Peer {
   forgets?: boolean
   /** The topic configs that make it fsync before it acknowledges. */
   syncedTopic?: NodeSettings
-  durability?: string
   /** Installs the peer into the cache if it is missing, and returns its version. */
   install(): string
   start(options: StartOptions): Promise<Server>

@@ -58,7 +58,9 @@ function statOf(pid: number) {
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
   const seconds = (index: number) => (Number(fields[index]) + Number(fields[index + 1])) / TICKS_PER_SECOND
   const isKernelThread = pid === KTHREADD || Number(fields[1]) === KTHREADD
-  return { pid, isKernelThread, cpuSeconds: seconds(11), exitedChildrenCpuSeconds: seconds(13) }
+  // A kernel thread may run for less than a tick in a short load. It is alone in its process, so schedstat has it all.
+  const cpuSeconds = isKernelThread ? Number.parseInt(read(pid, 'schedstat'), 10) / 1e9 : seconds(11)
+  return { pid, isKernelThread, cpuSeconds, exitedChildrenCpuSeconds: seconds(13) }
 }
 
 /** Whether a process still has a removed segment open, as millrace does while it frees the space in steps. */

@@ -10,7 +10,7 @@ import type { NodeSettings } from '../../test/kit/settings.ts'
 export const POLL_MS = 5
 
 // The kit kills its nodes on 'exit', which a signal alone does not emit.
-for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => process.exit(1))
 
 export interface Server {
   readonly name: string

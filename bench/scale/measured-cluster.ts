@@ -9,8 +9,8 @@ import { send } from '../../test/kit/http.ts'
 import { freePort } from '../../test/kit/ports.ts'
 import type { NodeSettings } from '../../test/kit/settings.ts'
 import { until } from '../../test/kit/until.ts'
+import { builtFolder } from '../before/builds.ts'
 import { sum } from '../compare/processes.ts'
-import { earlierFolder } from '../peers/earlier.ts'
 
 /** The name of the build in this clone. */
 export const THIS_BUILD = 'millrace'
@@ -21,7 +21,7 @@ const TIMEOUT_MS = 600_000
 const CREATED_PARTITIONS_MAX = 10_000
 
 export interface MeasuredClusterOptions {
-  /** THIS_BUILD, a commit, or `before`: see bench/peers/earlier.ts. */
+  /** THIS_BUILD, a commit, or the folder of a built checkout. */
   readonly build: string
   readonly brokers: number
   /** With null each broker chooses. */
@@ -36,7 +36,7 @@ export class MeasuredCluster extends Cluster {
   static start({ build, brokers, shards, launch }: MeasuredClusterOptions): Promise<MeasuredCluster> {
     const directory = temporaryDirectory('scale')
     process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }))
-    const release = build === THIS_BUILD ? {} : { release: earlierFolder(build) }
+    const release = build === THIS_BUILD ? {} : { release: builtFolder(build) }
 
     return new MeasuredCluster(directory, {
       ...release,
