@@ -13,6 +13,7 @@
 #include "records/batch.h"
 #include "records/batch_decompressor.h"
 #include "records/crc32c.h"
+#include "records/sieve.h"
 #include "thread.h"
 #include "tls/handshaker.h"
 
@@ -21,6 +22,7 @@ static Napi::Object init(Napi::Env env, Napi::Object exports) {
   millrace::register_crc32c(env, exports);
   millrace::register_batch(env, exports);
   millrace::register_batch_decompressor(env, exports);
+  millrace::register_sieve(env, exports);
   millrace::register_disk_queue(env, exports);
   millrace::register_disk_ring(env, exports);
   millrace::register_acceptor(env, exports);

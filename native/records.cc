@@ -4,6 +4,7 @@
 #include "records/crc32c.cc"
 #include "records/key_hashes.cc"
 #include "records/records.cc"
+#include "records/sieve.cc"
 #include "records/unpack_library.cc"
 #include "records/unpack_lz4.cc"
 #include "records/unpack_snappy.cc"

@@ -262,7 +262,16 @@ export class SmallNode {
         clean: (job, { swapIn, signal }) => {
           const memory = { mapBytes: 24 << 10, mapLoadFactor: 0.9, bufferBytes: 8 << 10 }
           const throttle = async () => undefined
-          return cleanLog(job, { disk, crc32c: native.crc32c, hash: keyHash, memory, signal, swapIn, throttle })
+          return cleanLog(job, {
+            disk,
+            crc32c: native.crc32c,
+            hash: keyHash,
+            sieve: null,
+            memory,
+            signal,
+            swapIn,
+            throttle,
+          })
         },
         trustedTimeMs: null,
         onTimeTrusted: () => undefined,

@@ -5,9 +5,11 @@
 // once, and one call per tick crosses between them.
 import type { Duplex } from 'node:stream'
 import type { DiskQueue, DiskRing } from './disk-contract.ts'
+import type { RecordSieve } from './sieve-contract.ts'
 import type { Handshaker, OnHandshake } from './tls-contract.ts'
 
 export * from './disk-contract.ts'
+export * from './sieve-contract.ts'
 
 /** A shard's SharedArrayBuffer, mapped into every isolate. Only that shard allocates its blocks. */
 export type ArenaBytes = Uint8Array
@@ -459,6 +461,8 @@ export interface Native {
     doorbell: number,
     decompressedBytesMax: number,
   ): BatchDecompressor | null
+  /** The stand-in returns null, and the cleaner then uses its own loop. */
+  createRecordSieve(): RecordSieve | null
   /** The unsigned CRC-32C (Castagnoli) of `bytes[offset, offset + length)`, continuing from `seed` (0 to start). */
   crc32c(bytes: Uint8Array, offset: number, length: number, seed: number): number
   /** Makes the doorbell's reactor tick soon. Any thread may call it. */

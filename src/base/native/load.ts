@@ -23,6 +23,7 @@ import type {
   OnTick,
   Reactor,
   ReactorTables,
+  RecordSieve,
 } from './contract.ts'
 import * as contract from './contract.ts'
 import { standIn } from './stand-in/stand-in.ts'
@@ -64,6 +65,7 @@ export interface Addon
     doorbell: number,
     decompressedBytesMax: number,
   ) => BatchDecompressor
+  readonly RecordSieve: new () => RecordSieve
   /** The table-driven `crc32c`, whatever the CPU. Only tests use it. */
   readonly crc32cSoftware: Native['crc32c']
 }
@@ -119,6 +121,7 @@ function fromAddon(addon: Addon): Native {
     createBatchValidator: (arenas, decompressedBytesMax) => new addon.BatchValidator(arenas, decompressedBytesMax),
     createBatchDecompressor: (arenas, tables, doorbell, decompressedBytesMax) =>
       new addon.BatchDecompressor(arenas, tables, doorbell, decompressedBytesMax),
+    createRecordSieve: () => new addon.RecordSieve(),
     crc32c: addon.crc32c,
     ringDoorbell: addon.ringDoorbell,
     pinThread: addon.pinThread,

@@ -12,6 +12,8 @@
 // A batch keeps its first and last offset, producer and sequence, whichever records are left. It is retained even when
 // empty if it is its producer's last batch, which gives the next sequence, or the last batch of the cleaned range,
 // which gives the next offset.
+//
+// The add-on may apply the first rule beforehand, to many batches at once: see sifter.ts. All others are applied here.
 
 import { compressedBatch, decompressedBatch } from '../../base/compression/record-batches.ts'
 import { LIMITS } from '../../base/config/limits.ts'
@@ -24,6 +26,7 @@ import {
   batchAttributes,
   batchBaseOffset,
   batchBaseTimestamp,
+  batchBytes,
   batchCompression,
   batchIsControl,
   batchIsTransactional,
@@ -50,6 +53,7 @@ import { Writer } from '../../base/wire/writer.ts'
 import type { RecordFilter } from '../log/key-drop.ts'
 import type { TombstoneHold } from '../log/retention-hold.ts'
 import type { OffsetMap } from './offset-map.ts'
+import type { Sifter } from './sifter.ts'
 import type { AbortedTransactions } from './transactions.ts'
 
 /** The last record of an active producer. */
@@ -80,6 +84,11 @@ export interface CleaningRules {
   readonly crc32c: Crc32c
 }
 
+/** Takes what is left of each batch, in order. `batch` is valid only during the call, and null if nothing is left. */
+export interface CleanedBatches {
+  append(batch: Uint8Array | null, isSame: boolean): void
+}
+
 export class BatchCleaner {
   readonly #rules: CleaningRules
   /** Producers with a transactional batch since their last marker. */
@@ -102,50 +111,82 @@ export class BatchCleaner {
    * call, or null if nothing is left.
    */
   clean(batch: Uint8Array): Uint8Array | null {
-    const view = viewOf(batch)
-    const isControl = batchIsControl(view, 0)
-    const isDiscardable = isControl ? this.#isSpentMarker(batch, view) : this.#isAborted(view)
-    const horizonMs = (batchAttributes(view, 0) & DELETE_HORIZON) === 0 ? null : batchBaseTimestamp(view, 0)
+    const left = this.#clean(batch, viewOf(batch), 0, null)
+    return left === 'same' ? batch : left
+  }
+
+  /** Cleans the next batches, which must be intact. A `sifter` must have the map and the mapped range of the rules. */
+  cleanAll(batches: Uint8Array, sifter: Sifter | null, output: CleanedBatches): void {
+    const view = viewOf(batches)
+    // The filter has to see the records of every batch, and the sieve does not copy all of them.
+    const isSifting = sifter !== null && this.#rules.filter === undefined
+    for (let at = 0; at < batches.length; at += batchBytes(view, at)) {
+      const left = this.#clean(batches, view, at, isSifting && sifter.moveTo(batches, at) ? sifter : null)
+      if (left === 'same') output.append(batchAt(batches, view, at), true)
+      else output.append(left, false)
+    }
+  }
+
+  /** Cleans the batch at `at`. `sifted` has its records that are not superseded, if the sieve has found them. */
+  #clean(bytes: Uint8Array, view: DataView, at: number, sifted: Sifter | null): Uint8Array | 'same' | null {
+    const isControl = batchIsControl(view, at)
+    const isDiscardable = isControl ? this.#isSpentMarker(bytes, view, at) : this.#isAborted(view, at)
+    const horizonMs = (batchAttributes(view, at) & DELETE_HORIZON) === 0 ? null : batchBaseTimestamp(view, at)
     const { hold, keepsTombstones, timeMs, deleteRetentionMs } = this.#rules
     const mayExpire = deleteRetentionMs !== null
     const isExpired = mayExpire && !keepsTombstones && horizonMs !== null && horizonMs <= timeMs
-    if (isDiscardable && (!isControl || (isExpired && !hold.keeps(batchLastOffset(view, 0), batch.length)))) {
-      return this.#mustRetain(view) ? this.#emptied(batch) : null
+    if (isDiscardable && (!isControl || (isExpired && !hold.keeps(batchLastOffset(view, at), batchBytes(view, at))))) {
+      return this.#withoutRecords(bytes, view, at)
     }
-    const codec = batchCompression(view, 0)
-    const decompressed = codec === 0 ? batch : decompressedBatch(batch, LIMITS.decompressedBatchBytesMax)
-    const decompressedView = codec === 0 ? view : viewOf(decompressed)
-    this.#selectRecords(decompressed, decompressedView, isControl, isExpired)
-    if (this.#recordCount === 0) return this.#mustRetain(view) ? this.#emptied(batch) : null
-    const getsHorizon = mayExpire && horizonMs === null && (this.#hasTombstone || (isControl && isDiscardable))
-    if (this.#recordCount === batchRecordCount(view, 0) && !getsHorizon) return batch
-    const left = this.#copy(decompressed, decompressedView, getsHorizon)
-    return codec === 0 ? left : compressedBatch(left, codec, this.#rules.crc32c)
+    const lacksHorizon = mayExpire && horizonMs === null
+    if (sifted !== null && !(sifted.hasTombstone && (isExpired || lacksHorizon))) {
+      return this.#asSifted(bytes, view, at, sifted)
+    }
+
+    const plain = sifted?.copy() ?? plainBatchAt(bytes, view, at)
+    const plainView = plain === bytes ? view : viewOf(plain)
+    this.#selectRecords(plain, plainView, isControl, isExpired)
+    if (this.#recordCount === 0) return this.#withoutRecords(bytes, view, at)
+    const getsHorizon = lacksHorizon && (this.#hasTombstone || (isControl && isDiscardable))
+    if (this.#recordCount === batchRecordCount(view, at) && !getsHorizon) return 'same'
+    return this.#finished(this.#copy(plain, plainView, getsHorizon), this.#maxTimestamp, batchCompression(view, at))
+  }
+
+  /** No tombstone needs a decision, so the batch retains exactly what the sieve has left. */
+  #asSifted(bytes: Uint8Array, view: DataView, at: number, sifted: Sifter): Uint8Array | 'same' | null {
+    if (sifted.recordCount === 0) return this.#withoutRecords(bytes, view, at)
+    if (sifted.recordCount === batchRecordCount(view, at)) return 'same'
+    const maxTimestamp = Math.max(NO_TIMESTAMP, batchBaseTimestamp(view, at) + sifted.timestampDeltaMax)
+    return this.#finished(sifted.copy(), maxTimestamp, batchCompression(view, at))
   }
 
   /** Whether the control batch is empty, or is the marker of a transaction that has no batch left. */
-  #isSpentMarker(batch: Uint8Array, view: DataView): boolean {
-    this.#cursor.reset(batch, view, 0, batch.length)
+  #isSpentMarker(bytes: Uint8Array, view: DataView, at: number): boolean {
+    this.#cursor.reset(bytes, view, at, bytes.length)
     if (!this.#cursor.next()) return true
     const { controlType } = this.#cursor
     if (controlType !== ControlType.Abort && controlType !== ControlType.Commit) return false
-    return !this.#inTransaction.delete(batchProducerId(view, 0))
+    return !this.#inTransaction.delete(batchProducerId(view, at))
   }
 
-  #isAborted(view: DataView): boolean {
-    if (!batchIsTransactional(view, 0)) return false
-    const producerId = batchProducerId(view, 0)
+  #isAborted(view: DataView, at: number): boolean {
+    if (!batchIsTransactional(view, at)) return false
+    const producerId = batchProducerId(view, at)
     this.#inTransaction.add(producerId)
-    return this.#rules.aborted.has(producerId, batchBaseOffset(view, 0))
+    return this.#rules.aborted.has(producerId, batchBaseOffset(view, at))
   }
 
-  #mustRetain(view: DataView): boolean {
-    const lastOffset = batchLastOffset(view, 0)
+  #withoutRecords(bytes: Uint8Array, view: DataView, at: number): Uint8Array | null {
+    return this.#mustRetain(view, at) ? this.#emptied(batchAt(bytes, view, at)) : null
+  }
+
+  #mustRetain(view: DataView, at: number): boolean {
+    const lastOffset = batchLastOffset(view, at)
     if (lastOffset + 1 === this.#rules.endOffset) return true
-    const last = this.#rules.producers.get(batchProducerId(view, 0))
+    const last = this.#rules.producers.get(batchProducerId(view, at))
     if (last === undefined) return false
     if (last.lastOffset >= 0) return last.lastOffset === lastOffset
-    return batchIsControl(view, 0) && batchProducerEpoch(view, 0) === last.epoch
+    return batchIsControl(view, at) && batchProducerEpoch(view, at) === last.epoch
   }
 
   /** Selects the records to retain. */
@@ -178,7 +219,7 @@ export class BatchCleaner {
     return valueLength >= 0 || !isExpired || hold.keeps(offset, recordEnd - recordOffset)
   }
 
-  /** Returns an uncompressed batch with the retained records only. */
+  /** Returns an uncompressed batch with the retained records only, for `#finished`. */
   #copy(batch: Uint8Array, view: DataView, getsHorizon: boolean): Uint8Array {
     const writer = this.#writer
     const { timeMs, deleteRetentionMs } = this.#rules
@@ -196,12 +237,16 @@ export class BatchCleaner {
       setBatchBaseTimestamp(leftView, 0, horizonMs)
       setBatchAttributes(leftView, 0, batchAttributes(view, 0) | DELETE_HORIZON)
     }
-    const isAppendTime = (batchAttributes(view, 0) & LOG_APPEND_TIME) !== 0
-    if (!isAppendTime && this.#maxTimestamp < batchMaxTimestamp(view, 0)) {
-      setBatchMaxTimestamp(leftView, 0, this.#maxTimestamp)
-    }
     setBatchRecordCount(leftView, 0, this.#recordCount)
-    return this.#sealed(left, leftView)
+    return left
+  }
+
+  /** Completes the header of an uncompressed copy whose latest record has `maxTimestamp`, and compresses it. */
+  #finished(left: Uint8Array, maxTimestamp: number, codec: number): Uint8Array {
+    const view = viewOf(left)
+    const isAppendTime = (batchAttributes(view, 0) & LOG_APPEND_TIME) !== 0
+    if (!isAppendTime && maxTimestamp < batchMaxTimestamp(view, 0)) setBatchMaxTimestamp(view, 0, maxTimestamp)
+    return codec === 0 ? this.#sealed(left, view) : compressedBatch(left, codec, this.#rules.crc32c)
   }
 
   /** Writes the records with `shiftMs` added to their timestamp deltas, for a new base timestamp. */
@@ -240,6 +285,17 @@ export class BatchCleaner {
     setBatchCrc(view, 0, this.#rules.crc32c(batch, BATCH_CRC_FROM, batch.length - BATCH_CRC_FROM, 0))
     return batch
   }
+}
+
+function batchAt(bytes: Uint8Array, view: DataView, at: number): Uint8Array {
+  const length = batchBytes(view, at)
+  return length === bytes.length ? bytes : bytes.subarray(at, at + length)
+}
+
+/** Returns the batch at `at`, decompressed if need be. */
+export function plainBatchAt(bytes: Uint8Array, view: DataView, at: number): Uint8Array {
+  const batch = batchAt(bytes, view, at)
+  return batchCompression(view, at) === 0 ? batch : decompressedBatch(batch, LIMITS.decompressedBatchBytesMax)
 }
 
 /** The size of `value` as `writeVarlong` encodes it: seven bits a byte, the sign included. */

@@ -6,35 +6,34 @@
 //
 // A corrupt batch fails the pass, because rewriting it would hide the corruption behind a new CRC.
 
-import { decompressedBatch } from '../../base/compression/record-batches.ts'
-import { LIMITS } from '../../base/config/limits.ts'
 import type { Crc32c } from '../../base/lib/crc32c.ts'
 import type { Disk, DiskFile } from '../../base/lib/env.ts'
 import { viewOf } from '../../base/lib/view-of.ts'
+import type { RecordSieve } from '../../base/native/contract.ts'
 import {
   BATCH_MAGIC,
   batchBaseOffset,
   batchBytes,
-  batchCompression,
   batchIsControl,
   batchIsTransactional,
   batchLastOffset,
   batchMagic,
   batchProducerId,
-  isBatchIntact,
+  isBatchIntactAt,
 } from '../../base/wire/record-batch.ts'
 import { RecordCursor } from '../../base/wire/record-cursor.ts'
 import { withoutMovedKeys } from '../log/key-drop.ts'
 import { readWholeBatches } from '../log/read/whole-batches.ts'
 import { TombstoneHold, type TombstoneReport } from '../log/retention-hold.ts'
 import { segmentPath } from '../log/segment/segment.ts'
-import { BatchCleaner } from './batch-cleaner.ts'
+import { BatchCleaner, plainBatchAt } from './batch-cleaner.ts'
 import { CleanedSegment } from './cleaned-segment.ts'
 import type { CleaningJob } from './cleaning-job.ts'
 import type { KeyHash } from './key-hash.ts'
 import { KEY_BYTES, OffsetMap } from './offset-map.ts'
 import { groupSegments, type SegmentSizes } from './segment-groups.ts'
 import { removeCleaned, type SegmentChange } from './segment-swap.ts'
+import { Sifter } from './sifter.ts'
 import { AbortedTransactions } from './transactions.ts'
 
 const BUFFER_BYTES_MIN = 4096
@@ -55,7 +54,11 @@ export interface CleaningWorld {
   readonly disk: Disk
   readonly crc32c: Crc32c
   readonly hash: KeyHash
+  /** Without the add-on's sieve, every record is handled in JavaScript, with the same result. */
+  readonly sieve: RecordSieve | null
   readonly memory: CleaningMemory
+  /** Returns a cheaper way to read through an open file than its own. */
+  readonly readerOf?: (file: DiskFile) => Pick<DiskFile, 'path' | 'read'>
   /** Resolves when this many bytes may be read or written. */
   throttle(bytes: number): Promise<void>
   /**
@@ -89,6 +92,8 @@ class CleaningPass {
   readonly #cursor = new RecordCursor()
   readonly #aborted = new AbortedTransactions()
   #knowsAborted = false
+  /** The offset map covers the log up to this offset. */
+  #mappedEndOffset: number
   /** The first offset of the earliest transaction that has no marker yet. */
   #firstOpenOffset = Number.POSITIVE_INFINITY
   /** The segments before this offset may have been replaced by this pass. */
@@ -102,12 +107,17 @@ class CleaningPass {
     // Half is for reading and half for writing.
     this.#bufferBytes = Math.max(world.memory.bufferBytes >>> 1, BUFFER_BYTES_MIN)
     this.#map = newOffsetMap(job, world)
+    world.sieve?.prepareMap(this.#map.slots)
+    this.#mappedEndOffset = job.dirtyOffset
   }
 
   async run(): Promise<CleaningReport | null> {
     const { endOffset, segments, producers, timeMs, deleteRetentionMs, keepsTombstones, movedKeys } = this.#job
-    const mappedEndOffset = await this.#buildOffsetMap()
-    if (this.#world.signal.aborted) return null
+    const { sieve, signal } = this.#world
+    await this.#buildOffsetMap()
+    if (signal.aborted) return null
+    const mappedEndOffset = this.#mappedEndOffset
+    const sifter = sieve && new Sifter(sieve, this.#map, mappedEndOffset, this.#bufferBytes)
     const hold = new TombstoneHold(this.#job.hold)
     const cleaner = new BatchCleaner({
       map: this.#map,
@@ -126,7 +136,7 @@ class CleaningPass {
     let cleanOffset = mappedEndOffset
     for (const group of groupSegments(cleaned, endOffset, this.#job)) {
       this.#replacedEndOffset = group[0]!.baseOffset
-      const outcome = await this.#cleanGroup(cleaner, group)
+      const outcome = await this.#cleanGroup(cleaner, sifter, group)
       if (outcome === 'ended') return null
       if (outcome === 'cleaned') continue
       // This group keeps obsolete records. The log must stay dirty from here on, or their tombstones would be removed
@@ -144,37 +154,55 @@ class CleaningPass {
     }
   }
 
-  /**
-   * Fills the offset map from the dirty part. Returns the end of that part, or the offset at which the map was full.
-   */
-  async #buildOffsetMap(): Promise<number> {
+  /** Fills the offset map from the dirty part, up to its end or until the map is full. */
+  async #buildOffsetMap(): Promise<void> {
     const { segments, dirtyOffset, endOffset } = this.#job
-    let mappedEndOffset = dirtyOffset
     for (const [i, segment] of segments.entries()) {
       if (segment.baseOffset >= endOffset) break
       const segmentEndOffset = segments[i + 1]?.baseOffset ?? endOffset
       if (segmentEndOffset <= dirtyOffset) continue
-      const isWhole = await this.#forEachBatch(segment, (batch, view) => {
-        const lastOffset = batchLastOffset(view, 0)
-        if (lastOffset < dirtyOffset) return true
-        // The map stops at the first open transaction.
-        if (lastOffset >= this.#firstOpenOffset) return false
-        const fullAt =
-          batchIsControl(view, 0) || this.#isAborted(view)
-            ? null
-            : mapKeys(this.#map, batch, view, this.#job.dirtyOffset, this.#cursor)
-        mappedEndOffset = Math.max(mappedEndOffset, fullAt ?? lastOffset + 1)
-        return fullAt === null
-      })
-      if (!isWhole) return mappedEndOffset
+      if (!(await this.#readBatches(segment, (batches) => this.#mapBatches(batches)))) return
       // No record lies between the last batch and the segment's end.
-      mappedEndOffset = segmentEndOffset
+      this.#mappedEndOffset = segmentEndOffset
     }
-    return mappedEndOffset
   }
 
-  #isAborted(view: DataView): boolean {
-    return batchIsTransactional(view, 0) && this.#aborted.has(batchProducerId(view, 0), batchBaseOffset(view, 0))
+  /** Returns false if the map ends within these batches. */
+  #mapBatches(batches: Uint8Array): boolean {
+    const { dirtyOffset } = this.#job
+    const { sieve } = this.#world
+    const { tables, slots, freeKeys } = this.#map
+    const view = viewOf(batches)
+    // The sieve is offered the batches up to `stretchEnd`, and has mapped those before `sievedEnd`.
+    let stretchEnd = 0
+    let sievedEnd = 0
+    for (let at = 0; at < batches.length; at += batchBytes(view, at)) {
+      const lastOffset = batchLastOffset(view, at)
+      if (lastOffset < dirtyOffset) continue
+      // The map stops at the first open transaction.
+      if (lastOffset >= this.#firstOpenOffset) return false
+      let fullAt: number | null = null
+      if (at >= sievedEnd && this.#isToMap(view, at)) {
+        if (sieve !== null) {
+          stretchEnd = Math.max(stretchEnd, at)
+          while (stretchEnd < batches.length && this.#isToMap(view, stretchEnd))
+            stretchEnd += batchBytes(view, stretchEnd)
+          sievedEnd = at + sieve.mapKeys(batches.subarray(at, stretchEnd), tables, slots, freeKeys, dirtyOffset)
+        }
+        if (at >= sievedEnd) fullAt = mapKeys(this.#map, batches, view, at, dirtyOffset, this.#cursor)
+      }
+      this.#mappedEndOffset = Math.max(this.#mappedEndOffset, fullAt ?? lastOffset + 1)
+      if (fullAt !== null) return false
+    }
+    return true
+  }
+
+  /** Whether the keys of the batch supersede earlier records. */
+  #isToMap(view: DataView, at: number): boolean {
+    const lastOffset = batchLastOffset(view, at)
+    if (lastOffset < this.#job.dirtyOffset || lastOffset >= this.#firstOpenOffset || batchIsControl(view, at))
+      return false
+    return !(batchIsTransactional(view, at) && this.#aborted.has(batchProducerId(view, at), batchBaseOffset(view, at)))
   }
 
   /**
@@ -184,14 +212,17 @@ class CleaningPass {
   async #findAborted(): Promise<void> {
     const cursor = new RecordCursor()
     for (const segment of this.#job.segments.filter(({ baseOffset }) => baseOffset >= this.#replacedEndOffset)) {
-      await this.#forEachBatch(segment, (batch, view) => {
-        if (!batchIsTransactional(view, 0)) return true
-        let controlType = -1
-        if (batchIsControl(view, 0)) {
-          cursor.reset(batch, view, 0, batch.length)
-          if (cursor.next()) controlType = cursor.controlType
+      await this.#readBatches(segment, (batches) => {
+        const view = viewOf(batches)
+        for (let at = 0; at < batches.length; at += batchBytes(view, at)) {
+          if (!batchIsTransactional(view, at)) continue
+          let controlType = -1
+          if (batchIsControl(view, at)) {
+            cursor.reset(batches, view, at, batches.length)
+            if (cursor.next()) controlType = cursor.controlType
+          }
+          this.#aborted.add(view, at, controlType)
         }
-        this.#aborted.add(view, 0, controlType)
         return true
       })
     }
@@ -214,7 +245,11 @@ class CleaningPass {
    * `ended`: the pass was aborted. `too-long`: the result would exceed the largest segment size, so the group stays as
    * it is.
    */
-  async #cleanGroup(cleaner: BatchCleaner, group: readonly SegmentSizes[]): Promise<'cleaned' | 'ended' | 'too-long'> {
+  async #cleanGroup(
+    cleaner: BatchCleaner,
+    sifter: Sifter | null,
+    group: readonly SegmentSizes[],
+  ): Promise<'cleaned' | 'ended' | 'too-long'> {
     const { disk } = this.#world
     const { identity, indexIntervalBytes } = this.#job
     const { baseOffset } = group[0]!
@@ -224,11 +259,10 @@ class CleaningPass {
     let isSwapped = false
     try {
       for (const segment of group) {
-        await this.#forEachBatch(
+        await this.#readBatches(
           segment,
-          (batch) => {
-            const left = cleaner.clean(batch)
-            output.append(left, left === batch)
+          (batches) => {
+            cleaner.cleanAll(batches, sifter, output)
             return true
           },
           () => this.#flush(output),
@@ -271,36 +305,31 @@ class CleaningPass {
   }
 
   /**
-   * Validates the segment's batches and passes them to `onBatch` in order. Resolves to false if `onBatch` returns false
-   * or the pass is aborted. `onRun` is awaited after each buffer.
+   * Validates the segment's batches and passes them to `onBatches` in order, many at a time. Resolves to false if
+   * `onBatches` returns false or the pass is aborted. `onRun` is awaited after each buffer.
    */
-  async #forEachBatch(
+  async #readBatches(
     segment: CleaningJob['segments'][number],
-    onBatch: (batch: Uint8Array, view: DataView) => boolean,
+    onBatches: (batches: Uint8Array) => boolean,
     onRun: () => Promise<void> = async () => undefined,
   ): Promise<boolean> {
     const { disk } = this.#world
     if (segment.bytes === 0) return true
     const file = await disk.open(segmentPath(this.#job.identity.directory, segment.baseOffset, 'log'), 'read')
+    const reader = this.#world.readerOf?.(file) ?? file
     const buffer = new Uint8Array(Math.min(this.#bufferBytes, segment.bytes))
     try {
       for (let position = 0; position < segment.bytes; ) {
-        const run = await readWholeBatches(file, position, segment.bytes, buffer)
-        const runView = viewOf(run)
+        const run = await readWholeBatches(reader, position, segment.bytes, buffer)
         this.#readBytes += run.length
         await this.#world.throttle(run.length)
         if (this.#world.signal.aborted) return false
-        for (let at = 0; at < run.length; ) {
-          const batch = run.subarray(at, at + batchBytes(runView, at))
-          const view = viewOf(batch)
-          this.#checkIntact(file, position + at, batch, view)
-          if (!this.#knowsAborted && batchIsTransactional(view, 0)) {
-            this.#knowsAborted = true
-            await this.#findAborted()
-            if (this.#world.signal.aborted) return false
-          }
-          if (!onBatch(batch, view)) return false
-          at += batch.length
+        const intactBytes = this.#intactBytes(run)
+        if (!(await this.#deliver(run.subarray(0, intactBytes), onBatches))) return false
+        if (intactBytes < run.length) {
+          const fault =
+            batchMagic(viewOf(run), intactBytes) === BATCH_MAGIC ? 'is corrupt' : 'has an old message format'
+          throw new Error(`${file.path}: the batch at ${position + intactBytes} ${fault}`)
         }
         await onRun()
         position += run.length
@@ -311,11 +340,34 @@ class CleaningPass {
     }
   }
 
-  #checkIntact({ path }: DiskFile, position: number, batch: Uint8Array, view: DataView): void {
-    if (batchMagic(view, 0) !== BATCH_MAGIC)
-      throw new Error(`${path}: the batch at ${position} has an old message format`)
-    if (!isBatchIntact(batch, this.#world.crc32c)) throw new Error(`${path}: the batch at ${position} is corrupt`)
+  /** Finds the aborted transactions before it passes on the first transactional batch. */
+  async #deliver(batches: Uint8Array, onBatches: (batches: Uint8Array) => boolean): Promise<boolean> {
+    if (this.#knowsAborted) return onBatches(batches)
+    const at = bytesBeforeTransactions(batches)
+    if (!onBatches(batches.subarray(0, at))) return false
+    if (at === batches.length) return true
+    this.#knowsAborted = true
+    await this.#findAborted()
+    return !this.#world.signal.aborted && onBatches(batches.subarray(at))
   }
+
+  /** Returns where the first batch with a wrong CRC or format begins, or the end. */
+  #intactBytes(batches: Uint8Array): number {
+    const { sieve, crc32c } = this.#world
+    if (sieve !== null) return sieve.intactBytes(batches)
+    const view = viewOf(batches)
+    let at = 0
+    while (at < batches.length && isBatchIntactAt(batches, view, at, batchBytes(view, at), crc32c))
+      at += batchBytes(view, at)
+    return at
+  }
+}
+
+function bytesBeforeTransactions(batches: Uint8Array): number {
+  const view = viewOf(batches)
+  let at = 0
+  while (at < batches.length && !batchIsTransactional(view, at)) at += batchBytes(view, at)
+  return at
 }
 
 /** Sizes the map for at most one distinct key per record of the dirty part. */
@@ -341,20 +393,21 @@ async function sizeOf(disk: Disk, path: string): Promise<number> {
 }
 
 /**
- * Maps the batch's keys and returns null. If the map fills up, returns the offset after the last record that fitted.
+ * Maps the keys of the batch at `at` and returns null. If the map fills up, returns the offset after the last record
+ * that fitted.
  */
 export function mapKeys(
   map: OffsetMap,
-  batch: Uint8Array,
+  bytes: Uint8Array,
   view: DataView,
+  at: number,
   dirtyOffset: number,
   cursor: RecordCursor,
 ): number | null {
-  const decompressed =
-    batchCompression(view, 0) === 0 ? batch : decompressedBatch(batch, LIMITS.decompressedBatchBytesMax)
-  const baseOffset = batchBaseOffset(view, 0)
+  const decompressed = plainBatchAt(bytes, view, at)
+  const baseOffset = batchBaseOffset(view, at)
   let mappedOffset = 0
-  cursor.reset(decompressed, decompressed === batch ? view : viewOf(decompressed), 0, decompressed.length)
+  cursor.reset(decompressed, decompressed === bytes ? view : viewOf(decompressed), 0, decompressed.length)
   while (cursor.next()) {
     const offset = baseOffset + cursor.offsetDelta
     if (cursor.keyLength < 0 || offset < dirtyOffset) continue

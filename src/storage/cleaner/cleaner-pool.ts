@@ -54,7 +54,13 @@ export class CleanerPool {
 
   async clean(job: CleaningJob, port: MessagePort): Promise<CleaningReport | null> {
     const threads = this.#threads
-    const task = (): CleaningTask => ({ job, port, memory: this.#memory!, rate: this.#rate })
+    const task = (): CleaningTask => ({
+      job,
+      port,
+      memory: this.#memory!,
+      rate: this.#rate,
+      ownsThread: threads !== null,
+    })
     if (threads === null) return (await import('./cleaner-thread.ts')).default(task())
     return this.#turns.run(() => threads.run(task(), { transferList: [port] }))
   }

@@ -6,7 +6,9 @@ import { PatientDisk } from '../../base/lib/patient-disk.ts'
 import { realEnv } from '../../base/lib/real-env.ts'
 import { ThreadCalls } from '../../base/lib/thread-calls.ts'
 import { setTimeout } from '../../base/lib/timers.ts'
+import type { RecordSieve } from '../../base/native/contract.ts'
 import { loadNative } from '../../base/native/load.ts'
+import { BlockingReader } from './blocking-reader.ts'
 import { type CleaningMemory, type CleaningReport, cleanLog } from './clean-log.ts'
 import type { CleanerApi, CleaningJob, LogOwnerApi } from './cleaning-job.ts'
 import { KeyHash } from './key-hash.ts'
@@ -19,6 +21,8 @@ export interface CleaningTask {
   readonly memory: CleaningMemory
   /** Its one element is the limit for this thread's reads and writes together, in bytes a second, or 0 for none. */
   readonly rate: Uint32Array
+  /** Whether the pass has its thread to itself, and so may block it. */
+  readonly ownsThread: boolean
 }
 
 /** A throttled pass notices a new rate, or that it was cancelled, within this time. */
@@ -27,10 +31,13 @@ const WAIT_MS_MAX = 200
 const env = realEnv()
 const disk = new PatientDisk(env)
 let hash: KeyHash | null = null
+let sieve: RecordSieve | null = null
 
 export default async function runCleaning(task: CleaningTask): Promise<CleaningReport | null> {
-  const { job, port, memory, rate } = task
+  const { job, port, memory, rate, ownsThread } = task
+  const native = loadNative()
   hash ??= new KeyHash(env.random)
+  sieve ??= native.createRecordSieve()
   const bytesPerSecond = () => Atomics.load(rate, 0) || Number.MAX_VALUE
   const throttle = new Throttle(env.clock, bytesPerSecond())
   const abort = new AbortController()
@@ -38,9 +45,11 @@ export default async function runCleaning(task: CleaningTask): Promise<CleaningR
   try {
     return await cleanLog(job, {
       disk,
-      crc32c: loadNative().crc32c,
+      crc32c: native.crc32c,
       hash,
+      sieve,
       memory,
+      ...(ownsThread && { readerOf: (file) => new BlockingReader(file) }),
       signal: abort.signal,
       throttle: async (bytes) => {
         throttle.setRate(bytesPerSecond())

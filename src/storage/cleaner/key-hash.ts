@@ -2,16 +2,17 @@
 // random words by its value and position, and the rows are XORed. Without knowing the tables, a producer makes two keys
 // collide only by chance, once in 2^128. So each thread draws new tables and never exposes a hash.
 //
+// A second set of tables mixes in the hash of a key's earlier blocks. native/records/offset_map.h computes the same
+// hash.
+//
 // Pure. Hot: no allocation.
 import type { Random } from '../../base/lib/env.ts'
+import { KEY_BLOCK_BYTES, KEY_TABLE_WORDS } from '../../base/native/contract.ts'
 
-/** A key is hashed in blocks of this size. A second set of tables mixes in the hash of the earlier blocks. */
-const BLOCK_BYTES = 16
 const ROW_WORDS = 4
-const TABLE_WORDS = 2 * BLOCK_BYTES * 256 * ROW_WORDS
 
 export class KeyHash {
-  readonly #words: Int32Array
+  readonly tables: Int32Array
   readonly #before = new Int32Array(ROW_WORDS)
   readonly #beforeBytes = new Uint8Array(this.#before.buffer)
   /** The four words of the last key's hash. */
@@ -21,12 +22,12 @@ export class KeyHash {
   d = 0
 
   constructor(random: Random) {
-    const bytes = random.bytes(TABLE_WORDS * 4)
-    this.#words = new Int32Array(bytes.slice().buffer)
+    const bytes = random.bytes(KEY_TABLE_WORDS * 4)
+    this.tables = new Int32Array(bytes.slice().buffer)
   }
 
   take(bytes: Uint8Array, offset: number, length: number): void {
-    const words = this.#words
+    const words = this.tables
     const end = offset + length
     let a = 0
     let b = 0
@@ -34,15 +35,15 @@ export class KeyHash {
     let d = 0
     let place = 0
     for (let at = offset; at < end; at++) {
-      if (place === BLOCK_BYTES) {
+      if (place === KEY_BLOCK_BYTES) {
         const before = this.#before
         before[0] = a
         before[1] = b
         before[2] = c
         before[3] = d
         a = b = c = d = 0
-        for (; place < 2 * BLOCK_BYTES; place++) {
-          const row = ((place << 8) | this.#beforeBytes[place - BLOCK_BYTES]!) * ROW_WORDS
+        for (; place < 2 * KEY_BLOCK_BYTES; place++) {
+          const row = ((place << 8) | this.#beforeBytes[place - KEY_BLOCK_BYTES]!) * ROW_WORDS
           a ^= words[row]!
           b ^= words[row + 1]!
           c ^= words[row + 2]!

@@ -52,6 +52,7 @@ async function clean(dirtyOffset: number, transactionalOffset = -1) {
     disk,
     crc32c,
     hash: new KeyHash(fakeEnv(new FakeDisk(), 1).random),
+    sieve: null,
     memory: { mapBytes: 24 << 10, mapLoadFactor: 0.9, bufferBytes: 8 << 10 },
     throttle: async () => undefined,
     swapIn: async ({ baseOffset }) => {

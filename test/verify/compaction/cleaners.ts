@@ -3,6 +3,7 @@
 import { compiled } from '../../../scripts/clients/lib/java.ts'
 import { topicSettings } from '../../../src/base/config/topic-configs.ts'
 import { realEnv } from '../../../src/base/lib/real-env.ts'
+import { loadNative } from '../../../src/base/native/load.ts'
 import type { CleaningWorld } from '../../../src/storage/cleaner/clean-log.ts'
 import { cleanLog } from '../../../src/storage/cleaner/clean-log.ts'
 import { cleanable } from '../../../src/storage/cleaner/cleanable.ts'
@@ -94,6 +95,7 @@ export async function cleanWithMillrace(job: Job): Promise<Cleaned> {
     disk,
     crc32c,
     hash: new KeyHash(random),
+    sieve: loadNative().createRecordSieve(),
     memory: { mapBytes: job.mapBytes, mapLoadFactor: 0.9, bufferBytes: job.bufferBytes ?? 1 << 14 },
     throttle: async () => undefined,
     signal: new AbortController().signal,

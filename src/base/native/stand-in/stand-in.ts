@@ -26,6 +26,7 @@ export const standIn: Native = {
   },
   createBatchValidator: (arenas) => new StandInBatchValidator(arenas),
   createBatchDecompressor: () => null,
+  createRecordSieve: () => null,
   createHandshaker: (timeoutMs, onHandshake) => new StandInHandshaker(timeoutMs, onHandshake),
   attachNote,
   takeNote,

@@ -7,7 +7,7 @@ import { BATCH_HEADER_BYTES, batchBytes } from '../../../base/wire/record-batch.
  * than `buffer` gets an array of its own. Rejects if there is no batch.
  */
 export async function readWholeBatches(
-  file: DiskFile,
+  file: Pick<DiskFile, 'path' | 'read'>,
   position: number,
   end: number,
   buffer: Uint8Array<ArrayBuffer>,

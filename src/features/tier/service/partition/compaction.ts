@@ -110,7 +110,7 @@ async function mapDirtyKeys(
     const baseOffset = batchBaseOffset(view, 0)
     if (batchIsTransactional(view, 0) && isAborted(index, batchProducerId(view, 0), baseOffset)) continue
 
-    const fullAtOffset = mapKeys(map, batch, view, dirtyOffset, cursor)
+    const fullAtOffset = mapKeys(map, batch, view, 0, dirtyOffset, cursor)
     if (fullAtOffset !== null) return { map, mappedEndOffset: Math.max(fullAtOffset, baseOffset) }
   }
   return { map, mappedEndOffset: endOffset }
