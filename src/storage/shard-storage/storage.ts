@@ -112,7 +112,7 @@ export class Storage {
     })
     env.disk.closeIdleFile = () => this.files.closeOldest()
     this.#queues = new DiskQueues(options)
-    const { writer, syncers, progress } = this.#queues
+    const { writer, syncers } = this.#queues
     const syncs = new SegmentSyncs(env.disk, syncers, this.files, holds)
     const pageCache = new PageCacheUse({
       bounds: drainBounds(options.journalBytes),
@@ -204,7 +204,7 @@ export class Storage {
     this.#space = new DiskSpace({
       directory,
       disk: env.disk,
-      progress,
+      queues: this.#queues,
       reserveBytes,
       undrainedBytesReserved: options.journalBytes,
       onChange: (isShort, freeBytes) => {

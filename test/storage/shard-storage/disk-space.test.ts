@@ -7,7 +7,7 @@ async function spaceWith(freeBytes: number) {
   const disk = { freeBytes: async () => freeBytes, isWaiting: false }
   const space = new DiskSpace({
     disk,
-    progress: [],
+    queues: { isWaitingForRoom: () => false },
     reserveBytes: 80,
     undrainedBytesReserved: 64,
     onChange() {},

@@ -9,6 +9,8 @@ import {
   type DiskQueue,
   type DiskRing,
   type Native,
+  PROGRESS_PATIENT,
+  PROGRESS_WAITING,
   PROGRESS_WORDS,
 } from '../../../base/native/contract.ts'
 import type { Log } from '../../../base/observe/log.ts'
@@ -32,18 +34,34 @@ export class DiskQueues {
   readonly progress: Int32Array[] = [progressWords()]
   readonly writer: DiskWriter
   readonly syncers: readonly DiskWriter[]
+  /** Most ticks of a light load find only the journal at work. */
+  #mayHaveTasks = false
 
   constructor(options: DiskQueuesOptions) {
     this.#options = options
     this.#arenaBytes = options.arenas.map(({ bytes }) => bytes)
     this.writer = this.#newWriter(LIMITS.uncachedPieceBytes)
-    this.syncers = Array.from({ length: LIMITS.segmentSyncThreads }, () => this.#newWriter(0))
+    this.syncers = Array.from({ length: LIMITS.segmentSyncThreads }, () => this.#newWriter(LIMITS.uncachedPieceBytes))
   }
 
   /** Reports completed writes and fsyncs. */
   poll(): void {
-    this.writer.poll()
-    for (let i = 0; i < this.syncers.length; i++) this.syncers[i]!.poll()
+    if (!this.#mayHaveTasks) return
+    this.#mayHaveTasks = false
+    this.#pollWriter(this.writer)
+    for (let i = 0; i < this.syncers.length; i++) this.#pollWriter(this.syncers[i]!)
+  }
+
+  /** Whether a write waits because the disk is full. */
+  isWaitingForRoom(): boolean {
+    const count = this.#mayHaveTasks ? this.progress.length : 1
+    for (let i = 0; i < count; i++) if (Atomics.load(this.progress[i]!, PROGRESS_WAITING) !== 0) return true
+    return false
+  }
+
+  /** Sets whether a write to a full disk waits for room or fails. */
+  setPatient(isPatient: boolean): void {
+    for (const words of this.progress) Atomics.store(words, PROGRESS_PATIENT, isPatient ? 1 : 0)
   }
 
   close(): void {
@@ -72,12 +90,17 @@ export class DiskQueues {
     }
   }
 
+  #pollWriter(writer: DiskWriter): void {
+    writer.poll()
+    if (writer.taskCount > 0) this.#mayHaveTasks = true
+  }
+
   #newWriter(alignedBytesMax: number): DiskWriter {
     const { native, doorbell, directory } = this.#options
     const progress = progressWords()
     this.progress.push(progress)
     const queue = native.createDiskQueue(this.#arenaBytes, progress, doorbell, alignedBytesMax)
-    return new DiskWriter(queue, progress, directory)
+    return new DiskWriter(queue, progress, directory, () => (this.#mayHaveTasks = true))
   }
 }
 

@@ -6,7 +6,7 @@
 //
 // Owner: the shard. `run` is called once a tick. Free space is not checked while nothing is appended.
 import type { PatientDisk } from '../../../base/lib/patient-disk.ts'
-import { PROGRESS_PATIENT, PROGRESS_WAITING } from '../../../base/native/contract.ts'
+import type { DiskQueues } from './disk-queues.ts'
 
 const CHECKED_EVERY_MS = 1000
 /** At most one part in this many of the reserve may be appended between two checks. */
@@ -17,8 +17,7 @@ const SPARE_RESERVES = 4
 export interface DiskSpaceOptions {
   directory: string
   disk: PatientDisk
-  /** The progress words of the disk queues that write there: see PROGRESS_WAITING. */
-  progress: readonly Int32Array[]
+  queues: Pick<DiskQueues, 'isWaitingForRoom' | 'setPatient'>
   /** The bytes that are kept free. */
   reserveBytes: number
   /** The reserve has room for this many undrained bytes of the shard. Batches that wait for the journal may be more. */
@@ -50,7 +49,7 @@ export class DiskSpace {
   /** Sets whether a write to a full disk waits for space or fails. */
   setPatient(isPatient: boolean): void {
     this.#options.disk.isPatient = isPatient
-    for (const words of this.#options.progress) Atomics.store(words, PROGRESS_PATIENT, isPatient ? 1 : 0)
+    this.#options.queues.setPatient(isPatient)
   }
 
   /** Checks before the first record is accepted. Otherwise each restart would use up some of the reserve. */
@@ -75,11 +74,11 @@ export class DiskSpace {
    * memory.
    */
   run(nowMs: number, appendedBytes: number, undrainedBytes: number): void {
-    const { reserveBytes, undrainedBytesReserved, onChange, onStuck } = this.#options
+    const { disk, queues, reserveBytes, undrainedBytesReserved, onChange, onStuck } = this.#options
     const appended = appendedBytes - this.#checkedAppended
     const isDue = nowMs >= this.#checkAtMs && (appended > 0 || this.isShort)
     if (isDue || appended * CHECKED_PARTS >= reserveBytes) this.#check(nowMs, appendedBytes, undrainedBytes)
-    const isWaiting = this.#isWaiting()
+    const isWaiting = disk.isWaiting || queues.isWaitingForRoom()
     if (!isWaiting) this.#waitingSinceMs = Number.POSITIVE_INFINITY
     else if (this.#waitingSinceMs === Number.POSITIVE_INFINITY) this.#waitingSinceMs = nowMs
     else if (nowMs - this.#waitingSinceMs >= CHECKED_EVERY_MS) {
@@ -96,13 +95,6 @@ export class DiskSpace {
   /** When `run` must be called at the latest: Infinity for never. */
   nextDeadlineMs(): number {
     return this.isShort ? this.#checkAtMs : Number.POSITIVE_INFINITY
-  }
-
-  #isWaiting(): boolean {
-    const { disk, progress } = this.#options
-    if (disk.isWaiting) return true
-    for (let i = 0; i < progress.length; i++) if (Atomics.load(progress[i]!, PROGRESS_WAITING) !== 0) return true
-    return false
   }
 
   #check(nowMs: number, appendedBytes: number, undrainedBytes: number): void {

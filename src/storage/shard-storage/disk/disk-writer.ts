@@ -35,13 +35,16 @@ export class DiskWriter {
   readonly #queue: DiskQueue
   readonly #progress: Int32Array
   readonly #name: string
+  readonly #onSubmitted: () => void
   /** Tasks that the queue has taken, oldest first. */
   readonly #tasks: DiskTask[] = []
   /** Tasks that the queue has no room for yet, in order. */
   readonly #waiting: PromisedTask[] = []
   #isCorked = false
 
-  constructor(queue: DiskQueue, progress: Int32Array, name: string) {
+  /** `onSubmitted` is called with each task, so that an owner of many writers need not poll idle ones. */
+  constructor(queue: DiskQueue, progress: Int32Array, name: string, onSubmitted: () => void = () => undefined) {
+    this.#onSubmitted = onSubmitted
     this.#queue = queue
     this.#progress = progress
     this.#name = name
@@ -79,6 +82,7 @@ export class DiskWriter {
     task.ticket = this.#queue.submit(descriptor, position, slices, sliceCount, flags)
     if (task.ticket === 0) return false
     this.#tasks.push(task)
+    this.#onSubmitted()
     this.#isCorked = (flags & DISK_CORKED) !== 0
     return true
   }

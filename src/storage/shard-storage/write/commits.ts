@@ -12,7 +12,7 @@
 //   journal write has a reference: an entry which says that the segment's fsync has succeeded. From then on, recovery
 //   knows that a bad batch before that offset is damage, and not a write that a crash has torn.
 //
-// Of the logs that are written once, one with many bytes begins in the next `run`. The others go to the disk together
+// Of the logs that are written once, one with many bytes has a write of its own. The others go to the disk together
 // in a sync round (sync-rounds.ts). Their fsyncs then share the disk's flushes and the file system's commit, and more
 // batches gather for each log while it waits.
 //
@@ -34,6 +34,12 @@ import type { OnceThreshold } from './once-threshold.ts'
 import { OnceWrite } from './once-write.ts'
 import { NO_ROUND, type SegmentSyncs } from './segment-syncs.ts'
 import { SyncRounds } from './sync-rounds.ts'
+
+/**
+ * Half of the logs with large writes are at the disk at a time, and at least this many. The others gather batches
+ * meanwhile. With six partitions and batches of 128 KB that saved a seventh of the CPU, and was no slower.
+ */
+const LARGE_WRITES_MIN = 2
 
 export interface CommitsOptions {
   entries: JournalEntryWriter
@@ -122,15 +128,17 @@ export class Commits {
     this.#inlineLogs.clear()
   }
 
-  /** Begins the large writes of chosen logs, and a sync round of the others if one is due. Called once a tick. */
+  /** Begins large writes of chosen logs, and a sync round of the others if one is due. Called once a tick. */
   run(): void {
     const chosenLogs = this.#chosenLogs
     this.#chosenLogs = this.#spareList
     this.#spareList = chosenLogs
+    const largeWritesMax = Math.max(LARGE_WRITES_MIN, Math.ceil((this.#writingCount + chosenLogs.count) / 2))
     for (let i = 0; i < chosenLogs.count; i++) {
       const log = chosenLogs.at(i)
       const isSmall = log.waiting.bytes < this.#options.largeWriteBytes
       if (isSmall && this.#canBeginWrite(log)) this.#rounds.add(log)
+      else if (this.#writingCount >= largeWritesMax && !log.isClosed) this.#chosenLogs.push(log)
       else this.#tryWriteOnce(log, NO_ROUND)
     }
     chosenLogs.clear()

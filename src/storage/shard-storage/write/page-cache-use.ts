@@ -51,7 +51,9 @@ export class PageCacheUse {
     if (!log.config.durable || isOnlyMemory) return NO_FLAGS
 
     // The fsync takes the bytes to the disk anyway, so the only question is whether their pages stay.
-    if (includesSync) return isWanted ? NO_FLAGS : DISK_EVICT
+    if (includesSync && isWanted) return NO_FLAGS
+    // A write that bypasses the page cache waits for the disk, so the writes of a sync round would go one by one.
+    if (includesSync) return bytes >= bounds.largeOnceBytes ? DISK_UNCACHED : DISK_EVICT
 
     // A short drain waits in the page cache, where it joins the next ones.
     if (bytes < bounds.uncachedBytesMin) return NO_FLAGS
