@@ -28,7 +28,8 @@ export class Writer {
   position = 0
   end: number
   private readonly names: InternTable
-  private readonly uuids: InternTable
+  /** It has the bytes of known topic ids, which then need no decoding. */
+  uuids: InternTable
 
   constructor(
     bytes: Uint8Array = new Uint8Array(START_BYTES),

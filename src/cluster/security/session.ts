@@ -6,7 +6,6 @@
 import { javaAddress } from '../../base/lib/ip-address.ts'
 import { ANONYMOUS, type Caller } from '../../base/model/caller.ts'
 import type { Login, LoginResult } from '../../base/sasl/server/login.ts'
-import { sameBytes } from '../../base/wire/intern.ts'
 import type { Reader } from '../../base/wire/reader.ts'
 import type { RequestHeader } from '../../base/wire/request-header.ts'
 
@@ -22,8 +21,9 @@ export class Session {
   /** As Kafka shows it: "/127.0.0.1". */
   readonly clientHost: string
   readonly listenerName: string
-  /** The last caller, and the encoded form of its client id. */
-  #cached: { readonly caller: Caller; readonly clientId: DataView } | null = null
+  /** The last caller, and the bytes of its client id, each as one character. */
+  #caller: Caller | null = null
+  #clientIdBytes = ''
 
   constructor(listenerName: string, address: string) {
     this.clientHost = `/${javaAddress(address)}`
@@ -32,23 +32,23 @@ export class Session {
 
   /** It is null before the first request, and for a very long one. */
   get lastClientId(): string | null {
-    return this.#cached?.caller.clientId ?? null
+    return this.#caller?.clientId ?? null
   }
 
   become({ principal, isByToken, mechanism }: LoginResult): void {
     this.principal = principal
     this.#isByToken = isByToken
     this.#isByScram = !isByToken && mechanism.startsWith('SCRAM')
-    this.#cached = null
+    this.#caller = null
   }
 
   /** The caller of the request whose header was just read. */
   callerOf(reader: Reader, { clientIdOffset, clientIdLength }: RequestHeader): Caller {
-    const cached = this.#cached
+    const cached = this.#caller
     // A null client id has the length -1.
     const length = Math.max(0, clientIdLength)
-    const isCurrent = cached !== null && cached.caller.principal === this.principal
-    if (isCurrent && sameBytes(cached.clientId, reader.view, clientIdOffset, length)) return cached.caller
+    const isCurrent = cached !== null && cached.principal === this.principal
+    if (isCurrent && hasBytes(this.#clientIdBytes, reader.bytes, clientIdOffset, length)) return cached
     const caller: Caller = {
       principal: this.principal,
       clientId: length === 0 ? '' : reader.textAt(clientIdOffset, length),
@@ -58,10 +58,15 @@ export class Session {
       ...(this.#isByScram && { isByScram: true }),
     }
     if (length <= CACHED_ID_BYTES_MAX) {
-      const clientId = new DataView(new ArrayBuffer(length))
-      for (let i = 0; i < length; i++) clientId.setUint8(i, reader.bytes[clientIdOffset + i]!)
-      this.#cached = { caller, clientId }
+      this.#clientIdBytes = String.fromCharCode(...reader.bytes.subarray(clientIdOffset, clientIdOffset + length))
+      this.#caller = caller
     }
     return caller
   }
+}
+
+function hasBytes(characters: string, bytes: Uint8Array, offset: number, length: number): boolean {
+  if (characters.length !== length) return false
+  for (let i = 0; i < length; i++) if (characters.charCodeAt(i) !== bytes[offset + i]) return false
+  return true
 }

@@ -9,18 +9,19 @@
 //   v9  flexible encoding      v10  current leader in the response (KIP-951)      v13  topic ids (KIP-516)
 
 import type { TopicSettings } from '../../base/config/topic-configs.ts'
-import { List } from '../../base/lib/list.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../../base/model/acl.ts'
 import { IDEMPOTENT_PRODUCE, PLAIN_PRODUCE } from '../../base/model/connection-use.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { RELAY_EPOCH } from '../../base/model/producer-ids.ts'
 import { QuotaKey } from '../../base/model/quota.ts'
+import { ZERO_UUID } from '../../base/model/uuid.ts'
 import {
   type PartitionProduceResponse,
   ProduceRequest,
   ProduceResponse,
   produceApi,
   type TopicProduceData,
+  type TopicProduceResponse,
   writeProduceResponse,
 } from '../../base/wire/generated/00-produce.ts'
 import { BATCH_HEADER_BYTES, batchIdempotentEpoch, batchIsTransactional } from '../../base/wire/record-batch.ts'
@@ -35,7 +36,14 @@ import { Call } from './call.ts'
 import type { CallPool } from './call-pool.ts'
 import { setCurrentLeader } from './current-leader.ts'
 import type { Gate } from './gate.ts'
-import { addRecordErrors, errorOnWire, isRecordError, isRefusal } from './record-errors.ts'
+import {
+  errorOnWire,
+  isRecordError,
+  isRefusal,
+  type RecordError,
+  recordErrorMessage,
+  recordErrorsOf,
+} from './record-errors.ts'
 import type { ProduceScreen, RequestPolicy } from './request-policy.ts'
 
 const TOPIC_IDS_FROM = 13
@@ -75,14 +83,47 @@ export interface ProduceContext {
   ): void
 }
 
-export class ProduceCall extends Call {
+/**
+ * The calls of a shard share these, because each needs the request only while it starts, and the response only while it
+ * is encoded. With messages of its own, a small request spent a fifth of its time waiting for their memory.
+ */
+export class ProduceMessages {
   readonly request = new ProduceRequest()
-  readonly #response = new ProduceResponse()
+  readonly response = new ProduceResponse()
+}
+
+/** One partition of a request, and its result. */
+class PartitionRow {
+  /** The row is the first of its topic in the request. */
+  opensTopic = false
+  /** The row only stands for a topic without partitions. */
+  isEmpty = false
+  name = ''
+  topicId = ZERO_UUID
+  index = 0
+  recordsOffset = 0
+  recordsLength = 0
+  errorCode = 0
+  baseOffset = 0
+  appendTimeMs = -1
+  logStartOffset = -1
+  errorMessage: string | null = null
+  recordErrors: readonly RecordError[] | null = null
+  namesLeader = false
+}
+
+export class ProduceCall extends Call {
+  /** It is valid until `start` returns. */
+  readonly request: ProduceRequest
+  readonly #response: ProduceResponse
   readonly #pool: CallPool<ProduceCall>
   readonly #authorizer: Authorizer
   readonly #quotas: Quotas
-  /** The response's partitions in request order. `rowIndex` indexes this list. */
-  readonly #rows = new List<PartitionProduceResponse>()
+  /** The partitions in request order. `rowIndex` indexes this list, whose objects are reused. */
+  readonly #rows: PartitionRow[] = [new PartitionRow()]
+  #rowCount = 0
+  /** The number of those that are not empty. */
+  #partitionCount = 0
   #context!: ProduceContext
   #pending = 0
   #recordErrors = 0
@@ -93,24 +134,17 @@ export class ProduceCall extends Call {
   block = 0
   /** The arena offset of the request body, which begins with the transactional id. */
   bodyOffset = 0
+  acks = 0
+  timeoutMs = 0
+  transactionalId: string | null = null
 
-  constructor(pool: CallPool<ProduceCall>, gate: Gate) {
+  constructor(pool: CallPool<ProduceCall>, gate: Gate, messages = new ProduceMessages()) {
     super()
+    this.request = messages.request
+    this.#response = messages.response
     this.#pool = pool
     this.#authorizer = gate.authorizerOf(produceApi.key)
     this.#quotas = gate.quotas
-  }
-
-  get acks(): number {
-    return this.request.acks
-  }
-
-  get timeoutMs(): number {
-    return this.request.timeoutMs
-  }
-
-  get transactionalId(): string | null {
-    return this.request.transactionalId
   }
 
   get connectionId(): number {
@@ -126,8 +160,11 @@ export class ProduceCall extends Call {
     const { request } = this
     this.#context = context
     this.isSilent = request.acks === 0
-    this.#response.reset()
-    this.#rows.clear()
+    this.acks = request.acks
+    this.timeoutMs = request.timeoutMs
+    this.transactionalId = request.transactionalId
+    this.#rowCount = 0
+    this.#partitionCount = 0
     this.#recordErrors = 0
     this.#notLedCount = 0
     // The extra count is held until every append has started, because one may complete before the next starts.
@@ -141,28 +178,39 @@ export class ProduceCall extends Call {
   }
 
   onAppended(rowIndex: number, error: number, baseOffset: number, appendTimeMs: number, logStartOffset: number): void {
-    const row = this.#rows.at(rowIndex)
+    const row = this.#rows[rowIndex]!
     row.errorCode = errorOnWire(error)
-    if (isRecordError(error) && this.apiVersion >= RECORD_ERRORS_FROM)
-      this.#addRecordErrors(rowIndex, error, appendTimeMs)
-    if (error !== ErrorCode.None) this.#explain(rowIndex, error)
-    if (error === ErrorCode.NotLeaderOrFollower) this.#notLedCount++
-    if (error === ErrorCode.NotLeaderOrFollower && this.apiVersion >= CURRENT_LEADER_FROM)
-      this.#setCurrentLeader(rowIndex)
+    row.namesLeader = error === ErrorCode.NotLeaderOrFollower
+    if (row.namesLeader) this.#notLedCount++
+    if (isRecordError(error) && this.apiVersion >= RECORD_ERRORS_FROM) this.#addRecordErrors(row, error, appendTimeMs)
+    if (error !== ErrorCode.None) this.#explain(row, error)
     row.baseOffset = error === ErrorCode.None || error === ErrorCode.OffsetOutOfRange ? baseOffset : -1
-    row.logAppendTimeMs = error === ErrorCode.None ? appendTimeMs : -1
+    row.appendTimeMs = error === ErrorCode.None ? appendTimeMs : -1
     row.logStartOffset = error === ErrorCode.None ? logStartOffset : -1
     if (this.isSilent && error !== ErrorCode.None) this.mustClose = true
     this.#onPartitionDone()
   }
 
   override encode(writer: Writer): void {
-    this.#response.throttleTimeMs = this.#quotas.throttleTimeMs(this.caller!, this.apiKey)
-    writeProduceResponse(writer, this.apiVersion, this.#response)
+    const response = this.#response
+    response.reset()
+    let topic!: TopicProduceResponse
+    for (let i = 0; i < this.#rowCount; i++) {
+      const row = this.#rows[i]!
+      if (row.opensTopic) {
+        topic = response.responses.add()
+        topic.name = row.name
+        topic.topicId = row.topicId
+      }
+      if (!row.isEmpty) this.#fillPartition(topic.partitionResponses.add(), row)
+    }
+    response.throttleTimeMs = this.#quotas.throttleTimeMs(this.caller!, this.apiKey)
+    writeProduceResponse(writer, this.apiVersion, response)
   }
 
   override finish(): void {
-    this.#rows.clearAndKeep(ROWS_KEPT_MAX)
+    if (this.#rowCount > ROWS_KEPT_MAX) this.#rows.length = ROWS_KEPT_MAX
+    if (this.#recordErrors > 0) for (const row of this.#rows) row.recordErrors = null
     this.clearCall()
     this.#pool.give(this)
   }
@@ -171,9 +219,7 @@ export class ProduceCall extends Call {
     const byId = this.apiVersion >= TOPIC_IDS_FROM
     const topic = byId ? context.routes.topicById(data.topicId) : context.routes.topicByName(data.name)
     if (topic !== undefined) this.owner!.use.addTopic(topic.image.topicId)
-    const row = this.#response.responses.add()
-    row.name = data.name
-    row.topicId = data.topicId
+    if (data.partitionData.count === 0) this.#addRow(data, true).isEmpty = true
     const epoch = this.#firstEpochOf(data)
     this.owner!.use.kinds |= epoch < 0 ? PLAIN_PRODUCE : IDEMPOTENT_PRODUCE
     const authorizationError = isIdAllowed
@@ -181,10 +227,12 @@ export class ProduceCall extends Call {
       : ErrorCode.TransactionalIdAuthorizationFailed
     for (let i = 0; i < data.partitionData.count; i++) {
       const { index, recordsOffset, recordsLength, expectedOffset } = data.partitionData.at(i)
-      const partition = row.partitionResponses.add()
-      partition.index = index
-      const rowIndex = this.#rows.count
-      this.#rows.push(partition)
+      const rowIndex = this.#rowCount
+      const row = this.#addRow(data, i === 0)
+      row.index = index
+      row.recordsOffset = recordsOffset
+      row.recordsLength = recordsLength
+      this.#partitionCount++
       this.#pending++
       const error =
         authorizationError === ErrorCode.None
@@ -196,6 +244,32 @@ export class ProduceCall extends Call {
         context.append(this, rowIndex, route, recordsOffset, recordsLength, expectedOffset)
       } else this.onAppended(rowIndex, error, -1, -1, -1)
     }
+  }
+
+  #addRow({ name, topicId }: TopicProduceData, opensTopic: boolean): PartitionRow {
+    if (this.#rowCount === this.#rows.length) this.#rows.push(new PartitionRow())
+    const row = this.#rows[this.#rowCount++]!
+    row.opensTopic = opensTopic
+    row.isEmpty = false
+    row.name = name
+    row.topicId = topicId
+    row.errorMessage = null
+    row.recordErrors = null
+    return row
+  }
+
+  #fillPartition(partition: PartitionProduceResponse, row: PartitionRow): void {
+    partition.index = row.index
+    partition.errorCode = row.errorCode
+    partition.baseOffset = row.baseOffset
+    partition.logAppendTimeMs = row.appendTimeMs
+    partition.logStartOffset = row.logStartOffset
+    if (row.errorCode === ErrorCode.None) return
+    partition.errorMessage = row.errorMessage
+    for (const error of row.recordErrors ?? []) Object.assign(partition.recordErrors.add(), error)
+    const image = row.namesLeader ? partitionOf(this.#topicOf(row)?.image, row.index) : undefined
+    if (image !== undefined && this.apiVersion >= CURRENT_LEADER_FROM)
+      setCurrentLeader(partition, this.#response.nodeEndpoints, image, this.#context.brokers, this.caller!.listenerName)
   }
 
   /**
@@ -239,7 +313,7 @@ export class ProduceCall extends Call {
   }
 
   #validate(context: ProduceContext, topic: TopicRoute | undefined, partition: number, recordsLength: number): number {
-    const { acks } = this.request
+    const { acks } = this
     if (acks < -1 || acks > 1) return ErrorCode.InvalidRequiredAcks
     if (topic === undefined) {
       return this.apiVersion >= TOPIC_IDS_FROM ? ErrorCode.UnknownTopicId : ErrorCode.UnknownTopicOrPartition
@@ -252,15 +326,14 @@ export class ProduceCall extends Call {
     return this.#screenError
   }
 
-  #addRecordErrors(rowIndex: number, error: number, validatedAtMs: number): void {
-    const { name, route, data } = this.#requestedAt(rowIndex)
-    const { recordsOffset, recordsLength } = data
+  #addRecordErrors(row: PartitionRow, error: number, validatedAtMs: number): void {
+    const { recordsOffset, recordsLength } = row
     const batch = { ...this.#context.arena, at: recordsOffset, end: recordsOffset + recordsLength }
-    const settings = this.#context.settingsOf(route?.image.name ?? name)
+    const settings = this.#context.settingsOf(this.#topicOf(row)?.image.name ?? row.name)
     const countMax = RECORD_ERRORS_MAX - this.#recordErrors
-    const row = this.#rows.at(rowIndex)
-    addRecordErrors(row, error, batch, { settings, validatedAtMs }, countMax)
-    this.#recordErrors += row.recordErrors.count
+    row.errorMessage = recordErrorMessage(error)
+    row.recordErrors = recordErrorsOf(error, batch, { settings, validatedAtMs }, countMax)
+    this.#recordErrors += row.recordErrors.length
   }
 
   respondAfter(wait: Promise<void>): void {
@@ -268,46 +341,28 @@ export class ProduceCall extends Call {
     void wait.then(() => this.#onPartitionDone())
   }
 
-  #explain(rowIndex: number, error: number): void {
+  #explain(row: PartitionRow, error: number): void {
     if (error !== ErrorCode.PolicyViolation && !isRefusal(error)) return
-    const { name, route, data } = this.#requestedAt(rowIndex)
     const clientSoftware = this.owner?.clientSoftware ?? ''
-    const batch = { topic: route?.image.name ?? name, partition: data.index, caller: this.caller!, clientSoftware }
-    const row = this.#rows.at(rowIndex)
+    const batch = {
+      topic: this.#topicOf(row)?.image.name ?? row.name,
+      partition: row.index,
+      caller: this.caller!,
+      clientSoftware,
+    }
     for (const policy of this.#context.requestPolicies) {
       const explanation = policy.explain?.(error, batch)
       if (!explanation) continue
       row.errorMessage = explanation.message
       if (!explanation.namesLeader || this.apiVersion < CURRENT_LEADER_FROM) continue
       row.errorCode = ErrorCode.NotLeaderOrFollower
-      this.#setCurrentLeader(rowIndex)
+      row.namesLeader = true
     }
   }
 
-  #setCurrentLeader(rowIndex: number): void {
-    const { route, data } = this.#requestedAt(rowIndex)
-    const partition = partitionOf(route?.image, data.index)
-    if (partition === undefined) return
-    const { nodeEndpoints } = this.#response
-    setCurrentLeader(
-      this.#rows.at(rowIndex),
-      nodeEndpoints,
-      partition,
-      this.#context.brokers,
-      this.caller!.listenerName,
-    )
-  }
-
-  /** Finds the topic and partition of the request that a response row belongs to. */
-  #requestedAt(rowIndex: number) {
-    const { topicData } = this.request
-    let topic = 0
-    let partition = rowIndex
-    while (partition >= topicData.at(topic).partitionData.count) partition -= topicData.at(topic++).partitionData.count
-    const { name, topicId, partitionData } = topicData.at(topic)
+  #topicOf({ name, topicId }: PartitionRow): TopicRoute | undefined {
     const { routes } = this.#context
-    const route = this.apiVersion >= TOPIC_IDS_FROM ? routes.topicById(topicId) : routes.topicByName(name)
-    return { name, route, data: partitionData.at(partition) }
+    return this.apiVersion >= TOPIC_IDS_FROM ? routes.topicById(topicId) : routes.topicByName(name)
   }
 
   #onPartitionDone(): void {
@@ -321,6 +376,6 @@ export class ProduceCall extends Call {
    * After a hang-up they ask another. It waits for a moment at which it takes no acknowledgement with it.
    */
   #mustSendElsewhere(): boolean {
-    return this.#notLedCount === this.#rows.count && this.owner!.inFlight === 1 && this.#context.isLeaseExpired()
+    return this.#notLedCount === this.#partitionCount && this.owner!.inFlight === 1 && this.#context.isLeaseExpired()
   }
 }

@@ -152,7 +152,7 @@ export class FetchCall extends Call implements Timed, PartOwner {
     return this.replicaId >= 0 && this.request.idleWaitMs < 0
   }
 
-  get #isInterruptible(): boolean {
+  #isInterruptible(): boolean {
     return this.replicaId >= 0 && this.request.idleWaitMs >= 0
   }
 
@@ -208,7 +208,7 @@ export class FetchCall extends Call implements Timed, PartOwner {
     }
     const waitMsMax = this.isPollingFollower ? context.followerWaitMsMax : LIMITS.fetchWaitMsMax
     const waitMs = Math.max(0, Math.min(this.request.maxWaitMs, waitMsMax))
-    const idleWaitMs = this.#isInterruptible ? Math.min(this.request.idleWaitMs, waitMsMax) : 0
+    const idleWaitMs = this.#isInterruptible() ? Math.min(this.request.idleWaitMs, waitMsMax) : 0
     this.#waitDeadlineMs = context.nowMs + waitMs
     this.#idleDeadlineMs = context.nowMs + Math.max(waitMs, idleWaitMs)
     this.#metadataDeadlineMs = context.nowMs + context.metadataWaitMsMax
@@ -251,7 +251,7 @@ export class FetchCall extends Call implements Timed, PartOwner {
   }
 
   override onRequestBehind(): void {
-    if (this.#isInterruptible) this.onDeadline()
+    if (this.#isInterruptible()) this.onDeadline()
   }
 
   override hurry(): boolean {
@@ -375,7 +375,7 @@ export class FetchCall extends Call implements Timed, PartOwner {
       this.#respond(bytes)
       return
     }
-    if (this.#isInterruptible && this.#parts.areIdle) this.deadlineMs = this.#idleDeadlineMs
+    if (this.#isInterruptible() && this.#parts.areIdle) this.deadlineMs = this.#idleDeadlineMs
     else if (this.#parts.hasCommitNews) {
       if (this.#commitNewsDeadlineMs < 0) this.#commitNewsDeadlineMs = this.#context.nowMs + COMMIT_NEWS_MS
       this.deadlineMs = Math.min(this.deadlineMs, this.#commitNewsDeadlineMs)

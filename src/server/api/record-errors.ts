@@ -15,7 +15,7 @@ import {
 } from '../../base/model/append-results.ts'
 import { Codec } from '../../base/model/codec.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
-import type { PartitionProduceResponse } from '../../base/wire/generated/00-produce.ts'
+import type { BatchIndexAndErrorMessage } from '../../base/wire/generated/00-produce.ts'
 import {
   batchAttributes,
   batchBaseTimestamp,
@@ -24,6 +24,8 @@ import {
   NO_TIMESTAMP,
 } from '../../base/wire/record-batch.ts'
 import { RecordCursor } from '../../base/wire/record-cursor.ts'
+
+export type RecordError = Pick<BatchIndexAndErrorMessage, 'batchIndex' | 'batchIndexErrorMessage'>
 
 const REASONS_MAX = 16
 const refusals = new Set<number>()
@@ -81,36 +83,35 @@ export interface Validation {
   readonly validatedAtMs: number
 }
 
-/**
- * Sets the batch's error message, and adds record errors up to `countMax`. A large compressed batch gets only the
- * message.
- */
-export function addRecordErrors(
-  response: PartitionProduceResponse,
+/** Returns the errors of up to `countMax` records. It finds none in a large compressed batch. */
+export function recordErrorsOf(
   error: number,
   batch: BatchPlace,
   validation: Validation,
   countMax: number,
-): void {
+): RecordError[] {
+  const errors: RecordError[] = []
   const isKeyless = error === RECORDS_WITHOUT_KEY
-  response.errorMessage = MESSAGES[error]!
-  if (!isKeyless && error !== RECORDS_WITH_INVALID_TIMESTAMP) return
+  if (!isKeyless && error !== RECORDS_WITH_INVALID_TIMESTAMP) return errors
   const plain = decompressed(batch)
-  if (plain === null) return
+  if (plain === null) return errors
   const { bytes, view, at, end } = plain
   const isLogAppendTime = !isKeyless && (batchAttributes(view, at) & LOG_APPEND_TIME) !== 0
   const baseTimestamp = batchBaseTimestamp(view, at)
   const cursor = new RecordCursor()
   cursor.reset(bytes, view, at, end)
-  for (let index = 0; response.recordErrors.count < countMax && cursor.next(); index++) {
+  for (let index = 0; errors.length < countMax && cursor.next(); index++) {
     const message = isKeyless
       ? validateKey(cursor)
       : validateTimestamp(baseTimestamp + cursor.timestampDelta, isLogAppendTime, validation)
-    if (message === null) continue
-    const recordError = response.recordErrors.add()
-    recordError.batchIndex = index
-    recordError.batchIndexErrorMessage = message
+    if (message !== null) errors.push({ batchIndex: index, batchIndexErrorMessage: message })
   }
+  return errors
+}
+
+/** Returns the message for the whole batch. */
+export function recordErrorMessage(error: number): string {
+  return MESSAGES[error]!
 }
 
 function decompressed(batch: BatchPlace): BatchPlace | null {

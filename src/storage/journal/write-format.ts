@@ -73,7 +73,7 @@ export function encodeWriteHeader(
   words[at + 9] = header.byteLength
   words[at + 10] = lowWord(header.checkpointGeneration)
   words[at + 11] = highWord(header.checkpointGeneration)
-  words.fill(0, at + 12, at + 16)
+  for (let i = 12; i < 16; i++) words[at + i] = 0
   words[at + 1] = checksum(bytes, start, WRITE_HEADER_BYTES + header.entries * JOURNAL_ENTRY_BYTES, 0) | 0
 }
 
