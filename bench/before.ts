@@ -35,7 +35,7 @@ const USUAL_LOADS: Readonly<Record<string, readonly string[]>> = {
   3: ['java', 'light'],
 }
 /** With these sizes the usual loads take about five minutes on two cores. */
-const USUAL_SIZES = { rounds: 12, seconds: 0.35, 'warm-up': 5, records: 450_000 }
+const USUAL_SIZES = { rounds: 10, seconds: 0.35, 'warm-up': 5, records: 450_000 }
 const SMALL_SIZES = { rounds: 1, seconds: 0.1, 'warm-up': 0.1, records: 10_000 }
 
 const { values: given, positionals } = parseArgs({
