@@ -196,6 +196,7 @@ export class HandDriven {
       doorbell: -1,
       add: () => this.#connections++,
       peer: () => '127.0.0.1:9',
+      wake: () => undefined,
       close: () => undefined,
       flush: (rows) => this.#flush(rows),
     }

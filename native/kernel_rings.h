@@ -1,5 +1,5 @@
-// io_uring, as far as the add-on uses it: for small fsynced writes (disk_ring.cc) and for the sends of a tick
-// (send_ring.cc).
+// io_uring, as far as the add-on uses it: for small fsynced writes (disk_ring.cc) and for the receives and the
+// sends of a tick (receive_ring.h, send_ring.cc).
 #pragma once
 
 #include <linux/io_uring.h>
@@ -95,6 +95,19 @@ class KernelRings {
     const uint32_t taken = hand_over(count, 1, IORING_ENTER_GETEVENTS | ENTER_TIMEOUT, &argument);
     set_quiet(false);
     return taken;
+  }
+
+  /** Like `submit`, for entries that do not wait. It calls `take` with the completion of each that was taken. */
+  template <typename Take>
+  uint32_t carry_out(uint32_t count, Take take) {
+    const uint32_t taken = submit(count);
+    for (uint32_t done = 0;; wait()) {
+      take_completions([&](uint64_t tag, int32_t result) {
+        take(tag, result);
+        done++;
+      });
+      if (done == taken) return taken;
+    }
   }
 
   /** While the ring is quiet, no completion rings the doorbell. It needs `can_wait`. */

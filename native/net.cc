@@ -9,6 +9,8 @@
 #include "net/page_cache.cc"
 #include "net/reactor.cc"
 #include "net/reactor_connections.cc"
+#include "net/reactor_loop.cc"
+#include "net/reactor_receives.cc"
 #include "net/reactor_sends.cc"
 #include "net/read_ahead.cc"
 #include "net/receive_window.cc"

@@ -327,6 +327,7 @@ class DiskQueue : public Napi::ObjectWrap<DiskQueue> {
       throw_system_error(env, "aligned_alloc", ENOMEM);
       return;
     }
+    bind_method<&DiskQueue::submit>(*this, "submit");
     progress_ = Napi::Persistent(info[1].As<Napi::Object>());
     napi_add_env_cleanup_hook(env, end_with_environment, thread_.get());
     Ref();
@@ -335,7 +336,6 @@ class DiskQueue : public Napi::ObjectWrap<DiskQueue> {
   static void define(Napi::Env env, Napi::Object exports) {
     exports.Set("DiskQueue", DefineClass(env, "DiskQueue",
                                          {
-                                             InstanceMethod<&DiskQueue::submit>("submit"),
                                              InstanceMethod<&DiskQueue::uncork>("uncork"),
                                              InstanceMethod<&DiskQueue::close>("close"),
                                          }));

@@ -120,17 +120,14 @@ class DiskRing : public Napi::ObjectWrap<DiskRing> {
       return;
     }
     writer_ = std::move(writer);
+    bind_method<&DiskRing::submit>(*this, "submit");
+    bind_method<&DiskRing::poll>(*this, "poll");
     napi_add_env_cleanup_hook(env, end_with_environment, writer_.get());
     Ref();
   }
 
   static void define(Napi::Env env, Napi::Object exports) {
-    exports.Set("DiskRing", DefineClass(env, "DiskRing",
-                                        {
-                                            InstanceMethod<&DiskRing::submit>("submit"),
-                                            InstanceMethod<&DiskRing::poll>("poll"),
-                                            InstanceMethod<&DiskRing::close>("close"),
-                                        }));
+    exports.Set("DiskRing", DefineClass(env, "DiskRing", {InstanceMethod<&DiskRing::close>("close")}));
   }
 
  private:

@@ -40,11 +40,31 @@ Received FrameInput::receive(int descriptor, TlsStream* tls, int32_t connection,
   const ssize_t received = tls == nullptr ? recv(descriptor, target.iov_base, count, 0) : tls->read(&target, 1);
   if (received <= 0) return received_nothing(received);
   intake.counters.received_bytes += received;
+  last_received_ = stashed_ + static_cast<int32_t>(received);
   const int32_t end = start + stashed_ + static_cast<int32_t>(received);
   stashed_ = 0;
   const Received result = split(start, end, connection, intake);
   if (stashed_ == 0) clear_stash();
   return result;
+}
+
+size_t FrameInput::small_receives_max(const ReceiveWindow& window, const Intake& intake) {
+  if (!window.is_open()) return 0;
+  constexpr int32_t ROWS = SMALL_RECEIVE_BYTES / (FRAME_PREFIX_BYTES + FRAME_BYTES_MIN) + 1;
+  const int32_t in_window = (window.room() - RECEIVE_BYTES_MIN) / SMALL_RECEIVE_BYTES;
+  return static_cast<size_t>(std::max(0, std::min(in_window, intake.events.rows_free() / ROWS)));
+}
+
+Received FrameInput::take_small(const uint8_t* bytes, int32_t result, int32_t connection, Intake& intake) {
+  if (result <= 0) {
+    errno = -result;
+    return received_nothing(result);
+  }
+  intake.counters.received_bytes += result;
+  last_received_ = result;
+  const int32_t start = window_.offset();
+  memcpy(window_.at(start), bytes, result);
+  return split(start, start + result, connection, intake);
 }
 
 Received FrameInput::receive_placed(int descriptor, TlsStream* tls, int32_t connection, Intake& intake, int32_t bytes_max) {

@@ -30,6 +30,9 @@ constexpr int32_t STASH_BYTES_MAX = 4096;
  * place next.
  */
 constexpr int32_t BEGINNING_BYTES = 2 * STASH_BYTES_MAX;
+/** The size of a receive that is made together with others. A partial frame in it always fits the stash. */
+constexpr int32_t SMALL_RECEIVE_BYTES = 2048;
+static_assert(SMALL_RECEIVE_BYTES <= STASH_BYTES_MAX);
 /** With fewer rows free than this nothing is received. */
 constexpr int32_t EVENT_ROWS_MIN = 64;
 
@@ -62,6 +65,13 @@ class FrameInput {
 
   /** Makes one receive call. `tls` is null on a plaintext connection. */
   Received receive(int descriptor, TlsStream* tls, int32_t connection, Intake& intake);
+
+  /** Whether the connection is between two frames, and its last receive was well within a small one. */
+  bool sends_little() const { return !is_begun() && !expects_token_ && last_received_ <= SMALL_RECEIVE_BYTES / 2; }
+  /** Returns for how many calls of `take_small` the window and the table have room. */
+  static size_t small_receives_max(const ReceiveWindow& window, const Intake& intake);
+  /** Takes the result of a small receive that the caller has made: the number of `bytes`, or a negative errno. */
+  Received take_small(const uint8_t* bytes, int32_t result, int32_t connection, Intake& intake);
 
   bool is_waiting() const { return state_ == State::Waiting; }
   /** Whether it waits for JavaScript to assign a place, or to close the connection. */
@@ -110,6 +120,7 @@ class FrameInput {
   int32_t length_ = 0;  // the whole frame's length
   int32_t filled_ = 0;  // received so far
   int32_t last_length_ = 0;  // the previous frame's length
+  int32_t last_received_ = RECEIVE_BYTES_MAX;
 };
 
 }  // namespace millrace

@@ -12,6 +12,7 @@
 #include <cerrno>
 #include <cstring>
 #include <ctime>
+#include <utility>
 
 #include "border.h"
 #include "net/address.h"
@@ -38,16 +39,13 @@ constexpr int32_t ADD_OUTBOUND = 4;
 constexpr int EPOLL_EVENTS_MAX = 256;
 /** How long bytes that were seen in the page cache are assumed to stay there. */
 constexpr uint64_t CACHED_MS = 1000;
-/** The epoll tags that are not connection numbers. */
-constexpr uint64_t TAG_DOORBELL = UINT64_MAX;
-constexpr uint64_t TAG_TIMER = UINT64_MAX - 1;
 // ---------------------------------------------------------------------------------------------------------------
 // The border.
 
 Napi::Function Reactor::define(Napi::Env env) {
   return DefineClass(env, "Reactor",
                      {InstanceMethod<&Reactor::add>("add"), InstanceMethod<&Reactor::connect>("connect"),
-                      InstanceMethod<&Reactor::flush>("flush"), InstanceMethod<&Reactor::close>("close"),
+                      InstanceMethod<&Reactor::close>("close"),
                       InstanceMethod<&Reactor::release>("release"), InstanceMethod<&Reactor::peer>("peer"),
                       InstanceAccessor<&Reactor::doorbell>("doorbell")});
 }
@@ -60,6 +58,8 @@ Reactor::Reactor(const Napi::CallbackInfo& info) : Napi::ObjectWrap<Reactor>(inf
     return;
   }
   on_tick_ = Napi::Persistent(info[1].As<Napi::Function>());
+  bind_method<&Reactor::flush>(*this, "flush");
+  bind_method<&Reactor::wake>(*this, "wake");
   if (start(env)) return;
   const int error = errno;
   close_descriptor(epoll_);
@@ -120,6 +120,7 @@ bool Reactor::take_tables(const Napi::Object& tables) {
   timeouts_.set_limits(first_frame_ms, progress_ms, idle_ms);
   counter_words_ = counters.data;
   is_ring_wanted_ = is_true(tables.Get("isRingWanted"));
+  owns_thread_ = is_true(tables.Get("ownsThread"));
   output_bytes_max_ = static_cast<uint32_t>(output_bytes_max);
   output_bytes_high_ = static_cast<uint32_t>(output_bytes_high);
   held_output_bytes_max_ = static_cast<uint64_t>(held_output_bytes_max);
@@ -207,6 +208,10 @@ Napi::Value Reactor::peer(const Napi::CallbackInfo& info) {
 
 Napi::Value Reactor::doorbell(const Napi::CallbackInfo& info) { return Napi::Number::New(info.Env(), doorbell_); }
 
+void Reactor::wake(const Napi::CallbackInfo&) {
+  if (!is_closed_) ring_self();
+}
+
 void Reactor::close(const Napi::CallbackInfo&) { tear_down(); }
 
 // ---------------------------------------------------------------------------------------------------------------
@@ -229,14 +234,7 @@ bool Reactor::start(Napi::Env env) {
   reads_.open(doorbell_);
   uv_loop_t* loop;
   napi_get_uv_event_loop(env, &loop);
-  const int status = uv_poll_init(loop, &poll_handle_, epoll_);
-  if (status != 0) {
-    errno = -status;
-    return false;
-  }
-  poll_handle_.data = this;
-  uv_poll_start(&poll_handle_, UV_READABLE, on_poll);
-  uv_unref(reinterpret_cast<uv_handle_t*>(&poll_handle_));
+  if (!join_loop(loop)) return false;
   napi_add_async_cleanup_hook(
       env, [](napi_async_cleanup_hook_handle, void* self) { static_cast<Reactor*>(self)->tear_down(); }, this,
       &cleanup_hook_);
@@ -249,6 +247,7 @@ void Reactor::tear_down() {
   if (is_closed_) return;
   is_closed_ = true;
   reads_.close();
+  receive_ring_.reset();
   send_ring_.reset();
   for (std::unique_ptr<Connection>& connection : connections_) {
     if (connection == nullptr) continue;
@@ -260,9 +259,9 @@ void Reactor::tear_down() {
   connections_.clear();
   held_tables_.clear();
   arenas_.release();
-  uv_poll_stop(&poll_handle_);
-  uv_close(reinterpret_cast<uv_handle_t*>(&poll_handle_), [](uv_handle_t* handle) {
+  leave_loop([](uv_handle_t* handle) {
     Reactor* self = static_cast<Reactor*>(handle->data);
+    if (--self->open_handles_ > 0) return;
     close_descriptor(self->epoll_);
     close_descriptor(self->doorbell_);
     close_descriptor(self->timer_);
@@ -275,21 +274,23 @@ void Reactor::tear_down() {
   });
 }
 
-void Reactor::on_poll(uv_poll_t* handle, int, int) { static_cast<Reactor*>(handle->data)->poll(); }
-
-void Reactor::poll() {
-  if (is_closed_) return;
+/** Waits for at most `timeout_ms`, or without a limit for -1. Returns whether libuv's own set has events. */
+bool Reactor::poll(int timeout_ms) {
+  if (is_closed_) return false;
+  bool is_due = std::exchange(is_rung_, false);
+  bool is_loop_ready = false;
   epoll_event ready[EPOLL_EVENTS_MAX];
-  const int ready_count = epoll_wait(epoll_, ready, EPOLL_EVENTS_MAX, 0);
+  const int ready_count = epoll_wait(epoll_, ready, EPOLL_EVENTS_MAX, is_due ? 0 : timeout_ms);
   intake_.events.restart();
   adopt_windows();
   for (Lane& lane : lanes_) lane.was_open = lane.window.is_open();
   now_ms_ = now_ns() / 1'000'000;
-  bool is_due = false;
   for (int index = 0; index < ready_count; index++) {
     const uint64_t tag = ready[index].data.u64;
     if (tag == TAG_DOORBELL) {
       is_due = true;
+    } else if (tag == TAG_LOOP) {
+      is_loop_ready = true;
     } else if (tag == TAG_TIMER) {
       // The timer may fire before a deadline that has been postponed since: see set_deadline.
       uint64_t count;
@@ -298,6 +299,7 @@ void Reactor::poll() {
       handle_socket(static_cast<int32_t>(tag), ready[index].events);
     }
   }
+  if (!small_senders_.empty()) receive_together();
   if (!holding_.empty()) receive_held_input();
   if (is_due) resume_sending();
   sweep();
@@ -311,6 +313,7 @@ void Reactor::poll() {
   if (has_tick) intake_.counters.ticks++;
   intake_.counters.publish(counter_words_);
   if (has_tick) call_tick(rows);
+  return is_loop_ready;
 }
 
 void Reactor::handle_socket(int32_t number, uint32_t events) {
@@ -323,7 +326,10 @@ void Reactor::handle_socket(int32_t number, uint32_t events) {
   }
   if ((connection.interest & EPOLLIN) != 0) {
     // A connection with held input gets its one receive later in this poll.
-    if ((events & (EPOLLIN | EPOLLERR | EPOLLHUP)) != 0 && !connection.is_holding) receive(number, connection);
+    if ((events & (EPOLLIN | EPOLLERR | EPOLLHUP)) == 0 || connection.is_holding) return;
+    const bool is_small = connection.tls == nullptr && &connection.lane == &lanes_[0] && connection.input.sends_little();
+    if (is_small) small_senders_.push_back(number);
+    else receive(number, connection);
   } else if ((events & (EPOLLERR | EPOLLHUP)) != 0) {
     // The socket is not being read, so no receive would report the error.
     int error = 0;
@@ -335,7 +341,10 @@ void Reactor::handle_socket(int32_t number, uint32_t events) {
 
 void Reactor::receive(int32_t number, Connection& connection) {
   const Received received = connection.input.receive(connection.descriptor, connection.tls.get(), number, intake_);
-  const int error = errno;
+  on_received(number, connection, received, errno);
+}
+
+void Reactor::on_received(int32_t number, Connection& connection, Received received, int error) {
   note_held_input(number, connection);
   if (received == Received::Bytes || received == Received::Waiting) note_begun(number, connection);
   switch (received) {
@@ -488,13 +497,6 @@ void Reactor::resume_receiving(Lane& lane) {
     update_interest(number, *connection);
   }
   lane.starved.clear();
-}
-
-// ---------------------------------------------------------------------------------------------------------------
-
-void Reactor::ring_self() {
-  const uint64_t one = 1;
-  (void)!write(doorbell_, &one, sizeof one);
 }
 
 // ---------------------------------------------------------------------------------------------------------------

@@ -1,13 +1,12 @@
 // One shard's sockets. The contract is in src/base/native/contract.ts.
 //
-// Owned by the thread that created it. One epoll set holds the sockets, the doorbell and the deadline timer. libuv
-// watches that set's file descriptor, so a poll costs the event loop one wake-up however many sockets are ready. Each
-// poll receives, splits frames and writes rows, then calls JavaScript at most once. JavaScript's output comes back
-// through flush().
+// Owned by the thread that created it. One epoll set holds the sockets, the doorbell and the deadline timer, and
+// reactor_loop.cc joins it to libuv's loop. Each poll receives, splits frames and writes rows, then calls JavaScript at
+// most once. JavaScript's output comes back through flush().
 //
-// Teardown: close() or the end of the environment, whichever comes first, closes the sockets at once and the uv handle
+// Teardown: close() or the end of the environment, whichever comes first, closes the sockets at once and the uv handles
 // on the loop. JavaScript is never called after it. The object holds a reference to itself until libuv has closed the
-// handle.
+// handles.
 #pragma once
 
 #include <napi.h>
@@ -23,6 +22,7 @@
 #include "clock.h"
 #include "net/frame_input.h"
 #include "net/output_queue.h"
+#include "net/receive_ring.h"
 #include "net/send_ring.h"
 #include "net/timeouts.h"
 
@@ -41,6 +41,11 @@ constexpr int32_t CLOSED_EVICTED = 8;
 constexpr int32_t WAIT_UNCHANGED = -2;
 constexpr int32_t WAIT_NONE = -1;
 constexpr uint64_t NEVER = UINT64_MAX;
+
+/** The epoll tags that are not connection numbers. */
+constexpr uint64_t TAG_DOORBELL = UINT64_MAX;
+constexpr uint64_t TAG_TIMER = UINT64_MAX - 1;
+constexpr uint64_t TAG_LOOP = UINT64_MAX - 2;
 
 void close_descriptor(int& descriptor);
 
@@ -91,17 +96,25 @@ class Reactor : public Napi::ObjectWrap<Reactor> {
   Napi::Value add(const Napi::CallbackInfo& info);
   Napi::Value connect(const Napi::CallbackInfo& info);
   Napi::Value flush(const Napi::CallbackInfo& info);
+  void wake(const Napi::CallbackInfo& info);
   void close(const Napi::CallbackInfo& info);
   Napi::Value doorbell(const Napi::CallbackInfo& info);
   Napi::Value release(const Napi::CallbackInfo& info);
   Napi::Value peer(const Napi::CallbackInfo& info);
 
+  // The loop.
+  bool join_loop(uv_loop_t* loop);
+  void take_turn();
+  void leave_loop(uv_close_cb on_closed);
+  void ring_self();
+
   // The poll.
   bool start(Napi::Env env);
-  static void on_poll(uv_poll_t* handle, int status, int events);
-  void poll();
+  bool poll(int timeout_ms);
   void handle_socket(int32_t number, uint32_t events);
   void receive(int32_t number, Connection& connection);
+  void receive_together();
+  void on_received(int32_t number, Connection& connection, Received received, int error);
   void call_tick(int32_t rows);
 
   // The flush.
@@ -135,7 +148,6 @@ class Reactor : public Napi::ObjectWrap<Reactor> {
   void forget(int32_t number, Connection& connection);
   int detach(int32_t number);
   void touch(int32_t number, Connection& connection);
-  void ring_self();
   void tear_down();
 
   ArenaTable arenas_;
@@ -158,7 +170,10 @@ class Reactor : public Napi::ObjectWrap<Reactor> {
   std::vector<int32_t> receiving_;  // the same list while a poll works through it
   std::array<Lane, 2> lanes_;  // for accepted and for outbound connections
 
-  /** The first flush that needs it opens it. */
+  /** The readable connections of this poll that are still to be read, together. */
+  std::vector<int32_t> small_senders_;
+  /** The first poll or flush that needs one of these opens it. */
+  std::unique_ptr<ReceiveRing> receive_ring_;
   std::unique_ptr<SendRing> send_ring_;
   bool is_ring_wanted_ = false;
 
@@ -174,7 +189,11 @@ class Reactor : public Napi::ObjectWrap<Reactor> {
   uint64_t deadline_ns_ = UINT64_MAX;  // when tick is due
   uint64_t armed_ns_ = UINT64_MAX;     // when the timer fires, which is never later
   bool is_closed_ = true;
-  uv_poll_t poll_handle_;
+  bool owns_thread_ = false;
+  bool is_rung_ = false;  // by this thread, without the doorbell
+  uv_any_handle handle_;  // a prepare handle if the reactor owns the thread, or else a poll handle
+  uv_any_handle awake_;   // an idle handle, only if it owns the thread
+  int open_handles_ = 0;
   napi_async_cleanup_hook_handle cleanup_hook_ = nullptr;
 };
 

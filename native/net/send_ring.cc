@@ -20,14 +20,7 @@ uint32_t SendRing::send_all(uint32_t count) {
     entry.addr = is_one ? reinterpret_cast<uint64_t>(message.slices[0].iov_base) : reinterpret_cast<uint64_t>(&message.header);
     entry.len = is_one ? static_cast<uint32_t>(message.slices[0].iov_len) : 1;
   }
-  const uint32_t taken = rings_.submit(count);
-  for (uint32_t done = 0;; rings_.wait()) {
-    rings_.take_completions([&](uint64_t index, int32_t result) {
-      sends[index].result = result;
-      done++;
-    });
-    if (done == taken) return taken;
-  }
+  return rings_.carry_out(count, [this](uint64_t index, int32_t result) { sends[index].result = result; });
 }
 
 }  // namespace millrace

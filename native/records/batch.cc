@@ -146,11 +146,11 @@ class BatchValidator : public Napi::ObjectWrap<BatchValidator> {
       return;
     }
     decompression_.bytes_max = decompressed_bytes_max;
+    bind_method<&BatchValidator::validate>(*this, "validate");
   }
 
   static void define(Napi::Env env, Napi::Object exports) {
-    exports.Set("BatchValidator",
-                DefineClass(env, "BatchValidator", {InstanceMethod<&BatchValidator::validate>("validate")}));
+    exports.Set("BatchValidator", DefineClass(env, "BatchValidator", {}));
   }
 
  private:

@@ -34,6 +34,7 @@ const base = createShardCore(
     onMessage: notSimulated,
     onFailure: notSimulated,
     local: notSimulated,
+    wakeAgain: notSimulated,
     nowMs: notSimulated,
     wake: notSimulated,
   },

@@ -66,7 +66,7 @@ export const MILLRACE_DEFINITIONS = {
     type: 'BOOLEAN',
     default: 'true',
     documentation:
-      'Whether to use io_uring, where the kernel allows it, to fsync small appends and to batch sends. Without it, threads do the fsyncs and each send is a system call.',
+      'Whether to use io_uring, where the kernel allows it, to fsync small appends and to batch receives and sends. Without it, threads do the fsyncs and each receive and send is a system call.',
   },
   'millrace.durability': {
     type: 'STRING',

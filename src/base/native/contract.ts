@@ -201,6 +201,11 @@ export interface ReactorTables {
    * does.)
    */
   isRingWanted?: boolean
+  /**
+   * The thread runs little else, and has no other such reactor. It then sleeps in the reactor, which saves system calls
+   * in each tick. Node counts that time as busy in `eventLoopUtilization`.
+   */
+  ownsThread?: boolean
 }
 
 /**
@@ -237,6 +242,8 @@ export interface Reactor {
    * EVENT_CLOSED), for the caller to handle now: they are not repeated in a tick.
    */
   flush(sendCount: number, waitMs: number): number
+  /** Has `tick` called soon, also during a tick. It does nothing after `close`. */
+  wake(): void
   /** The descriptor that other threads ring with `ringDoorbell` to have `tick` called (the stand-in has none: -1). */
   readonly doorbell: number
   /**

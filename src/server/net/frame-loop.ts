@@ -73,6 +73,8 @@ export interface FrameLoopOptions {
   limits: ConnectionLimits
   /** Whether the sends of a tick may go by io_uring. */
   isRingWanted?: boolean
+  /** See `ReactorTables`. */
+  ownsThread?: boolean
   /** The client id and the request timeout of this shard's requests to other brokers. */
   clientId: string
   requestTimeoutMs: number
@@ -122,7 +124,6 @@ export class FrameLoop {
   #isShort = false
   #relieveAtMs = 0
   #evictAtMs = 0
-  #isClosed = false
 
   constructor(options: FrameLoopOptions) {
     this.#options = options
@@ -147,7 +148,7 @@ export class FrameLoop {
       clock: options.clock,
       log,
       security: options.linkSecurity ?? { tls: null, login: null },
-      wake: () => this.#wakeSelf(),
+      wake: () => this.wake(),
     })
     const tables = {
       arenas: arenas.map(({ bytes }) => bytes),
@@ -169,6 +170,7 @@ export class FrameLoop {
       progressMs: limits.progressMs,
       idleMs: limits.idleMs,
       isRingWanted: options.isRingWanted === true,
+      ownsThread: options.ownsThread === true,
     }
     this.#reactor = native.createReactor(tables, (eventCount) => this.#tick(eventCount))
     this.links.attach(this.#reactor)
@@ -194,9 +196,15 @@ export class FrameLoop {
     return this.#reactor.doorbell
   }
 
+  /** Schedules a tick, also while one is running. */
+  wake(): void {
+    this.#reactor.wake()
+  }
+
   attach(shard: Shard, requests: Requests): void {
     this.#shard = shard
     this.#requests = requests
+    this.#output.uuids = shard.core.topicIds
     const { clock, counters } = this.#options
     const onUnmuted = (connection: Connection) => this.#unblocked.push(connection)
     this.#throttles = new Throttles({
@@ -222,12 +230,11 @@ export class FrameLoop {
   whenIdle(): Promise<void> {
     return new Promise((resolve) => {
       this.#onSettled = resolve
-      this.#wakeSelf()
+      this.wake()
     })
   }
 
   close(): void {
-    this.#isClosed = true
     this.links.close()
     this.#reactor.close()
   }
@@ -262,7 +269,7 @@ export class FrameLoop {
   respond(connection: Connection, call: Call): void {
     if (connection.exclusive === call) connection.exclusive = null
     // A call that becomes ready outside a tick needs one to send its response.
-    if (!this.#isTicking) this.#wakeSelf()
+    if (!this.#isTicking) this.wake()
     if (call.mustClose) this.connections.close(connection)
     if (call.isSilent || call.mustClose || connection.isClosing) this.#end(connection, call)
     else if (this.#backlog.length > 0 || !this.#output.hasRoom) this.#backlog.push({ connection, call })
@@ -309,7 +316,7 @@ export class FrameLoop {
       shard.core.sleep.fallAsleep(shardIndex)
       if (shard.hasMore || this.#unblocked.count > 0) {
         shard.core.sleep.awake(shardIndex)
-        this.#wakeSelf()
+        this.wake()
       }
       shard.endTick()
     } catch (error) {
@@ -334,6 +341,7 @@ export class FrameLoop {
           else this.#onSent(events[at + 2]!)
           break
         case EVENT_CLOSED:
+          this.#shard!.alert()
           this.#onClosed(this.connections.at(number), events[at + 2]!, events[at + 3]!)
           break
         case EVENT_NEED:
@@ -477,7 +485,7 @@ export class FrameLoop {
       connection.sentBytes += output.frameBytes
       if (this.#throttles.isActive && !call.isExempt) this.#throttles.muteIfOver(connection, call.caller!, call.apiKey)
       if (isLent) {
-        this.#leases.lend(token, call, connection, this.#options.clock.nowMs())
+        this.#leases.lend(token, call, connection, this.#shard!.core.nowMs())
         return
       }
     } catch (error) {
@@ -542,11 +550,6 @@ export class FrameLoop {
       connection.drop()
     }
     this.connections.forgetIfIdle(connection)
-  }
-
-  #wakeSelf(): void {
-    // After the close, the file descriptor may belong to another file.
-    if (!this.#isClosed) this.#options.native.ringDoorbell(this.doorbell)
   }
 
   /** Sends the queued output. Events of the flush itself are handled at once, and may queue a little more. */

@@ -25,7 +25,7 @@ import { Reader } from '../../base/wire/reader.ts'
 import { RequestHeader, readRequestHeader, shownClientId } from '../../base/wire/request-header.ts'
 import type { Writer } from '../../base/wire/writer.ts'
 import type { Quotas } from '../../cluster/quota/quotas.ts'
-import { ProduceCall } from '../api/00-produce.ts'
+import { ProduceCall, ProduceMessages } from '../api/00-produce.ts'
 import { FetchCall } from '../api/01-fetch.ts'
 import type { Call } from '../api/call.ts'
 import { CallPool } from '../api/call-pool.ts'
@@ -126,7 +126,8 @@ export class Requests {
     this.#gate = gate
     this.#log = log
     this.#introductions = new Introductions(log)
-    this.#produces = new CallPool(() => new ProduceCall(this.#produces, gate), KEPT_CALLS)
+    const messages = new ProduceMessages()
+    this.#produces = new CallPool(() => new ProduceCall(this.#produces, gate, messages), KEPT_CALLS)
     this.#fetches = new CallPool(() => new FetchCall(this.#fetches, gate), KEPT_CALLS)
     this.#reader = new Reader(shard.core.names, shard.core.topicIds)
   }
@@ -175,9 +176,12 @@ export class Requests {
     if (this.#faults !== undefined && this.#isFailed(connection, this.#faults.take(requestApiKey, caller))) return
     if (requestApiKey === produceApi.key) this.#beginProduce(connection, caller, block)
     else if (requestApiKey === fetchApi.key) this.#beginFetch(connection, caller)
-    else if (requestApiKey === shareFetchApi.key || requestApiKey === shareAcknowledgeApi.key)
-      this.#beginShare(connection, caller)
-    else this.#beginCold(connection, caller)
+    else {
+      this.#shard.alert()
+      const isShare = requestApiKey === shareFetchApi.key || requestApiKey === shareAcknowledgeApi.key
+      if (isShare) this.#beginShare(connection, caller)
+      else this.#beginCold(connection, caller)
+    }
   }
 
   /** Responses leave in order, so a silent call ahead of the request delays its response. */

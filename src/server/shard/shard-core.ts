@@ -29,6 +29,11 @@ export interface CoreHooks extends Pick<ShardChannelsOptions, 'onMessage'>, Pick
   nowMs: () => number
   /** Schedules a tick, unless one is running. */
   wake: () => void
+  /**
+   * Schedules a tick, also while one is running. It is the `wake` of a part that may get work after its turn in the
+   * tick.
+   */
+  wakeAgain: () => void
   /** Reports a failure of the shard's disk. */
   onFailure: (error: Error) => void
 }
@@ -96,10 +101,5 @@ export function createShardCore(
      */
     metadataVersion: () => image.version,
     onReadFailure: (error: Error) => log.error({ err: error }, 'a read from a segment failed'),
-    /**
-     * Schedules a tick, also while one is running. It is the `wake` of a part that may get work after its turn in the
-     * tick.
-     */
-    wakeAgain: () => options.wake(shardIndex),
   }
 }

@@ -23,7 +23,19 @@ interface Receivers {
   readonly coordination: Coordination
   readonly shareGroups: Lazy<ShareGroups>
   relieve(): void
+  alert(): void
 }
+
+/** The messages of Produce and Fetch requests give the resting parts of a shard nothing to do. */
+const USUAL_KINDS: ReadonlySet<number> = new Set([
+  kind.PRODUCE,
+  kind.PRODUCE_RESPONSE,
+  kind.FETCH,
+  kind.FETCH_RESPONSE,
+  kind.WATCH,
+  kind.WATCH_RESPONSE,
+  kind.CANCEL,
+])
 
 export class ShardMessages {
   readonly #shard: Receivers
@@ -39,6 +51,7 @@ export class ShardMessages {
 
   onMessage(thread: number, words: Int32Array, at: number): void {
     const { core, produces, reading, coordination, shareGroups } = this.#shard
+    if (!USUAL_KINDS.has(words[at]!)) this.#shard.alert()
     switch (words[at]) {
       case kind.PRODUCE_RESPONSE:
       case kind.FETCH_RESPONSE:

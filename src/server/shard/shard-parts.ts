@@ -106,6 +106,11 @@ export abstract class ShardParts {
     return this.options.takeProducerId?.() ?? Promise.resolve(-1)
   }
 
+  /** Something other than a Produce or a Fetch has happened, so the parts that rest run too: see shard-part.ts. */
+  alert(): void {
+    this.parts.alert()
+  }
+
   abstract relieveMemory(): void
 
   abstract relieve(): void
@@ -137,7 +142,25 @@ export abstract class ShardParts {
       this.#featureParts,
       this.#messages,
     ]
-    this.parts.set(parts.flatMap((part) => part ?? []))
+    // These call `wake` whenever they get work that cannot wait.
+    const resting = [
+      coordination.coordinators,
+      logs.upkeep,
+      reading.commits,
+      reading.metadataWaits,
+      coordination.transactions,
+      core.brokerRequests,
+      replication?.lowWatermarkWaits,
+      replication?.handovers,
+      replication?.isrChanges,
+      replication?.fences,
+      replication?.slowReplicas,
+      replication?.peerRequests,
+    ]
+    this.parts.set(
+      parts.flatMap((part) => part ?? []),
+      resting,
+    )
     // The tick that is running may have taken the old list.
     if (this.isTicking) core.wakeAgain()
   }
@@ -171,7 +194,12 @@ export abstract class ShardParts {
       local: () => this.coordination.localBroker,
       nowMs: () => this.reading.fetches.nowMs,
       wake: () => {
-        if (!this.isTicking) this.core.wakeAgain()
+        if (this.isTicking) this.alert()
+        else this.core.wakeAgain()
+      },
+      wakeAgain: () => {
+        this.alert()
+        this.options.wake(this.options.shardIndex)
       },
     })
   }

@@ -140,6 +140,9 @@ export class SimulatedReactor implements Reactor {
     return connection.number
   }
 
+  /** The simulation decides when a shard ticks. */
+  wake(): void {}
+
   release(): number {
     return -1
   }

@@ -107,6 +107,10 @@ export class StandInReactor implements Reactor {
     this.#stopListening = onWake(() => this.#schedule(true))
   }
 
+  wake(): void {
+    this.#schedule(true)
+  }
+
   add(descriptor: number, flags = 0): number {
     const socket = takeAccepted(descriptor)
     if (!socket || socket.destroyed || this.#isClosed || this.#isFull) {

@@ -13,7 +13,7 @@ import { statfs } from '../../../base/lib/node-files.ts'
 import { isWithoutRoom } from '../../../base/lib/patient-disk.ts'
 import { realClock, realEnvInTurns } from '../../../base/lib/real-env.ts'
 import { ThreadCalls } from '../../../base/lib/thread-calls.ts'
-import { kernelThreadId } from '../../../base/lib/thread-time.ts'
+import { kernelThreadId, threadTimeOf } from '../../../base/lib/thread-time.ts'
 import { Arena, ArenaView } from '../../../base/memory/arena.ts'
 import { ENGINE_LISTENER, shardClientId } from '../../../base/model/caller.ts'
 import type { Native } from '../../../base/native/contract.ts'
@@ -119,6 +119,8 @@ export function runShard(given: ShardData, port: MessagePort, ownsThread = false
     errors: new ErrorCounts(shared.errors, shardIndex),
     limits: connectionLimits(settings),
     isRingWanted: settings['millrace.io.uring.enable'],
+    // Without the kernel's account of the thread's time, the balancer needs Node's.
+    ownsThread: ownsThread && threadTimeOf(kernelThreadId() ?? 0) !== null,
     clientId: shardClientId(data.nodeId, shardIndex),
     requestTimeoutMs: settings['replica.socket.timeout.ms'],
     log: clientLog,
@@ -131,7 +133,9 @@ export function runShard(given: ShardData, port: MessagePort, ownsThread = false
   Atomics.store(doorbells, shardIndex, loop.doorbell + 1)
   let isMute = false
   const wake = (thread: number) => {
-    if (!isMute) native.ringDoorbell(Atomics.load(doorbells, thread) - 1)
+    if (isMute) return
+    if (thread === shardIndex) loop.wake()
+    else native.ringDoorbell(Atomics.load(doorbells, thread) - 1)
   }
 
   const background = new BackgroundPool(log)
@@ -223,7 +227,7 @@ export function runShard(given: ShardData, port: MessagePort, ownsThread = false
         return turns.run(slice.recordCount, () => {
           shard.applyMetadata(unpackMetadata(slice), --slicesWaiting > 0)
           if (!slice.isSlice) control.notify.onApplied(shard.image.offset)
-          wake(shardIndex)
+          shard.core.wakeAgain()
         })
       },
       onIsrAltered: (responses) => turns.run(0, () => shard.replication?.onIsrAltered(responses)),
@@ -269,7 +273,7 @@ export function runShard(given: ShardData, port: MessagePort, ownsThread = false
         turns.run(0, async () => {
           const result: unknown = await Reflect.apply(shard.relocation[step], shard.relocation, args)
           if (step === 'endSwitch') loop.connections.follow()
-          wake(shardIndex)
+          shard.core.wakeAgain()
           return result
         }),
 

@@ -185,18 +185,18 @@ export class ReplicaFetcher implements LinkUser {
     this.#resumeAtMs = Number.POSITIVE_INFINITY
     if (this.#link === null || !this.#link.isReady) return
     if (this.#inFlight !== 'none') {
-      if (this.#mustInterrupt) this.#interrupt(this.#link)
+      if (this.#mustInterrupt()) this.#interrupt(this.#link)
     } else if (this.#outOfRange.length > 0) this.#sendListOffsets(this.#link)
     else if (this.#partitions.areReady) this.#sendFetch(this.#link)
   }
 
   nextDeadlineMs(): number {
     // A partition may have changed after this fetcher's turn in the tick.
-    const isDue = this.#resumeAtMs === Number.POSITIVE_INFINITY && this.#mustInterrupt
+    const isDue = this.#resumeAtMs === Number.POSITIVE_INFINITY && this.#mustInterrupt()
     return isDue ? this.#nowMs() : Math.min(this.#resumeAtMs, this.#partitions.nextDeadlineMs())
   }
 
-  get #mustInterrupt(): boolean {
+  #mustInterrupt(): boolean {
     return this.#inFlight === 'records' && this.#partitions.haveChanged && this.#nowMs() < this.#interruptibleUntilMs
   }
 

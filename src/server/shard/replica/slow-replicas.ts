@@ -18,7 +18,7 @@ const LOGS_MAX = 16
 /** A timer that fires this share of a round too late shows a stall of the thread. */
 const STALL_SHARE = 0.25
 
-export interface SlowReplicasOptions extends Pick<ShardCore, 'nodeId' | 'image' | 'settings' | 'nowMs'> {
+export interface SlowReplicasOptions extends Pick<ShardCore, 'nodeId' | 'image' | 'settings' | 'nowMs' | 'wake'> {
   readonly peers: PeerProbes
   readonly throttles: ReplicationThrottles
   readonly brokenLinks: BrokenLinks
@@ -61,7 +61,9 @@ export class SlowReplicas implements ImageListener {
   onSent(log: PartitionLog): void {
     if (this.#isOff || this.#grown.length >= LOGS_MAX || this.#grown.includes(log)) return
     this.#grown.push(log)
-    if (this.#dueMs === Number.POSITIVE_INFINITY) this.#dueMs = this.#options.nowMs()
+    if (this.#dueMs !== Number.POSITIVE_INFINITY) return
+    this.#dueMs = this.#options.nowMs()
+    this.#options.wake()
   }
 
   run(nowMs: number): void {
