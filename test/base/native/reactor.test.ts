@@ -18,13 +18,12 @@ import {
   COUNTER_SEND_CALLS,
   COUNTER_SENDFILE_BYTES,
   COUNTER_SENT_BYTES,
-  type Native,
   WAIT_NONE,
   WINDOW_OFFSET,
 } from '../../../src/base/native/contract.ts'
 import { loadNative } from '../../../src/base/native/load.ts'
 import { seededIntegers } from '../../kit/random.ts'
-import { framed, type ShardOptions, SmallShard } from './small-shard.ts'
+import { framed, hasIoUring, type ShardOptions, SmallShard } from './small-shard.ts'
 
 const cleanups: (() => void)[] = []
 afterEach(() => {
@@ -97,15 +96,6 @@ function fileOf(bytes: Uint8Array): number {
     rmSync(folder, { recursive: true })
   })
   return descriptor
-}
-
-function hasIoUring(native: Native): boolean {
-  try {
-    native.createDiskRing([], -1).close()
-    return true
-  } catch {
-    return false
-  }
 }
 
 describe.each([

@@ -314,3 +314,12 @@ export function framed(payload: Uint8Array): Buffer {
   prefix.writeInt32BE(payload.length)
   return Buffer.concat([prefix, payload])
 }
+
+export function hasIoUring(native: Native): boolean {
+  try {
+    native.createDiskRing([], -1).close()
+    return true
+  } catch {
+    return false
+  }
+}
