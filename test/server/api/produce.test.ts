@@ -23,12 +23,13 @@ import { MetadataImage } from '../../../src/cluster/metadata/image.ts'
 import type { PartitionImage } from '../../../src/cluster/metadata/topics.ts'
 import { noQuotas } from '../../../src/cluster/quota/quotas.ts'
 import { type Authorizer, allowAll } from '../../../src/cluster/security/authorizer.ts'
-import { ProduceCall, type ProduceContext } from '../../../src/server/api/00-produce.ts'
+import { ProduceCall, type ProduceContext, ProduceMessages } from '../../../src/server/api/00-produce.ts'
 import type { Call } from '../../../src/server/api/call.ts'
 import { CallPool } from '../../../src/server/api/call-pool.ts'
 import { Gate } from '../../../src/server/api/gate.ts'
 import { type PartitionRoute, Routes } from '../../../src/storage/shard-storage/routes.ts'
 import { brokerRecord, partitionRecord, topicRecord, uuid } from '../../cluster/metadata/records.ts'
+import { rows } from '../../kit/client.ts'
 import { Strict } from './strict-authorizer.ts'
 
 const VERSION = 9
@@ -54,9 +55,15 @@ class World implements ProduceContext {
   arena = arenaOf(new Uint8Array(1 << 16))
   readonly appends: Append[] = []
   readonly ready: Call[] = []
+  /** All calls share these, as those of a shard do. */
+  readonly messages = new ProduceMessages()
   readonly pool: CallPool<ProduceCall> = new CallPool(
     () =>
-      new ProduceCall(this.pool, new Gate(this.authorizer, { ...noQuotas, throttleTimeMs: () => this.throttleTimeMs })),
+      new ProduceCall(
+        this.pool,
+        new Gate(this.authorizer, { ...noQuotas, throttleTimeMs: () => this.throttleTimeMs }),
+        this.messages,
+      ),
     {
       callsMax: 10,
       bytesMax: 1 << 20,
@@ -123,6 +130,7 @@ function arenaOf(bytes: Uint8Array) {
   return { bytes, view: new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength) }
 }
 
+/** A name is `topic-partition`. With `topic-` the topic has no partitions, and with `topic-0,1` it has two. */
 function fill(request: ProduceRequest, partitions: readonly string[], acks: number, bytes: number): void {
   request.reset()
   request.acks = acks
@@ -132,10 +140,12 @@ function fill(request: ProduceRequest, partitions: readonly string[], acks: numb
     const data = request.topicData.add()
     data.name = topic
     data.topicId = uuid(Number(topic.slice(1)))
-    const partition = data.partitionData.add()
-    partition.index = Number(name.slice(dash + 1))
-    partition.recordsOffset = 0
-    partition.recordsLength = bytes
+    for (const index of name.slice(dash + 1).match(/[^,]+/g) ?? []) {
+      const partition = data.partitionData.add()
+      partition.index = Number(index)
+      partition.recordsOffset = 0
+      partition.recordsLength = bytes
+    }
   }
 }
 
@@ -389,6 +399,62 @@ describe('a produce request', () => {
     expect([second.isSilent, second.mustClose, second.isReady]).toEqual([false, false, false])
     world.complete(world.appends[1]!, 44)
     expect(resultsOf(second)).toEqual(['t2-1 0 44'])
+  })
+})
+
+describe('calls that share their messages', () => {
+  /** For each topic its name or id, and `partition error offset leader [invalid records]`. Then the endpoints. */
+  function outlineOf(call: ProduceCall): (string | number)[][] {
+    const { responses, nodeEndpoints } = responseOf(call)
+    const topics = rows(responses).map(({ name, topicId, partitionResponses }) => [
+      call.apiVersion >= BY_ID ? topicId : name,
+      ...rows(partitionResponses).map(({ index, errorCode, baseOffset, currentLeader, recordErrors }) => {
+        const invalid = rows(recordErrors).map(({ batchIndex }) => batchIndex)
+        return `${index} ${errorCode} ${baseOffset} ${currentLeader.leaderId} [${invalid}]`
+      }),
+    ])
+    return [...topics, rows(nodeEndpoints).map(({ nodeId }) => nodeId)]
+  }
+
+  test('keep their own results, in whatever order they complete and are encoded', () => {
+    const world = new World()
+    const { InvalidRecord, NotLeaderOrFollower } = ErrorCode
+    const batch = batchOfKeys(['a', null, null])
+    world.arena = arenaOf(batch)
+    const keyless = world.start(['t1-0,1'], { version: 10, bytes: batch.length })
+    const elsewhere = world.start(['t2-3,0'], { version: BY_ID, acks: 1, bytes: 1 })
+    const twice = world.start(['t2-', 't1-2', 't9-', 't1-2,0', 't2-'], { version: 10, bytes: 2 })
+    const silent = world.start(['t2-1'], { acks: 0, bytes: 3 })
+    expect([keyless, elsewhere, twice, silent].map(({ acks }) => acks)).toEqual([-1, 1, -1, 0])
+
+    for (const index of [5, 2, 1, 6, 3, 4]) world.complete(world.appends[index]!, 10 * index)
+    world.complete(world.appends[0]!, -1, RECORDS_WITHOUT_KEY)
+    expect(world.ready).toEqual([elsewhere, silent, twice, keyless])
+    const expected = new Map([
+      [keyless, [['t1', `0 ${InvalidRecord} -1 -1 [1,2]`, '1 0 10 -1 []'], []]],
+      [elsewhere, [[uuid(2), `3 ${NotLeaderOrFollower} -1 9 []`, '0 0 20 -1 []'], [9]]],
+      [twice, [['t2'], ['t1', '2 0 30 -1 []'], ['t9'], ['t1', '2 0 40 -1 []', '0 0 50 -1 []'], ['t2'], []]],
+    ])
+    // Each call is encoded after each other one.
+    for (const call of [keyless, elsewhere, twice, keyless, twice, elsewhere, keyless])
+      expect(outlineOf(call)).toEqual(expected.get(call))
+  })
+
+  test('leave no error, leader or empty topic to the next use of a call', () => {
+    const world = new World()
+    const batch = batchOfKeys([null])
+    world.arena = arenaOf(batch)
+    const first = world.start(['t1-0', 't2-3', 't1-'], { version: 10, bytes: batch.length })
+    world.complete(world.appends[0]!, -1, RECORDS_WITHOUT_KEY)
+    expect(recordErrorsOf(first)[0]).toEqual([ErrorCode.InvalidRecord, [0], expect.any(String)])
+    first.finish()
+
+    const second = world.start(['t1-0,1,2'], { version: 10 })
+    expect(second).toBe(first)
+    const error = ErrorCode.OutOfOrderSequenceNumber
+    for (const append of world.appends.slice(1)) world.complete(append, -1, error)
+    expect(outlineOf(second)).toEqual([['t1', ...[0, 1, 2].map((index) => `${index} ${error} -1 -1 []`)], []])
+    expect(recordErrorsOf(second).map(([, , message]) => message)).toEqual([null, null, null])
   })
 })
 
