@@ -239,7 +239,10 @@ export class IsrChanges implements IsrContext {
 
   #checkLater(log: PartitionLog): void {
     this.#behind.add(log)
-    if (this.slowId !== NO_BROKER) this.#slowed.push(log)
+    if (this.slowId !== NO_BROKER) {
+      this.#slowed.push(log)
+      this.#options.wake()
+    }
     if (this.#checkAtMs === Number.POSITIVE_INFINITY) this.#checkAtMs = this.nowMs + this.#checkMs
   }
 
