@@ -285,6 +285,7 @@ bool Reactor::poll(int timeout_ms) {
   adopt_windows();
   for (Lane& lane : lanes_) lane.was_open = lane.window.is_open();
   now_ms_ = now_ns() / 1'000'000;
+  if (is_ring_wanted_ && ready_count >= RECEIVED_TOGETHER_MIN) receive_small_senders({ready, static_cast<size_t>(ready_count)});
   for (int index = 0; index < ready_count; index++) {
     const uint64_t tag = ready[index].data.u64;
     if (tag == TAG_DOORBELL) {
@@ -299,7 +300,6 @@ bool Reactor::poll(int timeout_ms) {
       handle_socket(static_cast<int32_t>(tag), ready[index].events);
     }
   }
-  if (!small_senders_.empty()) receive_together();
   if (!holding_.empty()) receive_held_input();
   if (is_due) resume_sending();
   sweep();
@@ -326,10 +326,7 @@ void Reactor::handle_socket(int32_t number, uint32_t events) {
   }
   if ((connection.interest & EPOLLIN) != 0) {
     // A connection with held input gets its one receive later in this poll.
-    if ((events & (EPOLLIN | EPOLLERR | EPOLLHUP)) == 0 || connection.is_holding) return;
-    const bool is_small = connection.tls == nullptr && &connection.lane == &lanes_[0] && connection.input.sends_little();
-    if (is_small) small_senders_.push_back(number);
-    else receive(number, connection);
+    if ((events & (EPOLLIN | EPOLLERR | EPOLLHUP)) != 0 && !connection.is_holding) receive(number, connection);
   } else if ((events & (EPOLLERR | EPOLLHUP)) != 0) {
     // The socket is not being read, so no receive would report the error.
     int error = 0;

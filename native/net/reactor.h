@@ -11,11 +11,13 @@
 
 #include <napi.h>
 #include <netinet/in.h>
+#include <sys/epoll.h>
 #include <uv.h>
 
 #include <array>
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <vector>
 
 #include "arena.h"
@@ -46,6 +48,9 @@ constexpr uint64_t NEVER = UINT64_MAX;
 constexpr uint64_t TAG_DOORBELL = UINT64_MAX;
 constexpr uint64_t TAG_TIMER = UINT64_MAX - 1;
 constexpr uint64_t TAG_LOOP = UINT64_MAX - 2;
+
+/** With fewer connections to receive from, one call for each is as cheap. */
+constexpr int RECEIVED_TOGETHER_MIN = 4;
 
 void close_descriptor(int& descriptor);
 
@@ -113,7 +118,7 @@ class Reactor : public Napi::ObjectWrap<Reactor> {
   bool poll(int timeout_ms);
   void handle_socket(int32_t number, uint32_t events);
   void receive(int32_t number, Connection& connection);
-  void receive_together();
+  void receive_small_senders(std::span<epoll_event> ready);
   void on_received(int32_t number, Connection& connection, Received received, int error);
   void call_tick(int32_t rows);
 
@@ -170,8 +175,8 @@ class Reactor : public Napi::ObjectWrap<Reactor> {
   std::vector<int32_t> receiving_;  // the same list while a poll works through it
   std::array<Lane, 2> lanes_;  // for accepted and for outbound connections
 
-  /** The readable connections of this poll that are still to be read, together. */
-  std::vector<int32_t> small_senders_;
+  /** The events of this poll whose connections are read together. */
+  std::vector<epoll_event*> small_senders_;
   /** The first poll or flush that needs one of these opens it. */
   std::unique_ptr<ReceiveRing> receive_ring_;
   std::unique_ptr<SendRing> send_ring_;
