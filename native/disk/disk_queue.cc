@@ -177,8 +177,12 @@ class DiskThread {
     const int32_t kind = tasks_[first % SLOTS].flags & KIND;
     if ((kind & DISK_SYNC) == 0 || (kind == KIND && next - first == BACKGROUND_SYNCS_MAX)) return false;
     const Task& task = tasks_[next % SLOTS];
-    return submitted_.seen() != next && task.ticket != LAST && (task.flags & KIND) == kind;
+    if (submitted_.seen() == next || task.ticket == LAST || (task.flags & KIND) != kind) return false;
+    // The group's other files would gather dirty pages while this one goes in steps.
+    return !goes_in_steps(task);
   }
+
+  static bool goes_in_steps(const Task& task) { return task.slices.empty() && (task.flags & DISK_WRITE_BACK) != 0; }
 
   /** Carries out the task `at` and those that join it, and advances `at` past them. Returns false after a failure. */
   bool carry_out_group(uint32_t& at) {
@@ -219,6 +223,7 @@ class DiskThread {
   /** Returns an errno, or 0. */
   int write(Task& task) {
     if (task.error != 0) return task.error;
+    if (goes_in_steps(task)) write_back_in_steps(task.descriptor);
     if (!task.slices.empty()) {
       if ((task.flags & DISK_ALIGNED) != 0) aligned_.gather(task.slices);
       const WaitsForRoom waits = [this] { return waits_for_room(); };

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <limits.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -105,6 +106,23 @@ void write_back(int descriptor) {
   const int own = open_again(descriptor, 0);
   if (own < 0) return begin_write_back(descriptor);
   sync_file_range(own, 0, 0, SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER);
+  close(own);
+}
+
+void write_back_in_steps(int descriptor) {
+  // Two steps are in flight, so that the disk does not idle between them.
+  constexpr off_t STEP_BYTES = 2 << 20;
+  const int own = open_again(descriptor, 0);
+  if (own < 0) return;
+  off_t from = 0;
+  struct stat status {};
+  // The second pass takes what was appended during the first. More could go on for as long as a fast producer does.
+  for (int pass = 0; pass < 2 && fstat(own, &status) == 0; pass++) {
+    for (; from + STEP_BYTES <= status.st_size; from += STEP_BYTES) {
+      sync_file_range(own, from, STEP_BYTES, SYNC_FILE_RANGE_WRITE);
+      if (from > 0) sync_file_range(own, from - STEP_BYTES, STEP_BYTES, SYNC_FILE_RANGE_WAIT_BEFORE);
+    }
+  }
   close(own);
 }
 

@@ -32,6 +32,12 @@ void begin_write_back(int descriptor);
 void write_back(int descriptor);
 
 /**
+ * Like `write_back`, for a file with very many dirty pages. The disk has only a few of them at a time, so whatever else
+ * needs the disk never waits long. The file's last pages are left to its fsync, and so is the report of an error.
+ */
+void write_back_in_steps(int descriptor);
+
+/**
  * Drops an fsynced write from the page cache, or leaves that to one of the next writes, which drops several at once.
  * Without `bytes` it drops what lies before `position`.
  */

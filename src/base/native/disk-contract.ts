@@ -48,7 +48,8 @@ export const DISK_UNCACHED = 32
 /** No client waits for this ticket. Its doorbell may be merged with that of the next background one. */
 export const DISK_BACKGROUND = 64
 /**
- * The ticket is written once the disk has taken the file's dirty pages. They stay cached. The stand-in ignores this.
+ * The ticket is written once the disk has taken the file's dirty pages. They stay cached. Without slices they go to the
+ * disk in small steps, which suits a file that has very many. The stand-in ignores this.
  */
 export const DISK_WRITE_BACK = 256
 /**

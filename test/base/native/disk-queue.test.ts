@@ -322,6 +322,25 @@ describe.each(Object.entries(implementations))('disk queue, %s', (_name, create)
     for (const [i, path] of paths.entries()) expectSame(readFileSync(path), disk.bytes([[0, i, 750_000]]))
   })
 
+  test('a file that is written back in steps is whole, and its fsync still reports a failure', async () => {
+    const disk = open()
+    const inSteps = DISK_SYNC | DISK_BACKGROUND | DISK_WRITE_BACK
+    const pieces = Array.from({ length: 9 }, (_, i) => [0, i, 1_000_000])
+    disk.submit(0, pieces.slice(0, 7), 0)
+    disk.submit(0, [], DISK_SYNC | DISK_BACKGROUND)
+    disk.submit(7_000_000, pieces.slice(7), 0)
+    disk.submit(0, [], inSteps)
+    await disk.reaches(PROGRESS_DONE, 4)
+    expectSame(readFileSync(disk.path), disk.bytes(pieces))
+
+    const nul = openSync('/dev/null', 'w')
+    disk.queue.submit(nul, 0, new Int32Array(0), 0, inSteps)
+    await disk.reaches(PROGRESS_FAILED, 5)
+    expect(disk.progress[PROGRESS_DONE]).toBe(4)
+    disk.queue.close()
+    for (const descriptor of [nul, disk.descriptor]) closeSync(descriptor)
+  })
+
   test.each(['/dev/null', '/dev/full'])('a round that fails or waits for room at %s stops no other', async (path) => {
     const stopped = open()
     const other = open()

@@ -11,7 +11,8 @@
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
 import type { Disk } from '../../../base/lib/env.ts'
 import { forEachLimited } from '../../../base/lib/limited.ts'
-import { DISK_BACKGROUND, DISK_EVICT } from '../../../base/native/contract.ts'
+import { MIB } from '../../../base/lib/units.ts'
+import { DISK_BACKGROUND, DISK_EVICT, DISK_WRITE_BACK } from '../../../base/native/contract.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { indexTurns } from '../../log/segment/index-turns.ts'
 import type { LoadedIndexes } from '../../log/segment/loaded-indexes.ts'
@@ -25,6 +26,12 @@ import type { SegmentSyncs } from './segment-syncs.ts'
  * may open files. The number was chosen, not measured.
  */
 const CONCURRENT_SYNCS_MAX = 64
+
+/**
+ * A segment with more unsynced bytes is written back in steps before its fsync. Otherwise they would fill the disk's
+ * queue for seconds. An append can wait for that: on ext4 the write-back holds the file's lock while it reads metadata.
+ */
+const SYNCED_AT_ONCE_BYTES_MAX = 4 * MIB
 
 export interface UnsyncedSegmentsOptions {
   disk: Disk
@@ -106,7 +113,8 @@ export class UnsyncedSegments {
     // A log that is written once has fsynced its `.log` file already. Another fsync would do harm: all fsyncs of a file
     // share a queue, so the log's next write would wait behind the background fsyncs of other logs.
     const isAlreadySynced = segment.isNameDurable && segment.syncedBytes === segment.drainedBytes
-    const flags = DISK_BACKGROUND | (segment.isUnread ? DISK_EVICT : 0)
+    let flags = DISK_BACKGROUND | (segment.isUnread ? DISK_EVICT : 0)
+    if (segment.drainedBytes - segment.syncedBytes > SYNCED_AT_ONCE_BYTES_MAX) flags |= DISK_WRITE_BACK
     segment.isUnread = false
     if (!isAlreadySynced) await this.#options.syncs.sync(segment, flags)
 
