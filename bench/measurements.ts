@@ -16,12 +16,14 @@ function everyday(settings: string, variants: string): string[] {
 }
 
 export const MEASUREMENTS: readonly Measurement[] = [
-  { name: 'defaults', command: everyday('default', 'java,wide,large,single,light') },
+  { name: 'defaults', command: everyday('default', 'java,wide,large,single,light,steady') },
   { name: 'fsync', command: everyday('fsync', 'java,wide') },
   { name: 'cache', command: everyday('cache', 'java,large') },
   { name: 'idle', command: compare('--rows', '17', '--settings', 'default') },
   { name: 'node-clients', command: ['node-clients.ts', '--keep'] },
   { name: 'replicated', command: compare('--rows', '24', '--settings', 'default', '--variants', 'java') },
+  { name: 'compaction', command: compare('--rows', '25', '--settings', 'default') },
+  { name: 'transactions', command: compare('--rows', '26', '--settings', 'default') },
   { name: 'shards', command: ['shards.ts', '--keep'] },
   { name: 'scale-idle', command: ['scale/idle.ts', '--keep'] },
   { name: 'scale-partitions', command: ['scale/partitions.ts', '--keep'] },

@@ -13,10 +13,15 @@ export const warmUpSecondsMax = 1
 
 export const install = () => 'the null broker'
 
-export async function start(): Promise<Server> {
-  const partitions = 100
+export function start(): Promise<Server> {
+  return startWith({ partitions: 100, keep: 1 })
+}
+
+/** The head of load/null_broker.cc lists the options. */
+export async function startWith(options: { partitions: number; [name: string]: string | number }): Promise<Server> {
+  const { partitions } = options
   const startedAt = performance.now()
-  const { port, pid, stop } = await startNullBroker({ partitions, keep: 1 })
+  const { port, pid, stop } = await startNullBroker(options)
   const startMs = performance.now() - startedAt
   return { name: title, ports: [port], pids: [pid], settings: { partitions }, startedAt, startMs, stop, kill: stop }
 }

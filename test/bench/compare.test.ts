@@ -14,3 +14,15 @@ test('bench/compare.ts', async () => {
   expect(output).toMatch(/^\| first start, s \| [\d.,]+ \| [\d.,]+ \| /m)
   expect(output).not.toContain('failed')
 }, 300_000)
+
+test('row 23 has the figures of the bare program', async () => {
+  const output = await runSmall('compare.ts', '--rows', '23', '--peers', 'null', '--variants', 'single,light')
+  expect(output).toMatch(/^\| bare program, CPU with write-back, µs per request \| [\d.,]+ \| /m)
+  expect(output).toMatch(/^\| bare program, p99, ms \| [\d.,]+ \| /m)
+}, 300_000)
+
+test('the rows of compaction and transactions pass their own checks, with millrace on both sides', async () => {
+  const output = await runSmall('compare.ts', '--rows', '25,26', '--peers', 'millrace', '--settings', 'default')
+  expect(output.match(/^\| CPU with write-back, s \| [\d.,]+ \| [\d.,]+ \| /gm)).toHaveLength(3)
+  expect(output.match(/^\| transactions, \/s \| [\d.,]+ \| [\d.,]+ \| /gm)).toHaveLength(2)
+}, 300_000)
