@@ -197,7 +197,7 @@ describe('processes', () => {
   test('bad tables are rejected', () => {
     const { status, stdout, stderr } = run(`
       var onTick = () => {}
-      const attempts = [() => new addon.Reactor(), () => new addon.Reactor(tables), () => reactor.flush.call({}, 0, 0)]
+      const attempts = [() => new addon.Reactor(), () => new addon.Reactor(tables)]
       for (const wrong of [{ own: 1 }, { blockBytes: 1000 }, { events: new Int32Array(4) }, { sends: [] }, { arenas: [1] },
         { counters: new Int32Array(3) }, { connectionsMax: -1 }, { blockHolders: new Int32Array(3) }, { window: 7 }]) {
         attempts.push(() => new addon.Reactor({ ...tables, ...wrong }, () => {}))
@@ -207,7 +207,15 @@ describe('processes', () => {
       }
       process.exit(0)`)
     expect({ status, stderr }).toEqual({ status: 0, stderr: '' })
-    expect(stdout).toBe('TypeError\n'.repeat(12))
+    expect(stdout).toBe('TypeError\n'.repeat(11))
+  })
+
+  test('a bound method acts on its reactor, whatever its receiver is', () => {
+    const { status, stdout, stderr } = run(`
+      var onTick = () => {}
+      console.log(reactor.flush.call({}, 0, 0) === reactor.flush(0, 0))
+      process.exit(0)`)
+    expect({ status, stdout, stderr }).toEqual({ status: 0, stdout: 'true\n', stderr: '' })
   })
 
   test('out of file descriptors, accepting backs off for 100 ms, and then continues', async () => {
