@@ -196,7 +196,8 @@ const KAFKA_DEFINITIONS = {
     documentation: 'The minimum time that a record stays uncompacted.',
   },
   'log.cleaner.max.compaction.lag.ms': {
-    documentation: 'The maximum time before a dirty record makes its log eligible for compaction.',
+    documentation:
+      'The maximum time before a dirty record makes its log eligible for compaction. The active segment is closed for that only by an append.',
   },
   'log.cleaner.delete.retention.ms': { documentation: 'How long compaction keeps tombstones.' },
   'producer.id.expiration.ms': {

@@ -149,7 +149,9 @@ const definitions: TopicConfig[] = [
     LONG_MAX,
     atLeast(1),
     'log.cleaner.max.compaction.lag.ms',
-  )('The maximum time before a dirty record makes its log eligible for compaction.'),
+  )(
+    'The maximum time before a dirty record makes its log eligible for compaction. The active segment is closed for that only by an append.',
+  ),
   topicConfig(
     'max.message.bytes',
     'INT',
