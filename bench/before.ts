@@ -7,7 +7,8 @@
 //   --nodes      1, 3 or 1,3; by default both, and 1 with --loads
 //   --rounds     how many turns each server gets with a load; a compaction counts for four
 //   --seconds    the length of a turn
-//   --warm-up    the seconds for which a load runs before its turns, for one node; three get twice as long
+//   --warm-up    the seconds for which an open loop runs before its turns; a closed one takes half for each server,
+//                and three nodes get twice as long
 //   --records    how many records a compaction reads; the full size is 3000000
 //   --settings   the name of settings in peers/millrace.ts, for both builds
 //   --ours       the same, for this build only
@@ -35,8 +36,11 @@ const USUAL_LOADS: Readonly<Record<string, readonly string[]>> = {
   3: ['java', 'light'],
 }
 /** With these sizes the usual loads take about five minutes on two cores. */
-const USUAL_SIZES = { rounds: 10, seconds: 0.35, 'warm-up': 5, records: 450_000 }
+const USUAL_SIZES = { rounds: 6, seconds: 0.6, 'warm-up': 5, records: 450_000 }
 const SMALL_SIZES = { rounds: 1, seconds: 0.1, 'warm-up': 0.1, records: 10_000 }
+
+// Until the servers start, every error is about the command line, and needs no stack.
+process.on('uncaughtException', refuse)
 
 const { values: given, positionals } = parseArgs({
   allowPositionals: true,
@@ -69,6 +73,7 @@ const theirs = settingsOf(given.settings, given.set)
 const ours = settingsOf(given.ours ?? given.settings, [...given.set, ...given['set-ours']])
 const release = builtFolder(positionals[0]!)
 const { directory } = openDisk({ parent: given.directory })
+process.off('uncaughtException', refuse)
 
 const startedAt = performance.now()
 say(
@@ -83,6 +88,11 @@ say(
 for (const [nodes, loads] of loadsByNodes) await compareOn(nodes, loads)
 say(`\nThis took ${Math.round((performance.now() - startedAt) / 1000)} s.`)
 process.exit()
+
+function refuse({ message }: Error): never {
+  console.error(`bench:before: ${message}`)
+  process.exit(2)
+}
 
 async function compareOn(nodes: number, loads: readonly string[]): Promise<void> {
   const folderOf = (name: string) => join(directory, `${name}-${nodes}`)

@@ -87,8 +87,13 @@ async function takeTrafficTurns(name: keyof typeof EVERYDAY, contenders: Three<C
   }
 
   await replaceTopics()
-  // All warm up at once, which gives the compilers three times as many requests of an open loop.
-  await Promise.all(contenders.map((each) => send(each, { seconds: plan.warmUpSeconds, drain: 0 })))
+  if (isOpenLoop) {
+    // All warm up at once, which gives the compilers three times as many requests.
+    await Promise.all(contenders.map((each) => send(each, { seconds: plan.warmUpSeconds, drain: 0 })))
+  } else {
+    // A server chooses how it writes by the pace that it sees of its disk, so it must have the disk to itself.
+    for (const each of contenders) await send(each, { seconds: plan.warmUpSeconds / 2, drain: 0 })
+  }
 
   const rounds: Three<Turn>[] = []
   while (rounds.length < plan.rounds) {
