@@ -103,6 +103,7 @@ async function attemptAll(group: Row[], sides: Sides): Promise<void> {
   const { number, nodes } = group[0]!
   try {
     for (const [index, side] of sides.entries()) {
+      if (side.peer.startsForEachSample) continue
       const folder = join(directory, `${index}-${side.peer.name}-${side.settings}-${number}`)
       side.server = await side.peer.start({ directory: folder, settings: side.settings, nodes, isSmall })
       side.shown = side.server.settings

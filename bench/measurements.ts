@@ -16,12 +16,13 @@ function everyday(settings: string, variants: string): string[] {
 }
 
 export const MEASUREMENTS: readonly Measurement[] = [
-  { name: 'defaults', command: everyday('default', 'java,wide,large,single,light,steady') },
+  { name: 'defaults', command: everyday('default', 'java,wide,large,single,light') },
   { name: 'fsync', command: everyday('fsync', 'java,wide') },
   { name: 'cache', command: everyday('cache', 'java,large') },
   { name: 'idle', command: compare('--rows', '17', '--settings', 'default') },
   { name: 'node-clients', command: ['node-clients.ts', '--keep'] },
   { name: 'replicated', command: compare('--rows', '24', '--settings', 'default', '--variants', 'java') },
+  { name: 'bare', command: [...everyday('default', 'java,wide,large,single,light,steady'), '--peers', 'bare'] },
   { name: 'compaction', command: compare('--rows', '25', '--settings', 'default') },
   { name: 'transactions', command: compare('--rows', '26', '--settings', 'default') },
   { name: 'shards', command: ['shards.ts', '--keep'] },

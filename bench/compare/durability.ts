@@ -25,6 +25,7 @@ export const REPLICATED = {
 }
 
 export function durabilityText({ durability }: Row, ours: Side, theirs: Side): string {
+  if (theirs.peer.guarantee !== undefined) return theirs.peer.guarantee
   const level = ours.shown?.['millrace.durability'] === 'os' ? 'os' : 'durable'
   if (typeof durability !== 'string' && theirs.shown?.['log.flush.interval.messages'] === 1) {
     return 'both fsync a batch before they acknowledge it with acks=all, Kafka by flush.messages=1'

@@ -42,7 +42,11 @@ const REQUESTS = {
   valuesOf: requestValues,
 }
 /** An open loop has no pace: a broker that falls behind shows it in its latencies. */
-const LATENCY = { measures: { cores: chargedCpu('cores'), p50, ...SHARED }, valuesOf: latencyValues }
+const LATENCY = {
+  measures: { cores: chargedCpu('cores'), p50, ...SHARED },
+  hasConsumers: true,
+  valuesOf: latencyValues,
+}
 
 export type Traffic = { partitions: number; compression?: string } & {
   [key in
@@ -92,7 +96,7 @@ export const EVERYDAY = {
     recordBytes: 1000,
     rate: 32_000,
     verify: 1,
-    seconds: 60,
+    seconds: 20,
   }),
 }
 

@@ -11,6 +11,7 @@ export interface StartOptions {
   settings: string
   nodes?: number | undefined
   isSmall?: boolean
+  hasConsumers?: boolean | undefined
   /** Only millrace takes these further settings. */
   overrides?: NodeSettings
 }
@@ -24,6 +25,10 @@ export interface Peer {
   warmUpSecondsMax: number
   /** It drops records, so nothing can be read back. */
   forgets?: boolean
+  /** It gets a new process for each sample, also in a row that keeps its servers. */
+  startsForEachSample?: boolean
+  /** The guarantee of both sides, if it is not the row's. */
+  guarantee?: string
   /** The topic configs that make it fsync before it acknowledges. */
   syncedTopic?: NodeSettings
   /** Installs the peer into the cache if it is missing, and returns its version. */

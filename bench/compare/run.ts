@@ -29,6 +29,8 @@ export interface Workload {
   shapes?: Shape[]
   /** The page cache is not filled before a sample. */
   writesLittle?: boolean
+  /** Consumers read while the producers write. */
+  hasConsumers?: boolean
   /** It has one shape, and the warm-up covers its load. */
   skipsCalibration?: boolean
   /** Measures the machine once in each round, for the samples of all sides. */
@@ -68,7 +70,7 @@ export function rowFor(row: Row, variant: string): Row {
 }
 
 interface RunOptions {
-  row: Pick<Row, 'number' | 'nodes' | 'writesLittle' | 'sample'>
+  row: Pick<Row, 'number' | 'nodes' | 'writesLittle' | 'hasConsumers' | 'sample'>
   side: Side
   variant?: string
   shape?: Shape | undefined
@@ -117,6 +119,7 @@ export class Run {
       directory: this.#dataDirectory,
       settings: side.settings,
       nodes: row.nodes,
+      hasConsumers: row.hasConsumers,
       isSmall,
     })
     side.shown = this.server.settings
@@ -185,7 +188,7 @@ export class Run {
 
   /** Takes the sample, and records the state of the disk and the machine with it. */
   async sample() {
-    const { row, directory, isSmall } = this.options
+    const { row, side, directory, isSmall } = this.options
     if (!isSmall && !row.writesLittle) {
       if (IS_UNFILLED) await this.idle(RETURN_SECONDS)
       else fillPageCache(directory)
@@ -195,6 +198,7 @@ export class Run {
     const syncUs = probeSync(directory, this.size(64, 8))
     const stolenShare = watchHost()
     try {
+      if (side.peer.startsForEachSample) await this.start()
       const { values, load, cpu } = await row.sample(this)
       return {
         values,

@@ -1,6 +1,5 @@
 // Measures one node with untuned clients.
 
-import { bareMeasures, sampleBareProgram } from '../compare/bare-program.ts'
 import { bareLoops, LOOPS } from '../compare/disk.ts'
 import { ACKS_ALL } from '../compare/durability.ts'
 import { bytesInFlight, EVERYDAY } from '../compare/everyday.ts'
@@ -22,22 +21,20 @@ const TARGETS: Record<string, Targets> = {
 const DISK_BOUND = ['java', 'java-48', 'wide', 'large', 'large-young']
 
 function variantOf(name: string, workload: (typeof EVERYDAY)['java']): Workload {
-  const { load, shapes } = workload
-  const isDiskBound = DISK_BOUND.includes(name)
+  const variant = { ...workload, targets: TARGETS[name] ?? {} }
+  if (!DISK_BOUND.includes(name)) return variant
   const ofDisk = more('throughput relative to the better bare loop that writes once', '×')
+  const { load, shapes } = workload
   return {
-    ...workload,
-    measures: { ...workload.measures, ...(isDiskBound && { ...LOOPS, ofDisk }), ...bareMeasures(workload) },
-    targets: { ...TARGETS[name], ...(isDiskBound && name !== 'wide' && { ofDisk: { least: 0.8 } }) },
-    limits: async (directory, isSmall) => ({
-      ...(isDiskBound && (await bareLoops([directory], load.partitions, bytesInFlight(load, shapes[0]!), isSmall))),
-      ...(await sampleBareProgram(workload, directory, isSmall)),
-    }),
+    ...variant,
+    measures: { ...variant.measures, ...LOOPS, ofDisk },
+    targets: name === 'wide' ? variant.targets : { ...variant.targets, ofDisk: { least: 0.8 } },
+    limits: (directory, isSmall) => bareLoops([directory], load.partitions, bytesInFlight(load, shapes[0]!), isSmall),
     async sample(run) {
       const sample = await workload.sample(run)
       const values: Values = { ...sample.values, ...run.options.limits }
-      if (isDiskBound) values.ofDisk = values.throughput! / Math.max(values.appended!, values.preallocated!)
-      return { ...sample, values }
+      const once = Math.max(values.appended!, values.preallocated!)
+      return { ...sample, values: { ...values, ofDisk: values.throughput! / once } }
     },
   }
 }

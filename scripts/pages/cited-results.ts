@@ -11,8 +11,6 @@ export const ENGINE = new ResultPage('embedded')
 export const SHARDS = new ResultPage('shards')
 export const CONSUMERS = new ResultPage('row-06-consume-kafka-default')
 export const KILL = new ResultPage('row-13-kill-kafka-default')
-export const COMPACTION = ResultPage.ifKept('row-25-compaction-kafka-default')
-export const TRANSACTIONS = ResultPage.ifKept('row-26-transactions-kafka-default')
 export const IDLE_CLUSTERS = new ResultPage('scale-idle')
 export const MANY_PARTITIONS = new ResultPage('scale-partitions')
 
@@ -31,7 +29,6 @@ export const COMPARED_RESULTS = [
   SHARDS,
   CONSUMERS,
   KILL,
-  ...[COMPACTION, TRANSACTIONS].filter((page) => page !== null),
 ]
 
 /** Only these pages of bench/results are committed. */

@@ -2,7 +2,6 @@
 import {
   BOTH_CACHE,
   BOTH_FSYNC,
-  COMPACTION,
   COMPARED_RESULTS,
   CONSUMERS,
   CPU_PER_GB,
@@ -18,7 +17,6 @@ import {
   SCALE_RESULTS,
   SHARDS,
   THROUGHPUT,
-  TRANSACTIONS,
 } from './cited-results.ts'
 import { type Row, table } from './markdown.ts'
 import { commonFact, type ResultPage } from './result-page.ts'
@@ -35,24 +33,6 @@ const BYTE_MEASURES: Titles = {
   'longest wait, ms': 'maximum, ms',
 }
 
-const LATENCY_MEASURES: Titles = {
-  'median, ms': 'p50, ms',
-  'p99, ms': 'p99, ms',
-  'CPU, cores': 'CPU with write-back, cores',
-}
-const COMPACTION_MEASURES: Titles = { 'CPU-s': 'CPU with write-back, s', 'duration, s': 'duration, s' }
-const TRANSACTION_MEASURES: Titles = {
-  'transactions/s': 'transactions, /s',
-  'CPU-µs per transaction': 'CPU with write-back, µs per transaction',
-  'median, ms': 'p50, ms',
-  'p99, ms': 'p99, ms',
-}
-
-/** The results have the bare program's figures under this prefix, and none for the two measures. */
-const BARE = 'bare program, '
-const NOT_OF_BARE = ['sustained, MB/s', 'longest wait, ms']
-const UNMEASURED = 'The results of this build lack these figures. `npm run bench:manual` measures them.'
-
 /** The keys are the variants of the rows in bench/rows. */
 const LOADS = {
   java: { title: "Java's defaults: 16 KB batches, 12 partitions", measures: BYTE_MEASURES },
@@ -68,14 +48,8 @@ const LOADS = {
   },
   light: {
     title: '1,000 records a second, one in each request',
-    measures: LATENCY_MEASURES,
+    measures: { 'median, ms': 'p50, ms', 'p99, ms': 'p99, ms', 'CPU, cores': 'CPU with write-back, cores' },
   },
-  steady: { title: '32 MB/s in 16 KB batches, to consumers', measures: LATENCY_MEASURES },
-  none: { title: 'Uncompressed', measures: COMPACTION_MEASURES },
-  lz4: { title: 'With lz4', measures: COMPACTION_MEASURES },
-  zstd: { title: 'With zstd', measures: COMPACTION_MEASURES },
-  '1 producer': { title: 'One producer', measures: TRANSACTION_MEASURES },
-  '16 producers': { title: '16 producers', measures: TRANSACTION_MEASURES },
   'catch-up': { title: '1 KB records from the page cache', measures: { 'MB/s': THROUGHPUT, 'CPU-s/GB': CPU_PER_GB } },
   '128 KB batches': {
     title: 'A start after `kill -9`',
@@ -106,9 +80,6 @@ export function performanceTables(): Record<string, string> {
     consumers: comparison(CONSUMERS, ['catch-up']),
     kill: comparison(KILL, ['128 KB batches']),
     disk: diskTable(),
-    'bare program': DEFAULTS.mentions(BARE) ? bareProgramTable() : UNMEASURED,
-    compaction: COMPACTION ? comparison(COMPACTION, ['none', 'lz4', 'zstd']) : UNMEASURED,
-    transactions: TRANSACTIONS ? comparison(TRANSACTIONS, ['1 producer', '16 producers']) : UNMEASURED,
     'node clients': nodeClientsTable(),
     engine: engineTable(),
     shards: shardsTable(),
@@ -159,22 +130,6 @@ function comparison(page: ResultPage, variants: readonly (keyof typeof LOADS)[])
     ])
   })
   return tableWithLink(page, ['Load', 'Measure', 'millrace', 'Kafka'], rows)
-}
-
-function bareProgramTable(): string {
-  const rows = (['java', 'wide', 'large', 'single', 'light', 'steady'] as const).flatMap((variant) => {
-    const { title, measures } = LOADS[variant]
-    const section = DEFAULTS.section(variant)
-    const shared = Object.entries(measures).filter(([shown]) => !NOT_OF_BARE.includes(shown))
-    return shared.map(([shown, measured], index) => [
-      index === 0 ? title : '',
-      shown,
-      section.median(`${BARE}${measured}`, 'millrace'),
-      section.median(measured, 'millrace'),
-      section.median(measured, 'Apache Kafka'),
-    ])
-  })
-  return tableWithLink(DEFAULTS, ['Load', 'Measure', 'Bare program', 'millrace', 'Kafka'], rows)
 }
 
 function diskTable(): string {

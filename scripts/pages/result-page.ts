@@ -1,24 +1,13 @@
 // Reads the figures of a page in bench/results.
-import { existsSync, readFileSync } from 'node:fs'
-
-const fileOf = (name: string) => new URL(`../../bench/results/${name}.md`, import.meta.url)
+import { readFileSync } from 'node:fs'
 
 export class ResultPage {
   readonly name: string
   readonly #lines: readonly string[]
 
-  constructor(name: string, text = readFileSync(fileOf(name), 'utf8')) {
+  constructor(name: string, text = readFileSync(new URL(`../../bench/results/${name}.md`, import.meta.url), 'utf8')) {
     this.name = name
     this.#lines = text.split('\n')
-  }
-
-  /** Returns null if the measurement has not been run. */
-  static ifKept(name: string): ResultPage | null {
-    return existsSync(fileOf(name)) ? new ResultPage(name) : null
-  }
-
-  mentions(words: string): boolean {
-    return this.#lines.some((line) => line.includes(words))
   }
 
   /** This link works from a page in docs/. */

@@ -15,10 +15,11 @@ test('bench/compare.ts', async () => {
   expect(output).not.toContain('failed')
 }, 300_000)
 
-test('row 23 has the figures of the bare program', async () => {
-  const output = await runSmall('compare.ts', '--rows', '23', '--peers', 'null', '--variants', 'single,light')
-  expect(output).toMatch(/^\| bare program, CPU with write-back, µs per request \| [\d.,]+ \| /m)
-  expect(output).toMatch(/^\| bare program, p99, ms \| [\d.,]+ \| /m)
+test('row 23 runs beside the bare program', async () => {
+  const output = await runSmall('compare.ts', '--rows', '23', '--peers', 'bare', '--variants', 'single,light')
+  expect(output).toMatch(/^## 23: .* — bare program/m)
+  expect(output).toMatch(/^\| CPU with write-back, µs per request \| [\d.,]+ \| [\d.,]+ \| /m)
+  expect(output).toMatch(/^\| p50, ms \| [\d.,]+ \| [\d.,]+ \| /m)
 }, 300_000)
 
 test('the rows of compaction and transactions pass their own checks, with millrace on both sides', async () => {
