@@ -11,11 +11,17 @@ export const ENGINE = new ResultPage('embedded')
 export const SHARDS = new ResultPage('shards')
 export const CONSUMERS = new ResultPage('row-06-consume-kafka-default')
 export const KILL = new ResultPage('row-13-kill-kafka-default')
+export const BARE = new ResultPage('row-23-everyday-bare-default')
+export const COMPACTION = new ResultPage('row-25-compaction-kafka-default')
+export const TRANSACTIONS = new ResultPage('row-26-transactions-kafka-default')
 export const IDLE_CLUSTERS = new ResultPage('scale-idle')
 export const MANY_PARTITIONS = new ResultPage('scale-partitions')
 
 /** These pages compare with no peer, and name their own build. */
 export const SCALE_RESULTS = [IDLE_CLUSTERS, MANY_PARTITIONS]
+
+/** The manual puts no figure of these pages beside one of the others, so they name their own build too. */
+export const COST_RESULTS = [BARE, COMPACTION, TRANSACTIONS]
 
 /** These pages must be of one build, because the manual puts their figures side by side. */
 export const COMPARED_RESULTS = [
@@ -32,7 +38,7 @@ export const COMPARED_RESULTS = [
 ]
 
 /** Only these pages of bench/results are committed. */
-export const CITED_RESULTS = [...COMPARED_RESULTS, ...SCALE_RESULTS]
+export const CITED_RESULTS = [...COMPARED_RESULTS, ...COST_RESULTS, ...SCALE_RESULTS]
 
 /** These are the titles of measures in the results. */
 export const THROUGHPUT = 'throughput, MB/s'

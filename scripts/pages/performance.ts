@@ -1,9 +1,12 @@
 // The tables of docs/performance.md and of the README, from the results of `npm run bench:manual`.
 import {
+  BARE,
   BOTH_CACHE,
   BOTH_FSYNC,
+  COMPACTION,
   COMPARED_RESULTS,
   CONSUMERS,
+  COST_RESULTS,
   CPU_PER_GB,
   DEFAULTS,
   DEVICE_WRITES,
@@ -17,6 +20,7 @@ import {
   SCALE_RESULTS,
   SHARDS,
   THROUGHPUT,
+  TRANSACTIONS,
 } from './cited-results.ts'
 import { type Row, table } from './markdown.ts'
 import { commonFact, type ResultPage } from './result-page.ts'
@@ -31,6 +35,19 @@ const BYTE_MEASURES: Titles = {
   'CPU-s/GB': CPU_PER_GB,
   'p99, ms': 'p99, ms',
   'longest wait, ms': 'maximum, ms',
+}
+
+const LATENCY_MEASURES: Titles = {
+  'median, ms': 'p50, ms',
+  'p99, ms': 'p99, ms',
+  'CPU, cores': 'CPU with write-back, cores',
+}
+const COMPACTION_MEASURES: Titles = { 'CPU-s': 'CPU with write-back, s', 'duration, s': 'duration, s' }
+const TRANSACTION_MEASURES: Titles = {
+  'transactions/s': 'transactions, /s',
+  'CPU-µs per transaction': 'CPU with write-back, µs per transaction',
+  'median, ms': 'p50, ms',
+  'p99, ms': 'p99, ms',
 }
 
 /** The keys are the variants of the rows in bench/rows. */
@@ -48,8 +65,14 @@ const LOADS = {
   },
   light: {
     title: '1,000 records a second, one in each request',
-    measures: { 'median, ms': 'p50, ms', 'p99, ms': 'p99, ms', 'CPU, cores': 'CPU with write-back, cores' },
+    measures: LATENCY_MEASURES,
   },
+  steady: { title: '32 MB/s in 16 KB batches, to consumers', measures: LATENCY_MEASURES },
+  none: { title: 'Uncompressed', measures: COMPACTION_MEASURES },
+  lz4: { title: 'With lz4', measures: COMPACTION_MEASURES },
+  zstd: { title: 'With zstd', measures: COMPACTION_MEASURES },
+  '1 producer': { title: 'One producer', measures: TRANSACTION_MEASURES },
+  '16 producers': { title: '16 producers', measures: TRANSACTION_MEASURES },
   'catch-up': { title: '1 KB records from the page cache', measures: { 'MB/s': THROUGHPUT, 'CPU-s/GB': CPU_PER_GB } },
   '128 KB batches': {
     title: 'A start after `kill -9`',
@@ -80,6 +103,10 @@ export function performanceTables(): Record<string, string> {
     consumers: comparison(CONSUMERS, ['catch-up']),
     kill: comparison(KILL, ['128 KB batches']),
     disk: diskTable(),
+    'cost build': table(['Build', 'Machine'], [[buildOf(COST_RESULTS), commonFact(COST_RESULTS, 'cpu')]]),
+    'bare program': comparison(BARE, ['java', 'wide', 'large', 'single', 'light', 'steady'], 'bare program'),
+    compaction: comparison(COMPACTION, ['none', 'lz4', 'zstd']),
+    transactions: comparison(TRANSACTIONS, ['1 producer', '16 producers']),
     'node clients': nodeClientsTable(),
     engine: engineTable(),
     shards: shardsTable(),
@@ -118,7 +145,7 @@ function buildOf(pages: readonly ResultPage[]): string {
   return `\`${commit}\` on Node ${commonFact(pages, 'node')}`
 }
 
-function comparison(page: ResultPage, variants: readonly (keyof typeof LOADS)[]): string {
+function comparison(page: ResultPage, variants: readonly (keyof typeof LOADS)[], peer = 'Apache Kafka'): string {
   const rows = variants.flatMap((variant) => {
     const { title, measures } = LOADS[variant]
     const section = page.section(variant)
@@ -126,10 +153,10 @@ function comparison(page: ResultPage, variants: readonly (keyof typeof LOADS)[])
       index === 0 ? title : '',
       shown,
       section.median(measured, 'millrace'),
-      section.median(measured, 'Apache Kafka'),
+      section.median(measured, peer),
     ])
   })
-  return tableWithLink(page, ['Load', 'Measure', 'millrace', 'Kafka'], rows)
+  return tableWithLink(page, ['Load', 'Measure', 'millrace', peer.replace('Apache ', '')], rows)
 }
 
 function diskTable(): string {
