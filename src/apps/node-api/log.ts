@@ -6,13 +6,13 @@ import type { CloseOptions } from './close-options.ts'
 import type { Consumer } from './consumer.ts'
 import type { BatchOptions, ConsumedBatch, ConsumeOptions } from './consuming.ts'
 import type { DeliveredRecord } from './delivered.ts'
-import type { Job } from './job.ts'
 import type { Handler } from './member-options.ts'
 import type { SchemaChoice } from './schemas.ts'
 import type { Topic } from './topic.ts'
 import type { Transaction, TransactionOptions } from './transaction.ts'
 import type { Decoded, JsonOptions, TopicArguments } from './values.ts'
-import type { WorkOptions } from './working.ts'
+import type { Job } from './work/job.ts'
+import type { WorkOptions } from './work/working.ts'
 
 /** The counters of the records that a log has sent or appended, since it was opened. */
 export interface LogStats {

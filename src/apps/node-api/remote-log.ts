@@ -33,7 +33,6 @@ import { type CloseOptions, closeTimeoutOf } from './close-options.ts'
 import { type Consumer, type ConsumerContext, throwIfAborted } from './consumer.ts'
 import { type BatchOptions, type ConsumedBatch, type ConsumeOptions, consume, consumeBatches } from './consuming.ts'
 import type { DeliveredRecord } from './delivered.ts'
-import type { Job } from './job.ts'
 import type { Log, LogStats, LogTopicOptions } from './log.ts'
 import type { Handler } from './member-options.ts'
 import { namedValues, Opening } from './opening.ts'
@@ -43,7 +42,8 @@ import { Schemas } from './schemas.ts'
 import { Topic, type TopicParts } from './topic.ts'
 import { type Transaction, TransactionalProducer, type TransactionOptions } from './transaction.ts'
 import { type Decoded, type JsonOptions, jsonDecoderOf, jsonEncoderOf, type TopicArguments } from './values.ts'
-import { type WorkOptions, work } from './working.ts'
+import type { Job } from './work/job.ts'
+import { type WorkOptions, work } from './work/working.ts'
 
 /**
  * The options of a topic in a cluster. With none of `partitions`, `replicas` and `config`, the brokers decide whether

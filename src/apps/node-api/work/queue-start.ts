@@ -1,19 +1,19 @@
 // Lets a new share group begin with the jobs that were sent since `work` was called. By itself it would begin wherever
 // the topic ends at its first fetch, which comes some hundred milliseconds later.
 
-import { groupBy } from '../../base/lib/group-by.ts'
-import { realClock } from '../../base/lib/real-env.ts'
-import { ErrorCode } from '../../base/model/error-codes.ts'
-import { alterShareOffsets, shareOffsetsAt } from '../../client/admin/share-groups.ts'
-import { type Client, hasCode, throwIfError } from '../../client/client.ts'
-import { boundsOf, type OffsetSpec } from '../../client/consumer/positions.ts'
-import { nameOf, type TopicPartition } from '../../client/partitions.ts'
-import type { Accumulator } from '../../client/producer/accumulator.ts'
-import { CoordinatorConnection } from '../../client/routing/coordinator-connection.ts'
-import { pause } from '../../client/routing/retries.ts'
-import type { TopicLeaders, Topics } from '../../client/routing/topic-leaders.ts'
-import type { ConsumerContext } from './consumer.ts'
-import type { MemberSettings } from './member-options.ts'
+import { groupBy } from '../../../base/lib/group-by.ts'
+import { realClock } from '../../../base/lib/real-env.ts'
+import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { alterShareOffsets, shareOffsetsAt } from '../../../client/admin/share-groups.ts'
+import { type Client, hasCode, throwIfError } from '../../../client/client.ts'
+import { boundsOf, type OffsetSpec } from '../../../client/consumer/positions.ts'
+import { nameOf, type TopicPartition } from '../../../client/partitions.ts'
+import type { Accumulator } from '../../../client/producer/accumulator.ts'
+import { CoordinatorConnection } from '../../../client/routing/coordinator-connection.ts'
+import { pause } from '../../../client/routing/retries.ts'
+import type { TopicLeaders, Topics } from '../../../client/routing/topic-leaders.ts'
+import type { ConsumerContext } from '../consumer.ts'
+import type { MemberSettings } from '../member-options.ts'
 
 type StartOffset = TopicPartition & { readonly newOffset: number }
 

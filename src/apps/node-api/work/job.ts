@@ -1,10 +1,10 @@
 // A share group's record as a worker's handler gets it.
 
-import type { HandlerCall } from '../../client/handler-call.ts'
-import type { LogRecord } from '../../client/log/records.ts'
-import type { Acquired } from '../../client/share/share-session.ts'
-import type { DeliveredRecord } from './delivered.ts'
-import { delayMsOf } from './delivery.ts'
+import type { HandlerCall } from '../../../client/handler-call.ts'
+import type { LogRecord } from '../../../client/log/records.ts'
+import type { Acquired } from '../../../client/share/share-session.ts'
+import type { DeliveredRecord } from '../delivered.ts'
+import { delayMsOf } from '../delivery.ts'
 
 /** A record that a share group has locked for this worker. The worker renews the lock until the job is settled. */
 export interface Job<Value = Buffer> extends DeliveredRecord<Value> {}

@@ -1,7 +1,7 @@
 // A share group's limit of deliveries, by which a worker tells that a job is given up. The broker does not say so.
 
-import { realClock } from '../../base/lib/real-env.ts'
-import { pause } from '../../client/routing/retries.ts'
+import { realClock } from '../../../base/lib/real-env.ts'
+import { pause } from '../../../client/routing/retries.ts'
 
 /** @internal This is the default of `share.delivery.count.limit`. */
 export const USUAL_DELIVERY_LIMIT = 5

@@ -1,8 +1,8 @@
 // Keeps the delay of a job that its leader has delivered too soon. Such a leader is Apache Kafka, or has delays
 // switched off. The job stays locked by its worker until its time.
-import { realClock } from '../../base/lib/real-env.ts'
-import { clearTimeout, setTimeout, TIMER_MS_MAX } from '../../base/lib/timers.ts'
-import { DELIVER_AT_HEADER } from '../../base/model/acknowledge-type.ts'
+import { realClock } from '../../../base/lib/real-env.ts'
+import { clearTimeout, setTimeout, TIMER_MS_MAX } from '../../../base/lib/timers.ts'
+import { DELIVER_AT_HEADER } from '../../../base/model/acknowledge-type.ts'
 import type { AcquiredJob } from './job.ts'
 
 /** A job that comes this much too early has not merely met two clocks. */

@@ -1,18 +1,18 @@
 // `work`: its options, and what has to be settled before its worker joins the share group.
 
-import { DEAD_LETTERS_COPY, DEAD_LETTERS_TOPIC } from '../../base/config/groups/dead-letter-topics.ts'
-import { checkWholeNumber } from '../../base/config/options.ts'
-import { SHARE_OFFSET_RESET } from '../../base/model/protocol-values.ts'
-import { RefusedError } from '../../client/client.ts'
-import { isTransient } from '../../client/routing/retries.ts'
-import type { Topics } from '../../client/routing/topic-leaders.ts'
-import { Consumer, type ConsumerContext } from './consumer.ts'
+import { DEAD_LETTERS_COPY, DEAD_LETTERS_TOPIC } from '../../../base/config/groups/dead-letter-topics.ts'
+import { checkWholeNumber } from '../../../base/config/options.ts'
+import { SHARE_OFFSET_RESET } from '../../../base/model/protocol-values.ts'
+import { RefusedError } from '../../../client/client.ts'
+import { isTransient } from '../../../client/routing/retries.ts'
+import type { Topics } from '../../../client/routing/topic-leaders.ts'
+import { Consumer, type ConsumerContext } from '../consumer.ts'
+import { type Handler, type MemberOptions, memberSettings } from '../member-options.ts'
+import { type GivenConfigs, namedValues, type Opening } from '../opening.ts'
+import type { Reports } from '../reports.ts'
 import { DeliveryLimit } from './delivery-limit.ts'
 import type { Job } from './job.ts'
-import { type Handler, type MemberOptions, memberSettings } from './member-options.ts'
-import { type GivenConfigs, namedValues, type Opening } from './opening.ts'
 import { QueueStart } from './queue-start.ts'
-import type { Reports } from './reports.ts'
 import { Worker } from './worker.ts'
 
 /** The options of `work`. */
