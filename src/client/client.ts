@@ -106,6 +106,8 @@ export class Client {
   readonly address: Address
   /** @internal */
   readonly servesConditionalAppend: boolean
+  /** @internal The broker judges the conditions of batches, and serves CURRENT_END. */
+  readonly judgesConditions: boolean
   /**
    * @internal The broker releases jobs without counting a delivery, begins a share group at a given place, and lists
    * jobs.
@@ -146,14 +148,11 @@ export class Client {
     }
   }
 
-  private constructor(
-    address: Address,
-    connection: Connection,
-    security: ClientSecurity,
-    { apiKeys, supportedFeatures, finalizedFeatures, conditionalAppend, unattemptedRelease }: ApiVersionsResponse,
-  ) {
+  private constructor(address: Address, connection: Connection, security: ClientSecurity, served: ApiVersionsResponse) {
+    const { apiKeys, supportedFeatures, finalizedFeatures, conditionalAppend, unattemptedRelease } = served
     this.address = address
     this.servesConditionalAppend = conditionalAppend
+    this.judgesConditions = served.judgesConditions
     this.servesShareExtensions = unattemptedRelease
     this.#connection = connection
     this.#security = security

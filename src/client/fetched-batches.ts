@@ -32,13 +32,15 @@ export interface FetchedBatches extends BatchesEnd {
 }
 
 /**
- * Passes each batch with a consumer's records to `take`. Returns null if no batch is complete. It stops before a batch
- * that is corrupt or for which `take` throws, and throws if that is the first.
+ * Passes each batch with a consumer's records to `take`, and with `takesMarkers` the control batches too. Returns null
+ * if no batch is complete. It stops before a batch that is corrupt or for which `take` throws, and throws if that is
+ * the first.
  */
 export function scanBatches(
   bytes: Uint8Array,
   aborted: readonly AbortedTransaction[],
   take: (batch: Uint8Array, view: DataView) => void,
+  takesMarkers = false,
 ): BatchesEnd | null {
   const aborts = new Aborts(aborted)
   let last: DataView | null = null
@@ -46,7 +48,7 @@ export function scanBatches(
     for (const { batch, view } of batchesIn(bytes)) {
       if (!isBatchIntactAt(batch, view, 0, batch.length, crc32c))
         throw new Error('its checksum is wrong, or its format is older than Kafka 0.11')
-      if (!aborts.isAborted(batch, view) && !batchIsControl(view, 0)) take(batch, view)
+      if (!aborts.isAborted(batch, view) && (takesMarkers || !batchIsControl(view, 0))) take(batch, view)
       last = view
     }
   } catch (error) {

@@ -208,18 +208,21 @@ export interface ProduceOptions {
   version?: number
   topicId?: string
   transactionalId?: string
+  /** The first batch has this condition. */
+  condition?: Uint8Array
 }
 
 /** Returns the writer of a request's body, for a caller that frames or decodes by itself. */
 export function writeProduce(
   topic: string,
   batches: readonly (readonly [number, Uint8Array])[],
-  { acks = -1, timeoutMs, version = PRODUCE_BY_NAME, topicId, transactionalId }: ProduceOptions = {},
+  { acks = -1, timeoutMs, version = PRODUCE_BY_NAME, topicId, transactionalId, condition }: ProduceOptions = {},
 ): WriteBody {
   const request = produceRequest(topic, batches, acks)
   request.timeoutMs = timeoutMs ?? request.timeoutMs
   request.transactionalId = transactionalId ?? null
   if (topicId !== undefined) request.topicData.at(0).topicId = topicId
+  if (condition !== undefined) request.topicData.at(0).partitionData.at(0).condition = condition
   return (writer) => writeProduceRequest(writer, version, request)
 }
 

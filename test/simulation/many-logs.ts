@@ -56,7 +56,7 @@ export class Client {
       const onAppended = (_row: number, error: number, baseOffset: number) => resolve({ error, baseOffset })
       const call = { block, acks: -1, apiVersion: 13, transactionalId: null, onAppended } as unknown as ProduceCall
       const route = shard.routes.topicByName(topic)!.partitions[partition]!
-      shard.produces.append(call, 0, route, offset, batch.length, -1)
+      shard.produces.append(call, 0, route, offset, batch.length, null)
     })
     shard.core.arena.release(block)
     return response

@@ -468,7 +468,7 @@ export class SmallNode {
         bodyOffset,
         onAppended: (_row: number, error: number, baseOffset: number) => resolve({ error, baseOffset }),
       }
-      shard.produces.append(call as unknown as ProduceCall, 0, route, offset, batch.length, -1)
+      shard.produces.append(call as unknown as ProduceCall, 0, route, offset, batch.length, null)
     })
     arena.release(block)
     return response

@@ -35,6 +35,7 @@ const SHARE = ['src/groups/share', 'src/groups/coordinator/share']
 const folderOf = (feature: string) => [`src/features/${feature}`].filter((path) => existsSync(join(ROOT, path)))
 const GROWTH = folderOf('growth')
 const MIRROR = folderOf('mirror')
+const TABLE = folderOf('table')
 const TIER = [...folderOf('tier'), 'src/services/transfer']
 const COMPRESSION = ['src/base/compression']
 const CLIENT = ['src/client', 'src/apps/node-api']
@@ -199,8 +200,9 @@ export const LONG_PARTS: readonly LongPart[] = [
   longTests('slow', /^import \{ LONG \}/m, COMMAND, CLIENT, ['src/apps/testing', 'src/services/registry']),
   featureFiles('growth'),
   featureFiles('mirror'),
+  featureFiles('table'),
   featureFiles('tier'),
-  slowFiles('together', /^features\/together\//, GROWTH, MIRROR, TIER),
+  slowFiles('together', /^features\/together\//, GROWTH, MIRROR, TABLE, TIER),
   slowFiles('registry', /^services\/registry\//, ['src/services/registry']),
   slowFiles('command', /^apps\/(cli|console)\//, COMMAND, ['src/apps/console']),
   slowFiles('libraries', /^apps\/(engine|node-api|testing)\//, CLIENT, ['src/apps/engine', 'src/apps/testing']),

@@ -48,7 +48,7 @@ export const ENDPOINTS: Readonly<Record<string, Endpoint>> = {
   partitions: partitionsOf,
   configs: topicConfigsOf,
   hot: ({ cluster }, query): Promise<HotSpots> => hotSpotsOf(cluster, query.required('topic'), HOT_MINUTES, Date.now()),
-  messages: messagesOf,
+  messages: (link, query) => messagesOf(link, query),
   message: messageOf,
   tail: tailOf,
   export: exportOf,

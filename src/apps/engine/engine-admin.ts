@@ -2,8 +2,8 @@
 
 import { UnsupportedError } from '../../client/log/errors.ts'
 import type { Admin, LogAdmin } from '../node-api/admin/admin.ts'
-import NODE_API_FEATURES from '../node-api/admin/features.ts'
 import type { NewTopicOptions } from '../node-api/admin/shapes.ts'
+import NODE_API_FEATURES from '../node-api/features.ts'
 
 export interface EngineAdminParts {
   /** Makes the engine's client if needed. It throws once the engine is closed, or has failed. */
@@ -20,8 +20,8 @@ export function engineAdmin({ clientAdmin, noteReplicas }: EngineAdminParts): Lo
     }) as LogAdmin[Name]
 
   // The type lacks these calls, so only a program without types gets to them.
-  const refused = NODE_API_FEATURES.flatMap(({ adminCalls, refusalOnEngine }) =>
-    Object.keys(adminCalls(null as never)).map((name) => [
+  const refused = NODE_API_FEATURES.flatMap(({ admin }) => admin ?? []).flatMap(({ calls, refusalOnEngine }) =>
+    Object.keys(calls(null as never)).map((name) => [
       name,
       () => Promise.reject(new UnsupportedError(`${name} needs a cluster: ${refusalOnEngine}`)),
     ]),

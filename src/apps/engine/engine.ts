@@ -45,9 +45,10 @@ import { type ConnectOptions, SEND_TIMEOUT_MS } from '../node-api/connect.ts'
 import type { Consumer } from '../node-api/consumer.ts'
 import type { BatchOptions, ConsumedBatch, ConsumeOptions } from '../node-api/consuming.ts'
 import type { DeliveredRecord } from '../node-api/delivered.ts'
+import type { FeatureLogCalls } from '../node-api/features.ts'
 import type { Log, LogStats } from '../node-api/log.ts'
 import type { Handler } from '../node-api/member-options.ts'
-import { checkTopic, chosenPartsOf, type RemoteLog } from '../node-api/remote-log.ts'
+import { addFeatureCalls, checkTopic, chosenPartsOf, type RemoteLog } from '../node-api/remote-log.ts'
 import { Schemas } from '../node-api/schemas.ts'
 import type { TopicParts } from '../node-api/topic.ts'
 import type { Transaction, TransactionOptions } from '../node-api/transaction.ts'
@@ -111,6 +112,7 @@ export interface LostRecords {
  * ended); every call rejects with it from then on, and what was pending does. It keeps the process alive until it is
  * closed.
  */
+// biome-ignore lint/suspicious/noUnsafeDeclarationMerging: the constructor adds the features' calls
 export class Engine extends EventEmitter<EngineEvents> implements Log {
   /** Manages the engine's topics, configs, groups and offsets. */
   readonly admin: LogAdmin = engineAdmin({
@@ -149,6 +151,7 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
     this.#scratch = scratch
     this.#schemas = new Schemas(setup.registry, PLAINTEXT)
     this.#transactionalIds = new TransactionalIds(this.#env.disk, settings['log.dirs'][0]!, setup.onNotice)
+    addFeatureCalls(this, () => this.#local.featureClient())
   }
 
   /**
@@ -541,6 +544,8 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
     })
   }
 }
+
+export interface Engine extends FeatureLogCalls {}
 
 function asOpenError(error: Error): EngineError {
   if (error instanceof LockedError) return new DirectoryInUseError(error.message, { cause: error })

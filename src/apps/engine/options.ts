@@ -5,8 +5,8 @@ import { checkOptions, checkWholeNumber, type OptionKind } from '../../base/conf
 import { loadSettings, requireLoneNode, type Settings } from '../../base/config/settings.ts'
 import { memorySettings, withEmbeddedDefaults } from '../../server/broker/embedded-settings.ts'
 import { type ConnectOptions, listIn } from '../node-api/connect.ts'
-import type { LogTopicOptions } from '../node-api/log.ts'
 import { harmless, TOPIC_OPTIONS, warn } from '../node-api/remote-log.ts'
+import type { LogTopicOptions } from '../node-api/topic-options.ts'
 import type { Durability } from './topic-log.ts'
 
 const MEMORY_BYTES = 64 << 20

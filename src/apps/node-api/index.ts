@@ -13,7 +13,6 @@ export {
 } from '../../client/records.ts'
 export type { ClientTlsOptions, PasswordLogin, TokenLogin } from '../../client/security.ts'
 export type { Admin } from './admin/admin.ts'
-export * from './admin/features.ts'
 export { type ConnectOptions, connect } from './connect.ts'
 export type { BrokerFailure, ConnectionEvents, RemoteLog, RemoteTopicOptions } from './remote-log.ts'
 export * from './shared-exports.ts'

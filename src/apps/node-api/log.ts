@@ -1,14 +1,14 @@
 // The calls that the engine and a connected cluster share.
 
-import type { KeyHash } from '../../base/model/key-hashes.ts'
 import type { LogAdmin } from './admin/admin.ts'
 import type { CloseOptions } from './close-options.ts'
 import type { Consumer } from './consumer.ts'
 import type { BatchOptions, ConsumedBatch, ConsumeOptions } from './consuming.ts'
 import type { DeliveredRecord } from './delivered.ts'
+import type { FeatureLogCalls } from './features.ts'
 import type { Handler } from './member-options.ts'
-import type { SchemaChoice } from './schemas.ts'
 import type { Topic } from './topic.ts'
+import type { LogTopicOptions } from './topic-options.ts'
 import type { Transaction, TransactionOptions } from './transaction.ts'
 import type { Decoded, JsonOptions, TopicArguments } from './values.ts'
 import type { Job } from './work/job.ts'
@@ -24,25 +24,8 @@ export interface LogStats {
   readonly pending: number
 }
 
-/** The options of `Log.topic`. */
-export interface LogTopicOptions {
-  /** The number of partitions of a new topic. An existing topic must have at least as many. */
-  readonly partitions?: number | undefined
-  /** The replication factor of a new topic. The default is the brokers'. An engine always keeps one copy. */
-  readonly replicas?: number | undefined
-  /** The configs of a new topic, by Kafka's names: `retention.ms`, `cleanup.policy` … */
-  readonly config?: Readonly<Record<string, string | number | boolean>> | undefined
-  /** Encodes values by a schema of the registry. `true` takes the latest version of the subject `TOPIC-value`. */
-  readonly schema?: boolean | SchemaChoice | undefined
-  /**
-   * The hash that gives a key its partition: `murmur2` as in Java's client, `crc32` as in librdkafka, or `fnv1a` as in
-   * Sarama. The default is `murmur2`, unless the topic takes keys only by another hash.
-   */
-  readonly partitioner?: KeyHash | undefined
-}
-
 /** An `Engine`, or what `connect` returns. Code that takes a `Log` runs on both. */
-export interface Log {
+export interface Log extends FeatureLogCalls {
   /** Manages topics, configs, groups and offsets. */
   readonly admin: LogAdmin
   /** The same call with the option `json`. */

@@ -33,13 +33,16 @@ import { type CloseOptions, closeTimeoutOf } from './close-options.ts'
 import { type Consumer, type ConsumerContext, throwIfAborted } from './consumer.ts'
 import { type BatchOptions, type ConsumedBatch, type ConsumeOptions, consume, consumeBatches } from './consuming.ts'
 import type { DeliveredRecord } from './delivered.ts'
-import type { Log, LogStats, LogTopicOptions } from './log.ts'
+import NODE_API_FEATURES, { type FeatureLogCalls } from './features.ts'
+import type { Log, LogStats } from './log.ts'
 import type { Handler } from './member-options.ts'
+import type { Attached, LogClient, LogHost } from './node-api-feature.ts'
 import { namedValues, Opening } from './opening.ts'
 import { LeaderReads } from './partition-reads.ts'
 import { emitHarmlessly } from './reports.ts'
 import { Schemas } from './schemas.ts'
 import { Topic, type TopicParts } from './topic.ts'
+import type { LogTopicOptions } from './topic-options.ts'
 import { type Transaction, TransactionalProducer, type TransactionOptions } from './transaction.ts'
 import { type Decoded, type JsonOptions, jsonDecoderOf, jsonEncoderOf, type TopicArguments } from './values.ts'
 import type { Job } from './work/job.ts'
@@ -104,6 +107,7 @@ const CLOSED = 'the log is closed'
  * A connection to a cluster of millrace or Apache Kafka; `connect` makes it. It keeps the process alive until it is
  * closed.
  */
+// biome-ignore lint/suspicious/noUnsafeDeclarationMerging: the constructor adds the features' calls
 export class RemoteLog extends EventEmitter<ConnectionEvents> implements Log {
   /** Manages the cluster's topics, configs, groups and offsets. */
   readonly admin: Admin
@@ -114,6 +118,7 @@ export class RemoteLog extends EventEmitter<ConnectionEvents> implements Log {
   readonly #sender: Sender
   readonly #leaders = new Map<string, Promise<TopicLeaders>>()
   readonly #producers = new Map<string, TransactionalProducer>()
+  readonly #attached = new Set<Attached>()
   readonly #unwatch: () => void
   /** It is aborted when the time limit of `close` has passed. */
   readonly #overdue = new AbortController()
@@ -155,6 +160,7 @@ export class RemoteLog extends EventEmitter<ConnectionEvents> implements Log {
       this.#refresh(name),
     ) as Admin
     this.#unwatch = watchUntilClosed(this.#sending.accumulator)
+    addFeatureCalls(this, () => this.featureClient())
   }
 
   /** It is false while no broker can be reached. */
@@ -285,10 +291,17 @@ export class RemoteLog extends EventEmitter<ConnectionEvents> implements Log {
   /** @internal Ends everything at once. */
   abort(reason: EngineError): void {
     for (const consumer of this.#context.open) consumer.fail(reason)
+    for (const each of this.#attached) each.abort(reason)
     this.#sending.accumulator.refuse(reason)
     void this.#sender.close(reason)
     this.#context.router.close()
     this.#unwatch()
+  }
+
+  /** @internal */
+  featureClient(): LogClient {
+    const { router, schemas, budget } = this.#joining
+    return { router, schemas, budget, sendTimeoutMs: this.#sending.timeoutMs, attached: this.#attached }
   }
 
   /** @internal */
@@ -339,6 +352,7 @@ export class RemoteLog extends EventEmitter<ConnectionEvents> implements Log {
     const ending = Promise.allSettled(consumers.map((consumer) => consumer.close()))
     const finish = async () => {
       await ending
+      await Promise.all(Array.from(this.#attached, (each) => each.close()))
       await Promise.all(Array.from(this.#producers.values(), (producer) => producer.close(closing)))
       accumulator.refuse(closing)
       await accumulator.settled()
@@ -359,6 +373,14 @@ export class RemoteLog extends EventEmitter<ConnectionEvents> implements Log {
     for (const end of ends) if (end.status === 'rejected') throw end.reason
     throwIfAborted(consumers.reduce((sum, { abortedCount }) => sum + abortedCount, 0))
   }
+}
+
+export interface RemoteLog extends FeatureLogCalls {}
+
+/** @internal */
+export function addFeatureCalls(log: Log, client: LogHost['client']): void {
+  const host: LogHost = { topic: (name, options) => log.topic<unknown>(name, options), client }
+  for (const feature of NODE_API_FEATURES) Object.assign(log, feature.logCalls?.(host))
 }
 
 /** @internal A logger that fails must not take a consumer with it, and the notice must not be lost. */

@@ -1,6 +1,7 @@
 // Encodes and decodes values by the schemas of a registry. The formats are loaded when the first is needed.
 
 import { checkOptions } from '../../base/config/options.ts'
+import type { SchemaId } from '../../base/wire/schema-id.ts'
 import { RegistryUnavailableError, SchemaError, UndecodableError } from '../../client/log/errors.ts'
 import type { LogRecord } from '../../client/log/records.ts'
 import { callRegistry, mayLogIn } from '../../client/registry-http.ts'
@@ -69,6 +70,11 @@ export class Schemas {
     if (decoded !== null && 'value' in decoded) return decoded.value
     const why = decoded === null ? 'it names no schema' : `schema ${decoded.id}: ${decoded.problem}`
     throw new UndecodableError(`${topic}: the value at offset ${record.offset} cannot be decoded: ${why}`)
+  }
+
+  /** See `RecordCodecs.valueDecoder`. */
+  async decoderOf(topic: string, id: SchemaId): Promise<((payload: Buffer) => unknown) | string> {
+    return (await this.#load()).valueDecoder(topic, id)
   }
 
   #load(): Promise<RecordCodecs> {

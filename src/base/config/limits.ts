@@ -17,6 +17,8 @@ export const LIMITS = {
   firstRequestDecodeBytesMax: 8 * MIB,
   /** A longer first request gets memory only if its API is supported. */
   firstFrameBytesMax: 64 * KIB,
+  /** The length of a batch's condition. It leaves room for a bit for each of 30,000 records. */
+  conditionBytesMax: 4 * KIB,
   /** The minimum that a request in flight is charged. */
   requestBytesMin: KIB,
   /** The most that a shard's arena reserves for records that it fetches as a follower. */

@@ -14,6 +14,8 @@ export const NO_SCHEMA_REGISTRY = -103
 export const POSTPONED = -200
 /** The log has the batch already. */
 export const SEQUENCE_DUPLICATE = -201
+/** The batch's condition does not hold. The producer gets OFFSET_OUT_OF_RANGE, with the log's end. */
+export const CONFLICT = -202
 
 /** The codes by which policies refuse a batch begin here, and go down. */
 export const REFUSALS = -1000

@@ -36,6 +36,11 @@ export const CHILD_RECORDS = -1009
  * Asks for how many milliseconds no consumer has fetched before `toOffset`. The first such question begins the count.
  */
 export const UNFETCHED_FOR = -1010
+/**
+ * Asks for the high watermark, from a leader that has made sure that it has no successor. The response's timestamp is
+ * the topic's number of partitions.
+ */
+export const CURRENT_END = -1011
 const ARRIVED = -1_000_000
 const ARRIVED_MINUTES_MAX = 1_000_000
 

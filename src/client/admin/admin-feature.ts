@@ -31,6 +31,12 @@ export interface AdminFeature {
 export interface KeyRule {
   readonly hash: KeyHash
   readonly partitionCount: number
+  /** The topic has had these numbers of partitions before, the lowest first. */
+  readonly formerCounts: readonly number[]
+  /** A key's earlier records are copied to its present partition, and keep their offsets there. */
+  readonly copiesRecords: boolean
+  /** Each partition has those records once its log reaches this offset. It is null while one of them is unknown. */
+  readonly copyEnds: readonly number[] | null
 }
 
 export interface PlannedReset extends TopicPartition {

@@ -93,6 +93,8 @@ export interface FetcherOptions<Decoded extends DecodedRecord> {
   onFetched(partitions: readonly AssignedPartition<Decoded>[]): void
   /** This is called with an error that the consumer cannot get past. */
   onFailure(error: unknown): void
+  /** This hears that a leader does not have a partition's position, before that is located again. */
+  readonly onOutOfRange?: ((notice: string) => void) | undefined
   /** This is called for a batch that cannot be read, again and again unless it throws. Without it the fetcher fails. */
   readonly onUnreadable?: ((error: Error, partition: AssignedPartition<Decoded>, offset: number) => void) | undefined
 }
@@ -355,6 +357,7 @@ export class Fetcher<Decoded extends DecodedRecord> {
   #onPartitionError(state: FetchState<Decoded>, errorCode: number): void {
     switch (errorCode) {
       case ErrorCode.OffsetOutOfRange:
+        this.#options.onOutOfRange?.(`${state.assigned.name}: offset ${state.position.offset} is out of range`)
         state.position.needsBounds = true
         state.retryAtMs = realClock.nowMs() + BACKOFF_MS
         break
@@ -382,10 +385,16 @@ export class Fetcher<Decoded extends DecodedRecord> {
     const batches: Uint8Array[] = []
     try {
       const plausibleRecords = records.subarray(0, plausible.length)
-      const batchesEnd = scanBatches(plausibleRecords, listOf(abortedTransactions), (batch, view) => {
+      const take = (batch: Uint8Array, view: DataView) => {
         const hasWantedOffsets = batchLastOffset(view, 0) >= firstWantedOffset && batchBaseOffset(view, 0) < endOffset
         if (hasWantedOffsets) batches.push(batch)
-      })
+      }
+      const batchesEnd = scanBatches(
+        plausibleRecords,
+        listOf(abortedTransactions),
+        take,
+        this.#options.range.hasMarkers,
+      )
       if (batchesEnd === null) return
       const passedEnd = Math.min(batchesEnd.nextOffset, endOffset)
       const gaps = this.#gaps.find(assigned.topic, plausibleRecords, firstWantedOffset, passedEnd)

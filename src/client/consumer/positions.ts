@@ -39,6 +39,8 @@ export interface ReadRange {
   /** A consumer that stops at the end stops before this place instead, if that comes first. */
   readonly until?: OffsetSpec | undefined
   readonly isolation: IsolationLevel
+  /** The decoder also gets the markers that end transactions. */
+  readonly hasMarkers?: boolean
 }
 
 /** These are a partition's offsets as its leader has just reported them. They are valid only if there is no error. */

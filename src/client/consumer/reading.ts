@@ -57,6 +57,8 @@ export interface ReadingOptions<Decoded extends DecodedRecord> extends ReadRange
    */
   readonly isBulk: boolean
   readonly onUnreadable?: FetcherOptions<Decoded>['onUnreadable']
+  /** If this is given, it hears that a partition cannot go on where it was, and the program gets no notice of that. */
+  readonly onJump?: ((notice: string) => void) | undefined
   /** Without this, `onError` has to throw. */
   readonly failurePolicy?: FailurePolicy<Decoded>
   decoderOf(partition: AssignedPartition<Decoded>): BatchDecoder<Decoded>
@@ -136,6 +138,7 @@ export class Reading<Decoded extends DecodedRecord> {
       onFetched: (partitions) => this.#onFetched(partitions),
       onFailure: this.fail,
       onUnreadable: options.onUnreadable,
+      onOutOfRange: options.onJump,
     })
   }
 
@@ -191,8 +194,8 @@ export class Reading<Decoded extends DecodedRecord> {
   begin(partition: AssignedPartition<Decoded>, origin: Origin): void {
     if (partition.isStopping) return
 
-    const { untilEnd, router } = this.options
-    const notify = (message: string) => router.notify(`${partition.name}: ${message}`)
+    const { untilEnd, router, onJump = router.notify } = this.options
+    const notify = (message: string) => onJump(`${partition.name}: ${message}`)
     partition.position = new PartitionPosition(origin, untilEnd, notify)
     if (typeof origin === 'object' && 'finished' in origin) partition.work.inherit(origin.finished ?? [])
     this.#fetcher.add(partition, partition.position)

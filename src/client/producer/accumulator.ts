@@ -10,7 +10,7 @@ import { clearTimeout, setImmediate, setTimeout } from '../../base/lib/timers.ts
 import { type EngineError, RecordTooLargeError, withUnstored } from '../log/errors.ts'
 import type { RecordInput } from '../log/records.ts'
 import { AwaitedRecords } from './awaited-records.ts'
-import { type AppendLog, type AppendTarget, Batch } from './batch.ts'
+import { type AppendLog, type AppendTarget, Batch, type BatchCondition } from './batch.ts'
 import { BatchWriter } from './batch-writer.ts'
 
 /** This many records of one turn share a reading of the clock, which takes as long as encoding a record. */
@@ -105,8 +105,8 @@ export class Accumulator {
     return batch
   }
 
-  /** Makes one batch of the records, which is stored only if the partition ends at `expectedOffset`. */
-  putAt(target: AppendTarget, records: readonly RecordInput[], expectedOffset: number): Batch {
+  /** Makes one batch of the records, which is stored only at the expected offset, or only if the condition holds. */
+  putAt(target: AppendTarget, records: readonly RecordInput[], expected: number | BatchCondition): Batch {
     if (target.open !== null) this.#close(target.open)
     const batch = this.#begin(target)
     try {
@@ -118,7 +118,8 @@ export class Accumulator {
       if (batch.writer !== null) this.#discard(batch)
       throw error
     }
-    batch.expectedOffset = expectedOffset
+    if (typeof expected === 'number') batch.expectedOffset = expected
+    else batch.condition = expected
     this.#close(batch)
     return batch
   }

@@ -7,6 +7,13 @@ import type { BatchWriter } from './batch-writer.ts'
 
 export const ANY_OFFSET = -1
 
+/** The leader stores the batch only if its feature finds that these bytes hold. */
+export interface BatchCondition {
+  readonly bytes: Uint8Array
+  /** A broker that cannot judge the condition may store the batch all the same. */
+  readonly isOptional: boolean
+}
+
 /** Takes a closed batch. Its bytes lack their CRC, and are valid only during the call. */
 export type BatchSink = (batch: Batch, bytes: Buffer) => void
 
@@ -47,6 +54,7 @@ export class Batch {
   /** The batch's part of the memory budget. */
   heldBytes = 0
   expectedOffset = ANY_OFFSET
+  condition: BatchCondition | null = null
   /** Its place among the open batches. */
   index = 0
 

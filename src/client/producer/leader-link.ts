@@ -132,6 +132,7 @@ function requestOf(parts: readonly Part[], transactionalId: string | null): Prod
       const row = topic.partitionData.add()
       row.index = writer.partition
       row.expectedOffset = batch.expectedOffset
+      row.condition = batch.whole.condition && new LentRecords(batch.whole.condition.bytes)
       row.records = new LentRecords(batch.stamped(transactionalId !== null))
     }
   }

@@ -15,6 +15,7 @@ export class OutgoingBatch implements Queued {
   readonly first: number
   readonly recordCount: number
   readonly expectedOffset: number
+  readonly isConditional: boolean
   readonly sinceMs: number
   stamp: Stamp | null = null
   isInFlight = false
@@ -27,6 +28,7 @@ export class OutgoingBatch implements Queued {
     this.first = first
     this.recordCount = count
     this.expectedOffset = whole.expectedOffset
+    this.isConditional = whole.expectedOffset >= 0 || whole.condition !== null
     this.sinceMs = sinceMs
     this.#bytes = codec === Codec.None ? Buffer.from(plain) : compressedBatch(plain, codec, () => 0)
   }

@@ -43,8 +43,10 @@ export interface Stamp extends Producer {
 
 export interface Queued {
   readonly recordCount: number
-  /** It is negative for an unconditional batch. */
+  /** It is negative unless the batch is stored only at this offset. */
   readonly expectedOffset: number
+  /** The batch expects an offset, or has another condition. */
+  readonly isConditional: boolean
   readonly sinceMs: number
   stamp: Stamp | null
   isInFlight: boolean
@@ -98,7 +100,7 @@ export class PartitionQueue<Batch extends Queued> {
 
   /** A conditional batch goes alone, so that its conflict leaves no other in doubt. */
   mayPipeline(batch: Batch, nowMs: number): boolean {
-    const isConditional = batch.expectedOffset >= 0 || this.oldest!.expectedOffset >= 0
+    const isConditional = batch.isConditional || this.oldest!.isConditional
     return this.inFlightCount < IN_FLIGHT_MAX && !isConditional && nowMs - this.#acknowledgedMs < KNOWN_MS
   }
 
@@ -143,11 +145,12 @@ export class PartitionQueue<Batch extends Queued> {
       this.#retryAtMs = nowMs + BACKOFF_MS
       this.#gap = batch.stamp
       this.#needsEpoch = true
-    } else if (isTooLarge(errorCode) && batch.recordCount > 1 && batch.expectedOffset < 0 && !batch.isInDoubt) {
+    } else if (isTooLarge(errorCode) && batch.recordCount > 1 && !batch.isConditional && !batch.isInDoubt) {
       this.#batches.unshift(...this.#results.split(this.#remove()))
     } else {
       // The leader reports only a committed end, so another batch has that offset for good.
-      if (errorCode === ErrorCode.OffsetOutOfRange && endOffset > batch.expectedOffset) batch.isInDoubt = false
+      const isTaken = batch.expectedOffset >= 0 && endOffset > batch.expectedOffset
+      if (errorCode === ErrorCode.OffsetOutOfRange && isTaken) batch.isInDoubt = false
       this.#results.onFailed(this.#remove(), errorCode, endOffset)
     }
   }

@@ -3,6 +3,7 @@
 // A partition that waits for a leader holds up the others only by the memory that it takes.
 import { realClock } from '../../base/lib/real-env.ts'
 import { clearTimeout, setImmediate, setTimeout } from '../../base/lib/timers.ts'
+import type { Client } from '../client.ts'
 import { ConnectionError } from '../connection.ts'
 import { type EngineError, SendTimeoutError, UnsupportedError } from '../log/errors.ts'
 import { nameOf } from '../partitions.ts'
@@ -149,10 +150,9 @@ export class Sender implements LinkOwner {
     if (!this.#links.has(leaderId)) this.#links.set(leaderId, new LeaderLink(this, leaderId))
     const link = this.#links.get(leaderId)!
     if (!link.hasRoom(nowMs)) return false
-    // Another broker would skip the tagged field, and append whatever its end is.
-    if (batch.expectedOffset < 0 || link.client!.servesConditionalAppend) link.add(writer, batch)
-    else
-      writer.giveUp(new UnsupportedError(`expectedOffset needs millrace 0.3 or later, which broker ${leaderId} is not`))
+    const lacking = batch.isConditional ? lackingIn(link.client!, batch) : null
+    if (lacking === null) link.add(writer, batch)
+    else writer.giveUp(new UnsupportedError(`${lacking}, which broker ${leaderId} is not`))
     return true
   }
 
@@ -204,4 +204,10 @@ export class Sender implements LinkOwner {
       writer.giveUp(new SendTimeoutError(cause.message, { cause }))
     }
   }
+}
+
+/** A broker that does not know a condition would skip its tagged field, and append the batch whatever its log has. */
+function lackingIn(broker: Client, { whole: { condition } }: OutgoingBatch): string | null {
+  if (condition === null) return broker.servesConditionalAppend ? null : 'expectedOffset needs millrace 0.3 or later'
+  return broker.judgesConditions || condition.isOptional ? null : 'a condition or an id needs millrace 0.5 or later'
 }

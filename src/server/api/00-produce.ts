@@ -8,6 +8,7 @@
 //   v8  errors of single records (KIP-467)
 //   v9  flexible encoding      v10  current leader in the response (KIP-951)      v13  topic ids (KIP-516)
 
+import { LIMITS } from '../../base/config/limits.ts'
 import type { TopicSettings } from '../../base/config/topic-configs.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../../base/model/acl.ts'
 import { IDEMPOTENT_PRODUCE, PLAIN_PRODUCE } from '../../base/model/connection-use.ts'
@@ -16,6 +17,7 @@ import { RELAY_EPOCH } from '../../base/model/producer-ids.ts'
 import { QuotaKey } from '../../base/model/quota.ts'
 import { ZERO_UUID } from '../../base/model/uuid.ts'
 import {
+  type PartitionProduceData,
   type PartitionProduceResponse,
   ProduceRequest,
   ProduceResponse,
@@ -55,6 +57,15 @@ const CURRENT_LEADER_FROM = 10
  */
 const RECORD_ERRORS_MAX = 1024
 
+/** The batch is appended only if this holds. */
+export interface AppendCondition {
+  /** The offset at which the log must end, or -1. */
+  readonly expectedOffset: number
+  /** These locate the bytes that a feature judges, in the block of the records. The length is -1 without them. */
+  readonly conditionOffset: number
+  readonly conditionLength: number
+}
+
 export interface ProduceContext {
   readonly routes: Routes
   readonly brokers: BrokersImage
@@ -79,7 +90,7 @@ export interface ProduceContext {
     route: PartitionRoute,
     offset: number,
     length: number,
-    expectedOffset: number,
+    condition: AppendCondition | null,
   ): void
 }
 
@@ -226,7 +237,8 @@ export class ProduceCall extends Call {
       ? this.#authorize(data.name, topic, epoch === RELAY_EPOCH)
       : ErrorCode.TransactionalIdAuthorizationFailed
     for (let i = 0; i < data.partitionData.count; i++) {
-      const { index, recordsOffset, recordsLength, expectedOffset } = data.partitionData.at(i)
+      const { index, recordsOffset, recordsLength } = data.partitionData.at(i)
+      const condition = conditionOf(data.partitionData.at(i))
       const rowIndex = this.#rowCount
       const row = this.#addRow(data, i === 0)
       row.index = index
@@ -234,14 +246,13 @@ export class ProduceCall extends Call {
       row.recordsLength = recordsLength
       this.#partitionCount++
       this.#pending++
-      const error =
-        authorizationError === ErrorCode.None
-          ? this.#validate(context, topic, index, recordsLength)
-          : authorizationError
+      let error: number = authorizationError
+      if (error === ErrorCode.None) error = this.#validate(context, topic, index, recordsLength)
+      if (error === ErrorCode.None && condition !== null) error = this.#validateCondition(topic!, condition)
       if (error === ErrorCode.None) {
         const route = topic!.partitions[index]!
         this.visits(route.shard)
-        context.append(this, rowIndex, route, recordsOffset, recordsLength, expectedOffset)
+        context.append(this, rowIndex, route, recordsOffset, recordsLength, condition)
       } else this.onAppended(rowIndex, error, -1, -1, -1)
     }
   }
@@ -326,6 +337,14 @@ export class ProduceCall extends Call {
     return this.#screenError
   }
 
+  /** A feature's verdict may tell what the log has, so it needs the right to read. */
+  #validateCondition({ image }: TopicRoute, { expectedOffset, conditionLength }: AppendCondition): number {
+    if (conditionLength < 0) return ErrorCode.None
+    if (conditionLength > LIMITS.conditionBytesMax || expectedOffset !== -1) return ErrorCode.InvalidRequest
+    const mayRead = this.#authorizer.allows(this.caller!, Operation.Read, ResourceType.Topic, image.name)
+    return mayRead ? ErrorCode.None : ErrorCode.TopicAuthorizationFailed
+  }
+
   #addRecordErrors(row: PartitionRow, error: number, validatedAtMs: number): void {
     const { recordsOffset, recordsLength } = row
     const batch = { ...this.#context.arena, at: recordsOffset, end: recordsOffset + recordsLength }
@@ -378,4 +397,10 @@ export class ProduceCall extends Call {
   #mustSendElsewhere(): boolean {
     return this.#notLedCount === this.#partitionCount && this.owner!.inFlight === 1 && this.#context.isLeaseExpired()
   }
+}
+
+/** The request's rows are reused, and a batch may wait for longer. */
+function conditionOf(data: PartitionProduceData): AppendCondition | null {
+  const { expectedOffset, conditionOffset, conditionLength } = data
+  return expectedOffset === -1 && conditionLength < 0 ? null : { expectedOffset, conditionOffset, conditionLength }
 }

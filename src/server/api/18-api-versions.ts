@@ -40,7 +40,8 @@ export const apiVersions = defineShardApi(apiVersionsCodec, (request, context) =
     })),
   })
   const isOwnClient = request.clientSoftwareName === 'millrace'
-  return { ...response, conditionalAppend: isOwnClient, unattemptedRelease: isOwnClient }
+  const judgesConditions = isOwnClient && context.requestPolicies.some((policy) => policy.judgesConditions)
+  return { ...response, conditionalAppend: isOwnClient, unattemptedRelease: isOwnClient, judgesConditions }
 })
 
 /**
@@ -104,5 +105,6 @@ export function emptyResponse(errorCode: ErrorCode): Unthrottled<ApiVersionsResp
     zkMigrationReady: false,
     conditionalAppend: false,
     unattemptedRelease: false,
+    judgesConditions: false,
   }
 }

@@ -1,6 +1,7 @@
 // The features of a shard.
 import { growthOnShard } from '../../features/growth/shard/feature.ts'
 import { mirrorOnShard } from '../../features/mirror/shard/feature.ts'
+import { tableOnShard } from '../../features/table/shard/feature.ts'
 import { tierOnShard } from '../../features/tier/shard/feature.ts'
 import type { ShardFeature } from './shard-feature.ts'
 
@@ -9,4 +10,5 @@ export const SHARD_FEATURES: readonly ShardFeature[] = [
   growthOnShard,
   mirrorOnShard,
   tierOnShard,
+  tableOnShard,
 ]

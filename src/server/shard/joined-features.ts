@@ -3,8 +3,9 @@
 // Owner: the shard.
 
 import type { TopicSettings } from '../../base/config/topic-configs.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { NewGroupPolicy } from '../../groups/coordinator/groups/policy.ts'
-import type { LogPolicy } from '../../storage/log/log-policy.ts'
+import type { LogPolicy, OfferedBatch } from '../../storage/log/log-policy.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import type { Tier } from '../../storage/log/tier.ts'
 import type { PartitionRoute } from '../../storage/shard-storage/routes.ts'
@@ -35,6 +36,12 @@ export class JoinedFeatures {
 
   readonly policiesOf = (topic: string, settings: TopicSettings): LogPolicy<PartitionLog>[] =>
     this.all.flatMap((hooks) => hooks.policyOf?.(topic, settings) ?? [])
+
+  /** A condition that nobody can judge keeps its batch out. */
+  readonly judge = (log: PartitionLog, batch: OfferedBatch, condition: Uint8Array): number => {
+    for (const hooks of this.#byName.values()) if (hooks.judge !== undefined) return hooks.judge(log, batch, condition)
+    return ErrorCode.InvalidRequest
+  }
 
   readonly barrierOf: BarrierOf = (...which) =>
     this.all.flatMap((hooks) => hooks.barrierOf?.(...which) ?? [])[0] ?? null

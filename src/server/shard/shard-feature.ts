@@ -5,7 +5,7 @@ import type { Calls } from '../../base/lib/thread-calls.ts'
 import type { ImageListener } from '../../cluster/metadata/listener.ts'
 import type { DescribeTravelling } from '../../cluster/metadata/travelling.ts'
 import type { NewGroupPolicy } from '../../groups/coordinator/groups/policy.ts'
-import type { LogPolicy } from '../../storage/log/log-policy.ts'
+import type { LogPolicy, OfferedBatch } from '../../storage/log/log-policy.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import type { Tier } from '../../storage/log/tier.ts'
 import type { PartitionRoute } from '../../storage/shard-storage/routes.ts'
@@ -54,6 +54,11 @@ export interface FeatureHooks {
   readonly listener?: ImageListener
   /** Returns the policy for the logs of a topic that has these settings, or null if the feature leaves them alone. */
   policyOf?(topic: string, settings: TopicSettings): LogPolicy<PartitionLog> | null
+  /**
+   * One feature may judge the conditions that producers send with their batches. It is asked just before the policies
+   * accept a batch, and returns None, CONFLICT or an error code. The bytes come from a client.
+   */
+  judge?(log: PartitionLog, batch: OfferedBatch, condition: Uint8Array): number
   readonly requests?: RequestPolicy
   /** Makes the feature's policy for each of the shard's group coordinators. */
   readonly groupPolicy?: NewGroupPolicy

@@ -242,6 +242,7 @@ export abstract class ShardParts {
         addPartition: (request) => this.coordination.transactions.verificationRequests.addPartition(request),
       },
       requestPolicies: this.features.requestPolicies,
+      judge: this.features.judge,
       relieve: () => this.relieveMemory(),
     })
   }

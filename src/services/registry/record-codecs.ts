@@ -50,6 +50,13 @@ export class RecordCodecs {
     return this.#read(topic, record, 'value', (schema, payload) => ({ value: schema.decodeValue(payload) }))
   }
 
+  /** Resolves to the decoder of the values with this id, which needs no further wait, or to why there is none. */
+  async valueDecoder(topic: string, id: SchemaId): Promise<((payload: Buffer) => unknown) | string> {
+    const parsed = await this.#schemaOf(topic, id, 'value')
+    if (typeof parsed === 'string') return parsed
+    return (payload) => withinSteps(() => parsed.schema.decodeValue(payload), STEPS_PER_BYTE * payload.length)
+  }
+
   /** The encoder throws an error that says how the JSON does not match the schema. */
   async encoder(path: string, message?: string): Promise<(json: string) => Buffer> {
     const { id, schema } = await this.#writableAt(path)
@@ -79,16 +86,17 @@ export class RecordCodecs {
     const found = schemaIdOf(record, part)
     if (found === null) return null
     const { id, payload } = found
-    const parsed = await this.#schemaAt(
-      `/schemas/${typeof id === 'number' ? 'ids' : 'guids'}/${id}?subject=${topic}-${part}`,
-      0,
-    )
+    const parsed = await this.#schemaOf(topic, id, part)
     if (typeof parsed === 'string') return { id, problem: parsed }
     try {
       return { id, ...withinSteps(() => read(parsed.schema, payload), STEPS_PER_BYTE * payload.length) }
     } catch (error) {
       return { id, problem: (error as Error).message }
     }
+  }
+
+  #schemaOf(topic: string, id: SchemaId, part: RecordPart): Promise<Parsed | string> {
+    return this.#schemaAt(`/schemas/${typeof id === 'number' ? 'ids' : 'guids'}/${id}?subject=${topic}-${part}`, 0)
   }
 
   async #writableAt(path: string): Promise<{ readonly id: number; readonly schema: Schema }> {

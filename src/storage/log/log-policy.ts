@@ -1,6 +1,7 @@
 // Defines what a feature can change in the logs of a topic. An ordinary topic has no policy, and its logs are Kafka's.
 //
-// Owner: the shard. A policy stands for one state of its topic, and `LogManager.reconfigure` replaces it. `Log` is
+// Owner: the shard. A policy stands for one state of its topic, and `LogManager.reconfigure` replaces it. A
+// feature may also add one to the `policies` of a single log, which then lasts until that call. `Log` is
 // `PartitionLog`, which imports this file.
 import type { TopicSettings } from '../../base/config/topic-configs.ts'
 import type { KeyDrop } from './key-drop.ts'
@@ -17,9 +18,11 @@ export interface LogPolicy<Log> {
   admit?(log: Log, batch: OfferedBatch): number
   /**
    * This comes when the records and the sequence are valid, so the retry of a stored batch does not get here. After it,
-   * only the condition of a conditional batch can keep the batch out.
+   * only another policy, or the offset that the batch expects, can keep the batch out.
    */
   accept?(log: Log, batch: OfferedBatch): number
+  /** The leader has appended the batch, which now ends the log. */
+  onAppended?(log: Log, batch: OfferedBatch): void
 
   /** A batch that has its offsets from another log is about to be appended. */
   beforeCopy?(log: Log, baseOffset: number): void
@@ -78,12 +81,14 @@ export interface OfferedBatch {
   /** A coordinator has made the batch. */
   readonly isInternal: boolean
   readonly isMarker: boolean
-  /** The batch is appended only at the offset that its request names. */
+  /** The batch expects an offset, or has a condition for a feature to judge. */
   readonly isConditional: boolean
   /** The `keyHashId` that the topic had when the keys were hashed. Only `accept` can rely on the keys. */
   readonly keyHashId: number
   /** Returns whether that hash places every key in `partition`, of a topic with that many. */
   hasKeysOnlyOf(partition: number, partitionCount: number): boolean
+  /** Returns a new view of the whole batch, whose records may be compressed. */
+  bytes(): Uint8Array
   /** Takes the batch out of the append path. The caller must return POSTPONED. */
   postpone(): PostponedBatch
 }

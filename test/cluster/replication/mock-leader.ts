@@ -163,6 +163,7 @@ export class MockLeader {
         zkMigrationReady: false,
         conditionalAppend: false,
         unattemptedRelease: false,
+        judgesConditions: false,
       }
       send((writer) => writeApiVersionsResponse(writer, version, response))
     } else if (apiKey === listOffsetsApi.key) {

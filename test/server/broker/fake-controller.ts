@@ -71,6 +71,7 @@ function serve(socket: Socket, frame: Buffer, respond: Respond): void {
       zkMigrationReady: false,
       conditionalAppend: false,
       unattemptedRelease: false,
+      judgesConditions: false,
     })
   } else if (respond(apiKey, reader, writer, apiVersion) === false) return
   writer.patchInt32(0, writer.mark - 4)

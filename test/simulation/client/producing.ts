@@ -37,6 +37,7 @@ export function produce(random: Random) {
     return {
       ids,
       expectedOffset,
+      isConditional: expectedOffset >= 0,
       recordCount: ids.length,
       sinceMs: nowMs,
       stamp: null,

@@ -416,7 +416,7 @@ export class Node {
     const onAppended: AppendCaller['onAppended'] = (_index, error) => respond(error)
     const call = { block: 0, acks: -1, timeoutMs: COMMIT_MS_MAX, apiVersion, transactionalId, onAppended }
     const route = this.metadata.routes.topicByName(topic)!.partitions[partition]!
-    this.#produces.append(call as never, 0, route, put(batch), batch.length, -1)
+    this.#produces.append(call as never, 0, route, put(batch), batch.length, null)
   }
 
   /** Fetches as a read_committed consumer does. */

@@ -8,18 +8,13 @@ import { parseDatetime, parseOffset, parseTopicChoice } from '../arguments.ts'
 import { bootstrapped } from '../bootstrap.ts'
 import { showingProgress } from '../progress.ts'
 import { reportingErrors, routerOf } from '../remote.ts'
-import { decoderOf } from '../schema/coding.ts'
-import { type RegistryOptions, withRegistry } from '../schema/registry-client.ts'
+import { withRegistry } from '../schema/registry-client.ts'
 import { InputError, type Terminal } from '../terminal.ts'
-import { ENCODINGS } from './encodings.ts'
-import { parseOutputFormat } from './output-format.ts'
+import { chosenDecoder, type PrintOptions, withPrintOptions } from './output-options.ts'
 import { printAlone, printInGroup, printShared, readingOf } from './printing.ts'
-import { type OutputOptions, RecordOutput } from './record-output.ts'
-import { FIELDS, type Field } from './record-text.ts'
+import { RecordOutput } from './record-output.ts'
 
-interface ConsumeOptions extends RegistryOptions, OutputOptions {
-  readonly decode?: boolean
-  readonly logicalTypes?: boolean
+interface ConsumeOptions extends PrintOptions {
   readonly from?: OffsetSpec
   readonly until?: OffsetSpec
   readonly untilEnd?: boolean
@@ -35,7 +30,9 @@ const FLUSH_MS = 1000
 const LEAVE_MS = 3000
 
 export function addConsumeCommand(parent: Command, terminal: Terminal): void {
-  withRegistry(bootstrapped(parent.command('consume').description('Print the records of topics, one per line.')))
+  const command = withRegistry(
+    bootstrapped(parent.command('consume').description('Print the records of topics, one per line.')),
+  )
     .argument('<topic[:partition,...]...>', 'topics, or some of their partitions', collectTopic)
     .option(
       '-f, --from <place>',
@@ -45,7 +42,6 @@ export function addConsumeCommand(parent: Command, terminal: Terminal): void {
     .option('-n, --count <number>', 'exit after this many records', parseOffset)
     .option('-e, --until-end', 'exit at the current end of the topic')
     .option('-u, --until <place>', 'exit before an offset, -N or a time, or at the current end', parseStart)
-    .option('-s, --show <field,...>', `fields to print before the value: ${FIELDS.join(', ')}`, parseFields)
     .option('-g, --group <group>', 'join this consumer group, and resume at its committed offsets')
     .addOption(
       new Option('--share <group>', 'join this share group, and accept each printed record').conflicts([
@@ -64,26 +60,7 @@ export function addConsumeCommand(parent: Command, terminal: Terminal): void {
         .choices(Object.keys(ISOLATION_LEVELS))
         .default('read_committed'),
     )
-    .option('--json', 'print each record as a JSON object')
-    .addOption(
-      new Option('-F, --format <string>', "print each record like kcat or rpk, as in '%t %p %o %k %s\\n'")
-        .argParser(parseOutputFormat)
-        .conflicts(['json', 'show']),
-    )
-    .addOption(
-      new Option('--encoding <name>', 'print keys and values in this encoding').choices(ENCODINGS).conflicts('json'),
-    )
-    .option(
-      '-d, --decode',
-      'print keys and values that have a schema as JSON (default: on a terminal, without --json, --format and --encoding)',
-    )
-    .option('--no-decode', 'print them as they are stored')
-    .addOption(
-      new Option(
-        '--logical-types',
-        "decode, with Avro's dates and times as text and not as numbers (default: on a terminal)",
-      ).implies({ decode: true }),
-    )
+  withPrintOptions(command)
     // These aliases are for users of kafka-console-consumer.
     .addOption(new Option('--from-beginning').implies({ from: 'beginning' }).hideHelp())
     .addOption(new Option('--max-messages <number>').argParser(parseOffset).hideHelp())
@@ -97,10 +74,7 @@ async function consume(choices: readonly TopicChoice[], options: ConsumeOptions,
   const { group, share, from, until, untilEnd = until !== undefined, isolationLevel: isolation } = options
   validate(choices, options)
   const router = routerOf(options, terminal)
-  const { notify } = router
-  const isForPeople = streams.isShown && !(options.json || options.format || options.encoding)
-  const { decode = isForPeople, logicalTypes = isForPeople } = options
-  const decoder = decode ? await decoderOf({ ...options, logicalTypes }, options.decode === true, notify) : null
+  const decoder = await chosenDecoder(options, streams, router.notify)
   const all = choices.map(({ topic }) => new TopicLeaders(router, topic, 'consumer'))
   const stopping = new AbortController()
   let failure: unknown = null
@@ -171,12 +145,4 @@ function parseStart(text: string): OffsetSpec {
     return text.startsWith('-') ? { last: -number } : { offset: number }
   }
   return { timestampMs: parseDatetime(text) }
-}
-
-function parseFields(text: string): Field[] {
-  return text.split(',').map((name) => {
-    const field = FIELDS.find((each) => each === name)
-    if (field === undefined) throw new InvalidArgumentError(`'${name}' is not one of ${FIELDS.join(', ')}.`)
-    return field
-  })
 }

@@ -10,9 +10,8 @@ import { type TopicLeaders, topicsByName } from '../../../client/routing/topic-l
 import { ShareReading, type ShareTaker } from '../../../client/share/share-reading.ts'
 import type { Acquired } from '../../../client/share/share-session.ts'
 import { COMMAND_FEATURES } from '../features.ts'
-import type { RecordOutput } from './record-output.ts'
+import { FETCHED_BYTES_MAX, type RecordOutput } from './record-output.ts'
 
-const FETCHED_BYTES_MAX = 32 << 20
 const REBALANCE_MS = 20_000
 
 export interface Printing {

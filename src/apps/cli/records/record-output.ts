@@ -9,6 +9,9 @@ import { type Encoding, encoded } from './encodings.ts'
 import type { OutputFormat } from './output-format.ts'
 import { type Field, recordToLine, safe } from './record-text.ts'
 
+/** A command holds no more fetched records than this while its output is slow. */
+export const FETCHED_BYTES_MAX = 32 << 20
+
 const DECODED_MAX = 16
 
 export interface OutputOptions {

@@ -7,6 +7,7 @@ import { EARLIEST, LATEST } from '../../../base/model/offset-marks.ts'
 import { unknownLines } from '../../../client/admin/unknown-offsets.ts'
 import type { Link } from '../broker-link.ts'
 import type { Query } from '../query.ts'
+import type { Filter } from './partition-reader.ts'
 import { Leaders, POSITIONS_LENGTH_MAX, type Position, positionsIn, positionsText } from './partitions.ts'
 import type { Messages } from './responses.ts'
 import { type Range, search } from './search.ts'
@@ -18,12 +19,19 @@ const PARTITIONS_MAX = 64
 /** The cursor of a tail names all its partitions. */
 const TAIL_PARTITIONS_MAX = 256
 
-export async function messagesOf(link: Link, query: Query): Promise<Messages> {
+/** This replaces the query's filter, and its choice of partitions. */
+export interface Scope {
+  readonly filter: Filter
+  readonly partitions: readonly number[]
+}
+
+export async function messagesOf(link: Link, query: Query, scope?: Scope): Promise<Messages> {
   const start = query.choice('from', ['newest', 'oldest', 'offset', 'time'])
   const isBackwards = start === 'newest'
-  const options = { ...optionsOf(query), isBackwards }
+  const options = { ...optionsOf(query), ...(scope && { filter: scope.filter }), isBackwards }
   const { positions, firstUnbegun } = cursorOf(query)
-  const { logs, problems } = await logsOf(link, query, start === 'time' ? (query.count('time') ?? 0) : EARLIEST)
+  const timestamp = start === 'time' ? (query.count('time') ?? 0) : EARLIEST
+  const { logs, problems } = await logsOf(link, query, timestamp, scope)
   const given = start === 'offset' ? (query.count('position') ?? 0) : 0
   const ranges = logs
     // Any other partition has been searched to its end.
@@ -93,10 +101,15 @@ function cursorOf(query: Query): { positions: ReadonlyMap<number, number>; first
  * Resolves to the offsets from `timestamp` to the end, of the query's partition or of all. `problems` names those that
  * are missing.
  */
-async function logsOf(link: Link, query: Query, timestamp: number): Promise<{ logs: Range[]; problems: string[] }> {
+async function logsOf(
+  link: Link,
+  query: Query,
+  timestamp: number,
+  scope?: Scope,
+): Promise<{ logs: Range[]; problems: string[] }> {
   const leaders = await Leaders.of(link, query.required('topic'))
   const chosen = query.count('partition')
-  const wanted = (chosen === null ? leaders.partitions : [chosen]).map((partition) => ({
+  const wanted = (scope?.partitions ?? (chosen === null ? leaders.partitions : [chosen])).map((partition) => ({
     topic: leaders.topic,
     partition,
     source: leaders.find(partition),

@@ -19,11 +19,11 @@ import { Connections, type Dial } from '../../../client/routing/connections.ts'
 import { metadataOf } from '../../../client/routing/metadata.ts'
 import { Failures } from '../../../client/routing/retries.ts'
 import type { Router } from '../../../client/routing/router.ts'
+import NODE_API_FEATURES, { type FeatureCalls } from '../features.ts'
+import type { AdminHost, Operation } from '../node-api-feature.ts'
 import { namedValues } from '../opening.ts'
 import { type ReadFrom, timeOf } from '../topic.ts'
 import { checkName, noTopic, partitionsOf } from './checks.ts'
-import NODE_API_FEATURES, { type FeatureCalls } from './features.ts'
-import type { AdminHost, Operation } from './node-api-feature.ts'
 import type {
   ConfigResource,
   GroupDescription,
@@ -70,7 +70,7 @@ export class CommonAdmin {
       once: (operation) => this.#once(operation),
       onPartitionsChanged,
     }
-    for (const feature of NODE_API_FEATURES) Object.assign(this, feature.adminCalls(host))
+    for (const feature of NODE_API_FEATURES) Object.assign(this, feature.admin?.calls(host))
   }
 
   /** Resolves to the names of all topics but the internal ones, in order. */

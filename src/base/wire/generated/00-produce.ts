@@ -3,7 +3,8 @@
 //
 // v9 flexible   v10 current leader and its endpoint in the response (KIP-951)   v12 transactions V2   v13 topic ids
 //
-// Tag 10000 is millrace's own. A conflict gets OFFSET_OUT_OF_RANGE, with the partition's end as `baseOffset`.
+// The tags from 10000 on are millrace's own.
+// A conflict gets OFFSET_OUT_OF_RANGE, with the partition's end as `baseOffset`.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { TWO_32 } from '../../lib/int64.ts'
@@ -91,7 +92,7 @@ function readTopicProduceData(reader: Reader, version: number, into: TopicProduc
   const flexible = version >= 9
   if (version <= 12) into.name = reader.readInternedString(flexible)
   if (version >= 13) into.topicId = reader.readInternedUuid()
-  for (let count = reader.readArrayCount(flexible, 6, 80); count > 0; count--) {
+  for (let count = reader.readArrayCount(flexible, 6, 88); count > 0; count--) {
     readPartitionProduceData(reader, version, into.partitionData.add())
   }
   if (flexible) reader.skipTaggedFields()
@@ -116,6 +117,11 @@ export class PartitionProduceData implements Row {
   recordsOffset = 0
   recordsLength = -1
   expectedOffset = -1
+  /** The value to write. */
+  condition: RecordsSource | null = null
+  /** After a read: their location in the arena; the length is -1 for null. */
+  conditionOffset = 0
+  conditionLength = -1
 
   reset(): void {
     this.index = 0
@@ -123,6 +129,9 @@ export class PartitionProduceData implements Row {
     this.recordsOffset = 0
     this.recordsLength = -1
     this.expectedOffset = -1
+    this.condition = null
+    this.conditionOffset = 0
+    this.conditionLength = -1
   }
 }
 
@@ -140,6 +149,10 @@ function readPartitionProduceData(reader: Reader, version: number, into: Partiti
       if (tag === 10000) {
         const at = reader.take(8)
         into.expectedOffset = view.getInt32(at) * TWO_32 + view.getUint32(at + 4)
+      } else if (tag === 10001) {
+        reader.readNullableSpan(true)
+        into.conditionOffset = reader.spanOffset
+        into.conditionLength = reader.spanLength
       } else reader.position = tagEnd
       reader.endTag(tagEnd)
     }
@@ -158,6 +171,12 @@ function writePartitionProduceData(writer: Writer, version: number, value: Parti
       const at = writer.reserve(8)
       writer.view.setInt32(at, Math.min(Math.floor(value.expectedOffset / TWO_32), 0x7fffffff))
       writer.view.setUint32(at + 4, value.expectedOffset)
+      writer.endTag(mark)
+      tags++
+    }
+    if (value.condition !== null) {
+      const mark = writer.beginTag(10001)
+      writer.writeNullableRecords(value.condition, true)
       writer.endTag(mark)
       tags++
     }

@@ -71,6 +71,7 @@ export interface ApiVersionsResponse {
   zkMigrationReady: boolean
   conditionalAppend: boolean
   unattemptedRelease: boolean
+  judgesConditions: boolean
 }
 
 export function readApiVersionsResponse(reader: Reader, version: number): ApiVersionsResponse {
@@ -85,6 +86,7 @@ export function readApiVersionsResponse(reader: Reader, version: number): ApiVer
     zkMigrationReady: false,
     conditionalAppend: false,
     unattemptedRelease: false,
+    judgesConditions: false,
   }
   const { view } = reader
   into.errorCode = reader.readInt16()
@@ -107,6 +109,8 @@ export function readApiVersionsResponse(reader: Reader, version: number): ApiVer
         into.conditionalAppend = reader.readBool()
       } else if (tag === 10001) {
         into.unattemptedRelease = reader.readBool()
+      } else if (tag === 10002) {
+        into.judgesConditions = reader.readBool()
       } else reader.position = tagEnd
       reader.endTag(tagEnd)
     }
@@ -164,6 +168,12 @@ export function writeApiVersionsResponse(
     if (value.unattemptedRelease) {
       const mark = writer.beginTag(10001)
       writer.writeBool(value.unattemptedRelease)
+      writer.endTag(mark)
+      tags++
+    }
+    if (value.judgesConditions) {
+      const mark = writer.beginTag(10002)
+      writer.writeBool(value.judgesConditions)
       writer.endTag(mark)
       tags++
     }

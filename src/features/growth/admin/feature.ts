@@ -2,9 +2,9 @@
 
 import type { AdminFeature } from '../../../client/admin/admin-feature.ts'
 import { unknownOf } from '../../../client/routing/brokers.ts'
-import { lastStepOf } from '../model/growth.ts'
 import { groupWaitsOf } from './group-waits.ts'
 import { growthAdvice } from './health.ts'
+import { keyRuleIn } from './key-rule.ts'
 import { requireChildrenInReset } from './resets.ts'
 import { grownTopicsAt } from './state.ts'
 import { TRAVELLING_GROWTH } from './travelling.ts'
@@ -18,7 +18,7 @@ export const growthInAdmin: AdminFeature = {
   }),
   async keyRuleOf(broker, topic) {
     const growth = (await grownTopicsAt(broker, [topic]))[0]?.growth
-    return growth === undefined ? null : { hash: growth.hash, partitionCount: lastStepOf(growth).to }
+    return growth === undefined ? null : keyRuleIn(growth)
   },
   waitsOf(cluster, group) {
     const places = group.offsets.map(({ topic, partition, currentOffset }) => ({

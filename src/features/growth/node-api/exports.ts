@@ -1,4 +1,4 @@
-// The types that growth adds to the exports of `millrace/client`.
+// The types that growth adds to the exports of the package.
 export type { GrowthDescription, GrowthStepDescription } from '../admin/describe.ts'
 export type { MoveState } from '../admin/moves.ts'
 export type { GrowthOptions, GrowthPlan, UnheldReader } from '../admin/plan.ts'

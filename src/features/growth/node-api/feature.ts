@@ -1,7 +1,7 @@
 // Joins growth to the Node API.
 
 import { checkName, partitionsOf } from '../../../apps/node-api/admin/checks.ts'
-import type { NodeApiFeature } from '../../../apps/node-api/admin/node-api-feature.ts'
+import type { AdminHost, NodeApiFeature } from '../../../apps/node-api/node-api-feature.ts'
 import { checkChoice, checkOptions, checkWholeNumber } from '../../../base/config/options.ts'
 import { KEY_HASHES } from '../../../base/model/key-hashes.ts'
 import { callController } from '../../../client/admin/private-calls.ts'
@@ -32,8 +32,11 @@ export interface GrowthCalls {
 }
 
 export const growthInNodeApi: NodeApiFeature = {
-  refusalOnEngine: 'no topic of an engine grows in order. Use addPartitions',
-  adminCalls: (host): GrowthCalls => ({
+  admin: { calls: growthCalls, refusalOnEngine: 'no topic of an engine grows in order. Use addPartitions' },
+}
+
+function growthCalls(host: AdminHost): GrowthCalls {
+  return {
     async growTopicInOrder(topic: string, options: GrowInOrderOptions): Promise<GrowthPlan> {
       checkName('growTopicInOrder', topic)
       checkOptions('growTopicInOrder', options, {
@@ -72,5 +75,5 @@ export const growthInNodeApi: NodeApiFeature = {
         await callController(broker, RELEASE_GROUP, { topic, group, isReleased })
       })
     },
-  }),
+  }
 }

@@ -261,7 +261,7 @@ export function takeTable(result: PartitionData, tables: SliceTables): void {
 }
 
 /** Returns where the log diverges from one that ends at `offset` with a record of `epoch`; null if it does not. */
-function divergence(
+export function divergence(
   { partition, leaderEpochs, endOffset }: PartitionLog,
   epoch: number,
   offset: number,

@@ -58,7 +58,9 @@ export class Append implements AwaitsOffset {
   connectionId = 0
   /** Unless this is -1, the batch is appended only at this offset. */
   expectedOffset = -1
-  /** The log has ended elsewhere: at `baseOffset`. */
+  /** Unless this is null, the batch is appended only if a feature finds that it holds. */
+  condition: Uint8Array | null = null
+  /** One of those two has kept the batch out of the log, which then ended at `baseOffset`. */
   isConflict = false
   /** The append waits for the batch's write on this broker, as acks=1 does, and not for the high watermark. */
   awaitsWriteOnly = false
@@ -134,6 +136,7 @@ export class Append implements AwaitsOffset {
     this.verification = null
     this.decompressed = null
     this.expectedOffset = -1
+    this.condition = null
     this.isConflict = false
     this.awaitsWriteOnly = false
     this.isCommitted = false

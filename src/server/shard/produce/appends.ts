@@ -8,6 +8,7 @@ import { LIMITS } from '../../../base/config/limits.ts'
 import type { TopicSettings } from '../../../base/config/topic-configs.ts'
 import { Pool } from '../../../base/lib/pool.ts'
 import {
+  CONFLICT,
   POSTPONED,
   RECORDS_WITH_INVALID_TIMESTAMP,
   RECORDS_WITHOUT_KEY,
@@ -89,6 +90,8 @@ export interface AppendsOptions
   decompressions: Decompressions
   recompressions: Recompressions
   verifications: TransactionVerifications
+  /** See `FeatureHooks.judge`. */
+  judge: (log: PartitionLog, batch: OfferedBatch, condition: Uint8Array) => number
   /** Sends the result of another shard's append. */
   respondToShard: (append: Append, error: number) => void
 }
@@ -100,7 +103,7 @@ export class Appends {
   readonly #runs = new Int32Array(RUNS_PER_CALL * RUN_WORDS)
   readonly #results = new Int32Array(RUNS_PER_CALL * RUN_RESULT_WORDS)
   readonly #rows = new Int32Array(RUNS_PER_CALL * BATCH_WORDS)
-  readonly #offered = new ValidatedBatch((append) => this.#postpone(append))
+  readonly #offered: ValidatedBatch
   readonly #queued: Append[] = []
   #queuedCount = 0
   readonly timeouts = new CommitTimeouts((log) => this.acknowledgements.isCutOff(log))
@@ -109,6 +112,7 @@ export class Appends {
   wallMs = 0
 
   constructor(options: AppendsOptions) {
+    this.#offered = new ValidatedBatch(options.arenas, (append) => this.#postpone(append))
     this.#options = options
     this.acknowledgements = new Acknowledgements(options.lease, (append, error) => this.complete(append, error))
     this.#validator = options.native.createBatchValidator(
@@ -243,11 +247,14 @@ export class Appends {
     if (error !== ErrorCode.None) return error
     error = this.#checkProducer(log, batch)
     if (error === SEQUENCE_DUPLICATE) return this.#completeDuplicate(append)
+    if (error === ErrorCode.None && append.condition !== null) error = this.#options.judge(log, batch, append.condition)
     if (error === ErrorCode.None && hasPolicies) error = accept(log, batch)
+    if (error === ErrorCode.None && append.expectedOffset !== -1) error = checkEnd(log, append)
+    if (error === CONFLICT) return this.#completeConflict(append)
     if (error !== ErrorCode.None) return error
-    if (batch.isConditional && append.expectedOffset !== log.endOffset) return this.#completeConflict(append)
 
     const stored = this.#assignOffsets(log, batch)
+    for (let i = 0; i < log.policies.length; i++) log.policies[i]!.onAppended?.(log, batch)
     this.#count(append, stored, batch.recordCount)
     this.#wait(append, stored)
     this.#options.drainer.onAppended(stored)
@@ -460,6 +467,10 @@ function checkLimits(
   if (length > config.segmentBytes) return ErrorCode.RecordListTooLarge
   const isZstd = (attributes & COMPRESSION_MASK) === Codec.Zstd
   return isZstd && apiVersion < ZSTD_FROM ? ErrorCode.UnsupportedCompressionType : ErrorCode.None
+}
+
+function checkEnd({ endOffset }: PartitionLog, { expectedOffset }: Append): number {
+  return expectedOffset === endOffset ? ErrorCode.None : CONFLICT
 }
 
 function admit(log: PartitionLog, batch: OfferedBatch): number {

@@ -92,7 +92,7 @@ export class InternalProducer {
         route,
         offset,
         batch.length,
-        -1,
+        null,
       )
       wake()
     })

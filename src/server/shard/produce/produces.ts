@@ -17,7 +17,7 @@ import type { PartitionImage } from '../../../cluster/metadata/topics.ts'
 import type { ShardDirectory } from '../../../storage/shard-storage/disk/shard-directory.ts'
 import type { PartitionRoute, Routes } from '../../../storage/shard-storage/routes.ts'
 import type { Storage } from '../../../storage/shard-storage/storage.ts'
-import type { ProduceCall, ProduceContext } from '../../api/00-produce.ts'
+import type { AppendCondition, ProduceCall, ProduceContext } from '../../api/00-produce.ts'
 import { isRecordError } from '../../api/record-errors.ts'
 import type { ProduceScreen, RequestPolicy } from '../../api/request-policy.ts'
 import type { Background } from '../background.ts'
@@ -27,7 +27,7 @@ import type { MovingPartition } from '../moving-partition.ts'
 import type { ShardCore } from '../shard-core.ts'
 import type { Acknowledgements } from './acknowledgements.ts'
 import type { Append, AppendCaller, InternalTransaction } from './append.ts'
-import { Appends } from './appends.ts'
+import { Appends, type AppendsOptions } from './appends.ts'
 import { Decompressions } from './decompressions.ts'
 import { ElectionWaits } from './election-waits.ts'
 import { Recompressions } from './recompressions.ts'
@@ -48,6 +48,7 @@ export interface ProducesOptions extends ShardCore {
   verificationRequests: Pick<VerificationRequests, 'addPartition'>
   areRegistered: AreRegistered | undefined
   requestPolicies: readonly RequestPolicy[]
+  judge: AppendsOptions['judge']
   /** Frees memory when the arena is short of it. */
   relieve: () => void
 }
@@ -122,6 +123,7 @@ export class Produces implements ProduceContext {
       decompressions: this.#decompressions,
       recompressions: this.#recompressions,
       verifications: this.#verifications,
+      judge: options.judge,
       respondToShard: (append, error) => this.#respondToShard(append, error),
     })
   }
@@ -189,11 +191,11 @@ export class Produces implements ProduceContext {
     route: PartitionRoute,
     offset: number,
     length: number,
-    expectedOffset: number,
+    condition: AppendCondition | null,
   ): void {
     this.arena.hold(call.block)
-    if (route.moved === null) this.#send(call, resultIndex, route, offset, length, expectedOffset)
-    else this.#options.moving.keep(() => this.#send(call, resultIndex, route, offset, length, expectedOffset))
+    if (route.moved === null) this.#send(call, resultIndex, route, offset, length, condition)
+    else this.#options.moving.keep(() => this.#send(call, resultIndex, route, offset, length, condition))
   }
 
   #send(
@@ -202,12 +204,12 @@ export class Produces implements ProduceContext {
     route: PartitionRoute,
     offset: number,
     length: number,
-    expectedOffset: number,
+    condition: AppendCondition | null,
   ): void {
     const { shardIndex, counters } = this.#options
     if (route.shard !== shardIndex) {
       counters.add(COUNTER.peerProduces, 1)
-      this.#forward(call, resultIndex, route, offset, length, expectedOffset)
+      this.#forward(call, resultIndex, route, offset, length, condition)
       return
     }
     const append = this.#appends.take()
@@ -220,7 +222,7 @@ export class Produces implements ProduceContext {
     append.timeoutMs = call.timeoutMs
     append.apiVersion = call.apiVersion
     append.transactionalId = call.transactionalId
-    append.expectedOffset = expectedOffset
+    if (condition !== null) this.#takeCondition(append, condition)
     append.call = call
     append.resultIndex = resultIndex
     this.#queueFromClient(append, route)
@@ -292,11 +294,19 @@ export class Produces implements ProduceContext {
     append.length = request.length
     append.acks = request.acks
     append.connectionId = request.connectionId
-    append.expectedOffset = request.expectedOffset
+    this.#takeCondition(append, request)
     append.timeoutMs = request.timeoutMs
     append.apiVersion = request.apiVersion
     append.transactionalId = this.#transactionalIdOf(request)
     this.#queueFromClient(append, this.routes.byHandle(request.handle))
+  }
+
+  /** The bytes are copied, because a batch that is recompressed gives its first block up. */
+  #takeCondition(append: Append, { expectedOffset, conditionOffset, conditionLength }: AppendCondition): void {
+    append.expectedOffset = expectedOffset
+    if (conditionLength < 0) return
+    const { bytes } = this.#options.arenas[append.arena]!
+    append.condition = new Uint8Array(bytes.subarray(conditionOffset, conditionOffset + conditionLength))
   }
 
   /** The transactional id is the first field of the request's body, whose block is held with the batch. */
@@ -338,7 +348,7 @@ export class Produces implements ProduceContext {
     route: PartitionRoute,
     offset: number,
     length: number,
-    expectedOffset: number,
+    condition: AppendCondition | null,
   ): void {
     const { shardIndex, channels, metadataVersion } = this.#options
     const forwarded = this.#forwarded.take()
@@ -356,7 +366,9 @@ export class Produces implements ProduceContext {
     request.length = length
     request.acks = call.acks
     request.connectionId = call.connectionId
-    request.expectedOffset = expectedOffset
+    request.expectedOffset = condition?.expectedOffset ?? -1
+    request.conditionOffset = condition?.conditionOffset ?? 0
+    request.conditionLength = condition?.conditionLength ?? -1
     request.timeoutMs = call.timeoutMs
     request.apiVersion = call.apiVersion
     request.transactionalIdOffset = call.transactionalId === null ? -1 : call.bodyOffset

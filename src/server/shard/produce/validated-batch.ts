@@ -4,6 +4,7 @@
 // timestamps, which V8 would box as arguments.
 
 import { fromWords, highWord, lowWord } from '../../../base/lib/int64.ts'
+import type { ArenaView } from '../../../base/memory/arena.ts'
 import {
   BATCH_ATTRIBUTES,
   BATCH_BASE_SEQUENCE,
@@ -34,9 +35,11 @@ export class ValidatedBatch implements OfferedBatch {
   append!: Append
   #rows: Int32Array = new Int32Array(0)
   #at = 0
+  readonly #arenas: readonly ArenaView[]
   readonly #postpone: (append: Append) => PostponedBatch
 
-  constructor(postpone: (append: Append) => PostponedBatch) {
+  constructor(arenas: readonly ArenaView[], postpone: (append: Append) => PostponedBatch) {
+    this.#arenas = arenas
     this.#postpone = postpone
   }
 
@@ -121,7 +124,7 @@ export class ValidatedBatch implements OfferedBatch {
   }
 
   get isConditional(): boolean {
-    return this.append.expectedOffset !== -1
+    return this.append.expectedOffset !== -1 || this.append.condition !== null
   }
 
   /** The batch has records of a transaction. */
@@ -135,6 +138,10 @@ export class ValidatedBatch implements OfferedBatch {
     const first = this.#rows[this.#at + BATCH_KEY_FIRST]! >>> 0
     const stride = this.#rows[this.#at + BATCH_KEY_STRIDE]! >>> 0
     return first % partitionCount === partition && stride % partitionCount === 0
+  }
+
+  bytes(): Uint8Array {
+    return this.#arenas[this.append.arena]!.bytes.subarray(this.offset, this.offset + this.length)
   }
 
   postpone(): PostponedBatch {

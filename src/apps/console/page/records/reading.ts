@@ -22,7 +22,7 @@ export interface Reading {
   readonly below: HTMLElement
 }
 
-export function search({ context, query, table, bar, below }: Reading): void {
+export function search({ context, query, table, bar, below }: Reading, endpoint = 'messages'): void {
   const state = element('span', { role: 'status' })
   const progress = element('progress', { value: '0', 'aria-label': 'Searched' })
   const problems = new Set<string>()
@@ -58,7 +58,7 @@ export function search({ context, query, table, bar, below }: Reading): void {
       while (!isFinished && table.messages.length < wanted) {
         show()
         const limit = wanted - table.messages.length
-        const found = await get<Messages>('messages', { ...query, limit, at: next }, signal)
+        const found = await get<Messages>(endpoint, { ...query, limit, at: next }, signal)
         signal.throwIfAborted()
         // Producers and retention change the total while the search runs.
         total += found.covered + found.remaining - remaining

@@ -19,6 +19,9 @@ export class ProduceMessage implements Request {
   /** The offset of the request's transactional id in the same block, in its wire encoding, or -1 if there is none. */
   transactionalIdOffset = -1
   expectedOffset = -1
+  /** These locate the batch's condition in the same block. The length is -1 if it has none. */
+  conditionOffset = 0
+  conditionLength = -1
   connectionId = 0
 
   write(words: Int32Array, at: number): void {
@@ -30,13 +33,14 @@ export class ProduceMessage implements Request {
     words[at + 5] = this.block
     words[at + 6] = this.offset
     words[at + 7] = this.length
-    words[at + 8] = this.acks
-    words[at + 9] = this.apiVersion
+    words[at + 8] = (this.acks << 16) | this.apiVersion
+    words[at + 9] = this.conditionLength
     words[at + 10] = this.timeoutMs
     words[at + 11] = this.transactionalIdOffset
     words[at + 12] = lowWord(this.expectedOffset)
     words[at + 13] = highWord(this.expectedOffset)
     words[at + 14] = this.connectionId
+    words[at + 15] = this.conditionOffset
   }
 
   read(words: Int32Array, at: number): this {
@@ -47,12 +51,14 @@ export class ProduceMessage implements Request {
     this.block = words[at + 5]!
     this.offset = words[at + 6]!
     this.length = words[at + 7]!
-    this.acks = words[at + 8]!
-    this.apiVersion = words[at + 9]!
+    this.acks = words[at + 8]! >> 16
+    this.apiVersion = words[at + 8]! & 0xffff
+    this.conditionLength = words[at + 9]!
     this.timeoutMs = words[at + 10]!
     this.transactionalIdOffset = words[at + 11]!
     this.expectedOffset = fromWords(words[at + 12]!, words[at + 13]!)
     this.connectionId = words[at + 14]!
+    this.conditionOffset = words[at + 15]!
     return this
   }
 }

@@ -1,0 +1,84 @@
+// Finds the committed records of one key, by reading its whole partition. There is no index.
+
+import { Alarm } from '../../../base/lib/alarm.ts'
+import { realClock } from '../../../base/lib/real-env.ts'
+import { EARLIEST, LATEST } from '../../../base/model/offset-marks.ts'
+import { ConnectionError } from '../../../client/connection.ts'
+import type { FetchBudget } from '../../../client/consumer/fetcher.ts'
+import type { TopicLeaders } from '../../../client/routing/topic-leaders.ts'
+import { UnreadableError } from '../../../client/unreadable.ts'
+import { CommittedRecords, copyOf } from './committed-records.ts'
+import { Feed, type KeyedRecord } from './feed.ts'
+import { partitionOffsets } from './partition-offsets.ts'
+
+/** A scan that waits looks this often whether it was called off. */
+const POLL_MS = 100
+
+export interface KeyScan {
+  readonly leaders: TopicLeaders
+  readonly budget: FetchBudget
+  readonly key: Buffer
+  /** The scan fails when its partition has brought nothing for this long. */
+  readonly timeoutMs: number
+  /** The scan throws the signal's reason. */
+  readonly signal: AbortSignal
+  /** Hears that the key's newest records are left out, because their transaction is still open. */
+  readonly onHeld?: (partition: number, fromOffset: number) => void
+}
+
+/** Yields the key's records in one partition, the oldest first, up to the end that the partition has at the start. */
+export async function* recordsOfKey(scan: KeyScan, partition: number): AsyncGenerator<KeyedRecord, void, undefined> {
+  const { leaders, budget, key, timeoutMs, signal } = scan
+  const query = { partitions: [partition], partitionCount: leaders.partitionCount, timeoutMs, signal }
+  const starts = await partitionOffsets(leaders, { ...query, mark: EARLIEST })
+  const end = (await partitionOffsets(leaders, { ...query, mark: LATEST })).get(partition)!
+
+  const committed = new CommittedRecords()
+  const alarm = new Alarm()
+  const found: KeyedRecord[] = []
+  let position = starts.get(partition)!
+  let progressMs = realClock.nowMs()
+  let failure: { readonly error: unknown } | null = null
+  let resume = (): void => undefined
+  const fail = (error: unknown) => {
+    failure ??= { error }
+    alarm.ring()
+  }
+  const feed = new Feed({
+    leaders,
+    budget,
+    starts,
+    key,
+    onBatch(batch) {
+      for (const record of committed.add(batch)) found.push(copyOf(record))
+      position = batch.nextOffset
+      progressMs = realClock.nowMs()
+      if (found.length === 0 && position < end) return undefined
+      alarm.ring()
+      return new Promise((resolve) => (resume = resolve))
+    },
+    onJump: (notice) => fail(new UnreadableError(`the partition has changed during the scan: ${notice}`)),
+    onFailure: fail,
+  })
+
+  try {
+    for (;;) {
+      const hasEnded = position >= end
+      if (found.length > 0) {
+        yield* found.splice(0)
+        progressMs = realClock.nowMs()
+      }
+      if (hasEnded) break
+      signal.throwIfAborted()
+      if (failure !== null) throw (failure as { error: unknown }).error
+      if (realClock.nowMs() - progressMs > timeoutMs)
+        throw new ConnectionError(`${leaders.topic}-${partition}: gave up after ${timeoutMs / 1000} s without a record`)
+      resume()
+      await alarm.wait(POLL_MS)
+    }
+  } finally {
+    feed.close()
+  }
+  const heldFrom = committed.heldFrom(key.toString('latin1'))
+  if (Number.isFinite(heldFrom)) scan.onHeld?.(partition, heldFrom)
+}

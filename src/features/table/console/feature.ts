@@ -1,0 +1,40 @@
+// Joins tables to the console's server. Its one endpoint is a search for the records of a key, the newest first.
+import type { Link } from '../../../apps/console/broker-link.ts'
+import type { ConsoleFeature } from '../../../apps/console/console-feature.ts'
+import { BadRequest, type Query } from '../../../apps/console/query.ts'
+import { messagesOf } from '../../../apps/console/records/messages.ts'
+import type { Filter } from '../../../apps/console/records/partition-reader.ts'
+import type { Messages } from '../../../apps/console/records/responses.ts'
+import { describeTopic } from '../../../apps/console/topics.ts'
+import { keyRuleOf } from '../../../client/admin/key-placement.ts'
+import { ignoreRefusal } from '../../../client/routing/retries.ts'
+import { placesOf } from '../admin/key-places.ts'
+
+export const tableInConsole: ConsoleFeature = { endpoints: { key: recordsOfKey } }
+
+async function recordsOfKey(link: Link, query: Query): Promise<Messages> {
+  const topic = query.required('topic')
+  const key = keyOf(query)
+  const partitionCount = (await describeTopic(link.client, topic)).partitions.length
+  const rule = await keyRuleOf(link.client, topic).catch(ignoreRefusal)
+  const partitions = placesOf(key, partitionCount, rule ?? null)
+    .filter((partition) => partition < partitionCount)
+    .sort((one, other) => one - other)
+  return messagesOf(link, query, { filter: filterFor(key), partitions })
+}
+
+function keyOf(query: Query): Buffer {
+  const text = query.required('key')
+  if (query.choice('as', ['text', 'hex']) === 'text') return Buffer.from(text)
+  if (!/^([\da-f]{2})+$/i.test(text.trim())) throw new BadRequest('the key is not hex')
+  return Buffer.from(text.trim(), 'hex')
+}
+
+function filterFor(key: Buffer): Filter {
+  return {
+    mayMatch: (batch) => batch.includes(key),
+    matches: (batch, { keyOffset, keyLength }) =>
+      keyLength === key.length && key.compare(batch, keyOffset, keyOffset + keyLength) === 0,
+    matchesDecoded: (record) => record.key !== null && key.equals(record.key),
+  }
+}

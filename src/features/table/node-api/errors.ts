@@ -1,0 +1,26 @@
+// The errors that tables add to those of the Node API.
+import { EngineError } from '../../../client/log/errors.ts'
+import type { TableKey, TableRow } from './shapes.ts'
+
+/** A put or a delete was not stored, because the key's last offset is not the one that it expects. */
+export class KeyConflictError<State = unknown> extends EngineError {
+  override name = 'KeyConflictError'
+  override readonly code = 'ERR_KEY_CONFLICT'
+  /** The key. */
+  readonly key: TableKey
+  /** The row that the key has instead, or undefined if it has none. */
+  readonly row: TableRow<State> | undefined
+
+  /** @internal */
+  constructor(message: string, key: TableKey, row: TableRow<State> | undefined) {
+    super(message)
+    this.key = key
+    this.row = row
+  }
+}
+
+/** A table cannot keep its promise: it has failed, it takes no put, or it could not catch up. The message says why. */
+export class TableError extends EngineError {
+  override name = 'TableError'
+  override readonly code = 'ERR_TABLE'
+}

@@ -1,0 +1,217 @@
+// Keeps a table's reader current. When one becomes outdated, another loads the topic anew, and the rows of the old one
+// are shown meanwhile. All who need current rows wait here.
+import { realClock } from '../../../base/lib/real-env.ts'
+import { clearInterval, setInterval } from '../../../base/lib/timers.ts'
+import type { KeyHash } from '../../../base/model/key-hashes.ts'
+import { EARLIEST, LATEST } from '../../../base/model/offset-marks.ts'
+import { InvalidTopicError, TopicNotFoundError } from '../../../client/log/errors.ts'
+import { Failures } from '../../../client/routing/retries.ts'
+import { partitionOffsets } from '../admin/partition-offsets.ts'
+import { TableError } from './errors.ts'
+import { type Layout, lookUpLayout } from './layout.ts'
+import { TableReader, type TableSetup } from './table-reader.ts'
+import { reduceObstacle, rulesIn, type TopicRules } from './topic-rules.ts'
+
+/** Deadlines and new partitions are noticed at this interval. */
+const TICK_MS = 100
+/** A change of the topic's configs is noticed as soon as one of its partitions is. */
+const RULES_AGE_MS_MAX = 10_000
+/** After this many loads in a row that were slower than delete.retention.ms, another would not be faster. */
+const SLOW_LOADS_MAX = 2
+
+export interface LoaderOptions extends TableSetup {
+  readonly partitioner: KeyHash | undefined
+  readonly timeoutMs: number
+  configs(): Promise<ReadonlyMap<string, string | null>>
+  onChange(key: string): void
+  onTick(nowMs: number): void
+  onFailure(error: unknown): void
+}
+
+interface Wait {
+  readonly isOver: (reader: TableReader) => boolean
+  readonly deadlineMs: number
+  readonly onEnd: (reader: TableReader | null) => void
+}
+
+export class Loader {
+  /** It is null until the first reader has loaded. It may be outdated. */
+  shown: TableReader | null = null
+  /** It is set before the first reader is. */
+  rules!: TopicRules
+  readonly #options: LoaderOptions
+  readonly #closing = new AbortController()
+  readonly #timer = setInterval(() => this.#tick(), TICK_MS)
+  /** The newest reader, which may still be loading. */
+  #reader: TableReader | null = null
+  #waits: Wait[] = []
+  #isWaking = false
+  #rulesReadMs = Number.POSITIVE_INFINITY
+  #slowLoadCount = 0
+  #hasUnorderedPartitions = false
+  #turn = 0
+
+  constructor(options: LoaderOptions) {
+    this.#options = options
+    this.#load()
+  }
+
+  /** It is null while the table loads. */
+  get current(): TableReader | null {
+    return this.shown?.ended.aborted === false ? this.shown : null
+  }
+
+  /** This is the reason why no reader of this table can judge a put, or null. */
+  get obstacle(): string | null {
+    return this.#hasUnorderedPartitions ? 'it has got more partitions, and its keys have not moved with them' : null
+  }
+
+  /** Calls `onEnd` once, later: with the current reader when `isOver`, or with null at the deadline or the end. */
+  when(isOver: Wait['isOver'], deadlineMs: number, onEnd: Wait['onEnd']): void {
+    this.#waits.push({ isOver, deadlineMs, onEnd })
+    this.#wakeSoon()
+  }
+
+  until(isOver: Wait['isOver'], deadlineMs: number): Promise<TableReader | null> {
+    return new Promise((resolve) => this.when(isOver, deadlineMs, resolve))
+  }
+
+  close(): void {
+    this.#closing.abort()
+    clearInterval(this.#timer)
+    this.#reader?.close()
+    this.shown = null
+    this.#reader = null
+    this.#wakeSoon()
+  }
+
+  #load(): void {
+    this.#beginReader().catch((error) => this.#closing.signal.aborted || this.#options.onFailure(error))
+  }
+
+  /** Only the opening gives up. A table that has been open outlasts any outage. */
+  async #beginReader(): Promise<void> {
+    const { leaders, partitioner, onFailure } = this.#options
+    const { signal } = this.#closing
+    const timeoutMs = this.shown === null ? this.#options.timeoutMs : Number.POSITIVE_INFINITY
+    const layout = await new Failures(leaders.topic, leaders.router.notify, timeoutMs).retry(signal, () =>
+      leaders.router.atAny(this.#turn++, (broker) => lookUpLayout(broker, leaders, partitioner)),
+    )
+    if (this.shown === null) this.#setRules(await this.#options.configs())
+    else this.#compare(this.shown.layout, layout)
+
+    const { partitionCount, copyEnds } = layout
+    const query = { partitions: Array.from({ length: partitionCount }, (_, i) => i), partitionCount, timeoutMs, signal }
+    const starts = await partitionOffsets(leaders, { ...query, mark: EARLIEST })
+    const ends = await partitionOffsets(leaders, { ...query, mark: LATEST })
+    for (const [partition, end] of ends) ends.set(partition, Math.max(end, copyEnds[partition] ?? 0))
+    signal.throwIfAborted()
+
+    const reader: TableReader = new TableReader({
+      ...this.#options,
+      layout,
+      starts,
+      ends,
+      isLastResort: this.#slowLoadCount >= SLOW_LOADS_MAX,
+      rules: () => this.rules,
+      onProgress: () => this.#onProgress(reader),
+      onOutdated: (why) => this.#replace(reader, why),
+      onFailure: (error) => reader.ended.aborted || onFailure(error),
+    })
+    this.#reader = reader
+    this.#onProgress(reader)
+  }
+
+  #compare(before: Layout, now: Layout): void {
+    if (now.topicId !== before.topicId) throw this.#recreated()
+    if (now.partitionCount !== before.partitionCount && !now.formerCounts.includes(before.partitionCount))
+      this.#hasUnorderedPartitions = true
+  }
+
+  #recreated(): Error {
+    return new TopicNotFoundError(`${this.#options.leaders.topic} was deleted and created again`)
+  }
+
+  #setRules(configs: ReadonlyMap<string, string | null>): void {
+    const { reduce, leaders } = this.#options
+    this.rules = rulesIn(configs)
+    const obstacle = reduce === undefined ? null : reduceObstacle(this.rules)
+    if (obstacle !== null) throw new InvalidTopicError(`${leaders.topic}: ${obstacle}`)
+    this.#rulesReadMs = realClock.nowMs()
+  }
+
+  #replace(reader: TableReader, why: string): void {
+    if (reader.ended.aborted) return
+    const { leaders } = this.#options
+    reader.close()
+    if (reader.isLoaded) this.#slowLoadCount = 0
+    else if (reader.mayLackDeletions) this.#slowLoadCount++
+    if (reader === this.shown) leaders.router.notify(`${leaders.topic}: the table loads anew: ${why}`)
+    this.#load()
+  }
+
+  #onProgress(reader: TableReader): void {
+    if (reader !== this.shown && reader.isLoaded && !reader.ended.aborted) this.#show(reader)
+    if (reader === this.shown) this.#wakeSoon()
+  }
+
+  /** The program hears of each row that differs, and not of the steps in between. */
+  #show(reader: TableReader): void {
+    const before = this.shown?.rows
+    this.shown = reader
+    if (before === undefined) return
+    for (const [key] of before.entries()) if (reader.rows.get(key) === undefined) this.#options.onChange(key)
+    for (const [key, { offset, data }] of reader.rows.entries()) {
+      const old = before.get(key)
+      if (old?.offset !== offset || old.data !== data) this.#options.onChange(key)
+    }
+  }
+
+  #tick(): void {
+    const { leaders, timeoutMs, onFailure, onTick } = this.#options
+    const nowMs = realClock.nowMs()
+    const reader = this.#reader
+    if (reader !== null && !reader.ended.aborted) {
+      reader.ids.expire(realClock.wallMs())
+      if (leaders.topicId !== reader.layout.topicId) onFailure(this.#recreated())
+      else if (leaders.partitionCount > reader.layout.partitionCount) this.#replace(reader, 'it has more partitions')
+      else if (this.shown === null && nowMs - reader.progressMs > timeoutMs)
+        onFailure(new TableError(`${leaders.topic}: gave up loading after ${timeoutMs / 1000} s without a record`))
+    }
+    if (nowMs - this.#rulesReadMs > RULES_AGE_MS_MAX) this.#readRulesAgain()
+    onTick(nowMs)
+    this.#wakeSoon()
+  }
+
+  /** The last rules stay in force while the configs cannot be read. */
+  #readRulesAgain(): void {
+    const { configs, onFailure } = this.#options
+    this.#rulesReadMs = Number.POSITIVE_INFINITY
+    configs()
+      .then(
+        (read) => this.#setRules(read),
+        () => (this.#rulesReadMs = realClock.nowMs()),
+      )
+      .catch(onFailure)
+  }
+
+  /** All partitions of a response are applied before the microtask runs, so they share one pass. */
+  #wakeSoon(): void {
+    if (this.#isWaking || this.#waits.length === 0) return
+    this.#isWaking = true
+    void Promise.resolve().then(this.#wake)
+  }
+
+  readonly #wake = (): void => {
+    const waits = this.#waits
+    const nowMs = this.#closing.signal.aborted ? Number.POSITIVE_INFINITY : realClock.nowMs()
+    this.#isWaking = false
+    this.#waits = []
+    for (const wait of waits) {
+      const reader = this.current
+      if (reader !== null && wait.isOver(reader)) wait.onEnd(reader)
+      else if (nowMs >= wait.deadlineMs) wait.onEnd(null)
+      else this.#waits.push(wait)
+    }
+  }
+}

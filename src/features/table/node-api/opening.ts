@@ -1,0 +1,70 @@
+// Opens a table: checks its options, creates its topic if needed, and loads it.
+import type { LogHost } from '../../../apps/node-api/node-api-feature.ts'
+import { Opening } from '../../../apps/node-api/opening.ts'
+import type { JsonOptions } from '../../../apps/node-api/values.ts'
+import { checkOptions, checkWholeNumber } from '../../../base/config/options.ts'
+import { MIB } from '../../../base/lib/units.ts'
+import { ConnectionError } from '../../../client/connection.ts'
+import { TopicNotFoundError } from '../../../client/log/errors.ts'
+import type { TableOptions } from './shapes.ts'
+import { Table } from './table.ts'
+import { configsOfNewTopic } from './topic-rules.ts'
+import { Values } from './values.ts'
+
+const ID_WINDOW_MS = 600_000
+const ID_WINDOW_MS_MAX = 365 * 86_400_000
+const BYTES_MAX = 256 * MIB
+/** `log.topic` checks the options without a kind. */
+const OPTIONS = {
+  partitions: null,
+  replicas: null,
+  config: ['object'],
+  schema: null,
+  json: null,
+  partitioner: null,
+  reduce: ['function'],
+  idWindowMs: null,
+  bytesMax: null,
+  timeoutMs: null,
+  acceptLoss: ['boolean'],
+} as const
+
+type AnyOptions = TableOptions<unknown, unknown> & Partial<JsonOptions>
+
+export async function openTable(host: LogHost, name: string, options: AnyOptions): Promise<Table<unknown, unknown>> {
+  const { router, schemas, budget, sendTimeoutMs, attached } = host.client()
+  checkOptions('log.table', options, OPTIONS)
+  const { reduce, idWindowMs = ID_WINDOW_MS, bytesMax = BYTES_MAX, acceptLoss = false, ...others } = options
+  const { timeoutMs = sendTimeoutMs, ...ofTopic } = others
+  checkWholeNumber('idWindowMs', idWindowMs, 1, ID_WINDOW_MS_MAX)
+  checkWholeNumber('bytesMax', bytesMax, 1, Number.MAX_SAFE_INTEGER)
+  checkWholeNumber('timeoutMs', timeoutMs, 1, 2 ** 30)
+
+  const config = { ...configsOfNewTopic(reduce !== undefined, idWindowMs), ...options.config }
+  const topic = await host.topic(name, { ...ofTopic, config })
+  const opening = new Opening(router, router.closed, timeoutMs)
+  const { json = false, schema, partitioner } = options
+
+  // The leaders give up on a topic only if it stays unknown, or if they may not see it.
+  const onLost = (error: unknown) =>
+    table.fail(error instanceof ConnectionError ? new TopicNotFoundError(`${name} was deleted`) : error)
+  const leaders = await opening.leadersOf(name, 'consumer', onLost)
+  // The log may have begun to close meanwhile, and would not know of the table.
+  host.client()
+  const table: Table<unknown, unknown> = new Table({
+    leaders,
+    budget,
+    attached,
+    values: new Values({ topic: name, json, schemas: schema ? schemas : null, notify: router.notify }),
+    reduce,
+    idWindowMs,
+    bytesMax,
+    acceptLoss,
+    partitioner,
+    timeoutMs,
+    configs: () => opening.topicConfigs(name),
+    encode: (value) => topic.encoded({ value }).value,
+  })
+  await table.loaded()
+  return table
+}

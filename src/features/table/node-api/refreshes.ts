@@ -1,0 +1,95 @@
+// Waits until a table has everything that was acknowledged before a call.
+//
+// Invariant: a call is served by a request that is sent after it. The calls that come while one is in flight share the
+// next.
+import { realClock } from '../../../base/lib/real-env.ts'
+import { clearTimeout, setTimeout } from '../../../base/lib/timers.ts'
+import { CURRENT_END } from '../../../base/model/offset-marks.ts'
+import { ConnectionError } from '../../../client/connection.ts'
+import type { TopicLeaders } from '../../../client/routing/topic-leaders.ts'
+import { partitionOffsets } from '../admin/partition-offsets.ts'
+import { TableError } from './errors.ts'
+import type { Loader } from './loader.ts'
+import type { TableReader } from './table-reader.ts'
+
+export const ALL_PARTITIONS = -1
+
+interface Rounds {
+  running: Promise<unknown>
+  next: Promise<TableReader> | null
+}
+
+export class Refreshes {
+  readonly #loader: Loader
+  readonly #leaders: TopicLeaders
+  readonly #timeoutMs: number
+  /** By partition. One that is offline must not hold up the puts of the others. */
+  readonly #rounds = new Map<number, Rounds>()
+
+  constructor(loader: Loader, leaders: TopicLeaders, timeoutMs: number) {
+    this.#loader = loader
+    this.#leaders = leaders
+    this.#timeoutMs = timeoutMs
+  }
+
+  /** Resolves to the reader that has caught up. */
+  of(partition: number): Promise<TableReader> {
+    const rounds = this.#rounds.get(partition) ?? { running: Promise.resolve(), next: null }
+    this.#rounds.set(partition, rounds)
+    if (rounds.next !== null) return rounds.next
+
+    const deadlineMs = realClock.nowMs() + this.#timeoutMs
+    const next = rounds.running.then(() => {
+      rounds.next = null
+      return this.#catchUp(partition, deadlineMs)
+    })
+    rounds.next = next
+    rounds.running = next.catch(() => undefined)
+    return next
+  }
+
+  async #catchUp(partition: number, deadlineMs: number): Promise<TableReader> {
+    for (;;) {
+      const reader = this.#loader.current ?? (await this.#loader.until(() => true, deadlineMs))
+      if (reader === null) throw this.#overdue('it is loading anew')
+
+      const askedMs = realClock.wallMs()
+      const ends = await this.#endsOf(reader, partition, deadlineMs)
+      const hasReached = () => ends.every(([each, end]) => reader.partitions[each]!.position >= end)
+      const waited = await this.#loader.until((current) => current !== reader || hasReached(), deadlineMs)
+      if (waited === null) throw this.#overdue('it has not read the newest records')
+      if (waited !== reader) continue
+
+      for (const [each] of ends) reader.partitions[each]!.completeAtMs = askedMs
+      return reader
+    }
+  }
+
+  /** Resolves to none if the reader has ended. */
+  async #endsOf(reader: TableReader, partition: number, deadlineMs: number): Promise<[number, number][]> {
+    const { partitionCount } = reader.layout
+    const partitions = partition === ALL_PARTITIONS ? [...reader.partitions.keys()] : [partition]
+    const timeoutMs = Math.max(0, Math.ceil(deadlineMs - realClock.nowMs()))
+    const query = { partitions, mark: CURRENT_END, partitionCount, timeoutMs, signal: reader.ended }
+    try {
+      // A request to a broker that hangs would outlast a short deadline.
+      const ends = await withinMs(partitionOffsets(this.#leaders, query), timeoutMs)
+      if (ends === null) throw this.#overdue('a leader does not respond')
+      return [...ends]
+    } catch (cause) {
+      if (reader.ended.aborted) return []
+      throw cause instanceof ConnectionError ? new TableError(cause.message, { cause }) : cause
+    }
+  }
+
+  #overdue(why: string): Error {
+    return new TableError(`${this.#leaders.topic}: the table has not caught up in ${this.#timeoutMs / 1000} s: ${why}`)
+  }
+}
+
+function withinMs<Result>(work: Promise<Result>, ms: number): Promise<Result | null> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(() => resolve(null), ms)
+    work.then(resolve, reject).finally(() => clearTimeout(timer))
+  })
+}

@@ -1,0 +1,82 @@
+// The values that a program gives to a table, and gets from it.
+import type { LogTopicOptions } from '../../../apps/node-api/topic-options.ts'
+import type { LogHeader } from '../../../client/log/records.ts'
+
+/** A key that was read: text if its bytes are UTF-8, and otherwise those bytes. */
+export type TableKey = string | Buffer
+
+/** The present state of a key. */
+export interface TableRow<State> {
+  /** The key's last value, or what `reduce` has made of all. Reading it throws if the record cannot be decoded. */
+  readonly value: State
+  /** The offset of the key's last record. A put passes it as `lastOffset`. */
+  readonly offset: number
+}
+
+/** One record of a key. */
+export interface TableRecord<Value> {
+  /** The key. */
+  readonly key: TableKey
+  /** The value, or null for a deletion. Reading it throws if the record cannot be decoded. */
+  readonly value: Value | null
+  /** The offset in the key's partition. */
+  readonly offset: number
+  /** The timestamp in milliseconds since 1970, or -1 for none. */
+  readonly timestamp: number
+  /** The id that its put had, or null. */
+  readonly id: string | null
+  /** All headers, which other producers may have added. */
+  readonly headers: readonly LogHeader[]
+}
+
+/** A key has got another row. */
+export interface TableChange<State> {
+  /** The key. */
+  readonly key: TableKey
+  /** Its new row, or undefined if it was deleted. */
+  readonly row: TableRow<State> | undefined
+}
+
+/** The events of a table, with their arguments. */
+export interface TableEvents<State> {
+  /** A row has changed since the table was opened, by any writer. `get` has the new row already. */
+  change: [change: TableChange<State>]
+  /** The table has failed, and every call throws this error. Without a listener it is a notice. */
+  error: [error: Error]
+}
+
+/** The options of `log.table`. Those that it shares with `log.topic` mean the same. */
+export interface TableOptions<Value = Buffer, State = Value> extends LogTopicOptions {
+  /**
+   * Folds each key's records into its row. It gets undefined for a key without a row, and must return the new state at
+   * once. If it throws, the table fails. The topic then keeps all records, and is not compacted.
+   */
+  readonly reduce?: ((state: State | undefined, value: Value, record: TableRecord<Value>) => State) | undefined
+  /** For how long an id is stored only once; ten minutes by default. */
+  readonly idWindowMs?: number | undefined
+  /** The table fails when its rows and ids take more memory than this; 256 MiB by default. */
+  readonly bytesMax?: number | undefined
+  /** A put or a `refresh` fails after this time. The default is the log's `sendTimeoutMs`. */
+  readonly timeoutMs?: number | undefined
+  /** Opens a topic that is not compacted although it lacks records, as after a loss or after `deleteRecords`. */
+  readonly acceptLoss?: boolean | undefined
+}
+
+/** The options of `put` and `delete`. */
+export interface PutOptions {
+  /**
+   * Stores the record only if the key's row has this offset, or with null if the key has no row. Otherwise the call
+   * rejects with a `KeyConflictError`.
+   */
+  readonly lastOffset?: number | null
+  /** Stores the record only if the key has had none with this id within `idWindowMs`. It has 256 bytes at most. */
+  readonly id?: string | undefined
+}
+
+/** The result of `put` and `delete`. */
+export interface PutResult {
+  /** The offset of the record. For a duplicate it is that of the first record with the id. */
+  readonly offset: number
+  /** Nothing was stored, because the key has a record with the same id. */
+  readonly isDuplicate: boolean
+}

@@ -1,0 +1,41 @@
+// Serves CURRENT_END. A leader that was paused or cut off may have a successor, and its own high watermark would then
+// hide acknowledged records from a table's `refresh`.
+//
+// Owner: the shard of the connection.
+import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { CURRENT_END, LATEST } from '../../../base/model/offset-marks.ts'
+import type { RequestPolicy } from '../../../server/api/request-policy.ts'
+import type { ShardCore } from '../../../server/shard/shard-core.ts'
+import type { FeatureHost } from '../../../server/shard/shard-feature.ts'
+import type { PartitionLog } from '../../../storage/log/partition-log.ts'
+import { HIGH_WATERMARK } from '../../../storage/log/read/commit-limit.ts'
+
+export function currentEnds({ core, reading, options }: FeatureHost): RequestPolicy {
+  const { ownerCalls } = reading
+  const checkLease = ownerCalls.define<object, { error: number }>({}, { error: 0 }, async (log) => ({
+    error: log !== null && isSureToLead(log, core) ? ErrorCode.None : ErrorCode.NotLeaderOrFollower,
+  }))
+  return {
+    offsetMarks: new Map([[CURRENT_END, 1]]),
+    async listOffset({ route, requested: { timestamp, currentLeaderEpoch } }) {
+      if (timestamp !== CURRENT_END) return null
+
+      // Without the lease, only the controller's quorum can prove that the metadata is current.
+      const hasLease = (await checkLease(route, {})).error === ErrorCode.None
+      const isCurrent = hasLease || ((await options.confirmMetadata?.()) ?? true)
+      if (!isCurrent) return { errorCode: ErrorCode.LeaderNotAvailable }
+
+      const query = { timestamp: LATEST, currentLeaderEpoch, isolation: HIGH_WATERMARK, timeoutMs: 0 }
+      const { error, offset, leaderEpoch } = await ownerCalls.call(route, 'offsetFor', query)
+      return { errorCode: error, offset, leaderEpoch, timestamp: core.image.topics.partitionCountOf(route.topic.image) }
+    },
+  }
+}
+
+/** Under the same terms a leader acknowledges acks=1 by itself: see server/shard/produce/acknowledgements.ts. */
+function isSureToLead({ partition, damage }: PartitionLog, { lease, clock }: ShardCore): boolean {
+  if (!partition.isLeader) return false
+  if (partition.isr === null) return true
+  lease.markUsed()
+  return clock.wallMs() <= lease.trustedUntilWallMs && lease.isHeld && !partition.isLeaving && damage === null
+}
