@@ -25,6 +25,7 @@ export const MEASUREMENTS: readonly Measurement[] = [
   { name: 'bare', command: [...everyday('default', 'java,wide,large,single,light,steady'), '--peers', 'bare'] },
   { name: 'compaction', command: compare('--rows', '25', '--settings', 'default') },
   { name: 'transactions', command: compare('--rows', '26', '--settings', 'default') },
+  { name: 'tables', command: ['tables.ts', '--keep'] },
   { name: 'shards', command: ['shards.ts', '--keep'] },
   { name: 'scale-idle', command: ['scale/idle.ts', '--keep'] },
   { name: 'scale-partitions', command: ['scale/partitions.ts', '--keep'] },

@@ -15,12 +15,13 @@ import { millraceCommand, startBroker } from '../test/kit/broker-process.ts'
 import { removeDirectory, temporaryDirectory } from '../test/kit/directories.ts'
 import { runToEnd } from '../test/kit/run.ts'
 import { installRelease, RELEASES } from '../test/verify/lib/releases.ts'
+import { ClientProcess } from './compare/client-process.ts'
 import { describeMachine } from './compare/machine.ts'
 import { keepPage, machineLines, say, tableHead, tableRow } from './compare/page.ts'
 import { spreadOf, spreadText } from './compare/statistics.ts'
-import { ClientProcess } from './node-clients/client-process.ts'
 
 const PEERS = { kafkajs: '2.2.4', '@platformatic/kafka': '2.15.0', '@confluentinc/kafka-javascript': '1.11.1' }
+const PROGRAM = join(import.meta.dirname, 'node-clients/sample.mjs')
 const PARTITIONS = 6
 /**
  * A shared machine drifts by a fifth within seconds, and two builds differ by a few per cent. So both stay alive and
@@ -141,7 +142,7 @@ async function withClient<Result>(
   use: (client: ClientProcess) => Promise<Result>,
 ): Promise<Result> {
   const topic = backlog ?? (await newTopic(0, 0))
-  const client = await ClientProcess.start({ ...order, topic, bootstrap, packages, before })
+  const client = await ClientProcess.start(PROGRAM, { ...order, topic, bootstrap, packages, before })
   try {
     return await use(client)
   } finally {

@@ -169,6 +169,12 @@ test.concurrent('a topic grows, and a group waits for its parents', async () => 
   await play()
 })
 
+test.concurrent('a key is looked up', async () => {
+  const { type, play } = await session('docs/tables.md')
+  await type('millrace start')
+  await play()
+})
+
 test.runIf(hasTools).concurrent('a scrape has the lag of a group', async () => {
   await (await session('docs/metrics.md')).play()
 })

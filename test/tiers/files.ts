@@ -50,6 +50,7 @@ export const SLOW_FILES = [
   'features/growth/compacted.test.ts',
   'features/growth/operating.test.ts',
   'features/table/bad-days.test.ts',
+  'features/table/bench.test.ts',
   'features/table/other-brokers.test.ts',
   'features/together/compacted.test.ts',
   'features/together/copies.test.ts',

@@ -1,7 +1,6 @@
-// Starts `sample.mjs`, and asks it for samples.
+// Starts a client's program on Node 24, and asks it for samples.
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
-import { join } from 'node:path'
 import { node24 } from '../../scripts/clients/lib/node-programs.ts'
 
 const TIMEOUT_MS = 60_000
@@ -10,15 +9,15 @@ export class ClientProcess {
   readonly #child: ChildProcess
   readonly #exited: Promise<unknown>
 
-  /** `order` is the argument of `sample.mjs`. */
-  static async start(order: object): Promise<ClientProcess> {
-    const started = new ClientProcess(order)
+  /** The program gets `order` as JSON. It sends a message when it is ready, and figures for each that it gets. */
+  static async start(program: string, order: object): Promise<ClientProcess> {
+    const started = new ClientProcess(program, order)
     await started.#nextMessage()
     return started
   }
 
-  private constructor(order: object) {
-    this.#child = fork(join(import.meta.dirname, 'sample.mjs'), [JSON.stringify(order)], {
+  private constructor(program: string, order: object) {
+    this.#child = fork(program, [JSON.stringify(order)], {
       execPath: node24(),
       execArgv: [],
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
