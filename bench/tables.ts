@@ -1,6 +1,7 @@
 // How fast are a table's conditional puts beside those of NATS and Valkey, and what does it cost to load a table?
 //
-//   node --import ./scripts/typescript.mjs bench/tables.ts [--samples 5] [--seconds 3] [--stores A,B] [--small] [--keep]
+//   node --import ./scripts/typescript.mjs bench/tables.ts [--samples 5] [--seconds 3] [--stores A,B] [--small]
+//     [--keep]
 //
 // All servers run at once with one copy of the data, and take turns. The peers need Go and micromamba.
 import { join } from 'node:path'

@@ -30,13 +30,14 @@ const IN_ARENA: unknown[] = [
   CoordinatorResponseMessage,
   OwnerResultMessage,
 ]
-/** The fields that are not single numbers. */
+/** The fields that are not single numbers, or have only 16 bits. */
 const GIVEN: Record<string, object> = {
   AcceptedConnection: { use: Object.assign(new ConnectionUse(), { kinds: 5 }) },
   OwnerCallMessage: {
     example: OFFSET_FOR.argument,
     argument: { timestamp: 2 ** 63, currentLeaderEpoch: -1, isolation: 1, timeoutMs: 5 },
   },
+  ProduceMessage: { acks: -1, apiVersion: 13 },
   OwnerResultMessage: { result: { error: 6, offset: 2 ** 53 - 1, timestamp: -1, leaderEpoch: -1 } },
 }
 

@@ -5,7 +5,7 @@
 
 const GENERATIONS_PER_WINDOW = 8
 /** An id takes about this much beside its bytes and those of its key. bench/tables.ts measures it. */
-const ID_OVERHEAD_BYTES = 80
+const ID_OVERHEAD_BYTES = 64
 
 interface Generation {
   readonly offsets: Map<string, number>

@@ -11,7 +11,7 @@ import type { TableOptions, TableRow } from './shapes.ts'
 import { type Decoder, type Values, withValue } from './values.ts'
 
 /** A row takes about this much beside its key and its value. bench/tables.ts measures it. */
-const ROW_OVERHEAD_BYTES = 120
+const ROW_OVERHEAD_BYTES = 128
 
 export interface StoredRow {
   readonly offset: number
