@@ -2,10 +2,11 @@
 //
 // Owner: the calling thread. The engine and the network differ only in `TopicParts`.
 
+import { isUint8Array } from 'node:util/types'
 import { checkChoice, checkOptions, checkWholeNumber } from '../../base/config/options.ts'
 import { realClock } from '../../base/lib/real-env.ts'
 import { DELAY_MS_MAX, DELIVER_AT_HEADER } from '../../base/model/acknowledge-type.ts'
-import type { KeyHash } from '../../base/model/key-hashes.ts'
+import { type KeyHash, UNPLACED } from '../../base/model/key-hashes.ts'
 import { EARLIEST, LATEST } from '../../base/model/offset-marks.ts'
 import type { IsolationLevel } from '../../client/consumer/positions.ts'
 import { AppendRefusedError, BufferFullError, inDoubt, UnsupportedError } from '../../client/log/errors.ts'
@@ -89,6 +90,7 @@ const APPEND_OPTIONS = { expectedOffset: ['number'] } as const
 const SEND_OPTIONS = { ...APPEND_OPTIONS, partition: ['number'], delayMs: ['number'] } as const
 const READ_OPTIONS = { from: ['number', 'object'], bytesMax: null, isolation: null } as const
 const TAIL_OPTIONS = { ...READ_OPTIONS, signal: null } as const
+const OFFSETS_OPTIONS = { isolation: null } as const
 const READ_BYTES = 1 << 20
 const READ_BYTES_MAX = 1 << 30
 
@@ -236,9 +238,19 @@ export class Topic<Value = Uint8Array | string> {
     return awaited.settled()
   }
 
-  /** Returns the partition's start and end offsets. */
-  async offsets(partition: number): Promise<PartitionEnds> {
-    const reads = await this.#readsOf(partition, {})
+  /** Returns the partition to which `send` would now send a record with this key. */
+  partitionOf(key: Uint8Array | string): number {
+    if (typeof key !== 'string' && !isUint8Array(key)) throw new TypeError('a key is a string or a Uint8Array')
+    const partition = this.#targets.partitionOf(key, this.partitioner)
+    if (partition === UNPLACED) throw new RangeError(`the partitioner of ${this.name} gives an empty key no partition`)
+    return partition
+  }
+
+  /** Returns the partition's start and end offsets. With `read_committed` it ends at its first open transaction. */
+  async offsets(partition: number, options?: Pick<ReadOptions, 'isolation'>): Promise<PartitionEnds> {
+    // A program may pass this method to `map`, whose second argument is an index.
+    if (typeof options === 'object') checkOptions('topic.offsets', options, OFFSETS_OPTIONS)
+    const reads = await this.#readsOf(partition, { isolation: options?.isolation })
     const [start, end] = await Promise.all([reads.offsetAt(EARLIEST), reads.offsetAt(LATEST)])
     return { start, end }
   }

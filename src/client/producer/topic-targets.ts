@@ -45,13 +45,16 @@ export class TopicTargets implements AppendLog {
 
   /** Records without a key stay with one partition until its batch closes. */
   ofKey(key: RecordInput['key'], chosenHash: KeyHash | null = null): AppendTarget {
-    const { sinks } = this
-    if (key !== null && key !== undefined) {
-      const partition = partitionOfKey(key, sinks.partitionCount(), chosenHash ?? sinks.requiredHash?.() ?? 'murmur2')
-      if (partition !== UNPLACED) return this.at(partition)
-    }
+    const partition = key === null || key === undefined ? UNPLACED : this.partitionOf(key, chosenHash)
+    if (partition !== UNPLACED) return this.at(partition)
     if (this.#sticky === null || this.#sticky.open === null) this.#sticky = this.at(this.#leastLoaded())
     return this.#sticky
+  }
+
+  /** Returns UNPLACED if the hash leaves the choice to the producer. */
+  partitionOf(key: Uint8Array | string, chosenHash: KeyHash | null): number {
+    const { sinks } = this
+    return partitionOfKey(key, sinks.partitionCount(), chosenHash ?? sinks.requiredHash?.() ?? 'murmur2')
   }
 
   /** Resolves when all earlier records are acknowledged. Each failure rejects one flush. */

@@ -39,6 +39,27 @@ export function testLog(logOf: () => Log, { isKafka = false } = {}): void {
       expect([batches, await topic.offsets(0)]).toEqual([[20], { start: 0, end: 20 }])
     })
 
+    test("a key's partition is the one that its records go to, with each hash", async () => {
+      const { log, topic } = await fresh(3)
+      for (const partitioner of ['murmur2', 'crc32', 'fnv1a'] as const) {
+        const hashing = await log.topic(topic.name, { partitioner })
+        const keys = ['größe', Buffer.of(255), ...upTo(8).map(String)]
+        const sent = await Promise.all(keys.map((key) => hashing.send({ key, value: '' })))
+        expect(keys.map((key) => hashing.partitionOf(key))).toEqual(sent.map(({ partition }) => partition))
+        if (partitioner === 'crc32') expect(() => hashing.partitionOf('')).toThrow('an empty key')
+      }
+    })
+
+    test('the committed end of a partition is before its open transaction', async () => {
+      const { log, topic } = await fresh()
+      await topic.send({ value: 'plain' })
+      await log.transaction(topic.name, async (tx) => {
+        await tx.send(topic, { value: 'open' })
+        expect(await topic.offsets(0)).toEqual({ start: 0, end: 2 })
+        expect(await topic.offsets(0, { isolation: 'read_committed' })).toEqual({ start: 0, end: 1 })
+      })
+    })
+
     test('a record comes back as it was sent, and its bytes may be reused at once', async () => {
       const { log, topic, member } = await fresh(3)
       const value = Buffer.from('größe')
