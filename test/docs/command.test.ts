@@ -146,6 +146,8 @@ test('the page, or that of a feature, has an example of every command', () => {
     'operating',
     'bad-disk',
     'growth',
+    'disks',
+    'tables',
   ]
     .flatMap((page) => parseBlocks(`docs/${page}.md`))
     .flatMap((block) => block.lines)

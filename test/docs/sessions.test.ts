@@ -189,18 +189,12 @@ test.concurrent('an option overrides the sample server.properties, and a setting
   expect(await type('millrace config describe --broker 1')).toMatch(/^log\.retention\.hours +24 /m)
 })
 
-test.runIf(hasTools).concurrent('an operator scrapes metrics, holds retention and formats a new disk', async () => {
-  const { terminal, type, play } = await session('docs/operating.md')
+test.runIf(hasTools).concurrent('an operator scrapes metrics and holds retention', async () => {
+  const { type, play } = await session('docs/operating.md')
   await play('Run as a service')
   expect(await play('Monitoring and alerts')).toContain('millrace_shard_up{shard="0"} 1')
   await type('millrace topic create orders')
   await play('Hold retention for consumer groups')
-  await type('kill -TERM "$PID"')
-  const quorum = 'node.id=1\ncontroller.quorum.voters=1@127.0.0.1:19092\ncontroller.listener.names=CONTROLLER\n'
-  const file = `${quorum}listeners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:19092\nlog.dirs=first,second\n`
-  terminal.write('server.properties', terminal.localize(file))
-  await type('millrace format --cluster-id 5L6g3nShT-eMCtK--X86sw --config server.properties', 'rm -r second')
-  expect(await play('Replace a disk')).toMatch(/formatted \S+second/)
 })
 
 test.concurrent('replicas move between disks, and a disk is emptied and replaced', async () => {

@@ -54,7 +54,7 @@ export type { FetchOptions, GroupOptions, StoredOffsets } from './group-member.t
 export type { Log, LogStats } from './log.ts'
 export type { FailurePlace, Handler, MemberOptions } from './member-options.ts'
 export { nestClient } from './nest/client.ts'
-export type { NestMessageOptions, NestMicroservices } from './nest/nest-log.ts'
+export type { NestClass, NestMessageOptions, NestMicroservices } from './nest/nest-log.ts'
 export { type NestContext, type NestMessage, NestTransport, type NestTransportOptions } from './nest/stand-in.ts'
 export { type NestServerAdditions, type NestServerOptions, nestDeliveryOf, nestTransport } from './nest/transport.ts'
 export { type OpenTelemetryApi, traceWithOpenTelemetry } from './open-telemetry.ts'

@@ -16,11 +16,21 @@ export interface JsonOptions<Value = unknown> {
 type IfPlain<Value, Plain, Then> = unknown extends Value ? Then : [Value] extends [Plain | null] ? Then : never
 
 /** Without `json` a handler gets bytes, unless the options have `schema`. So any other `Value` needs that. */
-export type Decoded<Value> = { readonly schema: boolean } | IfPlain<Value, Uint8Array, unknown>
+export type Decoded<Value> =
+  | {
+      /** The values are decoded by their schemas. */
+      readonly schema: boolean
+    }
+  | IfPlain<Value, Uint8Array, unknown>
 
 /** Without `json` a topic takes bytes or text, unless the options have `schema`. So any other `Value` needs that. */
 export type TopicArguments<Options, Value> =
-  | [options: Options & { readonly schema: boolean | object }]
+  | [
+      options: Options & {
+        /** The values are encoded by a schema. */
+        readonly schema: boolean | object
+      },
+    ]
   | IfPlain<Value, Uint8Array | string, [options?: Options | undefined]>
 
 /** @internal Returns or resolves to the record's value. */

@@ -2,22 +2,28 @@
 import { type ConnectOptions, connect } from '../connect.ts'
 import type { Log } from '../log.ts'
 
+/** A class of Nest that takes options. */
+export type NestClass = abstract new (options: never) => object
+
 /** The module `@nestjs/microservices`, as far as it is used. */
 export interface NestMicroservices {
   /** Its Kafka transport. */
-  readonly ServerKafka: abstract new (
-    options: never,
-  ) => object
+  readonly ServerKafka: NestClass
   /** Its Kafka client. */
-  readonly ClientKafka: abstract new (
-    options: never,
-  ) => object
+  readonly ClientKafka: NestClass
 }
 
 /** The options of Nest's Kafka transport that shape messages. They are passed on to it. */
 export interface NestMessageOptions {
-  /** With `keepBinary`, values stay bytes. Without it, only those do that are no text. */
-  readonly parser?: { readonly keepBinary?: boolean; readonly maxMessageSize?: number } | undefined
+  /** The options of Nest's parser. */
+  readonly parser?:
+    | {
+        /** Values stay bytes. Without this, only those do that are no text. */
+        readonly keepBinary?: boolean
+        /** This is passed on to Nest. */
+        readonly maxMessageSize?: number
+      }
+    | undefined
   /** Turns a result or an event into a message. */
   readonly serializer?: object | undefined
   /** Turns a message into a packet. */

@@ -22,6 +22,7 @@ export interface NestServerAdditions {
    * and dead letters get the error itself.
    */
   readonly errorInterceptor: {
+    /** Nest calls this for each message. */
     // biome-ignore lint/suspicious/noExplicitAny: Nest's types are not at hand, and it must pass for a NestInterceptor.
     intercept(host: any, next: any): any
   }
@@ -66,7 +67,10 @@ interface Handling {
 const HANDLING = Symbol('millrace handling')
 
 /** Returns the words of a handler, and its signal, from the `@Ctx()` of a `nestTransport`. */
-export function nestDeliveryOf(context: { getMessage(): object }): Delivery & { readonly signal: AbortSignal } {
+export function nestDeliveryOf(context: { getMessage(): object }): Delivery & {
+  /** This is the `signal` of the record that is being handled. */
+  readonly signal: AbortSignal
+} {
   const handling = handlingOf(context)
   if (handling === undefined) throw new TypeError('nestDeliveryOf takes the context of a handler of nestTransport')
   const { record, signal } = handling
