@@ -141,6 +141,7 @@ export const LONG_PARTS: readonly LongPart[] = [
   script('share-groups', SHARE),
   script('share-responses', SHARE),
   ...featureScript('key-order', GROWTH),
+  ...featureScript('key-tab', TABLE),
   ...featureScript('mirror', MIRROR),
   ...featureScript('tiering', TIER),
   ...featureScript('upgrade', GROWTH, MIRROR, TIER),
