@@ -128,7 +128,7 @@ async function measureLoading(): Promise<void> {
 /** The batches are as small as those of the writers above. */
 async function filledTable(hasIds: boolean): Promise<string> {
   const log = await connect({ bootstrap })
-  const topic = await log.topic(hasIds ? 'ids' : 'rows', { config: { 'cleanup.policy': 'compact' } })
+  const topic = await log.topic(hasIds ? 'ids' : 'rows', { partitions: 1, config: { 'cleanup.policy': 'compact' } })
   const value = Buffer.alloc(VALUE_BYTES, 'x')
   for (let i = 1; i <= keyCount; i++) {
     const headers = hasIds ? { 'millrace-id': `${i}`.padStart(ID_BYTES, '0') } : {}
