@@ -7,7 +7,7 @@ import { patternOf } from './manual.ts'
 import { Terminal } from './terminal.ts'
 
 /** Each port of the manual becomes the free port at this distance from the first. */
-const DISTANCES: Readonly<Record<string, number>> = { 9092: 0, 9644: 10, 8081: 11, 19092: 20 }
+const DISTANCES: Readonly<Record<string, number>> = { 9092: 0, 9644: 10, 8081: 11, 3000: 12, 19092: 20 }
 
 /** These parts of an output differ from run to run, and are compared by their placeholders. */
 const VOLATILE: readonly (readonly [pattern: RegExp, placeholder: string])[] = [
@@ -55,7 +55,7 @@ export class LocalTerminal extends Terminal {
 
   localize(text: string): string {
     return text
-      .replace(/(?<=127\.0\.0\.1:)(?:9092|9644|8081|19092)\b/g, (port) => `${this.port + DISTANCES[port]!}`)
+      .replace(/(?<=127\.0\.0\.1:)(?:9092|9644|8081|3000|19092)\b/g, (port) => `${this.port + DISTANCES[port]!}`)
       .replaceAll('/var/lib', this.directory)
       .replace(/millrace cluster try/, `$& --port ${this.port}`)
   }

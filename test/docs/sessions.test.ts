@@ -44,7 +44,7 @@ async function session(page: string) {
     const program = terminal.launch(line)
     await program.waitForOutput(new RegExp(`(.*\n){${expected.split('\n').length}}`))
     program.signal('SIGINT')
-    expect(await program.exited).toBe(0)
+    expect(await program.exited).toBe(line.startsWith('curl') ? 'SIGINT' : 0)
     return program.output
   }
 
@@ -57,7 +57,7 @@ async function session(page: string) {
     expect(language).toBe('sh')
     const last = lines.at(-1)!
     await type(...lines.slice(0, -1))
-    const output = await (/^node .*until Ctrl-C/.test(last) ? untilCtrlC(last, expected!) : type(last))
+    const output = await (/^(node|curl) .*until Ctrl-C/.test(last) ? untilCtrlC(last, expected!) : type(last))
     terminal.expectOutput(last, output, expected)
     return output
   }
@@ -93,6 +93,14 @@ test.concurrent.each(['docs/node-client.md', 'docs/node-service.md'])(
     await play()
   },
 )
+
+test.runIf(hasTools).concurrent('the example service streams a change of an order', async () => {
+  const { terminal, play } = await session('docs/browser-streams.md')
+  symlinkSync(join(ROOT, 'examples'), join(terminal.directory, 'examples'))
+  terminal.environment.MILLRACE_BOOTSTRAP = ''
+  terminal.environment.PORT = new URL(terminal.localize('http://127.0.0.1:3000')).port
+  await play()
+})
 
 test.concurrent('the kafkajs programs produce, consume and commit', async () => {
   const { terminal, play } = await session('docs/kafkajs.md')

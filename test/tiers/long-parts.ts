@@ -175,6 +175,7 @@ export const LONG_PARTS: readonly LongPart[] = [
   script('console', ['src/apps/console', 'src/base/http']),
   script('monitoring', ['src/base/observe', 'examples']),
   script('node-api', CLIENT),
+  script('browser-streams', ['examples/browser-streams'], CLIENT),
   script('test-runners', ['src/apps/testing']),
   script('install', PACKAGE),
   script('container', BROKER),
