@@ -22,5 +22,13 @@ await verify('browser-streams', { only: { type: 'string' }, seed: SEED_OPTION },
     ...onSite(browser, { refusals, cuts, sixStreams, http2 }),
     ...onSite(browser, { crowd, slowViewer }),
   }
-  await runParts(parts, flags.only, report).finally(() => browser.close())
+  const names = flags.only?.split(',') ?? Object.keys(parts)
+  // The parts on a site share this process's limit of viewers, so only those with a service of their own run beside
+  // them.
+  const hasService = (name: string) => name === 'kills' || name === 'outage'
+  const lanes = [names.filter(hasService), names.filter((name) => !hasService(name))]
+  const runLane = async (lane: string[]) => {
+    for (const name of lane) await runParts(parts, name, report, true)
+  }
+  await Promise.all(lanes.map(runLane)).finally(() => browser.close())
 })

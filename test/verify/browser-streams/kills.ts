@@ -81,7 +81,7 @@ export async function outage(browser: Browser, report: Report) {
   const port = await freePort()
   const bootstrap = `127.0.0.1:${await freePort()}`
   const options = { directory: join(report.directory, 'data'), settings: { listeners: `PLAINTEXT://${bootstrap}` } }
-  const broker = await startBroker(options)
+  let broker = await startBroker(options)
   let service = await startService(report, port, { MILLRACE_BOOTSTRAP: bootstrap })
   let judges = await openJudges(browser, port)
   const post = (body: string) => send(port, '/orders/7', { body })
@@ -95,10 +95,10 @@ export async function outage(browser: Browser, report: Report) {
     `without brokers, a new viewer gets ${status} and ${JSON.stringify(text)}`,
   )
   await until(() => service.log.match(/gave up after/g)?.length === judges.length + 1)
-  await startBroker(options)
+  broker = await startBroker(options)
   await post('after')
   await expectShown(report, judges, ['before', 'after'], 'it resumes after an outage that has ended its tail')
-  await Promise.all([...judges.map((judge) => judge.close()), service.kill()])
+  await Promise.all([...judges.map((judge) => judge.close()), service.kill(), broker.kill()])
 
   service = await startService(report, port, { MILLRACE_BOOTSTRAP: '' })
   judges = await openJudges(browser, port)
@@ -107,14 +107,14 @@ export async function outage(browser: Browser, report: Report) {
   await page.getByRole('button', { name: 'Send' }).click()
   await expectShown(report, judges, ['typed'], 'on the engine, the form sends a change')
   await service.kill()
-  await startService(report, port, { MILLRACE_BOOTSTRAP: '' })
+  service = await startService(report, port, { MILLRACE_BOOTSTRAP: '' })
   const statuses = [await post('x'.repeat(70_000)), await send(port, '/orders'), await post('restarted')]
   report.check(
     statuses.map((each) => each.status).join() === '413,404,204',
     'a long change and a wrong path are refused',
   )
   await expectShown(report, judges, ['typed', 'restarted'], 'on the engine, it resumes after a kill')
-  await Promise.all(judges.map((judge) => judge.close()))
+  await Promise.all([...judges.map((judge) => judge.close()), service.kill()])
 }
 
 async function startService({ directory }: Report, port: number, environment: Environment): Promise<NodeProcess> {

@@ -1,10 +1,10 @@
 // What viewers may cost the service and the broker.
 import { once } from 'node:events'
+import { readdirSync, statSync } from 'node:fs'
 import { get, type IncomingMessage } from 'node:http'
 import { upTo } from '../../apps/node-api/package.ts'
 import { send } from '../../kit/http.ts'
 import { until } from '../../kit/until.ts'
-import { fileDescriptors } from '../lib/usage.ts'
 import { megabytes, type Report } from '../lib/verify.ts'
 import type { Site } from './site.ts'
 import { expectShown } from './viewers.ts'
@@ -16,8 +16,8 @@ const VALUE_BYTES = 10_000
 export async function crowd(site: Site, report: Report) {
   await site.send('7', 'old')
   await site.topic.offsets(0)
-  const before = fileDescriptors(site.broker.pid)
-  const added = () => fileDescriptors(site.broker.pid) - before
+  const before = socketCount(site.broker.pid)
+  const added = () => socketCount(site.broker.pid) - before
   const viewers: IncomingMessage[] = []
   while (viewers.length < VIEWERS_MAX) viewers.push(await openUnread(site))
   await until(() => added() >= VIEWERS_MAX)
@@ -77,4 +77,10 @@ export async function slowViewer(site: Site, { check }: Report) {
 async function openUnread(site: Site): Promise<IncomingMessage> {
   const [response] = await once(get(`${site.origin}/orders/7/events?after=0-1-0`, { agent: false }), 'response')
   return response
+}
+
+function socketCount(pid: number): number {
+  const folder = `/proc/${pid}/fd`
+  return readdirSync(folder).filter((name) => statSync(`${folder}/${name}`, { throwIfNoEntry: false })?.isSocket())
+    .length
 }

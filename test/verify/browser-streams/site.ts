@@ -95,6 +95,7 @@ export class Site {
     this.server.close().closeAllConnections()
     await until(() => this.streams.size === 0)
     await this.log.close()
+    await this.broker.kill()
   }
 }
 
