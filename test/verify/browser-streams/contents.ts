@@ -27,6 +27,7 @@ export async function keys(site: Site, report: Report) {
   await site.topic.appendMany(2, [{ value: 'a' }, { key: '8', value: 'b' }, { key: '7', value: 'c' }])
   await expectShown(report, [ofPartition], ['a', 'b', 'c'], 'a partition has all keys')
   await expectShown(report, [ofBoth], ['c'], 'the service chooses the partition, whatever the id names')
+  report.check(ofBoth.resetCount() === 1, 'an id of another partition gets a reset')
 }
 
 export async function values(site: Site, report: Report) {
