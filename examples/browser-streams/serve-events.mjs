@@ -19,14 +19,14 @@ let viewerCount = 0
 
 /**
  * Resolves when the stream has ended. The options need a `key`, a `partition`, or both if the producers do not place
- * keys by murmur2. The caller decides who may see them.
+ * keys as `topic.send` does. The caller decides who may see them.
  */
 export async function serveEvents(topic, request, response, options) {
   const { heartbeatMs = 15_000, onError = (error) => process.emitWarning(error) } = options
   const key = options.key === undefined ? null : Buffer.from(options.key)
   if (key === null && options.partition === undefined) throw new TypeError('serveEvents needs a key or a partition')
   const count = topic.partitions
-  const partition = options.partition ?? partitionOf(key, count)
+  const partition = options.partition ?? topic.partitionOf(key)
 
   // A new EventSource cannot set the header, so the page passes its first id in the URL.
   const lastId = request.headers['last-event-id'] || new URLSearchParams(request.url.split('?')[1]).get('after')
@@ -53,7 +53,7 @@ export async function serveEvents(topic, request, response, options) {
   viewerCount++
   try {
     const type = next === null ? 'reset' : 'position'
-    next ??= (await topic.offsets(partition)).end
+    next ??= (await topic.offsets(partition, { isolation: 'read_committed' })).end
     response.write(eventOf(type, id()))
     const reading = { from: next, isolation: 'read_committed', bytesMax: FETCH_BYTES, signal }
     for await (const record of topic.tail(partition, reading)) {
@@ -83,18 +83,4 @@ function eventOf(type, id, data = {}) {
 function textOf(bytes) {
   if (bytes === null) return null
   return isUtf8(bytes) ? bytes.toString() : { base64: bytes.toString('base64') }
-}
-
-/** Places a key as `topic.send` and Java's producer do by default: by MurmurHash2 with Kafka's seed. */
-function partitionOf(key, count) {
-  const mix = (word) => Math.imul(word, 0x5bd1e995)
-  const rest = key.length % 4
-  let hash = 0x9747b28c ^ key.length
-  for (let at = 0; at < key.length - rest; at += 4) {
-    const word = mix(key.readInt32LE(at))
-    hash = mix(hash) ^ mix(word ^ (word >>> 24))
-  }
-  if (rest > 0) hash = mix(hash ^ key.readUIntLE(key.length - rest, rest))
-  hash = mix(hash ^ (hash >>> 13))
-  return ((hash ^ (hash >>> 15)) & 0x7fffffff) % count
 }

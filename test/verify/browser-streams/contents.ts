@@ -57,7 +57,7 @@ export async function transactions(site: Site, report: Report) {
     return viewer
   })
   await expectShown(report, [early], ['before', 'after'], 'an aborted record is left out')
-  await expectShown(report, [late], ['after'], 'a limit: a new viewer lacks what an open transaction has sent so far')
+  await expectShown(report, [late], ['before', 'after'], 'a viewer that comes during a transaction gets all of it')
 }
 
 export async function badInput(site: Site, { check }: Report) {
