@@ -1,5 +1,7 @@
 // A pool of connections to brokers, by address. A connection is opened on first use, and reopened after it has closed.
+
 import { formatAddress } from '../../base/config/listeners.ts'
+import { realClock } from '../../base/lib/real-env.ts'
 import type { Client, ClientOptions } from '../client.ts'
 import { type Address, AuthenticationError, ConnectionError } from '../connection.ts'
 import { PLAINTEXT } from '../security.ts'
@@ -26,7 +28,8 @@ interface Pooled {
   readonly lane: string
   readonly client: Promise<Client>
   readonly ending: AbortController
-  isOpen: boolean
+  /** It is null until the connection is open. */
+  throttle: Throttle | null
 }
 
 export class Connections {
@@ -60,7 +63,13 @@ export class Connections {
 
   isOpen(address: Address, lane: string): boolean {
     const known = this.#pooled.get(keyOf(address, lane))
-    return known?.isOpen === true && !known.ending.signal.aborted
+    return known !== undefined && known.throttle !== null && !known.ending.signal.aborted
+  }
+
+  /** A quota pauses one of the connections. */
+  get isPaused(): boolean {
+    const nowMs = realClock.nowMs()
+    return [...this.#pooled.values()].some(({ throttle }) => throttle !== null && nowMs < throttle.untilMs)
   }
 
   /** Closes the lane's connections. Their requests reject with `reason`. */
@@ -77,15 +86,15 @@ export class Connections {
     const known = this.#pooled.get(key)
     if (known !== undefined && !known.ending.signal.aborted) return known
     const ending = new AbortController()
-    const pooled = {
+    const pooled: Pooled = {
       lane,
       ending,
-      isOpen: false,
+      throttle: null,
       client: this.#dial(address, { ...this.#options, signal: ending.signal }),
     }
     const forget = () => this.#pooled.get(key) === pooled && this.#pooled.delete(key)
-    pooled.client.then(({ ended }) => {
-      pooled.isOpen = true
+    pooled.client.then(({ ended, throttle }) => {
+      pooled.throttle = throttle
       return ended.then(forget)
     }, forget)
     this.#pooled.set(key, pooled)

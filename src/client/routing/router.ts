@@ -129,6 +129,11 @@ export class Router {
     }
   }
 
+  /** A quota pauses one of the connections. */
+  get isPaused(): boolean {
+    return this.#connections.isPaused
+  }
+
   /** The lane's requests in flight reject with a `ConnectionError` that gives `reason`. */
   drop(lane: string, reason: string): void {
     this.#connections.closeLane(lane, reason)

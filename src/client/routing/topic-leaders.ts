@@ -34,6 +34,9 @@ export class TopicLeaders {
   lookUpHash: ((broker: Client, topic: string) => Promise<KeyHash | null>) | null = null
   /** The topic takes a key only in the partition that this hash gives it. */
   requiredHash: KeyHash | null = null
+  /** For this long, every refresh has shown an earlier leader epoch than one that is known. */
+  behindForMs = 0
+  #behindSinceMs: number | null = null
   #turn = 0
   /** Only a writer's failure since the last refresh brings a deleted topic back, and no reader's or idle producer's. */
   #isWanted = true
@@ -191,6 +194,7 @@ export class TopicLeaders {
     this.#topicId = topicId
     if (hash !== undefined) this.requiredHash = hash
     this.router.learn(response, address)
+    this.#noteBehind(partitions.some((each) => each.leaderEpoch < this.leadershipOf(each.partitionIndex).leaderEpoch))
     for (const { partitionIndex, leaderId, leaderEpoch } of partitions) {
       const known = this.leadershipOf(partitionIndex)
       if (leaderEpoch < known.leaderEpoch || partitionIndex >= partitions.length) continue
@@ -200,6 +204,12 @@ export class TopicLeaders {
         leaderEpoch,
       }
     }
+  }
+
+  #noteBehind(isBehind: boolean): void {
+    const nowMs = realClock.nowMs()
+    this.#behindSinceMs = isBehind ? (this.#behindSinceMs ?? nowMs) : null
+    this.behindForMs = nowMs - (this.#behindSinceMs ?? nowMs)
   }
 
   #check(response: MetadataResponse): void {

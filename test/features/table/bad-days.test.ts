@@ -3,6 +3,7 @@ import { cpSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { Operation, ResourceType } from '../../../src/base/model/acl.ts'
+import { millrace } from '../../apps/cli/millrace.ts'
 import { Cluster, connect, upTo } from '../../apps/node-api/package.ts'
 import { AUTHORIZER_SETTINGS, PASSWORDS, TestAuthority } from '../../kit/certificates.ts'
 import { FIELD, flipBit, storedBatchAt } from '../../kit/damage.ts'
@@ -14,6 +15,7 @@ import { until } from '../../kit/until.ts'
 import { all, raise, valuesOf } from './tables.ts'
 
 const JSON_VALUES = { json: true } as const
+const LACKING = 'private: a right is lacking. A table needs Read and DescribeConfigs on the topic, Write to put'
 
 async function logAt(bootstrap: string, options = {}) {
   const notices: string[] = []
@@ -34,6 +36,21 @@ async function behindRelay(settings = {}) {
   }
   const direct = async () => (await logAt(`127.0.0.1:${broker.port}`)).log
   return { broker, relay, cut, direct, ...(await logAt(relay.address)) }
+}
+
+/** Resolves to the function that restores the backup. Both restart the broker. */
+async function backUp(broker: TestBroker) {
+  const backup = temporaryDirectory('backup')
+  onTestFinished(() => removeDirectory(backup))
+  await broker.stop()
+  cpSync(broker.directory, backup, { recursive: true })
+  await broker.start()
+  return async () => {
+    await broker.stop()
+    rmSync(broker.directory, { recursive: true })
+    cpSync(backup, broker.directory, { recursive: true })
+    await broker.start()
+  }
 }
 
 test('a lost response is no conflict', async () => {
@@ -97,21 +114,14 @@ test('a table whose log has lost its end loads anew, and judges no put by the lo
   const { broker, relay, cut, log, direct, notices } = await behindRelay()
   const table = await log.table<number>('shorter', JSON_VALUES)
   await table.put('kept', 1)
-  const backup = join(temporaryDirectory('backup'), 'data')
-  onTestFinished(() => removeDirectory(join(backup, '..')))
-  await broker.stop()
-  cpSync(broker.directory, backup, { recursive: true })
-  await broker.start()
+  const restore = await backUp(broker)
   relay.target = broker.port
   const lost = await table.put('a', 1)
   await table.put('gone', 1)
 
   cut()
-  await broker.stop()
-  rmSync(broker.directory, { recursive: true })
-  cpSync(backup, broker.directory, { recursive: true })
-  // Each start has a new leader epoch, so the second has one that the table has not seen.
-  await broker.start()
+  await restore()
+  // Each start has a new leader epoch, so this second one has one that the table has not seen.
   await broker.restart()
   const other = await (await direct()).table<number>('shorter', JSON_VALUES)
   for (const key of ['b', 'c', 'd']) await other.put(key, 2)
@@ -184,14 +194,53 @@ test('a table needs Read and DescribeConfigs, and Write to put', async () => {
 
   const alice = await as('alice')
   await allow(Operation.Read)
-  await expect(alice.table('private')).rejects.toThrow('TOPIC_AUTHORIZATION_FAILED')
+  await expect(alice.table('private')).rejects.toThrow(LACKING)
   await allow(Operation.DescribeConfigs)
   const table = await alice.table('private')
   await table.refresh()
-  await expect(table.put('a', '2')).rejects.toThrow('AUTHORIZATION_FAILED')
+  await expect(table.put('a', '2')).rejects.toThrow(LACKING)
   await allow(Operation.Write)
   expect(await table.put('a', '2', { lastOffset: 0 })).toMatchObject({ offset: 1 })
 
+  const errors: Error[] = []
+  table.on('error', (error) => errors.push(error))
   await deleteAcls(admin, [aclOf('alice', Operation.Read, ResourceType.Topic, 'private')])
-  await expect(table.put('a', '3', { lastOffset: 1 })).rejects.toThrow('TOPIC_AUTHORIZATION_FAILED')
+  await expect(table.put('a', '3', { lastOffset: 1 })).rejects.toThrow(LACKING)
+  await until(() => errors.length > 0)
+  await table.close()
+  expect(errors.map(({ message }) => message)).toEqual([expect.stringContaining(LACKING)])
+})
+
+test("a quota's pauses do not count toward a timeout", async () => {
+  const { broker, direct } = await behindRelay()
+  const filled = await (await direct()).table('slow')
+  await Promise.all(upTo(15).map((i) => filled.put(`${i}`, Buffer.alloc(100_000))))
+  const bootstrap = `127.0.0.1:${broker.port}`
+  expect(await millrace('quota set --client-id slow consumer_byte_rate=100000', bootstrap)).toContain('exit 0')
+  const table = await (await logAt(bootstrap, { clientId: 'slow' })).log.table('slow', { timeoutMs: 1500 })
+  await table.put('large', Buffer.alloc(500_000), { lastOffset: null })
+  expect(table.size).toBe(16)
+})
+
+test('an opening gives up while the broker is away', async () => {
+  const { cut, log } = await behindRelay()
+  cut()
+  await expect(log.table('away', { timeoutMs: 300 })).rejects.toThrow('away: gave up opening after 0.3 s')
+})
+
+test('a table fails when the broker has returned to an earlier leader epoch', async () => {
+  const { broker, relay, cut, log } = await behindRelay()
+  const table = await log.table<number>('restored', JSON_VALUES)
+  const failed = new Promise((resolve) => table.on('error', resolve))
+  await table.put('a', 1)
+  const restore = await backUp(broker)
+  for (const _ of upTo(2)) await broker.restart()
+  relay.target = broker.port
+  await table.put('a', 2)
+
+  cut()
+  await restore()
+  relay.target = broker.port
+  expect(await failed).toHaveProperty('message', expect.stringContaining('as after a restore'))
+  expect(valuesOf(await log.table<number>('restored', JSON_VALUES))).toEqual({ a: 1 })
 })

@@ -52,6 +52,8 @@ test('a key without a value is an error that says why', async () => {
 
   await topic.send({ key: 'far', value: 'later', timestamp: Date.now() + 1000 })
   expect((await get('missing far --all-partitions')).join()).toMatch(/^exit 0,later,! .*the key is in the partitions/)
+  await topic.send({ key: 'far', value: null, timestamp: Date.now() + 2000 })
+  expect((await get('missing far --all-partitions')).join()).toMatch(/^exit 0,by hand,/)
 })
 
 test('a key may be bytes, and only committed records count', async () => {

@@ -195,6 +195,8 @@ test('a record that cannot be decoded harms only its own row, and a put repairs 
   await table.put('bad', 1, { lastOffset: row.offset })
   expect(table.get('bad')?.value).toBe(1)
   await expect(table.put('bad', 2, { id: 'x' })).rejects.toThrow('Set min.compaction.lag.ms=660000')
+  await remote.admin.setConfig({ topic: 'poison' }, { 'min.compaction.lag.ms': 660_000 })
+  await table.put('bad', 2, { id: 'x' })
 })
 
 test('values have schemas, also one that is registered after the opening', async () => {
@@ -237,7 +239,7 @@ test('a topic whose records may vanish takes no put, or is not reduced', async (
   const reducing = { json: true, reduce: sum }
   await expect(remote.table('expiring', reducing)).rejects.toThrow('reduce needs every record')
 
-  const events = await remote.table('cut', reducing)
+  const events = await remote.table('cut', { ...reducing, config: { 'cleanup.policy': 'delete' } })
   await Promise.all([events.put('a', 1), events.put('a', 2)])
   await remote.admin.deleteRecords({ topic: 'cut' }, 1)
   await expect(remote.table('cut', reducing)).rejects.toThrow('cut-0 lacks records before offset 1')
@@ -271,7 +273,16 @@ test('added partitions stop the puts, and a topic that is created again fails it
   const { offset } = await table.put('a', 1)
   await engine.deleteTopic('again')
   await (await counters('again', engine)).put('a', 5)
-  await expect(table.put('a', 2, { lastOffset: offset })).rejects.toThrow('again was deleted and created again')
+  await expect(table.put('a', 2, { lastOffset: offset })).rejects.toThrow('again was deleted')
+})
+
+test('a table whose topic is deleted fails', async () => {
+  const table = await counters('deleted')
+  const failed = new Promise((resolve) => table.on('error', resolve))
+  await table.put('a', 1, { id: 'x' })
+  await engine.deleteTopic('deleted')
+  await expect(table.refresh()).rejects.toThrow('deleted was deleted')
+  await expect(table.put('a', 1, { id: 'x' })).rejects.toBe(await failed)
 })
 
 test('a table fails beyond its bytesMax, and its log waits for its puts when it closes', async () => {

@@ -64,11 +64,38 @@ test('counters end exact across two growths, with a transaction open at the cut'
   await check(await open())
 })
 
+test('a table of events keeps every event and deletion across a growth', async () => {
+  const broker = await TestBroker.start({ ...QUICK, 'millrace.shards': 2, 'log.cleaner.backoff.ms': 100 })
+  onTestFinished(() => broker.destroy())
+  const config = { 'delete.retention.ms': 0, 'segment.ms': 100, 'min.cleanable.dirty.ratio': 0 }
+  const options = { json: true, config, reduce: (sum = 0, value: number) => sum + value }
+  const open = async () => (await logAt(broker.port)).table<number, number>('sums', options)
+  const table = await open()
+  const keys = upTo(16).map(String)
+  const addToAll = (value: number) => Promise.all(keys.map((key) => table.put(key, value, { id: `${value}` })))
+  await addToAll(1000)
+  await Promise.all(keys.map((key) => table.delete(key)))
+  await addToAll(1)
+  await addToAll(2)
+
+  for (const times of [2, 3]) {
+    await ok(`topic grow sums --times ${times} --hash murmur2`, '', broker.port)
+    await addToAll(10 * times)
+    await untilMoved('sums', broker.port)
+  }
+  await addToAll(2)
+  for (const each of [table, await open()]) {
+    expect(valuesOf(each)).toEqual(Object.fromEntries(keys.map((key) => [key, 53])))
+    for (const key of keys)
+      expect((await all(each.history(key))).map(({ value }) => value)).toEqual([1000, null, 1, 2, 20, 30])
+  }
+})
+
 test('a topic that has grown without compaction is no table, but its keys are found', async () => {
   const broker = await TestBroker.start(QUICK)
   onTestFinished(() => broker.destroy())
   const log = await logAt(broker.port)
-  const table = await log.table('events', { reduce: (count: number = 0) => count + 1 })
+  const table = await log.table('events', { config: { 'cleanup.policy': 'delete', 'retention.ms': -1 } })
   const failed = new Promise((resolve) => table.on('error', resolve))
   await Promise.all(upTo(8).map((i) => table.put(`k${i}`, 'old')))
   await ok('topic grow events --times 4 --hash murmur2', '', broker.port)

@@ -71,6 +71,7 @@ export async function* recordsOfKey(scan: KeyScan, partition: number): AsyncGene
       if (hasEnded) break
       signal.throwIfAborted()
       if (failure !== null) throw (failure as { error: unknown }).error
+      if (leaders.router.isPaused) progressMs = realClock.nowMs()
       if (realClock.nowMs() - progressMs > timeoutMs)
         throw new ConnectionError(`${leaders.topic}-${partition}: gave up after ${timeoutMs / 1000} s without a record`)
       resume()

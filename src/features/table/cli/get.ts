@@ -89,7 +89,7 @@ async function get(topic: string, key: Buffer, options: GetOptions, terminal: Te
     if (lasts.length === 0) throw new InputError(notFound(leaders, partitions))
     if (lasts.length > 1 && !isOrdered) router.notify(ambiguity(lasts, options))
     if (options.history) return
-    const newest = isOrdered ? lasts.at(-1)! : lasts.reduce(laterOf)
+    const newest = isOrdered ? lasts.at(-1)! : lasts.reduce(presentOf)
     if (newest.record.value === null)
       throw new InputError(`the key was deleted at offset ${newest.record.offset} of ${topic}-${newest.partition}`)
     await print(newest)
@@ -113,7 +113,9 @@ async function partitionsOf(leaders: TopicLeaders, key: Buffer, { allPartitions 
   return { partitions, isOrdered: rule !== null, isCopied: rule?.copiesRecords === true }
 }
 
-function laterOf(one: Found, other: Found): Found {
+/** A tombstone removes the key only from its own partition, as for a table and for the cleaner. */
+function presentOf(one: Found, other: Found): Found {
+  if ((one.record.value === null) !== (other.record.value === null)) return one.record.value === null ? other : one
   return other.record.timestamp >= one.record.timestamp ? other : one
 }
 
@@ -124,6 +126,8 @@ function notFound({ topic, partitionCount }: TopicLeaders, partitions: readonly 
 }
 
 function ambiguity(lasts: readonly Found[], { history }: GetOptions): string {
-  const consequence = history ? 'each is printed by itself' : 'the record with the latest timestamp counts'
+  const consequence = history
+    ? 'each is printed by itself'
+    : 'of their values, the one with the latest timestamp counts'
   return `warning: the key is in the partitions ${lasts.map(({ partition }) => partition).join(' and ')}: ${consequence}`
 }

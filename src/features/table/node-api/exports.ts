@@ -10,5 +10,6 @@ export type {
   TableOptions,
   TableRecord,
   TableRow,
+  TableValue,
 } from './shapes.ts'
 export type { Table } from './table.ts'

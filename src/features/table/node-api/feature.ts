@@ -9,9 +9,20 @@ import type { Table } from './table.ts'
 /** The call that opens a table, which every `Log` has. */
 export interface TableCalls {
   /** The same call with the option `json` or `schema`. */
+  table<Value = unknown>(
+    name: string,
+    options: Omit<TableOptions, 'reduce'> & { readonly reduce?: undefined } & (
+        | JsonOptions<Value>
+        | { readonly schema: true | SchemaChoice }
+      ),
+  ): Promise<Table<Value, Value, Value>>
+  /** The same call with one of those, and the option `reduce`. */
   table<Value = unknown, State = Value>(
     name: string,
-    options: TableOptions<Value, State> & (JsonOptions<Value> | { readonly schema: true | SchemaChoice }),
+    options: TableOptions<Value, State> & { readonly reduce: object } & (
+        | JsonOptions<Value>
+        | { readonly schema: true | SchemaChoice }
+      ),
   ): Promise<Table<Value, State, Value>>
   /** The same call with the option `reduce`, for values that are bytes. */
   table<State>(

@@ -38,7 +38,9 @@ export async function lookUpLayout(
   const rule = await keyRuleOf(broker, topic)
 
   if (rule?.copiesRecords === false)
-    throw new InvalidTopicError(`${topic} has grown without being compacted, so a key's records are in two partitions`)
+    throw new InvalidTopicError(
+      `${topic} has grown without being compacted, so a key's records are in two partitions. Copy it to a new table, as a consumer group reads it`,
+    )
   const isKnown = topicId === leaders.topicId && partitionCount === leaders.partitionCount
   if (!isKnown || (rule !== null && (rule.copyEnds === null || rule.partitionCount !== partitionCount))) {
     leaders.refreshSoon()

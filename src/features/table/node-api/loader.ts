@@ -4,25 +4,26 @@ import { realClock } from '../../../base/lib/real-env.ts'
 import { clearInterval, setInterval } from '../../../base/lib/timers.ts'
 import type { KeyHash } from '../../../base/model/key-hashes.ts'
 import { EARLIEST, LATEST } from '../../../base/model/offset-marks.ts'
-import { InvalidTopicError, TopicNotFoundError } from '../../../client/log/errors.ts'
+import { TopicNotFoundError } from '../../../client/log/errors.ts'
 import { Failures } from '../../../client/routing/retries.ts'
 import { partitionOffsets } from '../admin/partition-offsets.ts'
+import { CurrentRules, type RulesSource } from './current-rules.ts'
 import { TableError } from './errors.ts'
 import { type Layout, lookUpLayout } from './layout.ts'
 import { TableReader, type TableSetup } from './table-reader.ts'
-import { reduceObstacle, rulesIn, type TopicRules } from './topic-rules.ts'
 
 /** Deadlines and new partitions are noticed at this interval. */
 const TICK_MS = 100
-/** A change of the topic's configs is noticed as soon as one of its partitions is. */
-const RULES_AGE_MS_MAX = 10_000
+/** A broker whose metadata lags may not know a topic for a moment. */
+const MISSING_MS_MAX = 2000
+/** A cluster fences a broker whose metadata lags for nine seconds, by default. */
+const BEHIND_MS_MAX = 10_000
 /** After this many loads in a row that were slower than delete.retention.ms, another would not be faster. */
 const SLOW_LOADS_MAX = 2
 
-export interface LoaderOptions extends TableSetup {
+export interface LoaderOptions extends TableSetup, RulesSource {
   readonly partitioner: KeyHash | undefined
   readonly timeoutMs: number
-  configs(): Promise<ReadonlyMap<string, string | null>>
   onChange(key: string): void
   onTick(nowMs: number): void
   onFailure(error: unknown): void
@@ -37,8 +38,7 @@ interface Wait {
 export class Loader {
   /** It is null until the first reader has loaded. It may be outdated. */
   shown: TableReader | null = null
-  /** It is set before the first reader is. */
-  rules!: TopicRules
+  readonly rules: CurrentRules
   readonly #options: LoaderOptions
   readonly #closing = new AbortController()
   readonly #timer = setInterval(() => this.#tick(), TICK_MS)
@@ -46,19 +46,28 @@ export class Loader {
   #reader: TableReader | null = null
   #waits: Wait[] = []
   #isWaking = false
-  #rulesReadMs = Number.POSITIVE_INFINITY
+  #tickMs = realClock.nowMs()
+  #pausedMs = 0
+  #progressMs = this.nowMs()
+  #foundMs = realClock.nowMs()
   #slowLoadCount = 0
   #hasUnorderedPartitions = false
   #turn = 0
 
   constructor(options: LoaderOptions) {
     this.#options = options
+    this.rules = new CurrentRules(options)
     this.#load()
   }
 
-  /** It is null while the table loads. */
+  /** It is null while the table loads, and while its topic seems to be deleted. */
   get current(): TableReader | null {
-    return this.shown?.ended.aborted === false ? this.shown : null
+    return this.shown?.ended.aborted === false && !this.#options.leaders.isMissing ? this.shown : null
+  }
+
+  /** All deadlines of a table count by this clock. It stands still during a quota's pause. */
+  nowMs(): number {
+    return realClock.nowMs() - this.#pausedMs
   }
 
   /** This is the reason why no reader of this table can judge a put, or null. */
@@ -97,7 +106,7 @@ export class Loader {
     const layout = await new Failures(leaders.topic, leaders.router.notify, timeoutMs).retry(signal, () =>
       leaders.router.atAny(this.#turn++, (broker) => lookUpLayout(broker, leaders, partitioner)),
     )
-    if (this.shown === null) this.#setRules(await this.#options.configs())
+    if (this.shown === null) await this.rules.read()
     else this.#compare(this.shown.layout, layout)
 
     const { partitionCount, copyEnds } = layout
@@ -113,7 +122,7 @@ export class Loader {
       starts,
       ends,
       isLastResort: this.#slowLoadCount >= SLOW_LOADS_MAX,
-      rules: () => this.rules,
+      rules: () => this.rules.last,
       onProgress: () => this.#onProgress(reader),
       onOutdated: (why) => this.#replace(reader, why),
       onFailure: (error) => reader.ended.aborted || onFailure(error),
@@ -132,14 +141,6 @@ export class Loader {
     return new TopicNotFoundError(`${this.#options.leaders.topic} was deleted and created again`)
   }
 
-  #setRules(configs: ReadonlyMap<string, string | null>): void {
-    const { reduce, leaders } = this.#options
-    this.rules = rulesIn(configs)
-    const obstacle = reduce === undefined ? null : reduceObstacle(this.rules)
-    if (obstacle !== null) throw new InvalidTopicError(`${leaders.topic}: ${obstacle}`)
-    this.#rulesReadMs = realClock.nowMs()
-  }
-
   #replace(reader: TableReader, why: string): void {
     if (reader.ended.aborted) return
     const { leaders } = this.#options
@@ -151,6 +152,7 @@ export class Loader {
   }
 
   #onProgress(reader: TableReader): void {
+    this.#progressMs = this.nowMs()
     if (reader !== this.shown && reader.isLoaded && !reader.ended.aborted) this.#show(reader)
     if (reader === this.shown) this.#wakeSoon()
   }
@@ -168,31 +170,37 @@ export class Loader {
   }
 
   #tick(): void {
-    const { leaders, timeoutMs, onFailure, onTick } = this.#options
+    const { leaders, onFailure, onTick } = this.#options
     const nowMs = realClock.nowMs()
-    const reader = this.#reader
-    if (reader !== null && !reader.ended.aborted) {
-      reader.ids.expire(realClock.wallMs())
-      if (leaders.topicId !== reader.layout.topicId) onFailure(this.#recreated())
-      else if (leaders.partitionCount > reader.layout.partitionCount) this.#replace(reader, 'it has more partitions')
-      else if (this.shown === null && nowMs - reader.progressMs > timeoutMs)
-        onFailure(new TableError(`${leaders.topic}: gave up loading after ${timeoutMs / 1000} s without a record`))
+    if (leaders.router.isPaused) this.#pausedMs += nowMs - this.#tickMs
+    if (!leaders.isMissing) this.#foundMs = nowMs
+    this.#tickMs = nowMs
+
+    const reader = this.#reader?.ended.aborted === false ? this.#reader : null
+    const failure = this.#failureOf(reader)
+    if (failure !== null) {
+      onFailure(failure)
+      return
     }
-    if (nowMs - this.#rulesReadMs > RULES_AGE_MS_MAX) this.#readRulesAgain()
-    onTick(nowMs)
+
+    reader?.ids.expire(realClock.wallMs())
+    if (reader !== null && leaders.partitionCount > reader.layout.partitionCount)
+      this.#replace(reader, 'it has more partitions')
+    this.rules.readIfDue().catch(onFailure)
+    onTick(this.nowMs())
     this.#wakeSoon()
   }
 
-  /** The last rules stay in force while the configs cannot be read. */
-  #readRulesAgain(): void {
-    const { configs, onFailure } = this.#options
-    this.#rulesReadMs = Number.POSITIVE_INFINITY
-    configs()
-      .then(
-        (read) => this.#setRules(read),
-        () => (this.#rulesReadMs = realClock.nowMs()),
-      )
-      .catch(onFailure)
+  #failureOf(reader: TableReader | null): Error | null {
+    const { leaders, timeoutMs } = this.#options
+    const { topic } = leaders
+    if (reader !== null && leaders.topicId !== reader.layout.topicId) return this.#recreated()
+    if (this.#tickMs - this.#foundMs > MISSING_MS_MAX) return new TopicNotFoundError(`${topic} was deleted`)
+    if (leaders.behindForMs > BEHIND_MS_MAX)
+      return new TableError(`${topic}: the brokers have an earlier state than the table has read, as after a restore`)
+    if (this.shown === null && this.nowMs() - this.#progressMs > timeoutMs)
+      return new TableError(`${topic}: gave up loading after ${timeoutMs / 1000} s without a record`)
+    return null
   }
 
   /** All partitions of a response are applied before the microtask runs, so they share one pass. */
@@ -204,7 +212,7 @@ export class Loader {
 
   readonly #wake = (): void => {
     const waits = this.#waits
-    const nowMs = this.#closing.signal.aborted ? Number.POSITIVE_INFINITY : realClock.nowMs()
+    const nowMs = this.#closing.signal.aborted ? Number.POSITIVE_INFINITY : this.nowMs()
     this.#isWaking = false
     this.#waits = []
     for (const wait of waits) {

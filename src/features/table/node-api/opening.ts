@@ -6,10 +6,12 @@ import { checkOptions, checkWholeNumber } from '../../../base/config/options.ts'
 import { MIB } from '../../../base/lib/units.ts'
 import { ConnectionError } from '../../../client/connection.ts'
 import { TopicNotFoundError } from '../../../client/log/errors.ts'
+import { TableError, withRights } from './errors.ts'
 import type { TableOptions } from './shapes.ts'
 import { Table } from './table.ts'
 import { configsOfNewTopic } from './topic-rules.ts'
 import { Values } from './values.ts'
+import { withinMs } from './within.ts'
 
 const ID_WINDOW_MS = 600_000
 const ID_WINDOW_MS_MAX = 365 * 86_400_000
@@ -41,14 +43,27 @@ export async function openTable(host: LogHost, name: string, options: AnyOptions
   checkWholeNumber('timeoutMs', timeoutMs, 1, 2 ** 30)
 
   const config = { ...configsOfNewTopic(reduce !== undefined, idWindowMs), ...options.config }
-  const topic = await host.topic(name, { ...ofTopic, config })
   const opening = new Opening(router, router.closed, timeoutMs)
   const { json = false, schema, partitioner } = options
 
   // The leaders give up on a topic only if it stays unknown, or if they may not see it.
   const onLost = (error: unknown) =>
     table.fail(error instanceof ConnectionError ? new TopicNotFoundError(`${name} was deleted`) : error)
-  const leaders = await opening.leadersOf(name, 'consumer', onLost)
+  const find = async () => {
+    const topic = await host.topic(name, { ...ofTopic, config })
+    return { topic, leaders: await opening.leadersOf(name, 'consumer', onLost) }
+  }
+  const finding = find().catch((error) => Promise.reject(withRights(name, error)))
+  const found = await withinMs(finding, timeoutMs)
+  if (found === null) {
+    finding.then(
+      ({ leaders }) => leaders.close(),
+      () => undefined,
+    )
+    throw new TableError(`${name}: gave up opening after ${timeoutMs / 1000} s: no broker has described the topic`)
+  }
+
+  const { topic, leaders } = found
   // The log may have begun to close meanwhile, and would not know of the table.
   host.client()
   const table: Table<unknown, unknown> = new Table({

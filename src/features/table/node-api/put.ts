@@ -52,6 +52,8 @@ export class Put {
   isSent = false
   /** The table has caught up since the call. */
   isConfirmed = false
+  /** The topic's configs have been read since the call. */
+  hasFreshRules = false
   /** The response to an attempt was lost. The log has no record of that attempt before this offset. */
   doubtFrom = Number.POSITIVE_INFINITY
 

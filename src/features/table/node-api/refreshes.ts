@@ -3,7 +3,6 @@
 // Invariant: a call is served by a request that is sent after it. The calls that come while one is in flight share the
 // next.
 import { realClock } from '../../../base/lib/real-env.ts'
-import { clearTimeout, setTimeout } from '../../../base/lib/timers.ts'
 import { CURRENT_END } from '../../../base/model/offset-marks.ts'
 import { ConnectionError } from '../../../client/connection.ts'
 import type { TopicLeaders } from '../../../client/routing/topic-leaders.ts'
@@ -11,6 +10,7 @@ import { partitionOffsets } from '../admin/partition-offsets.ts'
 import { TableError } from './errors.ts'
 import type { Loader } from './loader.ts'
 import type { TableReader } from './table-reader.ts'
+import { withinMs } from './within.ts'
 
 export const ALL_PARTITIONS = -1
 
@@ -38,7 +38,7 @@ export class Refreshes {
     this.#rounds.set(partition, rounds)
     if (rounds.next !== null) return rounds.next
 
-    const deadlineMs = realClock.nowMs() + this.#timeoutMs
+    const deadlineMs = this.#loader.nowMs() + this.#timeoutMs
     const next = rounds.running.then(() => {
       rounds.next = null
       return this.#catchUp(partition, deadlineMs)
@@ -69,7 +69,7 @@ export class Refreshes {
   async #endsOf(reader: TableReader, partition: number, deadlineMs: number): Promise<[number, number][]> {
     const { partitionCount } = reader.layout
     const partitions = partition === ALL_PARTITIONS ? [...reader.partitions.keys()] : [partition]
-    const timeoutMs = Math.max(0, Math.ceil(deadlineMs - realClock.nowMs()))
+    const timeoutMs = Math.max(0, Math.ceil(deadlineMs - this.#loader.nowMs()))
     const query = { partitions, mark: CURRENT_END, partitionCount, timeoutMs, signal: reader.ended }
     try {
       // A request to a broker that hangs would outlast a short deadline.
@@ -85,11 +85,4 @@ export class Refreshes {
   #overdue(why: string): Error {
     return new TableError(`${this.#leaders.topic}: the table has not caught up in ${this.#timeoutMs / 1000} s: ${why}`)
   }
-}
-
-function withinMs<Result>(work: Promise<Result>, ms: number): Promise<Result | null> {
-  return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => resolve(null), ms)
-    work.then(resolve, reject).finally(() => clearTimeout(timer))
-  })
 }

@@ -5,6 +5,9 @@ import type { LogHeader } from '../../../client/log/records.ts'
 /** A key that was read: text if its bytes are UTF-8, and otherwise those bytes. */
 export type TableKey = string | Buffer
 
+/** What a table reads where a put takes a `Value`: without `json` or `schema`, bytes and text are read as a `Buffer`. */
+export type TableValue<Value> = [Value, Uint8Array] extends [Uint8Array | string, Value] ? Buffer : Value
+
 /** The present state of a key. */
 export interface TableRow<State> {
   /** The key's last value, or what `reduce` has made of all. Reading it throws if the record cannot be decoded. */
@@ -49,7 +52,7 @@ export interface TableEvents<State> {
 export interface TableOptions<Value = Buffer, State = Value> extends LogTopicOptions {
   /**
    * Folds each key's records into its row. It gets undefined for a key without a row, and must return the new state at
-   * once. If it throws, the table fails. The topic then keeps all records, and is not compacted.
+   * once. If it throws, the table fails. The topic then keeps all records.
    */
   readonly reduce?: ((state: State | undefined, value: Value, record: TableRecord<Value>) => State) | undefined
   /** For how long an id is stored only once; ten minutes by default. */
@@ -58,7 +61,7 @@ export interface TableOptions<Value = Buffer, State = Value> extends LogTopicOpt
   readonly bytesMax?: number | undefined
   /** A put or a `refresh` fails after this time. The default is the log's `sendTimeoutMs`. */
   readonly timeoutMs?: number | undefined
-  /** Opens a topic that is not compacted although it lacks records, as after a loss or after `deleteRecords`. */
+  /** Opens a topic that should keep all records although it lacks some, as after an accepted loss. */
   readonly acceptLoss?: boolean | undefined
 }
 

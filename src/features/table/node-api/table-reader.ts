@@ -65,7 +65,6 @@ export class TableReader {
   readonly #ending = new AbortController()
   /** It is aborted when the reader is outdated, has failed, or is closed. */
   readonly ended: AbortSignal = this.#ending.signal
-  progressMs = realClock.nowMs()
   /** It has found a gap, and has been away or loading for longer than tombstones are kept. */
   mayLackDeletions = false
   readonly #options: ReaderOptions
@@ -137,7 +136,6 @@ export class TableReader {
     state.lastEpoch = batch.leaderEpoch
     this.#requireRoom(wallMs)
 
-    this.progressMs = realClock.nowMs()
     if (nextOffset >= (this.#unloaded.get(partition) ?? Number.POSITIVE_INFINITY)) this.#onLoaded(partition)
     this.#options.onProgress()
   }
@@ -173,7 +171,9 @@ export class TableReader {
   /** The cleaner may have removed a tombstone there, for a row that this reader has. */
   #onGap(partition: number, state: PartitionState, nextOffset: number): void {
     const { isCompacted, deleteRetentionMs } = this.#options.rules()
-    if (!isCompacted) this.#requireNoLoss(partition, nextOffset)
+    // The gap may be from a growth that this reader does not know of. If it is not, the next reader fails.
+    if (this.isLoaded && this.#needsAllRecords) this.#options.onOutdated(`partition ${partition} lacks records`)
+    else this.#requireNoLoss(partition, nextOffset)
     if (!isCompacted || realClock.wallMs() - state.completeAtMs <= deleteRetentionMs || this.mayLackDeletions) return
 
     this.mayLackDeletions = true
@@ -181,9 +181,14 @@ export class TableReader {
     else this.#options.onOutdated('it has fallen behind by more than delete.retention.ms')
   }
 
-  #requireNoLoss(partition: number, offset: number): void {
+  /** A growth leaves gaps where the records of other partitions' keys were. */
+  get #needsAllRecords(): boolean {
     const { isCompacted, expires } = this.#options.rules()
-    if (isCompacted || expires || this.#options.acceptLoss) return
+    return !isCompacted && !expires && !this.#options.acceptLoss && this.layout.formerCounts.length === 0
+  }
+
+  #requireNoLoss(partition: number, offset: number): void {
+    if (!this.#needsAllRecords) return
     const problem = `${this.#topic}-${partition} lacks records before offset ${offset}, so its rows may be wrong`
     throw new TableError(`${problem}. The option acceptLoss opens the table all the same`)
   }
@@ -208,8 +213,13 @@ export class TableReader {
     const partitionBy = (hash: Layout['hash']) =>
       hashedKey({ ...layout, hash }, bytesOfName(key)) % layout.partitionCount
     const fitting = KEY_HASHES.find((hash) => partitionBy(hash) === partition)
-    const fact = `the key ${shownKey(key)} is in partition ${partition}, and ${layout.hash} puts it in ${partitionBy(layout.hash)}`
-    const cause = fitting === undefined ? 'Its producer has' : `Its producer may hash by ${fitting}, or has`
-    return `${fact}. ${cause} another number of partitions. A tombstone in partition ${partition} removes it`
+    const proper = partitionBy(layout.hash)
+    const fact = `the key ${shownKey(key)} is in partition ${partition}, and ${layout.hash} puts it in ${proper}`
+    const cause =
+      fitting === undefined
+        ? 'It was placed by hand, or before the topic got more partitions'
+        : `Its producer may hash by ${fitting}, or the topic has got more partitions`
+    const remedy = `First send to partition ${proper} what the key is to keep, and then a tombstone to partition ${partition}`
+    return `${fact}. ${cause}. ${remedy}`
   }
 }

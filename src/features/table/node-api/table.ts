@@ -7,12 +7,13 @@ import { checkOptions, checkWholeNumber } from '../../../base/config/options.ts'
 import { asyncDispose } from '../../../base/lib/async-dispose.ts'
 import { EngineClosedError } from '../../../client/log/errors.ts'
 import { recordsOfKey } from '../admin/key-history.ts'
+import { withRights } from './errors.ts'
 import { bytesOfName, keyOfName, nameOfId, nameOfKey } from './keys.ts'
 import { hashedKey } from './layout.ts'
 import { Loader, type LoaderOptions } from './loader.ts'
 import { ALL_PARTITIONS, Refreshes } from './refreshes.ts'
 import { type Rows, shownRow } from './rows.ts'
-import type { PutOptions, PutResult, TableEvents, TableKey, TableRecord, TableRow } from './shapes.ts'
+import type { PutOptions, PutResult, TableEvents, TableKey, TableRecord, TableRow, TableValue } from './shapes.ts'
 import { Writer } from './writer.ts'
 
 const PUT_OPTIONS = { lastOffset: null, id: ['string'] } as const
@@ -28,9 +29,11 @@ export interface TableParts extends Omit<LoaderOptions, 'onChange' | 'onTick' | 
  * The rows of a topic by key, in this process's memory; `log.table` makes it. It follows the topic until it or its log
  * is closed. A put takes a `Value`, a row has a `State`, and `history` yields `Stored` values.
  */
-export class Table<Value = Uint8Array | string, State = Buffer, Stored = State> extends EventEmitter<
-  TableEvents<State>
-> {
+export class Table<
+  Value = Uint8Array | string,
+  State = TableValue<Value>,
+  Stored = TableValue<Value>,
+> extends EventEmitter<TableEvents<State>> {
   /** The topic's name. */
   readonly name: string
   readonly #parts: TableParts
@@ -141,14 +144,15 @@ export class Table<Value = Uint8Array | string, State = Buffer, Stored = State> 
   }
 
   /** @internal The opening reports its own failure. */
-  fail(error: unknown): void {
+  fail(thrown: unknown): void {
     if (this.#ending.signal.aborted) return
+    const error = withRights(this.name, thrown as Error)
     const { notify } = this.#parts.leaders.router
     const wasOpen = this.#loader.shown !== null
-    this.#end(error as Error)
+    this.#end(error)
     if (!wasOpen) return
     if (this.listenerCount('error') > 0) emitHarmlessly(this, notify, 'error', error)
-    else notify(`the table ${this.name} has failed: ${(error as Error).message}`)
+    else notify(`the table ${this.name} has failed: ${error.message}`)
   }
 
   get #rows(): Rows {

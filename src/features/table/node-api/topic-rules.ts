@@ -6,7 +6,14 @@ const CLOCK_MARGIN_MS = 60_000
 /** Every start reads the active segment whole, since that is never compacted. Kafka's own state topics have 100 MiB. */
 const SEGMENT_BYTES = 64 * MIB
 
+/**
+ * A thousand years of min.compaction.lag.ms keep every record. Unlike with cleanup.policy=delete, a growth then moves
+ * each key's records with their offsets.
+ */
+const NEVER_MS = 1000 * 365 * 86_400_000
+
 export interface TopicRules {
+  /** The cleaner removes records. */
   readonly isCompacted: boolean
   /** Retention deletes records. */
   readonly expires: boolean
@@ -16,11 +23,11 @@ export interface TopicRules {
 }
 
 export function configsOfNewTopic(isReduced: boolean, idWindowMs: number): Record<string, string | number> {
-  if (isReduced) return { 'cleanup.policy': 'delete', 'retention.ms': -1, 'retention.bytes': -1 }
   return {
     'cleanup.policy': 'compact',
-    'min.compaction.lag.ms': idWindowMs + CLOCK_MARGIN_MS,
-    'segment.bytes': SEGMENT_BYTES,
+    ...(isReduced
+      ? { 'min.compaction.lag.ms': NEVER_MS, 'retention.ms': -1, 'retention.bytes': -1 }
+      : { 'min.compaction.lag.ms': idWindowMs + CLOCK_MARGIN_MS, 'segment.bytes': SEGMENT_BYTES }),
   }
 }
 
@@ -28,7 +35,7 @@ export function rulesIn(configs: ReadonlyMap<string, string | null>): TopicRules
   const number = (name: string) => Number(configs.get(name) ?? 0)
   const policy = configs.get('cleanup.policy') ?? 'delete'
   return {
-    isCompacted: policy.includes('compact'),
+    isCompacted: policy.includes('compact') && number('min.compaction.lag.ms') < NEVER_MS,
     expires: policy.includes('delete') && (number('retention.ms') >= 0 || number('retention.bytes') >= 0),
     compactionLagMs: number('min.compaction.lag.ms'),
     deleteRetentionMs: number('delete.retention.ms'),
@@ -40,7 +47,7 @@ export function rulesIn(configs: ReadonlyMap<string, string | null>): TopicRules
 export function reduceObstacle({ isCompacted, expires }: TopicRules): string | null {
   if (!isCompacted && !expires) return null
   const cause = isCompacted ? 'compaction' : 'retention'
-  return `reduce needs every record, and ${cause} removes some. Set cleanup.policy=delete, retention.ms=-1 and retention.bytes=-1`
+  return `reduce needs every record, and ${cause} removes some. Set cleanup.policy=compact and min.compaction.lag.ms=${NEVER_MS}`
 }
 
 /** Returns why two tables could judge a put differently, or null. `idWindowMs` is 0 for a put without an id. */

@@ -2,7 +2,6 @@
 //
 // Invariants: A batch is filled and given its condition in one step, so the condition names the position at which its
 //             puts were judged. A partition has one batch in flight.
-import { realClock } from '../../../base/lib/real-env.ts'
 import { setImmediate } from '../../../base/lib/timers.ts'
 import { Codec } from '../../../base/model/codec.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
@@ -14,7 +13,7 @@ import type { TopicTargets } from '../../../client/producer/topic-targets.ts'
 import { BACKOFF_MS, pause } from '../../../client/routing/retries.ts'
 import type { TopicLeaders } from '../../../client/routing/topic-leaders.ts'
 import { bitsOf, conditionBytes } from '../model/condition.ts'
-import { KeyConflictError, TableError } from './errors.ts'
+import { KeyConflictError, TableError, withRights } from './errors.ts'
 import { keyOfName, shownKey } from './keys.ts'
 import type { Loader } from './loader.ts'
 import { type KeyPuts, PendingPuts } from './pending-puts.ts'
@@ -59,7 +58,8 @@ export class Writer {
   }
 
   put(wish: Wish): Promise<PutResult> {
-    const put = new Put(wish, realClock.nowMs() + this.#options.timeoutMs)
+    const { loader, timeoutMs } = this.#options
+    const put = new Put(wish, loader.nowMs() + timeoutMs)
     const keyPuts = this.pending.add(put)
     if (keyPuts !== null) this.#enqueue(keyPuts)
     return put.result
@@ -93,7 +93,7 @@ export class Writer {
       }
 
       const { keys, refusalCount } = turns.take()
-      const batch = new PutBatch(loader.rules.messageBytesMax)
+      const batch = new PutBatch(loader.rules.last.messageBytesMax)
       turns.giveBack({ keys: keys.filter((keyPuts) => !this.#offer(keyPuts, reader, partition, batch)), refusalCount })
       if (batch.runs.length === 0 || (await this.#send(batch, reader, partition))) continue
       turns.onRefused(
@@ -153,6 +153,7 @@ export class Writer {
           pending.fail(put, new TableError(`${topic}: the response to the put of ${shownKey(keyPuts.key)} was lost`))
           break
         case 'refused':
+          if (!put.hasFreshRules) return this.#awaitRules(keyPuts, put)
           pending.fail(put, new TableError(`${topic} takes no put: ${obstacle}`))
       }
     }
@@ -173,7 +174,7 @@ export class Writer {
 
   #obstacleTo({ wish }: Put, reader: TableReader): string | null {
     const { loader, idWindowMs } = this.#options
-    return loader.obstacle ?? reader.obstacle ?? putObstacle(loader.rules, wish.id === null ? 0 : idWindowMs)
+    return loader.obstacle ?? reader.obstacle ?? putObstacle(loader.rules.last, wish.id === null ? 0 : idWindowMs)
   }
 
   #verdictOn(put: Put, keyPuts: KeyPuts, reader: TableReader): Verdict {
@@ -192,6 +193,14 @@ export class Writer {
     const isFree = ({ partitions, layout }: TableReader) =>
       !Number.isFinite(partitions[keyPuts.partitionIn(layout)]!.committed.heldFrom(keyPuts.key))
     this.#options.loader.when(isFree, deadlineMs, () => this.#enqueue(keyPuts))
+  }
+
+  /** The program may just have set the config that an earlier refusal has asked for. */
+  #awaitRules(keyPuts: KeyPuts, { deadlineMs }: Put): undefined {
+    const { loader } = this.#options
+    for (const put of keyPuts.puts) put.hasFreshRules = true
+    keyPuts.waitsFor = "the topic's configs cannot be read"
+    loader.when(loader.rules.request(), deadlineMs, () => this.#enqueue(keyPuts))
   }
 
   #awaitRefresh(keyPuts: KeyPuts, reader: TableReader): undefined {
@@ -240,7 +249,8 @@ export class Writer {
         await this.#catchUp(runs, reader, partition, endOffset > fromOffset ? endOffset : null)
         return false
       }
-      for (const put of puts) this.pending.fail(put, error)
+      const failure = withRights(this.#options.leaders.topic, error)
+      for (const put of puts) this.pending.fail(put, failure)
       for (const { keyPuts } of runs) this.#enqueue(keyPuts)
       return true
     }
@@ -270,7 +280,7 @@ export class Writer {
       return position > lastOffset && committed.heldFrom(keyPuts.key) > lastOffset
     }
     this.#options.loader.when(isShown, puts.at(-1)!.deadlineMs, (reader) => {
-      if (reader === null) this.pending.failOverdueOf(keyPuts, realClock.nowMs())
+      if (reader === null) this.pending.failOverdueOf(keyPuts, this.#options.loader.nowMs())
       else
         for (const [i, put] of puts.entries())
           this.pending.resolve(put, { offset: firstOffset + i, isDuplicate: false })
