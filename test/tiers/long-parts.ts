@@ -143,6 +143,8 @@ export const LONG_PARTS: readonly LongPart[] = [
   ...featureScript('key-order', GROWTH),
   ...featureScript('key-tab', TABLE),
   ...featureScript('mirror', MIRROR),
+  ...featureScript('linearizability', TABLE),
+  ...featureScript('global-table', TABLE),
   ...featureScript('tiering', TIER),
   ...featureScript('upgrade', GROWTH, MIRROR, TIER),
   script('take-out', ['src/features']),

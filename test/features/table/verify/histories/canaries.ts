@@ -1,0 +1,97 @@
+// A planted bug for each check of src/features/table/shard. Those of the simulations patch classes in their own
+// process, so these change the text of a copy of the built package, which real nodes then run.
+//
+// No canary removes `isAhead` of conditions.ts alone. A position beyond the log's end is a divergence too, unless the
+// table has read no batch, and then it has no row to misjudge by. A leader whose epoch is below that of a record has been
+// deposed, and commits nothing. The lease is removed as a whole, and not each of its terms.
+import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { ROOT } from '../../../../verify/lib/verify.ts'
+import type { DIRECTED } from './directed.ts'
+
+export interface Canary {
+  /** The bundles have this text exactly once. */
+  readonly text: string | RegExp
+  readonly bug: string
+  /** With `contention` the random workload exposes it, without any fault. */
+  readonly exposedBy: readonly (keyof typeof DIRECTED | 'contention')[]
+}
+
+/** A node runs a shard from one of these, on a worker or on its main thread. */
+const BUNDLES = ['dist/broker/shard-worker.js', 'dist/esm/shard-thread.js']
+const CHOICE_OF_HASH = 'hasBit(checkedKeys, index) ? hashes.keyHash : hashes.idHash'
+const LOOK_UP = 'this.#writes.mayBeWritten(hash, fromOffset)'
+const CONTINUITY = 'offset === this.#endOffset && partition.leaderEpoch === this.#leaderEpoch'
+
+export const CANARIES: Readonly<Record<string, Canary>> = {
+  'keys-unchecked': { text: CHOICE_OF_HASH, bug: 'hashes.idHash', exposedBy: ['contention'] },
+  'ids-unchecked': {
+    text: CHOICE_OF_HASH,
+    bug: 'hasBit(checkedKeys, index) ? hashes.keyHash : -1',
+    exposedBy: ['contention'],
+  },
+  'uncommitted-ignored': {
+    text: LOOK_UP,
+    bug: `${LOOK_UP} && (log.highWatermark < this.#writes.completeFrom || !this.#writes.mayBeWritten(hash, log.highWatermark))`,
+    exposedBy: ['contention'],
+  },
+  'plain-producer-ignored': {
+    text: /if \(batch\.isMarker\) return;(?=\s+const \{ hashes, keptCount \})/,
+    bug: 'if (batch.isMarker || batch.append.condition === null) return;',
+    exposedBy: ['contention'],
+  },
+  'forgotten-allowed': {
+    text: 'if (fromOffset < this.completeFrom) return true;',
+    bug: '',
+    exposedBy: ['before-watch', 'many-keys'],
+  },
+  'unreadable-ignored': {
+    text: /this\.#writes = new RecentWrites\S*\(log\.endOffset\);/,
+    bug: '',
+    exposedBy: ['unreadable-batch'],
+  },
+  'missed-appends-ignored': {
+    text: CONTINUITY,
+    bug: 'partition.leaderEpoch === this.#leaderEpoch',
+    exposedBy: ['changed-config'],
+  },
+  'new-leadership-ignored': { text: CONTINUITY, bug: 'offset === this.#endOffset', exposedBy: ['replaced-record'] },
+  'watch-never-forgets': { text: CONTINUITY, bug: 'this.#endOffset >= 0', exposedBy: ['leader-returns'] },
+  'divergence-unchecked': {
+    text: 'divergence(log, lastEpoch, fromOffset) !== null',
+    bug: 'false',
+    exposedBy: ['unclean-election'],
+  },
+  'topic-id-unchecked': { text: 'condition.topicId !== topicId', bug: 'false', exposedBy: ['new-topic'] },
+  'partition-count-unchecked': {
+    text: 'condition.partitionCount !== topics.partitionCountOf(topics.byId(topicId))',
+    bug: 'false',
+    exposedBy: ['more-partitions'],
+  },
+  'lease-unchecked': {
+    text: 'log !== null && isSureToLead(log, core)',
+    bug: 'log !== null && log.partition.isLeader',
+    exposedBy: ['deposed-leader'],
+  },
+}
+
+/** Returns the text of each bundle with the bug. Throws unless the canary's text is there exactly once. */
+export function plantedBundles(name: string): Map<string, string> {
+  const { text, bug } = CANARIES[name]!
+  return new Map(
+    BUNDLES.map((bundle) => {
+      const pieces = readFileSync(join(ROOT, bundle), 'utf8').split(text)
+      if (pieces.length === 2) return [bundle, pieces.join(bug)]
+      throw new Error(`the canary ${name} is stale: ${bundle} has ${pieces.length - 1} places with \`${text}\``)
+    }),
+  )
+}
+
+/** Fills the folder with a package that has the bug. */
+export function plant(name: string, folder: string): void {
+  const { files } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as { files: string[] }
+  for (const path of ['package.json', ...files.filter((file) => file.startsWith('dist/'))])
+    cpSync(join(ROOT, path), join(folder, path), { recursive: true, dereference: true })
+  for (const path of ['node_modules', 'build']) symlinkSync(join(ROOT, path), join(folder, path))
+  for (const [bundle, text] of plantedBundles(name)) writeFileSync(join(folder, bundle), text)
+}

@@ -1,0 +1,45 @@
+// Compares what the clients were told with the records of the topic, without regard to time.
+import { groupBy } from '../../../../../src/base/lib/group-by.ts'
+import { couldWrite, type Operation, type StoredRecord } from './operations.ts'
+
+/** Returns a line for each contradiction. Only the keys of the history count. */
+export function contradictions(history: readonly Operation[], records: readonly StoredRecord[]): string[] {
+  const recordsByKey = groupBy(records, ({ key }) => key)
+  return [...groupBy(history, ({ key }) => key)].flatMap(([key, operations]) => {
+    const ofKey = recordsByKey.get(key) ?? []
+    return [...unfoundedResults(operations, ofKey), ...unfoundedRecords(operations, ofKey)]
+  })
+}
+
+function unfoundedResults(operations: readonly Operation[], records: readonly StoredRecord[]): string[] {
+  const byOffset = new Map(records.map((record) => [record.offset, record]))
+  const isFounded = (operation: Operation) => {
+    if ('row' in operation) return operation.row === null || byOffset.get(operation.row.offset)?.value === operation.row.value
+    if (!('offset' in operation)) return true
+    const record = byOffset.get(operation.offset)
+    if (record === undefined) return false
+    return operation.outcome === 'stored' ? couldWrite(operation, record) : record.id === operation.id
+  }
+  return operations.filter((each) => !isFounded(each)).map((each) => `no record fits ${JSON.stringify(each)}`)
+}
+
+function unfoundedRecords(operations: readonly Operation[], records: readonly StoredRecord[]): string[] {
+  const stored = new Map(operations.flatMap((each) => (each.outcome === 'stored' ? [[each.offset, each]] : [])))
+  const inDoubt = operations.filter(({ outcome }) => outcome === 'in-doubt')
+  const ids = new Set<string>()
+  const lines: string[] = []
+  let rowOffset: number | null = null
+  for (const record of records) {
+    const acknowledged = stored.get(record.offset)
+    const writers = (acknowledged === undefined ? inDoubt : [acknowledged]).filter((each) => couldWrite(each, record))
+    const fits = writers.some(({ lastOffset }) => lastOffset === undefined || lastOffset === rowOffset)
+    const text = JSON.stringify(record)
+    if (writers.length === 0) lines.push(`${text} is of no write that was acknowledged or in doubt`)
+    else if (!fits) lines.push(`${text} expected the offset ${writers[0]!.lastOffset}, and follows ${rowOffset}`)
+    if (record.id !== undefined && ids.has(record.id)) lines.push(`${text} repeats an id`)
+
+    if (record.id !== undefined) ids.add(record.id)
+    rowOffset = record.value === null ? null : record.offset
+  }
+  return lines
+}
