@@ -33,7 +33,7 @@ await verify('linearizability', options, async ({ small, only, seed, seeds = sma
 
   const parts: Record<string, (report: Report) => Promise<void>> = {}
   for (let each = Number(seed); each < Number(seed) + Number(seeds); each++)
-    parts[each] = (own) => playFaults(own, network, each)
+    parts[each] = (own) => playFaults(own, network, each, small ? 150 : 1000)
   parts.directed = (own) => playDirected(own, network)
   for (const name of Object.keys(CANARIES)) parts[name] = (own) => playCanary(own, network, name, Number(seed))
   await runParts(parts, only, report)

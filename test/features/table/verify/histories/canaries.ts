@@ -1,9 +1,9 @@
 // A planted bug for each check of src/features/table/shard. Those of the simulations patch classes in their own
 // process, so these change the text of a copy of the built package, which real nodes then run.
 //
-// No canary removes `isAhead` of conditions.ts alone. A position beyond the log's end is a divergence too, unless the
-// table has read no batch, and then it has no row to misjudge by. A leader whose epoch is below that of a record has been
-// deposed, and commits nothing. The lease is removed as a whole, and not each of its terms.
+// No canary removes only `fromOffset > log.endOffset`. If the table has read a batch, such a position is also a
+// divergence, or its epoch is above the leader's. That leaves a table that has read nothing since a log start that lies
+// beyond the leader's end, which no history here has. The lease is removed as a whole, and not each of its terms.
 import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { ROOT } from '../../../../verify/lib/verify.ts'
@@ -61,6 +61,11 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
     text: 'divergence(log, lastEpoch, fromOffset) !== null',
     bug: 'false',
     exposedBy: ['unclean-election'],
+  },
+  'later-epoch-unchecked': {
+    text: 'lastEpoch > log.partition.leaderEpoch',
+    bug: 'false',
+    exposedBy: ['restored-backup'],
   },
   'topic-id-unchecked': { text: 'condition.topicId !== topicId', bug: 'false', exposedBy: ['new-topic'] },
   'partition-count-unchecked': {

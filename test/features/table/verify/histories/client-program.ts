@@ -28,12 +28,12 @@ createInterface({ input: process.stdin })
   .on('line', async (line) => {
     const [number, command] = JSON.parse(line) as [number, Command]
     const result = 'opening' in command ? await open(command.opening) : await timed(command.wish, command.stallPath)
-    console.log(JSON.stringify([number, result]))
+    process.stdout.write(`${JSON.stringify([number, result])}\n`)
   })
   .on('close', () => process.exit())
 
 async function open({ bootstrap, topic: name, timeoutMs, isPlain }: Opening): Promise<void> {
-  const log = await connect({ bootstrap, sendTimeoutMs: timeoutMs, compression: 'lz4', onNotice: console.error })
+  const log = await connect({ bootstrap, sendTimeoutMs: timeoutMs, compression: 'lz4' })
   // A timeout that is short enough to leave puts in doubt may be too short for an opening.
   if (isPlain) topic = await retry(() => log.topic(name))
   else table = await retry(() => log.table(name))

@@ -2,6 +2,7 @@
 // table and a wrong result. They assert nothing of that result, which Porcupine judges.
 //
 // Node 1 leads at first. The keys `contested` and `other` lie in different partitions if there are two.
+import { cpSync, renameSync, rmSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { LATEST } from '../../../../../src/base/model/offset-marks.ts'
 import { setConfigs } from '../../../../../src/client/admin/configs.ts'
@@ -23,6 +24,10 @@ const FLOOD_KEY_COUNT = 40_000
 const UNREADABLE_BYTES = 2 << 20
 /** A leader that responds to a refresh at all does so within this time. */
 const STALE_RESPONSE_MS = 1500
+/** A restart of all nodes raises a partition's leader epoch by less than this. */
+const EPOCHS_OF_RESTART = 6
+/** A put that no leader takes is given up after this time. */
+const IMPATIENT_MS = 3000
 /** A ListOffsets with this replica id gets the log's end, and not its high watermark. */
 const DEBUGGING_REPLICA_ID = -2
 
@@ -107,15 +112,23 @@ export const DIRECTED = {
     await cluster.start(1)
   },
 
-  /** The topic is created again, and has another key at the expected offset. The history begins with the new topic. */
+  /**
+   * The topic is created again. Its partition ends where the old one did, but the key has a row. The history begins with
+   * the new topic.
+   */
   async 'new-topic'(stage) {
-    const [late] = await twoTables(stage)
-    const lastOffset = await store(late, { call: 'put', key: KEY, value: 'first', lastOffset: null })
-    const release = await stallBeforePut(stage, late, lastOffset)
+    const [late, rival] = await twoTables(stage, [NODES, NODES])
+    // The table connects by a put to the other partition. In the key's own, a later sequence would give it away.
+    await store(late, { call: 'put', key: OTHER_KEY, value: 'first', lastOffset: null })
+    for (const value of ['first', null]) await store(rival, { call: 'put', key: KEY, value })
+    await untilRefreshed(late)
+    const release = await stallBeforePut(stage, late, null)
+
     await stage.cluster.withClient(1, (client) => deleteTopic(client, stage.topic))
-    await stage.createTopic([NODES])
+    await stage.createTopic([NODES, NODES])
     stage.history.length = 0
-    await store(await stage.openTable(), { call: 'put', key: OTHER_KEY, value: 'in-its-place' })
+    const newer = await stage.openTable()
+    for (const value of ['second', 'third']) await store(newer, { call: 'put', key: KEY, value })
     await release()
   },
 
@@ -126,7 +139,10 @@ export const DIRECTED = {
     const release = await stallBeforePut(stage, late, null)
     await stage.cluster.withClient(1, (client) => addPartitions(client, stage.topic, 2, false))
     for (const id of NODES)
-      await waitFor(`node ${id} knows both`, async () => (await partitionsBy(stage.cluster, id, stage.topic)).length === 2)
+      await waitFor(
+        `node ${id} knows both`,
+        async () => (await partitionsBy(stage.cluster, id, stage.topic)).length === 2,
+      )
     await store(await stage.openTable(), { call: 'put', key: KEY, value: 'rival', lastOffset: null })
     await release()
   },
@@ -145,6 +161,28 @@ export const DIRECTED = {
     stage.healLinks()
     await reading
   },
+
+  /** All nodes return to a backup. That loses a record as above, and the leader epoch is below the table's. */
+  async 'restored-backup'(stage) {
+    const { cluster, topic } = stage
+    await stage.createTopic([NODES])
+    const late = await stage.openTable(IMPATIENT_MS)
+    await store(late, { call: 'put', key: KEY, value: 'first', lastOffset: null })
+    const restore = await backUp(stage)
+    while ((await partitionAt(stage, 1)).leaderEpoch < EPOCHS_OF_RESTART)
+      for (const node of [2, 1]) await makeLeader(cluster, node, topic, 0)
+    const lostOffset = await produceAt(stage, 1, [{ key: KEY, value: 'lost' }])
+    await untilRefreshed(late)
+    const release = await stallBeforePut(stage, late, lostOffset)
+
+    await restore()
+    await stage.untilInSync()
+    await makeLeader(cluster, 1, topic, 0)
+    const { leaderEpoch } = await partitionAt(stage, 1)
+    if (leaderEpoch >= EPOCHS_OF_RESTART) throw new Error(`the restart has reached the leader epoch ${leaderEpoch}`)
+    await store(await stage.openProducer(), { call: 'send', key: OTHER_KEY, value: 'in-its-place' })
+    await release()
+  },
 } satisfies Record<string, (stage: Stage) => Promise<void>>
 
 /** A table stalls before its conditional put, and the key is written meanwhile. The partition has a watch by then. */
@@ -159,8 +197,8 @@ async function race(
   await release()
 }
 
-async function twoTables(stage: Stage): Promise<[HistoryClient, HistoryClient]> {
-  await stage.createTopic([NODES])
+async function twoTables(stage: Stage, replicas = [NODES]): Promise<[HistoryClient, HistoryClient]> {
+  await stage.createTopic(replicas)
   return Promise.all([stage.openTable(), stage.openTable()])
 }
 
@@ -179,6 +217,22 @@ async function store(client: HistoryClient, wish: Wish): Promise<number> {
 async function untilRefreshed(table: HistoryClient): Promise<void> {
   const operation = await table.do({ call: 'read', key: OTHER_KEY })
   if (operation.outcome !== 'read') throw new Error(`this was to be read: ${JSON.stringify(operation)}`)
+}
+
+/** Copies the data of all nodes while they are frozen. The function that it resolves to restarts them from the copies. */
+async function backUp({ cluster }: Stage): Promise<() => Promise<void>> {
+  const backupOf = (id: number) => `${cluster.dataOf(id)}.backup`
+  for (const id of NODES) await cluster.processOf(id).suspend()
+  for (const id of NODES) cpSync(cluster.dataOf(id), backupOf(id), { recursive: true })
+  for (const id of NODES) cluster.processOf(id).signal('SIGCONT')
+  return async () => {
+    await Promise.all(NODES.map((id) => cluster.kill(id)))
+    for (const id of NODES) {
+      rmSync(cluster.dataOf(id), { recursive: true })
+      renameSync(backupOf(id), cluster.dataOf(id))
+    }
+    await Promise.all(NODES.map((id) => cluster.start(id)))
+  }
 }
 
 /** Only the new max.message.bytes lets this record in. */

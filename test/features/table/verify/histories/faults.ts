@@ -1,6 +1,7 @@
 // The faults of a random history. Each lasts until it has had an effect, and throws if it has none.
-import { leadersBy, makeLeader } from '../../../../verify/lib/cluster-admin.ts'
+
 import type { Choices } from '../../../../verify/lib/choices.ts'
+import { leadersBy, makeLeader } from '../../../../verify/lib/cluster-admin.ts'
 import { NODES, type Stage } from './stage.ts'
 import type { Workload } from './workload.ts'
 

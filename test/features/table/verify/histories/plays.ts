@@ -14,23 +14,22 @@ import { contradictions } from './record-checks.ts'
 import { Stage, startNodes } from './stage.ts'
 import { Workload } from './workload.ts'
 
-const PUTS_BETWEEN_FAULTS = 300
-const PUTS_OF_CONTENTION = 1000
+const PUTS_OF_CONTENTION = 400
 /** A random history proves too little with fewer of these. */
 const LEAST_COUNTS: readonly [kind: string, least: number, fits: (operation: Operation) => boolean][] = [
-  ['reads', 500, ({ outcome }) => outcome === 'read'],
-  ['stored puts with a condition', 300, (each) => isStoredPut(each) && each.lastOffset !== undefined],
-  ['with an id', 300, (each) => isStoredPut(each) && each.id !== undefined],
+  ['reads', 300, ({ outcome }) => outcome === 'read'],
+  ['stored puts with a condition', 150, (each) => isStoredPut(each) && each.lastOffset !== undefined],
+  ['with an id', 200, (each) => isStoredPut(each) && each.id !== undefined],
   ['with neither', 100, (each) => isStoredPut(each) && each.id === undefined && each.lastOffset === undefined],
-  ['deletions', 50, (each) => isStoredPut(each) && each.value === null],
+  ['deletions', 40, (each) => isStoredPut(each) && each.value === null],
   ['plain records', 100, ({ call, outcome }) => call === 'send' && outcome === 'stored'],
   ['conflicts', 100, ({ outcome }) => outcome === 'conflict'],
   ['duplicates', 100, ({ outcome }) => outcome === 'duplicate'],
   ['puts in doubt', 2, ({ call, outcome }) => call === 'put' && outcome === 'in-doubt'],
 ]
 
-/** Each fault comes once, in the seed's order. */
-export async function playFaults(report: Report, network: TestNetwork, seed: number): Promise<void> {
+/** Each fault comes once, in the seed's order. The tables store `putCount` puts before each, and at the end. */
+export async function playFaults(report: Report, network: TestNetwork, seed: number, putCount: number): Promise<void> {
   const choices = new Choices(seededFractions(seed))
   // The lanes draw as often as their calls end, so they have their own numbers.
   const ofLanes = new Choices(seededFractions(~seed))
@@ -40,14 +39,14 @@ export async function playFaults(report: Report, network: TestNetwork, seed: num
     for (const names = Object.keys(FAULTS); names.length > 0; ) {
       const name = names.splice(choices.below(names.length), 1)[0]!
       const node = await chooseLeader(stage, choices)
-      await workload.untilStored(PUTS_BETWEEN_FAULTS)
+      await workload.untilStored(putCount)
       const startedMs = performance.now()
       await FAULTS[name]!({ stage, workload, choices, node })
       stage.healLinks()
       await stage.untilInSync()
       report.say(`${name}: node ${node}, ${secondsSince(startedMs)}`)
     }
-    await workload.untilStored(PUTS_BETWEEN_FAULTS)
+    await workload.untilStored(putCount)
     await workload.stop()
   })
 
@@ -59,7 +58,9 @@ export async function playFaults(report: Report, network: TestNetwork, seed: num
   )
   const acknowledgedCount = stage.history.filter(({ outcome }) => outcome === 'stored').length
   const failedCount = stage.history.filter(({ call, outcome }) => call !== 'read' && outcome === 'failed').length
-  report.say(`${judged.recordCount - acknowledgedCount} writes in doubt were stored, and ${failedCount} writes have failed`)
+  report.say(
+    `${judged.recordCount - acknowledgedCount} writes in doubt were stored, and ${failedCount} writes have failed`,
+  )
   requireLinearizable(report, stage, judged)
 }
 

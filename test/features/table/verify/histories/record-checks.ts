@@ -14,7 +14,8 @@ export function contradictions(history: readonly Operation[], records: readonly 
 function unfoundedResults(operations: readonly Operation[], records: readonly StoredRecord[]): string[] {
   const byOffset = new Map(records.map((record) => [record.offset, record]))
   const isFounded = (operation: Operation) => {
-    if ('row' in operation) return operation.row === null || byOffset.get(operation.row.offset)?.value === operation.row.value
+    if ('row' in operation)
+      return operation.row === null || byOffset.get(operation.row.offset)?.value === operation.row.value
     if (!('offset' in operation)) return true
     const record = byOffset.get(operation.offset)
     if (record === undefined) return false

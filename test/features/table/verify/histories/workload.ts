@@ -1,13 +1,13 @@
 // Four tables and a plain producer contend for a few keys.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { waitFor } from '../../../../verify/lib/cluster-admin.ts'
 import type { Choices } from '../../../../verify/lib/choices.ts'
+import { waitFor } from '../../../../verify/lib/cluster-admin.ts'
 import type { HistoryClient } from './client.ts'
 import type { Operation, Wish } from './operations.ts'
 import { NODES, type Stage } from './stage.ts'
 
 /** Each of the six partitions has one or two of these keys. */
-export const KEYS = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h']
+export const KEYS = ['a', 'b', 'c', 'd', 'e', 'f', 'h', 'w']
 const PLAIN_KEYS = KEYS.slice(0, 4)
 const PARTITION_COUNT = 6
 const TABLE_COUNT = 4
@@ -60,7 +60,11 @@ export class Workload {
 
   /** Resolves when the tables have stored that many more puts. */
   untilStored(count: number): Promise<void> {
-    return this.untilMore(count, `${count} puts are stored`, ({ call, outcome }) => call === 'put' && outcome === 'stored')
+    return this.untilMore(
+      count,
+      `${count} puts are stored`,
+      ({ call, outcome }) => call === 'put' && outcome === 'stored',
+    )
   }
 
   /** Ends the lanes. Then each table reads each key, which shows that none has failed or stayed behind. */
@@ -68,7 +72,10 @@ export class Workload {
     this.#isStopping = true
     await this.#lanes
     const readBy = (table: HistoryClient, key: string) =>
-      waitFor(`client ${table.host} reads ${key}`, async () => (await table.do({ call: 'read', key })).outcome === 'read')
+      waitFor(
+        `client ${table.host} reads ${key}`,
+        async () => (await table.do({ call: 'read', key })).outcome === 'read',
+      )
     await Promise.all(this.tables.flatMap((table) => KEYS.map((key) => readBy(table, key))))
   }
 
