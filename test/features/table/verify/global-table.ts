@@ -1,5 +1,5 @@
-// Does a GlobalKTable of Kafka Streams end with the same rows as a table? The topic gets puts, deletes, conditions, ids,
-// and transactions that commit or abort. Both are also compared with the rows that the writes' results imply.
+// Does a GlobalKTable of Kafka Streams end with the same rows as a table? The topic gets puts, deletes, conditions,
+// ids, and transactions that commit or abort. Both are also compared with the rows that the writes' results imply.
 //
 //   npm run verify -- global-table [--steps 50000] [--nodes 3] [--seed N] [--small] [--keep]
 //

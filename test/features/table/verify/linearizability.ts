@@ -4,15 +4,15 @@
 //   npm run verify -- linearizability [--only PART,…] [--seed N] [--seeds 10] [--small] [--keep]
 //
 //   SEED      four tables and a plain producer contend for eight keys, while nodes are killed, frozen and cut off
-//   directed  rare histories, in each of which one check of the leader decides
+//   directed  short histories, in each of which one check of the leader decides
 //   CANARY    a copy of the package has that bug of histories/canaries.ts, and Porcupine must find it
 //
-// `--small` runs one seed. A seed chooses the faults and the calls, but not how they interleave. So a failure keeps its
-// history, with a page that shows it.
+// `--small` runs one seed, and one canary of each check. A seed chooses the faults and the calls, but not how they
+// interleave. So a failure keeps its history, with a page that shows it.
 import { runParts } from '../../../verify/lib/parts.ts'
 import { currentNetwork, inNetwork } from '../../../verify/lib/test-network.ts'
 import { type Report, requirePrograms, requireRoot, SEED_OPTION, verify } from '../../../verify/lib/verify.ts'
-import { CANARIES, plantedBundles } from './histories/canaries.ts'
+import { CANARIES, chosenCanaries, plantedBundles } from './histories/canaries.ts'
 import { playCanary, playDirected, playFaults } from './histories/plays.ts'
 import { installPorcupine } from './histories/porcupine.ts'
 import { HOST_COUNT } from './histories/stage.ts'
@@ -34,7 +34,9 @@ await verify('linearizability', options, async ({ small, only, seed, seeds = sma
   const parts: Record<string, (report: Report) => Promise<void>> = {}
   for (let each = Number(seed); each < Number(seed) + Number(seeds); each++)
     parts[each] = (own) => playFaults(own, network, each, small ? 150 : 1000)
-  parts.directed = (own) => playDirected(own, network)
-  for (const name of Object.keys(CANARIES)) parts[name] = (own) => playCanary(own, network, name, Number(seed))
+  const canaries = chosenCanaries(small)
+  parts.directed = (own) => playDirected(own, network, [...canaries.values()].flat())
+  for (const [name, histories] of canaries)
+    parts[name] = (own) => playCanary(own, network, name, histories, Number(seed))
   await runParts(parts, only, report)
 })

@@ -9,12 +9,17 @@ import { join } from 'node:path'
 import { ROOT } from '../../../../verify/lib/verify.ts'
 import type { DIRECTED } from './directed.ts'
 
+/** `contention` is the random workload without any fault. */
+export type HistoryName = keyof typeof DIRECTED | 'contention'
+
 export interface Canary {
   /** The bundles have this text exactly once. */
   readonly text: string | RegExp
   readonly bug: string
-  /** With `contention` the random workload exposes it, without any fault. */
-  readonly exposedBy: readonly (keyof typeof DIRECTED | 'contention')[]
+  /** Each of these must expose it. A small run plays the first. */
+  readonly exposedBy: readonly HistoryName[]
+  /** It removes a further part of a check that has another canary, and a small run leaves it out. */
+  readonly isExtra?: true
 }
 
 /** A node runs a shard from one of these, on a worker or on its main thread. */
@@ -24,11 +29,11 @@ const LOOK_UP = 'this.#writes.mayBeWritten(hash, fromOffset)'
 const CONTINUITY = 'offset === this.#endOffset && partition.leaderEpoch === this.#leaderEpoch'
 
 export const CANARIES: Readonly<Record<string, Canary>> = {
-  'keys-unchecked': { text: CHOICE_OF_HASH, bug: 'hashes.idHash', exposedBy: ['contention'] },
+  'keys-unchecked': { text: CHOICE_OF_HASH, bug: 'hashes.idHash', exposedBy: ['same-offset', 'contention'] },
   'ids-unchecked': {
     text: CHOICE_OF_HASH,
     bug: 'hasBit(checkedKeys, index) ? hashes.keyHash : -1',
-    exposedBy: ['contention'],
+    exposedBy: ['same-id', 'contention'],
   },
   'uncommitted-ignored': {
     text: LOOK_UP,
@@ -38,7 +43,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   'plain-producer-ignored': {
     text: /if \(batch\.isMarker\) return;(?=\s+const \{ hashes, keptCount \})/,
     bug: 'if (batch.isMarker || batch.append.condition === null) return;',
-    exposedBy: ['contention'],
+    exposedBy: ['plain-producer', 'contention'],
   },
   'forgotten-allowed': {
     text: 'if (fromOffset < this.completeFrom) return true;',
@@ -49,14 +54,21 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
     text: /this\.#writes = new RecentWrites\S*\(log\.endOffset\);/,
     bug: '',
     exposedBy: ['unreadable-batch'],
+    isExtra: true,
   },
   'missed-appends-ignored': {
     text: CONTINUITY,
     bug: 'partition.leaderEpoch === this.#leaderEpoch',
     exposedBy: ['changed-config'],
+    isExtra: true,
   },
   'new-leadership-ignored': { text: CONTINUITY, bug: 'offset === this.#endOffset', exposedBy: ['replaced-record'] },
-  'watch-never-forgets': { text: CONTINUITY, bug: 'this.#endOffset >= 0', exposedBy: ['leader-returns'] },
+  'watch-never-forgets': {
+    text: CONTINUITY,
+    bug: 'this.#endOffset >= 0',
+    exposedBy: ['leader-returns'],
+    isExtra: true,
+  },
   'divergence-unchecked': {
     text: 'divergence(log, lastEpoch, fromOffset) !== null',
     bug: 'false',
@@ -66,6 +78,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
     text: 'lastEpoch > log.partition.leaderEpoch',
     bug: 'false',
     exposedBy: ['restored-backup'],
+    isExtra: true,
   },
   'topic-id-unchecked': { text: 'condition.topicId !== topicId', bug: 'false', exposedBy: ['new-topic'] },
   'partition-count-unchecked': {
@@ -78,6 +91,12 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
     bug: 'log !== null && log.partition.isLeader',
     exposedBy: ['deposed-leader'],
   },
+}
+
+/** Returns the histories to play, by the name of their canary. */
+export function chosenCanaries(isSmall: boolean): Map<string, readonly HistoryName[]> {
+  const chosen = Object.entries(CANARIES).filter(([, { isExtra }]) => !(isSmall && isExtra))
+  return new Map(chosen.map(([name, { exposedBy }]) => [name, isSmall ? exposedBy.slice(0, 1) : exposedBy]))
 }
 
 /** Returns the text of each bundle with the bug. Throws unless the canary's text is there exactly once. */

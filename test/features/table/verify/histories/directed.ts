@@ -1,5 +1,5 @@
-// Histories that random faults would rarely bring about. In each, only one of the leader's checks stands between a
-// table and a wrong result. They assert nothing of that result, which Porcupine judges.
+// Short histories, most of which random faults would rarely bring about. In each, only one of the leader's checks
+// stands between a table and a wrong result. They assert nothing of that result, which Porcupine judges.
 //
 // Node 1 leads at first. The keys `contested` and `other` lie in different partitions if there are two.
 import { cpSync, renameSync, rmSync } from 'node:fs'
@@ -32,6 +32,20 @@ const IMPATIENT_MS = 3000
 const DEBUGGING_REPLICA_ID = -2
 
 export const DIRECTED = {
+  'same-offset': (stage) => race(stage, (putByRival) => putByRival()),
+
+  async 'same-id'(stage) {
+    const [late, rival] = await twoTables(stage)
+    const wish = { call: 'put', key: KEY, id: 'once' } as const
+    await store(late, { call: 'put', key: KEY, value: 'first', lastOffset: null })
+    const release = await late.stallBefore({ ...wish, value: 'late' }, stage.pathOf('late'))
+    await store(rival, { ...wish, value: 'rival' })
+    await release()
+  },
+
+  'plain-producer': (stage) =>
+    race(stage, async () => store(await stage.openProducer(), { call: 'send', key: KEY, value: 'plain' })),
+
   /** The key is written before the partition's first condition, and so before it has a watch. */
   async 'before-watch'(stage) {
     const [late, rival] = await twoTables(stage)
@@ -113,8 +127,8 @@ export const DIRECTED = {
   },
 
   /**
-   * The topic is created again. Its partition ends where the old one did, but the key has a row. The history begins with
-   * the new topic.
+   * The topic is created again. Its partition ends where the old one did, but the key has a row. The history begins
+   * with the new topic.
    */
   async 'new-topic'(stage) {
     const [late, rival] = await twoTables(stage, [NODES, NODES])
@@ -188,7 +202,7 @@ export const DIRECTED = {
 /** A table stalls before its conditional put, and the key is written meanwhile. The partition has a watch by then. */
 async function race(
   stage: Stage,
-  meanwhile: (putByRival: () => Promise<unknown>, rival: HistoryClient) => Promise<void>,
+  meanwhile: (putByRival: () => Promise<unknown>, rival: HistoryClient) => Promise<unknown>,
 ): Promise<void> {
   const [late, rival] = await twoTables(stage)
   const lastOffset = await store(late, { call: 'put', key: KEY, value: 'first', lastOffset: null })
@@ -219,7 +233,7 @@ async function untilRefreshed(table: HistoryClient): Promise<void> {
   if (operation.outcome !== 'read') throw new Error(`this was to be read: ${JSON.stringify(operation)}`)
 }
 
-/** Copies the data of all nodes while they are frozen. The function that it resolves to restarts them from the copies. */
+/** Copies the data of all nodes while they are frozen, and resolves to a function that restarts them from that. */
 async function backUp({ cluster }: Stage): Promise<() => Promise<void>> {
   const backupOf = (id: number) => `${cluster.dataOf(id)}.backup`
   for (const id of NODES) await cluster.processOf(id).suspend()

@@ -5,7 +5,7 @@ import { Choices } from '../../../../verify/lib/choices.ts'
 import { listed, secondsSince } from '../../../../verify/lib/parts.ts'
 import type { TestNetwork } from '../../../../verify/lib/test-network.ts'
 import type { Report } from '../../../../verify/lib/verify.ts'
-import { CANARIES, plant } from './canaries.ts'
+import { type HistoryName, plant } from './canaries.ts'
 import { DIRECTED } from './directed.ts'
 import { chooseLeader, FAULTS } from './faults.ts'
 import type { Operation } from './operations.ts'
@@ -64,10 +64,11 @@ export async function playFaults(report: Report, network: TestNetwork, seed: num
   requireLinearizable(report, stage, judged)
 }
 
-/** Plays every directed history on one cluster of the product. */
-export async function playDirected(report: Report, network: TestNetwork): Promise<void> {
+/** Plays the directed ones of these histories on one cluster of the product. */
+export async function playDirected(report: Report, network: TestNetwork, names: readonly string[]): Promise<void> {
   const cluster = await startNodes(report.directory, network)
   for (const [name, play] of Object.entries(DIRECTED)) {
+    if (!names.includes(name)) continue
     const stage = new Stage(network, cluster, name)
     const judged = await judge(stage, () => play(stage))
     const last = stage.history.at(-1)!
@@ -76,11 +77,17 @@ export async function playDirected(report: Report, network: TestNetwork): Promis
   }
 }
 
-export async function playCanary(report: Report, network: TestNetwork, name: string, seed: number): Promise<void> {
+export async function playCanary(
+  report: Report,
+  network: TestNetwork,
+  name: string,
+  histories: readonly HistoryName[],
+  seed: number,
+): Promise<void> {
   const release = join(report.directory, 'package')
   plant(name, release)
   const cluster = await startNodes(report.directory, network, release)
-  for (const history of CANARIES[name]!.exposedBy) {
+  for (const history of histories) {
     const stage = new Stage(network, cluster, history)
     const play = history === 'contention' ? () => contend(stage, seed) : () => DIRECTED[history](stage)
     const { verdicts, lines } = await judge(stage, play)
