@@ -74,7 +74,7 @@ export class Refreshes {
     try {
       // A request to a broker that hangs would outlast a short deadline.
       const ends = await withinMs(partitionOffsets(this.#leaders, query), timeoutMs)
-      if (ends === null) throw this.#overdue('a leader does not respond')
+      if (ends === null) throw this.#overdue('a leader does not respond, or no controller confirms that it leads')
       return [...ends]
     } catch (cause) {
       if (reader.ended.aborted) return []

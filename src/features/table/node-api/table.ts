@@ -89,7 +89,7 @@ export class Table<
 
   /**
    * Stores a value for the key, and resolves when `get` has it. The puts of one key are judged and stored in the order
-   * of their calls. If it rejects without `mayBeWritten`, nothing was stored.
+   * of their calls. If it rejects without `mayBeWritten`, nothing was stored. With that, it may even be stored later.
    */
   put(key: Uint8Array | string, value: Value, options?: PutOptions): Promise<PutResult> {
     try {

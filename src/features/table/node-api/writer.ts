@@ -228,7 +228,8 @@ export class Writer {
     const checkedKeys = bitsOf(isChecked ? puts.map(({ wish }) => wish.lastOffset !== undefined) : [])
     const bytes = conditionBytes({ topicId, partitionCount, fromOffset, lastEpoch, checkedKeys })
     for (const put of puts) put.isSent = true
-    for (const { keyPuts } of runs) keyPuts.waitsFor = 'its leader has not acknowledged it'
+    for (const { keyPuts } of runs)
+      keyPuts.waitsFor = 'its leader has not acknowledged it, as when a replica is away or its disk is full'
 
     try {
       const batch = accumulator.putAt(this.#targets.at(partition), records, { bytes, isOptional: !isChecked })
@@ -274,7 +275,8 @@ export class Writer {
 
   #resolveWhenShown({ keyPuts, puts }: Run, firstOffset: number): void {
     const lastOffset = firstOffset + puts.length - 1
-    keyPuts.waitsFor = 'it is stored, but the table has not read it, or an open transaction has the key'
+    keyPuts.waitsFor =
+      'it is stored, but not read yet: it may wait for its schema, or for a transaction that has the key'
     const isShown = ({ partitions, layout }: TableReader) => {
       const { position, committed } = partitions[keyPuts.partitionIn(layout)]!
       return position > lastOffset && committed.heldFrom(keyPuts.key) > lastOffset
