@@ -41,6 +41,8 @@ export interface LogClient {
 }
 
 export interface Attached {
+  /** Returns the number of its records that have no result yet. */
+  pendingCount(): number
   /** The log calls this when its consumers have ended, since their handlers may need it. */
   close(): Promise<void>
   /** Ends everything at once. */

@@ -359,7 +359,8 @@ export class RemoteLog extends EventEmitter<ConnectionEvents> implements Log {
     }
     await Promise.race([finish(), untilAborted(this.#overdue.signal)])
 
-    const { unreported, pendingCount } = accumulator
+    const { unreported } = accumulator
+    const pendingCount = [...this.#attached].reduce((sum, each) => sum + each.pendingCount(), accumulator.pendingCount)
     const hasTransaction = [...this.#producers.values()].some(({ isBusy }) => isBusy)
     for (const consumer of consumers) consumer.cutOff()
     const ends = await ending

@@ -64,7 +64,8 @@ function article(word: string): string {
 /** Throws a RangeError that names the option. */
 export function checkWholeNumber(name: string, value: number, least: number, most: number): void {
   if (Number.isInteger(value) && value >= least && value <= most) return
-  throw new RangeError(`${name} is ${value}: a whole number from ${least} to ${most} is wanted`)
+  const kind = typeof value === 'string' || typeof value === 'bigint' ? `the ${typeof value} ` : ''
+  throw new RangeError(`${name} is ${kind}${value}: a whole number from ${least} to ${most} is wanted`)
 }
 
 export function checkChoice(name: string, value: string, choices: readonly string[]): void {

@@ -62,6 +62,8 @@ test('a key may be bytes, and only committed records count', async () => {
   expect(await get('mixed ff00 --key-encoding hex')).toEqual(['exit 0', 'bytes'])
   expect(await get('mixed xyz --key-encoding hex')).toEqual(['exit 1', '! millrace: the key is not hex'])
   expect(await inConsole('topic=mixed&key=ff00&as=hex')).toEqual(['bytes'])
+  await topic.send({ key: '', value: 'empty' })
+  expect(await inConsole('topic=mixed&key=')).toEqual(['empty'])
   expect(await inConsole('topic=mixed&key=f&as=hex')).toBe('the key is not hex')
 
   await topic.send({ key: 'a', value: 'first' })

@@ -285,6 +285,22 @@ test('a table whose topic is deleted fails', async () => {
   await expect(table.put('a', 1, { id: 'x' })).rejects.toBe(await failed)
 })
 
+test("a log's close rejects if its time limit has cut off a put", async () => {
+  const log = await connect({ bootstrap: engine.bootstrap!, onNotice })
+  const table = await counters('cut-off', log)
+  const end = await openTransaction(remote, 'cut-off', { a: '1' })
+  const putting = expect(table.put('a', 2, { lastOffset: null })).rejects.toThrow('closed')
+  await expect(log.close({ timeoutMs: 50 })).rejects.toMatchObject({ name: 'SendTimeoutError', unstoredCount: 1 })
+  await putting
+  await end('abort')
+})
+
+test("an id's window does not begin with its writer's clock", async () => {
+  await counters('late')
+  await (await remote.topic('late')).send({ key: 'a', value: '1', timestamp: 1, headers: { 'millrace-id': 'x' } })
+  expect(await (await counters('late')).put('a', 1, { id: 'x' })).toEqual({ offset: 0, isDuplicate: true })
+})
+
 test('a table fails beyond its bytesMax, and its log waits for its puts when it closes', async () => {
   const log = await connect({ bootstrap: engine.bootstrap!, onNotice })
   const table = await log.table('bounded')

@@ -15,7 +15,7 @@ export interface Viewer {
   readonly name: string
   /** The values since the last `reset`, as the page shows them. */
   shown(): Promise<string[]>
-  isLive(): Promise<boolean>
+  isConnected(): Promise<boolean>
   close(): Promise<void>
 }
 
@@ -33,10 +33,10 @@ export async function openPage(browser: Browser, origin: string, order = '7') {
     name: 'Chromium',
     page,
     shown: () => page.evaluate(`[...document.querySelectorAll('li')].map((li) => li.textContent)`) as Promise<string[]>,
-    isLive: async () => (await page.getByRole('status').textContent()) === 'live',
+    isConnected: async () => (await page.getByRole('status').textContent()) === 'connected',
     close: () => page.close(),
   }
-  await until(viewer.isLive)
+  await until(viewer.isConnected)
   return viewer
 }
 
@@ -57,7 +57,7 @@ export async function openSource(url: string) {
     changes,
     resetCount: () => events.filter(({ type }) => type === 'reset').length,
     shown: async (): Promise<string[]> => changes().map(({ value }) => value?.base64 ?? value ?? '(deleted)'),
-    isLive: async () => source.readyState === EventSource.OPEN,
+    isConnected: async () => source.readyState === EventSource.OPEN,
     close: async (): Promise<void> => source.close(),
   }
 }

@@ -24,7 +24,7 @@ async function recordsOfKey(link: Link, query: Query): Promise<Messages> {
 }
 
 function keyOf(query: Query): Buffer {
-  const text = query.required('key')
+  const text = query.text('key')
   if (query.choice('as', ['text', 'hex']) === 'text') return Buffer.from(text)
   if (!/^([\da-f]{2})+$/i.test(text.trim())) throw new BadRequest('the key is not hex')
   return Buffer.from(text.trim(), 'hex')

@@ -33,6 +33,7 @@ export class KeyPuts {
 }
 
 export class PendingPuts {
+  count = 0
   readonly #topic: string
   readonly #bytesMax: number
   readonly #timeoutMs: number
@@ -50,6 +51,7 @@ export class PendingPuts {
   add(put: Put): KeyPuts | null {
     if (this.#bytes >= this.#bytesMax)
       throw new BufferFullError(`${this.#topic}: the memory for puts without a result is used up: await earlier ones`)
+    this.count++
     this.#bytes += PUT_OVERHEAD_BYTES + put.bytes
 
     const { key } = put.wish
@@ -108,6 +110,7 @@ export class PendingPuts {
   #settle(put: Put): boolean {
     if (put.isSettled) return false
     put.isSettled = true
+    this.count--
     this.#bytes -= PUT_OVERHEAD_BYTES + put.bytes
     if (this.#bytes === 0) this.#onEmpty?.()
     return true

@@ -40,7 +40,11 @@ export class Table<
   readonly #loader: Loader
   readonly #refreshes: Refreshes
   readonly #writer: Writer
-  readonly #attached: Attached = { close: () => this.close(), abort: (reason) => this.#end(reason) }
+  readonly #attached: Attached = {
+    pendingCount: () => this.#writer.pending.count,
+    close: () => this.close(),
+    abort: (reason) => this.#end(reason),
+  }
   /** Its reason is the error that has ended the table. */
   readonly #ending = new AbortController()
   #closed: Promise<void> | null = null
@@ -195,7 +199,11 @@ export class Table<
     this.#ending.abort(reason)
     this.#writer.close(this.#closedError(), reason)
     this.#loader.close()
-    this.#parts.leaders.close()
+    const { leaders } = this.#parts
+    // Whoever else has a request on one of these connections repeats it.
+    for (let partition = 0; partition < leaders.partitionCount; partition++)
+      leaders.abandon(leaders.leadershipOf(partition).leaderId)
+    leaders.close()
     this.#parts.attached.delete(this.#attached)
   }
 }

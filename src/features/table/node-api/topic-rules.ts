@@ -1,7 +1,7 @@
 // The configs of a table's topic: those that it is created with, and what others forbid. Pure.
 import { MIB } from '../../../base/lib/units.ts'
 
-/** The cleaner counts by the writers' clocks, which may be this far behind. */
+/** The cleaner and a table count by different clocks, which may be this far apart. */
 const CLOCK_MARGIN_MS = 60_000
 /** Every start reads the active segment whole, since that is never compacted. Kafka's own state topics have 100 MiB. */
 const SEGMENT_BYTES = 64 * MIB
@@ -25,6 +25,8 @@ export interface TopicRules {
 export function configsOfNewTopic(isReduced: boolean, idWindowMs: number): Record<string, string | number> {
   return {
     'cleanup.policy': 'compact',
+    // An id's window then begins when its record is stored, however long the put has waited.
+    'message.timestamp.type': 'LogAppendTime',
     ...(isReduced
       ? { 'min.compaction.lag.ms': NEVER_MS, 'retention.ms': -1, 'retention.bytes': -1 }
       : { 'min.compaction.lag.ms': idWindowMs + CLOCK_MARGIN_MS, 'segment.bytes': SEGMENT_BYTES }),

@@ -15,7 +15,7 @@ const HINT =
 export const tableOnPage: PageFeature = { topicTab: { id: TAB, title: 'Key', show: showKey } }
 
 function showKey(context: ViewContext, section: HTMLElement, topic: string): void {
-  const key = element('input', { required: true, maxlength: '1024', spellcheck: 'false' })
+  const key = element('input', { maxlength: '1024', spellcheck: 'false' })
   const as = element(
     'select',
     {},
