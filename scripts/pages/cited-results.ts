@@ -14,6 +14,7 @@ export const KILL = new ResultPage('row-13-kill-kafka-default')
 export const BARE = new ResultPage('row-23-everyday-bare-default')
 export const COMPACTION = new ResultPage('row-25-compaction-kafka-default')
 export const TRANSACTIONS = new ResultPage('row-26-transactions-kafka-default')
+export const TABLES = new ResultPage('tables')
 export const IDLE_CLUSTERS = new ResultPage('scale-idle')
 export const MANY_PARTITIONS = new ResultPage('scale-partitions')
 
@@ -38,7 +39,7 @@ export const COMPARED_RESULTS = [
 ]
 
 /** Only these pages of bench/results are committed. */
-export const CITED_RESULTS = [...COMPARED_RESULTS, ...COST_RESULTS, ...SCALE_RESULTS]
+export const CITED_RESULTS = [...COMPARED_RESULTS, ...COST_RESULTS, ...SCALE_RESULTS, TABLES]
 
 /** These are the titles of measures in the results. */
 export const THROUGHPUT = 'throughput, MB/s'

@@ -19,6 +19,7 @@ import {
   REPLICATED,
   SCALE_RESULTS,
   SHARDS,
+  TABLES,
   THROUGHPUT,
   TRANSACTIONS,
 } from './cited-results.ts'
@@ -109,6 +110,8 @@ export function performanceTables(): Record<string, string> {
     transactions: comparison(TRANSACTIONS, ['1 producer', '16 producers']),
     'node clients': nodeClientsTable(),
     engine: engineTable(),
+    'table puts': tablePutsTable(),
+    'table loading': tableLoadingTable(),
     shards: shardsTable(),
     'large host': largeHostTable({ java: LOADS.java.title, wide: LOADS.wide.title }),
     'scale build': table(['Build', 'Machine'], [[buildOf(SCALE_RESULTS), commonFact(SCALE_RESULTS, 'cpu')]]),
@@ -205,6 +208,29 @@ function engineTable(): string {
     'With fsync, records/s': 'durable, 64 in flight, /s',
   }
   return excerpt(ENGINE, 'Store', stores, columns)
+}
+
+function tablePutsTable(): string {
+  const stores: Titles = {
+    millrace: 'millrace',
+    [`NATS ${TABLES.fact('nats-server')}`]: 'NATS',
+    [`Valkey ${TABLES.fact('valkey-server')}`]: 'Valkey',
+  }
+  const rows = ['one process, one partition', 'four processes, twelve partitions'].map((load) => {
+    const section = TABLES.section(load)
+    const rates = Object.values(stores).map((store) => section.median(store, 'puts/s'))
+    return [load, ...rates, section.median('millrace', 'refused, %')]
+  })
+  return tableWithLink(TABLES, ['Puts/s from', ...Object.keys(stores), "millrace's refused batches, %"], rows)
+}
+
+function tableLoadingTable(): string {
+  const rows: Titles = { 'Without ids': 'without ids', 'Each with an id in its window': 'with ids' }
+  const columns: Titles = {
+    "The client's CPU-s": 'CPU-s of the client',
+    'Bytes for a row beside its key, value and id': 'B for a row beside its key, value and id',
+  }
+  return `${excerpt(TABLES, 'Loading a million rows', rows, columns)}\n\nBoth are of the build ${buildOf([TABLES])}.`
 }
 
 function shardsTable(): string {
