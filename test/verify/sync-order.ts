@@ -28,6 +28,8 @@ const CONNECTIONS = 4
 const IN_FLIGHT = 8
 /** This is the size of the table of a journal write that has every batch in flight. */
 const TABLE_BYTES = WRITE_HEADER_BYTES + JOURNAL_ENTRY_BYTES * CONNECTIONS * IN_FLIGHT
+/** A fast disk ends an fsync before a traced shard can respond, which would hide a response that does not wait. */
+const SLOW_SYNCS = 'inject=fdatasync:delay_enter=5ms'
 const LOADS = [
   { name: 'acks=all, 1 in flight', acks: -1, connections: 1, inFlight: 1, requests: 200 },
   { name: 'acks=all, 32 in flight', acks: -1, connections: CONNECTIONS, inFlight: IN_FLIGHT, requests: 1000 },
@@ -45,7 +47,7 @@ await verify('sync-order', {}, async ({ small }, { directory, check }) => {
       shards,
       // Writes and fsyncs through io_uring would not appear in the trace.
       settings: { 'millrace.io.uring.enable': false },
-      tracer: strace(path, 'pwritev,fdatasync,sendmsg', TABLE_BYTES),
+      tracer: [...strace(path, 'pwritev,fdatasync,sendmsg', TABLE_BYTES), '-e', SLOW_SYNCS],
     })
     await createTopic(await Client.connect(broker.port), TOPIC, PARTITIONS)
     const runs = []
