@@ -36,7 +36,7 @@ export interface LogClient {
   readonly schemas: Schemas
   readonly budget: FetchBudget
   readonly sendTimeoutMs: number
-  /** What is in this set ends with the log. */
+  /** The log ends each member of this set when it closes. */
   readonly attached: Set<Attached>
 }
 

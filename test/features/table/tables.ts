@@ -1,4 +1,4 @@
-// What the tests of tables do with any log.
+// The tests of tables do these things with any log.
 import type { Log, PutResult, Table } from '../../../src/index.ts'
 import { gate } from '../../apps/node-api/package.ts'
 

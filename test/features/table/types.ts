@@ -1,4 +1,4 @@
-// What compiles and what does not. `npm run check` compiles this file, and nothing runs it.
+// Some of these calls must compile, and some must not. `npm run check` compiles this file, and nothing runs it.
 import type { Engine, Log, Table } from '../../../src/index.ts'
 
 interface Event {

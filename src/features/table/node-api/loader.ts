@@ -16,7 +16,7 @@ import { TableReader, type TableSetup } from './table-reader.ts'
 const TICK_MS = 100
 /** A broker whose metadata lags may not know a topic for a moment. */
 const MISSING_MS_MAX = 2000
-/** A cluster fences a broker whose metadata lags for nine seconds, by default. */
+/** This is above the default broker.session.timeout.ms, after which a leader that is cut off has a successor. */
 const BEHIND_MS_MAX = 10_000
 /** After this many loads in a row that were slower than delete.retention.ms, another would not be faster. */
 const SLOW_LOADS_MAX = 2

@@ -17,7 +17,7 @@ export interface Wish {
   readonly lastOffset: number | null | undefined
 }
 
-/** What a reader knows of a put's key. */
+/** A reader has these facts about a put's key. */
 export interface KeyFacts {
   readonly rowOffset: number | null
   /** The offset of the key's record with the put's id. */

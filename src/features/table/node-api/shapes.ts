@@ -5,7 +5,7 @@ import type { LogHeader } from '../../../client/log/records.ts'
 /** A key that was read: text if its bytes are UTF-8, and otherwise those bytes. */
 export type TableKey = string | Buffer
 
-/** What a table reads where a put takes a `Value`. Bytes and text are read as a `Buffer`. */
+/** A table reads a put's `Value` back as this type. Bytes and text are read as a `Buffer`. */
 export type TableValue<Value> = [Value, Uint8Array] extends [Uint8Array | string, Value] ? Buffer : Value
 
 /** The present state of a key. */

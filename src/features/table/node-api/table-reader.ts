@@ -181,7 +181,7 @@ export class TableReader {
     else this.#options.onOutdated('it has fallen behind by more than delete.retention.ms')
   }
 
-  /** A growth leaves gaps where the records of other partitions' keys were. */
+  /** A gap then means a loss. After a growth it need not, since each partition lacks the keys of the others. */
   get #needsAllRecords(): boolean {
     const { isCompacted, expires } = this.#options.rules()
     return !isCompacted && !expires && !this.#options.acceptLoss && this.layout.formerCounts.length === 0

@@ -200,7 +200,7 @@ export class Table<
     this.#writer.close(this.#closedError(), reason)
     this.#loader.close()
     const { leaders } = this.#parts
-    // Whoever else has a request on one of these connections repeats it.
+    // Other readers of the topic share these connections, and retry their requests.
     for (let partition = 0; partition < leaders.partitionCount; partition++)
       leaders.abandon(leaders.leadershipOf(partition).leaderId)
     leaders.close()

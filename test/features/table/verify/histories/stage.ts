@@ -1,4 +1,4 @@
-// Where one history is played: a topic on three nodes, and its clients. Each node and each client has its own host.
+// A stage has one history's topic on three nodes, and its clients. Each node and each client has its own host.
 import { join } from 'node:path'
 import { connect } from '../../../../apps/node-api/package.ts'
 import { type Cluster, startCluster } from '../../../../kit/cluster.ts'

@@ -1,4 +1,4 @@
-// What one key of a table does if its operations come one at a time.
+// This model says what one key of a table does if its operations come one at a time.
 package main
 
 import (
