@@ -16,6 +16,7 @@ import { runToEnd } from '../test/kit/run.ts'
 import { ClientProcess } from './compare/client-process.ts'
 import { describeMachine } from './compare/machine.ts'
 import { keepPage, machineLines, say, tableHead, tableRow } from './compare/page.ts'
+import { sum } from './compare/processes.ts'
 import { spreadOf, spreadText } from './compare/statistics.ts'
 import { installClients, startNats, startValkey, VERSIONS } from './tables/peers.ts'
 
@@ -47,7 +48,6 @@ const settings = { 'millrace.http.listener': `127.0.0.1:${httpPort}` }
 const broker = await startBroker({ directory: join(directory, 'millrace'), shards: null, settings })
 const bootstrap = `127.0.0.1:${broker.port}`
 const text = (values: number[]) => spreadText(spreadOf(values))
-const sum = (values: number[]) => values.reduce((total, value) => total + value, 0)
 
 try {
   const ports = new Map([['millrace', broker.port]])
@@ -81,8 +81,9 @@ async function comparePuts({ title, processes, partitions }: (typeof LOADS)[numb
       const startMs = performance.now()
       const counts = (await Promise.all(clients.map((client) => client.sample()))).flat()
       if (turn === 0) continue
-      rates.push((1000 * sum(counts)) / (performance.now() - startMs))
-      slowestShares.push((100 * WRITERS * Math.min(...counts)) / sum(counts))
+      const putCount = sum(counts, (count) => count)
+      rates.push((1000 * putCount) / (performance.now() - startMs))
+      slowestShares.push((100 * WRITERS * Math.min(...counts)) / putCount)
     }
   }
   const after = await batchCounts()
@@ -101,7 +102,10 @@ async function comparePuts({ title, processes, partitions }: (typeof LOADS)[numb
 async function batchCounts(): Promise<{ appended: number; refused: number }> {
   const lines = (await (await fetch(`http://127.0.0.1:${httpPort}/metrics`)).text()).split('\n')
   const total = (start: string) =>
-    sum(lines.filter((line) => line.startsWith(start)).map((line) => Number(line.split(' ').at(-1))))
+    sum(
+      lines.filter((line) => line.startsWith(start)),
+      (line) => Number(line.split(' ').at(-1)),
+    )
   return {
     appended: total('millrace_appended_batches_total'),
     refused: total('millrace_request_errors_total{api="Produce"'),
