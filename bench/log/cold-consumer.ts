@@ -15,6 +15,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { throwIfError } from '../../src/client/client.ts'
+import { WITH_COUNTERS } from '../../test/kit/broker-process.ts'
 import { Client, createTopic, fetchAll, produce } from '../../test/kit/client.ts'
 import { batchNow } from '../compare/everyday.ts'
 import { preciseCpuSeconds } from '../compare/processes.ts'
@@ -99,7 +100,7 @@ try {
   await runLoad({ mode: 'produce', port: filled.port, ...large, ...batches })
   await filled.stop()
 
-  const broker = await startPlainBroker(join(directory, 'data'), settings)
+  const broker = await startPlainBroker(join(directory, 'data'), { ...settings, ...WITH_COUNTERS })
   const { pid, port } = broker
   const client = await Client.connect(port)
   throwIfError((await createTopic(client, 'small', 1)).errorCode)

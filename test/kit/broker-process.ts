@@ -36,6 +36,9 @@ export interface FormatOptions {
 
 type Counters = Record<string, number>
 
+/** With these settings a broker logs its counters when it shuts down. */
+export const WITH_COUNTERS = { 'millrace.log.level': 'debug' }
+
 /** Returns the command line `millrace WORDS -o key=value …`. It adds no settings. */
 export function millraceCommand(
   words: readonly string[],
@@ -88,7 +91,7 @@ export class BrokerProcess extends NodeProcess {
     return exit
   }
 
-  /** The counters that its threads have logged during a clean shutdown. */
+  /** The counters that its threads have logged during a clean shutdown. It must have run with `WITH_COUNTERS`. */
   get counters(): { shards: Counters[]; control: Counters } {
     const { counters } = JSON.parse(this.log.split('\n').find((line) => line.includes('"msg":"counters"'))!)
     return { shards: counters.slice(0, -1), control: counters.at(-1) }

@@ -4,7 +4,7 @@
 //
 //   npm run verify -- corpus [--small]     needs kcat, and apt's package lists for the corpus
 import { join } from 'node:path'
-import { type BrokerProcess, startBroker } from '../kit/broker-process.ts'
+import { type BrokerProcess, startBroker, WITH_COUNTERS } from '../kit/broker-process.ts'
 import { Client } from '../kit/client.ts'
 import { forEachLine, kcat, numberLines, produceParts, readCorpus, splitLines } from './lib/corpus.ts'
 import { append, CODECS, createTopic, recordBatch, storedCodecs } from './lib/records.ts'
@@ -38,7 +38,7 @@ await verify('corpus', {}, async ({ small }, { directory, check, say }) => {
   }
   for (const shards of [1, 3]) {
     say(`${shards} shards`)
-    const options = { directory: join(directory, `shards-${shards}`), shards }
+    const options = { directory: join(directory, `shards-${shards}`), shards, settings: WITH_COUNTERS }
     const first = await startBroker(options)
     for (const codec of CODECS) {
       await produceParts(first.port, codec, parts, ['-z', codec])

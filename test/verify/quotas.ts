@@ -6,7 +6,7 @@
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { batchOf } from '../kit/batches.ts'
-import { startBroker } from '../kit/broker-process.ts'
+import { startBroker, WITH_COUNTERS } from '../kit/broker-process.ts'
 import { PASSWORDS, saslSettings } from '../kit/certificates.ts'
 import { Client, createTopic, fetchAll, produce } from '../kit/client.ts'
 import { logIn, setQuotas } from '../kit/security.ts'
@@ -25,6 +25,7 @@ await verify('quotas', {}, async ({ small }, { directory, check }) => {
   const settings = {
     listeners: 'SASL_PLAINTEXT://127.0.0.1:0',
     ...saslSettings('SASL_PLAINTEXT'),
+    ...WITH_COUNTERS,
     ...(small && { 'quota.window.num': 2 }),
   }
   const broker = await startBroker({ directory: join(directory, 'data'), shards: SHARDS, settings })

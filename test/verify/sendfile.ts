@@ -13,7 +13,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { startBroker } from '../kit/broker-process.ts'
+import { startBroker, WITH_COUNTERS } from '../kit/broker-process.ts'
 import { Client, fetchAll } from '../kit/client.ts'
 import { until } from '../kit/until.ts'
 import { kcat, produceParts, readCorpus, splitLines } from './lib/corpus.ts'
@@ -94,7 +94,8 @@ async function checkWaiting(waitMs: number, { directory, check }: Report): Promi
 
 /** `before` and `after` are the context switches a second after the fetch was sent and a second before its timeout. */
 async function waitingFetch(directory: string, maxWaitMs: number, nodeArguments: string[] = []) {
-  const broker = await startBroker({ directory, shards: SHARDS, settings: WITHOUT_TIMERS, nodeArguments })
+  const settings = { ...WITHOUT_TIMERS, ...WITH_COUNTERS }
+  const broker = await startBroker({ directory, shards: SHARDS, settings, nodeArguments })
   const client = await Client.connect(broker.port)
   await createTopic(client, 'idle', PARTITIONS)
   // The threads of V8 stay busy for a while after a start.

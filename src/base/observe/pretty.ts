@@ -12,18 +12,11 @@ const COLORS: Readonly<Record<string, string>> = {
 const RESET = '\x1b[0m'
 
 export function prettyStream(to: DestinationStream, isColored: boolean): DestinationStream {
-  return {
-    write: (line) => {
-      const text = pretty(line, isColored)
-      if (text !== '') to.write(text)
-    },
-  }
+  return { write: (line) => to.write(pretty(line, isColored)) }
 }
 
-/** Returns '' for a line that only programs read. */
 export function pretty(line: string, isColored: boolean): string {
   const { level, time, thread, component, msg, err, ...fields } = JSON.parse(line)
-  if ('counters' in fields) return ''
   const label = String(level).toUpperCase().padEnd(5)
   const where = component === undefined ? thread : `${thread}/${component}`
   const rest = Object.entries(fields).map(([name, value]) => ` ${name}=${shown(value)}`)

@@ -406,7 +406,7 @@ class LocalBroker implements EngineBroker {
       await this.#snapshots.close()
       this.#directories?.unlock()
     }
-    this.#log.info({ counters: this.counters() }, 'counters')
+    this.#log.debug({ counters: this.counters() }, 'counters')
   }
 
   async #abandon(): Promise<void> {

@@ -187,7 +187,7 @@ class ControllerNode implements RunningNode {
   shutDown(): Promise<void> {
     return this.#hold.during(async () => {
       await this.#release('close')
-      this.#log.info({ counters: this.counters() }, 'counters')
+      this.#log.debug({ counters: this.counters() }, 'counters')
     })
   }
 

@@ -42,8 +42,6 @@ test('for a terminal: time, level, thread, message, fields, then the stack', () 
   expect(pretty(`${head},"component":"net","peer":"::1","note":"two words","msg":"closed"}`, false)).toBe(
     '2026-01-02T03:04:05.678Z WARN  shard-0/net: closed peer=::1 note="two words"\n',
   )
-  // A line that only programs read is omitted.
-  expect(pretty(`${head},"counters":[{"ticks":1}],"msg":"counters"}`, false)).toBe('')
   expect(pretty(`${head},"err":{"stack":"Error: x\\n  at y"},"msg":"failed"}`, true)).toBe(
     '2026-01-02T03:04:05.678Z \x1b[33mWARN \x1b[0m shard-0: failed\n    Error: x\n      at y\n',
   )
