@@ -7,13 +7,14 @@
 // dist/cjs/. Node itself takes the ES modules in both cases.
 //
 // Every bundle lies one folder below dist/, because src/base/lib/package-folder.ts finds the package's root from there.
-import { readFileSync } from 'node:fs'
+import { chmodSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { defineConfig, type Plugin } from 'rolldown'
 import { builtNameOf } from './src/base/lib/package-folder.ts'
 
 const PROGRAMS = [
   'apps/cli/millrace',
+  'apps/cli/command-line',
   'apps/cli/broker',
   'server/broker/shard-worker',
   'storage/cleaner/cleaner-thread',
@@ -66,6 +67,15 @@ function escaped(character: string): string {
   return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
 }
 
+/** npm does this when it installs the package, but nothing does in a clone. */
+const executable: Plugin = {
+  name: 'executable',
+  writeBundle({ file }, bundle) {
+    const isScript = Object.values(bundle).some((output) => output.type === 'chunk' && output.code.startsWith('#!'))
+    if (isScript) chmodSync(file!, 0o755)
+  },
+}
+
 const programs = PROGRAMS.map((program) =>
   defineConfig({
     input: `src/${program}.ts`,
@@ -74,7 +84,7 @@ const programs = PROGRAMS.map((program) =>
     // `millrace apply`.
     external: ['piscina', 'jose', 'yaml'],
     // A test's node starts sooner with its shard in the same file.
-    plugins: program === 'apps/testing/node-worker' ? [ascii] : [loadedApart, ascii],
+    plugins: program === 'apps/testing/node-worker' ? [ascii] : [loadedApart, ascii, executable],
     output: { file: `dist/${builtNameOf(program)}.js`, codeSplitting: false, comments: false },
   }),
 )

@@ -49,8 +49,6 @@ export class LocalTerminal extends Terminal {
       KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS: '0',
       KAFKA_MILLRACE_JOURNAL_BYTES: `${16 << 20}`,
     })
-    // The real npx takes half a second to find the same program. test/verify/clone.ts uses it.
-    this.install('npx', [])
   }
 
   localize(text: string): string {

@@ -6,7 +6,7 @@ import { NodeProcess } from '../kit/node-process.ts'
 import { type RunOptions, type RunResult, run, runToEnd } from '../kit/run.ts'
 
 /** These commands stay in the foreground, where a reader would open another terminal. */
-const SERVER = /^(?:(?:npx )?millrace (?:start|cluster try)|npm start|node \S+\/service\.mjs|kafka-server-start\.sh)\b/
+const SERVER = /^(?:millrace (?:start|cluster try)|npm start|node \S+\/service\.mjs|kafka-server-start\.sh)\b/
 const READY = /listening on|nodes serve|Kafka Server started/
 const ASSIGNMENT = /^(?:export )?([A-Z_]+)=/
 const TIMEOUT_SECONDS = 300

@@ -1,12 +1,12 @@
-// Runs the install commands of README.md and docs/install.md word for word, in a fresh clone of HEAD.
+// Runs the install commands of README.md and docs/install.md word for word, in a fresh clone of HEAD. It takes the
+// README's first steps in the clone, and again in a project that has installed the packed clone.
 //
-//   npm run verify -- clone [--small] [--keep]     needs the npm registry, a compiler, and what scripts/prebuild.mjs
-//                                                  needs
+//   npm run verify -- clone [--small] [--keep]     needs the npm registry and a compiler
 //
-// `--small` runs only the README's first line, and installs without the add-on.
-import { existsSync } from 'node:fs'
+// `--small` leaves out `npm test`, and installs without the add-on, so it starts no cluster.
+import { existsSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { Page } from '../docs/manual.ts'
+import { Page, parseBlocks } from '../docs/manual.ts'
 import { isServer, Terminal } from '../docs/terminal.ts'
 import { freePort } from '../kit/ports.ts'
 import { runToEnd } from '../kit/run.ts'
@@ -14,10 +14,16 @@ import { until } from '../kit/until.ts'
 import { ROOT, verify } from './lib/verify.ts'
 
 const TIMEOUT_SECONDS = 3600
+/** The distance of the console's port from that of the first node. */
+const CONSOLE_DISTANCE = 500
 const readme = new Page('README.md')
 const install = new Page('docs/install.md')
+const path = readme.lines('First steps')
+const records = readme.lines('First steps', 1)
+const cluster = readme.lines('First steps', 4)
+const firstSteps = parseBlocks('README.md').filter(({ heading }) => heading === 'First steps')
 
-/** The process group of the broker that is running. npx does not pass a signal on to it. */
+/** The process group of the server that is running. Ctrl-C reaches all of a group. */
 let group: number | null = null
 
 function pressCtrlC(): void {
@@ -29,35 +35,76 @@ process.once('exit', pressCtrlC)
 
 await verify('clone', {}, async ({ small }, { directory, check, say }) => {
   await runToEnd(['git', 'clone', '--quiet', ROOT, join(directory, 'millrace')])
-  const clone = new Terminal(join(directory, 'millrace'))
-  const project = new Terminal(join(directory, 'project'))
+  const port = await freePort([1, 2, 10, 11, 12, 20, CONSOLE_DISTANCE, 1000, 1001, 1002])
+  const clone = openTerminal('millrace')
+  const project = openTerminal('project')
   project.write('package.json', '{ "name": "project", "private": true }\n')
 
-  await play(clone, readme.lines('millrace').slice(0, small ? 1 : undefined))
-  if (small) return
-  await play(clone, install.lines('From a clone'))
-  await play(clone, install.lines('As a dependency'))
-  await play(project, install.lines('As a dependency', 1))
+  const [start, test] = readme.lines('millrace')
+  await type(clone, [start!])
+  const builtMs = () => statSync(join(clone.directory, 'dist/cli/broker.js')).mtimeMs
+  const firstBuiltMs = builtMs()
+  await type(clone, ['npx millrace status'])
+  await takeFirstSteps(clone)
+  check(builtMs() === firstBuiltMs, 'no command has built the clone again, not even npx')
+  if (!small) {
+    await type(clone, [test!])
+    await type(clone, install.lines('From a clone'))
+    await stopBroker(clone)
+  }
+  await type(clone, install.lines('As a dependency'))
+  await type(project, install.lines('As a dependency', 1))
+  await takeFirstSteps(project)
 
-  async function play(terminal: Terminal, lines: readonly string[]): Promise<void> {
-    const address = `127.0.0.1:${await freePort()}`
+  function openTerminal(name: string): Terminal {
+    const terminal = new Terminal(join(directory, name))
+    // The command must be the one that the manual puts on the PATH.
+    rmSync(join(terminal.directory, 'bin/millrace'))
     // With this setting npx fails rather than download a package named millrace.
     Object.assign(terminal.environment, { npm_config_yes: 'false' }, small && { MILLRACE_NATIVE: 'off' })
+    return terminal
+  }
+
+  /** Resolves to the output of the last command. */
+  async function type(terminal: Terminal, lines: readonly string[]): Promise<string> {
+    let output = ''
     for (const command of lines.flatMap((line) => line.replace(/ +#.*/, '').split(' && '))) {
-      // Only the broker and its client get the address, because `npm test` must not see these variables.
+      // Only the broker and its clients get the address, because `npm test` must not see these variables.
       if (isServer(command)) {
-        await terminal
-          .launch(`setsid env KAFKA_LISTENERS=PLAINTEXT://${address} ${command}`)
-          .waitForOutput(/listening on/)
+        const line = command.replace('cluster try', `$& --port ${port}`).replace(':9644', `:${port + CONSOLE_DISTANCE}`)
+        const listeners = line === command ? `KAFKA_LISTENERS=PLAINTEXT://127.0.0.1:${port}` : ''
+        await terminal.launch(`setsid env ${listeners} ${line}`).waitForOutput(/listening on|nodes serve/)
         group = terminal.node.pid
-      } else {
-        const line = command.startsWith('npx ') ? `MILLRACE_BOOTSTRAP=${address} ${command}` : command
-        await terminal.shell(line, { timeoutSeconds: TIMEOUT_SECONDS })
+      } else if (command.startsWith('export ')) await terminal.type(command)
+      else {
+        const bootstrap = command.startsWith('npm ') ? '' : `export MILLRACE_BOOTSTRAP=127.0.0.1:${port}\n`
+        output = await terminal.shell(bootstrap + command, { timeoutSeconds: TIMEOUT_SECONDS })
       }
       say(command)
     }
-    if (group === null) return
-    await terminal.shell(`millrace status --bootstrap ${address}`)
+    return output
+  }
+
+  /** A broker is running in this terminal's directory. */
+  async function takeFirstSteps(terminal: Terminal): Promise<void> {
+    await type(terminal, path)
+    const output = await type(terminal, records)
+    check(output.trimEnd() === firstSteps[1]!.output, 'the command prints what the README shows')
+    for (const { lines } of firstSteps.filter(({ language }) => language === 'ts')) {
+      terminal.write('first.mjs', `${lines.join('\n')}\n`)
+      await type(terminal, ['node first.mjs'])
+    }
+    await stopBroker(terminal)
+    if (small) return
+    await type(terminal, cluster)
+    const page = await fetch(`http://127.0.0.1:${port + CONSOLE_DISTANCE}/`, { headers: { accept: 'text/html' } })
+    check((await page.text()).includes('<html'), 'the cluster serves its console')
+    pressCtrlC()
+    check((await terminal.node.exited) === 0, 'Ctrl-C ends the cluster')
+  }
+
+  async function stopBroker(terminal: Terminal): Promise<void> {
+    await type(terminal, ['millrace status'])
     pressCtrlC()
     await terminal.node.exited
     await until(() => existsSync(join(terminal.directory, 'millrace-data/.kafka_cleanshutdown')), 60_000)

@@ -1,0 +1,20 @@
+// npm runs this in a clone, after an install and before it packs. It builds dist/, and links the command into
+// node_modules/.bin, where a project that depends on millrace has it too.
+import { spawnSync } from 'node:child_process'
+import { existsSync, mkdirSync, rmSync, symlinkSync } from 'node:fs'
+
+const COMMAND = 'dist/cli/millrace.js'
+const LINK = 'node_modules/.bin/millrace'
+
+// npx prepares the clone too. A build would replace the files under a broker that is running from them.
+if (process.env.npm_command === 'exec' && existsSync(COMMAND)) process.exit(0)
+
+const { status } = spawnSync('npm run build:ts', { shell: true, stdio: 'inherit' })
+if (status !== 0) process.exit(status ?? 1)
+
+// Windows lets only administrators make such links.
+if (process.platform !== 'win32') {
+  mkdirSync('node_modules/.bin', { recursive: true })
+  rmSync(LINK, { force: true })
+  symlinkSync(`../../${COMMAND}`, LINK)
+}
