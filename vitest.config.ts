@@ -5,7 +5,7 @@ import { BaseSequencer, type TestCase, type TestSpecification } from 'vitest/nod
 import { DURATIONS_MS, GATE_FILES, QUICK_FILES, TEST_FILES } from './test/tiers/files.ts'
 import { ResultsReporter } from './test/tiers/reporter.ts'
 
-/** Without a tier, vitest runs every test of the files that it is given. See docs/contributing.md. */
+/** Without a tier, vitest runs every test of the files that it is given. See CONTRIBUTING.md. */
 const TIER = process.env.TEST_TIER
 const REPORTS = process.env.TEST_REPORTS
 

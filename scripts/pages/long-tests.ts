@@ -1,4 +1,4 @@
-// The table of docs/contributing.md that says which long tests belong to which folders.
+// The table of CONTRIBUTING.md that says which long tests belong to which folders.
 import { LONG_PARTS } from '../../test/tiers/long-parts.ts'
 import { code, table } from './markdown.ts'
 

@@ -1,4 +1,4 @@
-// The tables of docs/performance.md and of the README, from the results of `npm run bench:manual`.
+// The tables of docs/performance.md and of two READMEs, from the results of `npm run bench:manual`.
 import {
   BARE,
   BOTH_CACHE,
@@ -105,7 +105,6 @@ export function performanceTables(): Record<string, string> {
     kill: comparison(KILL, ['128 KB batches']),
     disk: diskTable(),
     'cost build': table(['Build', 'Machine'], [[buildOf(COST_RESULTS), commonFact(COST_RESULTS, 'cpu')]]),
-    'bare program': comparison(BARE, ['java', 'wide', 'large', 'single', 'light', 'steady'], 'bare program'),
     compaction: comparison(COMPACTION, ['none', 'lz4', 'zstd']),
     transactions: comparison(TRANSACTIONS, ['1 producer', '16 producers']),
     'node clients': nodeClientsTable(),
@@ -119,6 +118,10 @@ export function performanceTables(): Record<string, string> {
     'many partitions': manyPartitionsTable(),
     'large cluster': largeClusterTable(),
   }
+}
+
+export function benchTables(): Record<string, string> {
+  return { 'bare program': comparison(BARE, ['java', 'wide', 'large', 'single', 'light', 'steady'], 'bare program') }
 }
 
 export function readmeTables(): Record<string, string> {

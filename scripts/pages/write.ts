@@ -3,21 +3,18 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { apiTables } from './apis.ts'
-import { exportTables } from './exports.ts'
 import { longTestTables } from './long-tests.ts'
 import { metricTables } from './metrics.ts'
-import { optionTables } from './options.ts'
-import { performanceTables, readmeTables } from './performance.ts'
+import { benchTables, performanceTables, readmeTables } from './performance.ts'
 import { settingsTables } from './settings.ts'
 
 /** The tables of each page, by name. A table stands between two comments that name it. */
 export const GENERATED: Readonly<Record<string, () => Record<string, string> | Promise<Record<string, string>>>> = {
+  'CONTRIBUTING.md': longTestTables,
   'README.md': readmeTables,
+  'bench/README.md': benchTables,
   'docs/apis.md': apiTables,
-  'docs/contributing.md': longTestTables,
-  'docs/exports.md': exportTables,
   'docs/metrics.md': metricTables,
-  'docs/options.md': optionTables,
   'docs/performance.md': performanceTables,
   'docs/settings.md': settingsTables,
 }

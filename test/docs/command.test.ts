@@ -1,14 +1,14 @@
-// Runs every line of docs/command.md in order, and compares the output with the page.
+// Runs every line of the command's pages in order, and compares the output with them.
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
-import { leafCommands } from '../../scripts/pages/options.ts'
 import { millrace } from '../apps/cli/millrace.ts'
 import { Client } from '../kit/client.ts'
 import { removeDirectory } from '../kit/directories.ts'
 import { killNodes } from '../kit/node-process.ts'
 import { propertiesOf, soleController } from '../kit/settings.ts'
 import { initProducer, write } from '../kit/transaction-client.ts'
+import { leafCommands } from './commands.ts'
 import { LocalTerminal } from './local-terminal.ts'
-import { parseBlocks, runnerOf } from './manual.ts'
+import { COMMAND_PAGES, parseBlocks, runnerOf } from './manual.ts'
 import { isServer } from './terminal.ts'
 
 /** No transaction hangs here, so this line must fail. hanging-transactions.test.ts aborts one that does. */
@@ -16,7 +16,7 @@ const ERRORS = new Map([
   ['millrace transaction abort --topic orders:0 --start-offset 4711', 'no transaction is open in orders-0 from offset'],
 ])
 
-const steps = parseBlocks('docs/command.md')
+const steps = COMMAND_PAGES.flatMap((page) => parseBlocks(page))
   .filter((block) => runnerOf(block) === 'test/docs/command.test.ts')
   .flatMap(({ heading, lines, output }) =>
     lines.map((line, index) => ({
@@ -137,6 +137,8 @@ function pidOfNode(node: number): number {
 test('the page, or that of a feature, has an example of every command', () => {
   const lines = [
     'command',
+    'records',
+    'administration',
     'schemas',
     'tiered-storage',
     'restore',

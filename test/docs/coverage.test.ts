@@ -2,12 +2,12 @@
 
 import { readdirSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { leafCommands } from '../../scripts/pages/options.ts'
 import { BROKER_STATE } from '../../src/base/config/balance-definitions.ts'
 import { DEFINITIONS } from '../../src/base/config/definitions.ts'
 import { isSetterConfig } from '../../src/base/config/groups/dead-letter-topics.ts'
 import { topicConfigs } from '../../src/base/config/topic-configs.ts'
 import { GENERATION } from '../../src/cluster/controller/feature-levels.ts'
+import { leafCommands } from './commands.ts'
 import { type Block, hiddenConfigNames, PAGES, parseBlocks, ROOT, readPage, runnerOf } from './manual.ts'
 
 /** sessions.test.ts and command.test.ts run all of their blocks. A script must name each of its own. */

@@ -1,4 +1,4 @@
-// docs/extensions.md has every private tag, ListOffsets timestamp and hidden config.
+// src/base/wire/README.md has every private tag, ListOffsets timestamp and hidden config.
 import { readdirSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { parseSchema, type Struct } from '../../scripts/codecs/schema.mjs'
@@ -9,7 +9,7 @@ import { hiddenConfigNames, ROOT, readPage } from './manual.ts'
 /** Kafka counts its tags and its special timestamps from 0, and stays far below this. */
 const PRIVATE_MIN = 100
 
-const page = readPage('docs/extensions.md')
+const page = readPage('src/base/wire/README.md')
 
 function privateTags({ fields }: Struct, path: string): string[] {
   return fields.flatMap(({ name, tag = 0, scalar, struct, array }) => {

@@ -2,7 +2,6 @@
 import { execFileSync } from 'node:child_process'
 import { expect, test } from 'vitest'
 import { CITED_RESULTS } from '../../scripts/pages/cited-results.ts'
-import { ENTRIES } from '../../scripts/pages/exports.ts'
 import { commonFact, ResultPage } from '../../scripts/pages/result-page.ts'
 import { GENERATED, regenerate } from '../../scripts/pages/write.ts'
 import { DEFINITIONS } from '../../src/base/config/definitions.ts'
@@ -28,17 +27,6 @@ test('results of two commits, or a figure that a result lacks, stop the tables',
   expect(older.median('MB/s', 'ours')).toBe('1,438')
   expect(() => older.median('MB/s', 'theirs')).toThrow('older.md has no figure for "MB/s" and "theirs"')
   expect(() => commonFact([older, newer], 'commit')).toThrow('older has 30f03356, newer has 35364730')
-})
-
-test('the page of exports has every entry of the package', () => {
-  const { exports } = JSON.parse(readPage('package.json')) as { exports: object }
-  const entries = Object.keys(exports).map((path) => path.replace('.', 'millrace'))
-  expect([...Object.keys(ENTRIES), 'millrace/package.json'].sort()).toEqual(entries.sort())
-})
-
-test('the page of exports has no row twice', () => {
-  const rows = readPage('docs/exports.md').match(/^\| `.*/gm)!
-  expect(rows.filter((row, index) => rows.indexOf(row) !== index)).toEqual([])
 })
 
 test('every setting and topic config has one row, with its default', () => {

@@ -8,9 +8,14 @@ export const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 export const PAGES = [
   'README.md',
   'CHANGELOG.md',
+  'CONTRIBUTING.md',
+  'src/base/wire/README.md',
   'examples/vitest/README.md',
   ...readdirSync(`${ROOT}docs`).flatMap((name) => (name.endsWith('.md') ? [`docs/${name}`] : [])),
 ]
+
+/** Each of these pages goes on with the broker and the topics of the one before. */
+export const COMMAND_PAGES = ['docs/command.md', 'docs/records.md', 'docs/administration.md']
 
 export interface Block {
   readonly page: string
@@ -52,7 +57,7 @@ const RUNNERS: readonly (readonly [runner: string, matches: (block: Block) => bo
   ['test/verify/controller-changes.ts', ({ heading }) => heading === 'Add and remove controllers'],
   ['test/apps/cli/apply/apply.test.ts', ({ heading }) => heading === 'Apply a file'],
   ['test/scenarios/damage.test.ts', ({ heading }) => heading === 'Records that no replica has'],
-  ['test/docs/command.test.ts', ({ page }) => page === 'docs/command.md'],
+  ['test/docs/command.test.ts', ({ page }) => COMMAND_PAGES.includes(page)],
   ['test/docs/sessions.test.ts', () => true],
 ]
 

@@ -65,10 +65,10 @@ export function traces(files: Files): string[] {
 
 export function looseDependencies(files: Files): string[] {
   const manifest = JSON.parse(files.get('package.json') ?? '{}') as Record<string, Record<string, string>>
-  const reasons = files.get('docs/contributing.md') ?? ''
+  const reasons = files.get('CONTRIBUTING.md') ?? ''
   return Object.entries({ ...manifest.dependencies, ...manifest.devDependencies }).flatMap(([name, version]) => [
     ...(/^(npm:[\w-]+@)?\d+\.\d+\.\d+$/.test(version) ? [] : [`${name} ${version} is not pinned to one version`]),
-    ...(reasons.includes(`\`${name}\``) ? [] : [`docs/contributing.md does not say why ${name}`]),
+    ...(reasons.includes(`\`${name}\``) ? [] : [`CONTRIBUTING.md does not say why ${name}`]),
   ])
 }
 
@@ -107,17 +107,14 @@ export function deadReferences(files: Files): string[] {
   )
 }
 
-/** Pages for people with a clone: they may link to files that the npm package leaves out. */
-const PAGES_FOR_CLONES = new Set(['docs/contributing.md', 'docs/performance.md'])
-
-/**
- * Relative links of README.md, the pages in docs/ and those of the source that lead nowhere, in a clone or in the npm
- * package.
- */
+/** Returns the relative links of all pages that lead nowhere, in a clone or in the npm package. */
 export function deadLinks(files: Files): string[] {
   const { files: packed = [] } = JSON.parse(files.get('package.json') ?? '{}') as { files?: readonly string[] }
   const isBelow = (path: string, folder: string) => path === folder || path.startsWith(`${folder}/`)
-  return [...manualPages(files), ...sourcePages(files)].flatMap(([page, text]) =>
+  const isPacked = (path: string) =>
+    path === 'README.md' || (packed.some((folder) => isBelow(path, folder)) && !packed.includes(`!${path}`))
+  const pages = [...files].filter(([path]) => path.endsWith('.md'))
+  return pages.flatMap(([page, text]) =>
     [...text.matchAll(/\]\((?!https?:)([^)#]*)(?:#([^)]*))?\)/g)].flatMap(([, link, anchor]) => {
       const target = link === '' ? page : join(dirname(page), link!)
       if (![...files.keys()].some((path) => isBelow(path, target)))
@@ -125,15 +122,9 @@ export function deadLinks(files: Files): string[] {
       if (anchor !== undefined && !anchorsOf(files.get(target) ?? '').has(anchor)) {
         return [`${page} links to ${target}#${anchor}, but there is no such heading`]
       }
-      const isPacked =
-        PAGES_FOR_CLONES.has(page) || page.startsWith('src/') || packed.some((folder) => isBelow(target, folder))
-      return isPacked ? [] : [`${page} links to ${target}, which is not in the npm package`]
+      return !isPacked(page) || isPacked(target) ? [] : [`${page} links to ${target}, which is not in the npm package`]
     }),
   )
-}
-
-function manualPages(files: Files): [path: string, text: string][] {
-  return [...files].filter(([path]) => /^(README|docs\/[^/]+)\.md$/.test(path))
 }
 
 /** Returns the anchors that GitHub makes of the headings. */

@@ -228,10 +228,10 @@ describe('each rule bites', () => {
   test('loose and unexplained dependencies', () => {
     const loose = (version: string, reasons: string) =>
       looseDependencies(
-        pieces({ 'package.json': `{"dependencies":{"pino":"${version}"}}`, 'docs/contributing.md': reasons }),
+        pieces({ 'package.json': `{"dependencies":{"pino":"${version}"}}`, 'CONTRIBUTING.md': reasons }),
       )
     expect(loose('^10.4.0', '- `pino`: log lines')).toEqual(['pino ^10.4.0 is not pinned to one version'])
-    expect(loose('10.4.0', '- `pino-pretty`: no')).toEqual(['docs/contributing.md does not say why pino'])
+    expect(loose('10.4.0', '- `pino-pretty`: no')).toEqual(['CONTRIBUTING.md does not say why pino'])
     expect(loose('10.4.0', '- `pino`: log lines')).toEqual([])
   })
 
@@ -279,7 +279,7 @@ describe('each rule bites', () => {
     expect(dead('docs/c.md', '[b](../bench/b.md)')).toEqual([
       'docs/c.md links to bench/b.md, which is not in the npm package',
     ])
-    expect(dead('docs/performance.md', '[b](../bench/b.md)')).toEqual([])
+    expect(dead('bench/README.md', '[b](b.md)')).toEqual([])
     expect(dead('src/README.md', '[net](net/README.md)')).toEqual([
       'src/README.md links to src/net/README.md, which is not there',
     ])

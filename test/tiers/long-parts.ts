@@ -191,7 +191,7 @@ export const LONG_PARTS: readonly LongPart[] = [
   ...['backup', 'tiering'].map((part) => hosts(part, ['docs/cluster.md'], TIER)),
   ...['docker', 'nat'].map((part) => hosts(part, ['docs/listeners.md'])),
   hosts('migration', ['docs/migration.md']),
-  play('controller-changes', 'controller-changes', ['docs/command.md'], RAFT),
+  play('controller-changes', 'controller-changes', ['docs/administration.md'], RAFT),
   play('kubernetes', 'kubernetes', ['docs/kubernetes.md', 'examples/helm']),
   play('mirror-sites/drill', 'mirror-sites --part drill', ['docs/mirroring.md'], MIRROR),
   play('mirror-sites/migration', 'mirror-sites --part migration', ['docs/mirroring.md'], MIRROR),

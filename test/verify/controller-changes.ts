@@ -1,5 +1,5 @@
-// Are controllers added and removed as docs/command.md says (KIP-853)? The page's commands for Apache Kafka's tools run
-// in order on a cluster that began with a static quorum.
+// Are controllers added and removed as docs/administration.md says (KIP-853)? The page's commands for Apache Kafka's
+// tools run in order on a cluster that began with a static quorum.
 //
 //   npm run verify -- controller-changes [--keep]     needs a JDK, and Maven once
 import { readFileSync } from 'node:fs'
@@ -21,7 +21,7 @@ const TOOLS: Readonly<Record<string, string>> = {
   'kafka-features.sh': 'org.apache.kafka.tools.FeatureCommand',
   'kafka-metadata-quorum.sh': 'org.apache.kafka.tools.MetadataQuorumCommand',
 }
-const page = new Page('docs/command.md')
+const page = new Page('docs/administration.md')
 const [upgrade] = page.lines('Add and remove controllers')
 const [add, remove] = page.lines('Add and remove controllers', 1)
 

@@ -209,7 +209,7 @@ export const MILLRACE_DEFINITIONS = {
     default: '536870912',
     min: 1_048_576,
     documentation:
-      'The maximum memory per shard for transactional ids, about 250 MB per million. New ids are rejected at seven eighths of it.',
+      'The maximum memory per shard for transactional ids. Each counts as 208 bytes and its name. New ids are rejected at seven eighths of it.',
   },
   'millrace.share.partition.open.records.max': {
     type: 'INT',

@@ -1,7 +1,7 @@
 // Reads and writes the state that millrace keeps in the metadata beside Kafka's. Pure.
 //
 // Each entry is a config of a broker that cannot exist. So every release and Apache Kafka can replay it, and no request
-// describes it. docs/extensions.md lists these hidden configs, and no other file reads or writes one.
+// describes it. base/wire/README.md lists these hidden configs, and no other file reads or writes one.
 
 import type { Uuid } from '../../base/model/uuid.ts'
 import type { ConfigRecord } from '../../base/wire/generated/metadata-records.ts'

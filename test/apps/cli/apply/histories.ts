@@ -24,7 +24,9 @@ export function historiesOf(target: () => string, file: string): Record<string, 
   const orders = (text: string) => `topics:\n  orders: {${text}}\n`
   return {
     async 'the manual works word for word'() {
-      const [yaml, ...blocks] = parseBlocks('docs/command.md').filter(({ heading }) => heading === 'Apply a file')
+      const [yaml, ...blocks] = parseBlocks('docs/administration.md').filter(
+        ({ heading }) => heading === 'Apply a file',
+      )
       writeFileSync(file, yaml!.lines.join('\n'))
       for (const { lines, output } of blocks) {
         let printed: string[] = []
