@@ -2,7 +2,7 @@
 // each replay.
 //
 //   EIO      The broker exits and logs why. It does not retry a failed fsync. The next start has all that was
-//            acknowledged.
+//            acknowledged. Only a file that can be made anew, and does not open, is replaced without an exit.
 //   ENOSPC   All later calls that need space fail too. The broker stays readable, and completes its work without a
 //            restart once there is space. A start exits and logs why, unless only journal files are missing. A stop
 //            exits with code 0.
@@ -16,6 +16,7 @@ import { type AnyBroker, EmbeddedBrokers } from './faults/embedded-brokers.ts'
 import type { History } from './faults/histories.ts'
 import type { Ledger } from './faults/ledger.ts'
 import { FAULT_OPTIONS, forEachHistory, isSelected } from './faults/replay.ts'
+import { isOpeningOfSpareFile } from './faults/spare-files.ts'
 import { verify } from './lib/verify.ts'
 
 const TIMEOUT_MS = 5000
@@ -64,6 +65,7 @@ async function expectFailure({ faults, broker, acting }: Run): Promise<string | 
   await acting
   if (faults.hit === null) return null
   const exit = await orTimeout(broker.exited)
+  if (exit === 'timeout' && isOpeningOfSpareFile(faults.hit)) return null
   if (exit !== 1) return `exit: ${exit}`
   if (faults.retriedSyncs > 0) return 'a failed fsync was retried'
   return /: (EIO|ENOSPC)/.test(broker.log) ? null : `the log does not say why it exited:\n${broker.log}`

@@ -2,7 +2,8 @@
 // one for each engine, all in one process.
 //
 //   EIO      Calls in flight and later calls reject with a typed error, and there is one `error` event. The program is
-//            otherwise unaffected. The next engine has all that was acknowledged.
+//            otherwise unaffected. The next engine has all that was acknowledged. Only a file that can be made anew,
+//            and does not open, is replaced without an error.
 //   ENOSPC   An open engine waits for space or rejects records, and then continues. One that is opening or closing does
 //            not wait but fails, and the next engine has all that was acknowledged.
 //

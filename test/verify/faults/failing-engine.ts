@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type * as millrace from '../../../src/index.ts'
 import { FaultPlan, FULL_DISK } from '../../kit/disk-faults.ts'
+import { isOpeningOfSpareFile } from './spare-files.ts'
 
 const built: typeof millrace = await import(new URL('../../../dist/index.js', import.meta.url).href)
 const { Engine, EngineError, DiskFullError, LogDirectoryError } = built
@@ -134,7 +135,9 @@ async function play(nth: number): Promise<Outcome> {
     if (result.status === 'rejected') {
       if (hit === null) throw result.reason
       await inTime(trial.checkFailed(result.reason), 'a call after the failure')
-    } else if (hit !== null && errno === 'EIO' && trial.errorEvents === 0) throw new Error('the fault went unreported')
+    } else if (hit !== null && errno === 'EIO' && trial.errorEvents === 0 && !isOpeningOfSpareFile(hit)) {
+      throw new Error('the fault went unreported')
+    }
     if (faults.retriedSyncs > 0) throw new Error('a failed fsync was retried')
     await inTime(trial.checkNextEngine(), 'the next engine')
     rmSync(dir, { recursive: true })
