@@ -30,9 +30,11 @@ import { largeClusterTable, largeHostTable } from './sizing.ts'
 /** This pairs the manual's title of a measure, or of a load, with the one in a result. */
 type Titles = Readonly<Record<string, string>>
 
+const SUSTAINED = 'sustained, until everything is written back, MB/s'
+
 const BYTE_MEASURES: Titles = {
   'MB/s': THROUGHPUT,
-  'sustained, MB/s': 'sustained, until everything is written back, MB/s',
+  'sustained, MB/s': SUSTAINED,
   'CPU-s/GB': CPU_PER_GB,
   'p99, ms': 'p99, ms',
   'longest wait, ms': 'maximum, ms',
@@ -124,18 +126,13 @@ export function benchTables(): Record<string, string> {
   return { 'bare program': comparison(BARE, ['java', 'wide', 'large', 'single', 'light', 'steady'], 'bare program') }
 }
 
+/** Kafka's default leaves records in the page cache, so the rates are the sustained ones. All are of one run. */
 export function readmeTables(): Record<string, string> {
-  const guarantees: [string, ResultPage][] = [
-    ['Both fsync', BOTH_FSYNC],
-    ['Both acknowledge from the page cache', BOTH_CACHE],
-    ["Each one's default", DEFAULTS],
-  ]
-  const rows = guarantees.map(([guarantee, page]) => {
-    const java = page.section('java')
-    const cellOf = (side: string) => `${java.median(THROUGHPUT, side)} MB/s, ${java.median(CPU_PER_GB, side)} CPU-s/GB`
-    return [guarantee, cellOf('millrace'), cellOf('Apache Kafka')]
+  const rows = (['java', 'wide', 'large'] as const).map((variant) => {
+    const rateOf = (side: string) => `${DEFAULTS.section(variant).median(SUSTAINED, side)} MB/s`
+    return [LOADS[variant].title, rateOf('millrace'), rateOf('Apache Kafka')]
   })
-  return { headlines: table(['Guarantee', 'millrace', 'Apache Kafka'], rows) }
+  return { headlines: table(['Load', 'millrace', 'Apache Kafka'], rows) }
 }
 
 function machineTable(): string {
