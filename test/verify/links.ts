@@ -8,6 +8,7 @@
 //
 // `--small` runs two seeds.
 
+import { PROGRAMS } from './key-order/programs.ts'
 import { runParts } from './lib/parts.ts'
 import { currentNetwork, inNetwork } from './lib/test-network.ts'
 import { type Report, requireRoot, SEED_OPTION, verify } from './lib/verify.ts'
@@ -21,6 +22,8 @@ await verify('links', options, async ({ small, only, seed, seeds = small ? 2 : 2
   const network = currentNetwork()
   if (network === null) {
     requireRoot('it creates network namespaces')
+    // The namespaces reach no registry.
+    for (const install of Object.values(PROGRAMS)) await install()
     const code = await inNetwork(HOSTS, [...process.argv.slice(1), '--seed', seed])
     return report.check(code === 0, 'the cluster survives broken links')
   }
