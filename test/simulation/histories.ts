@@ -8,8 +8,8 @@ import { FIRST_SEED, seedsOf } from './seeds.ts'
 const TESTS = 8
 /** While an event is too rare, up to this many times the gate's seeds are played in addition. */
 const FURTHER_TIMES = 20
-/** A search for a canary reports its progress this many times before it gives up. */
-const PROGRESS_LINES = 50
+/** A search for a canary reports its progress this often. The runner of the long tests ends a part that is silent. */
+const PROGRESS_MS = 30_000
 
 /**
  * `play` throws a violation, or returns the counts of its events. `leasts` says how often each event must occur per
@@ -76,9 +76,12 @@ export function testCanaries<Climate, Bug>(
   for (const [name, canary] of Object.entries(canaries)) {
     test(`a canary is found: ${name}`, { ...LONG, timeout: 0 }, async () => {
       let missCount = 0
+      let reportedMs = performance.now()
       const seed = await search.find(canary, (count) => {
         missCount = count
-        if (count % Math.ceil(seedsMax / PROGRESS_LINES) === 0) process.stdout.write(`${count} seeds miss: ${name}\n`)
+        if (performance.now() - reportedMs < PROGRESS_MS) return
+        reportedMs = performance.now()
+        process.stdout.write(`${count} seeds miss: ${name}\n`)
       })
       process.stdout.write(`seed ${seed}, number ${missCount + 1} of ${seedsMax}, finds: ${name}\n`)
     })
