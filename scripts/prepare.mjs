@@ -1,7 +1,7 @@
 // npm runs this in a clone, after an install and before it packs. It builds dist/, and links the command into
 // node_modules/.bin, where a project that depends on millrace has it too.
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, rmSync, symlinkSync } from 'node:fs'
+import { existsSync, mkdirSync, rmSync, symlinkSync, writeSync } from 'node:fs'
 
 const COMMAND = 'dist/cli/millrace.js'
 const LINK = 'node_modules/.bin/millrace'
@@ -9,8 +9,12 @@ const LINK = 'node_modules/.bin/millrace'
 // npx prepares the clone too. A build would replace the files under a broker that is running from them.
 if (process.env.npm_command === 'exec' && existsSync(COMMAND)) process.exit(0)
 
-const { status } = spawnSync('npm run build:ts', { shell: true, stdio: 'inherit' })
-if (status !== 0) process.exit(status ?? 1)
+// The bundler lists hundreds of files, so its output is shown only after a failure.
+const { status, stdout } = spawnSync('npm run build:ts', { shell: true, stdio: ['ignore', 'pipe', 'inherit'] })
+if (status !== 0) {
+  writeSync(2, stdout ?? '')
+  process.exit(status ?? 1)
+}
 
 // Windows lets only administrators make such links.
 if (process.platform !== 'win32') {

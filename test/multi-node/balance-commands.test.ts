@@ -67,8 +67,16 @@ test('a drained node leads nothing, also after its restart, until undrain', asyn
   ])
 })
 
+test('a partition gets fewer replicas on request', async () => {
+  await log.topic('lean', { partitions: 1, replicas: 3 })
+  expect(await millrace('cluster reassign lean:0 1 --allow-fewer')).toMatch(/^0 /)
+  await expect.poll(async () => (await partitions('lean'))[0]!.replicaNodes).toEqual([1])
+  await log.admin.deleteTopic('lean')
+})
+
 test.each([
   ['cluster drain 9', 'no broker 9'],
+  ['cluster reassign orders:0 1', 'has 3 replicas, and would keep only 1'],
   ['config set --broker= millrace.balance.mode=on', 'none of auto, plan, off'],
   ['config set --broker 2 millrace.balance.mode=off', 'only be set for all'],
   ['config set --broker= millrace.balance.state=leaving', 'only be set for one'],

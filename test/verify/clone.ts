@@ -4,13 +4,14 @@
 //   npm run verify -- clone [--small] [--keep]     needs the npm registry and a compiler
 //
 // `--small` leaves out `npm test`, and installs without the add-on, so it starts no cluster.
-import { existsSync, rmSync, statSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { Page, parseBlocks } from '../docs/manual.ts'
 import { isServer, Terminal } from '../docs/terminal.ts'
 import { freePort } from '../kit/ports.ts'
 import { runToEnd } from '../kit/run.ts'
 import { until } from '../kit/until.ts'
+import { deadLinks } from '../tidy/texts.ts'
 import { ROOT, verify } from './lib/verify.ts'
 
 const TIMEOUT_SECONDS = 3600
@@ -32,6 +33,13 @@ function pressCtrlC(): void {
 }
 
 process.once('exit', pressCtrlC)
+
+/** Only the pages and the manifest have their text. */
+function filesBelow(folder: string): Map<string, string> {
+  const paths = readdirSync(folder, { recursive: true, encoding: 'utf8' })
+  const textOf = (path: string) => (/\.md$|^package\.json$/.test(path) ? readFileSync(join(folder, path), 'utf8') : '')
+  return new Map(paths.filter((path) => !path.startsWith('node_modules/')).map((path) => [path, textOf(path)]))
+}
 
 await verify('clone', {}, async ({ small }, { directory, check, say }) => {
   await runToEnd(['git', 'clone', '--quiet', ROOT, join(directory, 'millrace')])
@@ -55,6 +63,8 @@ await verify('clone', {}, async ({ small }, { directory, check, say }) => {
   await type(clone, install.lines('As a dependency'))
   await type(project, install.lines('As a dependency', 1))
   await takeFirstSteps(project)
+  const dead = deadLinks(filesBelow(join(project.directory, 'node_modules/millrace')))
+  check(dead.length === 0, ['every link of the installed package leads into it', ...dead].join('\n'))
 
   function openTerminal(name: string): Terminal {
     const terminal = new Terminal(join(directory, name))

@@ -2,6 +2,7 @@
 import { BALANCE_DEFINITIONS, brokerStates } from './balance-definitions.ts'
 import { CONNECTION_LIMITS, parseOverrides } from './connection-limits.ts'
 import { PROTECTED_DEFAULT } from './deletion-protection.ts'
+import { factsOf } from './given.ts'
 import { KAFKA_KEYS } from './kafka-keys.ts'
 import { MILLRACE_DEFINITIONS } from './millrace-definitions.ts'
 import { replicationRates } from './replication-rates.ts'
@@ -59,4 +60,10 @@ export function problemOfDynamicValue(name: string, text: string): string | null
     default:
       return null
   }
+}
+
+/** As in DescribeConfigs, a broker config of an unknown type counts as a secret. It may be a plugin's password. */
+export function isSecretBrokerConfig(name: string): boolean {
+  const { type = 'PASSWORD' } = factsOf(name) ?? changeableDefaults.get(name) ?? {}
+  return type === 'PASSWORD'
 }

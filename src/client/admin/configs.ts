@@ -1,5 +1,5 @@
 // Describes and alters the configs of topics, brokers and groups.
-import { factsOf } from '../../base/config/given.ts'
+import { isSecretBrokerConfig } from '../../base/config/changeable-defaults.ts'
 import { CONFIG_DELETE, CONFIG_SET } from '../../base/model/protocol-values.ts'
 import type { DescribeConfigsResult } from '../../base/wire/generated/32-describe-configs.ts'
 import { describeConfigs, incrementalAlterConfigs } from '../apis.ts'
@@ -71,9 +71,8 @@ export function setConfigs(client: Client, resource: Resource, configs: readonly
   )
 }
 
-/** As in DescribeConfigs, a broker's config of unknown type counts as a secret. */
 export function withoutSecret(resource: Resource, { name, value }: NamedValue): { name: string; value: string | null } {
-  const isSecret = resourceOf(resource).resourceType === BROKER && (factsOf(name)?.type ?? 'PASSWORD') === 'PASSWORD'
+  const isSecret = resourceOf(resource).resourceType === BROKER && isSecretBrokerConfig(name)
   return { name, value: isSecret ? null : value }
 }
 

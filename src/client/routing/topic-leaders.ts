@@ -221,6 +221,7 @@ export class TopicLeaders {
 
   #messageOf(errorCode: number): string | null {
     if (errorCode === ErrorCode.UnknownTopicOrPartition) return `there is no topic ${this.topic}`
+    if (errorCode === ErrorCode.TopicAuthorizationFailed) return `the user has no right to the topic ${this.topic}`
     return errorCode === ErrorCode.InvalidTopicException ? `'${this.topic}' is not a valid topic name` : null
   }
 }

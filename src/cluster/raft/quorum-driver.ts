@@ -42,6 +42,7 @@ import {
 import type { SnapshotId } from './machine/snapshot-id.ts'
 import { VoterSearch } from './machine/voter-search.ts'
 import type { FetchedRecords } from './messages/fetch.ts'
+import { NodeStopsError } from './node-stops.ts'
 import { BATCH_RECORDS_MAX, NotLeaderError, Proposals } from './proposals.ts'
 import type { QuorumDriverOptions, QuorumLeader } from './quorum-options.ts'
 import { bootstrapServers, controllerListener, LOST_LOG, machineAt, noteLostLog, QUORUM_TIMES } from './quorum-start.ts'
@@ -285,14 +286,14 @@ export class QuorumDriver {
 
   /** Stops as a crash would, without telling the other nodes. */
   async halt(): Promise<void> {
-    this.#stop(new Error('the node stops'))
+    this.#stop(new NodeStopsError())
     await this.#running
     await this.#snapshotting
     await this.#store.close()
   }
 
   #handle(eventOf: (ticket: number) => QuorumEvent): Promise<QuorumResponse> {
-    if (this.#isStopped) return Promise.reject(new Error('the node stops'))
+    if (this.#isStopped) return Promise.reject(new NodeStopsError())
     const ticket = ++this.#lastTicket
     return new Promise((resolve, reject) => {
       this.#pending.set(ticket, { resolve, reject })

@@ -33,7 +33,9 @@ export class VoterAddresses {
   /** Resolves to null if the log may take the voter's new address. */
   async refusalOf(moved: Voter, logged: Voter): Promise<{ error: ErrorCode; message: string } | null> {
     const failure = await this.#failureOf('new', moved)
-    if (failure === undefined) return { error: ErrorCode.RequestTimedOut, message: 'its new address is being checked' }
+    if (failure === undefined) {
+      return { error: ErrorCode.RequestTimedOut, message: `the new address of node ${moved.id} is being checked` }
+    }
     if (failure === null) {
       this.#refusals.delete(moved.id)
       return null

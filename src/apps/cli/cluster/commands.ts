@@ -111,8 +111,9 @@ export function addReplicaCommands(cluster: Command, terminal: Terminal): void {
   remote(cluster.command('reassign').description('Begin to move one partition to these brokers, which may be stopped.'))
     .argument('<partition>', 'as topic:partition', parsePartition)
     .argument('<nodes>', 'their ids, separated by commas; the first is the preferred leader', parseNodes)
-    .action((partition: TopicPartition, nodes: number[], options: RemoteOptions) =>
-      runRemote(options, terminal, (client) => beginMove(client, partition, nodes)),
+    .option('--allow-fewer', 'allow the partition to have fewer replicas than now')
+    .action((partition: TopicPartition, nodes: number[], options: RemoteOptions & { allowFewer?: boolean }) =>
+      runRemote(options, terminal, (client) => beginMove(client, partition, nodes, options.allowFewer === true)),
     )
   remote(cluster.command('moves').description('List the partition reassignments in progress.'))
     .addOption(new Option('--cancel', 'cancel all reassignments').conflicts('wait'))

@@ -100,7 +100,18 @@ export async function cancelMoves(client: Client): Promise<Result> {
 }
 
 /** Unlike Apache Kafka's tool, this also takes a broker that is stopped. */
-export async function beginMove(client: Client, where: TopicPartition, replicas: readonly number[]): Promise<Result> {
+export async function beginMove(
+  client: Client,
+  where: TopicPartition,
+  replicas: readonly number[],
+  allowsFewer: boolean,
+): Promise<Result> {
+  const { partitions } = await findPlacement(client)
+  const count = partitions.find((each) => nameOf(each) === nameOf(where))?.replicas.length ?? 0
+  if (replicas.length < count && !allowsFewer) {
+    const refusal = `${nameOf(where)} has ${count} replicas, and would keep only ${replicas.length}: name all of its new brokers, or pass --allow-fewer`
+    return { json: null, text: '', errors: [refusal] }
+  }
   const { errors } = await reassign(client, [where], replicas)
   if (errors.length > 0) return { json: null, text: '', errors }
   const text = `${nameOf(where)} is being reassigned to ${replicas.join()}: see millrace cluster moves`

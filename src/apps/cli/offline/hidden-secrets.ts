@@ -1,6 +1,5 @@
 // Hides the secrets of metadata records, which the metadata log holds in the clear. Pure.
-import { changeableDefaults } from '../../../base/config/changeable-defaults.ts'
-import { factsOf } from '../../../base/config/given.ts'
+import { isSecretBrokerConfig } from '../../../base/config/changeable-defaults.ts'
 import { DecodeError } from '../../../base/wire/errors.ts'
 import { type AnyMetadataRecord, readMetadataRecord } from '../../../base/wire/metadata-record.ts'
 import { Reader } from '../../../base/wire/reader.ts'
@@ -10,14 +9,13 @@ const HIDDEN = '(hidden)'
 /** The keys of ConfigRecord and UserScramCredentialRecord, which follow the frame version. */
 const KEYS_WITH_SECRETS: readonly (number | undefined)[] = [4, 11]
 
-/** Returns the record itself if it has no secret. An unknown broker config may be a plugin's password. */
+/** Returns the record itself if it has no secret. */
 export function withoutSecrets(record: AnyMetadataRecord): object {
   if (record.type === 'UserScramCredentialRecord')
     return { ...record, salt: HIDDEN, storedKey: HIDDEN, serverKey: HIDDEN }
   if (record.type !== 'ConfigRecord' || record.resourceType !== RESOURCE_BROKER || record.value === null) return record
   if (record.name.startsWith('millrace.balance.')) return record
-  const { type = 'PASSWORD' } = factsOf(record.name) ?? changeableDefaults.get(record.name) ?? {}
-  return type === 'PASSWORD' ? { ...record, value: HIDDEN } : record
+  return isSecretBrokerConfig(record.name) ? { ...record, value: HIDDEN } : record
 }
 
 /**

@@ -120,6 +120,7 @@ function init(hosts: readonly string[][], { dir, days, port, ...paths }: InitOpt
   const format = `millrace format --cluster-id=${randomUuid((count) => realRandom.bytes(count))} --config ${settings}`
   const lines = [
     `wrote ${dir}: whoever has its ca.key or ${ADMIN_FILE} may do everything`,
+    'these steps make a new cluster; for one that has data, follow docs/securing.md instead',
     ...nodes.flatMap(({ id, names }) => [
       `on ${names[0]}, with the files of ${join(dir, folderOf(id))} in ${configDir}:`,
       `  ${format} ${id === 1 ? '--standalone' : '--no-initial-controllers'}`,

@@ -3,6 +3,7 @@
 //
 // The client is untrusted: its frames must be short until it has logged in and sent a valid request, every request has
 // a size limit, and the socket is not read while the client leaves its responses unread. Owner: the control thread.
+
 import type { Socket } from 'node:net'
 import { LIMITS } from '../../../base/config/limits.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
@@ -18,6 +19,7 @@ import {
 } from '../../../base/wire/request-header.ts'
 import { Writer } from '../../../base/wire/writer.ts'
 import { Frames } from '../../../client/frames.ts'
+import { NodeStopsError } from '../../../cluster/raft/node-stops.ts'
 import type { Session } from '../../../cluster/security/session.ts'
 import { type ControllerServices, dispatch, isLoginStep, isNode, type WriteBody } from './controller-dispatch.ts'
 
@@ -162,7 +164,7 @@ export class ControllerConnection {
         if (isOfLogin) this.#afterLoginStep()
         this.resume()
       },
-      (error: Error) => this.#reject(error.message),
+      (error: Error) => (error instanceof NodeStopsError ? this.close() : this.#reject(error.message)),
     )
   }
 

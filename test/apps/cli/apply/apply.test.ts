@@ -34,7 +34,7 @@ test('a user who may create the topics but not the ACLs changes nothing', async 
     '! millrace: nothing was changed',
   ])
   expect((await millrace(`topic list ${admin()}`)).join()).not.toContain('fresh')
-  expect((await millrace(`topic delete orders --dry-run --command-config ${login}`))[1]).toContain(
+  expect((await millrace(`topic delete invoices --dry-run --command-config ${login}`))[1]).toContain(
     'TOPIC_AUTHORIZATION_FAILED',
   )
 })

@@ -181,6 +181,8 @@ test('config set reaches the broker that has the store, and echoes no secret', a
   const secret = 'listener.name.clients.ssl.truststore.password'
   expect(await admin(`config set --broker 2 ${secret}=planted`)).toEqual(failure('broker 2 is not running'))
   expect(await admin(`config set --broker 1 ${secret}=planted`)).toEqual(['exit 0', `1: set ${secret}=(hidden)`])
+  const rate = 'replica.alter.log.dirs.io.max.bytes.per.second=100000000'
+  expect(await admin(`config set --broker 1 ${rate}`)).toEqual(['exit 0', `1: set ${rate}`])
   expect(await jsonOf(`config set --broker 1 ${secret}=planted`)).toEqual({
     broker: '1',
     set: [{ name: secret, value: null }],
