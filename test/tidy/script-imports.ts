@@ -74,3 +74,13 @@ function exportedValues(statement: ts.Statement): string[] {
 function boundNames({ name }: ts.VariableDeclaration | ts.BindingElement): string[] {
   return ts.isIdentifier(name) ? [name.text] : [...name.elements].filter(ts.isBindingElement).flatMap(boundNames)
 }
+
+/** Tests start programs in other languages by a URL beside their own, which neither the compiler nor a move follows. */
+export function missingPrograms(files: Files): string[] {
+  return [...files].flatMap(([path, text]) =>
+    Array.from(text.matchAll(/new URL\('([\w./-]+\.(?:java|py|go|c|cc|cjs|mjs|ts))', import\.meta\.url\)/g))
+      .map(([, relative]) => join(dirname(path), relative!))
+      .filter((target) => !files.has(target))
+      .map((target) => `${path} names ${target}, which is not there`),
+  )
+}

@@ -9,7 +9,7 @@ import {
   upwardImports,
   upwardImportsOfSubfolders,
 } from './imports.ts'
-import { missingImports } from './script-imports.ts'
+import { missingImports, missingPrograms } from './script-imports.ts'
 import { type Files, parseSources, projectFiles } from './source-files.ts'
 import {
   ambiguousTerms,
@@ -74,6 +74,7 @@ describe('the project', () => {
   test('links of the manual lead somewhere', () => expect(deadLinks(files)).toEqual([]))
   test('figures of the manual were measured', () => expect(unmeasuredFigures(files)).toEqual([]))
   test('programs find what they import', () => expect(missingImports(files)).toEqual([]))
+  test('programs that tests start are there', () => expect(missingPrograms(files)).toEqual([]))
 })
 
 describe('each rule bites', () => {
@@ -283,6 +284,12 @@ describe('each rule bites', () => {
     expect(dead('src/README.md', '[net](net/README.md)')).toEqual([
       'src/README.md links to src/net/README.md, which is not there',
     ])
+  })
+
+  test('a program that has not moved with its test', () => {
+    const text = ["new URL('A.java'", 'import.meta.url)'].join(', ')
+    expect(missingPrograms(pieces({ 'test/a/a.ts': text, 'test/a/A.java': '' }))).toEqual([])
+    expect(missingPrograms(pieces({ 'test/b/a.ts': text, 'test/a/A.java': '' }))).toHaveLength(1)
   })
 
   test('figures that nobody measured', () => {

@@ -219,6 +219,7 @@ export class ControllerPair {
       apiVersion,
       submit,
       authorizer: allowAll,
+      features: [],
       quotas: noQuotas,
       image: this.image,
       nodeId: 100,
