@@ -28,6 +28,8 @@ const IDS = [1, 2, 3]
 const PARTITIONS = [0, 1, 2, 3]
 const TOPICS = ['plain', 'compacted']
 const TIMEOUT_MS = 240_000
+/** The fetcher of Kafka 0.11.0.0 can die of a NullPointerException when it truncates. Only another start helps then. */
+const OLD_STARTS_MAX = 2
 const BOTH = {
   'min.insync.replicas': 2,
   'default.replication.factor': 3,
@@ -128,7 +130,7 @@ export async function mirrorKafka(
     const victims = [source, mirror].map((side) => [side, random.oneOf(IDS)] as const)
     await Promise.all(victims.map(([side, id]) => side.kill(id)))
     await moreTransactions(5)
-    await Promise.all(victims.map(([side, id]) => side.start(id).then(() => untilInSync(side, id))))
+    await Promise.all(victims.map(([side, id]) => rejoin(side, id, isOld && side === source ? OLD_STARTS_MAX : 1)))
     await moreTransactions(20)
     say(
       `round ${round}: killed Kafka's ${victims[0]![1]} and millrace's ${victims[1]![1]}; ${transactions()} transactions`,
@@ -188,6 +190,17 @@ export async function mirrorKafka(
 
 function linesOf(output: string): string[] {
   return output.split('\n').filter((line) => /^\d+ \d+ k/.test(line))
+}
+
+async function rejoin(side: Side, id: number, startsMax: number): Promise<void> {
+  await side.start(id)
+  try {
+    await untilInSync(side, id)
+  } catch (error) {
+    if (startsMax === 1) throw error
+    await side.kill(id)
+    await rejoin(side, id, startsMax - 1)
+  }
 }
 
 function untilInSync(side: Side, id: number): Promise<void> {
