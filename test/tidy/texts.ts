@@ -112,7 +112,8 @@ export function deadLinks(files: Files): string[] {
   const { files: packed = [] } = JSON.parse(files.get('package.json') ?? '{}') as { files?: readonly string[] }
   const isBelow = (path: string, folder: string) => path === folder || path.startsWith(`${folder}/`)
   const isPacked = (path: string) =>
-    path === 'README.md' || (packed.some((folder) => isBelow(path, folder)) && !packed.includes(`!${path}`))
+    path === 'README.md' ||
+    (packed.some((entry) => isBelow(path, entry.replace('/*.md', ''))) && !packed.includes(`!${path}`))
   const pages = [...files].filter(([path]) => path.endsWith('.md'))
   return pages.flatMap(([page, text]) =>
     [...text.matchAll(/\]\((?!https?:)([^)#]*)(?:#([^)]*))?\)/g)].flatMap(([, link, anchor]) => {
