@@ -212,6 +212,7 @@ export const KAFKA_CANARIES: Record<string, Canary> = {
   },
   'KAFKA-19891: the removal of a regular expression causes no epoch': {
     breaks: /the group does not settle/,
+    hint: 697_316_826,
     install: () =>
       around(Membership.prototype, 'subscribe', (original, _, edit, id, subscription) => {
         const old = edit.group.members.get(id)?.subscription

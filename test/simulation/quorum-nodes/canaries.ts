@@ -7,6 +7,7 @@ import { replaceMethod } from '../replace-method.ts'
 export const CANARIES: Readonly<Record<string, Canary>> = {
   'a snapshot gets its name before it is on disk (KAFKA-15312)': {
     breaks: /\.checkpoint is corrupt/,
+    hint: 697_315_789,
     install: () => leaveUnsynced('.checkpoint.part'),
   },
   'log goes that no snapshot stands for (KAFKA-14238)': {

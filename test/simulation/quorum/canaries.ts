@@ -278,6 +278,7 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'voters change before the leader has committed a record of its own': {
     breaks: /one node leads in the end/,
+    hint: 697_317_499,
     climate: {
       voterCount: 3,
       observerCount: 0,

@@ -279,6 +279,7 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a leader counts the offset of a follower whose log has diverged (KAFKA-13141)': {
     breaks: LACKS_COMMITTED,
+    hint: 697_315_811,
     climate: RESTLESS,
     install: () =>
       replaceMethod(
@@ -360,6 +361,7 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a partition that is led here for a moment is removed from its fetch session for ever': {
     breaks: /partitions are healthy.* has the replicas .*, and in sync/,
+    hint: 697_315_911,
     // The others keep the session open.
     climate: { ...RESTLESS, topics: [{ ...TOPIC, partitionCount: 3 }], disturbances: ['pause', 'elect-preferred'] },
     install: () => {

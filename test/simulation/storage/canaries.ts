@@ -100,7 +100,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'committed-before-its-intent': {
     breaks: LOSES_SYNCED,
-    hint: 20,
+    hint: 582_492_746,
     install: () =>
       around(OnceWrite.prototype, 'onSegmentsSynced', (original, write) => {
         write.onIntentDurable()
@@ -124,7 +124,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'intent-trusted-across-a-checkpoint': {
     breaks: LOSES_SYNCED,
-    hint: 697315926,
+    hint: 697_315_926,
     install: () => replaceMethod(RowChanges.prototype, 'snapshotCount', () => () => 0),
   },
   'written-once-before-its-row': {
@@ -138,12 +138,13 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'torn-journal-write-replayed': {
     breaks: TAKES_GARBAGE,
+    hint: 582_492_733,
     install: () => replaceMethod(BatchCheck.prototype, 'isIntact', () => () => true),
   },
   // With sectors that reach the disk in order, an intact last batch would prove the ones before it.
   'sectors-taken-for-ordered': {
     breaks: TAKES_GARBAGE,
-    hint: 95,
+    hint: 582_492_774,
     install: () => {
       let writeEnd = 0
       return together(
@@ -159,12 +160,12 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'journal-never-sealed': {
     breaks: UNREPORTED,
-    hint: 25,
+    hint: 582_492_743,
     install: () => replaceMethod(JournalFiles.prototype, 'seal', asyncNothing),
   },
   'manifest-never-written': {
     breaks: UNREPORTED,
-    hint: 124,
+    hint: 582_492_741,
     install: () =>
       around(FakeFile.prototype, 'writeNow', (original, file, bytes, position) => {
         if (!file.path.endsWith('.manifest')) original(bytes, position)
@@ -172,7 +173,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'direct-before-its-row': {
     breaks: /is not at \d+, but undefined/,
-    hint: 54,
+    hint: 582_492_777,
     install: () => replaceMethod(CheckpointMarks.prototype, 'hasWalkedRow', () => () => true),
   },
   'round-fsyncs-only-its-last-file': {
@@ -218,7 +219,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'batches-left-for-readers-taken-for-new': {
     breaks: /is found damaged|ends at \d+, but was synced to/,
-    hint: 81,
+    hint: 582_492_743,
     install: () =>
       replaceMethod(
         Drainer.prototype,
@@ -336,7 +337,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'cleaned-segment-not-synced': {
     breaks: TAKES_GARBAGE,
-    hint: 74,
+    hint: 582_492_729,
     install: () => syncOnly((path) => !path.endsWith('.cleaned')),
   },
   'full-disk-ends-the-node': {
@@ -439,7 +440,7 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   },
   'index-files-without-turns': {
     breaks: /index: another task is writing this file/,
-    hint: 69,
+    hint: 582_492_732,
     install: () => {
       indexTurns.run = (_segment, task) => task()
       return () => void Reflect.deleteProperty(indexTurns, 'run')

@@ -10,7 +10,7 @@ const LOSES_RECORDS = /is found damaged|ends at \d+, but was (synced|written) to
 export const DISK_CANARIES: Readonly<Record<string, Canary>> = {
   'copy-without-fsync': {
     breaks: /is served, but not durable|is found damaged/,
-    hint: 8,
+    hint: 582_492_738,
     install: () =>
       around(FakeFile.prototype, 'syncNow', (original, file) =>
         file.path.includes('-future/') ? undefined : original(),

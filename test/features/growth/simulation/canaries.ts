@@ -40,6 +40,7 @@ export const CANARIES: Readonly<Record<string, Canary<GrowthClimate>>> = {
   },
   'a group gets no offset in an added partition': {
     breaks: /would skip its records/,
+    hint: 697_315_683,
     install: () => replaceMethod(AddedPartitions.prototype, 'onMetadata', () => () => undefined),
   },
 }
