@@ -13,7 +13,7 @@ import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { startBroker } from '../kit/broker-process.ts'
+import { startBroker, WITH_COUNTERS } from '../kit/broker-process.ts'
 import { Client } from '../kit/client.ts'
 import { HOSTILE_TOPIC } from './hostile/frames.ts'
 import type { Order, Result } from './hostile/sender.ts'
@@ -46,6 +46,7 @@ async function checkFrames(frames: number, seed: string, { directory, check, say
     'socket.request.max.bytes': 32 << 20,
     'millrace.journal.bytes': 16 << 20,
     'auto.create.topics.enable': false,
+    ...WITH_COUNTERS,
   }
   const broker = await startBroker({ directory: join(directory, 'frames'), settings })
   const sender = await startSender(broker.port, seed)

@@ -18,7 +18,7 @@ import { describeDelegationTokenApi } from '../../../src/base/wire/generated/41-
 import { Frames, requestFrame } from '../../../src/client/frames.ts'
 import { metadataRequest } from '../../../src/client/routing/metadata.ts'
 import { batchOf } from '../../kit/batches.ts'
-import { type BrokerProcess, startBroker } from '../../kit/broker-process.ts'
+import { type BrokerProcess, startBroker, WITH_COUNTERS } from '../../kit/broker-process.ts'
 import { AUTHORIZER_SETTINGS, PASSWORDS, saslSettings, TestAuthority } from '../../kit/certificates.ts'
 import {
   Client,
@@ -77,7 +77,7 @@ beforeAll(async () => {
     'connection.failed.authentication.delay.ms': 10,
     'delegation.token.secret.key': 'a key for tokens',
     'millrace.shards.gather.ms': -1,
-    'millrace.log.level': 'info',
+    ...WITH_COUNTERS,
     'millrace.log.client.lines.max': 1000,
   }
   broker = await startBroker({ directory: join(authority.directory, 'data'), shards: 3, settings })
@@ -394,6 +394,5 @@ test('a connection that moves to another shard keeps its TLS state and its princ
   for (const client of moving)
     expect((await produce(client, 'one', 0, batch('no'))).errorCode).toBe(TopicAuthorizationFailed)
   await broker.stop()
-  const moves = Array.from(broker.log.matchAll(/"connectionsMoved":(\d+)/g), ([, count]) => Number(count))
-  expect(moves.reduce((sum, count) => sum + count)).toBeGreaterThan(0)
+  expect(broker.counters.shards.some(({ connectionsMoved }) => connectionsMoved! > 0)).toBe(true)
 })

@@ -6,7 +6,7 @@ import { virtualPython } from '../../../../../scripts/clients/lib/python-program
 import { batchLastOffset } from '../../../../../src/base/wire/record-batch.ts'
 import { deleteTopic, partitionsOf, reassign } from '../../../../kit/admin.ts'
 import { forEachBatch } from '../../../../kit/batches.ts'
-import { type BrokerProcess, millraceCommand } from '../../../../kit/broker-process.ts'
+import { type BrokerProcess, millraceCommand, WITH_COUNTERS } from '../../../../kit/broker-process.ts'
 import { Client, fetch, offsetAt } from '../../../../kit/client.ts'
 import { Cluster, startCluster } from '../../../../kit/cluster.ts'
 import { removeDirectory } from '../../../../kit/directories.ts'
@@ -133,7 +133,7 @@ export async function kills({ directory, check }: Report, count: number): Promis
 export async function replica({ directory, check }: Report, bytes: number): Promise<void> {
   const cluster = await startCluster(directory, {
     ...HOSTS,
-    settings: { ...EACH_SECOND, ...(await startMinio(directory)).settings('new') },
+    settings: { ...EACH_SECOND, ...WITH_COUNTERS, ...(await startMinio(directory)).settings('new') },
   })
   const parts = linesOf(bytes, 1)
   await create(cluster.portOf(1), { assignments: [[1]] })
