@@ -50,7 +50,7 @@ async function checkZeroCopy(corpus: Buffer, shards: number, { directory, check 
   await writer.stop()
 
   const path = join(directory, `trace-${shards}`)
-  const broker = await startBroker({ ...options, tracer: strace(path, 'sendfile,sendmsg') })
+  const broker = await startBroker({ ...options, settings: WITH_COUNTERS, tracer: strace(path, 'sendfile,sendmsg') })
   let consumed = 0
   const onOutput = (bytes: Buffer) => (consumed += bytes.length)
   await kcat(broker.port, ['-C', '-t', 'sent', '-o', 'beginning', '-e', '-q'], { onOutput })
