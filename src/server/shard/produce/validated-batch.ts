@@ -3,7 +3,7 @@
 // Owner: the shard, which has one such object and points it at each batch in turn. Methods take it in place of ids and
 // timestamps, which V8 would box as arguments.
 
-import { fromWords, highWord, lowWord } from '../../../base/lib/int64.ts'
+import { fromWords } from '../../../base/lib/int64.ts'
 import type { ArenaView } from '../../../base/memory/arena.ts'
 import {
   BATCH_ATTRIBUTES,
@@ -26,13 +26,16 @@ import {
   KEY_HASH_MASK,
   KEY_HASH_SHIFT,
 } from '../../../base/native/contract.ts'
-import { TRANSACTIONAL } from '../../../base/wire/record-batch.ts'
+import { NO_TIMESTAMP, TRANSACTIONAL } from '../../../base/wire/record-batch.ts'
 import type { OfferedBatch, PostponedBatch } from '../../../storage/log/log-policy.ts'
 import type { Append } from './append.ts'
 import type { DecompressedBatch } from './recompress.ts'
 
 export class ValidatedBatch implements OfferedBatch {
   append!: Append
+  /** The timestamps are fields, because a getter boxes its result wherever V8 does not inline it. */
+  minTimestamp = NO_TIMESTAMP
+  maxTimestamp = NO_TIMESTAMP
   #rows: Int32Array = new Int32Array(0)
   #at = 0
   readonly #arenas: readonly ArenaView[]
@@ -48,6 +51,8 @@ export class ValidatedBatch implements OfferedBatch {
     this.append = append
     this.#rows = rows
     this.#at = at
+    this.minTimestamp = fromWords(rows[at + BATCH_MIN_TIMESTAMP]!, rows[at + BATCH_MIN_TIMESTAMP + 1]!)
+    this.maxTimestamp = fromWords(rows[at + BATCH_MAX_TIMESTAMP]!, rows[at + BATCH_MAX_TIMESTAMP + 1]!)
     return this
   }
 
@@ -89,14 +94,6 @@ export class ValidatedBatch implements OfferedBatch {
 
   get baseSequence(): number {
     return this.#rows[this.#at + BATCH_BASE_SEQUENCE]!
-  }
-
-  get minTimestamp(): number {
-    return fromWords(this.#rows[this.#at + BATCH_MIN_TIMESTAMP]!, this.#rows[this.#at + BATCH_MIN_TIMESTAMP + 1]!)
-  }
-
-  get maxTimestamp(): number {
-    return fromWords(this.#rows[this.#at + BATCH_MAX_TIMESTAMP]!, this.#rows[this.#at + BATCH_MAX_TIMESTAMP + 1]!)
   }
 
   get acks(): number {
@@ -155,10 +152,8 @@ export class ValidatedBatch implements OfferedBatch {
   ): void {
     const rows = this.#rows
     const at = this.#at
-    rows[at + BATCH_MAX_TIMESTAMP] = lowWord(timestampMax)
-    rows[at + BATCH_MAX_TIMESTAMP + 1] = highWord(timestampMax)
-    rows[at + BATCH_MIN_TIMESTAMP] = lowWord(timestampMin)
-    rows[at + BATCH_MIN_TIMESTAMP + 1] = highWord(timestampMin)
+    this.minTimestamp = timestampMin
+    this.maxTimestamp = timestampMax
     rows[at + BATCH_FLAGS] =
       (hasNullKey ? BATCH_HAS_NULL_KEY : 0) | (timestampMax === declaredTimestampMax ? 0 : BATCH_HAS_LATER_RECORD)
     if (keys === undefined) return
