@@ -18,14 +18,8 @@ export const TABLES = new ResultPage('tables')
 export const IDLE_CLUSTERS = new ResultPage('scale-idle')
 export const MANY_PARTITIONS = new ResultPage('scale-partitions')
 
-/** These pages compare with no peer, and name their own build. */
-export const SCALE_RESULTS = [IDLE_CLUSTERS, MANY_PARTITIONS]
-
-/** The manual puts no figure of these pages beside one of the others, so they name their own build too. */
-export const COST_RESULTS = [BARE, COMPACTION, TRANSACTIONS]
-
-/** These pages must be of one build, because the manual puts their figures side by side. */
-export const COMPARED_RESULTS = [
+/** Only these pages of bench/results are committed. All are of one build, which the manual names. */
+export const CITED_RESULTS = [
   DEFAULTS,
   BOTH_FSYNC,
   BOTH_CACHE,
@@ -36,10 +30,13 @@ export const COMPARED_RESULTS = [
   SHARDS,
   CONSUMERS,
   KILL,
+  BARE,
+  COMPACTION,
+  TRANSACTIONS,
+  TABLES,
+  IDLE_CLUSTERS,
+  MANY_PARTITIONS,
 ]
-
-/** Only these pages of bench/results are committed. */
-export const CITED_RESULTS = [...COMPARED_RESULTS, ...COST_RESULTS, ...SCALE_RESULTS, TABLES]
 
 /** These are the titles of measures in the results. */
 export const THROUGHPUT = 'throughput, MB/s'

@@ -3,10 +3,9 @@ import {
   BARE,
   BOTH_CACHE,
   BOTH_FSYNC,
+  CITED_RESULTS,
   COMPACTION,
-  COMPARED_RESULTS,
   CONSUMERS,
-  COST_RESULTS,
   CPU_PER_GB,
   DEFAULTS,
   DEVICE_WRITES,
@@ -17,7 +16,6 @@ import {
   MANY_PARTITIONS,
   NODE_CLIENTS,
   REPLICATED,
-  SCALE_RESULTS,
   SHARDS,
   TABLES,
   THROUGHPUT,
@@ -106,7 +104,6 @@ export function performanceTables(): Record<string, string> {
     consumers: comparison(CONSUMERS, ['catch-up']),
     kill: comparison(KILL, ['128 KB batches']),
     disk: diskTable(),
-    'cost build': table(['Build', 'Machine'], [[buildOf(COST_RESULTS), commonFact(COST_RESULTS, 'cpu')]]),
     compaction: comparison(COMPACTION, ['none', 'lz4', 'zstd']),
     transactions: comparison(TRANSACTIONS, ['1 producer', '16 producers']),
     'node clients': nodeClientsTable(),
@@ -115,7 +112,6 @@ export function performanceTables(): Record<string, string> {
     'table loading': tableLoadingTable(),
     shards: shardsTable(),
     'large host': largeHostTable({ java: LOADS.java.title, wide: LOADS.wide.title }),
-    'scale build': table(['Build', 'Machine'], [[buildOf(SCALE_RESULTS), commonFact(SCALE_RESULTS, 'cpu')]]),
     'idle clusters': idleClustersTable(),
     'many partitions': manyPartitionsTable(),
     'large cluster': largeClusterTable(),
@@ -136,16 +132,12 @@ export function readmeTables(): Record<string, string> {
 }
 
 function machineTable(): string {
-  const factOf = (key: string) => commonFact(COMPARED_RESULTS, key)
+  const factOf = (key: string) => commonFact(CITED_RESULTS, key)
   const kafka = /Apache Kafka [\d.]+/.exec(DEFAULTS.fact('Apache Kafka'))![0]
   const machine = `${factOf('cpu')}, ${factOf('memoryGb')} GB of memory, ${factOf('kernel')}`
-  return table(['Build', 'Peer', 'Machine'], [[buildOf(COMPARED_RESULTS), kafka, machine]])
-}
-
-function buildOf(pages: readonly ResultPage[]): string {
-  const commit = commonFact(pages, 'commit')
+  const commit = factOf('commit')
   if (!/^[\da-f]+$/.test(commit)) throw new Error(`the results are of ${commit}: commit, and measure again`)
-  return `\`${commit}\` on Node ${commonFact(pages, 'node')}`
+  return table(['Build', 'Peer', 'Machine'], [[`\`${commit}\` on Node ${factOf('node')}`, kafka, machine]])
 }
 
 function comparison(page: ResultPage, variants: readonly (keyof typeof LOADS)[], peer = 'Apache Kafka'): string {
@@ -230,7 +222,7 @@ function tableLoadingTable(): string {
     "The client's CPU-s": 'CPU-s of the client',
     'Bytes for a row beside its key, value and id': 'B for a row beside its key, value and id',
   }
-  return `${excerpt(TABLES, 'Loading a million rows', rows, columns)}\n\nBoth are of the build ${buildOf([TABLES])}.`
+  return excerpt(TABLES, 'Loading a million rows', rows, columns)
 }
 
 function shardsTable(): string {
