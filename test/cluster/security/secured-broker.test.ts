@@ -46,7 +46,8 @@ let admin: Client
 const plain = (username: keyof typeof PASSWORDS) =>
   ({ mechanism: 'PLAIN', username, password: PASSWORDS[username] }) as const
 const metadataOf = (client: Client) => client.call(metadataApi, { topics: [], allowAutoTopicCreation: false } as never)
-const logged = (pattern: RegExp) => until(() => pattern.test(broker.log))
+// The broker runs at level debug for its counters, but an operator must see these lines at the default level.
+const logged = (pattern: RegExp) => until(() => pattern.test(broker.log.replace(/^.*"level":"debug".*$/gm, '')))
 const batch = (value: string) => batchOf([value])
 
 async function open(port: number, identity: { key?: string; cert?: string } = {}): Promise<Client> {
