@@ -171,6 +171,16 @@ inEveryWorld({}, (broker) => {
     }
   })
 
+  test('the largest timestamp is out of range also where the broker compresses the batch', async () => {
+    const client = await broker().connect()
+    await createTopic(client, 'end-of-time', PARTITIONS.length, { 'compression.type': 'gzip' })
+    const batch = changed(compressed(['x'], Codec.None), (bytes) => {
+      bytes.writeBigInt64BE(2n ** 63n - 1n, 27)
+      bytes.writeBigInt64BE(2n ** 63n - 1n, 35)
+    })
+    expect((await produce(client, 'end-of-time', 0, batch)).errorCode).toBe(ErrorCode.InvalidTimestamp)
+  })
+
   test('a producer with many requests in flight keeps its order, however long each batch takes to decompress', async () => {
     const client = await broker().connect()
     await createTopic(client, 'ordered', PARTITIONS.length)
