@@ -52,9 +52,9 @@ export const registeredFeatures: readonly SupportedFeature[] = [
  * ones, also while the node is down. It rises with each release that can run on metadata that stops the one before,
  * or that the one before would not honour.
  */
-export const GENERATION: SupportedFeature = { name: 'millrace.generation', minVersion: 0, maxVersion: 2 }
+export const GENERATION: SupportedFeature = { name: 'millrace.generation', minVersion: 0, maxVersion: 3 }
 
-const GENERATION_OF_RELEASE = { '0.4.0': 1, '0.5.0': 2 } as const
+const GENERATION_OF_RELEASE = { '0.4.0': 1, '0.5.0': 2, '0.6.0': 3 } as const
 
 type Release = keyof typeof GENERATION_OF_RELEASE
 
