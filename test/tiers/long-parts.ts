@@ -107,7 +107,8 @@ function longTests(name: string, pattern: RegExp, ...folders: (readonly string[]
 export const LONG_PARTS: readonly LongPart[] = [
   script('releases', STORAGE, RAFT, COMMAND, ['src/apps/engine', 'src/index.ts']),
   script('rolling', BROKER, CONTROLLER, REPLICATION),
-  script('rolling --format 4', BROKER, CONTROLLER, REPLICATION),
+  script('rolling --release 30f03356', BROKER, CONTROLLER, REPLICATION),
+  script('rolling --release 8896dcfe', BROKER, CONTROLLER, REPLICATION),
   script('grow', BROKER, RAFT, COMMAND),
   script('kill', STORAGE),
   script('kill-at', STORAGE),

@@ -3,8 +3,8 @@
 // the examples run against this package, its command runs against this broker, and the command lines of its tests run
 // against this command. A release without tiered storage must refuse a directory with evicted segments.
 //
-//   npm run verify -- releases [--format N] [--only data] [--small]     needs a clone with its history, a JDK, and
-//     Maven once
+//   npm run verify -- releases [--release COMMIT] [--only data] [--small]     needs a clone with its history, a JDK,
+//     and Maven once
 //
 // With `--small` each release ends in only one of the two ways, and only two files of the last release's tests run.
 // `--only data` checks only that this build finds what the releases have stored.
@@ -43,19 +43,19 @@ interface TestResults {
   testResults: { assertionResults: { status: string; fullName: string; failureMessages: string[] }[] }[]
 }
 
-const OPTIONS = { only: { type: 'string' }, format: { type: 'string' } } as const
+const OPTIONS = { only: { type: 'string' }, release: { type: 'string' } } as const
 
 await verify('releases', OPTIONS, async ({ small, only, ...flags }, report) => {
   if (only !== undefined && only !== 'data') throw new Error('the only part with a name is data')
   const goesOn = only === undefined
   requirePrograms('javac')
   await runToEnd(['javac', '-nowarn', '-cp', kafkaClassPath(), '-d', report.directory, CONTENTS])
-  for (const { format, commit } of flags.format === undefined ? RELEASES : [releaseOf(flags.format)]) {
+  for (const { format, commit } of flags.release === undefined ? RELEASES : [releaseOf(flags.release)]) {
     report.say(`format ${format}: ${commit}`)
     const release = installRelease(commit)
-    const folderOf = (name: string) => join(report.directory, `${format}-${name}`)
+    const folderOf = (name: string) => join(report.directory, `${commit.slice(0, 8)}-${name}`)
     // Recovery after a kill reads the most, so the last release always ends that way.
-    const age = RELEASES.at(-1)!.format - format
+    const age = RELEASES.length - 1 - RELEASES.indexOf(releaseOf(commit))
     for (const end of small ? ([age % 2 === 0 ? 'kill' : 'stop'] as const) : ENDS) {
       await checkBroker(release, folderOf(end), end, goesOn, report)
       await checkEngine(release, folderOf(`engine-${end}`), end, report)

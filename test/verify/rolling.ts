@@ -2,9 +2,10 @@
 // upgraded one by one, rolled back, and upgraded again. Then eligible leader replicas (KIP-966) are enabled. Every
 // partition has three replicas. A producer and a consumer group must get no error.
 //
-//   npm run verify -- rolling [--format N] [--small] [--keep]     needs a clone with its history, a JDK, and Maven once
+//   npm run verify -- rolling [--release COMMIT] [--small] [--keep]     needs a clone with its history, a JDK, and
+//     Maven once
 //
-// `--format` chooses an earlier release than the last, by its disk format.
+// `--release` chooses an earlier release than the last.
 
 import { balanceOf } from '../../src/client/admin/balance.ts'
 import { createTopics } from '../kit/admin.ts'
@@ -17,8 +18,8 @@ import { verify } from './lib/verify.ts'
 const SETTINGS = { ...STRESS_SETTINGS, 'offsets.topic.replication.factor': 1, 'offsets.topic.num.partitions': 6 }
 const SHUT_OUT = 'config set --broker= max.connections.per.ip.overrides=127.0.0.7:0'
 
-await verify('rolling', { format: { type: 'string' } }, async ({ small, ...flags }, report) => {
-  const chosen = flags.format === undefined ? RELEASES.at(-1)! : releaseOf(flags.format)
+await verify('rolling', { release: { type: 'string' } }, async ({ small, ...flags }, report) => {
+  const chosen = flags.release === undefined ? RELEASES.at(-1)! : releaseOf(flags.release)
   const release = installRelease(chosen.commit)
   const upgraded = new Set<number>()
   const launch = (id: number) => (upgraded.has(id) ? {} : { release })

@@ -33,5 +33,5 @@ test('Apache Kafka', WITH_KAFKA, () => testOn((directory) => startKafka({ direct
 
 test('an earlier release', () =>
   testOn((directory) =>
-    startBroker({ directory, settings: QUICK_GROUPS, release: installRelease(releaseOf('5').commit) }),
+    startBroker({ directory, settings: QUICK_GROUPS, release: installRelease(releaseOf('8896dcfe').commit) }),
   ))

@@ -5,19 +5,20 @@ import { join } from 'node:path'
 import { CACHE, install } from '../../kit/cache.ts'
 import { ROOT } from './verify.ts'
 
-/** The first release of each data format. */
+/** The releases whose programs and data this build must keep working, oldest first. */
 export const RELEASES = [
   { format: 1, commit: '2056d52fae89f0660fa03e86dea11b5c53d359f6' },
   { format: 2, commit: 'ea9eaae5d56f16f6971ea7813b23cd355b179937' },
   { format: 3, commit: '927864c94d5974a1ee643613976b30b37a12a27d' },
   { format: 4, commit: '30f03356be25fd0292feaa3595857e09137ed3b6' },
   { format: 5, commit: '8896dcfe037c078a706ae0c68b76753e169e06d2' },
+  { format: 5, commit: '8825654b22217490962b600f87bd6dc7375a5078' },
 ] as const
 
-/** `format` is the value of a flag. */
-export function releaseOf(format: string): (typeof RELEASES)[number] {
-  const release = RELEASES.find((each) => `${each.format}` === format)
-  if (release === undefined) throw new Error(`no release has the format ${format}`)
+/** The commit may be shortened, as in the changelog. */
+export function releaseOf(commit: string): (typeof RELEASES)[number] {
+  const release = RELEASES.find((each) => each.commit.startsWith(commit))
+  if (release === undefined) throw new Error(`no release has the commit ${commit}`)
   return release
 }
 
