@@ -1,5 +1,6 @@
 // Declares a config, and validates its value by Kafka's types, with Kafka's error messages. Values stay text, which is
 // how they are stored, described and compared. Pure.
+import { STRING_BYTES_MAX } from '../model/protocol-values.ts'
 
 export type ConfigType = 'BOOLEAN' | 'STRING' | 'INT' | 'LONG' | 'DOUBLE' | 'LIST'
 
@@ -84,6 +85,12 @@ export function validateConfigValue(
   }
   const why = rule?.(text) ?? null
   return why === null ? null : invalid(why)
+}
+
+/** Returns null if a metadata record can hold the value, and otherwise the error message for the client. */
+export function validateValueSize(value: string): string | null {
+  if (Buffer.byteLength(value) <= STRING_BYTES_MAX) return null
+  return `The configuration value cannot be added because it exceeds the maximum value size of ${STRING_BYTES_MAX} bytes.`
 }
 
 export function isTrue(configs: ReadonlyMap<string, string | null> | undefined, name: string): boolean {

@@ -7,15 +7,23 @@ import { NO_HASH_ID } from '../model/key-hashes.ts'
 import { NO_TIERING, type TopicTiering } from '../model/tiering.ts'
 import { BALANCE_EXCLUDE } from './balance-definitions.ts'
 import type { Synonym, TopicConfig } from './config-value.ts'
-import { atLeast, between, eachOf, listOf, oneOf, type Rule, topicConfig, validateConfigValue } from './config-value.ts'
+import {
+  atLeast,
+  between,
+  eachOf,
+  listOf,
+  oneOf,
+  type Rule,
+  topicConfig,
+  validateConfigValue,
+  validateValueSize,
+} from './config-value.ts'
 import { PROTECTED_CONFIG } from './deletion-protection.ts'
 import { CONFIG_FEATURES } from './features.ts'
 import { validateDeadLetterTopic } from './groups/dead-letter-topics.ts'
 import { KAFKA_KEYS } from './kafka-keys.ts'
 import { canonicalText } from './values.ts'
 
-/** A string in a metadata record holds at most this many bytes. */
-const VALUE_BYTES_MAX = 32_767
 const LONG_MAX = '9223372036854775807'
 /** The number is limited because the committed offsets of each group are fetched. */
 const HOLD_GROUPS_MAX = 16
@@ -329,10 +337,7 @@ export function validateTopicConfigs(configs: ReadonlyMap<string, string | null>
     const definition = topicConfigs.get(name)
     if (definition === undefined) return `Unknown topic config name: ${name}`
     if (value === null) return `Null value not supported for topic configs: ${name}`
-    if (Buffer.byteLength(value) > VALUE_BYTES_MAX) {
-      return `The configuration value cannot be added because it exceeds the maximum value size of ${VALUE_BYTES_MAX} bytes.`
-    }
-    const error = validateConfigValue(name, definition.type, definition.rule, value)
+    const error = validateValueSize(value) ?? validateConfigValue(name, definition.type, definition.rule, value)
     if (error !== null) return error
   }
   const minLag = configs.get('min.compaction.lag.ms') ?? topicConfigs.get('min.compaction.lag.ms')!.default

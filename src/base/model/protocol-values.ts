@@ -58,6 +58,9 @@ export const DEFAULT_CONFIG = 5
 export const DYNAMIC_CLIENT_METRICS_CONFIG = 7
 export const DYNAMIC_GROUP_CONFIG = 8
 
+/** A string has at most this many bytes, in every version of every message and record. */
+export const STRING_BYTES_MAX = 32_767
+
 /** A replication factor is an int16. */
 export const REPLICATION_FACTOR_MAX = 32_767
 

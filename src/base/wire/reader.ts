@@ -8,6 +8,7 @@
 
 import { assert } from '../lib/assert.ts'
 import { getInt64, TWO_32 } from '../lib/int64.ts'
+import { STRING_BYTES_MAX } from '../model/protocol-values.ts'
 import { DecodeError, type DecodeReason } from './errors.ts'
 import { type InternTable, noNames, noUuids } from './intern.ts'
 import { decodeText, encodeText } from './text.ts'
@@ -16,8 +17,6 @@ import { getUuid, UUID_BYTES } from './uuid.ts'
 /** The overhead that is charged for a string or byte array. */
 const OBJECT_BYTES = 16
 const UUID_TEXT_BYTES = 40
-/** The limit on a string, in every version. */
-const TEXT_BYTES_MAX = 0x7fff
 /** The size of U+FFFD, which replaces a malformed byte. */
 const REPLACEMENT_BYTES = 3
 /** A tag and its size take a byte each at least. */
@@ -342,11 +341,11 @@ export class Reader {
 
   /** A string that is read must be writable again in any version, though malformed bytes make it longer. */
   private decoded(offset: number, length: number): string {
-    if (length > TEXT_BYTES_MAX) this.fail('text too long')
+    if (length > STRING_BYTES_MAX) this.fail('text too long')
     this.charge(OBJECT_BYTES + length * 2)
     const text = decodeText(this.bytes, offset, length)
-    const mayBeLonger = length * REPLACEMENT_BYTES > TEXT_BYTES_MAX
-    if (mayBeLonger && encodeText(text).length > TEXT_BYTES_MAX) this.fail('text too long')
+    const mayBeLonger = length * REPLACEMENT_BYTES > STRING_BYTES_MAX
+    if (mayBeLonger && encodeText(text).length > STRING_BYTES_MAX) this.fail('text too long')
     return text
   }
 

@@ -1,5 +1,5 @@
 // Applies config changes of a topic or a broker, and turns them into records. Pure.
-import { listOf } from '../../../base/config/config-value.ts'
+import { listOf, validateValueSize } from '../../../base/config/config-value.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { ConfigRecord } from '../../../base/wire/generated/metadata-records.ts'
 import type { ResourceConfigs } from '../../metadata/configs.ts'
@@ -18,8 +18,7 @@ export function applyChange(
 ): ApiError | null {
   switch (operation) {
     case 'set':
-      configs.set(name, value)
-      return null
+      return set(configs, name, value)
     case 'delete':
       configs.delete(name)
       return null
@@ -33,10 +32,17 @@ export function applyChange(
       const changed = new Set(listOf(value))
       const after =
         operation === 'append' ? [...new Set([...items, ...changed])] : items.filter((item) => !changed.has(item))
-      configs.set(name, after.join(','))
-      return null
+      return set(configs, name, after.join(','))
     }
   }
+}
+
+/** The limit applies to the result, since appends of any size add up. */
+function set(configs: Map<string, string>, name: string, value: string): ApiError | null {
+  const message = validateValueSize(value)
+  if (message !== null) return { code: ErrorCode.InvalidConfig, message }
+  configs.set(name, value)
+  return null
 }
 
 /** Yields the records that turn `before` into `after`. */

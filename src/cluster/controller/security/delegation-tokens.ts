@@ -56,8 +56,9 @@ export function removalOf({ tokenId }: DelegationTokenRecord): MetadataRecord {
   return { type: 'RemoveDelegationTokenRecord', tokenId }
 }
 
-function charactersOf({ owner, renewers }: DelegationTokenRecord): number {
-  return renewers.reduce((sum, { length }) => sum + 1 + length, owner.length)
+function charactersOf({ owner, requester, renewers }: DelegationTokenRecord): number {
+  const others = requester === owner ? renewers : [requester, ...renewers]
+  return others.reduce((sum, { length }) => sum + 1 + length, owner.length)
 }
 
 function hasExpired({ maxTimestamp, expirationTimestamp }: DelegationTokenRecord, wallMs: number): boolean {
