@@ -23,6 +23,7 @@ import { checkAcceptedLoss } from './releases/accepted-loss.ts'
 import { checkBypass } from './releases/bypass.ts'
 import { checkFeatures } from './releases/features.ts'
 import { checkGrowth } from './releases/growth.ts'
+import { checkRuinedMetadata } from './releases/ruined-metadata.ts'
 
 const CONTENTS = join(ROOT, 'test/verify/data-directory/Contents.java')
 const ENGINE = join(ROOT, 'test/verify/releases/engine.mjs')
@@ -36,6 +37,7 @@ const PROGRAM_TESTS = [
 ]
 /** These tests run command lines and compare the output. */
 const COMMAND_TESTS = ['cli/group', 'cli/remote']
+const LAST_TO_RUIN_METADATA = releaseOf('8825654b').commit
 const ENDS = ['stop', 'kill'] as const
 type End = (typeof ENDS)[number]
 
@@ -65,6 +67,7 @@ await verify('releases', OPTIONS, async ({ small, only, ...flags }, report) => {
     }
     // Format 4 is the last in which nothing says where such a log ends, so its recovery is a case of its own.
     if (format === 4 || (format >= 3 && goesOn)) await checkBypass(release, folderOf('bypass'), report)
+    if (commit === LAST_TO_RUIN_METADATA) await checkRuinedMetadata(release, folderOf('ruined'), report)
     if (!goesOn) continue
     if (format === 2) for (const end of ENDS) await checkDowngrade(release, folderOf(`tiered-${end}`), end, report)
     if (!small || age === 0) await checkPrograms(format, commit, small, report)

@@ -10,6 +10,14 @@ export const RESOURCE_BROKER_LOGGER = 8
 export const RESOURCE_CLIENT_METRICS = 16
 export const RESOURCE_GROUP = 32
 
+/** Messages call the types of stored resource by these names. */
+export const RESOURCE_KINDS: Readonly<Record<number, string>> = {
+  [RESOURCE_TOPIC]: 'topic',
+  [RESOURCE_BROKER]: 'broker',
+  [RESOURCE_CLIENT_METRICS]: 'subscription',
+  [RESOURCE_GROUP]: 'group',
+}
+
 export type ResourceConfigs = ReadonlyMap<string, string>
 
 export interface ConfiguredResource {

@@ -38,6 +38,8 @@ export interface MetadataBatch {
    * lone node reads its log in this way, and only its image needs those records.
    */
   readonly repeats?: ReadonlyMap<AnyMetadataRecord, number>
+  /** What each record that cannot be read would have changed, by offset. `records` has a NoOpRecord in its place. */
+  readonly setAside?: ReadonlyMap<number, string>
   /** The same records as one batch of the log, if its bytes are at hand. They must not be changed. */
   readonly bytes?: Uint8Array
   /** More batches follow before the image has everything up to `offset`. */

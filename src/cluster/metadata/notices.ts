@@ -13,19 +13,13 @@ import { topicConfigs } from '../../base/config/topic-configs.ts'
 import { type KeyFacts, parseValue } from '../../base/config/values.ts'
 import { formatAcl } from '../../base/model/acl.ts'
 import type { AnyMetadataRecord } from '../../base/wire/metadata-record.ts'
-import { RESOURCE_BROKER, RESOURCE_CLIENT_METRICS, RESOURCE_GROUP, RESOURCE_TOPIC } from './configs.ts'
+import { RESOURCE_BROKER, RESOURCE_CLIENT_METRICS, RESOURCE_GROUP, RESOURCE_KINDS, RESOURCE_TOPIC } from './configs.ts'
 import type { MetadataImage } from './image.ts'
 import { isHiddenResource } from './typed-state.ts'
 
 /** ACLs and configs get this many notices each, so that neither hides the other. */
 const NOTICES_MAX = 10
 const NAMED_MAX = 3
-const KINDS: Readonly<Record<number, string>> = {
-  [RESOURCE_TOPIC]: 'topic',
-  [RESOURCE_BROKER]: 'broker',
-  [RESOURCE_CLIENT_METRICS]: 'subscription',
-  [RESOURCE_GROUP]: 'group',
-}
 
 export function metadataNotices({ security, configs }: MetadataImage): string[] {
   const resources = new Map<string, string[]>()
@@ -33,7 +27,7 @@ export function metadataNotices({ security, configs }: MetadataImage): string[] 
     for (const [name, value] of stored) {
       const part = unknownPartOf(type, resource, name, value)
       if (part === null) continue
-      const text = `this release does not know the ${part} of the ${KINDS[type] ?? `type ${type}`} config ${name}`
+      const text = `this release does not know the ${part} of the ${RESOURCE_KINDS[type] ?? `type ${type}`} config ${name}`
       if (!resources.has(text)) resources.set(text, [])
       resources.get(text)!.push(resource || 'all brokers')
     }

@@ -507,6 +507,7 @@ class LocalBroker implements EngineBroker {
       },
       onProblem,
       onMended: (path) => warnOfDamagedFile(this.#log, path),
+      onSetAside: (what) => this.#log.warn(what),
       onUncleanElection: (what) => this.#log.warn(what),
     })
     this.#plane = plane

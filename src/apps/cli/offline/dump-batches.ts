@@ -78,9 +78,16 @@ export function batchRow(view: DataView, position: number): Row {
 export function dumpRecords({ emit }: DumpContext, bytes: Uint8Array, view: DataView, isMetadata: boolean): void {
   try {
     if (isMetadata && !batchIsControl(view, 0)) {
-      const { records } = decoder.decode(bytes, view, 0)
+      const { records, setAside } = decoder.decode(bytes, view, 0)
       const first = batchBaseOffset(view, 0)
-      for (const [i, record] of records.entries()) emit({ offset: first + i, record: withoutSecrets(record) })
+      for (const [i, record] of records.entries()) {
+        const offset = first + i
+        emit(
+          setAside?.has(offset)
+            ? { offset, setAside: setAside.get(offset) }
+            : { offset, record: withoutSecrets(record) },
+        )
+      }
     } else for (const row of recordRows(bytes, view)) emit(row)
   } catch (error) {
     emit({ unreadable: (error as Error).message })

@@ -26,6 +26,7 @@ import { isSameChange, isSamePartition } from '../../metadata/topics.ts'
 import type { VoterSet } from '../machine/log-outline.ts'
 import type { Voter } from '../machine/replicas.ts'
 import { readVoters } from './control-batches.ts'
+import { describeOversized } from './oversized-records.ts'
 
 /**
  * Decoding a record may allocate this many times its bytes, plus a minimum. Larger counts are rejected before they are
@@ -130,6 +131,8 @@ export class MetadataDecoder {
   voterSets: VoterSet[] = []
   private readonly cursor = new RecordCursor()
   private readonly reader = new Reader()
+  /** The records of the current batch that are set aside, by their offset's delta. */
+  private readonly setAside = new Map<number, string>()
 
   /**
    * Decodes a batch whose CRC was checked. Control records advance the offset, and may name the voters. With
@@ -138,14 +141,21 @@ export class MetadataDecoder {
   decode(bytes: Uint8Array, view: DataView, at: number, isFolded = false): MetadataBatch {
     const records: AnyMetadataRecord[] = []
     const repeats = isFolded ? new Map<AnyMetadataRecord, number>() : null
+    this.setAside.clear()
     if (batchIsControl(view, at)) this.learn(bytes, view, at)
     else {
       this.cursor.reset(bytes, view, at, at + batchBytes(view, at))
       const recent = new Recent<DecodedRecord>()
       for (let isMore = this.cursor.next(); isMore; ) isMore = this.readRun(bytes, view, records, repeats, recent)
     }
-    const batch = { offset: batchLastOffset(view, at), epoch: batchLeaderEpoch(view, at), records }
-    return repeats === null || repeats.size === 0 ? batch : { ...batch, repeats }
+    const withOffset = ([delta, what]: [number, string]) => [batchBaseOffset(view, at) + delta, what] as const
+    return {
+      offset: batchLastOffset(view, at),
+      epoch: batchLeaderEpoch(view, at),
+      records,
+      ...(repeats !== null && repeats.size > 0 && { repeats }),
+      ...(this.setAside.size > 0 && { setAside: new Map(Array.from(this.setAside, withOffset)) }),
+    }
   }
 
   /**
@@ -183,9 +193,20 @@ export class MetadataDecoder {
       if (known.length !== length || !isAlike(view, at, known.at, length)) continue
       return alikeRecord(known.record, view.getInt32(at + PARTITION_ID_AT))
     }
-    const record = readMetadataRecord(this.value(bytes, view))
+    const record = this.readOrSetAside(bytes, view)
     if (isAboutPartition(record)) recent.add({ record, at, length })
     return record
+  }
+
+  private readOrSetAside(bytes: Uint8Array, view: DataView): AnyMetadataRecord {
+    try {
+      return readMetadataRecord(this.value(bytes, view))
+    } catch (error) {
+      const what = describeOversized(error, this.value(bytes, view))
+      if (what === null) throw error
+      this.setAside.set(this.cursor.offsetDelta, what)
+      return { type: 'NoOpRecord' }
+    }
   }
 
   /** Returns the voter set that this batch names, or null. */

@@ -21,6 +21,8 @@ const NAME = /^(\d{20})-(\d{10})\.checkpoint$/
 /** This is the suffix of a snapshot that is being written, or that a crash left. */
 const PART = '.part'
 const BATCH_RECORDS_MAX = 1000
+/** A batch is read whole, and a thousand long records would take 100 MB. */
+const BATCH_BYTES_MAX = 1 << 20
 /** One turn of the event loop reads this many bytes, unless a batch is longer. */
 const WINDOW_BYTES = 64 << 10
 
@@ -57,7 +59,9 @@ export async function readSnapshot(
     const state = { nextOffset: 0, lastEpoch: 0, epochMax: epoch, windowBytes: WINDOW_BYTES }
     const end = await scanSegment(file, state, crc32c, (bytes, view, at) => {
       isComplete = decoder.isSnapshotFooter(bytes, view, at)
-      const { records } = decoder.decode(bytes, view, at)
+      const { records, setAside } = decoder.decode(bytes, view, at)
+      // A snapshot is made of records that were read, so no release has written such a one.
+      if (setAside !== undefined) throw new CorruptLogError(file.path, 0, 'a snapshot has a string that is too long')
       if (records.length > 0) onRecords(records, bytes.subarray(at, at + batchBytes(view, at)))
     })
     if (end < (await file.size()) || !isComplete) throw new CorruptLogError(file.path, end, 'a snapshot ends early')
@@ -187,7 +191,7 @@ function* encode(epoch: number, content: SnapshotContent, crc32c: Crc32c, wallMs
   for (const record of content.records) {
     if (count === 0) encoder.begin(offset, epoch)
     encoder.add(record, wallMs)
-    if (++count < BATCH_RECORDS_MAX) continue
+    if (++count < BATCH_RECORDS_MAX && encoder.bytes < BATCH_BYTES_MAX) continue
     yield encoder.finish()
     offset += count
     count = 0

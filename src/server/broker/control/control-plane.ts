@@ -18,6 +18,7 @@ import type { Env } from '../../../base/lib/env.ts'
 import { nextTurn } from '../../../base/lib/timers.ts'
 import { isUnreadable } from '../../../base/lib/unreadable.ts'
 import { NO_BROKER } from '../../../base/model/ids.ts'
+import { STRING_BYTES_MAX } from '../../../base/model/protocol-values.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import { randomUuid } from '../../../base/model/uuid.ts'
 import type { AnyMetadataRecord } from '../../../base/wire/metadata-record.ts'
@@ -75,6 +76,8 @@ export interface ControlPlaneOptions {
   readonly onProblem?: (message: string) => void
   /** Called for a file that was missing or damaged, and that the node has mended. */
   readonly onMended?: (path: string) => void
+  /** Called for each committed record that cannot be read, at every start until a snapshot has replaced it. */
+  readonly onSetAside?: (message: string) => void
   /** Called on the active controller after an unclean election, which may have lost records. */
   readonly onUncleanElection?: (message: string) => void
   /** Receives, in order, every batch that is committed after `start` has resolved. The image has already applied it. */
@@ -291,6 +294,12 @@ export class ControlPlane {
   }
 
   #onApplied(batch: MetadataBatch): void {
+    for (const [offset, what] of batch.setAside ?? []) {
+      this.#options.onSetAside?.(
+        `the metadata record at offset ${offset} is set aside, because it has a string of more than ` +
+          `${STRING_BYTES_MAX} bytes. It was ${what}, and has no effect. No other metadata is lost`,
+      )
+    }
     if (this.#deleted !== null) {
       for (const record of batch.records) if (record.type === 'RemoveTopicRecord') this.#deleted.add(record.topicId)
     }
