@@ -8,7 +8,7 @@
 //
 // Invariants: the records of a command, or of each of its parts (state.ts), become visible together or not at all, as
 // one batch or one transaction. `nextOffset` is the offset of the next record. Nothing else is decided between two
-// parts.
+// parts. No record leaves this object unless it has been read back and applied: otherwise an UnstorableError is thrown.
 import { assert } from '../../base/lib/assert.ts'
 import type { AnyMetadataRecord } from '../../base/wire/metadata-record.ts'
 import { copyRecordsFor } from '../metadata/config-copies.ts'
@@ -29,9 +29,9 @@ import { assignDirectories } from './directory-assignments.ts'
 import { balanceLeaders, electLeaders, electUncleanLeaders, isFull } from './elections.ts'
 import { updateFeatures } from './feature-updates.ts'
 import { brokerDied, fence, heartbeat } from './heartbeats.ts'
-import { asWhole } from './log-batches.ts'
 import { changeLogDirs, renewLeaderships, unfenceBroker } from './lone-broker.ts'
 import { allocateProducerIds } from './producer-ids.ts'
+import { readBack } from './read-back.ts'
 import { alterReassignments } from './reassignments.ts'
 import { registerBroker, registerController, unregisterBroker, unregisterController } from './registration.ts'
 import { createAcls, deleteAcls } from './security/acls.ts'
@@ -49,6 +49,7 @@ import {
   type Parts,
 } from './state.ts'
 import { collisionKey } from './topic-names.ts'
+import { UnstorableError } from './unstorable-error.ts'
 
 const handlers: {
   readonly [Type in CommandType]: (
@@ -104,6 +105,7 @@ export class Controller implements ControllerState {
   #nextOffset: number
   #balanceMs: number
   #uncleanElectionMs: number
+  #isSpoiled = false
   /** The command that still has parts to make. */
   #unfinished: { readonly parts: Parts; readonly onDecided: Outcome<unknown>['onDecided'] } | null = null
 
@@ -138,6 +140,11 @@ export class Controller implements ControllerState {
     return this.#unfinished !== null
   }
 
+  /** The image has some records of a command that could not be applied. Another object must take this one's place. */
+  get isSpoiled(): boolean {
+    return this.#isSpoiled
+  }
+
   /** Returns the records of the first part, if the command is done in parts. */
   execute<Type extends CommandType>(type: Type, command: CommandOf<Type>, nowMs: number): Decision<ResultOf<Type>> {
     const outcome = handlers[type](this, command, nowMs)
@@ -155,8 +162,9 @@ export class Controller implements ControllerState {
     for (; !next.done; next = parts.next()) {
       for (const record of next.value) records.push(record)
       if (records.length < PART_RECORDS && next.value !== PAUSE) continue
+      const part = this.#append(records)
       this.#unfinished = unfinished
-      return this.#append(records)
+      return part
     }
     return this.#finish(records, onDecided)
   }
@@ -205,12 +213,18 @@ export class Controller implements ControllerState {
   }
 
   #append(records: readonly AnyMetadataRecord[]): readonly AnyMetadataRecord[] {
+    assert(!this.#isSpoiled, 'a spoiled controller decides nothing')
     if (records.length === 0) return records
     // No node of Apache Kafka shares the metadata of a lone node.
     const copies = (this.settings.cluster ?? null) === null ? [] : copyRecordsFor(this.image, records)
-    const whole = asWhole(copies.length === 0 ? records : [...records, ...copies])
+    const whole = readBack(copies.length === 0 ? records : [...records, ...copies])
+    try {
+      this.image.apply({ offset: this.#nextOffset + whole.length - 1, epoch: this.#epoch, records: whole })
+    } catch (cause) {
+      this.#isSpoiled = true
+      throw new UnstorableError(cause as Error)
+    }
     this.#nextOffset += whole.length
-    this.image.apply({ offset: this.#nextOffset - 1, epoch: this.#epoch, records: whole })
     return whole
   }
 }

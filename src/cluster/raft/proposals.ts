@@ -2,8 +2,10 @@
 import type { AnyMetadataRecord } from '../../base/wire/metadata-record.ts'
 import type { MetadataEncoder } from './store/record-codec.ts'
 
-/** A command with more records is split between batches. */
-const COMMAND_RECORDS_MAX = 10_000
+/** A command with more records or bytes must be a metadata transaction, and is split between batches. */
+export const COMMAND_RECORDS_MAX = 10_000
+/** This is the size of Apache Kafka's largest batch of metadata. */
+export const COMMAND_BYTES_MAX = 8 * 1024 * 1024
 /**
  * A batch takes no further command once it has this many records or bytes, because the threads that apply it have other
  * work too.
@@ -21,9 +23,10 @@ interface Caller {
   reject(error: Error): void
 }
 
-/** These records must not be split between batches. */
 interface Command {
   readonly records: readonly AnyMetadataRecord[]
+  /** Only the records of a transaction may be split between batches. */
+  readonly isInTransaction: boolean
   /** The caller is null if more records of the same call follow. */
   readonly caller: Caller | null
 }
@@ -50,29 +53,35 @@ export class Proposals {
         this.#callers.push({ ...caller, endOffset: logEnd })
         return
       }
+      const isInTransaction = records[0]?.type === 'BeginTransactionRecord'
       let from = 0
       for (; records.length - from > COMMAND_RECORDS_MAX; from += COMMAND_RECORDS_MAX) {
-        this.#queue.push({ records: records.slice(from, from + COMMAND_RECORDS_MAX), caller: null })
+        this.#queue.push({ records: records.slice(from, from + COMMAND_RECORDS_MAX), isInTransaction, caller: null })
       }
-      this.#queue.push({ records: from === 0 ? records : records.slice(from), caller })
+      this.#queue.push({ records: from === 0 ? records : records.slice(from), isInTransaction, caller })
       this.queuedCount += records.length
     })
   }
 
-  /** Encodes as many whole commands as fit into a batch, and at least one. */
+  /** Encodes as many whole commands as fit into a batch, and at least one, or the start of a transaction. */
   take(encoder: MetadataEncoder, baseOffset: number, epoch: number, wallMs: number): AnyMetadataRecord[] {
     const queue = this.#queue
     const records: AnyMetadataRecord[] = []
     encoder.begin(baseOffset, epoch)
     let taken = 0
     for (; taken < queue.length; taken++) {
-      const { records: next } = queue[taken]!
+      const command = queue[taken]!
+      const next = command.records
       const isFull = records.length + next.length > BATCH_RECORDS_MAX || encoder.bytes > BATCH_BYTES_MAX
       if (taken > 0 && next.length > 0 && isFull) break
-      for (const record of next) {
-        encoder.add(record, wallMs)
-        records.push(record)
+      let count = 0
+      for (; count < next.length && !(command.isInTransaction && encoder.bytes > BATCH_BYTES_MAX); count++) {
+        encoder.add(next[count]!, wallMs)
+        records.push(next[count]!)
       }
+      if (count === next.length) continue
+      queue[taken] = { ...command, records: next.slice(count) }
+      break
     }
     this.queuedCount -= records.length
     const endOffset = baseOffset + records.length

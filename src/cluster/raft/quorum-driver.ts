@@ -205,9 +205,9 @@ export class QuorumDriver {
   }
 
   /**
-   * Resolves when the records, and all appended before them, are committed and handed over. Up to 10,000 records are
-   * one batch. More must be a metadata transaction, since a crash may separate them. Without records it waits for the
-   * earlier ones. It rejects with a NotLeaderError if this node does not lead in `epoch` until then.
+   * Resolves when the records, and all appended before them, are committed and handed over. Up to 10,000 records of
+   * 8 MiB are one batch. More must be a metadata transaction, since a crash may separate them. Without records it
+   * waits for the earlier ones. It rejects with a NotLeaderError if this node does not lead in `epoch` until then.
    */
   append(epoch: number, records: readonly AnyMetadataRecord[]): Promise<void> {
     if (this.#failure !== null) return Promise.reject(this.#failure)

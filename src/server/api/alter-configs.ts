@@ -18,6 +18,7 @@ import { Operation } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { CONFIG_SET } from '../../base/model/protocol-values.ts'
 import type { ApiError, ConfigChange, ConfigChanges } from '../../cluster/controller/commands.ts'
+import { refusalOf } from '../../cluster/controller/unstorable-error.ts'
 import {
   RESOURCE_BROKER,
   RESOURCE_CLIENT_METRICS,
@@ -87,7 +88,7 @@ export async function alterConfigs(
     if (valid.length === 0) return
     const results = await command(
       valid.map(({ resourceName, configs }) => ({ name: resourceName, changes: configs.map(changeOf) })),
-    )
+    ).catch((error) => valid.map(() => ({ error: refusalOf(error) })))
     for (const [index, { error }] of results.entries()) errors.set(keyOf(valid[index]!), error)
   }
   const how = { isWhole, validateOnly }

@@ -5,6 +5,7 @@ import type { ControllerCall, ControllerOutcome } from '../../base/model/control
 import { COMMIT_BARRIER } from '../../base/model/controller-calls.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { ApiError } from '../../cluster/controller/commands.ts'
+import { refusalOf } from '../../cluster/controller/unstorable-error.ts'
 import { NotLeaderError } from '../../cluster/raft/proposals.ts'
 import type { HandledByController } from './api-feature.ts'
 import type { ControlContext } from './define-api.ts'
@@ -56,7 +57,7 @@ async function outcomeOf(
     return served !== null && 'code' in served ? { error: served } : { result: true, ...served }
   } catch (error) {
     // A broker may reach a standby controller, and repeats its call. A user's call comes in an envelope, which fails.
-    if (!(error instanceof NotLeaderError) || call.needs !== Operation.ClusterAction) throw error
+    if (!(error instanceof NotLeaderError) || call.needs !== Operation.ClusterAction) return { error: refusalOf(error) }
     return { error: { code: ErrorCode.NotController, message: error.message } }
   }
 }

@@ -24,7 +24,7 @@ import { randomUuid } from '../../../base/model/uuid.ts'
 import type { AnyMetadataRecord } from '../../../base/wire/metadata-record.ts'
 import type { CommandOf, CommandType, ResultOf } from '../../../cluster/controller/commands.ts'
 import { Controller } from '../../../cluster/controller/controller.ts'
-import type { ControllerSettings } from '../../../cluster/controller/state.ts'
+import type { ControllerSettings, Decision } from '../../../cluster/controller/state.ts'
 import { avoidanceOf } from '../../../cluster/metadata/balance-state.ts'
 import { type MetadataBatch, MetadataImage } from '../../../cluster/metadata/image.ts'
 import type { JudgedSettings } from '../../../cluster/metadata/protections.ts'
@@ -89,8 +89,10 @@ export interface ControlPlaneOptions {
 interface Term {
   readonly epoch: number
   readonly controller: Controller
-  /** Settles when the last part of a long command is decided. Null while there is no such command. */
+  /** Settles when the last part of a long command is decided, or a spoiled controller is replaced. Otherwise null. */
   deciding: Promise<void> | null
+  /** The controller has decided its first command. */
+  hasBegun: boolean
 }
 
 export class ControlPlane {
@@ -348,11 +350,12 @@ export class ControlPlane {
     const settings = this.#controllerSettings()
     this.#dueMs = Number.POSITIVE_INFINITY
     const controller = new Controller(settings, epoch, this.image.copy(), endOffset, env.clock.nowMs())
-    const term = { epoch, controller, deciding: null }
+    const term = { epoch, controller, deciding: null, hasBegun: false }
     this.#term = term
     const isRescued = this.#isRescued
     const producerIdMark = this.#producerIds?.value ?? 0
     await this.#execute(term, 'bootstrap', { records: this.#firstRecords, producerIdMark, isRescued })
+    term.hasBegun = true
     this.#isRescued = false
     if (isRescued) await removeRescueNote(env.disk, logDirectory)
     if (this.image.security.users.size > 0)
@@ -377,7 +380,7 @@ export class ControlPlane {
 
   async #execute<Type extends CommandType>(term: Term, type: Type, command: CommandOf<Type>): Promise<ResultOf<Type>> {
     const { controller, epoch } = term
-    const { records, result } = controller.execute(type, command, this.#options.env.clock.nowMs())
+    const { records, result } = this.#decide(term, type, command)
     // This also waits if there are no records, because the result may depend on records that are not committed yet.
     const committed = this.quorum.append(epoch, records)
     if (controller.isUnfinished) {
@@ -388,6 +391,29 @@ export class ControlPlane {
       await committed
     }
     return result
+  }
+
+  #decide<Type extends CommandType>(term: Term, type: Type, command: CommandOf<Type>): Decision<ResultOf<Type>> {
+    try {
+      return term.controller.execute(type, command, this.#options.env.clock.nowMs())
+    } finally {
+      this.#replaceIfSpoiled(term)
+    }
+  }
+
+  /**
+   * A new controller begins as after an election, once the records of the earlier commands are committed. One that
+   * fails at its first command stays, since the next would do the same.
+   */
+  #replaceIfSpoiled(term: Term): void {
+    if (!term.controller.isSpoiled || !term.hasBegun) return
+    const replace = async () => {
+      await this.quorum.append(term.epoch, [])
+      if (this.#term === term) await this.#activate()
+    }
+    term.deciding = replace()
+      .catch(() => undefined)
+      .finally(() => (term.deciding = null))
   }
 
   /** Resolves when the last command is decided, or the term has ended. */
@@ -402,6 +428,7 @@ export class ControlPlane {
         }
       } finally {
         term.deciding = null
+        this.#replaceIfSpoiled(term)
       }
       this.#expire()
     }
