@@ -246,6 +246,27 @@ export const MILLRACE_DEFINITIONS = {
     documentation:
       'Lets the node run although it does not enforce these parts of the metadata. With `acls`, a node without an authorizer runs, and every client may do everything. With `tiering`, a log directory of Apache Kafka opens without the records that only its remote tier has.',
   },
+  // On a node with one shard, a topic took 7 KB of memory and a partition up to 1.7 KB. So at the default limits a
+  // thread stays well within the heap of 4 GB that Node gives it on a machine with 16 GB.
+  'millrace.metadata.topics.max': {
+    type: 'INT',
+    default: '200000',
+    min: 1,
+    documentation: 'The number of topics beyond which the controller refuses a new one. Internal topics are exempt.',
+  },
+  'millrace.metadata.partitions.max': {
+    type: 'INT',
+    default: '1000000',
+    min: 1,
+    documentation: 'The number of partitions in the cluster beyond which the controller refuses new ones.',
+  },
+  'millrace.metadata.bytes.max': {
+    type: 'LONG',
+    default: '67108864',
+    min: 1,
+    documentation:
+      'The size beyond which the controller refuses more of one kind of metadata: ACLs, SCRAM users, quotas, or the configs of topics, groups, brokers or subscriptions. An entry counts with its strings and 64 bytes.',
+  },
   'millrace.log.level': {
     type: 'STRING',
     default: 'info',

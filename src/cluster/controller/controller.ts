@@ -30,6 +30,7 @@ import { balanceLeaders, electLeaders, electUncleanLeaders, isFull } from './ele
 import { updateFeatures } from './feature-updates.ts'
 import { brokerDied, fence, heartbeat } from './heartbeats.ts'
 import { changeLogDirs, renewLeaderships, unfenceBroker } from './lone-broker.ts'
+import { MetadataSizes } from './metadata-sizes.ts'
 import { allocateProducerIds } from './producer-ids.ts'
 import { readBack } from './read-back.ts'
 import { alterReassignments } from './reassignments.ts'
@@ -97,6 +98,7 @@ const handlers: {
 
 export class Controller implements ControllerState {
   readonly image = new MetadataImage()
+  readonly sizes = new MetadataSizes(this.image)
   readonly settings: ControllerSettings
   readonly sessions: BrokerSessions
   readonly hints: BalanceHints = { recovering: [], full: [], unfit: [], recalled: [], returnsLeaders: false }
@@ -219,6 +221,7 @@ export class Controller implements ControllerState {
     const copies = (this.settings.cluster ?? null) === null ? [] : copyRecordsFor(this.image, records)
     const whole = readBack(copies.length === 0 ? records : [...records, ...copies])
     try {
+      this.sizes.beforeApplying(whole)
       this.image.apply({ offset: this.#nextOffset + whole.length - 1, epoch: this.#epoch, records: whole })
     } catch (cause) {
       this.#isSpoiled = true

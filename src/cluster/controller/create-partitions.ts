@@ -14,6 +14,7 @@ import {
 } from './assignment.ts'
 import type { ApiError, CommandOf, MorePartitions, ResultOf } from './commands.ts'
 import { DirectoryChoice } from './directory-choice.ts'
+import { Room } from './room.ts'
 import type { ControllerState, Outcome } from './state.ts'
 import { refusalBy, whyReadOnly } from './state.ts'
 
@@ -24,6 +25,7 @@ export function createPartitions(
   const byName = new Map<string, MorePartitions | 'repeated'>()
   for (const topic of topics) byName.set(topic.name, byName.has(topic.name) ? 'repeated' : topic)
   const directories = new DirectoryChoice(state)
+  const room = new Room(state)
   const result: { name: string; error: ApiError | null }[] = []
   /** A topic gets all of its new partitions at once. */
   function* changes(): Generator<readonly AnyMetadataRecord[], void> {
@@ -33,9 +35,11 @@ export function createPartitions(
       const error =
         topic === 'repeated'
           ? repeated
-          : (validateWritable(state, name) ?? grow(state, topic, countBefore, records, directories))
+          : (validateWritable(state, name) ??
+            grow(state, topic, countBefore, records, directories) ??
+            room.take(records))
       result.push({ name, error })
-      countBefore += records.length
+      if (error === null) countBefore += records.length
       if (validateOnly || error !== null) continue
       const { topicId, partitions } = state.image.topics.byName(name)!
       const addition = { from: partitions.length, to: partitions.length + records.length, atMs: wallMs ?? 0 }
@@ -49,7 +53,8 @@ export function createPartitions(
 /** Returns the records of the new partitions that a feature's own command adds. */
 export function addedPartitions(state: ControllerState, name: string, count: number): MetadataRecord[] | ApiError {
   const records: MetadataRecord[] = []
-  return grow(state, { name, count, assignments: null }, 0, records, new DirectoryChoice(state)) ?? records
+  const error = grow(state, { name, count, assignments: null }, 0, records, new DirectoryChoice(state))
+  return error ?? new Room(state).take(records) ?? records
 }
 
 function validateWritable(state: ControllerState, name: string): ApiError | null {

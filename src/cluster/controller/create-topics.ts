@@ -4,6 +4,7 @@
 import { validateTopicConfigs } from '../../base/config/topic-configs.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { METADATA_TOPIC } from '../../base/model/ids.ts'
+import { isInternalTopic } from '../../base/model/internal-topics.ts'
 import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
 import { RESOURCE_TOPIC } from '../metadata/configs.ts'
 import {
@@ -17,6 +18,7 @@ import type { ApiError, CommandOf, CreatedTopic, NewTopic, ResultOf } from './co
 import { protectionByDefault, validateProtecting } from './deletion-protection.ts'
 import { DirectoryChoice } from './directory-choice.ts'
 import { clearedBy } from './eligible-replicas.ts'
+import { Room } from './room.ts'
 import type { ControllerState, Outcome } from './state.ts'
 import { collisionKey, validateTopicName } from './topic-names.ts'
 
@@ -31,7 +33,14 @@ export function createTopics(
   for (const { name } of topics) occurrences.set(name, (occurrences.get(name) ?? 0) + 1)
   const firstPosition = state.image.topics.partitionCount
   const directories = new DirectoryChoice(state)
-  const plan: Plan = { records: [], created: new Map(), firstPosition, partitionCount: 0, directories }
+  const plan: Plan = {
+    records: [],
+    created: new Map(),
+    firstPosition,
+    partitionCount: 0,
+    directories,
+    room: new Room(state),
+  }
   const result: CreatedTopic[] = []
   /** Each topic is one part, so a topic that is visible is complete. */
   function* changes(): Generator<readonly MetadataRecord[], void> {
@@ -58,6 +67,7 @@ interface Plan {
   readonly created: Map<string, string>
   partitionCount: number
   readonly directories: DirectoryChoice
+  readonly room: Room
 }
 
 function createTopic(state: ControllerState, topic: NewTopic, plan: Plan): CreatedTopic {
@@ -71,8 +81,6 @@ function createTopic(state: ControllerState, topic: NewTopic, plan: Plan): Creat
   const assignment = assignmentOf(state, topic, plan)
   if (isApiError(assignment)) return { name, error: assignment }
 
-  plan.created.set(collisionKey(name), name)
-  plan.partitionCount += assignment.length
   plan.records.push({ type: 'TopicRecord', name, topicId })
   const configRecords = Array.from(configs, ([key, value]): MetadataRecord => {
     return { type: 'ConfigRecord', resourceType: RESOURCE_TOPIC, resourceName: name, name: key, value }
@@ -87,6 +95,15 @@ function createTopic(state: ControllerState, topic: NewTopic, plan: Plan): Creat
       Object.assign(newPartition(state, topicId, partition, replicas, plan.directories), { leaderEpoch }),
     )
   }
+  // Groups and transactions must work in a cluster that users have filled.
+  const refusal = isInternalTopic(name) ? null : plan.room.take(plan.records)
+  if (refusal !== null) {
+    plan.records.length = 0
+    return { name, error: refusal }
+  }
+
+  plan.created.set(collisionKey(name), name)
+  plan.partitionCount += assignment.length
   return {
     name,
     error: null,

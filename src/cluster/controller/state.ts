@@ -7,6 +7,7 @@ import type { MetadataImage } from '../metadata/image.ts'
 import type { AnyState } from '../metadata/typed-state.ts'
 import type { BrokerSessions } from './broker-sessions.ts'
 import type { ApiError, BalanceHints, Registration } from './commands.ts'
+import type { MetadataSizes } from './metadata-sizes.ts'
 
 export interface ControllerSettings {
   readonly partitionCountDefault: number
@@ -16,6 +17,8 @@ export interface ControllerSettings {
   readonly protectsNewTopics?: boolean
   /** A command with more partitions is rejected before any memory is allocated for them. */
   readonly partitionsPerCommandMax: number
+  /** If this is left out, the metadata may grow without a limit. */
+  readonly limits?: MetadataLimits
   /** The level of kraft.version: 1 for a dynamic quorum (KIP-853), and otherwise 0 or left out. */
   readonly kraftVersion?: number
   /** Returns the quorum's present voters. If it is left out, every registered controller counts as one. */
@@ -24,6 +27,14 @@ export interface ControllerSettings {
   readonly cluster?: ClusterSettings | null
   /** The controller applies these beside its own rules, in their order. */
   readonly rules?: readonly FeatureRules[]
+}
+
+/** These limits apply to the whole cluster: see room.ts. */
+export interface MetadataLimits {
+  readonly topicsMax: number
+  readonly partitionsMax: number
+  /** Each kind of config, the ACLs, the SCRAM users and the quotas may take this much. */
+  readonly bytesMax: number
 }
 
 /** A feature of millrace takes part in the controller's own commands through these. All are pure. */
@@ -94,6 +105,7 @@ export interface ControllerState {
   readonly settings: ControllerSettings
   readonly sessions: BrokerSessions
   readonly hints: BalanceHints
+  readonly sizes: Pick<MetadataSizes, 'current'>
   readonly nextOffset: number
   /** Returns the existing topic whose name differs from this one at most in '.' and '_'. */
   collidingTopic(name: string): string | undefined

@@ -13,17 +13,21 @@ export class AclsImage {
   readonly warnings = new Map<Acl, string>()
   /** No lookup finds these, since their resource type or pattern type is unknown. */
   private readonly unplaced = new Set<Acl>()
-  private readonly byId = new Map<Uuid, AccessControlEntryRecord>()
+  private readonly ids = new Map<Uuid, AccessControlEntryRecord>()
   private readonly byPattern = new Map<string, Set<AccessControlEntryRecord>>()
   /** The number of prefixed ACLs with each length of prefix. */
   private readonly prefixLengths = new Map<number, number>()
 
   get count(): number {
-    return this.byId.size
+    return this.ids.size
   }
 
   all(): Iterable<AccessControlEntryRecord> {
-    return this.byId.values()
+    return this.ids.values()
+  }
+
+  byId(id: Uuid): AccessControlEntryRecord | undefined {
+    return this.ids.get(id)
   }
 
   /** Returns the ACLs with exactly this resource pattern. */
@@ -44,7 +48,7 @@ export class AclsImage {
   add(acl: AccessControlEntryRecord): void {
     this.remove(acl.id)
     const key = patternKey(acl.resourceType, acl.patternType, acl.resourceName)
-    this.byId.set(acl.id, acl)
+    this.ids.set(acl.id, acl)
     this.byPattern.set(key, (this.byPattern.get(key) ?? new Set<AccessControlEntryRecord>()).add(acl))
     const warning = warningOf(acl)
     if (warning !== null) this.warnings.set(acl, warning)
@@ -53,11 +57,11 @@ export class AclsImage {
   }
 
   remove(id: Uuid): void {
-    const acl = this.byId.get(id)
+    const acl = this.ids.get(id)
     if (acl === undefined) return
     const key = patternKey(acl.resourceType, acl.patternType, acl.resourceName)
     const others = this.byPattern.get(key)!
-    this.byId.delete(id)
+    this.ids.delete(id)
     this.warnings.delete(acl)
     this.unplaced.delete(acl)
     others.delete(acl)

@@ -14,6 +14,7 @@ import type {
   ControllerState,
   Decision,
   FeatureRules,
+  MetadataLimits,
   Outcome,
 } from '../../../src/cluster/controller/state.ts'
 import { MetadataImage } from '../../../src/cluster/metadata/image.ts'
@@ -43,14 +44,17 @@ export class ClusterPlay {
   controller: Controller
   readonly committed = new MetadataImage()
   readonly #cluster: ClusterSettings
+  readonly #limits: MetadataLimits | undefined
   readonly #rules: readonly FeatureRules[]
 
   constructor({
     elr = false,
     rules = [],
+    limits,
     ...settings
-  }: Partial<ClusterSettings> & { elr?: boolean; rules?: FeatureRules[] } = {}) {
+  }: Partial<ClusterSettings> & { elr?: boolean; rules?: FeatureRules[]; limits?: MetadataLimits } = {}) {
     this.#rules = rules
+    this.#limits = limits
     this.#cluster = { ...cluster, ...settings }
     const features = { ...FEATURES, 'eligible.leader.replicas.version': elr ? 1 : 0 }
     this.commit(
@@ -78,6 +82,7 @@ export class ClusterPlay {
       kraftVersion: 1,
       cluster: this.#cluster,
       rules: this.#rules,
+      ...(this.#limits && { limits: this.#limits }),
     }
     return new Controller(settings, 1, this.committed.copy(), this.committed.offset + 1, this.nowMs)
   }

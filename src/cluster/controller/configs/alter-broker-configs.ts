@@ -11,6 +11,7 @@ import { RESOURCE_BROKER, type ResourceConfigs } from '../../metadata/configs.ts
 import type { ApiError, CommandOf, ConfigChanges, ResultOf } from '../commands.ts'
 import { validateProtecting } from '../deletion-protection.ts'
 import { clearedBy, isElrEnabled } from '../eligible-replicas.ts'
+import { Room } from '../room.ts'
 import type { ControllerState, Outcome } from '../state.ts'
 import { applyChange, configRecords } from './config-changes.ts'
 
@@ -19,7 +20,8 @@ export function alterBrokerConfigs(
   { brokers, isWhole, validateOnly }: CommandOf<'alter-broker-configs'>,
 ): Outcome<ResultOf<'alter-broker-configs'>> {
   const records: MetadataRecord[] = []
-  const result = brokers.map((broker) => ({ name: broker.name, error: alter(state, broker, isWhole, records) }))
+  const room = new Room(state)
+  const result = brokers.map((broker) => ({ name: broker.name, error: alter(state, broker, isWhole, room, records) }))
   return { records: validateOnly ? [] : [...records, ...clearedBy(state, records)], result }
 }
 
@@ -28,6 +30,7 @@ function alter(
   state: ControllerState,
   { name: resourceName, changes }: ConfigChanges,
   isWhole: boolean,
+  room: Room,
   records: MetadataRecord[],
 ): ApiError | null {
   const before: ResourceConfigs = state.image.configs.of(RESOURCE_BROKER, resourceName) ?? new Map()
@@ -45,7 +48,7 @@ function alter(
     const error = validateValue(name, value) ?? validateMinIsr(state, resourceName, name, value)
     if (error !== null) return error
   }
-  const refusal = validateProtecting(state, changed)
+  const refusal = validateProtecting(state, changed) ?? room.take(changed)
   if (refusal === null) records.push(...changed)
   return refusal
 }

@@ -14,6 +14,7 @@ import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { ConfigRecord } from '../../../base/wire/generated/metadata-records.ts'
 import { RESOURCE_CLIENT_METRICS, RESOURCE_GROUP, type ResourceConfigs } from '../../metadata/configs.ts'
 import type { ApiError, CommandOf, ConfigChanges, ResultOf } from '../commands.ts'
+import { Room } from '../room.ts'
 import type { ControllerState, Outcome } from '../state.ts'
 import { applyChange, configRecords } from './config-changes.ts'
 
@@ -62,14 +63,15 @@ export function alterSubscriptions(state: ControllerState, command: CommandOf<'a
 }
 
 function alterAll(
-  { image }: ControllerState,
+  state: ControllerState,
   resources: readonly ConfigChanges[],
   { isWhole, validateOnly }: { readonly isWhole: boolean; readonly validateOnly: boolean },
   { type, definitions, validate }: Kind,
 ): Result {
   const records: ConfigRecord[] = []
+  const room = new Room(state)
   const alter = ({ name, changes }: ConfigChanges): ApiError | null => {
-    const before = image.configs.of(type, name) ?? new Map<string, string>()
+    const before = state.image.configs.of(type, name) ?? new Map<string, string>()
     // An unknown config is not described, so only a request that names it removes it.
     const after = new Map(
       isWhole ? [...before].filter(([key]) => !definitions.has(key) && !isSetterConfig(key)) : before,
@@ -79,7 +81,7 @@ function alterAll(
       .find((each) => each !== null)
     if (unapplied !== undefined) return unapplied
     const changed = [...configRecords(type, name, before, after)]
-    const error = changed.length === 0 ? null : validate(after, changed)
+    const error = changed.length === 0 ? null : (validate(after, changed) ?? room.take(changed))
     if (error === null) records.push(...changed)
     return error
   }

@@ -9,6 +9,7 @@ import { RESOURCE_TOPIC, type ResourceConfigs } from '../../metadata/configs.ts'
 import type { ApiError, CommandOf, ConfigChanges, ResultOf } from '../commands.ts'
 import { validateProtecting } from '../deletion-protection.ts'
 import { clearedBy } from '../eligible-replicas.ts'
+import { Room } from '../room.ts'
 import type { ControllerState, Outcome } from '../state.ts'
 import { refusalBy } from '../state.ts'
 import { validateTopicName } from '../topic-names.ts'
@@ -19,7 +20,8 @@ export function alterTopicConfigs(
   { topics, isWhole, validateOnly }: CommandOf<'alter-topic-configs'>,
 ): Outcome<ResultOf<'alter-topic-configs'>> {
   const records: MetadataRecord[] = []
-  const result = topics.map((topic) => ({ name: topic.name, error: alter(state, topic, isWhole, records) }))
+  const room = new Room(state)
+  const result = topics.map((topic) => ({ name: topic.name, error: alter(state, topic, isWhole, room, records) }))
   return { records: validateOnly ? [] : [...records, ...clearedBy(state, records)], result }
 }
 
@@ -28,6 +30,7 @@ function alter(
   state: ControllerState,
   { name, changes }: ConfigChanges,
   isWhole: boolean,
+  room: Room,
   records: MetadataRecord[],
 ): ApiError | null {
   const before: ResourceConfigs = state.image.configs.ofTopic(name) ?? new Map()
@@ -44,7 +47,7 @@ function alter(
     validateExistence(state, name)
   if (error !== null) return error
   const changed = [...configRecords(RESOURCE_TOPIC, name, before, after)]
-  const refusal = validateProtecting(state, changed)
+  const refusal = validateProtecting(state, changed) ?? room.take(changed)
   if (refusal === null) records.push(...changed)
   return refusal
 }

@@ -20,6 +20,7 @@ import { hasKnownHost, isDeny, unknownPartsOf } from '../../metadata/acl-meaning
 import type { AclsImage } from '../../metadata/acls.ts'
 import type { ApiError, CommandOf, ResultOf } from '../commands.ts'
 import { VERSION_FEATURE } from '../feature-levels.ts'
+import { Room } from '../room.ts'
 import type { ControllerState, Outcome } from '../state.ts'
 
 /** Each filter with a wildcard is compared with every ACL, and the thread has other work too. */
@@ -27,13 +28,14 @@ const COMPARISONS_MAX = 50_000_000
 
 /** An ACL that exists already succeeds without a record. */
 export function createAcls(
-  { image }: ControllerState,
+  state: ControllerState,
   { acls }: CommandOf<'create-acls'>,
 ): Outcome<ResultOf<'create-acls'>> {
   if (acls.length > ACLS_PER_REQUEST_MAX) {
     const error = invalid(`Cannot create more than ${ACLS_PER_REQUEST_MAX} acls in a single operation.`)
     return { records: [], result: acls.map(() => error) }
   }
+  const { image } = state
   const records: MetadataRecord[] = []
   /** The ACLs of each resource pattern that the command has named so far. */
   const known = new Map<string, Set<string>>()
@@ -48,7 +50,9 @@ export function createAcls(
     known.set(pattern, entries.add(entryOf(acl)))
     return null
   })
-  return { records, result }
+  // An allow must not be stored without the deny that comes after it.
+  const refusal = new Room(state).take(records)
+  return refusal === null ? { records, result } : { records: [], result: result.map((error) => error ?? refusal) }
 }
 
 export function deleteAcls(

@@ -5,6 +5,7 @@ import { EntityType, entityKey, formatEntity, type QuotaEntity, QuotaKey } from 
 import type { AlteredEntry, OpData } from '../../../base/wire/generated/49-alter-client-quotas.ts'
 import type { ClientQuotaRecord } from '../../../base/wire/generated/metadata-records.ts'
 import type { CommandOf, ResultOf } from '../commands.ts'
+import { Room } from '../room.ts'
 import type { ControllerState, Outcome } from '../state.ts'
 
 /** The largest value of each key, and whether it must be a whole number. */
@@ -23,7 +24,7 @@ interface Bounds {
 
 /** An entity that has an error changes nothing. */
 export function alterClientQuotas(
-  { image }: ControllerState,
+  state: ControllerState,
   { entries, validateOnly }: CommandOf<'alter-client-quotas'>,
 ): Outcome<ResultOf<'alter-client-quotas'>> {
   const judged = new Map<string, { entry: AlteredEntry; problem: string | null }>()
@@ -32,23 +33,24 @@ export function alterClientQuotas(
     const problem = judged.has(key) ? `Ignoring duplicate entity ${formatEntity(entry.entity)}` : validateEntry(entry)
     judged.set(key, { entry, problem })
   }
-  const records = [...judged].flatMap(([name, { entry, problem }]): ClientQuotaRecord[] => {
-    if (problem !== null || validateOnly) return []
-    const current = image.security.quotas.get(name)?.values
-    return entry.ops
-      .filter(({ key, value, remove }) => current?.get(key) !== (remove ? undefined : value))
-      .map(({ key, value, remove }) => ({
-        type: 'ClientQuotaRecord',
-        entity: entry.entity,
-        key,
-        value: remove ? 0 : value,
-        remove,
-      }))
-  })
-  const result = Array.from(judged.values(), ({ entry: { entity }, problem }) => {
-    return { entity, error: problem === null ? null : { code: ErrorCode.InvalidRequest, message: problem } }
+  const room = new Room(state)
+  const records: ClientQuotaRecord[] = []
+  const result = Array.from(judged.values(), ({ entry, problem }) => {
+    const { entity } = entry
+    if (problem !== null) return { entity, error: { code: ErrorCode.InvalidRequest, message: problem } }
+    const changes = changesOf(state, entry)
+    const error = room.take(changes)
+    if (error === null && !validateOnly) records.push(...changes)
+    return { entity, error }
   })
   return { records, result }
+}
+
+function changesOf({ image }: ControllerState, { entity, ops }: AlteredEntry): ClientQuotaRecord[] {
+  const current = image.security.quotas.get(entityKey(entity))?.values
+  return ops
+    .filter(({ key, value, remove }) => current?.get(key) !== (remove ? undefined : value))
+    .map(({ key, value, remove }) => ({ type: 'ClientQuotaRecord', entity, key, value: remove ? 0 : value, remove }))
 }
 
 function validateEntry({ entity, ops }: AlteredEntry): string | null {

@@ -5,6 +5,7 @@ import { ITERATIONS_MAX, ITERATIONS_MIN, scramMechanism } from '../../../base/mo
 import type { DelegationTokenRecord } from '../../../base/wire/generated/metadata-records.ts'
 import { decoyKeyOf, decoyKeyRecord } from '../../metadata/decoy-key.ts'
 import type { ApiError, CommandOf, CredentialChange, ResultOf } from '../commands.ts'
+import { Room } from '../room.ts'
 import type { ControllerState, Outcome } from '../state.ts'
 import { removalOf } from './delegation-tokens.ts'
 
@@ -22,6 +23,8 @@ export function alterScramCredentials(
     const earlier = errors.get(change.name)
     errors.set(change.name, earlier === undefined ? validate(state, change) : (earlier ?? twice))
   }
+  const room = new Room(state)
+  for (const change of changes) if (errors.get(change.name) === null) errors.set(change.name, room.take([change]))
   const valid = changes.filter(({ name }) => errors.get(name) === null)
   const ended = tokensOfDeleted(state, valid)
   return {

@@ -4,6 +4,7 @@ import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { KeyHash } from '../../../base/model/key-hashes.ts'
 import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
 import type { ApiError } from '../../../cluster/controller/commands.ts'
+import { Room } from '../../../cluster/controller/room.ts'
 import type { ControllerState } from '../../../cluster/controller/state.ts'
 import { whyReadOnly } from '../../../cluster/controller/state.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
@@ -30,7 +31,8 @@ export function alterGrowth(
 ): Decided {
   const topic = state.image.topics.byName(name)
   const decided = topic === undefined ? unknownTopic(name) : decide(state, topic, change)
-  return 'code' in decided ? { records: [], result: { error: decided } } : { records: decided, result: { error: null } }
+  const error = 'code' in decided ? decided : new Room(state).take(decided)
+  return { records: 'code' in decided || error !== null ? [] : decided, result: { error } }
 }
 
 function decide(state: ControllerState, topic: TopicImage, change: GrowthChange): MetadataRecord[] | ApiError {

@@ -80,6 +80,11 @@ function controllerSettings(
     deleteTopicEnable: settings['delete.topic.enable'],
     protectsNewTopics: settings['millrace.deletion.protected.default'],
     partitionsPerCommandMax: PARTITIONS_PER_COMMAND_MAX,
+    limits: {
+      topicsMax: settings['millrace.metadata.topics.max'],
+      partitionsMax: settings['millrace.metadata.partitions.max'],
+      bytesMax: settings['millrace.metadata.bytes.max'],
+    },
     rules: CONTROL_FEATURES.map(({ rules }) => rules),
     cluster:
       cluster === null
