@@ -1,10 +1,7 @@
 // Encodes a request and decodes its response where no connection is involved.
 import type { Codec } from './codec.ts'
-import { Reader } from './reader.ts'
+import { decodeBudgetFor, Reader } from './reader.ts'
 import { Writer } from './writer.ts'
-
-/** The limit on the decoded size of a response. */
-const RESPONSE_BYTES_MAX = 32 << 20
 
 /** Both use the API's latest version. */
 export function requestBody<Request>(
@@ -21,6 +18,12 @@ export function responseOf<Response>(
   body: Uint8Array,
 ): Response {
   const reader = new Reader()
-  reader.reset(body, new DataView(body.buffer, body.byteOffset, body.length), 0, body.length, RESPONSE_BYTES_MAX)
+  reader.reset(
+    body,
+    new DataView(body.buffer, body.byteOffset, body.length),
+    0,
+    body.length,
+    decodeBudgetFor(body.length),
+  )
   return codec.readResponse(reader, codec.maxVersion)
 }

@@ -22,6 +22,9 @@ const REPLACEMENT_BYTES = 3
 /** A tag and its size take a byte each at least. */
 const TAG_BYTES_MIN = 2
 
+const DECODE_FACTOR = 64
+const DECODE_BYTES_MIN = 4096
+
 const noBytes = new Uint8Array(0)
 
 export class Reader {
@@ -364,6 +367,14 @@ export class Reader {
     this.spanOffset = this.position
     if (length > 0) this.position += length
   }
+}
+
+/**
+ * Returns the budget for decoding a stored record, or a response of another node. It follows the length, so a count
+ * that is corrupt is rejected before anything is allocated for it.
+ */
+export function decodeBudgetFor(byteLength: number): number {
+  return DECODE_BYTES_MIN + DECODE_FACTOR * byteLength
 }
 
 /** Reads an array of structs of a cold message. */

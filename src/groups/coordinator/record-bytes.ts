@@ -2,15 +2,11 @@
 //
 // During a load, millions of records lie side by side in a few large buffers, so one view is kept for the whole current
 // buffer.
-import type { Reader } from '../../base/wire/reader.ts'
+import { decodeBudgetFor, type Reader } from '../../base/wire/reader.ts'
 
 /** The size of a tombstone in a batch, without its strings. A character takes at most three bytes. */
 export const TOMBSTONE_BYTES = 64
 export const CHARACTER_BYTES_MAX = 3
-
-/** Decoding a record may allocate this multiple of its size, plus the minimum below. */
-const DECODE_FACTOR = 64
-const DECODE_BYTES_MIN = 4096
 
 let all = new Uint8Array(0)
 let view = new DataView(all.buffer)
@@ -20,5 +16,5 @@ export function openBytes(reader: Reader, { buffer, byteOffset, length }: Uint8A
     all = new Uint8Array(buffer as ArrayBuffer)
     view = new DataView(buffer as ArrayBuffer)
   }
-  reader.reset(all, view, byteOffset, byteOffset + length, DECODE_BYTES_MIN + DECODE_FACTOR * length)
+  reader.reset(all, view, byteOffset, byteOffset + length, decodeBudgetFor(length))
 }

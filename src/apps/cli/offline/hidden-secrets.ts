@@ -2,7 +2,7 @@
 import { isSecretBrokerConfig } from '../../../base/config/changeable-defaults.ts'
 import { DecodeError } from '../../../base/wire/errors.ts'
 import { type AnyMetadataRecord, readMetadataRecord } from '../../../base/wire/metadata-record.ts'
-import { Reader } from '../../../base/wire/reader.ts'
+import { decodeBudgetFor, Reader } from '../../../base/wire/reader.ts'
 import { RESOURCE_BROKER } from '../../../cluster/metadata/configs.ts'
 
 const HIDDEN = '(hidden)'
@@ -25,7 +25,7 @@ export function withoutSecrets(record: AnyMetadataRecord): object {
 export function hiddenMetadataIn(bytes: Uint8Array, view: DataView, offset: number, length: number): object | null {
   if (length < 2 || bytes[offset] !== 1 || !KEYS_WITH_SECRETS.includes(bytes[offset + 1])) return null
   const reader = new Reader()
-  reader.reset(bytes, view, offset, offset + length, 4096 + 64 * length)
+  reader.reset(bytes, view, offset, offset + length, decodeBudgetFor(length))
   try {
     const record = readMetadataRecord(reader)
     const shown = withoutSecrets(record)

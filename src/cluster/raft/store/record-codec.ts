@@ -9,7 +9,7 @@ import {
 } from '../../../base/wire/alike-records.ts'
 import { readLeaderChangeMessage } from '../../../base/wire/generated/raft-records.ts'
 import { type AnyMetadataRecord, readMetadataRecord, writeMetadataRecord } from '../../../base/wire/metadata-record.ts'
-import { Reader } from '../../../base/wire/reader.ts'
+import { decodeBudgetFor, Reader } from '../../../base/wire/reader.ts'
 import {
   batchBaseOffset,
   batchBytes,
@@ -27,13 +27,6 @@ import type { VoterSet } from '../machine/log-outline.ts'
 import type { Voter } from '../machine/replicas.ts'
 import { readVoters } from './control-batches.ts'
 import { describeOversized } from './oversized-records.ts'
-
-/**
- * Decoding a record may allocate this many times its bytes, plus a minimum. Larger counts are rejected before they are
- * allocated.
- */
-const DECODE_FACTOR = 64
-const DECODE_BYTES_MIN = 4096
 
 /**
  * Replicas are placed round-robin, so a topic's records repeat with a period. Three brokers have six orders, so it is
@@ -244,7 +237,7 @@ export class MetadataDecoder {
   private value(bytes: Uint8Array, view: DataView): Reader {
     const { valueOffset, valueLength } = this.cursor
     const end = valueOffset + Math.max(0, valueLength)
-    this.reader.reset(bytes, view, valueOffset, end, DECODE_BYTES_MIN + DECODE_FACTOR * (end - valueOffset))
+    this.reader.reset(bytes, view, valueOffset, end, decodeBudgetFor(end - valueOffset))
     return this.reader
   }
 }

@@ -90,7 +90,16 @@ export class ControlRequests {
     }
   }
 
-  async createTopics(names: readonly string[], caller: Caller): Promise<ReadonlyMap<string, ErrorCode>> {
+  /** Resolves to the errors by topic. Never rejects, since any client can cause this, and a rejection ends the node. */
+  createTopics(names: readonly string[], caller: Caller): Promise<ReadonlyMap<string, ErrorCode>> {
+    return this.#createTopics(names, caller).catch((error) => {
+      this.#options.log.write('error', () => ({ err: error }), 'topics could not be created')
+      // Clients retry after this error.
+      return new Map(names.map((name) => [name, ErrorCode.LeaderNotAvailable]))
+    })
+  }
+
+  async #createTopics(names: readonly string[], caller: Caller): Promise<ReadonlyMap<string, ErrorCode>> {
     const { shared, forwarding, counters, log } = this.#options
     for (const name of names) counters.add(COUNTER.controlRequestBytes, name.length)
     const errors =
@@ -105,8 +114,15 @@ export class ControlRequests {
     return errors
   }
 
-  /** The broker creates it in its own name, with the defaults of new topics. Resolves to the error. */
-  async createDeadLetterTopic(name: string): Promise<number> {
+  /** The broker creates it in its own name, with the defaults of new topics. Resolves to the error. Never rejects. */
+  createDeadLetterTopic(name: string): Promise<number> {
+    return this.#createDeadLetterTopic(name).catch((error) => {
+      this.#options.log.write('error', () => ({ err: error }), 'a dead-letter topic could not be created')
+      return ErrorCode.NotController
+    })
+  }
+
+  async #createDeadLetterTopic(name: string): Promise<number> {
     const { shared, forwarding } = this.#options
     const configs = [{ name: DEAD_LETTERS_ENABLE, value: 'true' }]
     if (forwarding !== null) return forwarding.createOwnTopic(name, configs)
