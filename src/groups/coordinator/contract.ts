@@ -9,6 +9,8 @@ import type { Uuid } from '../../base/model/uuid.ts'
 export interface CoordinatorMachine<Event, Effects> {
   /** Applies a record of the log, in order, before `loaded`. Throws a DecodeError for a corrupt record. */
   replay(key: Uint8Array, value: Uint8Array | null, offset: number): void
+  /** Decodes a record as `replay` does, and applies nothing. The driver appends no record for which this throws. */
+  readBack(record: CoordinatorRecord): void
   /** All records are replayed. `areCommitted` says whether the whole ISR has them. */
   loaded(nowMs: number, wallMs: number, effects: Effects, areCommitted: boolean): void
   step(event: Event | CoordinatorEvent, nowMs: number, wallMs: number, effects: Effects): void

@@ -4,7 +4,9 @@ import { describe, expect, test } from 'vitest'
 import { Arena, createArenaMemory } from '../../../src/base/memory/arena.ts'
 import { Pieces } from '../../../src/base/memory/pieces.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import { DecodeError } from '../../../src/base/wire/errors.ts'
 import { RecordBatchBuilder } from '../../../src/base/wire/record-batch-builder.ts'
+import type { CoordinatorRecord } from '../../../src/groups/coordinator/contract.ts'
 import type { GroupEffects, GroupEvent } from '../../../src/groups/coordinator/groups/contract.ts'
 import type { GroupMachine } from '../../../src/groups/coordinator/groups/group-machine.ts'
 import type { CoordinatorHost } from '../../../src/server/shard/coordinators/coordinator.ts'
@@ -33,6 +35,9 @@ function world(blocks = 8) {
     },
     nextDeadlineMs: () => machine.deadlineMs,
     replay: () => {},
+    readBack({ value }: CoordinatorRecord) {
+      if (value?.length === 0) throw new DecodeError('truncated', 0)
+    },
     loaded: () => heard.push('loaded'),
     close: () => heard.push('closed'),
   }
@@ -96,6 +101,19 @@ test('the machine gets no request before the load, or after a failed load', () =
 })
 
 describe('appends', () => {
+  test('fail in their turn if a record cannot be read back, and nothing of them is written', () => {
+    const { coordinator, machine, heard, queued, request, record, at } = world()
+    coordinator.open()
+    machine.onRequest = (token) =>
+      at().append(token, [record, token === 2 ? { ...record, value: new Uint8Array() } : record])
+    for (const name of ['a', 'b', 'c']) request(name)
+    expect(queued.map(({ resultIndex }) => resultIndex)).toEqual([1, 3])
+    heard.length = 0
+    for (const ticket of [1, 3]) coordinator.onAppended(ticket, ErrorCode.None)
+    coordinator.run()
+    expect(heard).toEqual(['appended 1: 0', `appended 2: ${ErrorCode.InvalidRequest}`, 'appended 3: 0'])
+  })
+
   test('settle in order, even if a later one completes first, and never within a step', () => {
     const { coordinator, machine, heard, queued, settled, request, record, at } = world()
     coordinator.open()

@@ -29,7 +29,7 @@ import { shareGroupDescribeCodec } from '../../../base/wire/generated/77-share-g
 import { streamsGroupHeartbeatCodec } from '../../../base/wire/generated/88-streams-group-heartbeat.ts'
 import { streamsGroupDescribeCodec } from '../../../base/wire/generated/89-streams-group-describe.ts'
 import { describeShareGroupOffsetsCodec } from '../../../base/wire/generated/90-describe-share-group-offsets.ts'
-import type { CoordinatorMachine, MetadataEvent, RequestEvent } from '../contract.ts'
+import type { CoordinatorMachine, CoordinatorRecord, MetadataEvent, RequestEvent } from '../contract.ts'
 import { Handlers } from '../handlers.ts'
 import { Turn } from '../turn.ts'
 import { Heartbeats } from './classic/heartbeats.ts'
@@ -48,7 +48,7 @@ import { readGroupRecord } from './group-records.ts'
 import { GroupWrites } from './group-writes.ts'
 import { Groups } from './groups.ts'
 import { Historian } from './history.ts'
-import { Loading, type Memberships } from './loading.ts'
+import { Loading, type Memberships, readBack } from './loading.ts'
 import { ModernGroup } from './modern/group.ts'
 import { OffsetCommits } from './offset-commits.ts'
 import { OffsetFetches } from './offset-fetches.ts'
@@ -79,7 +79,7 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
     const { settings, topics, memory, policies = [] } = options
     const turn = this.#turn
     const groups: Groups = new Groups(memory, (home) => rebalances.newGroup(home))
-    const writes = new GroupWrites(turn, memory, settings)
+    const writes = new GroupWrites(turn, memory, settings, this)
     const historian = new Historian(turn, options)
     const rebalances = new Rebalances(turn, groups, writes, historian, options)
     const conversions = new Conversions(groups, rebalances, options)
@@ -192,6 +192,10 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
 
   replay(key: Uint8Array, value: Uint8Array | null): void {
     this.#loading.replay(key, value)
+  }
+
+  readBack(record: CoordinatorRecord): void {
+    readBack(record)
   }
 
   /** Replays a record that belongs to a transaction. */

@@ -7,6 +7,7 @@ import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { BATCH_HEADER_BYTES } from '../../../base/wire/record-batch.ts'
 import type { CoordinatorRecord } from '../contract.ts'
 import type { CoordinatorMemory } from '../memory.ts'
+import { type ReadsBack, validateReadable } from '../read-back.ts'
 import { type Settled, Timer, type Turn } from '../turn.ts'
 import type { GroupSettings } from './contract.ts'
 
@@ -30,13 +31,20 @@ export class GroupWrites {
   readonly #turn: Turn
   readonly #memory: CoordinatorMemory
   readonly #settings: Pick<GroupSettings, 'batchBytesMax'>
+  readonly #reader: ReadsBack
   readonly #backlogs = new Map<string, Backlog>()
   #isLoadedCommitted = true
 
-  constructor(turn: Turn, memory: CoordinatorMemory, settings: Pick<GroupSettings, 'batchBytesMax'>) {
+  constructor(
+    turn: Turn,
+    memory: CoordinatorMemory,
+    settings: Pick<GroupSettings, 'batchBytesMax'>,
+    reader: ReadsBack,
+  ) {
     this.#turn = turn
     this.#memory = memory
     this.#settings = settings
+    this.#reader = reader
   }
 
   /**
@@ -57,7 +65,7 @@ export class GroupWrites {
     if (this.#backlogs.get(groupId)?.hasFailed) return ErrorCode.CoordinatorNotAvailable
     return BATCH_HEADER_BYTES + bytesOf(records) > this.#settings.batchBytesMax
       ? ErrorCode.MessageTooLarge
-      : ErrorCode.None
+      : validateReadable(records, this.#reader)
   }
 
   /** The records reach the log together, unless the coordinator ends first. */

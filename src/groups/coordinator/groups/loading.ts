@@ -1,5 +1,6 @@
 // Rebuilds the groups of a partition from its records, which may come in any order.
 import type { GroupMetadataValue } from '../../../base/wire/generated/group-records.ts'
+import type { CoordinatorRecord } from '../contract.ts'
 import { Change } from './change.ts'
 import { loadGroup, startLoadedGroup, unloadGroup } from './classic/loading.ts'
 import type { Rebalances } from './classic/rebalance.ts'
@@ -104,6 +105,12 @@ export class Loading {
     loadGroup(group, value, this.#rebalances)
     if (this.#modernKinds.some((loaded) => loaded.has(id))) this.#classicPositions.set(id, this.#position)
   }
+}
+
+/** Decodes a record of any kind of group, and throws as `Loading.replay` would. */
+export function readBack({ key, value }: CoordinatorRecord): void {
+  if (readGroupRecord(key, value) !== undefined) return
+  for (const read of [readConsumerRecord, readStreamsRecord, readShareRecord]) read(key, value)
 }
 
 function consumerGroupOf(home: GroupHome, { records }: LoadedGroup<ConsumerRecord>): ConsumerGroup {

@@ -37,7 +37,7 @@ export class PartitionStates {
   constructor(turn: Turn, options: ShareStateOptions) {
     this.#turn = turn
     this.#options = options
-    this.#writes = new GroupWrites(turn, options.memory, options.settings)
+    this.#writes = new GroupWrites(turn, options.memory, options.settings, this)
   }
 
   get({ groupId, topicId, partition }: SharePartitionKey): PartitionState | undefined {
@@ -46,6 +46,10 @@ export class PartitionStates {
 
   all(): MapIterator<PartitionState> {
     return this.#byKey.values()
+  }
+
+  readBack({ key, value }: CoordinatorRecord): void {
+    readRecord(key, value)
   }
 
   replay(keyBytes: Uint8Array, value: Uint8Array | null, offset: number): void {

@@ -17,7 +17,7 @@ import type {
 import type { PartitionData as WriteRow } from '../../../base/wire/generated/85-write-share-group-state.ts'
 import type { PartitionResult as Summary } from '../../../base/wire/generated/87-read-share-group-state-summary.ts'
 import { appendError } from '../append-error.ts'
-import type { CoordinatorEvent, CoordinatorMachine } from '../contract.ts'
+import type { CoordinatorEvent, CoordinatorMachine, CoordinatorRecord } from '../contract.ts'
 import { Handlers } from '../handlers.ts'
 import { Turn } from '../turn.ts'
 import type { ShareStateEffects, ShareStateOptions, StartedPartition } from './contract.ts'
@@ -65,6 +65,10 @@ export class ShareStateMachine implements CoordinatorMachine<CoordinatorEvent, S
 
   replay(key: Uint8Array, value: Uint8Array | null, offset: number): void {
     this.#states.replay(key, value, offset)
+  }
+
+  readBack(record: CoordinatorRecord): void {
+    this.#states.readBack(record)
   }
 
   loaded(nowMs: number, wallMs: number, effects: ShareStateEffects, areCommitted: boolean): void {

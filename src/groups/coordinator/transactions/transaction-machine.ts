@@ -16,7 +16,7 @@ import { addOffsetsToTxnCodec } from '../../../base/wire/generated/25-add-offset
 import { endTxnCodec } from '../../../base/wire/generated/26-end-txn.ts'
 import { describeTransactionsCodec } from '../../../base/wire/generated/65-describe-transactions.ts'
 import { listTransactionsCodec } from '../../../base/wire/generated/66-list-transactions.ts'
-import type { CoordinatorMachine, RequestEvent } from '../contract.ts'
+import type { CoordinatorMachine, CoordinatorRecord, RequestEvent } from '../contract.ts'
 import { Handlers } from '../handlers.ts'
 import { Turn } from '../turn.ts'
 import { AddPartitions } from './add-partitions.ts'
@@ -116,6 +116,10 @@ export class TransactionMachine implements CoordinatorMachine<TransactionEvent, 
     if (record === undefined) return
     if (record.state === null) this.#ids.delete(record.transactionalId)
     else this.#ids.set(record.transactionalId, record.state)
+  }
+
+  readBack({ key, value }: CoordinatorRecord): void {
+    readStateRecord(key, value)
   }
 
   /** Until the loaded records are committed, requests wait and no marker is sent. */

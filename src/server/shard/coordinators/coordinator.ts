@@ -20,6 +20,7 @@ import type {
   MetadataEvent,
   TransactionProducer,
 } from '../../../groups/coordinator/contract.ts'
+import { validateReadable } from '../../../groups/coordinator/read-back.ts'
 import type { RecordReader } from '../../../storage/log/read/log-records.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
 import { errorOnWire } from '../../api/record-errors.ts'
@@ -203,6 +204,12 @@ export abstract class Coordinator<Event, Effects> implements CoordinatorEffects,
     if (records.length === 0) {
       this.#appending.push({ ticket, error: null })
       this.host.awaitCommitted(this, ticket, this.route)
+      return
+    }
+    const error = validateReadable(records, this.#machine)
+    if (error !== ErrorCode.None) {
+      this.#appending.push({ ticket, error: null })
+      this.onAppended(ticket, error)
       return
     }
     const { builder, clock } = this.host

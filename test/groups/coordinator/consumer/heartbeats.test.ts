@@ -250,3 +250,11 @@ describe('the log', () => {
     expect([a.beat().errorCode, b.partitions]).toEqual([ErrorCode.UnknownMemberId, ALL])
   })
 })
+
+test('a change whose record could not be loaded again is undone', () => {
+  const bench = benchWith()
+  const a = new Consumer(bench, 'a')
+  const logged = bench.log.length
+  expect(new Consumer(bench, 'b', { rackId: 'x'.repeat(32_768) }).last.errorCode).toBe(ErrorCode.InvalidRequest)
+  expect([bench.log.length, a.beat().errorCode, a.partitions]).toEqual([logged, 0, ALL])
+})
