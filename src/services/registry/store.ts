@@ -80,6 +80,7 @@ export class Store {
 
   /** Resolves to false if another node's batch took the place. */
   async #append(records: readonly StoredRecord[], deadlineMs: number): Promise<boolean> {
+    requireReadable(records)
     const end = this.#position
     this.#unconfirmed = new Map(records.map((record, i) => [end + i, record]))
     await retryUntil(deadlineMs, 'has not confirmed the change, which may still take effect', async () => {
@@ -125,6 +126,16 @@ export class Store {
     if (written?.key === record.key && written.value === record.value) this.#unconfirmed.delete(offset)
     return this.state.apply(record)
   }
+}
+
+/** Every node would skip a record that it cannot read, so its change would be acknowledged and have no effect. */
+function requireReadable(records: readonly StoredRecord[]): void {
+  const scratch = new State()
+  const stored = (text: string) => Buffer.from(text).toString()
+  const isReadable = ({ key, value }: StoredRecord) =>
+    stored(key) === key && (value === null || stored(value) === value) && scratch.apply({ key, value })
+  if (!records.every(isReadable))
+    refuse(Code.Unsupported, `The change is refused, because the registry could not read it from ${TOPIC} again.`)
 }
 
 function retryUntil(deadlineMs: number, failure: string, attempt: () => Promise<void>): Promise<void> {

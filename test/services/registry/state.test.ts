@@ -100,3 +100,14 @@ test('any compaction leaves the same state, also of keys in another spelling, an
     }
   }
 })
+
+test('what a version inherits does not add up without end', () => {
+  const { state, commit, register } = replay()
+  const addVersion = (number: number) => {
+    const overrideMetadata = { properties: { [`key-${number}`]: 'x'.repeat(60_000) } }
+    commit(setConfig(state, 's', { overrideMetadata }))
+    return register('s', numbered(number)).version
+  }
+  expect([1, 2, 3, 4].map(addVersion)).toEqual([1, 2, 3, 4])
+  expect(() => addVersion(5)).toThrow('"metadata" would have more than 262144 characters with what it inherits')
+})

@@ -8,6 +8,8 @@ export type Extras = Pick<Definition, 'metadata' | 'ruleSet'>
 
 export const EXTRAS_CONFIGS = ['defaultMetadata', 'overrideMetadata', 'defaultRuleSet', 'overrideRuleSet']
 const EXTRAS_CHARACTERS_MAX = 64 << 10
+/** A version may have a default, a value of its own and an override. What it inherits beside those adds up. */
+const MERGED_CHARACTERS_MAX = 4 * EXTRAS_CHARACTERS_MAX
 /** This property has the number of its version. */
 const VERSION = 'confluent:version'
 
@@ -26,6 +28,14 @@ export function inherited(given: Extras, latest: Extras | undefined, config: Con
   return {
     metadata: merged(config.defaultMetadata, metadata, config.overrideMetadata),
     ruleSet: merged(config.defaultRuleSet, given.ruleSet ?? latest?.ruleSet, config.overrideRuleSet),
+  }
+}
+
+/** Checks what a new version would store. */
+export function requireSmallExtras({ metadata, ruleSet }: Extras): void {
+  for (const [name, value] of Object.entries({ metadata, ruleSet })) {
+    if (JSON.stringify(value ?? null).length > MERGED_CHARACTERS_MAX)
+      invalid(`"${name}" would have more than ${MERGED_CHARACTERS_MAX} characters with what it inherits: send your own`)
   }
 }
 

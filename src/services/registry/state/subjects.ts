@@ -6,7 +6,7 @@ import { Candidate, type Offer } from './candidate.ts'
 import { type Decision, modeOf, requireRoomFor, requireSupported, requireWritable } from './changes.ts'
 import { contextOf, GLOBAL_CONTEXT, scopesOf, withoutContext } from './contexts.ts'
 import { Code, refuse } from './errors.ts'
-import { EXTRAS_CONFIGS, havingExtras, withVersion } from './extras.ts'
+import { EXTRAS_CONFIGS, havingExtras, requireSmallExtras, withVersion } from './extras.ts'
 import { inContext, LATEST, versionOf, versionsOf } from './lookups.ts'
 import { ParsedSchemas } from './parsed-schemas.ts'
 import { contextRecord, guidOf, isSameDefinition, schemaRecord, type Version } from './records.ts'
@@ -118,6 +118,7 @@ export class Subjects {
   #next(candidate: Candidate, offer: Offer, versions: readonly Version[]): Version {
     requireSupported(this.configOf(offer.subject))
     const { definition } = candidate
+    requireSmallExtras(definition)
     const version = this.#nextVersion(offer.subject)
     if (offer.id !== undefined || (offer.version ?? version) !== version)
       refuse(
