@@ -29,10 +29,11 @@ import { assignDirectories } from './directory-assignments.ts'
 import { balanceLeaders, electLeaders, electUncleanLeaders, isFull } from './elections.ts'
 import { updateFeatures } from './feature-updates.ts'
 import { brokerDied, fence, heartbeat } from './heartbeats.ts'
+import { MetadataSizes } from './limits/metadata-sizes.ts'
+import { readBack } from './limits/read-back.ts'
+import { UnstorableError } from './limits/unstorable-error.ts'
 import { changeLogDirs, renewLeaderships, unfenceBroker } from './lone-broker.ts'
-import { MetadataSizes } from './metadata-sizes.ts'
 import { allocateProducerIds } from './producer-ids.ts'
-import { readBack } from './read-back.ts'
 import { alterReassignments } from './reassignments.ts'
 import { registerBroker, registerController, unregisterBroker, unregisterController } from './registration.ts'
 import { createAcls, deleteAcls } from './security/acls.ts'
@@ -50,7 +51,6 @@ import {
   type Parts,
 } from './state.ts'
 import { collisionKey } from './topic-names.ts'
-import { UnstorableError } from './unstorable-error.ts'
 
 const handlers: {
   readonly [Type in CommandType]: (

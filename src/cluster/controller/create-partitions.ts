@@ -14,7 +14,7 @@ import {
 } from './assignment.ts'
 import type { ApiError, CommandOf, MorePartitions, ResultOf } from './commands.ts'
 import { DirectoryChoice } from './directory-choice.ts'
-import { Room } from './room.ts'
+import { Room } from './limits/room.ts'
 import type { ControllerState, Outcome } from './state.ts'
 import { refusalBy, whyReadOnly } from './state.ts'
 

@@ -18,7 +18,7 @@ import type { ApiError, CommandOf, CreatedTopic, NewTopic, ResultOf } from './co
 import { protectionByDefault, validateProtecting } from './deletion-protection.ts'
 import { DirectoryChoice } from './directory-choice.ts'
 import { clearedBy } from './eligible-replicas.ts'
-import { Room } from './room.ts'
+import { Room } from './limits/room.ts'
 import type { ControllerState, Outcome } from './state.ts'
 import { collisionKey, validateTopicName } from './topic-names.ts'
 

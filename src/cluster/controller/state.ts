@@ -7,7 +7,7 @@ import type { MetadataImage } from '../metadata/image.ts'
 import type { AnyState } from '../metadata/typed-state.ts'
 import type { BrokerSessions } from './broker-sessions.ts'
 import type { ApiError, BalanceHints, Registration } from './commands.ts'
-import type { MetadataSizes } from './metadata-sizes.ts'
+import type { MetadataSizes } from './limits/metadata-sizes.ts'
 
 export interface ControllerSettings {
   readonly partitionCountDefault: number
@@ -29,7 +29,7 @@ export interface ControllerSettings {
   readonly rules?: readonly FeatureRules[]
 }
 
-/** These limits apply to the whole cluster: see room.ts. */
+/** These limits apply to the whole cluster: see limits/room.ts. */
 export interface MetadataLimits {
   readonly topicsMax: number
   readonly partitionsMax: number

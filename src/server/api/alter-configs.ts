@@ -18,7 +18,7 @@ import { Operation } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { CONFIG_SET } from '../../base/model/protocol-values.ts'
 import type { ApiError, ConfigChange, ConfigChanges } from '../../cluster/controller/commands.ts'
-import { refusalOf } from '../../cluster/controller/unstorable-error.ts'
+import { refusalOf } from '../../cluster/controller/limits/unstorable-error.ts'
 import {
   RESOURCE_BROKER,
   RESOURCE_CLIENT_METRICS,

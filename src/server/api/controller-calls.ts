@@ -5,7 +5,7 @@ import type { ControllerCall, ControllerOutcome } from '../../base/model/control
 import { COMMIT_BARRIER } from '../../base/model/controller-calls.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { ApiError } from '../../cluster/controller/commands.ts'
-import { refusalOf } from '../../cluster/controller/unstorable-error.ts'
+import { refusalOf } from '../../cluster/controller/limits/unstorable-error.ts'
 import { NotLeaderError } from '../../cluster/raft/proposals.ts'
 import type { HandledByController } from './api-feature.ts'
 import type { ControlContext } from './define-api.ts'

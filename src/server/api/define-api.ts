@@ -24,8 +24,8 @@ import type { Api } from '../../base/wire/generated/apis.ts'
 import type { Writer } from '../../base/wire/writer.ts'
 import type { ApiError, CommandOf, CommandType, ResultOf } from '../../cluster/controller/commands.ts'
 import type { SupportedFeature } from '../../cluster/controller/feature-levels.ts'
+import { refusalOf } from '../../cluster/controller/limits/unstorable-error.ts'
 import type { ProducerIdPool } from '../../cluster/controller/producer-id-pool.ts'
-import { refusalOf } from '../../cluster/controller/unstorable-error.ts'
 import type { ImageView, MetadataImage } from '../../cluster/metadata/image.ts'
 import type { Quotas } from '../../cluster/quota/quotas.ts'
 import type { QuorumDescription } from '../../cluster/raft/machine/quorum-description.ts'
@@ -311,7 +311,7 @@ export function defineControlApi<Request, Response>(
   const api: ControlApi<Request, Response> = { ...codec, ...options, runsOn: 'control', handle }
   const { errorResponse } = api
   if (errorResponse === undefined) return api
-  // The controller may refuse any command as a whole: see cluster/controller/read-back.ts.
+  // The controller may refuse any command as a whole: see cluster/controller/limits/read-back.ts.
   const handleOrRefuse: typeof handle = async (request, context) => {
     try {
       return await handle(request, context)

@@ -3,11 +3,12 @@ import { expect, test } from 'vitest'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import type { AnyMetadataRecord } from '../../../src/base/wire/metadata-record.ts'
 import type { ConfigChange } from '../../../src/cluster/controller/commands.ts'
-import { UnstorableError } from '../../../src/cluster/controller/unstorable-error.ts'
+import { decide } from '../../../src/cluster/controller/decide.ts'
+import { UnstorableError } from '../../../src/cluster/controller/limits/unstorable-error.ts'
 import { RESOURCE_CLIENT_METRICS, RESOURCE_GROUP } from '../../../src/cluster/metadata/configs.ts'
 import type { MetadataBatch } from '../../../src/cluster/metadata/image.ts'
 import { ControlPlane } from '../../../src/server/broker/control/control-plane.ts'
-import { topicRecord, uuid } from '../metadata/records.ts'
+import { uuid } from '../metadata/records.ts'
 import { crc32c } from '../raft/crc32c.ts'
 import { FakeDisk, fakeEnv } from '../raft/fake-disk.ts'
 import { ClusterPlay } from './cluster-play.ts'
@@ -46,8 +47,8 @@ test.each([
   const alter = (operation: ConfigChange['operation'], value: string) => {
     const resources = [{ name: member === 'brokers' ? '' : 'a', changes: [{ name, operation, value }] }]
     const settings = new Proxy({}, { get: (_, key: string) => (key.includes('session') ? '2' : '1') })
-    return play.do(type, { [member]: resources, settings, isWhole: false, validateOnly: false } as never).result[0]!
-      .error
+    const command = { [member]: resources, settings, isWhole: false, validateOnly: false }
+    return play.do(type, command as never).result[0]!.error
   }
   const half = (letter: string) => (member === 'brokers' ? 'delete' : '€'.repeat(6000) + letter)
   expect(alter('append', half('a'))).toBeNull()
@@ -63,7 +64,7 @@ test.each<[string, AnyMetadataRecord]>([
   ['a value that is too long', config('bad', TOO_LONG)],
   ['a name that is too long', { ...config(TOO_LONG, ''), resourceType: RESOURCE_CLIENT_METRICS } as AnyMetadataRecord],
   ['a user that is too long', { type: 'RemoveUserScramCredentialRecord', name: TOO_LONG, mechanism: 1 }],
-  ['a value that cannot be written', { ...topicRecord('a', 1), name: null as never }],
+  ['a value that cannot be written', { type: 'TopicRecord', name: null as never, topicId: uuid(1) }],
   ['a deletion that cannot be applied', { type: 'RemoveTopicRecord', topicId: uuid(7) }],
 ])('a command with %s is refused whole, and those around it are committed', async (_, record) => {
   const disk = new FakeDisk()
@@ -74,10 +75,11 @@ test.each<[string, AnyMetadataRecord]>([
   await expect(refused).rejects.toThrow(UnstorableError)
   await Promise.all([before, after])
   // A controller that had kept a part of the refused command would take this for no change.
-  const seen = await plane.submit('decide', ({ image }) => ({
-    records: [],
-    result: image.configs.of(RESOURCE_GROUP, 'with'),
-  }))
+  const seen = await decide(
+    plane,
+    ({ image }) => ({ records: [], result: image.configs.of(RESOURCE_GROUP, 'with') }),
+    null,
+  )
   expect([seen, groupsOf(plane)]).toEqual([undefined, ['before', 'after']])
   await plane.close()
   expect(groupsOf(await start(disk))).toEqual(['before', 'after'])

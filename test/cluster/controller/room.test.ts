@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import type { ApiError, ConfigChange } from '../../../src/cluster/controller/commands.ts'
-import { MetadataSizes } from '../../../src/cluster/controller/metadata-sizes.ts'
+import { MetadataSizes } from '../../../src/cluster/controller/limits/metadata-sizes.ts'
 import { aclOf } from '../../kit/security.ts'
 import { uuid } from '../metadata/records.ts'
 import { ClusterPlay } from './cluster-play.ts'

@@ -67,8 +67,10 @@ async function checkCluster(release: string, directory: string, report: Report):
   await checkContents('a cluster that the release has ruined', cluster.portOf(1), report)
   await cluster.close()
 
-  const rescue = await run(millraceCommand(['cluster', 'rescue'], { ...cluster.settingsOf(leader), 'log.dirs': copy }))
-  report.check(rescue.status === 0, `cluster rescue works on such a node ${rescue.stderr}`)
+  const rescue = await run(
+    millraceCommand(['cluster', 'rescue', '/dev/null'], { ...cluster.settingsOf(leader), 'log.dirs': copy }),
+  )
+  report.check(rescue.code === 0, `cluster rescue works on such a node ${rescue.stderr}`)
 }
 
 /** The second append makes the value too long. */
@@ -95,5 +97,8 @@ async function checkContents(subject: string, port: number, { check }: Report): 
   const records = await outputOf('consume orders --from-beginning --until-end')
   check(records.startsWith('exit 0\none\ntwo'), `${subject} has its records`)
   check(/User:alice +Topic +orders/.test(await outputOf('acl list')), `${subject} has its ACL`)
-  check(/ a{20000}\s/.test(await outputOf('config list --group shop')), `${subject} has the config's previous value`)
+  check(
+    / a{20000}\s/.test(await outputOf('config describe --group shop')),
+    `${subject} has the config's previous value`,
+  )
 }

@@ -11,7 +11,7 @@ import { RESOURCE_BROKER, type ResourceConfigs } from '../../metadata/configs.ts
 import type { ApiError, CommandOf, ConfigChanges, ResultOf } from '../commands.ts'
 import { validateProtecting } from '../deletion-protection.ts'
 import { clearedBy, isElrEnabled } from '../eligible-replicas.ts'
-import { Room } from '../room.ts'
+import { Room } from '../limits/room.ts'
 import type { ControllerState, Outcome } from '../state.ts'
 import { applyChange, configRecords } from './config-changes.ts'
 

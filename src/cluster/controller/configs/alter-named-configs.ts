@@ -14,7 +14,7 @@ import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { ConfigRecord } from '../../../base/wire/generated/metadata-records.ts'
 import { RESOURCE_CLIENT_METRICS, RESOURCE_GROUP, type ResourceConfigs } from '../../metadata/configs.ts'
 import type { ApiError, CommandOf, ConfigChanges, ResultOf } from '../commands.ts'
-import { Room } from '../room.ts'
+import { Room } from '../limits/room.ts'
 import type { ControllerState, Outcome } from '../state.ts'
 import { applyChange, configRecords } from './config-changes.ts'
 

@@ -20,7 +20,7 @@ import { hasKnownHost, isDeny, unknownPartsOf } from '../../metadata/acl-meaning
 import type { AclsImage } from '../../metadata/acls.ts'
 import type { ApiError, CommandOf, ResultOf } from '../commands.ts'
 import { VERSION_FEATURE } from '../feature-levels.ts'
-import { Room } from '../room.ts'
+import { Room } from '../limits/room.ts'
 import type { ControllerState, Outcome } from '../state.ts'
 
 /** Each filter with a wildcard is compared with every ACL, and the thread has other work too. */

@@ -5,7 +5,7 @@ import { EntityType, entityKey, formatEntity, type QuotaEntity, QuotaKey } from 
 import type { AlteredEntry, OpData } from '../../../base/wire/generated/49-alter-client-quotas.ts'
 import type { ClientQuotaRecord } from '../../../base/wire/generated/metadata-records.ts'
 import type { CommandOf, ResultOf } from '../commands.ts'
-import { Room } from '../room.ts'
+import { Room } from '../limits/room.ts'
 import type { ControllerState, Outcome } from '../state.ts'
 
 /** The largest value of each key, and whether it must be a whole number. */

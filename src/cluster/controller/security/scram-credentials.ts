@@ -5,7 +5,7 @@ import { ITERATIONS_MAX, ITERATIONS_MIN, scramMechanism } from '../../../base/mo
 import type { DelegationTokenRecord } from '../../../base/wire/generated/metadata-records.ts'
 import { decoyKeyOf, decoyKeyRecord } from '../../metadata/decoy-key.ts'
 import type { ApiError, CommandOf, CredentialChange, ResultOf } from '../commands.ts'
-import { Room } from '../room.ts'
+import { Room } from '../limits/room.ts'
 import type { ControllerState, Outcome } from '../state.ts'
 import { removalOf } from './delegation-tokens.ts'
 

@@ -18,7 +18,9 @@ const SHOWN_BYTES_MAX = 200
 export function describeOversized(error: unknown, reader: Reader): string | null {
   if (!(error instanceof DecodeError) || error.reason !== 'text too long') return null
   // The key lies between the versions of the frame and of the record.
-  const [, key] = [reader.readUnsignedVarint(), reader.readUnsignedVarint(), reader.readUnsignedVarint()]
+  reader.readUnsignedVarint()
+  const key = reader.readUnsignedVarint()
+  reader.readUnsignedVarint()
   if (key === METADATA_RECORD_VERSIONS.DelegationTokenRecord.key) return `a delegation token of ${readName(reader)}`
   if (key !== METADATA_RECORD_VERSIONS.ConfigRecord.key) return null
   const kind = RESOURCE_KINDS[reader.readInt8()] ?? 'resource'

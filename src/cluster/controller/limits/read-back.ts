@@ -2,9 +2,9 @@
 //
 // A committed record that a node cannot read stops that node at every start. So the controller encodes each record and
 // decodes it as a follower does, and goes on with what it has decoded. Its own image is then that of all other nodes.
-import type { AnyMetadataRecord } from '../../base/wire/metadata-record.ts'
-import { COMMAND_BYTES_MAX, COMMAND_RECORDS_MAX } from '../raft/proposals.ts'
-import { MetadataDecoder, MetadataEncoder } from '../raft/store/record-codec.ts'
+import type { AnyMetadataRecord } from '../../../base/wire/metadata-record.ts'
+import { COMMAND_BYTES_MAX, COMMAND_RECORDS_MAX } from '../../raft/proposals.ts'
+import { MetadataDecoder, MetadataEncoder } from '../../raft/store/record-codec.ts'
 import { UnstorableError } from './unstorable-error.ts'
 
 /** The bytes never leave this module, so they need no checksum. */

@@ -1,10 +1,10 @@
 // Keeps the size of each kind of metadata that requests can add without end. Pure.
 //
 // Every thread of every node holds all of it, also after a restart. So room.ts refuses what would exceed a limit.
-import { entityKey } from '../../base/model/quota.ts'
-import type { AnyMetadataRecord } from '../../base/wire/metadata-record.ts'
-import { RESOURCE_KINDS, RESOURCE_TOPIC } from '../metadata/configs.ts'
-import type { MetadataImage } from '../metadata/image.ts'
+import { entityKey } from '../../../base/model/quota.ts'
+import type { AnyMetadataRecord } from '../../../base/wire/metadata-record.ts'
+import { RESOURCE_KINDS, RESOURCE_TOPIC } from '../../metadata/configs.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
 
 /** About this much of an image belongs to an entry beside its strings. */
 const ENTRY_BYTES = 64

@@ -1,6 +1,6 @@
 // The controller refuses a command with this error if a node could not read or apply its records.
-import { ErrorCode } from '../../base/model/error-codes.ts'
-import type { ApiError } from './commands.ts'
+import { ErrorCode } from '../../../base/model/error-codes.ts'
+import type { ApiError } from '../commands.ts'
 
 export class UnstorableError extends Error {
   override name = 'UnstorableError'

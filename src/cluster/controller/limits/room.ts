@@ -3,11 +3,11 @@
 // Each kind has a limit of its own, so a tenant who fills the room for group configs keeps nobody from a new topic or
 // ACL. A change that adds nothing always fits, so metadata beyond a limit can be changed and deleted. The cluster's own
 // commands ask for no room, because they must not fail, and store only a little for each broker and partition.
-import { ErrorCode } from '../../base/model/error-codes.ts'
-import type { AnyMetadataRecord } from '../../base/wire/metadata-record.ts'
-import type { ApiError } from './commands.ts'
+import { ErrorCode } from '../../../base/model/error-codes.ts'
+import type { AnyMetadataRecord } from '../../../base/wire/metadata-record.ts'
+import type { ApiError } from '../commands.ts'
+import type { ControllerState } from '../state.ts'
 import { growthBy, type Sizes } from './metadata-sizes.ts'
-import type { ControllerState } from './state.ts'
 
 /** One object serves one command, and counts what its earlier items have taken. */
 export class Room {
