@@ -1,5 +1,6 @@
 // Parsers for the arguments and options that several commands share.
 import { InvalidArgumentError } from 'commander'
+import { withoutCredentials, withoutValue } from '../../base/config/given.ts'
 import type { NamedValue } from '../../client/admin/configs.ts'
 import type { TopicChoice } from '../../client/partitions.ts'
 
@@ -35,6 +36,19 @@ export function collectConfig(text: string, earlier: readonly NamedValue[] = [])
   const at = text.indexOf('=')
   if (at < 1) throw new InvalidArgumentError('It is not name=value.')
   return [...earlier, { name: text.slice(0, at), value: text.slice(at + 1) }]
+}
+
+/**
+ * Commander quotes the words that it refuses. This hides those that may be secrets: the value of an unknown option, a
+ * config that is not `name=value`, and the credentials in a URL.
+ */
+export function withoutTypedSecrets(error: string): string {
+  return error
+    .replace(/(unknown option '[^=']*=).*'/s, "$1(hidden)'")
+    .replace(/(value|argument) '(.*)'( is invalid.*It is not name=value)/s, (_, kind, word, rest) => {
+      return `${kind} '${word.includes('.') ? withoutValue(word) : '(hidden)'}'${rest}`
+    })
+    .replace(/'[^']*:\/\/.*['@]/s, withoutCredentials)
 }
 
 /** Returns a parser for whole numbers from `min` to `max`. */

@@ -6,7 +6,7 @@ import { setFlagsFromString } from 'node:v8'
 import { Command } from 'commander'
 import { installedPackage, threadProgram } from '../../base/lib/package-folder.ts'
 import { hasAddon } from '../../base/lib/platform.ts'
-import { collect } from './arguments.ts'
+import { collect, withoutTypedSecrets } from './arguments.ts'
 import { addCommands } from './commands.ts'
 import { closeLostTerminals, isHangupIgnored } from './hangup.ts'
 import { reportOutputError } from './output-error.ts'
@@ -19,6 +19,7 @@ const { version } = installedPackage()
 const command = new Command('millrace')
   .description('A durable, partitioned append-only log that speaks the Kafka protocol.')
   .version(version, '-v, --version')
+  .configureOutput({ outputError: (text, write) => write(withoutTypedSecrets(text)) })
 
 command
   .command('start')

@@ -12,21 +12,45 @@ export const KNOWN_NAMES = new KnownNames([...DEFINITIONS.keys(), ...Object.keys
 /** A message shows at most this many characters of a key or a value. */
 const SHOWN_MAX = 200
 
+const HIDDEN = '(hidden)'
+/** No broker has these settings, which are in the files of clients. */
+const CLIENT_KEYS = ['bootstrap.servers', 'security.protocol', 'sasl.mechanism']
 // If a line of JAAS or PEM text lacks its backslash, the next line becomes a setting with an unknown key.
-const SECRET_KEY = /password|passphrase|secret|credential|token|jaas|[._-]key$|^user_|^ssl\.key\.pem|^-----/i
-const SECRET_OPTION = /password|secret|user_/i
 const PEM_LINE = /^(?=.*[a-z])(?=.*[A-Z])[A-Za-z0-9+/]{20,}$/
+// If a line has a backslash too many, the next one becomes the end of its value.
+const SWALLOWED_SECRET = /((?:password|secret|jaas)[\w.-]*\s*=).*/is
 
-/** Quotes a setting on one line, and hides secrets. */
+/**
+ * Quotes a setting on one line, and hides secrets. The value of an unknown setting is one, because it may be that of a
+ * plugin, or of a password whose name has a typo.
+ */
 export function quote({ key, text, written = text, source }: Given): string {
-  const type = factsOf(key)?.type
-  if (type === undefined && PEM_LINE.test(key)) return `a line of base64 (${source})`
-  const isSecret = type === undefined ? SECRET_KEY.test(key) || SECRET_OPTION.test(written) : type === 'PASSWORD'
-  return `${onOneLine(key)}=${isSecret ? '(hidden)' : onOneLine(withoutUrlPassword(written))} (${source})`
+  const type = CLIENT_KEYS.includes(key) ? 'STRING' : factsOf(key)?.type
+  if (type === undefined) return `${quoteUnknown(key, written)} (${source})`
+  return `${onOneLine(key)}=${type === 'PASSWORD' ? HIDDEN : onOneLine(withoutCredentials(written))} (${source})`
 }
 
-export function withoutUrlPassword(text: string): string {
-  return text.replace(/:\/\/[^/@\s]*@/g, '://(hidden)@')
+function quoteUnknown(key: string, text: string): string {
+  if (PEM_LINE.test(key)) return 'a line of base64'
+  // A password that an editor has wrapped is a line of its own.
+  if (text.trim() === '' && !key.includes('.')) return 'a line without a value'
+  return `${onOneLine(withoutValue(key))}=${HIDDEN}`
+}
+
+/** In `-o`, a blank or a colon in place of the equals sign makes the start of the value a part of the key. */
+export function withoutValue(key: string): string {
+  return key.replace(/[ \t:].*/s, '…')
+}
+
+/**
+ * Hides the credentials that the value of a known setting may have. Those in a URL end at its last `@`, because a
+ * secret may have any character. A path has none.
+ */
+export function withoutCredentials(text: string): string {
+  return text
+    .replace(/:\/\/(?!\/)(?:(?!:\/\/).)*@/gs, `://${HIDDEN}@`)
+    .replace(/(:\/\/[^?]*\?).+/s, `$1${HIDDEN}`)
+    .replace(SWALLOWED_SECRET, `$1${HIDDEN}`)
 }
 
 function onOneLine(text: string): string {

@@ -4,6 +4,7 @@
 // `settings['num.partitions']` is a value of its type, and dependent settings are resolved (log.dirs from log.dir,
 // log.roll.ms from hours).
 
+import { existsSync } from 'node:fs'
 import { type Machine, thisMachine } from '../lib/machine.ts'
 import type { Resolution } from './config-feature.ts'
 import type { Definition, SettingName, Values } from './definitions.ts'
@@ -11,7 +12,15 @@ import { DEFINITIONS } from './definitions.ts'
 import { addEnvironment, type Environment } from './environment.ts'
 import type { OfFeatures } from './features.ts'
 import { CONFIG_FEATURES } from './features.ts'
-import { factsOf, isSecretOfFeature, KNOWN_NAMES, PROVIDER_SETTING, quote, withoutUrlPassword } from './given.ts'
+import {
+  factsOf,
+  isSecretOfFeature,
+  KNOWN_NAMES,
+  PROVIDER_SETTING,
+  quote,
+  withoutCredentials,
+  withoutValue,
+} from './given.ts'
 import { assertLimits } from './limits.ts'
 import type { Listener } from './listeners.ts'
 import { validateIgnoredSetting } from './protective-settings.ts'
@@ -73,7 +82,7 @@ export function loadSettings(
   const ignored: string[] = []
   const notes: string[] = []
   const given = new Map<string, Given>()
-  const fromFile = sources.file === undefined ? [] : readSettingsFile(sources.file, problems, warnings)
+  const fromFile = readFile(sources, problems, warnings)
   const overrides = readOverrides(sources.overrides, problems)
   for (const entry of [...fromFile, ...overrides]) {
     const earlier = given.get(entry.key)
@@ -174,7 +183,7 @@ function textsOf(entries: Iterable<Given>): Record<string, string> {
   const texts: Record<string, string> = {}
   for (const { key, text } of entries) {
     const type = factsOf(key)?.type ?? 'PASSWORD'
-    if (type !== 'PASSWORD') texts[key] = canonicalText(withoutUrlPassword(text), type)
+    if (type !== 'PASSWORD') texts[key] = canonicalText(withoutCredentials(text), type)
   }
   return texts
 }
@@ -206,11 +215,20 @@ function valueOrNull(text: string, facts: KeyFacts): Value | null {
   return 'value' in parsed ? parsed.value : null
 }
 
+/** In `-o key value` and `-o key= value`, the value takes the place of the file, and may be a secret. */
+function readFile({ file, overrides }: SettingsSources, problems: string[], warnings: string[]): Given[] {
+  if (file === undefined) return []
+  const mayBeValue = overrides.some((override) => !/=\s*\S/.test(override)) && !existsSync(file)
+  if (!mayBeValue) return readSettingsFile(file, problems, warnings)
+  problems.push('the settings file does not exist: if that word is the value of an -o, write key=value without a blank')
+  return []
+}
+
 function readOverrides(overrides: readonly string[], problems: string[]): Given[] {
   return overrides.flatMap((override) => {
     const at = override.indexOf('=')
     if (at > 0) return [{ key: override.slice(0, at).trim(), text: override.slice(at + 1), source: '-o' }]
-    problems.push(`-o ${override} is not key=value`)
+    problems.push(`-o ${at === 0 ? '=…' : withoutValue(override)} is not key=value`)
     return []
   })
 }

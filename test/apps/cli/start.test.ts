@@ -157,7 +157,7 @@ test('wrong settings are a line each, and nothing is started', async () => {
   await start({ overrides: ['num.partitions=x', 'millrace.shard=1'] }, host)
   expect(history).toEqual([
     'err: millrace: num.partitions=x (-o) is not a whole number (INT)',
-    'err: millrace: millrace.shard=1 (-o) is unknown; did you mean millrace.shards?',
+    'err: millrace: millrace.shard=(hidden) (-o) is unknown; did you mean millrace.shards?',
     'exit 1',
   ])
 })

@@ -97,9 +97,7 @@ test('hundreds of unknown keys give a hundred warnings, and the warnings about t
 })
 
 test('a long value is shortened in a message', () => {
-  expect(load(`my.plugin.text=${'x'.repeat(5000)}`).warnings[0]).toHaveLength(
-    `my.plugin.text=… (FILE:1) is unknown and ignored`.length + 200,
-  )
+  expect(() => load(`num.partitions=${'x'.repeat(5000)}`)).toThrow(`num.partitions=${'x'.repeat(200)}… (`)
 })
 
 test('a file that is no settings file is not read to its end', () => {

@@ -87,6 +87,8 @@ test('a file that is missing or malformed is an error that names it', () => {
   expect(load).toThrow(`${file}:2: \\u needs four hexadecimal digits`)
 })
 
+const keyOf = (override: string) => override.split('=')[0]
+
 test('all problems are reported at once, each with key, value and source', () => {
   const { file, load } = loadFile(
     'num.partitions=many\nlog.index.size.max.bytes=3\n',
@@ -111,11 +113,11 @@ test.each([
   ['num.netwrok.threads=1', 'num.network.threads'],
   ['millrace.shard=2', 'millrace.shards'],
 ])('%s is an error that names %s', (override, meant) => {
-  expect(problems(override)).toEqual([`${override} (-o) is unknown; did you mean ${meant}?`])
+  expect(problems(override)).toEqual([`${keyOf(override)}=(hidden) (-o) is unknown; did you mean ${meant}?`])
 })
 
 test('an unknown key of ours is an error even if none is near', () => {
-  expect(problems('millrace.wheel.paddles=12')).toEqual(['millrace.wheel.paddles=12 (-o) is unknown'])
+  expect(problems('millrace.wheel.paddles=12')).toEqual(['millrace.wheel.paddles=(hidden) (-o) is unknown'])
 })
 
 test.each([
@@ -126,7 +128,7 @@ test.each([
   'broker.id.generation.enable=true',
   'my.plugin.endpoint=x',
 ])('%s is somebody else’s: a warning', (override) => {
-  expect(load(override).warnings).toEqual([`${override} (-o) is unknown and ignored`])
+  expect(load(override).warnings).toEqual([`${keyOf(override)}=(hidden) (-o) is unknown and ignored`])
 })
 
 test('a key that only Kafka acts on is checked all the same', () => {
@@ -137,9 +139,37 @@ test('a key that only Kafka acts on is checked all the same', () => {
 })
 
 test('secrets are not shown, and control characters do not break a line', () => {
-  const { settings, warnings } = load('ssl.key.password=hush', 'my.plugin.secret=hush', 'my.plugin.text=two\nlines')
+  const { settings, warnings } = load('ssl.key.password=hush', 'my.plugin.secret=hush', 'my.plugin\ntext=hush')
   expect(warnings.join() + JSON.stringify(settings)).not.toContain('hush')
-  expect(warnings).toContain('my.plugin.text=two\\nlines (-o) is unknown and ignored')
+  expect(warnings).toContain('my.plugin\\ntext=(hidden) (-o) is unknown and ignored')
+  expect(problems('num.partitions=two\nlines')[0]).toContain('num.partitions=two\\nlines (-o)')
+})
+
+test.each([
+  ['a setting of a plugin', 'rsm.config.connection.string=AccountKey=hush', []],
+  ['a password whose name has a typo', 'ssl.key.pasword=hush', []],
+  ['a password that an editor has wrapped', 'ssl.key.password=\nhush', []],
+  ['a password after a stray backslash', 'num.partitions=3 \\\nssl.key.password=hush', []],
+  ['a setting that is given twice', 'my.plugin.user.info=hush\nmy.plugin.user.info=hush', []],
+  ['a URL whose secret has a slash', 'sasl.oauthbearer.jwks.endpoint.url=https://id:hush/hush@login.test/keys', []],
+  ['a URL with a signature', 'sasl.oauthbearer.jwks.endpoint.url=https://login.test/keys?sig=hush', []],
+  ['an override with a blank', '', ['ssl.key.password hush']],
+  ['an override with a blank, whose value ends with =', '', ['ssl.key.password hush=']],
+  ['an override with a colon', '', ['ssl.key.password:hush']],
+])('no message and no bundle shows %s', (_, text, overrides) => {
+  let shown: string
+  try {
+    const { settings, warnings } = loadFile(text, ...overrides).load()
+    shown = JSON.stringify([settings.given, warnings])
+  } catch (error) {
+    shown = (error as Error).message
+  }
+  expect(shown).toMatch(/\(hidden\)|…|a line without a value/)
+  expect(shown).not.toContain('hush')
+})
+
+test.each(['ssl.key.password', 'ssl.key.password='])('after -o %s, a word that is no file is not shown', (override) => {
+  expect(() => loadSettings({ file: 'hush', overrides: [override] })).toThrow(/^(?!.*hush).*write key=value/s)
 })
 
 test('every default of Kafka’s passes its own check', () => {
