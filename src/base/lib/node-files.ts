@@ -6,6 +6,7 @@ import * as fs from 'node:fs'
 import { promisify } from 'node:util'
 
 export const access = promisify(fs.access)
+export const chmod = promisify(fs.chmod)
 export const close = promisify(fs.close)
 export const fdatasync = promisify(fs.fdatasync)
 export const fstat = promisify(fs.fstat)

@@ -4,7 +4,7 @@ import { constants } from 'node:fs'
 import type { DirectoryTurns } from './directory-turns.ts'
 import type { Clock, Disk, Env, OpenMode, Random } from './env.ts'
 import { spaceOf } from './file-system-space.ts'
-import { access, close, fsync, mkdir, open, readdir, rename, rm, stat } from './node-files.ts'
+import { access, chmod, close, fsync, mkdir, open, readdir, rename, rm, stat } from './node-files.ts'
 import { isWindows } from './platform.ts'
 import { attempt, codeOf, diskError, RealFile } from './real-file.ts'
 import { setTimeout } from './timers.ts'
@@ -17,6 +17,10 @@ const FLAGS: Record<OpenMode, (string | number)[]> = {
   new: ['wx+'],
   direct: [O_RDWR | O_CREAT | O_DIRECT, O_RDWR | O_CREAT],
 }
+/** The umask takes rights from these modes, and adds none. */
+const SHARED_FILE = 0o666
+const PRIVATE_FILE = 0o600
+const OF_OTHER_USERS = 0o077
 
 export function realEnv(): Env {
   return { clock: realClock, random: realRandom, disk: realDisk }
@@ -48,11 +52,11 @@ export const realRandom: Random = {
 }
 
 export const realDisk: Disk = {
-  async open(path, mode) {
+  async open(path, mode, isPrivate = false) {
     let failure: unknown
     for (const flags of FLAGS[mode]) {
       try {
-        return new RealFile(path, await open(path, flags))
+        return new RealFile(path, await open(path, flags, isPrivate ? PRIVATE_FILE : SHARED_FILE))
       } catch (error) {
         failure = error
         const code = codeOf(error)
@@ -60,6 +64,14 @@ export const realDisk: Disk = {
       }
     }
     throw diskError('open', path, failure)
+  },
+  async makePrivate(path) {
+    // Windows has access lists in place of modes, and a file inherits that of its folder.
+    if (isWindows) return
+    await attempt('chmod', path, async () => {
+      const { mode } = await stat(path)
+      if ((mode & OF_OTHER_USERS) !== 0) await chmod(path, mode & ~OF_OTHER_USERS)
+    })
   },
   async list(path) {
     return (await attempt('list', path, () => readdir(path))).sort()

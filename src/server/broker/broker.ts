@@ -32,6 +32,7 @@ import type { MetadataBatch, MetadataImage } from '../../cluster/metadata/image.
 import { isUnknownConfig } from '../../cluster/metadata/notices.ts'
 import { mendIdentities } from '../../cluster/raft/store/copies/identity-copy.ts'
 import { hasMetadataLog, locateMetadata } from '../../cluster/raft/store/metadata-location.ts'
+import { restrictMetadata } from '../../cluster/raft/store/private-files.ts'
 import { untornTopicsOf } from '../../storage/shard-storage/recovery/last-run.ts'
 import type { RequestFaults } from '../net/requests.ts'
 import { LeaseMemory } from '../shard/produce/lease-memory.ts'
@@ -511,6 +512,7 @@ class LocalBroker implements EngineBroker {
       onUncleanElection: (what) => this.#log.warn(what),
     })
     this.#plane = plane
+    await restrictMetadata(this.#env.disk, metadata.path, settings['log.dirs'], (what) => this.#log.warn(what))
     this.#relocations = new NodeRelocations({
       env: this.#env,
       crc32c: this.#native.crc32c,

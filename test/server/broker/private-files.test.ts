@@ -1,0 +1,58 @@
+// No other user of the host can read a file that has SCRAM keys, whatever the umask is.
+import { chmodSync, readdirSync, readFileSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { millraceCommand, startBroker } from '../../kit/broker-process.ts'
+import { Client } from '../../kit/client.ts'
+import { removeDirectory, temporaryDirectory } from '../../kit/directories.ts'
+import { runToEnd } from '../../kit/run.ts'
+import { setScramPassword } from '../../kit/security.ts'
+import { CLUSTER_ID, soleController } from '../../kit/settings.ts'
+import { until } from '../../kit/until.ts'
+
+const USER = 'a-user-with-keys'
+const WITHOUT_UMASK = ['sh', '-c', 'umask 0 && exec "$@"', 'sh']
+
+test('the format step, the log, its copies and its snapshots are private, and so become those of an earlier release', async () => {
+  const base = temporaryDirectory('private-files')
+  onTestFinished(() => removeDirectory(base))
+  const directory = join(base, 'a')
+  const settings = {
+    ...(await soleController()),
+    'log.dirs': `${directory},${join(base, 'b')}`,
+    'metadata.log.max.record.bytes.between.snapshots': 1,
+  }
+  const withKeys = () =>
+    (readdirSync(base, { recursive: true }) as string[])
+      .filter((name) => /checkpoint(\.copy)?$|__cluster_metadata-0\/.*\.log/.test(name))
+      .filter((name) => readFileSync(join(base, name)).includes(USER))
+  const readable = () => withKeys().filter((name) => (statSync(join(base, name)).mode & 0o077) !== 0)
+
+  const format = [
+    'format',
+    '-t',
+    CLUSTER_ID,
+    '-c',
+    '/dev/null',
+    '--add-scram',
+    `SCRAM-SHA-256=[name=${USER},password=p]`,
+  ]
+  await runToEnd(millraceCommand(format, settings, { tracer: WITHOUT_UMASK }))
+  expect([withKeys(), readable()]).toEqual([expect.arrayContaining(['b/bootstrap.checkpoint']), []])
+
+  let broker = await startBroker({ directory, shards: 2, settings, tracer: WITHOUT_UMASK })
+  onTestFinished(() => broker.kill())
+  await setScramPassword(await Client.connect(broker.port), USER, 'another')
+  await until(() =>
+    readdirSync(join(directory, '__cluster_metadata-0')).some((name) => /[1-9]-.*checkpoint$/.test(name)),
+  )
+  await broker.stop()
+  expect(withKeys().join()).toMatch(/\.log\.copy/)
+  expect(readable()).toEqual([])
+
+  for (const name of withKeys()) chmodSync(join(base, name), 0o644)
+  chmodSync(join(directory, '__cluster_metadata-0'), 0o755)
+  broker = await startBroker({ directory, shards: 2, settings })
+  await broker.stop()
+  expect([readable(), statSync(join(directory, '__cluster_metadata-0')).mode & 0o777]).toEqual([[], 0o700])
+})
