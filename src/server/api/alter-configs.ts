@@ -29,9 +29,10 @@ import { groupSettingsOf } from './broker-config.ts'
 import { authorizeDeadLetters, withSetters } from './dead-letter-rights.ts'
 import type { ControlContext, ForwardingContext } from './define-api.ts'
 import { errorFields } from './errors.ts'
-import { lockOutBy, stoppedNodeBy } from './lock-out.ts'
+import { lockOutBy, type SettingChanges, stoppedNodeBy } from './lock-out.ts'
 import { authorizeConfigs, clusterDenied, isClusterAllowed, isTopicAllowed, silently } from './permissions.ts'
 import { authorizeReserved, validateForwardedProtection } from './reserved-configs.ts'
+import { authorizeTrust } from './trust-settings.ts'
 
 /** Kafka's numbers for operations. */
 const OPERATIONS: readonly ConfigChange['operation'][] = ['set', 'delete', 'append', 'subtract']
@@ -76,7 +77,9 @@ export async function alterConfigs(
     const key = keyOf(resource)
     const error = byKey.has(key)
       ? invalid('Each resource must appear at most once.')
-      : (validateResource(resource, context) ?? validateLimits(resource, isWhole, context))
+      : (validateResource(resource, context) ??
+        validateTrust(resource, isWhole, context) ??
+        validateLimits(resource, isWhole, context))
     errors.set(key, error ?? (await validateStores(resource, { isWhole, validateOnly }, context)))
     byKey.set(key, resource)
   }
@@ -138,6 +141,7 @@ export async function rejectProtective(
     const error = seen.has(resource.resourceName)
       ? invalid('Each resource must appear at most once.')
       : (validateProtective(resource, context) ??
+        validateTrust(resource, isWhole, context) ??
         validateLimits(resource, isWhole, context) ??
         (await validateStores(resource, { isWhole, validateOnly }, context)))
     seen.add(resource.resourceName)
@@ -165,13 +169,28 @@ function validateProtective({ resourceName, configs }: NamedConfigs, context: Fo
   return refusal && (authorizeBroker(resourceName, context) ?? refusal)
 }
 
+function validateTrust(
+  { resourceType, resourceName, configs }: NamedConfigs,
+  isWhole: boolean,
+  context: ForwardingContext,
+): ApiError | null {
+  if (resourceType !== RESOURCE_BROKER) return null
+  // A caller without this right must not learn whether a value equals the stored one.
+  if (authorizeBroker(resourceName, { ...context, ...silently(context) }) !== null) return null
+  return authorizeTrust(resourceName, settingChangesOf(configs), isWhole, context)
+}
+
+function settingChangesOf(configs: NamedConfigs['configs']): SettingChanges {
+  return new Map(configs.map((each) => [each.name, isSet(each) ? each.value : null]))
+}
+
 function validateLimits(
   { resourceType, resourceName, configs }: NamedConfigs,
   isWhole: boolean,
   context: ForwardingContext,
 ): ApiError | null {
   if (resourceType !== RESOURCE_BROKER) return null
-  const changes = new Map(configs.map((each) => [each.name, isSet(each) ? each.value : null]))
+  const changes = settingChangesOf(configs)
   const reason = lockOutBy(resourceName, changes, isWhole, context) ?? stoppedNodeBy(resourceName, changes, context)
   return reason === null ? null : (authorizeBroker(resourceName, context) ?? invalid(reason))
 }

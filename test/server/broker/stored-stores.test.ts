@@ -4,10 +4,14 @@ import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { connect } from 'node:tls'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
+import { CLUSTER_NAME, Operation, ResourceType } from '../../../src/base/model/acl.ts'
+import { alterConfigsApi } from '../../../src/base/wire/generated/33-alter-configs.ts'
 import { configsOf, deleteConfigs, setConfigs } from '../../../src/client/admin/configs.ts'
 import { Client } from '../../../src/client/client.ts'
 import { AUTHORIZER_SETTINGS, TestAuthority } from '../../kit/certificates.ts'
+import { Client as KitClient } from '../../kit/client.ts'
 import { freePort } from '../../kit/ports.ts'
+import { aclOf, createAcls } from '../../kit/security.ts'
 import type { NodeSettings } from '../../kit/settings.ts'
 import { TestBroker } from '../../kit/test-broker.ts'
 import { until } from '../../kit/until.ts'
@@ -16,6 +20,8 @@ const authority = new TestAuthority()
 afterAll(() => authority.remove())
 const LOCATION = 'listener.name.ssl.ssl.keystore.location'
 const PASSWORD = 'listener.name.ssl.ssl.key.password'
+const TRUSTED = 'listener.name.ssl.ssl.truststore.certificates'
+const NEEDS_ALTER = 'decides who is trusted, so a change needs Alter on the cluster'
 
 function withController(port: number): NodeSettings {
   return {
@@ -87,6 +93,29 @@ test.each(['a single node', 'a node of a cluster'])(
     writeFileSync(second.keystore, third.key + third.cert)
     expect(await set(admin, LOCATION, second.keystore)).toBe('')
     expect(await shows(third)).toBe(true)
+
+    // Whoever may set quotas may renew the node's certificate, and may not choose whom it trusts.
+    const grant = async (operation: number) => {
+      const client = await KitClient.connectTls(broker.port, tlsOf('admin'))
+      await createAcls(client, [aclOf('CN=alice', operation, ResourceType.Cluster, CLUSTER_NAME)])
+      client.close()
+    }
+    const replaceAll = async (configs: Record<string, string>) => {
+      const named = Object.entries(configs).map(([name, value]) => ({ name, value }))
+      const resources = [{ resourceType: 4, resourceName: '1', configs: named }]
+      return (await alice.request(alterConfigsApi, { resources, validateOnly: false })).responses[0]!.errorMessage
+    }
+    const trusted = authority.issuer.cert
+    await grant(Operation.AlterConfigs)
+    expect(await set(admin, TRUSTED, trusted)).toBe('')
+    expect(await set(alice, LOCATION, second.keystore)).toBe('')
+    expect(await replaceAll({ [LOCATION]: second.keystore, [TRUSTED]: trusted })).toBeNull()
+    expect(await set(alice, TRUSTED, trusted + first.cert)).toMatch(NEEDS_ALTER)
+    expect(await set(alice, 'listener.name.ssl.ssl.truststore.location', first.keystore)).toMatch(NEEDS_ALTER)
+    expect((await deleteConfigs(alice, { broker: '1' }, [TRUSTED])).errors.join()).toMatch(NEEDS_ALTER)
+    expect(await replaceAll({ [LOCATION]: second.keystore })).toMatch(NEEDS_ALTER)
+    await grant(Operation.Alter)
+    expect((await deleteConfigs(alice, { broker: '1' }, [TRUSTED])).errors).toEqual([])
 
     await broker.stop()
     await broker.start(settings)
