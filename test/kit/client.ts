@@ -34,7 +34,6 @@ import { recordsIn } from './batches.ts'
 export const PRODUCE_BY_NAME = 12
 export const FETCH_BY_NAME = 12
 const REPLICA_STATE_FROM = 15
-const CLIENT_ID = 'test'
 
 export class ConnectionEnded extends Error {
   override name = 'ConnectionEnded'
@@ -52,6 +51,8 @@ export class Client {
   readonly socket: Socket
   /** Resolves when either side has closed the connection. */
   readonly closed: Promise<unknown>
+  /** The next requests have it in their headers. */
+  clientId = 'test'
   #correlationId = 1
   /** Responses arrive in the order of the requests. */
   readonly #inFlight: InFlight[] = []
@@ -108,7 +109,7 @@ export class Client {
 
   /** Sends a request and expects no response. */
   send(apiKey: number, version: number, write: WriteBody): void {
-    this.socket.write(requestFrame(apiKey, version, this.#correlationId++, CLIENT_ID, write))
+    this.socket.write(requestFrame(apiKey, version, this.#correlationId++, this.clientId, write))
   }
 
   #onFrame(frame: Buffer): void {

@@ -14,6 +14,7 @@ const PROMISES = {
   'exactly-once': 'exactly-once --small --clients apache-kafka --nodes 3 --seed 1',
   'power-loss': 'power-loss --small --seed 1',
   kill: 'kill --small --seed 1',
+  'user-requests': 'user-requests --seeds 4 --seed 1',
   'sync-order': 'sync-order --small',
 }
 

@@ -170,6 +170,7 @@ export const LONG_PARTS: readonly LongPart[] = [
   script('heap', SHARD, NET),
   script('sendfile', SHARD, NET),
   script('hostile', NET),
+  script('user-requests', API, CONTROLLER, GROUPS, TRANSACTIONS, SHARE, ['src/services/registry']),
   script('quotas', ['src/cluster/quota']),
   script('permissions', SECURITY, API),
   script('secure-hostile', SECURITY, NET),
