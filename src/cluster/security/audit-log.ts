@@ -1,10 +1,11 @@
 // Says who did what, from where, and whether it was allowed. Its lines have `component: "audit"`.
 //
-// Each thread has one. It costs a bounded number of lines a second, and reports how many it left out.
+// Each thread has one. Its level is its own, so the level of the node's log hides none of its lines.
 import type { Settings } from '../../base/config/settings.ts'
-import type { Caller } from '../../base/model/caller.ts'
-import type { LimitedLog } from '../../base/observe/limited-log.ts'
+import type { Clock } from '../../base/lib/env.ts'
+import type { Log } from '../../base/observe/log.ts'
 import type { DelegationTokenRecord } from '../../base/wire/generated/metadata-records.ts'
+import { AuditShares, type LineLevel, type Who } from './audit-shares.ts'
 
 /** Clients choose the names. */
 const SHOWN_CHARACTERS_MAX = 256
@@ -12,13 +13,26 @@ const SHOWN_CHARACTERS_MAX = 256
 type Fields = Readonly<Record<string, unknown>>
 type Level = Settings['millrace.audit.log']
 
+export interface AuditLogOptions {
+  readonly level: Level
+  readonly linesMax: number
+  readonly log: Log
+  readonly clock: Pick<Clock, 'nowMs' | 'sleep'>
+}
+
 export class AuditLog {
   readonly level: Level
-  readonly #log: LimitedLog
+  readonly #log: Log
+  readonly #shares: AuditShares
 
-  constructor(level: Level, log: LimitedLog) {
+  constructor({ level, linesMax, log, clock }: AuditLogOptions) {
     this.level = level
-    this.#log = log
+    this.#log = log.child({ component: 'audit' })
+    // A child that is created with its parent's level would go on to follow that.
+    this.#log.level = 'info'
+    this.#shares = new AuditShares(linesMax, clock, (who, lineLevel, leftOut) =>
+      this.#log[lineLevel]({ ...fieldsOf(who), leftOut }, 'more lines like the last ones were left out'),
+    )
   }
 
   get logsChanges(): boolean {
@@ -27,24 +41,22 @@ export class AuditLog {
 
   /** Logs a denied request or a failed login. */
   denied(who: Who, fields: Fields, message: string): void {
-    if (this.level !== 'off') this.#log.write('warn', () => ({ ...fieldsOf(who), ...fields }), message)
+    if (this.level !== 'off') this.#writeInShare('warn', who, fields, message)
   }
 
   allowed(who: Who, fields: Fields, message: string): void {
-    if (this.logsChanges) this.#log.write('info', () => ({ ...fieldsOf(who), ...fields }), message)
+    if (this.logsChanges) this.#writeInShare('info', who, fields, message)
   }
 
   /** One line names all the tokens, however many they are. `who` is null for the node's own sweep. */
   tokensChanged(who: Who | null, tokens: readonly DelegationTokenRecord[], fields: Fields, message: string): void {
     if (!this.logsChanges || tokens.length === 0) return
-    const all = () => ({
-      component: 'audit',
-      ...(who && fieldsOf(who)),
-      ...fields,
-      items: tokens.map(tokenItem),
-      itemCount: tokens.length,
-    })
-    this.#log.write('info', all, message)
+    const items = tokens.map(tokenItem)
+    this.#log.info({ ...(who && fieldsOf(who)), ...fields, items, itemCount: items.length, outcome: 'done' }, message)
+  }
+
+  #writeInShare(level: LineLevel, who: Who, fields: Fields, message: string): void {
+    if (this.#shares.take(who, level)) this.#log[level]({ ...fieldsOf(who), ...fields }, message)
   }
 }
 
@@ -52,12 +64,9 @@ export function tokenItem({ tokenId, owner }: DelegationTokenRecord): string {
   return shown(`token ${tokenId} of ${owner.replace(/^User:/, '')}`)
 }
 
-export type Who = Pick<Caller, 'principal' | 'clientHost' | 'listenerName'> & Partial<Caller>
-
 function fieldsOf({ principal, clientHost, listenerName, clientId }: Who): Fields {
   const client = clientId === undefined ? {} : { clientId: shown(clientId) }
   return {
-    component: 'audit',
     principal: shown(principal),
     host: clientHost.slice(1),
     listener: listenerName,

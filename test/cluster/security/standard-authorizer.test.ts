@@ -1,7 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { ALL_OPERATIONS, Operation, PatternType, Permission, ResourceType } from '../../../src/base/model/acl.ts'
 import { COUNTER, Counters, createCountersMemory } from '../../../src/base/observe/counters.ts'
-import { LimitedLog } from '../../../src/base/observe/limited-log.ts'
 import { createLog } from '../../../src/base/observe/log.ts'
 import { AclsImage } from '../../../src/cluster/metadata/acls.ts'
 import { commandToAllow } from '../../../src/cluster/security/acl-commands.ts'
@@ -130,14 +129,18 @@ describe('the audit log', () => {
       thread: 'test',
       stream: { write: (line) => void lines.push(JSON.parse(line)) },
     })
-    const audit = new AuditLog(level, new LimitedLog(log, 100, () => time.ms))
+    const sleepers: (() => void)[] = []
+    const clock = { nowMs: () => time.ms, sleep: () => new Promise<void>((wake) => sleepers.push(wake)) }
+    const audit = new AuditLog({ level, linesMax: 100, log, clock })
+    log.level = 'fatal'
     const counters = new Counters(createCountersMemory(1), 0)
     const { authorizer } = authorizerOf(acls, { isReady })
     return {
       lines,
       time,
+      sleepers,
       counters,
-      produce: new AuditedAuthorizer({ authorizer, audit, counters, clock: { nowMs: () => time.ms } }, 'Produce'),
+      produce: new AuditedAuthorizer({ authorizer, audit, counters, clock }, 'Produce'),
     }
   }
 
@@ -184,6 +187,22 @@ describe('the audit log', () => {
     const { lines, produce } = audited('all', [])
     for (let i = 0; i < 100_000; i++) produce.allows(alice, Write, Topic, `topic-${i}`)
     expect(lines).toHaveLength(100)
+  })
+
+  test('leaves out only the lines of whoever floods it, and counts them without a further line', async () => {
+    const { lines, sleepers, produce } = audited('changes', [])
+    for (let i = 0; i < 1000; i++) {
+      produce.allows(alice, Write, Topic, `topic-${i}`)
+      produce.allows({ ...alice, principal: 'User:ANONYMOUS', clientHost: `/::${i}` }, Write, Topic, 'orders')
+    }
+    lines.length = 0
+    produce.allows({ ...alice, principal: 'User:bob' }, Write, Topic, 'orders')
+    await sleepers[0]!()
+    expect(lines).toMatchObject([
+      { principal: 'User:bob', resource: 'orders' },
+      { principal: 'User:alice', leftOut: 900 },
+      { principal: 'User:ANONYMOUS', leftOut: 884 },
+    ])
   })
 
   test("suggests no command that a client's text could turn against the operator", () => {

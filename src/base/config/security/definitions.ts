@@ -153,7 +153,8 @@ export const OWN_SECURITY_DEFINITIONS = {
     type: 'INT',
     default: '100',
     min: 1,
-    documentation: 'The maximum audit lines per second, level and thread. The rest are counted in one line.',
+    documentation:
+      'The maximum audit lines per second, user, level and thread. The rest are counted in one line. A change that was made is always logged.',
   },
   'millrace.tls.handshake.timeout.ms': {
     type: 'INT',

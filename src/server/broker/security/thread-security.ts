@@ -3,7 +3,6 @@
 import type { Settings } from '../../../base/config/settings.ts'
 import type { Env } from '../../../base/lib/env.ts'
 import type { Counters } from '../../../base/observe/counters.ts'
-import { LimitedLog } from '../../../base/observe/limited-log.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import { apis } from '../../../base/wire/generated/apis.ts'
 import type { SecurityImage } from '../../../cluster/metadata/security.ts'
@@ -44,11 +43,11 @@ export function threadSecurity(options: ThreadSecurityOptions): ThreadSecurity {
   const { settings, env, log, counters, budgets, metadata, isCurrent, loginMetadata, verifyJwt, ownDecoyKey } = options
   const { clock, random } = env
   const { listeners, authorizer } = settings.security
-  // Where nobody has a name and everybody may do everything, there is nothing to audit.
+  // Where nobody has a name and everybody may do everything, there is no audit log unless it is asked for.
   const isSecured =
     authorizer !== null || Object.values(listeners).some(({ tls, sasl }) => tls !== null || sasl !== null)
-  const lines = new LimitedLog(log, settings['millrace.audit.lines.max'], () => clock.nowMs())
-  const audit = new AuditLog(isSecured ? settings['millrace.audit.log'] : 'off', lines)
+  const level = isSecured || 'millrace.audit.log' in settings.given ? settings['millrace.audit.log'] : 'off'
+  const audit = new AuditLog({ level, linesMax: settings['millrace.audit.lines.max'], log, clock })
   const secretKey = settings['delegation.token.secret.key']
   const tokens = secretKey ? new TokenSecrets(secretKey) : null
   const quotas = new ClientQuotas(settings, metadata, budgets, clock)
