@@ -7,7 +7,7 @@ import type { LinkReport } from './links.ts'
 
 /** The caller and the node that serves a call share its definition. */
 export interface CallDefinition<Argument> {
-  /** This is the call's name on the wire. */
+  /** This is the call's name on the wire and in the audit log. It begins with `describe` if the call only reads. */
   readonly method: string
   /** An argument must have these members, with these types. */
   readonly example: Argument
@@ -15,6 +15,8 @@ export interface CallDefinition<Argument> {
   readonly optional?: readonly string[]
   /** The caller needs this right on the cluster. With null, the handler checks the rights on what the call names. */
   readonly needs: Operation | null
+  /** A call that may refuse single elements of its list tells the audit log which: it has null for each other one. */
+  refusalsIn?(result: unknown): readonly (string | null)[]
 }
 
 export interface BrokerCall<Argument, Result> extends CallDefinition<Argument> {
@@ -41,6 +43,7 @@ export const ACCEPT_LOSSES: BrokerCall<{ readonly losses: readonly LossAcceptanc
   method: 'acceptLosses',
   example: { losses: [{ topic: '', partition: 0, missingCount: 0 }] },
   needs: Operation.Alter,
+  refusalsIn: (result) => result as readonly LossRefusal[],
 }
 
 export const DESCRIBE_LINKS: BrokerCall<Record<string, never>, LinkReport> = {

@@ -1,5 +1,6 @@
 // Defines how a feature joins the requests that the control thread serves. `Context` is that of its handlers.
 
+import type { ChangeItem } from '../../base/model/audited-change.ts'
 import type { ControllerCall, ControllerOutcome } from '../../base/model/controller-calls.ts'
 import type { BrokerCall } from '../../base/model/private-calls.ts'
 import type { DescribeLogDirsRequest, DescribeLogDirsResponse } from '../../base/wire/generated/35-describe-log-dirs.ts'
@@ -47,14 +48,16 @@ export interface ApiFeature<Context> {
 
   /** Serves a DescribeLogDirs in place of the core, or returns null if it lacks the feature's tag. */
   logDirsTunnel?(request: DescribeLogDirsRequest, context: Context): LogDirsTags | null
+  /** Returns the audit log's items, if such a request asks for a change. */
+  summarizeLogDirsTunnel?(request: DescribeLogDirsRequest, response: DescribeLogDirsResponse): ChangeItem[]
   /** Resolves to the feature's tags in an ordinary response to DescribeLogDirs. */
   logDirsTags?(request: DescribeLogDirsRequest, context: Context): LogDirsTags
   /** The active controller serves an IncrementalAlterConfigs with this in place of the core. */
   readonly configsTunnel?: {
     isUsedBy(request: IncrementalAlterConfigsRequest): boolean
     serve(request: IncrementalAlterConfigsRequest, context: Context): Promise<AlteredResources>
-    /** The audit log says this about each resource of the response. */
-    readonly summary: string
+    /** Returns the audit log's items. */
+    summarize(request: IncrementalAlterConfigsRequest, responses: AlteredResources): ChangeItem[]
   }
   /** Encrypts the users' credentials for DescribeUserScramCredentials. */
   readonly sealer?: { seal(credentials: readonly UserScramCredentialRecord[]): Promise<Uint8Array> } | undefined

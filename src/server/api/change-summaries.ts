@@ -1,75 +1,305 @@
-// Says in a few words what an admin request asks to change, for the audit log. No summary has a secret or a config's
-// value.
-import { formatAcl } from '../../base/model/acl.ts'
-import { formatEntity } from '../../base/model/quota.ts'
+// Says what a request has asked to change, and how each item has fared, for the audit log. Pure.
+//
+// A test requires a summary for each API that a listener serves, or its reason for having none.
+import { formatAcl, Operation } from '../../base/model/acl.ts'
+import { type AuditedChange, type ChangeItem, changeItem } from '../../base/model/audited-change.ts'
+import { ErrorCode } from '../../base/model/error-codes.ts'
+import { entityKey, formatEntity } from '../../base/model/quota.ts'
 import type { Codec } from '../../base/wire/codec.ts'
+import {
+  type OffsetCommitRequest,
+  type OffsetCommitResponse,
+  offsetCommitCodec,
+} from '../../base/wire/generated/08-offset-commit.ts'
 import { createTopicsCodec } from '../../base/wire/generated/19-create-topics.ts'
 import { deleteTopicsCodec } from '../../base/wire/generated/20-delete-topics.ts'
+import { deleteRecordsCodec } from '../../base/wire/generated/21-delete-records.ts'
+import {
+  type WriteTxnMarkersRequest,
+  type WriteTxnMarkersResponse,
+  writeTxnMarkersCodec,
+} from '../../base/wire/generated/27-write-txn-markers.ts'
 import { createAclsCodec } from '../../base/wire/generated/30-create-acls.ts'
 import { deleteAclsCodec } from '../../base/wire/generated/31-delete-acls.ts'
-import { alterConfigsCodec } from '../../base/wire/generated/33-alter-configs.ts'
+import {
+  type AlterConfigsRequest,
+  type AlterConfigsResponse,
+  alterConfigsCodec,
+} from '../../base/wire/generated/33-alter-configs.ts'
+import { alterReplicaLogDirsCodec } from '../../base/wire/generated/34-alter-replica-log-dirs.ts'
+import { describeLogDirsCodec } from '../../base/wire/generated/35-describe-log-dirs.ts'
 import { createPartitionsCodec } from '../../base/wire/generated/37-create-partitions.ts'
 import { createDelegationTokenCodec } from '../../base/wire/generated/38-create-delegation-token.ts'
+import { deleteGroupsCodec } from '../../base/wire/generated/42-delete-groups.ts'
+import { electLeadersCodec } from '../../base/wire/generated/43-elect-leaders.ts'
 import { incrementalAlterConfigsCodec } from '../../base/wire/generated/44-incremental-alter-configs.ts'
+import { alterPartitionReassignmentsCodec } from '../../base/wire/generated/45-alter-partition-reassignments.ts'
+import { offsetDeleteCodec } from '../../base/wire/generated/47-offset-delete.ts'
 import { alterClientQuotasCodec } from '../../base/wire/generated/49-alter-client-quotas.ts'
 import { alterUserScramCredentialsCodec } from '../../base/wire/generated/51-alter-user-scram-credentials.ts'
+import { updateFeaturesCodec } from '../../base/wire/generated/57-update-features.ts'
+import { describeProducersCodec } from '../../base/wire/generated/61-describe-producers.ts'
+import { unregisterBrokerCodec } from '../../base/wire/generated/64-unregister-broker.ts'
+import { addRaftVoterCodec } from '../../base/wire/generated/80-add-raft-voter.ts'
+import { removeRaftVoterCodec } from '../../base/wire/generated/81-remove-raft-voter.ts'
+import { alterShareGroupOffsetsCodec } from '../../base/wire/generated/91-alter-share-group-offsets.ts'
+import { deleteShareGroupOffsetsCodec } from '../../base/wire/generated/92-delete-share-group-offsets.ts'
+import { unregisterControllerCodec } from '../../base/wire/generated/94-unregister-controller.ts'
+import {
+  RESOURCE_BROKER,
+  RESOURCE_BROKER_LOGGER,
+  RESOURCE_CLIENT_METRICS,
+  RESOURCE_GROUP,
+  RESOURCE_TOPIC,
+} from '../../cluster/metadata/configs.ts'
 import { configsTunnelOf } from './api-feature.ts'
-import { summarizeControllerCall } from './controller-calls.ts'
-import type { ControlContext } from './define-api.ts'
+import { isTrial, summarizeCall } from './call-summaries.ts'
+import type { ControlContext, RequestContext } from './define-api.ts'
+import { isClusterAllowed, silently } from './permissions.ts'
 
-type Features = ControlContext['features']
-type Summary = (request: never, response: never, features: Features) => readonly string[] | null
+/** Only the control thread has the features, and only its APIs need them. */
+type Context = RequestContext & Partial<Pick<ControlContext, 'features'>>
+type Summarize<Request, Response> = (
+  request: Request,
+  response: Response,
+  context: Context,
+) => ChangeItem[] | AuditedChange | null
+
+/** The name of what an item changes, and the item's text. */
+type Asked = readonly [name: string, text: string]
+/** The name of what a response has a result for, and that result. */
+type Result = readonly [name: string, result: { readonly errorCode: number }]
+
+const CONFIG_RESOURCES: Readonly<Record<number, string>> = {
+  [RESOURCE_TOPIC]: 'topic',
+  [RESOURCE_BROKER]: 'broker',
+  [RESOURCE_BROKER_LOGGER]: 'logger',
+  [RESOURCE_CLIENT_METRICS]: 'subscription',
+  [RESOURCE_GROUP]: 'group',
+}
 
 function summary<Request, Response>(
   { key }: Codec<Request, Response>,
-  of: (request: Request, response: Response, features: Features) => readonly string[] | null,
-): [number, Summary] {
+  of: NoInfer<Summarize<Request, Response>>,
+): [number, Summarize<never, never>] {
   return [key, of]
 }
 
-function configs({
-  resources,
-}: {
-  resources: readonly { resourceName: string; configs: readonly { name: string }[] }[]
-}): string[] {
-  return resources.map(({ resourceName, configs }) => `${resourceName}: ${configs.map(({ name }) => name).join(', ')}`)
+/** A response may reorder or merge the items. One that it lacks has the error of the whole request. */
+function matched(asked: readonly Asked[], results: readonly Result[], errorCode = 0): ChangeItem[] {
+  // A failed twin must not hide that an item was done.
+  const byName = new Map([...results, ...results.filter(([, result]) => result.errorCode === ErrorCode.None)])
+  return asked.map(([name, text]) => changeItem(text, errorCode || (byName.get(name)?.errorCode ?? ErrorCode.None)))
 }
 
-const SUMMARIES: ReadonlyMap<number, Summary> = new Map([
-  summary(createTopicsCodec, ({ topics }) => topics.map(({ name }) => name)),
-  summary(deleteTopicsCodec, (_, { responses }) => responses.map(({ name, topicId }) => name ?? topicId)),
-  summary(createPartitionsCodec, ({ topics }) => topics.map(({ name, count }) => `${name}: ${count} partitions`)),
-  summary(alterConfigsCodec, configs),
-  summary(incrementalAlterConfigsCodec, (request, { responses }, features) => {
-    if (request.call) return summarizeControllerCall(request.call, features)
-    const tunnel = configsTunnelOf(request, features)
-    return tunnel ? responses.map(({ resourceName }) => `${resourceName}: ${tunnel.summary}`) : configs(request)
-  }),
-  summary(createAclsCodec, ({ creations }) =>
-    creations.map((acl) => formatAcl({ ...acl, patternType: acl.resourcePatternType })),
+function ofPartition(topic: string, partition: number, text = ''): Asked {
+  return [`${topic}-${partition}`, `${topic}-${partition}${text}`]
+}
+
+function byPartition(topic: string, partitions: readonly { partitionIndex: number; errorCode: number }[]): Result[] {
+  return partitions.map((each) => [`${topic}-${each.partitionIndex}`, each])
+}
+
+function configs({ resources }: AlterConfigsRequest, { responses }: Pick<AlterConfigsResponse, 'responses'>) {
+  const nameOf = ({ resourceType, resourceName }: { resourceType: number; resourceName: string }) =>
+    `${CONFIG_RESOURCES[resourceType] ?? 'resource'} ${resourceName || '(default)'}`
+  const asked = resources.flatMap((resource): Asked[] => {
+    const name = nameOf(resource)
+    const keys = resource.configs.length === 0 ? ['no config'] : resource.configs.map((config) => config.name)
+    return keys.map((key) => [name, `${name}: ${key}`])
+  })
+  return matched(
+    asked,
+    responses.map((each) => [nameOf(each), each]),
+  )
+}
+
+/** Tools reset offsets from outside the group, and consumers that assign their own partitions commit in the same way. */
+function resetOffsets(request: OffsetCommitRequest, response: OffsetCommitResponse, { image }: Context) {
+  const { groupId, generationIdOrMemberEpoch, topics } = request
+  if (generationIdOrMemberEpoch >= 0) return null
+  const nameOf = ({ name, topicId }: { name: string; topicId: string }) =>
+    name || (image.topics.byId(topicId)?.name ?? topicId)
+  const asked = topics.flatMap((topic) =>
+    topic.partitions.map(({ partitionIndex, committedOffset }) =>
+      ofPartition(nameOf(topic), partitionIndex, ` to ${committedOffset} for ${groupId}`),
+    ),
+  )
+  const items = matched(
+    asked,
+    response.topics.flatMap((topic) => byPartition(nameOf(topic), topic.partitions)),
+  )
+  return {
+    api: offsetCommitCodec.name,
+    items,
+    routine: `${groupId} ${asked.map(([name], i) => `${name} ${items[i]!.error}`)}`,
+  }
+}
+
+/** The coordinators of millrace and of Kafka end every transaction with this request. */
+function writtenMarkers({ markers }: WriteTxnMarkersRequest, response: WriteTxnMarkersResponse, context: Context) {
+  const isBroker = /^broker-\d+-/.test(context.caller.clientId)
+  if (isBroker && isClusterAllowed(silently(context), Operation.ClusterAction)) return null
+  const commits = new Set(markers.flatMap(({ producerId, transactionResult }) => (transactionResult ? producerId : [])))
+  return response.markers.flatMap(({ producerId, topics }) => {
+    const verb = commits.has(producerId) ? 'commit' : 'abort'
+    const results = topics.flatMap(({ name, partitions }) => byPartition(name, partitions))
+    return results.map(([name, { errorCode }]) => changeItem(`${name}: ${verb} for producer ${producerId}`, errorCode))
+  })
+}
+
+export const SUMMARIES: ReadonlyMap<number, Summarize<never, never>> = new Map([
+  summary(createTopicsCodec, (_, { topics }) => topics.map(({ name, errorCode }) => changeItem(name, errorCode))),
+  summary(deleteTopicsCodec, (_, { responses }) =>
+    responses.map(({ name, topicId, errorCode }) => changeItem(name ?? topicId, errorCode)),
   ),
-  summary(deleteAclsCodec, (_, { filterResults }) =>
-    filterResults.flatMap(({ matchingAcls }) => matchingAcls.map(formatAcl)),
-  ),
-  summary(createDelegationTokenCodec, (_, { tokenId, principalName }) => [`token ${tokenId} of ${principalName}`]),
-  summary(alterClientQuotasCodec, ({ entries }) =>
-    entries.map(
-      ({ entity, ops }) =>
-        `${formatEntity(entity)}: ${ops.map(({ key, value, remove }) => `${key}=${remove ? '' : value}`).join(', ')}`,
+  summary(createPartitionsCodec, ({ topics }, { results }) =>
+    matched(
+      topics.map(({ name, count }) => [name, `${name}: ${count} partitions`]),
+      results.map((each) => [each.name, each]),
     ),
   ),
-  summary(alterUserScramCredentialsCodec, ({ deletions, upsertions }) => [
-    ...deletions.map(({ name }) => `delete ${name}`),
-    ...upsertions.map(({ name }) => `set ${name}`),
+  summary(deleteRecordsCodec, (request, response) =>
+    matched(
+      request.topics.flatMap(({ name, partitions }) =>
+        partitions.map(({ partitionIndex, offset }) =>
+          ofPartition(name, partitionIndex, offset === -1 ? ': all records' : `: records before ${offset}`),
+        ),
+      ),
+      response.topics.flatMap(({ name, partitions }) => byPartition(name, partitions)),
+    ),
+  ),
+  summary(writeTxnMarkersCodec, writtenMarkers),
+
+  summary(alterConfigsCodec, configs),
+  summary(incrementalAlterConfigsCodec, (request, response, { features = [] }) => {
+    if (request.call) return summarizeCall(request, response, features)
+    return configsTunnelOf(request, features)?.summarize(request, response.responses) ?? configs(request, response)
+  }),
+  summary(describeProducersCodec, (request, response, { features = [] }) => summarizeCall(request, response, features)),
+  summary(describeLogDirsCodec, (request, response, { features = [] }) =>
+    features.flatMap((feature) => feature.summarizeLogDirsTunnel?.(request, response) ?? []),
+  ),
+
+  summary(offsetCommitCodec, resetOffsets),
+  summary(offsetDeleteCodec, ({ groupId, topics }, response) =>
+    matched(
+      topics.flatMap(({ name, partitions }) =>
+        partitions.map(({ partitionIndex }) => ofPartition(name, partitionIndex, ` for ${groupId}`)),
+      ),
+      response.topics.flatMap(({ name, partitions }) => byPartition(name, partitions)),
+      response.errorCode,
+    ),
+  ),
+  summary(deleteGroupsCodec, (_, { results }) =>
+    results.map(({ groupId, errorCode }) => changeItem(groupId, errorCode)),
+  ),
+  summary(alterShareGroupOffsetsCodec, ({ groupId, topics }, { responses, errorCode }) =>
+    matched(
+      topics.flatMap(({ topicName, partitions }) =>
+        partitions.map(({ partitionIndex, startOffset }) =>
+          ofPartition(topicName, partitionIndex, ` to ${startOffset} for ${groupId}`),
+        ),
+      ),
+      responses.flatMap(({ topicName, partitions }) => byPartition(topicName, partitions)),
+      errorCode,
+    ),
+  ),
+  summary(deleteShareGroupOffsetsCodec, ({ groupId, topics }, { responses, errorCode }) =>
+    matched(
+      topics.map(({ topicName }) => [topicName, `${topicName} for ${groupId}`]),
+      responses.map((each) => [each.topicName, each]),
+      errorCode,
+    ),
+  ),
+
+  summary(alterPartitionReassignmentsCodec, ({ topics }, { responses, errorCode }) =>
+    matched(
+      topics.flatMap(({ name, partitions }) =>
+        partitions.map(({ partitionIndex, replicas }) =>
+          ofPartition(name, partitionIndex, replicas === null ? ': cancel' : ` to brokers ${replicas}`),
+        ),
+      ),
+      responses.flatMap(({ name, partitions }) => byPartition(name, partitions)),
+      errorCode,
+    ),
+  ),
+  summary(alterReplicaLogDirsCodec, ({ dirs }, { results }) =>
+    matched(
+      dirs.flatMap(({ path, topics }) =>
+        topics.flatMap(({ name, partitions }) => partitions.map((each) => ofPartition(name, each, ` to ${path}`))),
+      ),
+      results.flatMap(({ topicName, partitions }) => byPartition(topicName, partitions)),
+    ),
+  ),
+  summary(electLeadersCodec, ({ electionType }, { replicaElectionResults, errorCode }) => {
+    const election = electionType === 0 ? 'preferred' : 'unclean'
+    const items = replicaElectionResults.flatMap(({ topic, partitionResult }) =>
+      partitionResult.map((each) => changeItem(`${topic}-${each.partitionId}: ${election}`, each.errorCode)),
+    )
+    return items.length > 0 || errorCode === ErrorCode.None ? items : [changeItem(`all: ${election}`, errorCode)]
+  }),
+  summary(updateFeaturesCodec, ({ featureUpdates }, { errorCode }) =>
+    featureUpdates.map(({ feature, maxVersionLevel }) => changeItem(`${feature}=${maxVersionLevel}`, errorCode)),
+  ),
+  summary(unregisterBrokerCodec, ({ brokerId }, { errorCode }) => [changeItem(`broker ${brokerId}`, errorCode)]),
+  summary(unregisterControllerCodec, ({ controllerId }, { errorCode }) => [
+    changeItem(`controller ${controllerId}`, errorCode),
+  ]),
+  summary(addRaftVoterCodec, ({ voterId }, { errorCode }) => [voterItem(voterId, errorCode)]),
+  summary(removeRaftVoterCodec, ({ voterId }, { errorCode }) => [voterItem(voterId, errorCode)]),
+
+  summary(createAclsCodec, ({ creations }, { results }) =>
+    creations.map((acl, i) =>
+      changeItem(formatAcl({ ...acl, patternType: acl.resourcePatternType }), results[i]!.errorCode),
+    ),
+  ),
+  summary(deleteAclsCodec, ({ filters }, { filterResults }) =>
+    filterResults.flatMap(({ errorCode, matchingAcls }, i) => {
+      if (errorCode === ErrorCode.None) return matchingAcls.map((acl) => changeItem(formatAcl(acl), acl.errorCode))
+      const { principalFilter, resourceNameFilter } = filters[i]!
+      return changeItem(`ACLs of ${principalFilter ?? 'anybody'} on ${resourceNameFilter ?? 'anything'}`, errorCode)
+    }),
+  ),
+  summary(alterClientQuotasCodec, (request, response) =>
+    matched(
+      request.entries.flatMap(({ entity, ops }) =>
+        ops.map(
+          ({ key, value, remove }): Asked => [
+            entityKey(entity),
+            `${formatEntity(entity)}: ${key}=${remove ? '' : value}`,
+          ],
+        ),
+      ),
+      response.entries.map((each) => [entityKey(each.entity), each]),
+    ),
+  ),
+  summary(alterUserScramCredentialsCodec, ({ deletions, upsertions }, { results }) =>
+    matched(
+      [
+        ...deletions.map(({ name }): Asked => [name, `delete ${name}`]),
+        ...upsertions.map(({ name }): Asked => [name, `set ${name}`]),
+      ],
+      results.map((each) => [each.user, each]),
+    ),
+  ),
+  summary(createDelegationTokenCodec, (_, { tokenId, principalName, errorCode }) => [
+    changeItem(`${tokenId === '' ? 'a token' : `token ${tokenId}`} of ${principalName}`, errorCode),
   ]),
 ])
 
-/** Returns null for an API that has no summary. */
+export function voterItem(voterId: number, errorCode: number): ChangeItem {
+  return changeItem(`voter ${voterId}`, errorCode)
+}
+
+/** Returns null for a request that asks for no change. */
 export function summarizeChange(
-  apiKey: number,
+  { key, name }: { readonly key: number; readonly name: string },
   request: unknown,
   response: unknown,
-  features: Features,
-): readonly string[] | null {
-  return SUMMARIES.get(apiKey)?.(request as never, response as never, features) ?? null
+  context: Context,
+): AuditedChange | null {
+  const summarized = SUMMARIES.get(key)?.(request as never, response as never, context) ?? null
+  if (summarized === null || isTrial(request as object, context.features ?? [])) return null
+  return Array.isArray(summarized) ? { api: name, items: summarized } : summarized
 }

@@ -9,7 +9,7 @@ import { refusalOf } from '../../cluster/controller/limits/unstorable-error.ts'
 import { NotLeaderError } from '../../cluster/raft/proposals.ts'
 import type { HandledByController } from './api-feature.ts'
 import type { ControlContext } from './define-api.ts'
-import { isLike, parsedJson, serveJsonCall } from './json-shapes.ts'
+import { isLike, serveJsonCall } from './json-shapes.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
 
 export const MALFORMED: ApiError = { code: ErrorCode.InvalidRequest, message: 'The call is malformed.' }
@@ -28,20 +28,12 @@ const commitBarrier = atController(COMMIT_BARRIER, async (_, context) => {
 
 /** The call is `{ method, argument }`, and the response a `ControllerOutcome`. */
 export function serveControllerCall(bytes: Uint8Array, context: ControlContext): Promise<Uint8Array> {
-  return serveJsonCall(bytes, handlersOf(context.features), (handler, argument) =>
+  return serveJsonCall(bytes, controllerCallsOf(context.features), (handler, argument) =>
     outcomeOf(handler, argument, context),
   )
 }
 
-/** Returns the audit log's items for a call. */
-export function summarizeControllerCall(bytes: Uint8Array, features: ControlContext['features']): string[] | null {
-  const sent = parsedJson(bytes) as { method?: unknown; argument?: { validateOnly?: unknown } } | null | undefined
-  const handler = handlersOf(features).find(({ call }) => call.method === sent?.method)
-  if (handler?.call.needs === Operation.ClusterAction || sent?.argument?.validateOnly === true) return null
-  return [JSON.stringify(sent ?? null)]
-}
-
-function handlersOf(features: ControlContext['features']): HandledByController<ControlContext>[] {
+export function controllerCallsOf(features: ControlContext['features']): HandledByController<ControlContext>[] {
   return [commitBarrier, ...features.flatMap(({ controllerCalls = [] }) => controllerCalls)]
 }
 

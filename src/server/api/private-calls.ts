@@ -32,8 +32,13 @@ const OWN_CALLS = [
 
 /** The call is `{ method, argument }`, and the response a `CallOutcome`. */
 export function servePrivateCall(bytes: Uint8Array, context: ControlContext): Promise<Uint8Array> {
-  const handlers = [...OWN_CALLS, ...context.features.flatMap(({ brokerCalls = [] }) => brokerCalls)]
-  return serveJsonCall(bytes, handlers, (handler, argument) => outcomeOf(handler, argument, context))
+  return serveJsonCall(bytes, brokerCallsOf(context.features), (handler, argument) =>
+    outcomeOf(handler, argument, context),
+  )
+}
+
+export function brokerCallsOf(features: ControlContext['features']): HandledByBroker<ControlContext>[] {
+  return [...OWN_CALLS, ...features.flatMap(({ brokerCalls = [] }) => brokerCalls)]
 }
 
 async function outcomeOf(

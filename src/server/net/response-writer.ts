@@ -5,8 +5,6 @@ import { Writer } from '../../base/wire/writer.ts'
 export class ResponseWriter extends Writer {
   readonly #errors: ErrorCounts
   readonly #apiKey: number
-  /** The errors that the response has. */
-  readonly errorCodes = new Set<number>()
 
   constructor(errors: ErrorCounts, apiKey: number) {
     super()
@@ -16,6 +14,5 @@ export class ResponseWriter extends Writer {
 
   override noteError(code: number): void {
     this.#errors.add(this.#apiKey, code)
-    if (code !== 0) this.errorCodes.add(code)
   }
 }

@@ -138,6 +138,7 @@ describe('the audit log', () => {
     return {
       lines,
       time,
+      audit,
       sleepers,
       counters,
       produce: new AuditedAuthorizer({ authorizer, audit, counters, clock }, 'Produce'),
@@ -203,6 +204,14 @@ describe('the audit log', () => {
       { principal: 'User:alice', leftOut: 900 },
       { principal: 'User:ANONYMOUS', leftOut: 884 },
     ])
+  })
+
+  test('has a routine three times a minute', () => {
+    const { lines, time, audit } = audited('changes', [])
+    const items = [{ text: 'orders-0', outcome: 'done', error: null }] as const
+    for (time.ms = 0; time.ms <= 60_000; time.ms += 5000) audit.changed(alice, { api: 'Commit', items, routine: 'a' })
+    audit.changed(alice, { api: 'Commit', items, routine: 'b' })
+    expect(lines).toHaveLength(5)
   })
 
   test("suggests no command that a client's text could turn against the operator", () => {

@@ -22,6 +22,7 @@ import {
   PHASES,
   QUERY_TYPES,
 } from '../model/mirror.ts'
+import { NEEDS_ALTER } from './summaries.ts'
 
 const STATE: MirrorState = {
   ...NEVER_MIRRORED,
@@ -63,7 +64,7 @@ export async function serveMirrorQuery(
     if (query === null || !QUERY_TYPES.includes(query.type)) throw new Error('this node serves no such query')
     // The broker reads a source with its own credentials.
     if (query.type !== 'stored' && query.type !== 'broker' && !isClusterAllowed(context, Operation.Alter))
-      throw new Error('this needs Alter on the cluster')
+      throw new Error(NEEDS_ALTER)
     return { result: await serve(query) }
   }
   return Buffer.from(JSON.stringify(await result().catch(({ message }: Error) => ({ error: message }))))

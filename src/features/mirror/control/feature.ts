@@ -2,6 +2,7 @@
 
 import type { ControlFeature } from '../../../server/broker/control-feature.ts'
 import { serveMirrorChanges } from '../api/mirrors.ts'
+import { summarizeMirrorChanges, summarizeMirrorQuery } from '../api/summaries.ts'
 import { MIRROR_RULES } from '../controller/rules.ts'
 import { NodeMirrors } from './node-mirrors.ts'
 
@@ -12,8 +13,9 @@ export const mirrorOnControl: ControlFeature = {
     configsTunnel: {
       isUsedBy: ({ mirrorChanges }) => Boolean(mirrorChanges),
       serve: ({ mirrorChanges, validateOnly }, context) => serveMirrorChanges(mirrorChanges!, validateOnly, context),
-      summary: 'mirror',
+      summarize: ({ mirrorChanges }, responses) => summarizeMirrorChanges(mirrorChanges!, responses),
     },
+    summarizeLogDirsTunnel: summarizeMirrorQuery,
   }),
   serviceOf: (host) => new NodeMirrors(host),
   registrationTags: { knowsMirrors: true },

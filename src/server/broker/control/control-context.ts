@@ -52,15 +52,17 @@ export interface ControlContextOptions
 export type SharedContext = Omit<ControlContext, 'apiVersion' | 'caller' | 'authorizer' | 'serveForwarded' | 'warn'> & {
   readonly gate: Gate
   readonly audit: AuditLog
+  readonly authorizerOf: NodeSecurity['thread']['authorizerOf']
 }
 
 export function controlContext(options: ControlContextOptions): SharedContext {
   const { env, settings, plane, directories, security, shards, allocateProducerIds } = options
-  const { gate, audit, quotas, tokens: secrets } = security.thread
+  const { gate, audit, authorizerOf, quotas, tokens: secrets } = security.thread
   const { nodeId, clusterId } = directories.metadata
   return {
     gate,
     audit,
+    authorizerOf,
     quotas,
     hasAuthorizer: settings.security.authorizer !== null,
     certificates: security.certificates,

@@ -6,13 +6,15 @@
 import { DEAD_LETTERS_ENABLE } from '../../../base/config/groups/dead-letter-topics.ts'
 import { LIMITS } from '../../../base/config/limits.ts'
 import type { Clock } from '../../../base/lib/env.ts'
+import { changeItem } from '../../../base/model/audited-change.ts'
 import type { Caller } from '../../../base/model/caller.ts'
-import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
+import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { isInternalTopic } from '../../../base/model/internal-topics.ts'
 import { COUNTER, type Counters } from '../../../base/observe/counters.ts'
 import type { ErrorCounts } from '../../../base/observe/error-counts.ts'
 import type { LimitedLog } from '../../../base/observe/limited-log.ts'
 import { DecodeError } from '../../../base/wire/errors.ts'
+import { createTopicsApi } from '../../../base/wire/generated/19-create-topics.ts'
 import { describeQuorumApi } from '../../../base/wire/generated/55-describe-quorum.ts'
 import { Reader } from '../../../base/wire/reader.ts'
 import { OffsetWaiter } from '../../../cluster/metadata/offset-waiter.ts'
@@ -20,7 +22,7 @@ import { NotLeaderError } from '../../../cluster/raft/proposals.ts'
 import { shown } from '../../../cluster/security/audit-log.ts'
 import type { HandledByController } from '../../api/api-feature.ts'
 import { autoCreateTopics } from '../../api/auto-create-topics.ts'
-import { summarizeChange } from '../../api/change-summaries.ts'
+import { callIn } from '../../api/call-summaries.ts'
 import type { ColdApi, ControlContext, OwnContext } from '../../api/define-api.ts'
 import { type BareRequest, type BareResponse, isForwarded } from '../../api/envelope.ts'
 import type { ApiTable } from '../../api/table.ts'
@@ -43,9 +45,6 @@ export interface ControlRequestsOptions {
   readonly errors: ErrorCounts
   readonly log: LimitedLog
 }
-
-/** An audit line lists this many items of a request. */
-const AUDITED_ITEMS_MAX = 20
 
 const NO_RESPONSE = new Uint8Array(0)
 
@@ -104,6 +103,12 @@ export class ControlRequests {
     for (const name of names) counters.add(COUNTER.controlRequestBytes, name.length)
     const errors =
       forwarding === null ? await autoCreateTopics(shared, names) : await forwarding.createTopics(names, caller)
+    if (forwarding === null) {
+      const items = names.flatMap((name) =>
+        isInternalTopic(name) ? [] : changeItem(name, errors.get(name) ?? ErrorCode.None),
+      )
+      shared.audit.changed(caller, { api: createTopicsApi.name, items })
+    }
     if (forwarding !== null && names.some((name) => !errors.has(name))) await this.#catchUp(forwarding)
     for (const [topic, error] of errors) {
       // Clients only get a retriable error, so the cause is logged.
@@ -155,7 +160,10 @@ export class ControlRequests {
     const decoded = api.readRequest(reader, apiVersion)
     const forwards = apis.kind === 'broker' && forwarding !== null && isForwarded(apiKey)
     const warn = (message: string) => log.write('warn', () => ({ clientId: shown(caller.clientId ?? '') }), message)
-    const context = { ...shared, apiVersion, caller, warn, authorizer: shared.gate.authorizerOf(apiKey) }
+    // The audit log names a private call, and not the API that carries it.
+    const method = shared.gate.audit && callIn(decoded, shared.features)?.call.method
+    const authorizer = method ? shared.authorizerOf(method) : shared.gate.authorizerOf(apiKey)
+    const context = { ...shared, apiVersion, caller, warn, authorizer }
     const isForController = forwards && api.isServedHere?.(decoded, context) !== true
     const rejection = isForController ? ((await api.rejectForwarding?.(decoded, context)) ?? null) : null
     if (isForController && rejection === null) {
@@ -164,6 +172,7 @@ export class ControlRequests {
       if (apiKey !== describeQuorumApi.key) await this.#catchUp(forwarding)
       return responseBody
     }
+    if (rejection !== null) shared.gate.auditChange(api, decoded, rejection, context)
     const serveForwarded = (inner: BareRequest) => this.#serveForwarded(apis, inner)
     const forwardRest: ControlContext['forwardRest'] = forwards
       ? (rest) => this.#bodyOf(apis, { ...rest, caller })
@@ -173,27 +182,7 @@ export class ControlRequests {
       rejection ?? (await shared.gate.serve(api, decoded, { ...context, submit, serveForwarded, forwardRest }))
     const writer = new ResponseWriter(errors, apiKey)
     api.writeResponse(writer, apiVersion, response)
-    if (shared.audit.logsChanges) this.#audit(api.name, request, decoded, response, writer.errorCodes)
     return writer.written()
-  }
-
-  /** The node that carries a change out logs it, which in a cluster is the active controller. */
-  #audit(
-    api: string,
-    { apiKey, caller }: BareRequest,
-    request: object,
-    response: unknown,
-    errorCodes: ReadonlySet<number>,
-  ): void {
-    const items = summarizeChange(apiKey, request, response, this.#options.shared.features)
-    if (items === null || ('validateOnly' in request && request.validateOnly)) return
-    const errors = Array.from(errorCodes, errorName)
-    const fields = { api, items: items.slice(0, AUDITED_ITEMS_MAX).map(shown), itemCount: items.length, errors }
-    this.#options.shared.audit.allowed(
-      caller,
-      fields,
-      `${shown(caller.principal)} has sent ${api}${errors.length > 0 ? ', with errors' : ''}`,
-    )
   }
 
   /**

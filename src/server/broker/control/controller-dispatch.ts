@@ -16,6 +16,7 @@ import type { QuorumRequest, QuorumResponse } from '../../../cluster/raft/machin
 import { withListenerFirst } from '../../../cluster/raft/machine/replicas.ts'
 import type { Cluster } from '../../../cluster/raft/messages/quorum-api.ts'
 import { apiVersionsResponse, type Features, writeUnsupportedApiVersions } from '../../api/18-api-versions.ts'
+import { voterItem } from '../../api/change-summaries.ts'
 import type { QuorumApi } from '../../api/define-api.ts'
 import type { BareRequest, BareResponse } from '../../api/envelope.ts'
 import type { Gate } from '../../api/gate.ts'
@@ -95,8 +96,17 @@ async function serveQuorum(
   const { messages } = api
   const decoded = messages.readRequest(reader, version, cluster)
   const request = gate.authorize(caller, api) ? decoded : ErrorCode.ClusterAuthorizationFailed
-  if (typeof request === 'number') return (writer) => messages.writeError(writer, version, request)
+  const audit = (errorCode: number) => {
+    // A voter updates its own addresses, which no user has asked for.
+    if (typeof decoded !== 'number' && decoded.type === 'change-voters' && decoded.change !== 'update')
+      gate.audit?.changed(caller, { api: api.name, items: [voterItem(decoded.voter.id, errorCode)] })
+  }
+  if (typeof request === 'number') {
+    audit(request)
+    return (writer) => messages.writeError(writer, version, request)
+  }
   const response = await quorum.handle(request)
+  audit(response.error)
   // The caller reaches the leader on the listener that it has used here: another may have another protocol.
   const leaderEndpoints = withListenerFirst(response.leaderEndpoints, cluster.listenerName)
   return (writer) => messages.writeResponse(writer, version, { ...response, leaderEndpoints })

@@ -63,11 +63,18 @@ export function threadSecurity(options: ThreadSecurityOptions): ThreadSecurity {
     random,
   })
   if (authorizer === null)
-    return { gate: new Gate(allowAll, quotas), sessions, quotas, audit, tokens, authorizerOf: () => allowAll }
+    return { gate: new Gate(allowAll, quotas, audit), sessions, quotas, audit, tokens, authorizerOf: () => allowAll }
 
   const standard = new StandardAuthorizer(authorizer, () => (isCurrent() ? metadata().acls : null))
   const audited = { authorizer: standard, audit, counters, clock }
   const authorizerOf = (api: string) => new AuditedAuthorizer(audited, api)
   const byApi = new Map<number, Authorizer>(apis.map(({ key, name }) => [key, authorizerOf(name)]))
-  return { gate: new Gate((apiKey) => byApi.get(apiKey)!, quotas), sessions, quotas, audit, tokens, authorizerOf }
+  return {
+    gate: new Gate((apiKey) => byApi.get(apiKey)!, quotas, audit),
+    sessions,
+    quotas,
+    audit,
+    tokens,
+    authorizerOf,
+  }
 }
