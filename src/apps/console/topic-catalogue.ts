@@ -1,11 +1,12 @@
 // Caches the metadata of all topics that one identity may describe, for a few seconds. Several views need it, and a
 // search needs it at every keystroke.
 
-import { Operation } from '../../base/model/acl.ts'
+import { Operation, ResourceType } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { MetadataResponseTopic } from '../../base/wire/generated/03-metadata.ts'
 import { listConfigResourcesApi } from '../../base/wire/generated/74-list-config-resources.ts'
 import { lackingOnCluster } from '../../client/admin/health/rights.ts'
+import { deniedAmong } from '../../client/admin/own-rights.ts'
 import { topicsOf } from '../../client/admin/topics.ts'
 import { type Client, throwIfError } from '../../client/client.ts'
 import { RESOURCE_TOPIC } from '../../cluster/metadata/configs.ts'
@@ -42,7 +43,9 @@ async function readAll(client: Client): Promise<MetadataResponseTopic[]> {
     resourceTypes: [RESOURCE_TOPIC],
   })
   throwIfError(errorCode)
-  const names = configResources.map(({ resourceName }) => resourceName)
+  const listed = configResources.map(({ resourceName }) => resourceName)
+  const hidden = await deniedAmong(client, Operation.Describe, ResourceType.Topic, listed)
+  const names = listed.filter((name) => !hidden.has(name))
   const all: MetadataResponseTopic[] = []
   for (let at = 0; at < names.length; at += TOPICS_MAX) {
     all.push(...(await topicsOf(client, names.slice(at, at + TOPICS_MAX))))

@@ -85,7 +85,7 @@ export async function prepareDeadLetters(name: string, opening: Opening, reports
     return reports.notify(`the dead-letter topic ${name} is missing, and cannot be created: ${failureOf(error)}`)
   }
 
-  const configs = await opening.topicConfigs(name).catch(() => null)
+  const configs = await opening.optionalTopicConfigs(name).catch(() => null)
   if (configs?.get('cleanup.policy')?.includes('compact'))
     reports.notify(`the dead-letter topic ${name} is compacted, so it keeps only the last letter of each key`)
 }

@@ -9,7 +9,8 @@ import {
 import { formatAddress } from '../../base/config/listeners.ts'
 import { realClock } from '../../base/lib/real-env.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
-import { configsOf, type NamedValue, type Resource, setConfigs } from '../../client/admin/configs.ts'
+import type { DescribeConfigsResult } from '../../base/wire/generated/32-describe-configs.ts'
+import { configsOf, type NamedValue, optionalConfigsOf, type Resource, setConfigs } from '../../client/admin/configs.ts'
 import { producerLeaders } from '../../client/admin/key-placement.ts'
 import { createTopic, type NewTopic } from '../../client/admin/topics.ts'
 import { type Client, hasCode, throwIfError } from '../../client/client.ts'
@@ -92,13 +93,18 @@ export class Opening {
       return refuse(`the brokers write dead letters only to names that begin with ${prefix}`)
 
     await this.createIfMissing(topic, { config: [{ name: DEAD_LETTERS_ENABLE, value: 'true' }] })
-    const configs = await this.topicConfigs(topic).catch(ignoreRefusal)
+    const configs = await this.optionalTopicConfigs(topic)
     if (configs !== undefined && !takesDeadLetters(configs))
       return refuse(`it needs the config ${DEAD_LETTERS_ENABLE}=true`)
   }
 
   topicConfigs(topic: string): Promise<Map<string, string | null>> {
     return this.#atAny(topic, (broker) => describe(broker, { topic }))
+  }
+
+  /** Resolves to undefined if the broker refuses them. */
+  optionalTopicConfigs(topic: string): Promise<Configs | undefined> {
+    return this.#atAny(topic, (broker) => describeIfAllowed(broker, { topic })).catch(ignoreRefusal)
   }
 
   /**
@@ -111,16 +117,20 @@ export class Opening {
 
     const retention = { retentionMs: known?.retentionMs ?? 0, readMs: Number.POSITIVE_INFINITY }
     const reading = this.#router
-      .atAny(this.#turn++, (broker) => describe(broker, { topic }))
-      .then(retentionMsIn, () => Number.POSITIVE_INFINITY)
+      .atAny(this.#turn++, (broker) => describeIfAllowed(broker, { topic }))
+      .then(
+        (configs) => retentionMsIn(configs ?? new Map()),
+        () => Number.POSITIVE_INFINITY,
+      )
       .then((retentionMs) => Object.assign(retention, { retentionMs, readMs: realClock.nowMs() }).retentionMs)
     retention.retentionMs = known?.retentionMs ?? reading
     this.#retentions.set(topic, retention)
     return retention.retentionMs
   }
 
-  groupConfigs(group: string): Promise<Map<string, string | null>> {
-    return this.#atAny(`group ${group}`, (broker) => describe(broker, { group }))
+  /** Resolves to undefined if the broker refuses them. */
+  optionalGroupConfigs(group: string): Promise<Configs | undefined> {
+    return this.#atAny(`group ${group}`, (broker) => describeIfAllowed(broker, { group })).catch(ignoreRefusal)
   }
 
   /** Resolves when the topics' leaders have the configs, because a group's first fetch decides where it begins. */
@@ -160,6 +170,8 @@ export class Opening {
   }
 }
 
+type Configs = Map<string, string | null>
+
 /** A retention hold keeps the jobs of its groups for longer. */
 function retentionMsIn(configs: ReadonlyMap<string, string | null>): number {
   const retentionMs = Number(configs.get('retention.ms') ?? -1)
@@ -172,7 +184,7 @@ async function deadLetterRulesAt(broker: Client): Promise<{ prefix: string; hasD
   const isMillrace = broker.servesShareExtensions
   const nodeId = await nodeIdOf(broker)
   const configs =
-    nodeId === undefined ? undefined : await describe(broker, { broker: `${nodeId}` }).catch(ignoreRefusal)
+    nodeId === undefined ? undefined : await describeIfAllowed(broker, { broker: `${nodeId}` }).catch(ignoreRefusal)
   const prefix = configs?.get(DEAD_LETTERS_PREFIX) ?? (isMillrace ? '' : USUAL_DEAD_LETTERS_PREFIX)
   return { prefix, hasDeadLetters: isMillrace || broker.finalizedLevelOf('share.version') >= 2 }
 }
@@ -184,8 +196,17 @@ async function nodeIdOf(broker: Client): Promise<number | undefined> {
   return brokers.find(isSelf)?.nodeId
 }
 
-async function describe(broker: Client, resource: Resource): Promise<Map<string, string | null>> {
-  const [result] = await configsOf(broker, [resource], null)
-  throwIfError(result!.errorCode, result!.errorMessage)
-  return new Map(result!.configs.map(({ name, value }) => [name, value]))
+async function describe(broker: Client, resource: Resource): Promise<Configs> {
+  return configsIn((await configsOf(broker, [resource], null))[0]!)
+}
+
+/** Resolves to undefined if the user is known to lack the right, which the audit log then need not hear of. */
+async function describeIfAllowed(broker: Client, resource: Resource): Promise<Configs | undefined> {
+  const [result] = await optionalConfigsOf(broker, [resource], null)
+  return result && configsIn(result)
+}
+
+function configsIn({ errorCode, errorMessage, configs }: DescribeConfigsResult): Configs {
+  throwIfError(errorCode, errorMessage)
+  return new Map(configs.map(({ name, value }) => [name, value]))
 }

@@ -1,7 +1,7 @@
 // Defines the calls that millrace's tools make to one broker, beyond Kafka's protocol. Each travels as JSON in one
 // tagged field of a DescribeProducers request without topics, to which any other broker responds with no result.
 
-import { Operation } from './acl.ts'
+import { Operation, ResourceType } from './acl.ts'
 import type { DamageReport, LossAcceptance, LossRefusal } from './damage.ts'
 import type { LinkReport } from './links.ts'
 
@@ -45,6 +45,26 @@ export const ACCEPT_LOSSES: BrokerCall<{ readonly losses: readonly LossAcceptanc
   needs: Operation.Alter,
   refusalsIn: (result) => result as readonly LossRefusal[],
 }
+
+/**
+ * The result has the indexes of the names on which the caller lacks the operation. It is null without an authorizer.
+ * It tells nothing of what exists.
+ */
+export const DESCRIBE_RIGHTS: BrokerCall<RightsQuery, readonly number[] | null> = {
+  to: 'broker',
+  method: 'describeRights',
+  example: { operation: Operation.Describe, resourceType: ResourceType.Topic, names: [''] },
+  needs: null,
+}
+
+export interface RightsQuery {
+  readonly operation: Operation
+  readonly resourceType: ResourceType
+  readonly names: readonly string[]
+}
+
+/** The control thread judges this many names without a pause. */
+export const RIGHTS_PER_CALL_MAX = 1000
 
 export const DESCRIBE_LINKS: BrokerCall<Record<string, never>, LinkReport> = {
   to: 'broker',

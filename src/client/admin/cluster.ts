@@ -2,6 +2,7 @@
 // markers.
 
 import { chunksOf } from '../../base/lib/chunks.ts'
+import { Operation, ResourceType } from '../../base/model/acl.ts'
 import { ErrorCode, errorName } from '../../base/model/error-codes.ts'
 import { DURABLE, LOG_END_TIMESTAMP } from '../../base/model/offset-marks.ts'
 import { DEBUGGING_REPLICA_ID, UP_TO_HIGH_WATERMARK } from '../../base/model/protocol-values.ts'
@@ -16,6 +17,7 @@ import type { Connections } from '../routing/connections.ts'
 import { addressesIn, metadataOf } from '../routing/metadata.ts'
 import type { NodeLink } from '../routing/node-link.ts'
 import { errorLines } from './errors.ts'
+import { deniedAmong } from './own-rights.ts'
 
 const TIMEOUT_MS = 30_000
 
@@ -43,6 +45,33 @@ export class Cluster extends Brokers {
   static through({ connections, route }: NodeLink, timeoutMs: number, lane = '') {
     const around = async (client: Client) => ({ client, cluster: await Cluster.around(client, connections, timeoutMs) })
     return connections.call(route.address, around, timeoutMs, lane)
+  }
+
+  /**
+   * Calls every broker as a coordinator of the internal topic. Resolves to a line for each reason why a coordinator was
+   * missed.
+   */
+  async eachCoordinator(topic: string, send: (broker: Client, nodeId: number) => Promise<void>): Promise<string[]> {
+    const failures = await this.eachBroker(send)
+    // Leaders are looked up afterwards, so that a broker that became a coordinator in the meantime counts.
+    const leaders = (await this.#internalPartitionsOf(topic))?.map(({ leaderId }) => leaderId)
+    // For a user who may not describe the topic, any broker may be a coordinator.
+    if (leaders === undefined) return [...failures.values()]
+    const offline = leaders.filter((leader) => !this.addresses.has(leader)).length
+    const lines = [...new Set(leaders)].flatMap((leader) => failures.get(leader) ?? [])
+    return offline === 0 ? lines : [...lines, `${offline} partitions of ${topic} have no leader`]
+  }
+
+  /** Resolves to the leader epoch of each partition of the internal topic, if the user may describe that. */
+  async leaderEpochsOf(topic: string): Promise<ReadonlyMap<number, number>> {
+    return new Map((await this.#internalPartitionsOf(topic))?.map((each) => [each.partitionIndex, each.leaderEpoch]))
+  }
+
+  /** Resolves to null if the user may not describe the topic, which no tenant needs to. */
+  async #internalPartitionsOf(topic: string) {
+    if ((await deniedAmong(this.client, Operation.Describe, ResourceType.Topic, [topic])).size > 0) return null
+    const { errorCode, partitions } = (await metadataOf(this.client, [topic])).topics[0]!
+    return errorCode === ErrorCode.TopicAuthorizationFailed ? null : partitions
   }
 
   /** Resolves to the offsets in the order of `wanted`. `timestamp` is a time, or a special value such as LATEST. */

@@ -1,10 +1,12 @@
 // Describes and alters the configs of topics, brokers and groups.
 import { isSecretBrokerConfig } from '../../base/config/changeable-defaults.ts'
+import { CLUSTER_NAME, Operation, ResourceType } from '../../base/model/acl.ts'
 import { CONFIG_DELETE, CONFIG_SET } from '../../base/model/protocol-values.ts'
 import type { DescribeConfigsResult } from '../../base/wire/generated/32-describe-configs.ts'
 import { describeConfigs, incrementalAlterConfigs } from '../apis.ts'
 import type { Client } from '../client.ts'
 import { errorLines, type Outcome } from './errors.ts'
+import { deniedAmong } from './own-rights.ts'
 
 /** Kafka's config resource types. */
 export const TOPIC = 2
@@ -48,6 +50,27 @@ export async function configsOf(
     includeDocumentation: false,
   })
   return results
+}
+
+/**
+ * Works like `configsOf`, for a caller that can do without the configs. It leaves out the resources that the user is
+ * known to lack the right for. All are of one kind.
+ */
+export async function optionalConfigsOf(
+  client: Client,
+  resources: readonly Resource[],
+  keys: string[] | null,
+): Promise<DescribeConfigsResult[]> {
+  const { topic, group } = resources[0] ?? {}
+  const type =
+    group !== undefined ? ResourceType.Group : topic !== undefined ? ResourceType.Topic : ResourceType.Cluster
+  const nameOf = (each: Resource) => each.group ?? each.topic ?? CLUSTER_NAME
+  const denied = await deniedAmong(client, Operation.DescribeConfigs, type, resources.map(nameOf))
+  return configsOf(
+    client,
+    resources.filter((each) => !denied.has(nameOf(each))),
+    keys,
+  )
 }
 
 /** Sorts the configs by name, and names the source of each value. */

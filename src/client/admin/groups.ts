@@ -25,7 +25,7 @@ import { type Client, RefusedError, throwIfError } from '../client.ts'
 import { fetchOffsets } from '../offset-requests.ts'
 import { inOrder, nameOf, type TopicPartition } from '../partitions.ts'
 import { type Cluster, causeOf, type FoundOffset } from './cluster.ts'
-import { configsOf } from './configs.ts'
+import { optionalConfigsOf } from './configs.ts'
 import { throwIfGroupError } from './errors.ts'
 import {
   type ShareOffset,
@@ -208,7 +208,7 @@ async function forecastsAt(coordinator: Client, groupId: string): Promise<Map<st
 
 /** Resolves to those of `topics` that have a retention hold for the group. Apache Kafka has none. */
 async function topicsWithHold(client: Client, groupId: string, topics: ReadonlySet<string>): Promise<Set<string>> {
-  const results = await configsOf(
+  const results = await optionalConfigsOf(
     client,
     Array.from(topics, (topic) => ({ topic })),
     ['millrace.retention.hold.groups'],

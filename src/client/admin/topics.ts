@@ -9,7 +9,7 @@ import { createPartitions, createTopics, deleteTopics, metadata } from '../apis.
 import type { Client } from '../client.ts'
 import { metadataOf, metadataRequest } from '../routing/metadata.ts'
 import { mutateWithinQuota } from '../within-quota.ts'
-import { configsOf, type NamedValue } from './configs.ts'
+import { type NamedValue, optionalConfigsOf } from './configs.ts'
 import { errorLines } from './errors.ts'
 
 export const TIMEOUT_MS = 30_000
@@ -80,7 +80,7 @@ async function expectedDeletions(client: Client, names: readonly string[]) {
 /** A user who may not describe a topic's configs learns of its protection only from the deletion itself. */
 async function protectedAmong(client: Client, names: readonly string[]): Promise<Set<string>> {
   const resources = names.map((topic) => ({ topic }))
-  const results = await configsOf(client, resources, [PROTECTED])
+  const results = await optionalConfigsOf(client, resources, [PROTECTED])
   const found = results.filter(({ configs }) =>
     configs.some(({ name, value }) => name === PROTECTED && value === 'true'),
   )

@@ -13,7 +13,7 @@ import {
   batchLastOffset,
   batchRecordCount,
 } from '../../base/wire/record-batch.ts'
-import { configsOf } from '../admin/configs.ts'
+import { optionalConfigsOf } from '../admin/configs.ts'
 import type { Client } from '../client.ts'
 import { isTransient, type Notify } from '../routing/retries.ts'
 
@@ -69,7 +69,7 @@ export class Gaps {
 
   /** Rejects only with an error that may pass. */
   async lookUp(broker: Client, topic: string): Promise<void> {
-    const [result] = await configsOf(broker, [{ topic }], ['cleanup.policy']).catch((error) => {
+    const [result] = await optionalConfigsOf(broker, [{ topic }], ['cleanup.policy']).catch((error) => {
       if (isTransient(error)) throw error
       return []
     })

@@ -120,23 +120,6 @@ export class Brokers {
     return failures
   }
 
-  /**
-   * Calls every broker as a coordinator of the internal topic. Resolves to a line for each reason why a coordinator was
-   * missed.
-   */
-  async eachCoordinator(topic: string, send: (broker: Client, nodeId: number) => Promise<void>): Promise<string[]> {
-    const failures = await this.eachBroker(send)
-    // Leaders are looked up afterwards, so that a broker that became a coordinator in the meantime counts.
-    const denied = new Set<string>()
-    const partitions = (await this.#leadersOf([topic], denied)).get(topic)
-    const leaders = Array.from(partitions?.values() ?? [], ({ leaderId }) => leaderId)
-    // For a user who may not describe the topic, any broker may be a coordinator.
-    if (denied.size > 0) return [...failures.values()]
-    const offline = leaders.filter((leader) => !this.addresses.has(leader)).length
-    const lines = [...new Set(leaders)].flatMap((leader) => failures.get(leader) ?? [])
-    return offline === 0 ? lines : [...lines, `${offline} partitions of ${topic} have no leader`]
-  }
-
   coordinatorOf(groupId: string): Promise<Client> {
     return this.#callCoordinator(groupId, KeyType.Group, itself)
   }
@@ -188,11 +171,6 @@ export class Brokers {
   async statesOf(topic: string): Promise<ReadonlyMap<number, MetadataResponsePartition>> {
     const { topics } = await metadataOf(this.client, [topic])
     return new Map(topics[0]!.partitions.map((state) => [state.partitionIndex, state]))
-  }
-
-  /** Resolves to the leader epoch of each partition. */
-  async leaderEpochsOf(topic: string): Promise<ReadonlyMap<number, number>> {
-    return new Map(Array.from(await this.statesOf(topic), ([partition, { leaderEpoch }]) => [partition, leaderEpoch]))
   }
 
   /**

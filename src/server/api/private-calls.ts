@@ -6,11 +6,13 @@ import {
   DESCRIBE_DAMAGE,
   DESCRIBE_LINKS,
   DESCRIBE_RELOCATIONS,
+  DESCRIBE_RIGHTS,
   NO_RELOCATIONS,
 } from '../../base/model/private-calls.ts'
 import type { HandledByBroker } from './api-feature.ts'
 import type { ControlContext } from './define-api.ts'
 import { isLike, serveJsonCall } from './json-shapes.ts'
+import { describeRights } from './own-rights.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
 
 export function atBroker<Argument, Result>(
@@ -28,6 +30,7 @@ const OWN_CALLS = [
     DESCRIBE_RELOCATIONS,
     async (_, { relocations, nodeId }) => relocations?.report() ?? { ...NO_RELOCATIONS, nodeId },
   ),
+  atBroker(DESCRIBE_RIGHTS, async (query, context) => describeRights(query, context)),
 ]
 
 /** The call is `{ method, argument }`, and the response a `CallOutcome`. */

@@ -15,13 +15,13 @@ function topic(name: string, ...partitions: readonly [leaderId: number, isrNodes
 }
 
 /** Every topic has min.insync.replicas=2. */
-function clientOf(requested: string[][]): Pick<Client, 'request'> {
+function clientOf(requested: string[][]): Client {
   const request = async (_api: unknown, { resources }: { resources: { resourceName: string }[] }) => {
     requested.push(resources.map(({ resourceName }) => resourceName))
     const configs = [{ name: 'min.insync.replicas', value: '2' }]
     return { results: resources.map(({ resourceName }) => ({ resourceName, configs })) }
   }
-  return { request } as unknown as Client
+  return { request, serves: () => false } as unknown as Client
 }
 
 test('unhealthy partitions are listed with the worst first, and healthy ones are left out', async () => {

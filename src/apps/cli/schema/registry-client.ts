@@ -3,7 +3,7 @@
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { formatAddress } from '../../../base/config/listeners.ts'
-import { configsOf } from '../../../client/admin/configs.ts'
+import { optionalConfigsOf } from '../../../client/admin/configs.ts'
 import { ConnectionError } from '../../../client/connection.ts'
 import { callRegistry, mayLogIn } from '../../../client/registry-http.ts'
 import { NO_TIMEOUT } from '../../../client/routing/brokers.ts'
@@ -96,8 +96,8 @@ export class RegistryClient {
     const urls = await usingCluster(first, NO_TIMEOUT, async (cluster) => {
       const found = new Map<number, URL>()
       await cluster.eachBroker(async (broker, nodeId) => {
-        const [described] = await configsOf(broker, [{ broker: `${nodeId}` }], [LISTENER, HTTPS])
-        const setting = (key: string) => described!.configs.find(({ name }) => name === key)?.value ?? ''
+        const [described] = await optionalConfigsOf(broker, [{ broker: `${nodeId}` }], [LISTENER, HTTPS])
+        const setting = (key: string) => described?.configs.find(({ name }) => name === key)?.value ?? ''
         const port = Number(setting(LISTENER).split(':').at(-1))
         const address = formatAddress({ host: cluster.addresses.get(nodeId)!.host, port })
         if (port > 0) found.set(nodeId, new URL(`${setting(HTTPS) === 'true' ? 'https' : 'http'}://${address}`))

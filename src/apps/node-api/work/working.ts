@@ -37,7 +37,6 @@ export function work(context: ConsumerContext, options: WorkOptions, handler: Ha
   const config = groupConfigsOf(options)
   const { group, deadLetterTopic } = settings
   const queueStart = new QueueStart(context, settings)
-  const readConfigs = (opening: Opening) => opening.groupConfigs(group).catch((error) => void refusalOf(error))
 
   async function beginWithCall(reset: string | null | undefined, topics: Topics, opening: Opening, reports: Reports) {
     if (reset !== 'latest' && reset !== undefined) return null
@@ -57,17 +56,19 @@ export function work(context: ConsumerContext, options: WorkOptions, handler: Ha
       const named = config[DEAD_LETTERS_TOPIC]
       // Only a pattern could take the topic by mistake.
       if (named !== undefined || settings.topics.every((each) => typeof each === 'string')) return named?.toString()
-      return (await readConfigs(opening))?.get(DEAD_LETTERS_TOPIC) ?? undefined
+      return (await opening.optionalGroupConfigs(group))?.get(DEAD_LETTERS_TOPIC) ?? undefined
     },
     async start(topics, opening, reports) {
       if (deadLetterTopic !== undefined) await opening.prepareShareLetters(deadLetterTopic)
       if (Object.keys(config).length > 0) await opening.configureGroup(group, config, [...topics.values()])
-      const configs = await readConfigs(opening)
+      const configs = await opening.optionalGroupConfigs(group)
       // The broker that has responded may not have the worker's own configs yet, and `latest` would then skip the
       // backlog.
       for (const { name, value } of namedValues(config)) configs?.set(name, value)
       const start = await beginWithCall(configs?.get(SHARE_OFFSET_RESET), topics, opening, reports)
-      const deliveryLimit = new DeliveryLimit(limitIn(configs), async () => limitIn(await readConfigs(opening)))
+      const deliveryLimit = new DeliveryLimit(limitIn(configs), async () =>
+        limitIn(await opening.optionalGroupConfigs(group)),
+      )
       const keepsDelays = Number(configs?.get(DELAY_LIMIT)) > 0
       const all = { ...settings, prefetch, keepsDelays, deliveryLimit, queueStart: start }
       return new Worker(context, all, topics, reports, handler as Handler<Job<unknown>>)

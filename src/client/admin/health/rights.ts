@@ -3,9 +3,10 @@
 import { Operation } from '../../../base/model/acl.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { MetadataResponseTopic } from '../../../base/wire/generated/03-metadata.ts'
+import { describeLogDirsApi } from '../../../base/wire/generated/35-describe-log-dirs.ts'
 import { describeTransactionsApi } from '../../../base/wire/generated/65-describe-transactions.ts'
 import { listConfigResourcesApi } from '../../../base/wire/generated/74-list-config-resources.ts'
-import { describeCluster } from '../../apis.ts'
+import { describeClientQuotas, describeCluster } from '../../apis.ts'
 import { type Client, RefusedError, throwIfError } from '../../client.ts'
 import { unknownOf } from '../../routing/brokers.ts'
 import { TOPIC } from '../configs.ts'
@@ -42,11 +43,14 @@ export async function lackingOnCluster(client: Client, needed: readonly Operatio
   )
 }
 
-/** Rejects with a `RefusedError` that names the operations that the user lacks. */
+/** Rejects with a `RefusedError` that names the operations that the user lacks. The audit log gets that denial. */
 export async function requireClusterRights(client: Client, needed: readonly Operation[]): Promise<void> {
-  const lacking = (await lackingOnCluster(client, needed)).join(' and ')
-  if (lacking === '') return
-  const message = `this user may not describe the cluster: that needs ${lacking} on the cluster`
+  const lacking = await lackingOnCluster(client, needed)
+  if (lacking.length === 0) return
+  // The broker logs only a request that it has denied itself.
+  if (lacking.includes('Describe')) await client.request(describeLogDirsApi, { topics: [], onlyLoad: false })
+  else await client.request(describeClientQuotas, { components: [], strict: true })
+  const message = `this user may not describe the cluster: that needs ${lacking.join(' and ')} on the cluster`
   throw new RefusedError(ErrorCode.ClusterAuthorizationFailed, message)
 }
 

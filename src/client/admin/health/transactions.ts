@@ -1,5 +1,7 @@
 // Finds the transactions that only an operator can end (KIP-664). They block every read_committed consumer of their
 // partitions.
+
+import { Operation, ResourceType } from '../../../base/model/acl.ts'
 import { TRANSACTIONS_TOPIC } from '../../../base/model/ids.ts'
 import type { MetadataResponseTopic } from '../../../base/wire/generated/03-metadata.ts'
 import type { Client } from '../../client.ts'
@@ -7,6 +9,7 @@ import type { TopicPartition } from '../../partitions.ts'
 import { type Unknown, unknownOf } from '../../routing/brokers.ts'
 import type { Cluster } from '../cluster.ts'
 import { fencingEpochOf, openTransactionsIn } from '../open-transactions.ts'
+import { deniedAmong } from '../own-rights.ts'
 import { mayDescribeAllTransactions } from './rights.ts'
 
 export interface StuckTransaction extends TopicPartition {
@@ -30,7 +33,13 @@ export async function surveyTransactions(
     ),
   )
   try {
-    const { open, errors } = await openTransactionsIn(cluster, led)
+    const unread = await deniedAmong(client, Operation.Read, ResourceType.Topic, [
+      ...new Set(led.map(({ topic }) => topic)),
+    ])
+    const { open, errors } = await openTransactionsIn(
+      cluster,
+      led.filter(({ topic }) => !unread.has(topic)),
+    )
     const epochs = open.length === 0 ? new Map() : await cluster.leaderEpochsOf(TRANSACTIONS_TOPIC)
     const stuck = open
       .filter((each) => each.owner === null || fencingEpochOf(each, each.owner, epochs) !== null)
@@ -42,7 +51,7 @@ export async function surveyTransactions(
       }))
     const isAnyUnowned = stuck.some(({ transactionalId }) => transactionalId === null)
     if (isAnyUnowned && !(await mayDescribeAllTransactions(client))) return DENIED
-    if (stuck.length > 0 || errors.length === 0) return stuck
+    if (stuck.length > 0 || errors.length + unread.size === 0) return stuck
     const failure = errors.find((line) => !line.endsWith('TOPIC_AUTHORIZATION_FAILED'))
     return failure === undefined ? DENIED : { unknown: failure }
   } catch (error) {

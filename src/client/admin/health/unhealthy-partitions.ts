@@ -3,7 +3,7 @@
 import { MIN_INSYNC_REPLICAS } from '../../../base/model/protocol-values.ts'
 import type { MetadataResponseTopic } from '../../../base/wire/generated/03-metadata.ts'
 import type { Client } from '../../client.ts'
-import { configsOf } from '../configs.ts'
+import { optionalConfigsOf } from '../configs.ts'
 import type { Status, UnhealthyPartition } from './report.ts'
 
 /** The worst state comes first. */
@@ -12,7 +12,7 @@ const USER_TOPICS_MAX = 20
 
 /** Resolves to the partitions with the worst state first, and within a state with the user's first. */
 export async function unhealthyPartitions(
-  client: Pick<Client, 'request'>,
+  client: Client,
   topics: readonly MetadataResponseTopic[],
 ): Promise<UnhealthyPartition[]> {
   const lacking = topics
@@ -57,11 +57,8 @@ export function summaryOf(lacking: readonly UnhealthyPartition[]): string {
 }
 
 /** A topic whose configs could not be read has no entry. */
-export async function inSyncMinimums(
-  client: Pick<Client, 'request'>,
-  topics: readonly string[],
-): Promise<ReadonlyMap<string, number>> {
-  const results = await configsOf(
+export async function inSyncMinimums(client: Client, topics: readonly string[]): Promise<ReadonlyMap<string, number>> {
+  const results = await optionalConfigsOf(
     client,
     topics.map((topic) => ({ topic })),
     [MIN_INSYNC_REPLICAS],

@@ -5,7 +5,7 @@ import type { KeyHash } from '../../../base/model/key-hashes.ts'
 import type { Cluster } from '../../../client/admin/cluster.ts'
 import type { ParentWait } from '../../../client/admin/parent-wait.ts'
 import { waitInWords } from '../../../client/admin/parent-wait.ts'
-import { callBroker } from '../../../client/admin/private-calls.ts'
+import { callBrokerIfAllowed } from '../../../client/admin/private-calls.ts'
 import type { Client } from '../../../client/client.ts'
 import { DESCRIBE_REFUSED_PRODUCERS } from '../model/calls.ts'
 import { hasCuts, isUnfinished, lastStepOf, type RefusedProducer, type TopicGrowth } from '../model/growth.ts'
@@ -149,7 +149,7 @@ function offlineInWords({ topic, offline }: TopicGrowth): string[] {
 async function refusedProducersOf(cluster: Cluster, { topic }: TopicGrowth) {
   const all: RefusedProducer[] = []
   const failures = await cluster.eachBroker(async (broker) => {
-    all.push(...((await callBroker(broker, DESCRIBE_REFUSED_PRODUCERS, { topic })) ?? []))
+    all.push(...((await callBrokerIfAllowed(broker, DESCRIBE_REFUSED_PRODUCERS, { topic })) ?? []))
   })
   const byClient = groupBy(all, ({ clientId, clientHost, principal }) =>
     JSON.stringify([clientId, clientHost, principal]),

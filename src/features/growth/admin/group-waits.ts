@@ -3,7 +3,7 @@
 import type { NamedPartitions } from '../../../base/wire/generated/consumer-protocol.ts'
 import type { Place } from '../../../client/admin/admin-feature.ts'
 import type { Cluster } from '../../../client/admin/cluster.ts'
-import { configsOf } from '../../../client/admin/configs.ts'
+import { optionalConfigsOf } from '../../../client/admin/configs.ts'
 import type { ParentWait } from '../../../client/admin/parent-wait.ts'
 import type { Client } from '../../../client/client.ts'
 import { grownTopicsAt } from './state.ts'
@@ -54,6 +54,6 @@ export function isStreams({ protocolType, protocol }: WaitingGroup): boolean {
 
 /** A group whose configs the user may not see is taken to have the order. */
 export async function isOrderedByKey(broker: Client, group: string): Promise<boolean> {
-  const [result] = await configsOf(broker, [{ group }], [ORDERING])
+  const [result] = await optionalConfigsOf(broker, [{ group }], [ORDERING])
   return (result?.configs.find(({ name }) => name === ORDERING)?.value ?? 'key') === 'key'
 }

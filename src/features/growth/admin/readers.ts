@@ -6,7 +6,7 @@ import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { Place } from '../../../client/admin/admin-feature.ts'
 import type { Cluster } from '../../../client/admin/cluster.ts'
 import { type DescribedMembers, describeAt, listAllGroups } from '../../../client/admin/groups.ts'
-import { callBroker } from '../../../client/admin/private-calls.ts'
+import { callBrokerIfAllowed } from '../../../client/admin/private-calls.ts'
 import { shareOffsetsAt } from '../../../client/admin/share-groups.ts'
 import type { Client } from '../../../client/client.ts'
 import { fetchOffsets } from '../../../client/offset-requests.ts'
@@ -69,7 +69,7 @@ export async function groupsReading(cluster: Cluster, topics: readonly string[],
 export async function usersOf(cluster: Cluster, topic: string): Promise<{ users: TopicUser[]; errors: string[] }> {
   const users = new Map<string, TopicUser>()
   const failures = await cluster.eachBroker(async (broker) => {
-    for (const user of (await callBroker(broker, DESCRIBE_TOPIC_USERS, { topic })) ?? [])
+    for (const user of (await callBrokerIfAllowed(broker, DESCRIBE_TOPIC_USERS, { topic })) ?? [])
       users.set(JSON.stringify(user), user)
   })
   const sorted = [...users].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, user]) => user)

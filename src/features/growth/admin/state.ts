@@ -1,5 +1,5 @@
 // Reads and changes the stored state of grown topics. features/growth/README.md explains the terms.
-import { configsOf } from '../../../client/admin/configs.ts'
+import { optionalConfigsOf } from '../../../client/admin/configs.ts'
 import { callBroker } from '../../../client/admin/private-calls.ts'
 import type { Client } from '../../../client/client.ts'
 import { DESCRIBE_GROWTHS } from '../model/calls.ts'
@@ -24,6 +24,6 @@ export async function growthsAt(broker: Client, topics: readonly string[] | null
 
 /** It resolves to false if the user may not see the topic's configs. */
 export async function acceptsStrays(broker: Client, topic: string): Promise<boolean> {
-  const [result] = await configsOf(broker, [{ topic }], [STRAYS_CONFIG])
+  const [result] = await optionalConfigsOf(broker, [{ topic }], [STRAYS_CONFIG])
   return result?.configs.some(({ name, value }) => name === STRAYS_CONFIG && value === 'accept') ?? false
 }
