@@ -16,6 +16,8 @@ export interface TokenIssuer {
   /** With these a node accepts the issuer's tokens. */
   readonly settings: NodeSettings
   issue(subject: string): string
+  /** The JWKS is empty from now on. */
+  withdrawKey(): void
   close(): void
 }
 
@@ -34,12 +36,16 @@ export async function startTokenIssuer(clientSecret: string, tls?: ServerOptions
     const signed = parts.map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.')
     return `${signed}.${sign('sha256', Buffer.from(isForged ? 'another text' : signed), privateKey).toString('base64url')}`
   }
+  let keys = [{ ...publicKey.export({ format: 'jwk' }), kid: 'only', alg: 'RS256', use: 'sig' }]
+  const withdrawKey = () => {
+    keys = []
+  }
   const respond: RequestListener = (request, response) => {
     const basic = request.headers.authorization?.replace(/^Basic /, '') ?? ''
     const [id = '', secret] = Buffer.from(basic, 'base64').toString().split(':')
     const body =
       request.url === '/jwks'
-        ? { keys: [{ ...publicKey.export({ format: 'jwk' }), kid: 'only', alg: 'RS256', use: 'sig' }] }
+        ? { keys }
         : { access_token: issue(id, secret !== clientSecret), token_type: 'Bearer', expires_in: 3600 }
     request.resume().on('end', () => response.setHeader('content-type', 'application/json').end(JSON.stringify(body)))
   }
@@ -52,5 +58,12 @@ export async function startTokenIssuer(clientSecret: string, tls?: ServerOptions
     'sasl.oauthbearer.expected.issuer': ISSUER,
     'sasl.oauthbearer.expected.audience': AUDIENCE,
   }
-  return { tokenUrl: `${root}/token`, jwksUrl, settings, issue, close: () => server.close().closeAllConnections() }
+  return {
+    tokenUrl: `${root}/token`,
+    jwksUrl,
+    settings,
+    issue,
+    withdrawKey,
+    close: () => server.close().closeAllConnections(),
+  }
 }

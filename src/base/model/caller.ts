@@ -11,13 +11,28 @@ export const ENGINE_LISTENER = { name: 'engine', host: 'engine', port: 0 } as co
 /** The program that owns the engine may do everything. No login gives a principal of this type. */
 export const ENGINE_PRINCIPAL = 'Engine:owner'
 
+/** The secret with which a client has logged in. A password of PLAIN has none, because it changes only with a restart. */
+export interface Credential {
+  readonly type: 'password' | 'token' | 'signing-key'
+  readonly id: string
+}
+
+/** What a client's identity rests on. Each part can be withdrawn while its connection is open. */
+export interface Proof {
+  /** The number of logouts that the cluster had had when the client connected: see cluster/metadata/logouts.ts. */
+  readonly logouts: number
+  readonly credential?: Credential | undefined
+  /** The ids of the CAs that the client's certificate may rest on. Only the client's own node knows them. */
+  readonly cas?: readonly string[] | undefined
+}
+
 export interface Caller {
   /** Type and name, as Kafka writes them. */
   readonly principal: string
   /** A delegation token has authenticated the principal. */
   readonly isByToken?: boolean
-  /** The password of a SCRAM user has authenticated it. Only the node that the client is connected to knows that. */
-  readonly isByScram?: boolean
+  /** A client of a listener with TLS or SASL has one. */
+  readonly proof?: Proof
   /** Empty if the client names none. */
   readonly clientId: string
   /** As Kafka shows it: "/127.0.0.1". */

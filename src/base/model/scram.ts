@@ -28,3 +28,8 @@ export interface ScramKeys {
   readonly storedKey: Uint8Array
   readonly serverKey: Uint8Array
 }
+
+/** Returns a text that changes with the password. It is too short a part of the key to stand in for it. */
+export function passwordIdOf({ storedKey }: Pick<ScramKeys, 'storedKey'>): string {
+  return storedKey.subarray(0, 8).join()
+}

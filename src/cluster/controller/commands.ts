@@ -1,6 +1,7 @@
 // Defines the controller's commands and their results. Plain data.
 
 import type { Acl, AclFilter } from '../../base/model/acl.ts'
+import type { Proof } from '../../base/model/caller.ts'
 import type { ErrorCode } from '../../base/model/error-codes.ts'
 import type { QuotaEntity } from '../../base/model/quota.ts'
 import type { Uuid } from '../../base/model/uuid.ts'
@@ -326,12 +327,18 @@ export interface Commands {
     command: AlterClientQuotasRequest
     result: readonly { readonly entity: QuotaEntity; readonly error: ApiError | null }[]
   }
-  'create-token': { command: { readonly token: DelegationTokenRecord }; result: ErrorCode }
+  'create-token': {
+    command: { readonly token: DelegationTokenRecord; readonly proof?: Proof | undefined }
+    result: ErrorCode
+  }
   'change-token-expiry': {
     command: {
       /** It is null if no token has the request's HMAC. */
       readonly tokenId: string | null
       readonly principal: string
+      readonly proof?: Proof | undefined
+      /** An administrator may shorten the life of any token. */
+      readonly isAdmin?: boolean
       /** The token expires this long after `wallMs`. A negative period removes it. */
       readonly periodMs: number
       readonly wallMs: number

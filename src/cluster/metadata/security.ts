@@ -42,6 +42,8 @@ export class SecurityImage {
   readonly quotas = new Map<string, EntityQuotas>()
   /** It rises with every change of a quota. */
   quotasVersion = 0
+  /** It rises with every token that is removed. */
+  removedTokenCount = 0
   /** It caches `iterationsOf`. */
   private readonly iterations = new Map<number, readonly number[]>()
 
@@ -66,6 +68,7 @@ export class SecurityImage {
         break
       case 'RemoveDelegationTokenRecord':
         this.tokens.delete(record.tokenId)
+        this.removedTokenCount++
         break
       case 'ClientQuotaRecord':
         this.setQuota(record)

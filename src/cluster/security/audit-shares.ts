@@ -12,7 +12,7 @@ import { ANONYMOUS, type Caller } from '../../base/model/caller.ts'
  */
 const ADDRESSES_MAX = 16
 
-export type Who = Pick<Caller, 'principal' | 'clientHost' | 'listenerName'> & Partial<Caller>
+export type Who = Pick<Caller, 'principal' | 'clientHost' | 'listenerName'> & Partial<Pick<Caller, 'clientId'>>
 export type LineLevel = 'info' | 'warn'
 
 interface Share {

@@ -4,7 +4,7 @@
 // cached, so that an idle connection holds little memory.
 
 import { javaAddress } from '../../base/lib/ip-address.ts'
-import { ANONYMOUS, type Caller } from '../../base/model/caller.ts'
+import { ANONYMOUS, type Caller, type Proof } from '../../base/model/caller.ts'
 import type { Login, LoginResult } from '../../base/sasl/server/login.ts'
 import type { Reader } from '../../base/wire/reader.ts'
 import type { RequestHeader } from '../../base/wire/request-header.ts'
@@ -17,7 +17,10 @@ export class Session {
   /** It is null on a listener without SASL. */
   login: Login | null = null
   #isByToken = false
-  #isByScram = false
+  /** It is missing on a listener without TLS and SASL. */
+  proof: Proof | undefined
+  /** The client has been logged out, or its token or signing key is gone. It may send no further request. */
+  isEnded = false
   /** As Kafka shows it: "/127.0.0.1". */
   readonly clientHost: string
   readonly listenerName: string
@@ -35,10 +38,10 @@ export class Session {
     return this.#caller?.clientId ?? null
   }
 
-  become({ principal, isByToken, mechanism }: LoginResult): void {
+  become({ principal, isByToken, credential }: LoginResult): void {
     this.principal = principal
     this.#isByToken = isByToken
-    this.#isByScram = !isByToken && mechanism.startsWith('SCRAM')
+    this.proof &&= { ...this.proof, credential }
     this.#caller = null
   }
 
@@ -55,7 +58,7 @@ export class Session {
       clientHost: this.clientHost,
       listenerName: this.listenerName,
       ...(this.#isByToken && { isByToken: true }),
-      ...(this.#isByScram && { isByScram: true }),
+      ...(this.proof && { proof: this.proof }),
     }
     if (length <= CACHED_ID_BYTES_MAX) {
       this.#clientIdBytes = String.fromCharCode(...reader.bytes.subarray(clientIdOffset, clientIdOffset + length))

@@ -1,13 +1,15 @@
 // Opens the session of each connection, as its listener's security demands, and gives its login the secrets to check.
-// Each thread has one.
+// It also says which sessions have ended. Each thread has one.
 import type { ListenerSecurity } from '../../base/config/security/security-settings.ts'
 import type { Clock, Random } from '../../base/lib/env.ts'
+import type { Proof } from '../../base/model/caller.ts'
 import { COUNTER, type Counters } from '../../base/observe/counters.ts'
 import { type Credentials, type Identity, type JwtVerdict, LoginError } from '../../base/sasl/server/exchange.ts'
 import { httpLogin } from '../../base/sasl/server/http-login.ts'
 import { Login, type LoginResult } from '../../base/sasl/server/login.ts'
 import { decoyKeyOf } from '../metadata/decoy-key.ts'
 import type { MetadataImage } from '../metadata/image.ts'
+import { isLoggedOut, isOutdated, logoutCountOf } from '../metadata/logouts.ts'
 import { type AuditLog, shown } from './audit-log.ts'
 import type { Who } from './audit-shares.ts'
 import type { TokenSecrets } from './delegation-tokens.ts'
@@ -19,7 +21,10 @@ import { Session } from './session.ts'
 export interface KnownIdentity {
   /** The principal of the client's certificate. */
   readonly principal?: string
+  readonly cas?: Proof['cas']
   readonly login?: LoginResult
+  /** Only a connection from another shard has it. */
+  readonly logouts?: number
 }
 
 export interface SessionsOptions {
@@ -40,9 +45,57 @@ type Failure = Pick<LoginError, 'message' | 'user'>
 
 export class Sessions {
   readonly #options: SessionsOptions
+  readonly #listeners: (() => void)[] = []
+  /** It is null until the thread has metadata. */
+  #image: MetadataImage | null = null
+  #withdrawnKeys: ReadonlySet<string> = new Set()
 
   constructor(options: SessionsOptions) {
     this.#options = options
+  }
+
+  /** A login that begins now has this in its proof. */
+  get logoutCount(): number {
+    return this.#image === null ? 0 : logoutCountOf(this.#image)
+  }
+
+  /** The listener is called when sessions may have ended. It asks `checkEnded` about each of its own. */
+  onEnding(listener: () => void): void {
+    this.#listeners.push(listener)
+  }
+
+  follow(image: MetadataImage): void {
+    this.#image = image
+    const endingsOf = () => logoutCountOf(image) + image.security.removedTokenCount
+    let endings = endingsOf()
+    const batchApplied = () => {
+      if (endings === endingsOf()) return
+      endings = endingsOf()
+      for (const listener of this.#listeners) listener()
+    }
+    if (Object.keys(this.#options.listeners).some((name) => this.isSecured(name))) image.listen({ batchApplied })
+  }
+
+  /** `keyIds` are all signing keys that the providers have withdrawn. */
+  withdrawKeys(keyIds: readonly string[]): void {
+    this.#withdrawnKeys = new Set(keyIds)
+    for (const listener of this.#listeners) listener()
+  }
+
+  /** Marks the session if it has ended, and returns whether it has. A changed password ends none, as in Kafka. */
+  checkEnded(session: Session): boolean {
+    const { principal, proof, isEnded } = session
+    const reason = isEnded || proof === undefined ? null : this.#whyEnded(principal, proof)
+    if (reason !== null) {
+      session.isEnded = true
+      this.#options.audit.allowed(session, {}, `a connection of ${shown(principal)} ends, because ${reason}`)
+    }
+    return session.isEnded
+  }
+
+  /** Whether a login over HTTP still stands. It has no connection, so a changed password ends it too. */
+  isCurrent(principal: string, proof: Proof): boolean {
+    return this.#whyEnded(principal, proof) === null && !(this.#image && isOutdated(this.#image, principal, proof))
   }
 
   hasTls(listenerName: string): boolean {
@@ -57,17 +110,22 @@ export class Sessions {
     const { listeners, audit, counters, clock, random } = this.#options
     const session = new Session(listenerName, address)
     const settings = listeners[listenerName]?.sasl ?? null
+    session.proof = { logouts: known.logouts ?? this.logoutCount, cas: known.cas }
     // With SASL the principal is the login's, whatever certificate the client has.
     if (settings === null) {
       session.principal = known.principal ?? session.principal
+      this.checkEnded(session)
       return session
     }
     if (known.login !== undefined) session.become(known.login)
+    this.checkEnded(session)
     const onSuccess = (result: LoginResult) => {
       session.become(result)
       counters.add(COUNTER.logins, 1)
       const { mechanism, isByToken } = result
       audit.allowed(session, { mechanism, isByToken }, `${shown(result.principal)} has logged in`)
+      // A logout may have come between two steps of the login.
+      this.checkEnded(session)
     }
     const onFailure = (mechanism: string | null, failure: Failure) => this.#onFailure(session, mechanism, failure)
     const credentials = this.#credentialsOf(listenerName)
@@ -90,6 +148,16 @@ export class Sessions {
     }
   }
 
+  #whyEnded(principal: string, proof: Proof): string | null {
+    const image = this.#image
+    const { credential } = proof
+    if (credential?.type === 'signing-key' && this.#withdrawnKeys.has(credential.id))
+      return 'its signing key is withdrawn'
+    if (image === null) return null
+    if (credential?.type === 'token' && !image.security.tokens.has(credential.id)) return 'its delegation token is gone'
+    return isLoggedOut(image, principal, proof) ? 'an administrator has logged it out' : null
+  }
+
   #onFailure(who: Who, mechanism: string | null, { message, user }: Failure): void {
     const { audit, counters } = this.#options
     counters.add(COUNTER.loginFailures, 1)
@@ -107,7 +175,8 @@ export class Sessions {
       async tokenOf(tokenId, mechanism) {
         const token = (await metadata()).security.tokens.get(tokenId)
         if (token === undefined || tokens === null) return undefined
-        const identity = { principal: token.owner, expiresAtMs: token.expirationTimestamp, isByToken: true }
+        const credential = { type: 'token', id: tokenId } as const
+        const identity = { principal: token.owner, expiresAtMs: token.expirationTimestamp, isByToken: true, credential }
         return { ...(await tokens.scramKeysOf(token, mechanism)), identity }
       },
       verifyJwt: (token) => verifyJwt(listenerName, token),

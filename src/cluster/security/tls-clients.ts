@@ -1,24 +1,29 @@
-// A TLS handshake, on a broker listener or on a controller listener, ends here with the client's principal or with a
-// line in the log.
-import type { ListenerSecurity } from '../../base/config/security/security-settings.ts'
+import type { Settings } from '../../base/config/settings.ts'
 import { COUNTER, type Counters } from '../../base/observe/counters.ts'
 import type { LimitedLog } from '../../base/observe/limited-log.ts'
+import { casBehind } from '../../base/tls/client-cas.ts'
 import { principalOf } from '../../base/tls/principal.ts'
 import type { KnownIdentity } from './sessions.ts'
 
 /**
  * Returns the reason if the client must be rejected. With SASL a certificate only admits, and the login names the
- * client.
+ * client. `truststore` is the one with which the handshake began.
  */
 export function identifyClient(
-  { tls, sasl }: ListenerSecurity,
+  settings: Settings,
+  listenerName: string,
   certificate: Uint8Array | null,
+  truststore: string,
 ): KnownIdentity | string {
-  if (sasl !== null) return {}
+  const { tls, sasl } = settings.security.listeners[listenerName]!
+  // Only the requests about delegation tokens ask for the CAs.
+  const needsCas = certificate !== null && Boolean(settings['delegation.token.secret.key'])
+  const cas = needsCas ? casBehind(certificate, truststore) : undefined
+  if (sasl !== null) return { cas }
   const principal = principalOf(certificate, tls!.principalRules)
   return principal === null
     ? "no rule of ssl.principal.mapping.rules matches the subject of the client's certificate"
-    : { principal }
+    : { principal, cas }
 }
 
 /** An empty reason stands for a peer that left without a word, as a health check does. */

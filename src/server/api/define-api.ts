@@ -135,12 +135,18 @@ export interface ControlContext extends RequestContext {
   submit<Type extends CommandType>(type: Type, command: CommandOf<Type>): Promise<ResultOf<Type>>
   newUuid(): Uuid
   wallMs(): number
+  sleep(ms: number): Promise<void>
   /** It is false without authorizer.class.name, and `authorizer` allows everything then. */
   readonly hasAuthorizer: boolean
-  readonly audit: Pick<AuditLog, 'denied' | 'tokensChanged'>
+  readonly audit: Pick<AuditLog, 'changed' | 'denied' | 'tokensChanged'>
   readonly quotas: Quotas
   /** It is null without delegation.token.secret.key. */
-  readonly tokens: { readonly secrets: TokenSecrets; readonly lifetimeMsMax: number; readonly renewalMs: number } | null
+  readonly tokens: {
+    readonly secrets: TokenSecrets
+    readonly lifetimeMsMax: number
+    readonly renewalMs: number
+    truststoreOf(listenerName: string): string
+  } | null
   readonly producerIds: ProducerIdPool
   readonly brokerConfigs: readonly BrokerConfig[]
   readonly certificates: StoreCheck

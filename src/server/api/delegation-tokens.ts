@@ -1,10 +1,13 @@
 // Create-, Renew-, Expire- and DescribeDelegationToken (keys 38-41; KIP-48, KIP-373). They run on the control thread.
 //
 // Only a caller that has proven who it is may use them, and not by a token: otherwise a token could prolong its own
-// life.
+// life. That proof must still hold, because connections outlast a deleted user, a changed password and a withdrawn CA.
+// A broker checks it before it forwards a request: only it knows the CAs, and the controller may be of another make.
 import { Operation, ResourceType } from '../../base/model/acl.ts'
+import { changeItem } from '../../base/model/audited-change.ts'
 import { ANONYMOUS } from '../../base/model/caller.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { hasAllCas } from '../../base/tls/client-cas.ts'
 import {
   type CreateDelegationTokenRequest,
   createDelegationTokenCodec,
@@ -14,9 +17,11 @@ import { expireDelegationTokenCodec } from '../../base/wire/generated/40-expire-
 import { describeDelegationTokenCodec } from '../../base/wire/generated/41-describe-delegation-token.ts'
 import type { DelegationTokenRecord } from '../../base/wire/generated/metadata-records.ts'
 import { NO_TIMESTAMP } from '../../base/wire/record-batch.ts'
+import { mayRenew } from '../../cluster/controller/security/delegation-tokens.ts'
+import { isOutdated } from '../../cluster/metadata/logouts.ts'
 import { shown, tokenItem } from '../../cluster/security/audit-log.ts'
 import { type ControlContext, defineControlApi, type ForwardingContext } from './define-api.ts'
-import { silently } from './permissions.ts'
+import { hasClusterWide, silently } from './permissions.ts'
 
 interface Principal {
   readonly principalType: string
@@ -24,9 +29,8 @@ interface Principal {
 }
 
 export const createDelegationToken = defineControlApi(createDelegationTokenCodec, create, {
-  // An envelope does not tell the controller how its client has logged in.
   rejectForwarding: (request, context) =>
-    isDeleted(context) ? notCreated(request, context, ErrorCode.DelegationTokenRequestNotAllowed) : null,
+    isProven(context) ? null : notCreated(request, context, ErrorCode.DelegationTokenRequestNotAllowed),
 })
 
 async function create(request: CreateDelegationTokenRequest, context: ControlContext) {
@@ -51,7 +55,10 @@ async function create(request: CreateDelegationTokenRequest, context: ControlCon
   const expirationTimestamp = Math.min(maxTimestamp, issueTimestamp + tokens.renewalMs)
   const tokenId = context.newUuid()
   const token = { owner, requester, renewers, issueTimestamp, maxTimestamp, expirationTimestamp, tokenId }
-  const errorCode = await context.submit('create-token', { token: { type: 'DelegationTokenRecord', ...token } })
+  const errorCode = await context.submit('create-token', {
+    token: { type: 'DelegationTokenRecord', ...token },
+    proof: caller.proof,
+  })
   if (errorCode !== ErrorCode.None) return failed(errorCode)
   const times = {
     issueTimestampMs: issueTimestamp,
@@ -61,25 +68,33 @@ async function create(request: CreateDelegationTokenRequest, context: ControlCon
   return { errorCode: ErrorCode.None, ...principalsOf(token), ...times, tokenId, hmac: tokens.secrets.hmacOf(tokenId) }
 }
 
-export const renewDelegationToken = defineControlApi(renewDelegationTokenCodec, ({ hmac, renewPeriodMs }, context) => {
-  const longestMs = context.tokens?.renewalMs ?? 0
-  return changeExpiry(
-    renewDelegationTokenCodec.name,
-    hmac,
-    renewPeriodMs > 0 ? Math.min(renewPeriodMs, longestMs) : longestMs,
-    context,
-  )
-})
+export const renewDelegationToken = defineControlApi(
+  renewDelegationTokenCodec,
+  ({ hmac, renewPeriodMs }, context) => {
+    const longestMs = context.tokens?.renewalMs ?? 0
+    const periodMs = renewPeriodMs > 0 ? Math.min(renewPeriodMs, longestMs) : longestMs
+    return changeExpiry(renewDelegationTokenCodec.name, hmac, periodMs, context)
+  },
+  { rejectForwarding: ({ hmac }, context) => rejectUnproven(renewDelegationTokenCodec.name, hmac, context) },
+)
 
 export const expireDelegationToken = defineControlApi(
   expireDelegationTokenCodec,
   ({ hmac, expiryTimePeriodMs }, context) =>
     changeExpiry(expireDelegationTokenCodec.name, hmac, expiryTimePeriodMs, context),
+  { rejectForwarding: ({ hmac }, context) => rejectUnproven(expireDelegationTokenCodec.name, hmac, context) },
 )
 
 export const describeDelegationToken = defineControlApi(describeDelegationTokenCodec, ({ owners }, context) => {
   const { tokens, image } = context
-  if (!isProven(context)) return { errorCode: ErrorCode.DelegationTokenRequestNotAllowed, tokens: [] }
+  if (!isProven(context)) {
+    const errorCode = ErrorCode.DelegationTokenRequestNotAllowed
+    context.audit.changed(context.caller, {
+      api: describeDelegationTokenCodec.name,
+      items: [changeItem('tokens', errorCode)],
+    })
+    return { errorCode, tokens: [] }
+  }
   if (tokens === null) return { errorCode: ErrorCode.DelegationTokenAuthDisabled, tokens: [] }
   const wanted = owners === null ? null : new Set(owners.map(join))
   const described = [...image.security.tokens.values()]
@@ -99,20 +114,43 @@ export const describeDelegationToken = defineControlApi(describeDelegationTokenC
 })
 
 async function changeExpiry(api: string, hmac: Uint8Array, periodMs: number, context: ControlContext) {
-  const { tokens, image, caller, audit } = context
-  if (!isProven(context))
-    return { errorCode: ErrorCode.DelegationTokenRequestNotAllowed, expiryTimestampMs: NO_TIMESTAMP }
+  const { tokens, caller, audit } = context
+  const rejection = rejectUnproven(api, hmac, context)
+  if (rejection !== null) return rejection
   if (tokens === null) return { errorCode: ErrorCode.DelegationTokenAuthDisabled, expiryTimestampMs: NO_TIMESTAMP }
-  const tokenId = tokens.secrets.find(image.security.tokens.values(), hmac)
-  const token = image.security.tokens.get(tokenId ?? '')
-  const { principal } = caller
-  const result = await context.submit('change-token-expiry', { tokenId, principal, periodMs, wallMs: context.wallMs() })
+  const token = tokenOf(hmac, context)
+  const { principal, proof } = caller
+  const isOfOthers = api === expireDelegationTokenCodec.name && token !== undefined && !mayRenew(token, principal)
+  const isAdmin = isOfOthers && hasClusterWide(context, Operation.Alter)
+  const command = { tokenId: token?.tokenId ?? null, principal, proof, isAdmin, periodMs, wallMs: context.wallMs() }
+  const result = await context.submit('change-token-expiry', command)
   const { errorCode, expiryTimestampMs } = result
   if (errorCode === ErrorCode.DelegationTokenOwnerMismatch)
     audit.denied(caller, { api }, `denied: ${shown(principal)} neither owns nor renews ${tokenItem(token!)}`)
   if (errorCode === ErrorCode.None)
     audit.tokensChanged(caller, [token!], { api, expiryTimestampMs, errors: [] }, `${shown(principal)} has sent ${api}`)
+  else auditRefusal(api, token, errorCode, context)
   return result
+}
+
+function rejectUnproven(api: string, hmac: Uint8Array, context: ForwardingContext) {
+  if (isProven(context)) return null
+  const errorCode = ErrorCode.DelegationTokenRequestNotAllowed
+  auditRefusal(api, tokenOf(hmac, context), errorCode, context)
+  return { errorCode, expiryTimestampMs: NO_TIMESTAMP }
+}
+
+function auditRefusal(
+  api: string,
+  token: DelegationTokenRecord | undefined,
+  errorCode: ErrorCode,
+  { audit, caller }: ForwardingContext,
+): void {
+  audit.changed(caller, { api, items: [changeItem(token === undefined ? 'a token' : tokenItem(token), errorCode)] })
+}
+
+function tokenOf(hmac: Uint8Array, { tokens, image }: ForwardingContext): DelegationTokenRecord | undefined {
+  return image.security.tokens.get(tokens?.secrets.find(image.security.tokens.values(), hmac) ?? '')
 }
 
 function ownershipOf(
@@ -128,13 +166,12 @@ function notCreated(request: CreateDelegationTokenRequest, context: ForwardingCo
   return { errorCode, ...principalsOf(ownershipOf(request, context)), ...times, tokenId: '', hmac: new Uint8Array(0) }
 }
 
-function isProven(context: ControlContext): boolean {
-  return context.caller.principal !== ANONYMOUS && context.caller.isByToken !== true && !isDeleted(context)
-}
-
-/** The connections of a deleted user stay open, and must not get a new way in. */
-function isDeleted({ caller, image }: ForwardingContext): boolean {
-  return caller.isByScram === true && !image.security.users.has(split(caller.principal).principalName)
+function isProven({ caller, image, tokens }: ForwardingContext): boolean {
+  const { principal, isByToken, proof, listenerName } = caller
+  if (principal === ANONYMOUS || isByToken === true) return false
+  if (proof?.cas !== undefined && tokens !== null && !hasAllCas(tokens.truststoreOf(listenerName), proof.cas))
+    return false
+  return proof === undefined || !isOutdated(image, principal, proof)
 }
 
 function mayDescribe(token: DelegationTokenRecord, context: ControlContext): boolean {

@@ -1,7 +1,7 @@
 // How a broker forwards a client's request to the active controller (KIP-590): whole, with header and body, and with
 // the client's principal and address. Pure.
 import { addressFromBytes, addressToBytes } from '../../base/lib/ip-address.ts'
-import type { Caller } from '../../base/model/caller.ts'
+import type { Caller, Proof } from '../../base/model/caller.ts'
 import type { EnvelopeRequest } from '../../base/wire/generated/58-envelope.ts'
 import { requestHeaderVersion, responseHeaderVersion } from '../../base/wire/generated/apis.ts'
 import { Reader } from '../../base/wire/reader.ts'
@@ -103,26 +103,48 @@ export function readClientHost(bytes: Uint8Array): string | null {
 }
 
 // Kafka's DefaultPrincipalData, version 0: type, name, and whether a delegation token has authenticated it.
+// millrace adds a tag with the client's proof, by which the controller judges a request for a token.
 
 const PRINCIPAL_VERSION = 0
+const PROOF_TAG = 10_000
 
-function writePrincipal({ principal, isByToken = false }: Caller): Uint8Array {
+function writePrincipal({ principal, isByToken = false, proof }: Caller): Uint8Array {
   const colon = principal.indexOf(':')
   const writer = new Writer()
   writer.writeInt16(PRINCIPAL_VERSION)
   writer.writeString(principal.slice(0, colon), true)
   writer.writeString(principal.slice(colon + 1), true)
   writer.writeBool(isByToken)
-  writer.writeUnsignedVarint(0)
+  writer.writeUnsignedVarint(proof === undefined ? 0 : 1)
+  if (proof !== undefined) writeProof(writer, proof)
   return writer.written()
 }
 
+function writeProof(writer: Writer, { logouts, credential }: Proof): void {
+  const field = new Writer()
+  field.writeInt32(logouts)
+  field.writeString(credential?.type === 'password' ? credential.id : '', true)
+  const bytes = field.written()
+  writer.writeUnsignedVarint(PROOF_TAG)
+  writer.writeUnsignedVarint(bytes.length)
+  writer.writeRaw(bytes)
+}
+
+/** Kafka and earlier releases send no tag. */
+function readProof(reader: Reader): Pick<Caller, 'proof'> {
+  if (reader.remaining === 0 || reader.readTagCount() === 0 || reader.readUnsignedVarint() !== PROOF_TAG) return {}
+  reader.readTagEnd()
+  const logouts = reader.readInt32()
+  const id = reader.readString(true)
+  return { proof: { logouts, ...(id !== '' && { credential: { type: 'password', id } }) } }
+}
+
 /** Returns null for an unknown version. Throws a DecodeError. */
-export function readPrincipal(bytes: Uint8Array): Pick<Caller, 'principal' | 'isByToken'> | null {
+export function readPrincipal(bytes: Uint8Array): Pick<Caller, 'principal' | 'isByToken' | 'proof'> | null {
   const reader = readerOf(bytes)
   if (reader.readInt16() !== PRINCIPAL_VERSION) return null
   const principal = `${reader.readString(true)}:${reader.readString(true)}`
-  return reader.readBool() ? { principal, isByToken: true } : { principal }
+  return { principal, ...(reader.readBool() && { isByToken: true }), ...readProof(reader) }
 }
 
 function readerOf(bytes: Uint8Array): Reader {

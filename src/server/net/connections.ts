@@ -9,6 +9,7 @@ import type { ConnectionUse } from '../../base/model/connection-use.ts'
 import { ADD_TLS, ADD_TRUSTED, type Native, type Reactor } from '../../base/native/contract.ts'
 import { COUNTER, type Counters } from '../../base/observe/counters.ts'
 import type { LimitedLog } from '../../base/observe/limited-log.ts'
+import { incrementalAlterConfigsApi } from '../../base/wire/generated/44-incremental-alter-configs.ts'
 import type { KnownIdentity, Sessions } from '../../cluster/security/sessions.ts'
 import { busiestOf, type ConnectionList } from '../api/connection-list.ts'
 import { Connection, type ConnectionLoop } from './connection.ts'
@@ -109,8 +110,9 @@ export class Connections {
     const descriptor = reactor.release(connection.number)
     if (descriptor < 0) return -1
     if (sessions?.isSecured(connection.listenerName)) {
-      const { principal, login } = connection.session
-      const identity: KnownIdentity = login === null ? { principal } : { login: login.result! }
+      const { principal, login, proof } = connection.session
+      const { cas, logouts } = proof!
+      const identity: KnownIdentity = { cas, logouts, ...(login === null ? { principal } : { login: login.result! }) }
       native.attachNote(descriptor, JSON.stringify(identity))
     }
     connection.isClosed = true
@@ -141,6 +143,15 @@ export class Connections {
     if (connection.isClosing || connection.isClosed) return
     connection.isClosing = true
     this.#options.output.close(connection.number)
+  }
+
+  /** Administrators can log themselves out, so a request that may be that logout still gets its response. */
+  closeEnded(): void {
+    const { sessions } = this.#options
+    for (const connection of this.open()) {
+      const hasEnded = sessions?.isSecured(connection.listenerName) && sessions.checkEnded(connection.session)
+      if (hasEnded && connection.exclusive?.apiKey !== incrementalAlterConfigsApi.key) this.close(connection)
+    }
   }
 
   /**

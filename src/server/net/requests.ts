@@ -153,6 +153,7 @@ export class Requests {
     reader.reset(arena.bytes, arena.view, offset, offset + length, this.#budgetBytes)
     const header = this.#header
     this.charged = null
+    if (connection.session.isEnded) return false
     if (connection.login?.expectsRawToken)
       return hasRoom && this.#beginRawToken(connection, reader.bytes.slice(offset, offset + length))
     try {

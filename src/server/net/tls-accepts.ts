@@ -31,7 +31,9 @@ export interface TlsAcceptsOptions {
 
 export class TlsAccepts {
   readonly #options: TlsAcceptsOptions
-  readonly #inFlight = new Map<number, AcceptedSocket>()
+  readonly #inFlight = new Map<number, { readonly socket: AcceptedSocket; readonly truststore: string }>()
+  /** By listener number. */
+  readonly #truststores: string[] = []
   /** It is null on a node without a TLS listener. */
   #handshaker: Handshaker | null = null
   #lastTicket = 0
@@ -52,6 +54,7 @@ export class TlsAccepts {
       if (listeners[name] === undefined || this.#isClosed) continue
       const timeoutMs = settings['millrace.tls.handshake.timeout.ms']
       this.#handshaker ??= native.createHandshaker(timeoutMs, (...result) => this.#onHandshake(...result))
+      this.#truststores[listener] = listeners[name].ca
       this.#handshaker.configure(listener, listeners[name])
     }
   }
@@ -61,7 +64,7 @@ export class TlsAccepts {
     const { settings, listenerNames } = this.#options
     if (settings.security.listeners[listenerNames[socket.listener]!]!.tls === null) return false
     this.#lastTicket = (this.#lastTicket + 1) | 0
-    this.#inFlight.set(this.#lastTicket, socket)
+    this.#inFlight.set(this.#lastTicket, { socket, truststore: this.#truststores[socket.listener]! })
     this.#handshaker!.accept(this.#lastTicket, socket.listener, descriptor)
     return true
   }
@@ -73,11 +76,11 @@ export class TlsAccepts {
 
   #onHandshake(ticket: number, descriptor: number, certificate: Uint8Array | null, error: string): void {
     const { native, settings, listenerNames, counters, log, onSecured, onClosed } = this.#options
-    const socket = this.#inFlight.get(ticket)!
+    const { socket, truststore } = this.#inFlight.get(ticket)!
     this.#inFlight.delete(ticket)
     const listenerName = listenerNames[socket.listener]!
     const identity: KnownIdentity | string =
-      descriptor < 0 ? error : identifyClient(settings.security.listeners[listenerName]!, certificate)
+      descriptor < 0 ? error : identifyClient(settings, listenerName, certificate, truststore)
     if (typeof identity === 'string') logFailedHandshake({ counters, log }, listenerName, socket.address, identity)
     else {
       counters.add(COUNTER.tlsHandshakes, 1)

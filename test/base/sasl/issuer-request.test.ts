@@ -35,9 +35,10 @@ function nodeWith(jaasOptions: NodeSettings) {
   })
   const { listeners, toBrokers } = loadSettings({ overrides }).settings.security
   const problems: string[] = []
-  const validator = new JwtValidator(listeners.SASL_PLAINTEXT!.sasl!.mechanisms[0]!.jwt!, realClock, (line) =>
-    problems.push(line),
-  )
+  const validator = new JwtValidator(listeners.SASL_PLAINTEXT!.sasl!.mechanisms[0]!.jwt!, realClock, {
+    onProblem: (line) => problems.push(line),
+    onWithdrawn() {},
+  })
   return { validator, problems, token: () => bearerTokenOf(toBrokers.login as Parameters<typeof bearerTokenOf>[0]) }
 }
 

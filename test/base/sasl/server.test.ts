@@ -9,10 +9,11 @@ import { scramMechanism } from '../../../src/base/model/scram.ts'
 import { type Login as ClientLogin, saslExchange } from '../../../src/base/sasl/client/exchange.ts'
 import { hmacOf, keysOf, saltPassword, xor } from '../../../src/base/sasl/scram.ts'
 import { parseScramCredential } from '../../../src/base/sasl/scram-credentials.ts'
-import { JwtValidator } from '../../../src/base/sasl/server/jwt-validator.ts'
+import { JwtValidator, OUTAGE_MS_MAX } from '../../../src/base/sasl/server/jwt-validator.ts'
 import { Login } from '../../../src/base/sasl/server/login.ts'
 import { removeDirectory, temporaryDirectory } from '../../kit/directories.ts'
 import { Random } from '../../kit/random.ts'
+import { until } from '../../kit/until.ts'
 
 const { None, SaslAuthenticationFailed, IllegalSaslState, UnsupportedSaslMechanism } = ErrorCode
 const METADATA = 3
@@ -46,7 +47,7 @@ function server(reauthMs = 0) {
         identity: { principal: 'User:owner', expiresAtMs: NOW_MS + Number(id), isByToken: true },
       }),
       verifyJwt: async (token) =>
-        token === 'good' ? { subject: 'alice', expiresAtMs: NOW_MS + 5000 } : { problem: 'it is bad' },
+        token === 'good' ? { subject: 'alice', expiresAtMs: NOW_MS + 5000, keyId: 'key' } : { problem: 'it is bad' },
     },
     clock: { wallMs: () => seen.wallMs, sleep: async (ms) => void seen.sleeps.push(ms) },
     random: { bytes: randomBytes },
@@ -327,13 +328,20 @@ describe('bearer tokens', () => {
       clockSkewSeconds: 30,
     }
     const problems: string[] = []
-    const clock = { nowMs: () => time.ms, wallMs: () => NOW_MS, sleep: async () => undefined }
-    return { time, problems, tokens: new JwtValidator(settings, clock, (what) => problems.push(what)) }
+    const timers: { ms: number; fire(): void }[] = []
+    const sleep = (ms: number) => new Promise<void>((fire) => timers.push({ ms, fire }))
+    const clock = { nowMs: () => time.ms, wallMs: () => NOW_MS, sleep }
+    const events = { onProblem: (what: string) => problems.push(what), onWithdrawn() {} }
+    return { time, timers, problems, tokens: new JwtValidator(settings, clock, events) }
   }
 
   test('need a signature of the provider, its issuer, our audience, exp, iat and sub', async () => {
     const { tokens } = validator()
-    expect(await tokens.verify(jwt())).toEqual({ subject: 'alice', expiresAtMs: NOW_MS + 60_000 })
+    expect(await tokens.verify(jwt())).toEqual({
+      subject: 'alice',
+      expiresAtMs: NOW_MS + 60_000,
+      keyId: expect.any(String),
+    })
     expect(await tokens.verify(jwt({ exp: now - 20 }))).toHaveProperty('subject')
     const shared = unsigned({ alg: 'HS256', kid: 'old' })
     const secret = keys.old.publicKey.export({ type: 'spki', format: 'pem' })
@@ -348,6 +356,31 @@ describe('bearer tokens', () => {
       'a.b.c',
     ]
     for (const [i, token] of bad.entries()) expect(await tokens.verify(token), `${i}`).toHaveProperty('problem')
+  })
+
+  test('keys are fetched on a timer, more often while that fails, and expire after a long outage', async () => {
+    const { tokens, time, timers } = validator()
+    const fire = async () => {
+      const { length } = timers
+      timers.at(-1)!.fire()
+      await until(() => timers.length > length)
+    }
+    void tokens.follow()
+    await until(() => timers.length > 0)
+    publish('new')
+    await fire()
+    expect(await tokens.verify(jwt())).toHaveProperty('problem')
+    writeFileSync(join(directory, 'jwks'), 'down')
+    await fire()
+    await fire()
+    expect(timers.map(({ ms }) => ms)).toEqual([3_600_000, 3_600_000, 1000, 2000])
+    time.ms += 3_600_000 + OUTAGE_MS_MAX - 1
+    expect(await tokens.verify(jwt({}, 'new', keys.new))).toHaveProperty('subject')
+    time.ms += 1
+    expect(await tokens.verify(jwt({}, 'new', keys.new))).toHaveProperty('problem')
+    publish('old')
+    await fire()
+    expect(await tokens.verify(jwt())).toHaveProperty('subject')
   })
 
   test('an unknown key id refreshes the keys, once a minute, and keys outlive a provider that fails', async () => {

@@ -11,13 +11,17 @@ import {
   ResourceType,
 } from '../../../src/base/model/acl.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import { passwordIdOf } from '../../../src/base/model/scram.ts'
 import { exactFilter } from '../../../src/client/admin/acls.ts'
 import type { CommandOf, CommandType } from '../../../src/cluster/controller/commands.ts'
 import { Controller } from '../../../src/cluster/controller/controller.ts'
+import { logOut } from '../../../src/cluster/controller/security/delegation-tokens.ts'
 import { decoyKeyOf } from '../../../src/cluster/metadata/decoy-key.ts'
 import { MetadataImage } from '../../../src/cluster/metadata/image.ts'
 import { imageRecords } from '../../../src/cluster/metadata/image-records.ts'
+import { isLoggedOut, LOGOUTS_KEPT_MAX } from '../../../src/cluster/metadata/logouts.ts'
 import { loadSnapshot } from '../../../src/cluster/metadata/snapshot-difference.ts'
+import { readPrincipal, wrapRequest } from '../../../src/server/api/envelope.ts'
 import { aclOf } from '../../kit/security.ts'
 import { uuid } from '../metadata/records.ts'
 
@@ -270,4 +274,32 @@ test.each([
   expect(
     create(aclOf('alice', Operation.Read, Topic, 't', { host, permissionType: Permission.Deny })).result[0]?.code,
   ).toBe(code)
+})
+
+test('a request for a token does not overtake the change of a password or a logout', () => {
+  const { image, run } = controller()
+  const stored = credential('alice')
+  run('alter-scram-credentials', { changes: [stored] })
+  const hers = { ...token('hers', 100), owner: 'User:alice', requester: 'User:alice' }
+  const codeWith = (id: string, logouts: number) => {
+    const proof = { logouts, credential: { type: 'password', id } } as const
+    const caller = { principal: 'User:alice', clientId: '', clientHost: '/127.0.0.1', listenerName: 'A', proof }
+    const { requestPrincipal } = wrapRequest({ apiKey: 38, apiVersion: 3, caller, body: new Uint8Array(0) })
+    return run('create-token', { token: hers, proof: readPrincipal(requestPrincipal!)!.proof }).result
+  }
+  const id = passwordIdOf(image.security.users.get('alice')!.get(1)!)
+  expect([codeWith(id, 0), codeWith('old', 0)]).toEqual([ErrorCode.None, ErrorCode.DelegationTokenRequestNotAllowed])
+  run('decide', (state) => logOut(state, new Set(['User:alice'])))
+  expect(image.security.tokens.size).toBe(0)
+  expect([codeWith(id, 0), codeWith(id, 1)]).toEqual([ErrorCode.DelegationTokenRequestNotAllowed, ErrorCode.None])
+})
+
+test('the metadata keeps only the latest logouts', () => {
+  const { image, run } = controller()
+  for (let i = 0; i < 11; i++) {
+    const principals = new Set(Array.from({ length: LOGOUTS_KEPT_MAX / 10 }, (_, n) => `User:${i}.${n}`))
+    run('decide', (state) => logOut(state, principals))
+  }
+  const isKept = (principal: string) => isLoggedOut(image, principal, { logouts: 0 })
+  expect(['User:0.0', 'User:1.0', 'User:10.0'].map(isKept)).toEqual([false, true, true])
 })

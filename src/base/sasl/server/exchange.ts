@@ -1,5 +1,6 @@
 // Defines what the server's side of every SASL mechanism has in common.
 import type { MechanismSettings } from '../../config/security/security-settings.ts'
+import type { Credential } from '../../model/caller.ts'
 import type { ScramKeys, ScramMechanism } from '../../model/scram.ts'
 
 export interface Identity {
@@ -8,6 +9,7 @@ export interface Identity {
   readonly expiresAtMs: number | null
   /** A delegation token has authenticated the principal. */
   readonly isByToken: boolean
+  readonly credential?: Credential
 }
 
 /**
@@ -16,7 +18,18 @@ export interface Identity {
  */
 export type ServerExchange = AsyncGenerator<Uint8Array, { identity: Identity; token: Uint8Array }, Uint8Array>
 
-export type JwtVerdict = { readonly subject: string; readonly expiresAtMs: number } | { readonly problem: string }
+interface ValidJwt {
+  readonly subject: string
+  readonly expiresAtMs: number
+  /** It stands for the key that has signed the token. */
+  readonly keyId: string
+}
+
+export type JwtVerdict = ValidJwt | { readonly problem: string }
+
+export function identityOfJwt({ subject, expiresAtMs, keyId }: ValidJwt): Identity {
+  return { principal: `User:${subject}`, expiresAtMs, isByToken: false, credential: { type: 'signing-key', id: keyId } }
+}
 
 /** The secrets that a listener checks logins against. No method rejects. */
 export interface Credentials {

@@ -1,7 +1,7 @@
 // Checks an HTTP Authorization header against what a SASL listener accepts. Basic carries a user's password or a
 // delegation token, and Bearer a JWT.
 import type { MechanismSettings } from '../../config/security/security-settings.ts'
-import { type ExchangeContext, type Identity, LoginError } from './exchange.ts'
+import { type ExchangeContext, type Identity, identityOfJwt, LoginError } from './exchange.ts'
 import { plainExchange } from './plain.ts'
 import { checkScramPassword } from './scram.ts'
 
@@ -15,7 +15,7 @@ export async function httpLogin(
   if (scheme.toLowerCase() === 'bearer' && mechanisms.some(({ jwt }) => jwt !== null)) {
     const verdict = await context.credentials.verifyJwt(token)
     if ('problem' in verdict) throw new LoginError(verdict.problem)
-    return { principal: `User:${verdict.subject}`, expiresAtMs: verdict.expiresAtMs, isByToken: false }
+    return identityOfJwt(verdict)
   }
   const [, user, password = ''] = /^([^:]+):(.+)$/s.exec(Buffer.from(token, 'base64').toString()) ?? []
   if (scheme.toLowerCase() !== 'basic' || user === undefined)

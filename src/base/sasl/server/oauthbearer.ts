@@ -2,6 +2,7 @@
 import { unescapeName } from '../scram.ts'
 import {
   type ExchangeContext,
+  identityOfJwt,
   LoginError,
   NO_TOKEN,
   requireOwnAuthorizationId,
@@ -28,7 +29,6 @@ export async function* oauthBearerExchange(first: Uint8Array, { credentials }: E
     yield Buffer.from(INVALID_TOKEN)
     throw new LoginError(verdict.problem, null, INVALID_TOKEN)
   }
-  const { subject, expiresAtMs } = verdict
-  requireOwnAuthorizationId(authorizationId, subject)
-  return { identity: { principal: `User:${subject}`, expiresAtMs, isByToken: false }, token: NO_TOKEN }
+  requireOwnAuthorizationId(authorizationId, verdict.subject)
+  return { identity: identityOfJwt(verdict), token: NO_TOKEN }
 }

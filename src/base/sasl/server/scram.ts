@@ -2,7 +2,7 @@
 //
 // An unknown user gets an invented salt, and fails at the same step as a wrong password.
 import { timingSafeEqual } from 'node:crypto'
-import { ITERATIONS_MIN, type ScramKeys, type ScramMechanism, scramMechanism } from '../../model/scram.ts'
+import { ITERATIONS_MIN, passwordIdOf, type ScramKeys, type ScramMechanism, scramMechanism } from '../../model/scram.ts'
 import { digestOf, hmacOf, keysOf, printable, RANDOM_BYTES, saltPassword, unescapeName, xor } from '../scram.ts'
 import {
   type Credentials,
@@ -81,7 +81,9 @@ function parse(pattern: RegExp, token: Uint8Array): (string | undefined)[] {
 
 async function userOf(credentials: Credentials, user: string, mechanism: ScramMechanism): Promise<Account | undefined> {
   const keys = await credentials.scramKeysOf(user, mechanism)
-  return keys && { ...keys, identity: { principal: `User:${user}`, expiresAtMs: null, isByToken: false } }
+  if (keys === undefined) return undefined
+  const credential = { type: 'password', id: passwordIdOf(keys) } as const
+  return { ...keys, identity: { principal: `User:${user}`, expiresAtMs: null, isByToken: false, credential } }
 }
 
 /** A name has another salt as a token's id. Otherwise the two would be equal exactly if the user is unknown. */

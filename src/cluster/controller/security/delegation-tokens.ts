@@ -1,8 +1,13 @@
 // Decides the life of delegation tokens (KIP-48, KIP-900). Pure: the handlers bring the time, and find a token by its
 // HMAC.
+//
+// The caller's proof is judged here too, so that no request overtakes the change of a password or a logout.
+
+import { EVERY_USER } from '../../../base/model/acl.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { DelegationTokenRecord, MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
 import { NO_TIMESTAMP } from '../../../base/wire/record-batch.ts'
+import { isOutdated, logoutRecords } from '../../metadata/logouts.ts'
 import type { CommandOf, ResultOf } from '../commands.ts'
 import type { ControllerState, Outcome } from '../state.ts'
 
@@ -13,7 +18,12 @@ const OWNER_TOKENS_MAX = 2000
 const TOKEN_CHARACTERS_MAX = 8192
 const OWNER_CHARACTERS_MAX = 512 << 10
 
-export function createToken({ image }: ControllerState, { token }: CommandOf<'create-token'>): Outcome<ErrorCode> {
+export function createToken(
+  { image }: ControllerState,
+  { token, proof }: CommandOf<'create-token'>,
+): Outcome<ErrorCode> {
+  if (proof && isOutdated(image, token.requester, proof))
+    return { records: [], result: ErrorCode.DelegationTokenRequestNotAllowed }
   const { tokens } = image.security
   const owned = [...tokens.values(), token].filter(({ owner }) => owner === token.owner)
   const fits =
@@ -24,23 +34,36 @@ export function createToken({ image }: ControllerState, { token }: CommandOf<'cr
   return fits ? { records: [token], result: ErrorCode.None } : { records: [], result: ErrorCode.PolicyViolation }
 }
 
-/** Renews or expires a token. Only its owner and its renewers may. */
+/** Renews or expires a token. Only its owner and its renewers may prolong it. */
 export function changeTokenExpiry(
   { image }: ControllerState,
-  { tokenId, principal, periodMs, wallMs }: CommandOf<'change-token-expiry'>,
+  { tokenId, principal, proof, isAdmin, periodMs, wallMs }: CommandOf<'change-token-expiry'>,
 ): Outcome<ResultOf<'change-token-expiry'>> {
   const failed = (errorCode: ErrorCode) => ({ records: [], result: { errorCode, expiryTimestampMs: NO_TIMESTAMP } })
   const done = (record: MetadataRecord, expiryTimestampMs: number) => {
     return { records: [record], result: { errorCode: ErrorCode.None, expiryTimestampMs } }
   }
+  if (proof && isOutdated(image, principal, proof)) return failed(ErrorCode.DelegationTokenRequestNotAllowed)
   const token = tokenId === null ? undefined : image.security.tokens.get(tokenId)
   if (token === undefined) return failed(ErrorCode.DelegationTokenNotFound)
-  if (token.owner !== principal && !token.renewers.includes(principal))
-    return failed(ErrorCode.DelegationTokenOwnerMismatch)
+  const mayProlong = mayRenew(token, principal)
+  if (!mayProlong && !isAdmin) return failed(ErrorCode.DelegationTokenOwnerMismatch)
   if (periodMs < 0) return done(removalOf(token), wallMs)
   if (hasExpired(token, wallMs)) return failed(ErrorCode.DelegationTokenExpired)
-  const expirationTimestamp = Math.min(token.maxTimestamp, wallMs + periodMs)
+  const expirationTimestamp = Math.min(mayProlong ? token.maxTimestamp : token.expirationTimestamp, wallMs + periodMs)
   return done({ ...token, expirationTimestamp }, expirationTimestamp)
+}
+
+export function mayRenew({ owner, renewers }: DelegationTokenRecord, principal: string): boolean {
+  return owner === principal || renewers.includes(principal)
+}
+
+/** Ends the sessions of the principals, and the tokens that they own or have created for others. */
+export function logOut({ image }: ControllerState, principals: ReadonlySet<string>): Outcome<DelegationTokenRecord[]> {
+  const ended = [...image.security.tokens.values()].filter(({ owner, requester }) =>
+    [owner, requester, EVERY_USER].some((each) => principals.has(each)),
+  )
+  return { records: [...logoutRecords(image, principals), ...ended.map(removalOf)], result: ended }
 }
 
 export function removeExpiredTokens(

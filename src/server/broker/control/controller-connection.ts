@@ -93,6 +93,11 @@ export class ControllerConnection {
     if (this.#clientId !== null) this.#port.options.clients?.closed(this.#clientId, this.#socket.readableEnded)
   }
 
+  /** The requests in flight still get their responses, because one of them may be the logout itself. */
+  closeIfEnded(hasEnded: (session: Session) => boolean): void {
+    if (hasEnded(this.#session) && this.#slots.length === 0) this.close()
+  }
+
   /** Resumes reading if there is room for more requests. */
   resume(): void {
     const isSlow = this.#socket.writableLength > UNSENT_BYTES_MAX
@@ -112,8 +117,9 @@ export class ControllerConnection {
 
   #onFrame(frame: Buffer): void {
     if (this.#isClosed) return
-    const { login } = this.#session
-    if (this.#heldFrames !== null) this.#heldFrames.push(frame)
+    const { login, isEnded } = this.#session
+    if (isEnded) this.closeIfEnded(() => true)
+    else if (this.#heldFrames !== null) this.#heldFrames.push(frame)
     else if (login?.expectsRawToken) this.#serve(frame, rawResponse(login, frame), true)
     else this.#onRequest(frame)
   }
@@ -177,6 +183,7 @@ export class ControllerConnection {
       this.#socket.write(next!)
       this.#port.countInFlight(-byteLength)
     }
+    if (this.#session.isEnded && slots.length === 0) this.#socket.destroySoon()
   }
 
   #afterLoginStep(): void {

@@ -109,6 +109,10 @@ export class ControllerListeners {
       },
       log,
     })
+    const { sessions } = options.security.thread
+    sessions.onEnding(() => {
+      for (const port of this.#ports) port.closeEnded((session) => sessions.checkEnded(session))
+    })
     this.#active = new ActiveController(settings['controller.listener.names'][0]!)
     this.#channel = new ControllerChannel({
       clock: env.clock,

@@ -89,6 +89,10 @@ export class ControllerPort {
     this.#waiting.delete(connection)
   }
 
+  closeEnded(hasEnded: (session: Session) => boolean): void {
+    for (const connection of this.#connections.keys()) connection.closeIfEnded(hasEnded)
+  }
+
   /** Closes all connections. Close the quorum's driver first, because its last messages need them. */
   async close(): Promise<void> {
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()))

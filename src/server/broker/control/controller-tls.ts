@@ -17,9 +17,10 @@ export function sessionOpener({ options, certificates, thread }: NodeSecurity, l
       return null
     }
     const timeoutMs = settings['millrace.tls.handshake.timeout.ms']
-    const accepted = await acceptTls(socket, certificates.current.listeners[listenerName]!, timeoutMs)
+    const tls = certificates.current.listeners[listenerName]!
+    const accepted = await acceptTls(socket, tls, timeoutMs)
     if (typeof accepted === 'string') return failed(accepted)
-    const identity = identifyClient(security, accepted.certificate)
+    const identity = identifyClient(settings, listenerName, accepted.certificate, tls.ca)
     if (typeof identity === 'string') return failed(identity)
     counters.add(COUNTER.tlsHandshakes, 1)
     return { socket: accepted.socket, session: thread.sessions.open(listenerName, address, identity) }

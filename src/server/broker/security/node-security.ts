@@ -49,6 +49,7 @@ export class NodeSecurity {
   readonly #validators = new Map<string, JwtValidator>()
   #plane: Plane | null = null
   #onPlane: (plane: Plane) => void = () => undefined
+  #onKeysWithdrawn: (keyIds: readonly string[]) => void = () => undefined
   #toControllers: ClientSecurity
   #sweeping: NodeJS.Timeout | undefined
 
@@ -62,11 +63,16 @@ export class NodeSecurity {
     this.certificates.onRenewed(() => {
       this.#toControllers = controllerSecurity(settings, this.certificates)
     })
+    const onWithdrawn = () => {
+      const keyIds = [...this.#validators.values()].flatMap(({ withdrawnKeys }) => withdrawnKeys)
+      this.thread.sessions.withdrawKeys(keyIds)
+      this.#onKeysWithdrawn(keyIds)
+    }
     for (const [listener, { sasl }] of Object.entries(settings.security.listeners)) {
       const jwt = sasl?.mechanisms.find(({ name }) => name === 'OAUTHBEARER')?.jwt
       const onProblem = (what: string) =>
         clientLog.writeSeldom(`keys of ${listener}`, 'error', () => ({ listener }), what)
-      if (jwt) this.#validators.set(listener, new JwtValidator(jwt, env.clock, onProblem))
+      if (jwt) this.#validators.set(listener, new JwtValidator(jwt, env.clock, { onProblem, onWithdrawn }))
     }
     const started = new Promise<Plane>((resolve) => {
       this.#onPlane = resolve
@@ -89,14 +95,20 @@ export class NodeSecurity {
   verifyJwt = (listenerName: string, token: string): Promise<JwtVerdict> =>
     this.#validators.get(listenerName)!.verify(token)
 
+  /** The listener gets all signing keys that the providers have withdrawn, after each change. */
+  onKeysWithdrawn(listener: (keyIds: readonly string[]) => void): void {
+    this.#onKeysWithdrawn = listener
+  }
+
   /** The control plane has started. */
   async follow(plane: Plane): Promise<void> {
     const { settings, env } = this.options
     this.#plane = plane
+    this.thread.sessions.follow(plane.image)
     this.#onPlane(plane)
     await this.certificates.follow(plane.image)
     // A provider that is down is logged now, and does not stop the node.
-    for (const validator of this.#validators.values()) validator.refresh()
+    for (const validator of this.#validators.values()) void validator.follow()
     if (this.thread.tokens === null) return
     const sweep = async () => {
       if (!plane.isActive) return
@@ -112,6 +124,7 @@ export class NodeSecurity {
 
   close(): void {
     clearInterval(this.#sweeping)
+    for (const validator of this.#validators.values()) validator.close()
     this.certificates.close()
   }
 }

@@ -476,6 +476,9 @@ export class BrokerShards {
       })
     }
     // A shard's first message must be its data.
+    security.onKeysWithdrawn((keyIds) => {
+      for (const shard of this.all) shard.notify.withdrawKeys(keyIds)
+    })
     run.logLevel.watch((level) => {
       for (const shard of this.all) shard.notify.setLogLevel(level)
     })

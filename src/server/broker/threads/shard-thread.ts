@@ -210,6 +210,11 @@ export function runShard(given: ShardData, port: MessagePort, ownsThread = false
   }
 
   shard.image.begin(image)
+  sessions.follow(shard.image)
+  sessions.onEnding(() => {
+    loop.connections.closeEnded()
+    loop.wake()
+  })
   control.notify.onApplied(image.offset)
 
   function shardApi(): ShardApi {
@@ -236,6 +241,7 @@ export function runShard(given: ShardData, port: MessagePort, ownsThread = false
         if (native.kind !== 'addon') tlsAccepts.configure(listeners)
         if (toBrokers !== null) outboundTls?.renew(toBrokers)
       },
+      withdrawKeys: (keyIds) => sessions.withdrawKeys(keyIds),
       setLogLevel(level) {
         log.level = level
       },

@@ -89,6 +89,8 @@ export interface ShardApi {
   onIsrAltered(responses: readonly IsrChangeResponse[]): void
   /** The node has new certificates, for the connections that open from now on. */
   renewCertificates(tls: NodeTls): void
+  /** These are all signing keys of bearer tokens that their providers have withdrawn. */
+  withdrawKeys(keyIds: readonly string[]): void
   setLogLevel(level: LogLevel): void
   /** Another thread found that the shard's log directory has failed. */
   loseDirectory(): void
