@@ -106,6 +106,7 @@ export const EXAMPLES: Examples = {
     'millrace user add alice --replace --password-file /run/secrets/alice',
   ],
   'user delete': ['millrace user delete alice'],
+  'user logout': ['millrace user logout alice'],
   'user list': ['millrace user list'],
   quota: ['millrace quota set --user alice producer_byte_rate=5000000', 'millrace quota list'],
   'quota set': [

@@ -17,6 +17,14 @@ export const COMMIT_BARRIER: ControllerCall<Record<string, never>> = {
   needs: Operation.ClusterAction,
 }
 
+/** It succeeds only once every node has ended the connections. `User:*` stands for all users. */
+export const LOG_OUT: ControllerCall<{ readonly principals: readonly string[] }> = {
+  to: 'controller',
+  method: 'logOut',
+  example: { principals: [''] },
+  needs: Operation.Alter,
+}
+
 /** The controller responds with no member if it does not know the method. */
 export interface ControllerOutcome {
   readonly result?: true

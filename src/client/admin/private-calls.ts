@@ -43,12 +43,13 @@ export async function callController<Argument>(
   broker: Client,
   call: ControllerCall<Argument>,
   argument: NoInfer<Argument>,
+  firstRelease = '0.4.0',
 ): Promise<void> {
   const { callResult } = await broker.request(incrementalAlterConfigs, controllerCall(call, argument))
   const { result, error } = readOutcome(callResult)
   if (error !== undefined) throw new RefusedError(error.code, error.message)
   if (result === undefined) {
-    const message = 'the active controller is of Apache Kafka, or of a release of millrace before 0.4.0'
+    const message = `the active controller is of Apache Kafka, or of a release of millrace before ${firstRelease}`
     throw new RefusedError(ErrorCode.UnsupportedVersion, message)
   }
 }

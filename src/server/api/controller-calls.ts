@@ -2,7 +2,7 @@
 // controller.
 import { Operation } from '../../base/model/acl.ts'
 import type { ControllerCall, ControllerOutcome } from '../../base/model/controller-calls.ts'
-import { COMMIT_BARRIER } from '../../base/model/controller-calls.ts'
+import { COMMIT_BARRIER, LOG_OUT } from '../../base/model/controller-calls.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { ApiError } from '../../cluster/controller/commands.ts'
 import { refusalOf } from '../../cluster/controller/limits/unstorable-error.ts'
@@ -10,6 +10,7 @@ import { NotLeaderError } from '../../cluster/raft/proposals.ts'
 import type { HandledByController } from './api-feature.ts'
 import type { ControlContext } from './define-api.ts'
 import { isLike, serveJsonCall } from './json-shapes.ts'
+import { serveLogOut } from './log-out.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
 
 export const MALFORMED: ApiError = { code: ErrorCode.InvalidRequest, message: 'The call is malformed.' }
@@ -34,7 +35,11 @@ export function serveControllerCall(bytes: Uint8Array, context: ControlContext):
 }
 
 export function controllerCallsOf(features: ControlContext['features']): HandledByController<ControlContext>[] {
-  return [commitBarrier, ...features.flatMap(({ controllerCalls = [] }) => controllerCalls)]
+  return [
+    commitBarrier,
+    atController(LOG_OUT, serveLogOut),
+    ...features.flatMap(({ controllerCalls = [] }) => controllerCalls),
+  ]
 }
 
 async function outcomeOf(

@@ -1,12 +1,14 @@
-// `millrace user`: adds, deletes and lists the users of SCRAM. The password is salted here, and never leaves this
-// process.
+// `millrace user`: adds, deletes and lists the users of SCRAM, and logs users of any kind out. A password is salted
+// here, and never leaves this process.
 import { randomBytes } from 'node:crypto'
 import { appendFileSync, closeSync, fchmodSync, fstatSync, openSync } from 'node:fs'
 import { type Command, Option } from 'commander'
 import { LOGIN_MODULES } from '../../../base/config/security/classes.ts'
+import { LOG_OUT } from '../../../base/model/controller-calls.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { ITERATIONS_MAX, ITERATIONS_MIN, SCRAM_MECHANISMS } from '../../../base/model/scram.ts'
 import { printable, RANDOM_BYTES } from '../../../base/sasl/scram.ts'
+import { callController } from '../../../client/admin/private-calls.ts'
 import { deleteUser, flawOfUserName, mechanismsOf, setPassword, usersOf } from '../../../client/admin/users.ts'
 import { type Client, RefusedError } from '../../../client/client.ts'
 import { integerParser } from '../arguments.ts'
@@ -36,7 +38,9 @@ interface AddOptions extends RemoteOptions {
 }
 
 export function addUserCommands(parent: Command, terminal: Terminal): void {
-  const user = parent.command('user').description('Add, delete and list the users that log in with SCRAM.')
+  const user = parent
+    .command('user')
+    .description('Add, delete and list the users that log in with SCRAM, and log any user out.')
   changing(user.command('add').description('Add a user. The password is asked for, or read from stdin.'))
     .argument('<name>', 'the name, without User:')
     .option('--password-file <file>', 'read the password from this file')
@@ -67,6 +71,15 @@ export function addUserCommands(parent: Command, terminal: Terminal): void {
     .argument('<names...>')
     .action((names: string[], options: RemoteOptions) =>
       runRemote(options, terminal, (client) => deleteUsers(client, names, options)),
+    )
+  changing(
+    user
+      .command('logout')
+      .description('End the connections, console sessions and delegation tokens of users, on all nodes.'),
+  )
+    .argument('<names...>', "the names, without User:, or '*' for all")
+    .action((names: string[], options: RemoteOptions) =>
+      runRemote(options, terminal, (client) => logOutUsers(client, names, options)),
     )
   remote(user.command('list').description('List the users, with their mechanisms.')).action((options: RemoteOptions) =>
     runRemote(options, terminal, listUsers),
@@ -123,6 +136,14 @@ async function deleteUsers(client: Client, names: readonly string[], { dryRun }:
     text: results.map((name) => `deleted User:${shownText(name)}`).join('\n'),
     errors,
   }
+}
+
+async function logOutUsers(client: Client, names: readonly string[], { dryRun }: RemoteOptions): Promise<Result> {
+  const flaw = names.map(flawOfUserName).find((each) => each !== null)
+  if (flaw) throw new InputError(flaw)
+  const principals = names.map((name) => `User:${name}`)
+  await (dryRun ? checkMayAlter(client) : callController(client, LOG_OUT, { principals }, '0.6.0'))
+  return { json: { loggedOut: names }, text: principals.map((each) => `logged out ${shownText(each)}`).join('\n') }
 }
 
 async function listUsers(client: Client): Promise<Result> {
