@@ -33,11 +33,11 @@ export class AuditedAuthorizer implements Authorizer {
   /** The operations that are logged when they are allowed. */
   readonly #logged: number
 
-  constructor(options: AuditedAuthorizerOptions, api: string) {
+  constructor(options: AuditedAuthorizerOptions, api: string, isTrial = false) {
     this.silent = options.authorizer
     this.#options = options
     this.#api = api
-    this.#logged = options.audit.level === 'all' ? -1 : options.audit.logsChanges ? CHANGES : 0
+    this.#logged = options.audit.level === 'all' ? -1 : options.audit.logsChanges && !isTrial ? CHANGES : 0
   }
 
   allows(caller: Caller, operation: Operation, type: ResourceType, name: string): boolean {

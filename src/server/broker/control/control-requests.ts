@@ -20,9 +20,10 @@ import { Reader } from '../../../base/wire/reader.ts'
 import { OffsetWaiter } from '../../../cluster/metadata/offset-waiter.ts'
 import { NotLeaderError } from '../../../cluster/raft/proposals.ts'
 import { shown } from '../../../cluster/security/audit-log.ts'
+import type { Authorizer } from '../../../cluster/security/authorizer.ts'
 import type { HandledByController } from '../../api/api-feature.ts'
 import { autoCreateTopics } from '../../api/auto-create-topics.ts'
-import { callIn } from '../../api/call-summaries.ts'
+import { callIn, isTrial } from '../../api/call-summaries.ts'
 import type { ColdApi, ControlContext, OwnContext } from '../../api/define-api.ts'
 import { type BareRequest, type BareResponse, isForwarded } from '../../api/envelope.ts'
 import type { ApiTable } from '../../api/table.ts'
@@ -160,9 +161,7 @@ export class ControlRequests {
     const decoded = api.readRequest(reader, apiVersion)
     const forwards = apis.kind === 'broker' && forwarding !== null && isForwarded(apiKey)
     const warn = (message: string) => log.write('warn', () => ({ clientId: shown(caller.clientId ?? '') }), message)
-    // The audit log names a private call, and not the API that carries it.
-    const method = shared.gate.audit && callIn(decoded, shared.features)?.call.method
-    const authorizer = method ? shared.authorizerOf(method) : shared.gate.authorizerOf(apiKey)
+    const authorizer = this.#authorizerOf(api, decoded)
     const context = { ...shared, apiVersion, caller, warn, authorizer }
     const isForController = forwards && api.isServedHere?.(decoded, context) !== true
     const rejection = isForController ? ((await api.rejectForwarding?.(decoded, context)) ?? null) : null
@@ -183,6 +182,13 @@ export class ControlRequests {
     const writer = new ResponseWriter(errors, apiKey)
     api.writeResponse(writer, apiVersion, response)
     return writer.written()
+  }
+
+  /** The audit log names a private call, and not the API that carries it. */
+  #authorizerOf({ key, name }: ColdApi, request: object): Authorizer {
+    const { gate, features, authorizerOf } = this.#options.shared
+    if (gate.audit === null) return gate.authorizerOf(key)
+    return authorizerOf(callIn(request, features)?.call.method ?? name, isTrial(request, features))
   }
 
   /**

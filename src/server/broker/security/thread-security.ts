@@ -35,8 +35,8 @@ export interface ThreadSecurity {
   readonly quotas: ClientQuotas
   readonly audit: AuditLog
   readonly tokens: TokenSecrets | null
-  /** Returns an authorizer whose verdicts are audited under this name of an API. */
-  authorizerOf(api: string): Authorizer
+  /** Returns an authorizer whose verdicts are audited under this name of an API. A trial is no change. */
+  authorizerOf(api: string, isTrial?: boolean): Authorizer
 }
 
 export function threadSecurity(options: ThreadSecurityOptions): ThreadSecurity {
@@ -67,7 +67,7 @@ export function threadSecurity(options: ThreadSecurityOptions): ThreadSecurity {
 
   const standard = new StandardAuthorizer(authorizer, () => (isCurrent() ? metadata().acls : null))
   const audited = { authorizer: standard, audit, counters, clock }
-  const authorizerOf = (api: string) => new AuditedAuthorizer(audited, api)
+  const authorizerOf = (api: string, isTrial = false) => new AuditedAuthorizer(audited, api, isTrial)
   const byApi = new Map<number, Authorizer>(apis.map(({ key, name }) => [key, authorizerOf(name)]))
   return {
     gate: new Gate((apiKey) => byApi.get(apiKey)!, quotas, audit),
