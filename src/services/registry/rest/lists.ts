@@ -8,8 +8,11 @@ import { type Call, entityOf } from './call.ts'
 
 const LISTED_CHARACTERS_MAX = 64 << 20
 
-export function listContexts({ request, state }: Call): string[] {
-  const names = Array.from(new Set(['', ...state.contexts, ...state.bySubject.keys().map(contextOf)]), nameOfContext)
+/** A context is shown with any of its subjects. An empty one needs the right on all topics. */
+export async function listContexts({ request, rights, state }: Call): Promise<string[]> {
+  const all = [...state.contexts, ...state.bySubject.keys()].filter((subject) => contextOf(subject) !== '')
+  const visible = await rights.visible(all.map((subject) => ({ subject })))
+  const names = Array.from(new Set(['', ...visible.map(({ subject }) => contextOf(subject))]), nameOfContext)
   return request.page(names.filter((name) => name.startsWith(request.query.get('contextPrefix') ?? '')).sort())
 }
 
