@@ -10,6 +10,8 @@ export const ANONYMOUS = 'User:ANONYMOUS'
 export const ENGINE_LISTENER = { name: 'engine', host: 'engine', port: 0 } as const
 /** The program that owns the engine may do everything. No login gives a principal of this type. */
 export const ENGINE_PRINCIPAL = 'Engine:owner'
+/** The audit log has this name for whoever holds `millrace.http.token`. */
+export const HTTP_TOKEN_PRINCIPAL = 'Token:millrace.http.token'
 
 /** The secret with which a client has logged in. A password of PLAIN has none, because it changes only with a restart. */
 export interface Credential {

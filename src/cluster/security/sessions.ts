@@ -133,11 +133,16 @@ export class Sessions {
     return session
   }
 
-  /** Resolves to null if the SASL listener would reject the credentials in this Authorization header. */
-  async authenticateHttp(listenerName: string, authorization: string, who: Who): Promise<Identity | null> {
+  /** Resolves to null unless there is a SASL listener that accepts the credentials in this Authorization header. */
+  async authenticateHttp(listenerName: string | undefined, authorization: string, who: Who): Promise<Identity | null> {
     const { listeners, counters, clock, random } = this.#options
-    const context = { credentials: this.#credentialsOf(listenerName), wallMs: clock.wallMs, randomBytes: random.bytes }
     try {
+      if (listenerName === undefined) throw new LoginError('the header does not have millrace.http.token')
+      const context = {
+        credentials: this.#credentialsOf(listenerName),
+        wallMs: clock.wallMs,
+        randomBytes: random.bytes,
+      }
       const identity = await httpLogin(authorization, listeners[listenerName]!.sasl!.mechanisms, context)
       counters.add(COUNTER.logins, 1)
       return identity
@@ -154,7 +159,10 @@ export class Sessions {
     if (credential?.type === 'signing-key' && this.#withdrawnKeys.has(credential.id))
       return 'its signing key is withdrawn'
     if (image === null) return null
-    if (credential?.type === 'token' && !image.security.tokens.has(credential.id)) return 'its delegation token is gone'
+    // A token's life may have been shortened since the login.
+    const endMs =
+      credential?.type === 'token' ? (image.security.tokens.get(credential.id)?.expirationTimestamp ?? 0) : null
+    if (endMs !== null && endMs <= this.#options.clock.wallMs()) return 'its delegation token has ended'
     return isLoggedOut(image, principal, proof) ? 'an administrator has logged it out' : null
   }
 

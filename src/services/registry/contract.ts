@@ -1,7 +1,8 @@
 // The calls between the registry's thread and the control thread. All arguments are plain data.
 import type { ServerOptions } from 'node:https'
 import type { Operation } from '../../base/model/acl.ts'
-import type { Caller } from '../../base/model/caller.ts'
+import type { AuditedChange } from '../../base/model/audited-change.ts'
+import type { Caller, Proof } from '../../base/model/caller.ts'
 import type { Identity } from '../../base/sasl/server/exchange.ts'
 import type { SchemaId } from '../../base/wire/schema-id.ts'
 import type { NewTopic } from '../../client/admin/topics.ts'
@@ -28,6 +29,8 @@ export interface RegistryStart extends RegistryLinks {
   /** A user must show a client certificate beside the login. */
   readonly needsCertificate: boolean
   readonly hasAuthorizer: boolean
+  /** `connection.failed.authentication.delay.ms`. */
+  readonly failureDelayMs: number
 }
 
 export interface RegistryResponse {
@@ -46,10 +49,17 @@ export interface RegistryApi {
   areRegistered(subject: string, ids: readonly SchemaId[]): Promise<boolean | null>
 }
 
+export interface HttpLogin extends Pick<Identity, 'principal' | 'expiresAtMs'> {
+  readonly proof: Proof
+}
+
 /** The registry's thread calls these. */
 export interface RegistryHost {
   /** Resolves to null if the credentials of the header are rejected. */
-  authenticate(authorization: string, caller: Caller): Promise<Identity | null>
+  authenticate(authorization: string, caller: Caller): Promise<HttpLogin | null>
+  /** Whether the login still stands: its password is unchanged, its token or key remains, and nobody has ended it. */
+  isCurrent(login: HttpLogin): boolean
+  audit(caller: Caller, change: AuditedChange): void
   /** A null topic stands for the cluster. The verdict goes to the audit log. */
   allows(caller: Caller, operation: Operation, topic: string | null): boolean
   mayDescribe(caller: Caller, topics: readonly string[]): boolean[]

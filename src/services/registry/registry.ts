@@ -7,6 +7,7 @@ import { Access, type Rights } from './rest/access.ts'
 import { Request } from './rest/request.ts'
 import { ROUTES } from './rest/routes.ts'
 import type { Service } from './rest/server.ts'
+import { isChange, summarize } from './rest/summaries.ts'
 import { SchemasTopic } from './schemas-topic.ts'
 import { Code, RegistryError, refuse } from './state/errors.ts'
 import { subjectToRead } from './state/lookups.ts'
@@ -21,6 +22,7 @@ const TABLE = Object.entries(ROUTES).map(([route, handle]) => {
   const [method, path = ''] = route.split(' ')
   return {
     method,
+    isChange: isChange(route),
     pattern: new RegExp(`^(?:/contexts/(?<context>[^/]+))?${path.replace(/\/:(\w+)/g, '(?:/(?<$1>[^/]+))')}/?$`),
     handle,
   }
@@ -33,10 +35,12 @@ export class Registry implements Service {
   readonly #store: Store
   readonly #subjects: Subjects
   readonly #log: RegistryHost['log']
+  readonly #audit: RegistryHost['audit']
 
   constructor(start: RegistryStart, host: Pick<ThreadCalls<RegistryHost>, 'call' | 'notify'>) {
     this.#node = start
     this.#log = host.notify.log
+    this.#audit = host.notify.audit
     this.access = new Access(start, host.call)
     this.topic = new SchemasTopic(start.nodeId, start.broker, host.call.newTopic)
     this.#store = new Store(this.topic, this.#log)
@@ -49,19 +53,25 @@ export class Registry implements Service {
     const [path = '', query = ''] = url.replace(/^\/+/, '/').split(/\?(.*)/s)
     const routes = TABLE.filter(({ pattern }) => pattern.test(path))
     if (routes.length === 0) refuse(Code.NoRoute, 'HTTP 404 Not Found')
-    const { pattern, handle } =
+    const { pattern, handle, isChange } =
       routes.find((each) => each.method === method) ?? refuse(Code.BadMethod, 'HTTP 405 Method Not Allowed')
     const request = new Request(pattern.exec(path)!.groups ?? {}, query, body)
-    const result = await handle({
-      request,
-      rights,
-      node: this.#node,
-      store: this.#store,
-      state: this.#store.state,
-      subjects: this.#subjects,
-    })
-    if (result === null) return { status: 204, body: '' }
-    return { status: 200, body: typeof result === 'string' ? result : JSON.stringify(result) }
+    const store = this.#store
+    const call = { request, rights, node: this.#node, store, state: store.state, subjects: this.#subjects }
+    const positionBefore = store.position
+    try {
+      const result = await handle(call)
+      // Producers register their known schemas again at each start, which writes nothing.
+      if (isChange && store.position !== positionBefore)
+        this.#audit(rights.caller, summarize(method, path, request, 200, result))
+      if (result === null) return { status: 204, body: '' }
+      return { status: 200, body: typeof result === 'string' ? result : JSON.stringify(result) }
+    } catch (error) {
+      const response = this.responseTo(error)
+      if (isChange || response.status === 403)
+        this.#audit(rights.caller, summarize(method, path, request, response.status))
+      return response
+    }
   }
 
   responseTo = (error: unknown): RegistryResponse => {

@@ -40,6 +40,11 @@ export class Store {
     this.#log = log
   }
 
+  /** The offset behind the last record that has been read. */
+  get position(): number {
+    return this.#position
+  }
+
   /** Reads on for ever, so that lookups from memory notice deletions. */
   async follow(): Promise<never> {
     for (let reported: string | null = ''; ; await realClock.sleep(FOLLOW_MS)) {

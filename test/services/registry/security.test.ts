@@ -176,3 +176,19 @@ test('neither an alias nor a context gets round an ACL', async () => {
   ])
     expect(await alice.codeOf(line), line).toBe(40301)
 })
+
+test('a context is listed only with a subject that the user may describe', async () => {
+  await node.register(':.board:salaries-value', '"int"')
+  await node.register(':.shop:orders-value', '"int"')
+  expect(await node.call('GET /contexts')).toEqual(expect.arrayContaining(['.', '.board', '.shop']))
+  expect(await bob.call('GET /contexts')).toEqual(expect.arrayContaining(['.', '.shop']))
+  expect(await bob.call('GET /contexts')).not.toContain('.board')
+})
+
+test('guesses at a password wait for each other, however many connections they have', async () => {
+  const beganMs = performance.now()
+  const codes = await Promise.all([1, 2, 3, 4].map((i) => as(basic('bob', `guess ${i}`)).codeOf('GET /subjects')))
+  expect(codes).toEqual([401, 401, 401, 401])
+  // Each has the default delay of 100 ms, and a timer may fire a little early.
+  expect(performance.now() - beganMs).toBeGreaterThan(390)
+})

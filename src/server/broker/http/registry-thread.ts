@@ -104,6 +104,7 @@ export class RegistryThread implements Service {
       needsLogin: requiresLogins(brokerListeners(settings).map(({ name }) => settings.security.listeners[name]!)),
       needsCertificate: needsCertificate(settings, this.#node!.listeners),
       hasAuthorizer: settings.security.authorizer !== null,
+      failureDelayMs: settings['connection.failed.authentication.delay.ms'],
     }
     try {
       this.#port = await this.#thread.use().call.start(given)
@@ -139,8 +140,14 @@ export class RegistryThread implements Service {
     return {
       authenticate: async (authorization, caller) => {
         const listener = usersListener(settings, this.#node!.listeners)
-        return listener === undefined ? null : thread.sessions.authenticateHttp(listener.name, authorization, caller)
+        const logouts = thread.sessions.logoutCount
+        const identity = await thread.sessions.authenticateHttp(listener?.name, authorization, caller)
+        if (identity === null) return null
+        const { principal, expiresAtMs, credential } = identity
+        return { principal, expiresAtMs, proof: { logouts, credential } }
       },
+      isCurrent: ({ principal, proof }) => thread.sessions.isCurrent(principal, proof),
+      audit: (caller, change) => thread.audit.changed(caller, change),
       allows: (caller, operation, topic) =>
         authorizer.allows(
           caller,

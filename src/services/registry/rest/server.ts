@@ -15,12 +15,10 @@ import { bodyOf, type HttpServer, serveHttp } from '../../../base/http/server.ts
 import type { RegistryResponse, RegistryStart } from '../contract.ts'
 import { Code, refuse } from '../state/errors.ts'
 import type { Access, Rights } from './access.ts'
+import { type Holding, Shares } from './shares.ts'
 
 const HTTP_LIMITS = { connectionsMax: 1024, keepAliveTimeout: 30_000, timeout: 60_000 }
-const REQUESTS_MAX = 4096
 const BODY_BYTES_MAX = 4 << 20
-/** It bounds the bodies of all requests and responses in flight. */
-const HELD_BYTES_MAX = 128 << 20
 const HEADERS = {
   ...SAFE_HEADERS,
   'content-type': 'application/vnd.schemaregistry.v1+json',
@@ -37,10 +35,10 @@ export interface Service {
 export function listen(start: RegistryStart, service: Service): Promise<HttpServer> {
   const { listener, https, token, needsLogin, needsCertificate } = start
   const hosts = needsLogin || !isLoopback(listener.host) ? null : loopbackHosts(listener.host)
-  let heldBytes = 0
-  let requestCount = 0
+  const shares = new Shares()
 
-  async function serve(request: IncomingMessage, hold: (bytes: number) => void): Promise<RegistryResponse> {
+  async function serve(request: IncomingMessage, holding: Holding): Promise<RegistryResponse> {
+    const { hold } = holding
     const { method = '', url = '', headers, socket } = request
     // The registry has no pages, so every Origin is foreign.
     if (isForeign(headers) || headers.origin !== undefined)
@@ -51,6 +49,7 @@ export function listen(start: RegistryStart, service: Service): Promise<HttpServ
       refuse(Code.Unauthenticated, `Unauthorized: ${CERTIFICATE_NEEDED}.`)
     hold(0)
     const rights = await service.access.rightsOf(headers.authorization ?? '', socket.remoteAddress ?? '')
+    if (needsLogin) holding.belongTo(rights.caller.principal)
     const isRead = method === 'GET' || method === 'HEAD'
     const response = await service.respond(
       isRead ? 'GET' : method,
@@ -64,13 +63,7 @@ export function listen(start: RegistryStart, service: Service): Promise<HttpServ
 
   const address = { ...listener, tls: https, onRefused: service.onRefused }
   return serveHttp(address, HTTP_LIMITS, async (request, response) => {
-    let held = 0
-    const hold = (bytes: number) => {
-      if (heldBytes + bytes > HELD_BYTES_MAX || requestCount > REQUESTS_MAX)
-        refuse(Code.Busy, 'The registry is busy: try again.')
-      heldBytes += bytes
-      held += bytes
-    }
+    const holding = shares.begin()
     // A pipelined response that never gets the socket has no event of its own.
     const closed = new Promise<void>((resolve) => {
       const { socket } = request
@@ -78,14 +71,12 @@ export function listen(start: RegistryStart, service: Service): Promise<HttpServ
       socket.setMaxListeners(0).once('close', end)
       response.once('close', end)
     })
-    requestCount++
-    const { status, body } = await serve(request, hold).catch(service.responseTo)
+    const { status, body } = await serve(request, holding).catch(service.responseTo)
     if (status === Code.Unauthenticated) response.setHeader('www-authenticate', 'Basic realm="millrace", Bearer')
     response.writeHead(status, { ...HEADERS, 'content-length': Buffer.byteLength(body) }).end(body)
     request.resume()
     await closed
-    requestCount--
-    heldBytes -= held
+    holding.release()
   })
 }
 
