@@ -10,11 +10,15 @@
 
 import { bearerOf, hasToken } from '../../base/http/bearer.ts'
 import { CERTIFICATE_NEEDED, isForeign, isForHost, isProxied } from '../../base/http/guards.ts'
+import { LoginTurns } from '../../base/http/login-turns.ts'
 import type { ConsoleRequest, ConsoleResponse } from '../../base/http/operator-port.ts'
+import { javaAddress } from '../../base/lib/ip-address.ts'
+import { BusyError, KeyedLimits } from '../../base/lib/keyed-limits.ts'
+import type { Calls } from '../../base/lib/thread-calls.ts'
+import { ANONYMOUS, HTTP_TOKEN_PRINCIPAL } from '../../base/model/caller.ts'
 import { LoginError } from '../../client/login.ts'
 import type { ConsoleNode, ConsoleRoutes } from '../../server/broker/http/console-node.ts'
-import type { ConsoleApi, ConsoleStart } from '../../server/broker/http/console-thread.ts'
-import type { RegistryApi } from '../../services/registry/contract.ts'
+import type { ConsoleApi, ConsoleHost, ConsoleStart } from '../../server/broker/http/console-thread.ts'
 import { CHANGES } from './changes.ts'
 import { ENDPOINTS } from './endpoints.ts'
 import { errorResponse, json, responseOf, responseToError, responseToLines } from './http-responses.ts'
@@ -25,10 +29,17 @@ import { BadRequest, Body, Query } from './query.ts'
 import { RegistryLink } from './registry-link.ts'
 import type { Access, LoggedIn, LoginMethods } from './responses.ts'
 import { type ConsoleSession, Sessions } from './sessions.ts'
+import { summarize } from './summaries.ts'
 import { type Workspace, Workspaces } from './workspaces.ts'
 
-/** A login costs this thread a PBKDF2 and the broker a connection, before anybody is known. */
-const LOGINS_AT_ONCE = 8
+/**
+ * A login costs this thread a PBKDF2 and the broker a connection. An address, which may be a proxy's, can keep half of
+ * the port's 64 connections busy with logins.
+ */
+const LOGIN_LIMITS = { runningMax: 8, addressRunningMax: 4, addressInFlightMax: 32 }
+/** A browser sends six requests at once. A user can keep a quarter of the port's connections busy. */
+const USER_LIMITS = { runningMax: 6, inFlightMax: 16 }
+const NAME_CHARACTERS_MAX = 256
 const NO_OWN_LOGIN =
   'the token acts as this node, which has no login of its own: log in as a user, or set sasl.mechanism.inter.broker.protocol ' +
   'and the username and password of its sasl.jaas.config'
@@ -43,12 +54,13 @@ export class ConsolePages implements ConsoleApi {
   readonly #node: ConsoleNode
   readonly #sessions: Sessions
   readonly #workspaces = new Workspaces()
-  readonly #askRegistry: RegistryApi['get']
+  readonly #logins = new LoginTurns(LOGIN_LIMITS)
+  readonly #userLimits = new KeyedLimits(USER_LIMITS)
+  readonly #host: Calls<ConsoleHost>
   #routes: ConsoleRoutes
-  #loginsInFlight = 0
 
-  constructor({ node, routes }: ConsoleStart, askRegistry: RegistryApi['get']) {
-    this.#askRegistry = askRegistry
+  constructor({ node, routes }: ConsoleStart, host: Calls<ConsoleHost>) {
+    this.#host = host
     this.#node = node
     this.#routes = routes
     this.#sessions = new Sessions(node.sessions)
@@ -59,10 +71,31 @@ export class ConsolePages implements ConsoleApi {
   }
 
   async respond(request: ConsoleRequest): Promise<ConsoleResponse> {
+    const session = await this.#sessionOf(request)
+    const response = await this.#respond(request, session)
+    const change = summarize(request, response.status)
+    if (change !== null) {
+      const withoutSession = hasToken(request.headers, this.#node.token) ? HTTP_TOKEN_PRINCIPAL : ANONYMOUS
+      const principal = session === null ? withoutSession : `User:${session.user}`
+      await this.#host.audit(
+        { principal, clientHost: `/${javaAddress(request.address)}`, listenerName: 'console' },
+        change,
+      )
+    }
+    return response
+  }
+
+  async #sessionOf({ headers }: ConsoleRequest): Promise<ConsoleSession | null> {
+    const session = this.#sessions.of(bearerOf(headers) ?? '', Date.now())
+    if (session === null || (await this.#host.isCurrent(`User:${session.user}`, session.logouts))) return session
+    this.#logOut(session)
+    return null
+  }
+
+  async #respond(request: ConsoleRequest, session: ConsoleSession | null): Promise<ConsoleResponse> {
     const { method, path, headers, body } = request
     const { pathname, searchParams } = new URL(path, 'http://console')
     const name = pathname.slice('/console/'.length)
-    const session = this.#sessions.of(bearerOf(headers) ?? '', Date.now())
     const mayChange = session !== null || hasToken(headers, this.#node.token)
     const isDirect = !isProxied(request)
     // A proxy forwards any Host header. Without credentials its clients get only the page, which prompts for them.
@@ -81,11 +114,13 @@ export class ConsolePages implements ConsoleApi {
     const isOfUser = route === 'login' ? !isRead : session !== null
     if (isOfUser && this.#node.needsCertificate && !request.isCertified) return errorResponse(401, CERTIFICATE_NEEDED)
     try {
-      if (route === 'login') return isRead ? json(200, this.#methods()) : await this.#logIn(body)
+      if (route === 'login') return isRead ? json(200, this.#methods()) : await this.#logIn(request)
       if (!mayChange && !(isRead && isDirect && this.#node.isOpen)) return errorResponse(401, this.#whyRefused(isRead))
       const caller = { session, mayChange }
       return await (isRead ? this.#show(route, new Query(searchParams), caller) : this.#change(route, body, caller))
     } catch (error) {
+      if (error instanceof BusyError)
+        return errorResponse(429, `too many ${route === 'login' ? 'logins' : 'requests'} at once: try again`)
       if (session === null || !(error instanceof LoginError)) return responseToError(error)
       this.#logOut(session)
       return errorResponse(401, 'the broker no longer accepts the credentials of this session: log in again')
@@ -103,19 +138,18 @@ export class ConsolePages implements ConsoleApi {
     return `${what}, but millrace.http.token is not set`
   }
 
-  async #logIn(body: string): Promise<ConsoleResponse> {
+  async #logIn({ address, body }: ConsoleRequest): Promise<ConsoleResponse> {
     const route = this.#routes.ofUsers
     if (route === null) throw new BadRequest('this node has no SASL listener, so it has no users')
-    if (this.#loginsInFlight === LOGINS_AT_ONCE) return errorResponse(429, 'too many logins at once: try again')
-    this.#loginsInFlight++
-    try {
-      const accepted = await logIn(route, new Body(body))
-      if (accepted === null) return errorResponse(401, 'authentication failed: the broker rejects these credentials')
-      const { user, credentials } = accepted
-      return json(200, { user, ...this.#sessions.begin(user, credentials, Date.now()) } satisfies LoggedIn)
-    } finally {
-      this.#loginsInFlight--
-    }
+    const values = new Body(body)
+    const logouts = await this.#host.logoutCount()
+    // The broker delays a failed login.
+    const accepted = await this.#logins.run(address, values.textOrNull('jwt') ?? values.text('user'), () =>
+      logIn(route, values),
+    )
+    if (accepted === null) return errorResponse(401, 'authentication failed: the broker rejects these credentials')
+    const session = this.#sessions.begin({ ...accepted, logouts }, Date.now())
+    return json(200, { user: shownName(accepted.user), ...session } satisfies LoggedIn)
   }
 
   #logOut(session: ConsoleSession): void {
@@ -126,7 +160,7 @@ export class ConsolePages implements ConsoleApi {
   async #show(name: string, query: Query, { session, mayChange }: Caller): Promise<ConsoleResponse> {
     const { nodeId, token, hasRegistry } = this.#node
     if (name === 'access') {
-      const access = { nodeId, hasToken: token !== null, mayChange, user: session?.user ?? null }
+      const access = { nodeId, hasToken: token !== null, mayChange, user: session && shownName(session.user) }
       return json(200, { ...access, ...(hasRegistry && { hasRegistry }) } satisfies Access)
     }
     if (name === 'load' && session === null) return json(200, loadOf(this.#node))
@@ -155,7 +189,7 @@ export class ConsolePages implements ConsoleApi {
 
   #registryOf(session: ConsoleSession | null): RegistryLink | undefined {
     if (!this.#node.hasRegistry) return undefined
-    return new RegistryLink(this.#askRegistry, session && authorizationOf(session.credentials))
+    return new RegistryLink(this.#host.get, session && authorizationOf(session.credentials))
   }
 
   async #as(
@@ -164,13 +198,21 @@ export class ConsolePages implements ConsoleApi {
   ): Promise<ConsoleResponse> {
     const { ofNode, ofUsers } = this.#routes
     if (session === null)
-      return ofNode === null ? errorResponse(502, NO_OWN_LOGIN) : this.#workspaces.use('node', ofNode, action)
+      return ofNode === null
+        ? errorResponse(502, NO_OWN_LOGIN)
+        : this.#workspaces.use({ identity: 'node', user: null }, ofNode, action)
     const { address, tls } = ofUsers!
-    return this.#workspaces.use(identityOf(session), { address, tls, login: session.credentials }, action)
+    const { user, credentials: login } = session
+    const owner = { identity: identityOf(session), user }
+    return this.#userLimits.run(user, () => this.#workspaces.use(owner, { address, tls, login }, action))
   }
 }
 
 /** Each session has a workspace of its own, so that a new password does not keep an old one's session alive. */
 function identityOf({ slot, expiresAtMs }: ConsoleSession): string {
   return `${slot} ${expiresAtMs}`
+}
+
+function shownName(user: string): string {
+  return user.slice(0, NAME_CHARACTERS_MAX)
 }

@@ -10,7 +10,6 @@ import type { LoginMethod } from './responses.ts'
 
 /** Sealed credentials travel in a header, and Node accepts 16 KiB of headers. */
 const CREDENTIALS_BYTES_MAX = 8192
-const NAME_CHARACTERS_MAX = 256
 const SCRAMS = ['SCRAM-SHA-512', 'SCRAM-SHA-256'] as const
 
 export type Credentials =
@@ -30,7 +29,7 @@ export async function logIn(route: LoginRoute, body: Body): Promise<{ user: stri
       const client = await connectTo(route.address, { ...CLIENT, security: { tls: route.tls, login: credentials } })
       client.close()
       const user = 'token' in credentials ? subjectOf(credentials.token, route.subjectClaim) : credentials.username
-      return { user: user.slice(0, NAME_CHARACTERS_MAX), credentials }
+      return { user, credentials }
     } catch (error) {
       if (!(error instanceof LoginError)) throw error
     }
@@ -62,7 +61,7 @@ function candidatesOf({ mechanisms, plainUsers }: LoginRoute, body: Body): Crede
   return offered
 }
 
-/** The broker has validated the token. */
+/** The broker has validated the token, and names its user in the same way. */
 function subjectOf(token: string, claim: string): string {
-  return String(JSON.parse(Buffer.from(token.split('.')[1]!, 'base64url').toString())[claim])
+  return String(JSON.parse(Buffer.from(token.split('.')[1]!, 'base64url').toString())[claim]).trim()
 }

@@ -5,7 +5,9 @@
 // thread.
 // Invariant: a token is valid only while its slot holds its expiry. Logging out negates the slot, and a slot's expiries
 // only grow.
-import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto'
+// Invariant: a login ends only a session of whoever has the most, so no user can end those of others.
+import { createCipheriv, createDecipheriv, createHmac, randomBytes } from 'node:crypto'
+import { firstOfLargestOwner } from '../../base/lib/largest-owner.ts'
 import type { ConsoleNode } from '../../server/broker/http/console-node.ts'
 import type { Credentials } from './login.ts'
 
@@ -13,10 +15,14 @@ export const SESSION_MS = 8 * 3_600_000
 const CIPHER = 'aes-256-gcm'
 const NONCE_BYTES = 12
 const TAG_BYTES = 16
+/** A Float64 holds this many bytes exactly. */
+const OWNER_BYTES = 6
 
 export interface ConsoleSession {
   readonly user: string
   readonly credentials: Credentials
+  /** The cluster's number of logouts before the login. */
+  readonly logouts: number
   readonly slot: number
   readonly expiresAtMs: number
 }
@@ -24,19 +30,24 @@ export interface ConsoleSession {
 export class Sessions {
   readonly #key: Uint8Array
   readonly #slots: Float64Array
+  /** Each slot has a keyed hash of its user's name here. */
+  readonly #owners: Float64Array
 
   constructor({ key, slots }: ConsoleNode['sessions']) {
     this.#key = key
-    this.#slots = new Float64Array(slots)
+    const numbers = new Float64Array(slots)
+    this.#slots = numbers.subarray(0, numbers.length / 2)
+    this.#owners = numbers.subarray(numbers.length / 2)
   }
 
-  /** If every slot is in use, the oldest session ends. */
-  begin(user: string, credentials: Credentials, wallMs: number): { token: string; expiresAtMs: number } {
+  begin(login: Omit<ConsoleSession, 'slot' | 'expiresAtMs'>, wallMs: number): { token: string; expiresAtMs: number } {
     const slots = this.#slots
-    const slot = slots.indexOf(Math.min(...slots))
+    const owner = createHmac('sha256', this.#key).update(login.user).digest().readUIntBE(0, OWNER_BYTES)
+    const slot = this.#slotFor(owner, wallMs)
     const expiresAtMs = Math.max(wallMs + SESSION_MS, Math.abs(slots[slot]!) + 1)
     slots[slot] = expiresAtMs
-    return { token: this.#seal({ user, credentials, slot, expiresAtMs }), expiresAtMs }
+    this.#owners[slot] = owner
+    return { token: this.#seal({ ...login, slot, expiresAtMs }), expiresAtMs }
   }
 
   /** Returns null if the token is not this process's, or its session has ended. */
@@ -47,6 +58,15 @@ export class Sessions {
 
   end(session: ConsoleSession): void {
     if (this.#holds(session)) this.#slots[session.slot] = -session.expiresAtMs
+  }
+
+  /** If every slot is in use, the user with the most sessions loses the oldest. The new session counts too. */
+  #slotFor(owner: number, wallMs: number): number {
+    const slots = this.#slots
+    const free = slots.findIndex((expiresAtMs) => expiresAtMs <= wallMs)
+    if (free >= 0) return free
+    const oldestFirst = [...slots.keys()].sort((a, b) => slots[a]! - slots[b]!)
+    return firstOfLargestOwner([...oldestFirst, -1], (slot) => this.#owners[slot] ?? owner)
   }
 
   #holds({ slot, expiresAtMs }: ConsoleSession): boolean {

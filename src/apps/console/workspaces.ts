@@ -2,13 +2,15 @@
 //
 // A broker keeps the connections of a deleted user. So a workspace with credentials is replaced after half a minute,
 // and the next one must log in again.
+
+import { firstOfLargestOwner } from '../../base/lib/largest-owner.ts'
 import type { Route } from '../../server/broker/http/console-node.ts'
 import { BrokerLink } from './broker-link.ts'
 import { TopicCatalogue } from './topic-catalogue.ts'
 import { TopicLists } from './topics.ts'
 
 export const WORKSPACE_MS = 30_000
-/** Each may hold the metadata of all topics. One more ends the oldest, whose user then only has to connect again. */
+/** Each may hold the metadata of all topics. One more ends the oldest of the user who has the most. */
 export const WORKSPACES_MAX = 16
 
 export class Workspace {
@@ -30,16 +32,28 @@ export class Workspace {
   }
 }
 
-export class Workspaces {
-  readonly #kept = new Map<string, { readonly workspace: Workspace; readonly timer: NodeJS.Timeout | undefined }>()
+/** A session, or the node itself. */
+export interface WorkspaceOwner {
+  /** It stands for the credentials. */
+  readonly identity: string
+  readonly user: string | null
+}
 
-  /** `identity` stands for the credentials of `route`. The workspace stays open until `action` is done. */
+interface Kept extends WorkspaceOwner {
+  readonly workspace: Workspace
+  readonly timer: NodeJS.Timeout | undefined
+}
+
+export class Workspaces {
+  readonly #kept = new Map<string, Kept>()
+
+  /** The workspace stays open until `action` is done. */
   async use<Result>(
-    identity: string,
+    owner: WorkspaceOwner,
     route: Route,
     action: (workspace: Workspace) => Promise<Result>,
   ): Promise<Result> {
-    const workspace = this.#kept.get(identity)?.workspace ?? this.#add(identity, route)
+    const workspace = this.#kept.get(owner.identity)?.workspace ?? this.#add(owner, route)
     workspace.hold()
     try {
       return await action(workspace)
@@ -55,12 +69,14 @@ export class Workspaces {
     kept?.workspace.release()
   }
 
-  #add(identity: string, route: Route): Workspace {
-    if (this.#kept.size === WORKSPACES_MAX) this.end(this.#kept.keys().next().value!)
+  #add(owner: WorkspaceOwner, route: Route): Workspace {
+    const { identity } = owner
+    if (this.#kept.size === WORKSPACES_MAX)
+      this.end(firstOfLargestOwner([...this.#kept.values(), owner], ({ user }) => user).identity)
     const workspace = new Workspace(route)
     const isAnonymous = route.tls === null && route.login === null
     const timer = isAnonymous ? undefined : setTimeout(() => this.end(identity), WORKSPACE_MS)
-    this.#kept.set(identity, { workspace, timer })
+    this.#kept.set(identity, { ...owner, workspace, timer })
     return workspace
   }
 }

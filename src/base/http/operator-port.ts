@@ -20,6 +20,8 @@ export interface ConsoleRequest {
   readonly path: string
   readonly headers: IncomingHttpHeaders
   readonly body: string
+  /** The IP address of the client, or of its proxy. */
+  readonly address: string
   /** The client has shown a certificate that the port trusts. */
   readonly isCertified: boolean
 }
@@ -108,6 +110,7 @@ async function serveConsole(
     path,
     headers,
     body: body.toString(),
+    address: request.socket.remoteAddress ?? '',
     isCertified: isCertified(request.socket),
   })
   if (method === 'POST' && result.status === 401) {

@@ -10,10 +10,10 @@ import { AUTHORIZER_SETTINGS, PASSWORDS, saslSettings, TestAuthority } from '../
 import { Client, createTopic, produce } from '../../kit/client.ts'
 import { bearer, send } from '../../kit/http.ts'
 import { freePort } from '../../kit/ports.ts'
-import { aclOf, createAcls, logIn as logInClient, setScramPassword } from '../../kit/security.ts'
+import { aclOf, createAcls, logIn as logInClient, setQuotas, setScramPassword } from '../../kit/security.ts'
 import { TestBroker } from '../../kit/test-broker.ts'
 import { startTokenIssuer } from '../../kit/token-issuer.ts'
-import { retry } from '../../kit/until.ts'
+import { retry, until } from '../../kit/until.ts'
 
 const TOKEN = 'a-token-of-some-length'
 const authority = new TestAuthority()
@@ -188,8 +188,8 @@ test('a session ends when its password no longer logs in', async () => {
   const carol = await logIn({ user: 'carol', password: 'her-first-password' })
   expect(await topicsSeenBy(carol)).toEqual([])
   await setScramPassword(client, 'carol', 'her-second-password')
-  // Other sessions push hers out of the workspaces, as half a minute would.
-  for (let i = 0; i < WORKSPACES_MAX; i++) await topicsSeenBy(await logIn({ user: 'alice', password: PASSWORDS.alice }))
+  // Other users push hers out of the workspaces, as half a minute would.
+  for (let i = 0; i < WORKSPACES_MAX; i++) await topicsSeenBy(await logIn({ jwt: issuer.issue(`user-${i}`) }))
   expect((await api(carol, 'topics')).status).toBe(401)
   await logIn({ user: 'carol', password: 'her-second-password' })
   expect((await api(carol, 'access')).status).toBe(401)
@@ -204,10 +204,11 @@ test('a workspace with credentials is replaced in time, however busy, and closes
       tls: null,
       login: { mechanism: 'OAUTHBEARER', token: 'x' },
     } as const
-    const current = () => workspaces.use('one', route, async (workspace) => workspace)
+    const owner = { identity: 'one', user: 'alice' }
+    const current = () => workspaces.use(owner, route, async (workspace) => workspace)
     const first = await current()
     const close = vi.spyOn(first.link, 'close')
-    await workspaces.use('one', route, async () => {
+    await workspaces.use(owner, route, async () => {
       vi.advanceTimersByTime(WORKSPACE_MS - 1)
       expect(await current()).toBe(first)
       vi.advanceTimersByTime(1)
@@ -218,4 +219,28 @@ test('a workspace with credentials is replaced in time, however busy, and closes
   } finally {
     vi.useRealTimers()
   }
+})
+
+test("one user's sessions end no other user's workspace", async () => {
+  const workspaces = new Workspaces()
+  const route = { address: { host: '127.0.0.1', port: broker.port }, tls: null, login: null }
+  const use = (user: string, i: number) =>
+    workspaces.use({ identity: `${user} ${i}`, user }, route, async (each) => each)
+  const first = await use('bob', 0)
+  for (let i = 0; i < 2 * WORKSPACES_MAX; i++) await use('eve', i)
+  expect(await use('bob', 0)).toBe(first)
+})
+
+test("requests that wait for one user's quota keep no other user out", async () => {
+  await createAcls(client, [aclOf('bob', Read, Topic, 'hers')])
+  const bob = await logIn({ user: 'bob', password: PASSWORDS.bob })
+  await setQuotas(client, { user: 'bob' }, { request_percentage: 0.0001 })
+  let refusals = 0
+  const flood = Array.from({ length: 40 }, async () => {
+    if ((await api(bob, 'topic?topic=hers')).status === 429) refusals++
+  })
+  await until(() => refusals >= 20)
+  expect(await topicsSeenBy(alice)).toContain('hers')
+  await setQuotas(client, { user: 'bob' }, { request_percentage: null })
+  await Promise.all(flood)
 })

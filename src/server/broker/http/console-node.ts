@@ -26,7 +26,7 @@ export interface ConsoleNode {
    * rebinding.
    */
   readonly hosts: readonly string[] | null
-  /** The state of apps/console/sessions.ts, which outlives the console's thread. */
+  /** The state of apps/console/sessions.ts, which outlives the console's thread. A slot has two numbers. */
   readonly sessions: { readonly key: Uint8Array; readonly slots: SharedArrayBuffer }
   /** A user must show a client certificate with the login, and with each request of the session. */
   readonly needsCertificate: boolean
@@ -68,7 +68,7 @@ export function consoleNode(settings: Settings, node: ServingNode, hasRegistry: 
     hosts: isLocal ? loopbackHosts(host) : null,
     sessions: {
       key: new Uint8Array(randomBytes(32)),
-      slots: new SharedArrayBuffer(SESSIONS_MAX * Float64Array.BYTES_PER_ELEMENT),
+      slots: new SharedArrayBuffer(2 * SESSIONS_MAX * Float64Array.BYTES_PER_ELEMENT),
     },
     needsCertificate: needsCertificate(settings, node.listeners),
     hasRegistry,

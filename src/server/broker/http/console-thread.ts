@@ -7,6 +7,10 @@
 import type { Console, ConsoleRequest, ConsoleResponse } from '../../../base/http/operator-port.ts'
 import { threadProgram } from '../../../base/lib/package-folder.ts'
 import { clearTimeout, setTimeout } from '../../../base/lib/timers.ts'
+import type { AuditedChange } from '../../../base/model/audited-change.ts'
+import type { Who } from '../../../cluster/security/audit-shares.ts'
+import type { RegistryApi } from '../../../services/registry/contract.ts'
+import type { ThreadSecurity } from '../security/thread-security.ts'
 import { ServiceThread } from '../threads/service-thread.ts'
 import type { ConsoleNode, ConsoleRoutes } from './console-node.ts'
 import type { RegistryThread } from './registry-thread.ts'
@@ -28,19 +32,38 @@ export interface ConsoleApi extends Pick<Console, 'respond'> {
   setRoutes(routes: ConsoleRoutes): void
 }
 
+/** The console's thread calls these. */
+export interface ConsoleHost extends Pick<RegistryApi, 'get'> {
+  /** A session notes this before its login. */
+  logoutCount(): number
+  /** Whether no administrator has logged the user out since. */
+  isCurrent(principal: string, logouts: number): boolean
+  audit(who: Who, change: AuditedChange): void
+}
+
 export class ConsoleThread implements Console {
-  readonly #thread: ServiceThread<ConsoleApi>
+  readonly #thread: ServiceThread<ConsoleApi, Partial<ConsoleHost>>
   readonly #routes: () => ConsoleRoutes
   #idle: NodeJS.Timeout | undefined
 
-  constructor(node: ConsoleNode, registry: RegistryThread | null, routes: () => ConsoleRoutes) {
+  constructor(
+    node: ConsoleNode,
+    registry: RegistryThread | null,
+    { sessions, audit }: ThreadSecurity,
+    routes: () => ConsoleRoutes,
+  ) {
     this.#routes = routes
-    this.#thread = new ServiceThread<ConsoleApi>({
+    this.#thread = new ServiceThread<ConsoleApi, Partial<ConsoleHost>>({
       name: 'the console',
       program: threadProgram('apps/console/console-worker'),
       workerData: (): ConsoleStart => ({ node, routes: routes() }),
       resourceLimits: { maxOldGenerationSizeMb: HEAP_MEGABYTES_MAX, maxYoungGenerationSizeMb: YOUNG_MEGABYTES_MAX },
-      host: { get: registry?.get },
+      host: {
+        ...(registry && { get: registry.get }),
+        logoutCount: () => sessions.logoutCount,
+        isCurrent: (principal, logouts) => sessions.isCurrent(principal, { logouts }),
+        audit: (who, change) => audit.changed(who, change),
+      },
     })
   }
 

@@ -52,7 +52,8 @@ export class MetricsPort implements Service {
     const metrics = metricsOf(node, this.#security, this.#features)
     if (listeners.length > 0) {
       const routes = () => consoleRoutes(settings, listeners, certificates.current)
-      this.#console = new ConsoleThread(consoleNode(settings, node, this.#registry !== null), this.#registry, routes)
+      const described = consoleNode(settings, node, this.#registry !== null)
+      this.#console = new ConsoleThread(described, this.#registry, this.#security.thread, routes)
     }
     const clientLog = new LimitedLog(log, settings['millrace.log.client.lines.max'], realClock.nowMs)
     const https = () => httpsOptions(settings, listeners, certificates.current)
