@@ -1,4 +1,5 @@
-// Limits the asynchronous tasks of each key, so that no key can hold up the others. A key without a task takes no memory.
+// Limits the asynchronous tasks of each key, so that no key can hold up the others. A key without a task takes no
+// memory.
 import { Limited } from './limited.ts'
 
 /** A key has as many tasks in flight as it may. */

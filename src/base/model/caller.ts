@@ -13,7 +13,9 @@ export const ENGINE_PRINCIPAL = 'Engine:owner'
 /** The audit log has this name for whoever holds `millrace.http.token`. */
 export const HTTP_TOKEN_PRINCIPAL = 'Token:millrace.http.token'
 
-/** The secret with which a client has logged in. A password of PLAIN has none, because it changes only with a restart. */
+/**
+ * The secret with which a client has logged in. A password of PLAIN has none, because it changes only with a restart.
+ */
 export interface Credential {
   readonly type: 'password' | 'token' | 'signing-key'
   readonly id: string

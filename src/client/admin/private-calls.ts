@@ -26,7 +26,9 @@ export async function callBroker<Argument, Result>(
   return result
 }
 
-/** Works like `callBroker`, for a caller that can do without the result. A lack of the right is not logged as a denial. */
+/**
+ * Works like `callBroker`, for a caller that can do without the result. A lack of the right is not logged as a denial.
+ */
 export async function callBrokerIfAllowed<Argument, Result>(
   broker: Client,
   call: BrokerCall<Argument, Result>,

@@ -1,5 +1,5 @@
-// Limits the audit lines that cost their caller nothing, such as denials. Each caller has a share of its own, so a flood
-// leaves out only the lines of whoever causes it.
+// Limits the audit lines that cost their caller nothing, such as denials. Each caller has a share of its own, so a
+// flood leaves out only the lines of whoever causes it.
 //
 // Each thread has one. A share lasts for a second, and then the number of lines that it has left out is reported.
 import type { Clock } from '../../base/lib/env.ts'

@@ -114,7 +114,9 @@ function configs({ resources }: AlterConfigsRequest, { responses }: Pick<AlterCo
   )
 }
 
-/** Tools reset offsets from outside the group, and consumers that assign their own partitions commit in the same way. */
+/**
+ * Tools reset offsets from outside the group, and consumers that assign their own partitions commit in the same way.
+ */
 function resetOffsets(request: OffsetCommitRequest, response: OffsetCommitResponse, { image }: Context) {
   const { groupId, generationIdOrMemberEpoch, topics } = request
   if (generationIdOrMemberEpoch >= 0) return null

@@ -1,5 +1,5 @@
-// What becomes of open connections, sessions and tokens when a password, a signing key or a CA is withdrawn, and after a
-// logout. Node 1 is only a controller, so every request about a token is forwarded.
+// What becomes of open connections, sessions and tokens when a password, a signing key or a CA is withdrawn, and after
+// a logout. Node 1 is only a controller, so every request about a token is forwarded.
 import { renameSync } from 'node:fs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
