@@ -48,6 +48,7 @@ export class TestBroker {
         'log.dir': this.directory,
         listeners: 'PLAINTEXT://127.0.0.1:0',
         'millrace.log.level': 'fatal',
+        'millrace.audit.log': 'off',
         'millrace.journal.bytes': 16 << 20,
         // Partitions stay spread out, so that requests cross between shards.
         'millrace.shards.gather.ms': -1,
