@@ -1,24 +1,27 @@
 import type { Settings } from '../../base/config/settings.ts'
 import { COUNTER, type Counters } from '../../base/observe/counters.ts'
 import type { LimitedLog } from '../../base/observe/limited-log.ts'
-import { casBehind } from '../../base/tls/client-cas.ts'
+import { casBehind, hasAllCas } from '../../base/tls/client-cas.ts'
 import { principalOf } from '../../base/tls/principal.ts'
 import type { KnownIdentity } from './sessions.ts'
 
 /**
  * Returns the reason if the client must be rejected. With SASL a certificate only admits, and the login names the
- * client. `truststore` is the one with which the handshake began.
+ * client. A client can draw its handshake out, so the truststore may have changed since that began.
  */
 export function identifyClient(
   settings: Settings,
   listenerName: string,
   certificate: Uint8Array | null,
-  truststore: string,
+  truststores: { readonly atBegin: string; readonly now: string },
 ): KnownIdentity | string {
   const { tls, sasl } = settings.security.listeners[listenerName]!
+  const { atBegin, now } = truststores
+  if (certificate !== null && atBegin !== now && !hasAllCas(now, casBehind(certificate, atBegin)))
+    return 'a CA has left the truststore during the handshake'
   // Only the requests about delegation tokens ask for the CAs.
   const needsCas = certificate !== null && Boolean(settings['delegation.token.secret.key'])
-  const cas = needsCas ? casBehind(certificate, truststore) : undefined
+  const cas = needsCas ? casBehind(certificate, atBegin) : undefined
   if (sasl !== null) return { cas }
   const principal = principalOf(certificate, tls!.principalRules)
   return principal === null

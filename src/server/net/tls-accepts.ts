@@ -79,8 +79,9 @@ export class TlsAccepts {
     const { socket, truststore } = this.#inFlight.get(ticket)!
     this.#inFlight.delete(ticket)
     const listenerName = listenerNames[socket.listener]!
+    const truststores = { atBegin: truststore, now: this.#truststores[socket.listener]! }
     const identity: KnownIdentity | string =
-      descriptor < 0 ? error : identifyClient(settings, listenerName, certificate, truststore)
+      descriptor < 0 ? error : identifyClient(settings, listenerName, certificate, truststores)
     if (typeof identity === 'string') logFailedHandshake({ counters, log }, listenerName, socket.address, identity)
     else {
       counters.add(COUNTER.tlsHandshakes, 1)

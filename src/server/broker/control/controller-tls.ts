@@ -20,7 +20,8 @@ export function sessionOpener({ options, certificates, thread }: NodeSecurity, l
     const tls = certificates.current.listeners[listenerName]!
     const accepted = await acceptTls(socket, tls, timeoutMs)
     if (typeof accepted === 'string') return failed(accepted)
-    const identity = identifyClient(settings, listenerName, accepted.certificate, tls.ca)
+    const truststores = { atBegin: tls.ca, now: certificates.current.listeners[listenerName]!.ca }
+    const identity = identifyClient(settings, listenerName, accepted.certificate, truststores)
     if (typeof identity === 'string') return failed(identity)
     counters.add(COUNTER.tlsHandshakes, 1)
     return { socket: accepted.socket, session: thread.sessions.open(listenerName, address, identity) }
