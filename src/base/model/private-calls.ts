@@ -15,6 +15,8 @@ export interface CallDefinition<Argument> {
   readonly optional?: readonly string[]
   /** The caller needs this right on the cluster. With null, the handler checks the rights on what the call names. */
   readonly needs: Operation | null
+  /** The audit log takes a call for a change and shows its argument, unless its method, its right or this says no. */
+  readonly onlyReads?: true
   /** A call that may refuse single elements of its list tells the audit log which: it has null for each other one. */
   refusalsIn?(result: unknown): readonly (string | null)[]
 }

@@ -49,7 +49,7 @@ export function summarizeCall(
   const sent = callIn(request, features)
   if (sent === null || !callResult) return null
   const { call, argument } = sent
-  if (UNAUDITED.has(call.needs) || call.method.startsWith('describe')) return null
+  if (call.onlyReads || UNAUDITED.has(call.needs) || call.method.startsWith('describe')) return null
   const { result, error } = (parsedJson(callResult) ?? {}) as CallOutcome<unknown>
   // A broker's call in the controller's tag, or the reverse, is not served.
   if (result === undefined && error === undefined) return null

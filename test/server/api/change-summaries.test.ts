@@ -29,7 +29,13 @@ test('every API has a summary for the audit log, or a reason to have none', () =
 
 test('a new call counts as a change, with an item for each element of its list', () => {
   const call = { to: 'controller', method: 'paint', example: { color: '', topics: [''] }, needs: null } as const
-  const features = [{ controllerCalls: [atController(call, async () => null)] }]
+  const features = [
+    {
+      controllerCalls: [call, { ...call, method: 'look', onlyReads: true } as const].map((each) =>
+        atController(each, async () => null),
+      ),
+    },
+  ]
   const json = (value: object) => Buffer.from(JSON.stringify(value))
   const itemsOf = (method: string, argument: object, outcome: object) =>
     summarizeCall({ call: json({ method, argument }) }, { callResult: json(outcome) }, features)?.items
@@ -44,5 +50,6 @@ test('a new call counts as a change, with an item for each element of its list',
     { outcome: 'done' },
     { outcome: 'failed' },
   ])
+  expect(itemsOf('look', {}, { result: true })).toBeUndefined()
   expect(itemsOf('describeLinks', {}, { result: {} })).toBeUndefined()
 })
