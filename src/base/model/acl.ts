@@ -114,3 +114,20 @@ export function formatAcl(acl: Acl): string {
 
 /** The value in a response whose request did not include the operations. */
 export const OPERATIONS_OMITTED = -2147483648
+
+/** No ACL is expected to name a resource with this ending. */
+const PROBE_SUFFIX = 'millrace-probe'
+
+/**
+ * Returns a few names such that whoever has a right on each has it on any. A name either has a literal ACL, and is
+ * among them, or it has the same ACLs as the probe of its longest prefix, which may be the empty one.
+ */
+export function probeNames(acls: Iterable<Acl>, type: ResourceType): string[] {
+  const names = new Set([PROBE_SUFFIX])
+  for (const { resourceType, resourceName, patternType } of acls) {
+    if (resourceType !== type) continue
+    if (patternType === PatternType.Prefixed) names.add(resourceName + PROBE_SUFFIX)
+    else if (resourceName !== WILDCARD) names.add(resourceName)
+  }
+  return [...names]
+}

@@ -82,6 +82,37 @@ export const DESCRIBE_RELOCATIONS: BrokerCall<Record<string, never>, RelocationR
   needs: Operation.Describe,
 }
 
+export const DESCRIBE_HIDDEN: BrokerCall<Record<string, never>, HiddenReport> = {
+  to: 'broker',
+  method: 'describeHidden',
+  example: {},
+  needs: Operation.Describe,
+}
+
+/** The result says whether the caller may describe every transactional id that could exist. */
+export const SEES_ALL_TRANSACTIONS: BrokerCall<Record<string, never>, boolean> = {
+  to: 'broker',
+  method: 'seesAllTransactions',
+  example: {},
+  needs: null,
+  onlyReads: true,
+}
+
+/** What the broker's whole metadata has beyond the caller's lists. It has no name of a topic. */
+export interface HiddenReport {
+  /** The number of topics that the caller may not describe. */
+  readonly topicCount: number
+  /** A node without replicas has no entry. */
+  readonly nodes: readonly NodeReplicas[]
+}
+
+export interface NodeReplicas {
+  readonly node: number
+  readonly replicaCount: number
+  /** The number of those whose topics the caller may not describe. */
+  readonly hiddenCount: number
+}
+
 /** A replica on its way to another log directory of its broker. */
 export interface RelocationState {
   readonly topic: string

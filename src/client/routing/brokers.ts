@@ -34,7 +34,8 @@ export interface Unknown {
 export class Brokers {
   /** It is finite only for a view. */
   readonly timeoutMs: number
-  protected readonly client: Client
+  /** The connection to the bootstrap broker. */
+  readonly client: Client
   /** By node id. */
   readonly addresses: ReadonlyMap<number, Address>
   readonly #connections: Connections
@@ -155,7 +156,10 @@ export class Brokers {
    * topic.
    */
   async connectToLeaders(topic: string): Promise<ReadonlyMap<number, Client | null>> {
-    const leaders = (await this.#leadersOf([topic])).get(topic)
+    const denied = new Set<string>()
+    const leaders = (await this.#leadersOf([topic], denied)).get(topic)
+    if (denied.has(topic))
+      throw new RefusedError(ErrorCode.TopicAuthorizationFailed, `this user may not describe ${topic}`)
     if (leaders === undefined) throw new RefusedError(ErrorCode.UnknownTopicOrPartition, `there is no topic ${topic}`)
     const connected = Array.from(leaders, async ([partition, { leaderId: nodeId }]) => {
       const leader = this.addresses.has(nodeId) ? this.call(nodeId, itself) : Promise.resolve(null)

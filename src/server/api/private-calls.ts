@@ -4,13 +4,16 @@ import type { BrokerCall, CallOutcome } from '../../base/model/private-calls.ts'
 import {
   ACCEPT_LOSSES,
   DESCRIBE_DAMAGE,
+  DESCRIBE_HIDDEN,
   DESCRIBE_LINKS,
   DESCRIBE_RELOCATIONS,
   DESCRIBE_RIGHTS,
   NO_RELOCATIONS,
+  SEES_ALL_TRANSACTIONS,
 } from '../../base/model/private-calls.ts'
 import type { HandledByBroker } from './api-feature.ts'
 import type { ControlContext } from './define-api.ts'
+import { describeHidden, seesAllTransactions } from './hidden-resources.ts'
 import { isLike, serveJsonCall } from './json-shapes.ts'
 import { describeRights } from './own-rights.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
@@ -25,6 +28,8 @@ export function atBroker<Argument, Result>(
 const OWN_CALLS = [
   atBroker(DESCRIBE_DAMAGE, ({ isComplete }, context) => context.damage(isComplete)),
   atBroker(ACCEPT_LOSSES, ({ losses }, context) => context.acceptLosses(losses)),
+  atBroker(DESCRIBE_HIDDEN, async (_, context) => describeHidden(context)),
+  atBroker(SEES_ALL_TRANSACTIONS, async (_, context) => seesAllTransactions(context)),
   atBroker(DESCRIBE_LINKS, (_, context) => context.links()),
   atBroker(
     DESCRIBE_RELOCATIONS,

@@ -9,9 +9,10 @@ import { heardIdsOf, surveyControllers } from '../../../client/admin/health/cont
 import { brokenLinksOf, linkProblems, strandedProblem, unreachedVoters } from '../../../client/admin/health/links.ts'
 import { isTimeout, type OwnDelay, withOwnDelay } from '../../../client/admin/health/own-delay.ts'
 import type { BrokenLink } from '../../../client/admin/health/report.ts'
-import { countHiddenTopics, requireClusterRights } from '../../../client/admin/health/rights.ts'
+import { requireClusterRights } from '../../../client/admin/health/rights.ts'
 import { type Objection, objectionsToStopping } from '../../../client/admin/health/stop-verdict.ts'
 import { inSyncMinimums } from '../../../client/admin/health/unhealthy-partitions.ts'
+import { countHiddenTopics, hiddenInWords } from '../../../client/admin/hidden.ts'
 import { topicsOf } from '../../../client/admin/topics.ts'
 import type { Client } from '../../../client/client.ts'
 import { describeBrokers } from '../../../client/routing/brokers.ts'
@@ -100,12 +101,9 @@ async function findObjections(client: Client, cluster: Cluster, node: number, de
     inSyncMinimums: minimums,
   })
 
-  const unreadCount = itsTopics.length - minimums.size + (await countHiddenTopics(client, topics))
-  if (unreadCount > 0)
-    objections.push({
-      text: `this user may not describe ${unreadCount} of the topics, or their configs`,
-      mayPass: false,
-    })
+  const hiddenCount = await countHiddenTopics(client)
+  const unreadCount = hiddenCount === 'some' ? hiddenCount : hiddenCount + itsTopics.length - minimums.size
+  if (unreadCount !== 0) objections.push({ text: `${hiddenInWords(unreadCount)}, or their configs`, mayPass: false })
   const stranded = brokers.flatMap((broker) => (broker.node === node && strandedProblem(broker)) || [])
   return { objections: [...objections, ...stranded.map((text) => ({ text, mayPass: true }))], brokenLinks }
 }

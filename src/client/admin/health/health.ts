@@ -9,13 +9,14 @@ import type { Client } from '../../client.ts'
 import { describeBrokers } from '../../routing/brokers.ts'
 import type { Cluster } from '../cluster.ts'
 import { ADMIN_FEATURES } from '../features.ts'
+import { countHiddenTopics } from '../hidden.ts'
 import { surveyBrokers } from './brokers.ts'
 import { surveyControllers } from './controllers.ts'
 import { judge } from './judgement.ts'
 import { isTimeout, type OwnDelay, withOwnDelay } from './own-delay.ts'
 import { surveyPartitions } from './partition-reasons.ts'
 import type { Status } from './report.ts'
-import { countHiddenTopics, requireClusterRights } from './rights.ts'
+import { requireClusterRights } from './rights.ts'
 import { surveyTransactions } from './transactions.ts'
 
 type ReadTopics = () => Promise<readonly MetadataResponseTopic[]>
@@ -43,7 +44,7 @@ async function survey(client: Client, cluster: Cluster, readTopics: ReadTopics, 
   const reassignments = 'unknown' in controllers ? [] : controllers.reassignments
   const lacking = await surveyPartitions(client, cluster, topics, reassignments, brokers)
   const hasAcls = brokers.some(({ facts }) => 'hasAuthorizer' in facts && facts.hasAuthorizer)
-  const hiddenTopics = hasAcls ? await countHiddenTopics(client, topics) : 0
+  const hiddenTopics = hasAcls ? await countHiddenTopics(client) : 0
   const findings = await Promise.all(ADMIN_FEATURES.map((feature) => feature.survey?.(client, cluster, brokers) ?? {}))
   return judge({
     clusterId: described.clusterId,

@@ -6,6 +6,7 @@
 import type { MetadataResponseTopic } from '../../../base/wire/generated/03-metadata.ts'
 import { nameOf } from '../../partitions.ts'
 import type { Unknown } from '../../routing/brokers.ts'
+import { type HiddenCount, hiddenInWords } from '../hidden.ts'
 import type { SurveyedBroker } from './brokers.ts'
 import { type Controllers, heardIdsOf } from './controllers.ts'
 import { judgeDamage } from './damage.ts'
@@ -32,7 +33,7 @@ export interface Survey {
   readonly brokers: readonly SurveyedBroker[]
   readonly topics: readonly MetadataResponseTopic[]
   /** The number of topics that the user may not describe. */
-  readonly hiddenTopics: number
+  readonly hiddenTopics: HiddenCount
   readonly lacking: readonly UnhealthyPartition[]
   readonly transactions: readonly StuckTransaction[] | Unknown | typeof DENIED
   readonly findings?: readonly Findings[]
@@ -59,9 +60,7 @@ export function judge(survey: Survey): Status {
     ...brokers.flatMap((broker) => strandedProblem(broker) ?? []),
     ...(known?.addressProblems ?? []),
     ...(lacking.length > 0 ? [`partitions: ${summaryOf(lacking)}`] : []),
-    ...(hiddenTopics > 0
-      ? [`this user may not describe ${hiddenTopics} of the topics, so their state is unknown`]
-      : []),
+    ...(hiddenTopics === 0 ? [] : [`${hiddenInWords(hiddenTopics)}, so their state is unknown`]),
     ...(transactions === DENIED || (excuse !== null && 'unknown' in transactions)
       ? []
       : transactionProblems(transactions)),

@@ -8,9 +8,9 @@ import type { Client } from '../../client.ts'
 import type { TopicPartition } from '../../partitions.ts'
 import { type Unknown, unknownOf } from '../../routing/brokers.ts'
 import type { Cluster } from '../cluster.ts'
+import { mayDescribeAllTransactions } from '../hidden.ts'
 import { fencingEpochOf, openTransactionsIn } from '../open-transactions.ts'
 import { deniedAmong } from '../own-rights.ts'
-import { mayDescribeAllTransactions } from './rights.ts'
 
 export interface StuckTransaction extends TopicPartition {
   readonly startOffset: number

@@ -3,10 +3,10 @@
 import { Operation } from '../../../base/model/acl.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { KeyHash } from '../../../base/model/key-hashes.ts'
-import type { MetadataResponseTopic } from '../../../base/wire/generated/03-metadata.ts'
 import type { Cluster } from '../../../client/admin/cluster.ts'
 import { configsOf } from '../../../client/admin/configs.ts'
-import { countHiddenTopics, lackingOnCluster } from '../../../client/admin/health/rights.ts'
+import { lackingOnCluster } from '../../../client/admin/health/rights.ts'
+import { countHiddenTopics } from '../../../client/admin/hidden.ts'
 import { callController } from '../../../client/admin/private-calls.ts'
 import { topicsOf } from '../../../client/admin/topics.ts'
 import { type Client, hasCode, RefusedError, throwIfError } from '../../../client/client.ts'
@@ -141,7 +141,7 @@ async function checkedPlan(
         ({ description }) => `it is compacted, and the share group ${description.group} would get its records again`,
       ),
     ...errors,
-    ...(await blindSpotsOf(client, all, groups, deniedGroups)),
+    ...(await blindSpotsOf(client, groups, deniedGroups)),
   ]
 
   const { users, errors: unseen } = await usersOf(cluster, topic)
@@ -182,7 +182,6 @@ async function checkedPlan(
 /** Brokers leave out of their lists what a user may not describe, and a reader that is not seen may come to harm. */
 async function blindSpotsOf(
   client: Client,
-  topics: readonly MetadataResponseTopic[],
   groups: readonly ReadingGroup[],
   deniedGroups: readonly string[],
 ): Promise<string[]> {
@@ -192,7 +191,7 @@ async function blindSpotsOf(
     return [`this user may not describe ${deniedGroups.length} of the groups, so it is unknown whether they read it`]
   // Only its internal topics give a stopped application of Kafka Streams away.
   const stopped = groups.filter(({ kind, description }) => kind === 'consumer' && description.members.length === 0)
-  if (stopped.length === 0 || (await countHiddenTopics(client, topics)) === 0) return []
+  if (stopped.length === 0 || (await countHiddenTopics(client)) === 0) return []
   const names = stopped.map(({ description }) => description.group).join(', ')
   return [`this user may not describe all topics, so it is unknown whether Kafka Streams reads it as ${names}`]
 }
