@@ -3,11 +3,14 @@
 // first. A controller with a balancer goes on if the command ends.
 //
 // Each step looks at the cluster anew, so the controller, a second command or Kafka's tools may have taken it already.
+//
+// Invariant: a node is released only when a broker has found no replica of it in the whole metadata.
 
 import { LEAVING_AT_ONCE, LEAVING_FACTOR } from '../../../base/config/balance-definitions.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { unregisterBrokerApi } from '../../../base/wire/generated/64-unregister-broker.ts'
 import { balanceOf, setBrokerState } from '../../../client/admin/balance.ts'
+import { countReplicasOn } from '../../../client/admin/hidden.ts'
 import { type Client, hasCode, throwIfError } from '../../../client/client.ts'
 import type { Result } from '../remote.ts'
 import { InputError } from '../terminal.ts'
@@ -50,6 +53,14 @@ class Removal {
     for (;;) {
       const { partitions, hindrances } = await runReassignments(steps)
       if (hindrances.length > 0) return this.#result(hindrances)
+      const left = await withBroker((client) => countReplicasOn(client, node))
+      if (left?.hiddenCount) return this.#result([hiddenRefusal(node, left.hiddenCount)])
+      // Metadata also leaves out the new partitions of a compacted topic that grows, which have only copies.
+      if (left?.replicaCount && !this.#run.acceptsLoss) {
+        this.#prompt(`waiting: node ${node} has ${left.replicaCount} replicas of new partitions`)
+        await clock.sleep(POLL_MS)
+        continue
+      }
       if (partitions > 0) print(`node ${node} has no replicas any more`)
 
       const kept = await withBroker((client) => this.#takeVote(client))
@@ -76,6 +87,9 @@ class Removal {
   async #validate(client: Client): Promise<string | null> {
     const node = this.#node
     const placement = await findPlacement(client)
+    const replicas = await countReplicasOn(client, node)
+    if (replicas?.hiddenCount) return hiddenRefusal(node, replicas.hiddenCount)
+
     const broker = brokerOf(placement, node)
     this.#isVoter = (await voterOf(client, node)) !== null
     if (broker === undefined && !this.#isVoter && !hasAnyReplica(placement, node))
@@ -164,6 +178,10 @@ class Removal {
     this.#markedMs = clock.nowMs()
     return true
   }
+}
+
+function hiddenRefusal(node: number, count: number): string {
+  return `node ${node} has ${count} replicas of topics that this user may not describe: its removal needs that right`
 }
 
 function hasAnyReplica({ partitions }: Placement, node: number): boolean {
