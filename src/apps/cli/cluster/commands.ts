@@ -7,6 +7,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Argument, type Command, InvalidArgumentError, Option } from 'commander'
 import type { SettingsError } from '../../../base/config/settings.ts'
+import { requireAllTopics } from '../../../client/admin/hidden.ts'
+import type { Client } from '../../../client/client.ts'
 import type { TopicPartition } from '../../../client/partitions.ts'
 import { collect, integerParser, parseTopicChoice } from '../arguments.ts'
 import { Polling } from '../polling.ts'
@@ -84,7 +86,7 @@ export function addReplicaCommands(cluster: Command, terminal: Terminal): void {
       .description(
         'Reassign partitions to balance replicas and leaders over the brokers. Can also change the replication factor.',
       ),
-  ).action((options: ReassignOptions) => runRemote(options, terminal, () => spread(options, terminal)))
+  ).action((options: ReassignOptions) => runRemote(options, terminal, (client) => spread(client, options, terminal)))
   withReassignOptions(
     cluster
       .command('remove')
@@ -216,7 +218,8 @@ function showingReassignments<Found>(
   )
 }
 
-async function spread(options: ReassignOptions, terminal: Terminal): Promise<Result> {
+async function spread(client: Client, options: ReassignOptions, terminal: Terminal): Promise<Result> {
+  await requireAllTopics(client, 'spreading')
   const { partitions, hindrances } = await showingReassignments(options, terminal, null, runReassignments)
   return {
     json: { partitions, isDone: hindrances.length === 0, hindrances },

@@ -7,6 +7,7 @@ import { balanceOf } from '../../../client/admin/balance.ts'
 import { errorLines } from '../../../client/admin/errors.ts'
 import { pauseAdvice } from '../../../client/admin/health/judgement.ts'
 import type { Balance } from '../../../client/admin/health/report.ts'
+import { requireDescribed } from '../../../client/admin/hidden.ts'
 import type { Client } from '../../../client/client.ts'
 import { nameOf, type TopicPartition, topicRows } from '../../../client/partitions.ts'
 import { NO_TIMEOUT } from '../../../client/routing/brokers.ts'
@@ -26,8 +27,10 @@ const CANCEL_PASSES = 2
 const NO_MOVES = 'no reassignment is in progress'
 
 export async function listMoves(client: Client): Promise<Result> {
-  const reassigning = await findReassigning(client)
-  if (reassigning.length === 0) return { json: [], text: NO_MOVES }
+  const { shown: reassigning, all } = await findReassigning(client)
+  if (all.length === 0) return { json: [], text: NO_MOVES }
+  const hiddenCount = all.length - reassigning.length
+  const warnings = hiddenCount === 0 ? [] : [`${hiddenCount} partitions that this user cannot see are being reassigned`]
 
   const copies = (await balanceOf(client))?.moves.filter(({ progress }) => progress !== undefined) ?? []
   const copyByName = new Map(copies.map((move) => [nameOf(move), move]))
@@ -53,17 +56,17 @@ export async function listMoves(client: Client): Promise<Result> {
     ...progressCells(progress),
   ])
   const titles = ['TOPIC', 'PARTITION', 'REPLICAS', 'ADDING', 'REMOVING', 'ISR', 'MB', ...PROGRESS_TITLES]
-  return { json, text: table(titles, rows) }
+  return { json, text: table(titles, rows), warnings }
 }
 
 export async function awaitMoves(withBroker: RunOptions['withBroker'], terminal: Terminal): Promise<Result> {
   let amount: Amount | null = null
   let total = 0
   const isDone = async (client: Client) => {
-    const reassigning = await findReassigning(client)
+    const { shown, all: reassigning } = await findReassigning(client)
     if (reassigning.length === 0) return true
     total = Math.max(total, reassigning.length)
-    const copied = await usingCluster(client, NO_TIMEOUT, (cluster) => findCopied(cluster, reassigning))
+    const copied = await usingCluster(client, NO_TIMEOUT, (cluster) => findCopied(cluster, shown))
     amount = {
       done: total - reassigning.length,
       total,
@@ -80,7 +83,7 @@ export async function awaitMoves(withBroker: RunOptions['withBroker'], terminal:
 }
 
 export async function cancelMoves(client: Client): Promise<Result> {
-  let reassigning = await findReassigning(client)
+  let reassigning = (await findReassigning(client)).all
   if (reassigning.length === 0) return { json: { cancelled: 0 }, text: NO_MOVES }
   const before = await balanceOf(client)
 
@@ -91,7 +94,7 @@ export async function cancelMoves(client: Client): Promise<Result> {
     cancelled += outcome.count
     errors.push(...outcome.errors)
     const tried = new Set(reassigning.map(nameOf))
-    reassigning = (await findReassigning(client)).filter((each) => !tried.has(nameOf(each)))
+    reassigning = (await findReassigning(client)).all.filter((each) => !tried.has(nameOf(each)))
   }
 
   const effects = effectsOnBalancer(before, await balanceOf(client))
@@ -106,6 +109,8 @@ export async function beginMove(
   replicas: readonly number[],
   allowsFewer: boolean,
 ): Promise<Result> {
+  // Whoever allows fewer replicas need not know how many there are.
+  if (!allowsFewer) await requireDescribed(client, [where.topic], 'comparing its replicas')
   const { partitions } = await findPlacement(client)
   const count = partitions.find((each) => nameOf(each) === nameOf(where))?.replicas.length ?? 0
   if (replicas.length < count && !allowsFewer) {
@@ -150,6 +155,8 @@ function effectsOnBalancer(before: Balance | null, after: Balance | null): strin
   ]
 }
 
-async function findReassigning(client: Client): Promise<FoundPartition[]> {
-  return (await findPlacement(client)).partitions.filter(isReassigning)
+async function findReassigning(client: Client): Promise<{ shown: FoundPartition[]; all: TopicPartition[] }> {
+  const { partitions, hiddenMoves } = await findPlacement(client)
+  const shown = partitions.filter(isReassigning)
+  return { shown, all: [...shown, ...hiddenMoves] }
 }

@@ -33,6 +33,8 @@ export interface Placement {
   readonly brokers: readonly FoundBroker[]
   /** Internal topics come first, because groups depend on them. */
   readonly partitions: readonly FoundPartition[]
+  /** These are being reassigned too, but the user's metadata lacks them. */
+  readonly hiddenMoves: readonly TopicPartition[]
 }
 
 /** Returns undefined for a broker that is not registered. */
@@ -53,12 +55,17 @@ export async function findPlacement(client: Pick<Client, 'request'>): Promise<Pl
       return { topic, partition, replicas, adding, removing, inSync, leader: leaderId < 0 ? null : leaderId }
     }),
   )
+  const shown = new Set(partitions.map(nameOf))
+  const hiddenMoves = [...reassigning].flatMap(([name, { topic, partition }]) =>
+    shown.has(name) ? [] : { topic, partition },
+  )
   const rankOf = ({ topic }: TopicPartition) => (internal.has(topic) ? 0 : 1)
   return {
     brokers: cluster.brokers.map(({ brokerId: id, host, port, rack, isFenced }) => {
       return { id, host, port, rack, isServing: !isFenced }
     }),
     partitions: partitions.sort((a, b) => rankOf(a) - rankOf(b) || inOrder(a, b)),
+    hiddenMoves,
   }
 }
 
@@ -84,7 +91,8 @@ async function findReassignments(client: Pick<Client, 'request'>) {
   return new Map(
     reassignments.topics.flatMap(({ name: topic, partitions }) =>
       partitions.map(
-        (reassignment) => [nameOf({ topic, partition: reassignment.partitionIndex }), reassignment] as const,
+        ({ partitionIndex: partition, ...reassignment }) =>
+          [nameOf({ topic, partition }), { topic, partition, ...reassignment }] as const,
       ),
     ),
   )
