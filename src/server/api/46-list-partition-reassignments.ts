@@ -6,11 +6,14 @@ import { listPartitionReassignmentsCodec } from '../../base/wire/generated/46-li
 import { isReassigned } from '../../cluster/metadata/topics.ts'
 import { defineControlApi } from './define-api.ts'
 import { errorFields } from './errors.ts'
+import { withoutHiddenPartitions } from './hidden-resources.ts'
 
 export const listPartitionReassignments = defineControlApi(
   listPartitionReassignmentsCodec,
   async ({ topics, withBalance }, context) => {
     const report = withBalance ? await context.balancer()?.report() : null
+    // The commands that drain and remove a node refuse with these lines.
+    const obstacles = report?.obstacles.map((line) => withoutHiddenPartitions(line, context)) ?? []
     const all = context.image.topics
     const requested =
       topics?.map(({ name, partitionIndexes }) => ({ topic: all.byName(name), partitions: partitionIndexes })) ??
@@ -33,7 +36,7 @@ export const listPartitionReassignments = defineControlApi(
     }))
     return {
       ...errorFields(null),
-      ...(report && { balances: [report] }),
+      ...(report && { balances: [{ ...report, obstacles }] }),
       topics: reassigning.filter(({ partitions }) => partitions.length > 0),
     }
   },
