@@ -9,6 +9,7 @@ import type { Balance, MoveProgress } from '../../../client/admin/health/report.
 import { type Client, hasCode } from '../../../client/client.ts'
 import { pause } from '../../../client/routing/retries.ts'
 import type { Result } from '../remote.ts'
+import { checkMayAlter } from '../security/may-alter.ts'
 import { type Cell, shownText, table } from '../table.ts'
 import { InputError } from '../terminal.ts'
 import { electPreferredLeaders, type RunOptions } from './reassignment-run.ts'
@@ -129,6 +130,8 @@ export async function drain(node: number, withBroker: RunOptions['withBroker']):
 /** It also ends a removal. */
 export async function undrain(node: number, client: Client): Promise<Result> {
   brokerIn(await requireBalancer(client), node)
+  // A controller before 0.6.0 would end the drain without this right, and refuse only the elections.
+  await checkMayAlter(client)
   await setBrokerState(client, node, null)
   await electPreferredLeaders(client, node)
   return {
