@@ -14,7 +14,7 @@ import { offsetsAt } from '../offset-requests.ts'
 import { byTopic, inOrder, nameOf, type TopicChoice, type TopicPartition, topicRows } from '../partitions.ts'
 import { Brokers, NO_TIMEOUT, PARTITIONS_PER_REQUEST, type PartitionResult, unknownOf } from '../routing/brokers.ts'
 import type { Connections } from '../routing/connections.ts'
-import { addressesIn, metadataOf } from '../routing/metadata.ts'
+import { addressesIn, leadersIn, metadataOf } from '../routing/metadata.ts'
 import type { NodeLink } from '../routing/node-link.ts'
 import { errorLines } from './errors.ts'
 import { deniedAmong } from './own-rights.ts'
@@ -176,15 +176,23 @@ export async function chosenPartitions(
   cluster: Cluster,
   choices: readonly TopicChoice[],
 ): Promise<{ partitions: TopicPartition[]; errors: string[] }> {
-  const existing = await cluster.partitionsOf(new Set(choices.map(({ topic }) => topic)))
+  const { topics } = await metadataOf(cluster.client, new Set(choices.map(({ topic }) => topic)))
+  const existing = leadersIn(topics)
+  const denied = new Set(
+    topics.flatMap(({ name, errorCode }) => (errorCode === ErrorCode.TopicAuthorizationFailed ? name : [])),
+  )
   const partitions = new Map<string, TopicPartition>()
   const errors = new Set<string>()
   const fail = (subject: string) =>
     errors.add(errorLines(subject, ErrorCode.UnknownTopicOrPartition, 'there is no such partition')[0]!)
   for (const { topic, partitions: chosen } of choices) {
+    if (denied.has(topic)) {
+      errors.add(errorLines(topic, ErrorCode.TopicAuthorizationFailed, 'this user may not describe it')[0]!)
+      continue
+    }
     const known = existing.get(topic)
-    for (const partition of chosen ?? known ?? []) {
-      if (known?.includes(partition)) partitions.set(nameOf({ topic, partition }), { topic, partition })
+    for (const partition of chosen ?? known?.keys() ?? []) {
+      if (known?.has(partition)) partitions.set(nameOf({ topic, partition }), { topic, partition })
       else fail(nameOf({ topic, partition }))
     }
     if (chosen === null && known === undefined) fail(topic)

@@ -4,6 +4,7 @@ import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { EARLIEST, LATEST } from '../../../base/model/offset-marks.ts'
 import { type Cluster, chosenPartitions, type FoundOffset } from '../../../client/admin/cluster.ts'
 import { errorLines } from '../../../client/admin/errors.ts'
+import { requireDescribed } from '../../../client/admin/hidden.ts'
 import { inOrder, nameOf, type TopicChoice } from '../../../client/partitions.ts'
 import { type Amount, showingProgress } from '../progress.ts'
 import type { Result } from '../remote.ts'
@@ -21,6 +22,7 @@ export async function deleteRecordsOf(
   { topic, partitions }: TopicChoice,
   before: number | 'everything',
 ): Promise<Result> {
+  await requireDescribed(cluster.client, [topic], 'finding its partitions')
   const chosen = partitions ?? (await cluster.partitionsOf([topic])).get(topic)
   if (chosen === undefined) {
     return { json: null, text: '', errors: errorLines(topic, ErrorCode.UnknownTopicOrPartition, null) }
