@@ -20,6 +20,8 @@ export interface AcceptedLosses {
   readonly accepted: readonly DamagedReplica[]
   /** The chosen partitions that are damaged, but whose loss was not accepted. */
   readonly refused: readonly (TopicPartition & { readonly reason: string })[]
+  /** So many more are left alone, because the user may not describe them, and cannot know of their other replicas. */
+  readonly hiddenCount: number
 }
 
 type FoundDamage = DamagedReplica & { readonly node: number }
@@ -35,10 +37,16 @@ export async function acceptLosses(
   const refuse = ({ topic, partition }: TopicPartition, reason: string) => refused.push({ topic, partition, reason })
 
   const lost: FoundDamage[] = []
+  let hiddenCount = 0
   for (const [topic, ofTopic] of groupBy(damaged.filter(isChosen), ({ topic }) => topic)) {
     const states = await cluster.statesOf(topic)
     for (const [partition, replicas] of groupBy(ofTopic, ({ partition }) => partition)) {
-      const { replicaNodes = [], offlineReplicas = [] } = states.get(partition) ?? {}
+      const state = states.get(partition)
+      if (state === undefined) {
+        hiddenCount++
+        continue
+      }
+      const { replicaNodes, offlineReplicas } = state
       // The metadata lists a damaged replica as offline too, but that one has been asked for the records.
       const isOffline = (node: number) => offlineReplicas.includes(node) && !replicas.some((each) => each.node === node)
       const down = replicaNodes.filter((node) => !responding.has(node) || isOffline(node))
@@ -64,7 +72,7 @@ export async function acceptLosses(
     }
   }
   const inOrder = (a: TopicPartition, b: TopicPartition) => a.topic.localeCompare(b.topic) || a.partition - b.partition
-  return { accepted: accepted.sort(inOrder), refused: refused.sort(inOrder) }
+  return { accepted: accepted.sort(inOrder), refused: refused.sort(inOrder), hiddenCount }
 }
 
 async function surveyDamage(cluster: Cluster): Promise<{ damaged: FoundDamage[]; responding: Set<number> }> {

@@ -16,9 +16,10 @@ export async function acceptLossesOf(
     choice === null ? { partitions: [], errors: [] as string[] } : await chosenPartitions(cluster, [choice])
   const names = new Set(partitions.map(nameOf))
   const isChosen = (each: TopicPartition) => choice === null || names.has(nameOf(each))
-  const { accepted, refused } = await acceptLosses(cluster, isChosen, options)
+  const { accepted, refused, hiddenCount } = await acceptLosses(cluster, isChosen, options)
 
   for (const each of refused) errors.push(`${nameOf(each)}: ${each.reason}`)
+  if (hiddenCount > 0) errors.push(`${hiddenCount} damaged partitions are of topics that this user may not describe`)
   for (const each of [...accepted, ...refused]) names.delete(nameOf(each))
   if (choice?.partitions) for (const name of names) errors.push(`${name}: it has lost no records`)
   if (accepted.length + errors.length === 0)
