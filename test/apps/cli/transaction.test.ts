@@ -1,7 +1,9 @@
 // `millrace transaction` against a broker in memory.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import { AUTHORIZER_SETTINGS } from '../../kit/certificates.ts'
 import { Client } from '../../kit/client.ts'
+import { TestBroker } from '../../kit/test-broker.ts'
 import { endTransaction, initProducer, readCommitted, write } from '../../kit/transaction-client.ts'
 import { millrace as run } from './millrace.ts'
 
@@ -90,4 +92,22 @@ test('abort in one partition rejects an ongoing transaction, and an offset where
     "! error: give transactional ids, or '--topic <topic:partition>' with '--start-offset <offset>'",
   ])
   expect(await readCommitted(client, 'orders', 0)).toEqual(before)
+})
+
+test('the transaction of an id that an ACL hides is not taken for hanging', async ({ onTestFinished }) => {
+  const secured = await TestBroker.start({
+    'authorizer.class.name': AUTHORIZER_SETTINGS['authorizer.class.name']!,
+    'allow.everyone.if.no.acl.found': true,
+    'transaction.state.log.num.partitions': 1,
+  })
+  onTestFinished(() => secured.destroy())
+  const command = async (line: string) => (await run(line, `127.0.0.1:${secured.port}`)).join('\n')
+  const writer = await secured.connect()
+  await command('topic create pay')
+  await write(writer, await initProducer(writer, 'payroll'), 'pay', [[0, 'a']])
+  await command('acl add --deny -p User:ANONYMOUS -o All --transactional-id payroll')
+
+  expect(await command('transaction list --topic pay')).toMatch(/Unknown$/)
+  expect(await command('status')).not.toContain('a transaction hangs')
+  expect(await command('transaction abort --topic pay:0 --start-offset 0')).toMatch(/^exit 1.*unknown whether/s)
 })

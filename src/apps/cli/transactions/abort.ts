@@ -8,6 +8,7 @@ import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { NO_TRANSACTION_TIMEOUT_MS } from '../../../base/model/protocol-values.ts'
 import type { TransactionState } from '../../../base/wire/generated/65-describe-transactions.ts'
 import type { Cluster } from '../../../client/admin/cluster.ts'
+import { mayDescribeAllTransactions, requireAllTopics } from '../../../client/admin/hidden.ts'
 import { type OpenTransaction, openTransactionsIn } from '../../../client/admin/open-transactions.ts'
 import { RefusedError, throwIfError } from '../../../client/client.ts'
 import { nameOf, type TopicPartition } from '../../../client/partitions.ts'
@@ -41,6 +42,11 @@ export async function abortPartition(cluster: Cluster, at: TopicPartition, start
   const place = `${nameOf(at)} from offset ${startOffset}`
   if (found === undefined) throw new RefusedError(ErrorCode.InvalidTxnState, `no transaction is open in ${place}`)
   const { owner } = found
+  // A hidden id may still be writing, or may have committed in its other partitions.
+  if (owner === null && !(await mayDescribeAllTransactions(cluster.client))) {
+    const message = 'it is unknown whether the transaction hangs: that needs Describe on all transactional ids'
+    throw new RefusedError(ErrorCode.TransactionalIdAuthorizationFailed, message)
+  }
   if (owner?.transactionState === 'Ongoing') {
     const message = `its coordinator can abort it in all partitions: abort the transactional id ${JSON.stringify(owner.transactionalId)}`
     throw new RefusedError(ErrorCode.InvalidTxnState, message)
@@ -55,8 +61,12 @@ async function abort(cluster: Cluster, id: string): Promise<Outcome> {
   if (state === 'Ongoing') await fence(cluster, transaction)
   else if (!state.startsWith('Prepare')) throw new RefusedError(ErrorCode.InvalidTxnState, 'it has no open transaction')
   else {
-    const { open } = await openTransactionsIn(cluster, partitionsOf(transaction))
+    const { open, errors } = await openTransactionsIn(cluster, partitionsOf(transaction))
     for (const each of open) if (each.owner?.transactionalId === id) await end(cluster, each)
+    if (errors.length > 0)
+      throw new RefusedError(ErrorCode.InvalidTxnState, `it may still be open: ${errors.join('; ')}`)
+    // The transaction's description leaves out the topics that the user may not describe.
+    await requireAllTopics(cluster.client, 'ending a transaction in all its partitions')
   }
   return state === COMMITTING ? 'committed' : 'aborted'
 }

@@ -2,6 +2,7 @@
 import { type Command, Option } from 'commander'
 import { OPEN_TRANSACTION_STATES } from '../../../base/model/protocol-values.ts'
 import { type Cluster, chosenPartitions } from '../../../client/admin/cluster.ts'
+import { mayDescribeAllTransactions } from '../../../client/admin/hidden.ts'
 import { listedTransactions, openTransactionsIn } from '../../../client/admin/open-transactions.ts'
 import type { TopicChoice } from '../../../client/partitions.ts'
 import { parseOffset, parseTopicChoice } from '../arguments.ts'
@@ -101,13 +102,15 @@ async function listIds(cluster: Cluster, { all = false }: ListOptions): Promise<
 async function listPartitions(cluster: Cluster, choices: readonly TopicChoice[]): Promise<Result> {
   const { partitions, errors } = await chosenPartitions(cluster, choices)
   const found = await openTransactionsIn(cluster, partitions)
+  const isAnyUnowned = found.open.some(({ owner }) => owner === null)
+  const unownedState = isAnyUnowned && (await mayDescribeAllTransactions(cluster.client)) ? 'Hanging' : 'Unknown'
   const rows = found.open.map(({ owner, producer, lastRecordMs, ...place }) => ({
     ...place,
     producerId: producer.producerId,
     producerEpoch: producer.producerEpoch,
     lastRecord: new Date(lastRecordMs).toISOString(),
     transactionalId: owner?.transactionalId ?? null,
-    state: owner?.transactionState ?? 'Hanging',
+    state: owner?.transactionState ?? unownedState,
   }))
   return {
     json: rows,
