@@ -13,6 +13,7 @@
 
 import type { Result } from '../../../apps/cli/remote.ts'
 import { InputError } from '../../../apps/cli/terminal.ts'
+import { requireAllTopics } from '../../../client/admin/hidden.ts'
 import { topicsOf } from '../../../client/admin/topics.ts'
 import type { ClusterSession, RestoreContext } from '../../../services/transfer/session.ts'
 import { restoreState, type TieredOutcomes } from '../service/backup/restore-state.ts'
@@ -55,6 +56,8 @@ async function planRestore(opened: OpenedStore, { client, cluster }: ClusterSess
   const { options, store, url } = opened
   await requireSameStore(opened, cluster)
 
+  // The folder of a hidden topic would pass for abandoned.
+  await requireAllTopics(client, 'a restore')
   const localTopics = await topicsOf(client, null)
   const localTopicIds = new Set<string>(localTopics.map(({ topicId }) => topicId))
   const choice = chooseWhatToRestore(opened, localTopicIds)

@@ -7,6 +7,7 @@
 
 import type { Result } from '../../../apps/cli/remote.ts'
 import { deleteConfigs, TOPIC as TOPIC_RESOURCE } from '../../../client/admin/configs.ts'
+import { requireAllTopics } from '../../../client/admin/hidden.ts'
 import { topicsOf } from '../../../client/admin/topics.ts'
 import type { Client } from '../../../client/client.ts'
 import { describeResources } from '../../../services/transfer/configs.ts'
@@ -52,6 +53,7 @@ export function resumeRetentionAfterRestore(options: TierOptions, { client }: Cl
 
 /** Resolves to the selected folders that belong to a topic of this cluster, by topic name. Throws if there is none. */
 async function findLocalFolders(client: Client, { selectedFolders, url }: OpenedStore): Promise<Map<string, Folder>> {
+  await requireAllTopics(client, 'finding the paused ones')
   const localTopics = await topicsOf(client, null)
   const localTopicIds = new Set<string>(localTopics.map(({ topicId }) => topicId))
 

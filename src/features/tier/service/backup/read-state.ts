@@ -7,6 +7,7 @@
 // are left out, so that offsets are still saved while a broker is down.
 
 import { realClock } from '../../../../base/lib/real-env.ts'
+import { requireAllTopics } from '../../../../client/admin/hidden.ts'
 import { describeBrokers } from '../../../../client/routing/brokers.ts'
 import { readBrokerSettings, readResources } from '../../../../services/transfer/configs.ts'
 import { readGroups } from '../../../../services/transfer/offsets.ts'
@@ -28,6 +29,9 @@ export async function readState(
   const { client } = session
   const savedAtMs = Math.floor(realClock.wallMs())
   const { clusterId } = await describeBrokers(client)
+
+  // Metadata and the groups' offsets would leave a hidden topic out without an error.
+  await requireAllTopics(client, 'a complete state')
 
   const { users, sealedKeys } = await readUsers(client)
   const acls = await readAcls(client)
