@@ -139,3 +139,13 @@ test('new credentials take effect without a restart, and wrong ones replace noth
   expect(readFileSync(metadata, 'latin1')).toContain('millrace.mirror.link.east')
   expect(readFileSync(metadata, 'latin1')).not.toContain(PASSWORDS.alice)
 })
+
+test('nothing is discarded for a user to whom the offsets of its groups are hidden', async () => {
+  const { east, west } = await startSecuredSites()
+  await east.ok('produce orders', 'acl add -p User:bob -o Describe --cluster')
+  await west.ok('mirror start east --topics orders', 'acl add -p User:alice -o Alter --cluster')
+  await west.ok('acl add -p User:alice -o Read -g *', 'mirror pause east')
+  await east.ok('topic delete orders', 'topic create orders')
+  await west.run('mirror resume east')
+  expect(await west.run('mirror resume east --discard', 'alice')).toMatch(/^exit 1.*may not describe orders/s)
+})

@@ -7,6 +7,7 @@
 
 import type { Cluster } from '../../../client/admin/cluster.ts'
 import { listAllGroups } from '../../../client/admin/groups.ts'
+import { requireDescribed } from '../../../client/admin/hidden.ts'
 import { alterShareOffsets } from '../../../client/admin/share-groups.ts'
 import { throwIfError } from '../../../client/client.ts'
 import { commitOffsets } from '../../../client/offset-requests.ts'
@@ -28,6 +29,8 @@ export async function rewindGroups(
   limits: OffsetLimits,
   { isDryRun }: { readonly isDryRun: boolean },
 ): Promise<void> {
+  // A coordinator leaves the offsets of a hidden topic out, as if no group read it.
+  await requireDescribed(local.client, [...limits.keys()], 'moving its groups back')
   const allGroups = await readGroups(local)
   const affectedGroups = allGroups.filter(({ offsets }) => offsets.some((offset) => hasLimit(limits, offset)))
   await requireEmptyGroups(local.cluster, affectedGroups)
