@@ -21,7 +21,7 @@ import {
   type Step,
 } from './plan.ts'
 import { planAcls, planQuotas } from './security-plan.ts'
-import { planTopics } from './topic-plan.ts'
+import { planTopics, unprunedLines } from './topic-plan.ts'
 import { type Wanted, wantedOf } from './wanted.ts'
 import { readYaml } from './yaml-value.ts'
 
@@ -66,9 +66,11 @@ async function apply(client: Client, wanted: Wanted, options: ApplyOptions, term
   const plan = () => planOf(client, wanted, prune)
   const { steps, refusals } = await plan()
   const changes = changesOf(steps)
+  const warnings = prune.includes('topics') ? await unprunedLines(client) : []
   const result = (text: string, errors: readonly string[] = [], applied = 0) => ({
     json: { isDryRun, changes, applied, errors },
     text,
+    warnings,
     errors,
   })
   const invalid = [...refusals]

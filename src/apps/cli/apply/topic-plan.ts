@@ -1,8 +1,11 @@
 // Plans topics: which are created, get partitions or configs, or are deleted.
 
+import { Operation } from '../../../base/model/acl.ts'
 import type { MetadataResponseTopic } from '../../../base/wire/generated/03-metadata.ts'
 import { TOPIC } from '../../../client/admin/configs.ts'
 import { errorLines } from '../../../client/admin/errors.ts'
+import { lackingOnCluster } from '../../../client/admin/health/rights.ts'
+import { countHiddenTopics, hiddenInWords } from '../../../client/admin/hidden.ts'
 import { addPartitions, createTopic, deleteTopicsNamed, topicsOf } from '../../../client/admin/topics.ts'
 import { describeConfigs } from '../../../client/apis.ts'
 import { type Client, RefusedError } from '../../../client/client.ts'
@@ -52,6 +55,13 @@ export async function planTopics(
   // Brokers and services such as a schema registry keep their state in topics that begin with an underscore.
   const others = [...present.keys()].filter((name) => !named.has(name) && !name.startsWith('_'))
   return { steps: [...steps, ...(prune.includes('topics') ? others.map(deletion) : [])], refusals }
+}
+
+/** A user without Describe on the cluster manages only some topics, and may not know whether there are others. */
+export async function unprunedLines(client: Client): Promise<string[]> {
+  if ((await lackingOnCluster(client, [Operation.Describe])).length > 0) return []
+  const count = await countHiddenTopics(client)
+  return count === 0 ? [] : [`${hiddenInWords(count)}, so those are not pruned`]
 }
 
 /**
