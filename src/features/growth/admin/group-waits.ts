@@ -29,7 +29,7 @@ export async function groupWaitsOf(
   const topics = [...new Set([...places, ...assigned].map(({ topic }) => topic))]
   const grown = await cluster.callGroupCoordinator(group.group, async (broker) => {
     const found = isStreams(group) ? [] : await grownTopicsAt(broker, topics)
-    return found.length > 0 && group.isShareGroup && !(await isOrderedByKey(broker, group.group)) ? [] : found
+    return found.length > 0 && group.isShareGroup && (await isOrderedByKey(broker, group.group)) === false ? [] : found
   })
 
   const waits: ParentWait[] = []
@@ -52,8 +52,9 @@ export function isStreams({ protocolType, protocol }: WaitingGroup): boolean {
   return protocolType === 'streams' || protocol === 'stream'
 }
 
-/** A group whose configs the user may not see is taken to have the order. */
-export async function isOrderedByKey(broker: Client, group: string): Promise<boolean> {
+/** Resolves to null if the user may not see the group's configs. */
+export async function isOrderedByKey(broker: Client, group: string): Promise<boolean | null> {
   const [result] = await optionalConfigsOf(broker, [{ group }], [ORDERING])
-  return (result?.configs.find(({ name }) => name === ORDERING)?.value ?? 'key') === 'key'
+  const value = result?.configs.find(({ name }) => name === ORDERING)?.value
+  return value ? value === 'key' : null
 }

@@ -1,19 +1,17 @@
 // Checks whether a topic can grow with its keys in order, and says who will get that order. It changes nothing.
 
-import { Operation } from '../../../base/model/acl.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { KeyHash } from '../../../base/model/key-hashes.ts'
 import type { Cluster } from '../../../client/admin/cluster.ts'
 import { configsOf } from '../../../client/admin/configs.ts'
-import { lackingOnCluster } from '../../../client/admin/health/rights.ts'
-import { countHiddenTopics } from '../../../client/admin/hidden.ts'
 import { callController } from '../../../client/admin/private-calls.ts'
 import { topicsOf } from '../../../client/admin/topics.ts'
 import { type Client, hasCode, RefusedError, throwIfError } from '../../../client/client.ts'
 import { GROW_TOPIC } from '../model/calls.ts'
 import { isLibrdkafka, type TopicUser } from '../model/growth.ts'
 import { chooseHash, sampleKeys } from './key-sample.ts'
-import { groupsReading, isHeld, type ReadingGroup, usersOf } from './readers.ts'
+import { checkReaders } from './reader-check.ts'
+import { isHeld, type ReadingGroup, usersOf } from './readers.ts'
 import { acceptsStrays, grownTopicsAt, STRAYS_CONFIG } from './state.ts'
 
 /** The options of a growth. */
@@ -94,7 +92,7 @@ export function planGrowth(
     if (!hasCode(error, ErrorCode.TopicAuthorizationFailed)) throw error
     throw new RefusedError(
       ErrorCode.TopicAuthorizationFailed,
-      'a growth needs Alter, Read and DescribeConfigs on it, and Describe on the cluster and its groups',
+      'a growth needs Alter, Read and DescribeConfigs on it, and Describe on the cluster',
     )
   })
 }
@@ -127,22 +125,9 @@ async function checkedPlan(
 
   const sample = await sampleKeys(cluster, topic, growth)
   const chosen = chooseHash(sample, from, named)
-  const { groups, errors, deniedGroups } = await groupsReading(cluster, [topic])
-  const topicNames = all.map(({ name }) => name ?? '')
-  const streams = groups.filter((group) => isStreamsApplication(group, topicNames))
-  const problems = [
-    ...('problem' in chosen ? [chosen.problem] : []),
-    ...streams.map(
-      ({ description }) => `Kafka Streams reads it as ${description.group}, and its state would not follow the keys`,
-    ),
-    ...groups
-      .filter(({ kind }) => isCompacted && kind === 'share')
-      .map(
-        ({ description }) => `it is compacted, and the share group ${description.group} would get its records again`,
-      ),
-    ...errors,
-    ...(await blindSpotsOf(client, groups, deniedGroups)),
-  ]
+  const readers = await checkReaders(cluster, { topic, isCompacted })
+  const { groups, streams } = readers
+  const problems = [...('problem' in chosen ? [chosen.problem] : []), ...readers.problems]
 
   const { users, errors: unseen } = await usersOf(cluster, topic)
   const producers = users.filter(({ isProducer }) => isProducer)
@@ -158,7 +143,7 @@ async function checkedPlan(
   )
   const hash = 'hash' in chosen ? chosen.hash : named!
   const awaitsReconnects = producers.some(({ software, isPlain }) => isLibrdkafka(software) && !isPlain)
-  const warnings = [...problems]
+  const warnings = [...problems, ...readers.warnings]
   if (from === 1 && hash !== 'crc32' && producers.some(({ software }) => isLibrdkafka(software)))
     warnings.push(`a producer uses librdkafka, whose default is crc32: unless it is set to ${hash}, it will be refused`)
   if (awaitsReconnects) warnings.push(LIBRDKAFKA_WARNING)
@@ -179,23 +164,6 @@ async function checkedPlan(
   }
 }
 
-/** Brokers leave out of their lists what a user may not describe, and a reader that is not seen may come to harm. */
-async function blindSpotsOf(
-  client: Client,
-  groups: readonly ReadingGroup[],
-  deniedGroups: readonly string[],
-): Promise<string[]> {
-  if ((await lackingOnCluster(client, [Operation.Describe])).length > 0)
-    return ['this user cannot see all groups and clients that use it: that needs Describe on the cluster']
-  if (deniedGroups.length > 0)
-    return [`this user may not describe ${deniedGroups.length} of the groups, so it is unknown whether they read it`]
-  // Only its internal topics give a stopped application of Kafka Streams away.
-  const stopped = groups.filter(({ kind, description }) => kind === 'consumer' && description.members.length === 0)
-  if (stopped.length === 0 || (await countHiddenTopics(client)) === 0) return []
-  const names = stopped.map(({ description }) => description.group).join(', ')
-  return [`this user may not describe all topics, so it is unknown whether Kafka Streams reads it as ${names}`]
-}
-
 /** Rejects with a `RefusedError` if the records since the topic's last cuts show another hash. */
 export async function checkHash(cluster: Cluster, client: Client, topic: string, hash: KeyHash): Promise<void> {
   const [grown] = await grownTopicsAt(client, [topic])
@@ -213,13 +181,6 @@ async function isCompactedTopic(client: Client, topic: string): Promise<boolean>
   const { errorCode, errorMessage, configs } = (await configsOf(client, [{ topic }], ['cleanup.policy']))[0]!
   throwIfError(errorCode, errorMessage)
   return configs.some(({ value }) => value?.includes('compact'))
-}
-
-/** An application that is stopped shows no protocol, but its internal topics give it away. */
-function isStreamsApplication({ kind, description: { group } }: ReadingGroup, topics: readonly string[]): boolean {
-  return (
-    kind === 'streams' || topics.some((name) => name.startsWith(`${group}-`) && /-(changelog|repartition)$/.test(name))
-  )
 }
 
 function unheldReadersOf(

@@ -6,9 +6,10 @@ import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { Place } from '../../../client/admin/admin-feature.ts'
 import type { Cluster } from '../../../client/admin/cluster.ts'
 import { type DescribedMembers, describeAt, listAllGroups } from '../../../client/admin/groups.ts'
+import { isDenial } from '../../../client/admin/health/rights.ts'
 import { callBrokerIfAllowed } from '../../../client/admin/private-calls.ts'
 import { shareOffsetsAt } from '../../../client/admin/share-groups.ts'
-import type { Client } from '../../../client/client.ts'
+import { type Client, throwIfError } from '../../../client/client.ts'
 import { fetchOffsets } from '../../../client/offset-requests.ts'
 import { failureOf } from '../../../client/routing/brokers.ts'
 import { DESCRIBE_TOPIC_USERS } from '../model/calls.ts'
@@ -20,8 +21,9 @@ const GROUPS_PER_REQUEST = 100
 
 /**
  * A `consumer` group and an `ordered-share` group are held. An `assigning` one has offsets, but has never had members.
+ * An `unknown-share` one has configs that the user may not see. It is taken to be held, except by a growth's check.
  */
-export type GroupKind = 'consumer' | 'ordered-share' | 'share' | 'assigning' | 'streams'
+export type GroupKind = 'consumer' | 'ordered-share' | 'unknown-share' | 'share' | 'assigning' | 'streams'
 
 export interface ReadingGroup {
   readonly kind: GroupKind
@@ -31,7 +33,7 @@ export interface ReadingGroup {
 }
 
 export function isHeld({ kind }: ReadingGroup): boolean {
-  return kind === 'consumer' || kind === 'ordered-share'
+  return kind === 'consumer' || kind === 'ordered-share' || kind === 'unknown-share'
 }
 
 export function reads({ description, places }: Omit<ReadingGroup, 'kind'>, topic: string): boolean {
@@ -53,9 +55,13 @@ export async function groupsReading(cluster: Cluster, topics: readonly string[],
         const groupIds = chunk.map(({ groupId }) => groupId)
         await cluster.call(coordinator, async (broker) => {
           const described = await describeAt(broker, groupIds)
-          const withError = (code: number) => described.filter(({ errorCode }) => errorCode === code)
-          groups.push(...(await readersAmong(broker, withError(ErrorCode.None), topics)))
-          deniedGroups.push(...withError(ErrorCode.GroupAuthorizationFailed).map(({ group }) => group))
+          const known = described.filter(({ errorCode }) => errorCode === ErrorCode.None)
+          groups.push(...(await readersAmong(broker, known, topics)))
+          // A group of the newer protocols is denied as a whole if any of its topics is.
+          for (const { group, errorCode } of described) {
+            if (isDenial(errorCode)) deniedGroups.push(group)
+            else throwIfUnknown(errorCode)
+          }
         })
       }
     } catch (error) {
@@ -88,6 +94,8 @@ async function readersAmong(
     ...(idsOf(true).length === 0 ? [] : await shareOffsetsAt(coordinator, idsOf(true))),
   ]
 
+  for (const { errorCode } of offsets) throwIfUnknown(errorCode)
+
   const groups: ReadingGroup[] = []
   for (const description of described) {
     const places = offsets.find(({ groupId }) => groupId === description.group)?.offsets ?? []
@@ -97,8 +105,17 @@ async function readersAmong(
   return groups
 }
 
+/** A group that has been deleted since it was listed reads nothing. */
+function throwIfUnknown(errorCode: number): void {
+  if (errorCode !== ErrorCode.GroupIdNotFound) throwIfError(errorCode)
+}
+
 async function kindOf(coordinator: Client, group: DescribedMembers): Promise<GroupKind> {
-  if (group.isShareGroup) return (await isOrderedByKey(coordinator, group.group)) ? 'ordered-share' : 'share'
+  if (group.isShareGroup) {
+    const isOrdered = await isOrderedByKey(coordinator, group.group)
+    if (isOrdered === null) return 'unknown-share'
+    return isOrdered ? 'ordered-share' : 'share'
+  }
   if (isStreams(group)) return 'streams'
   return group.protocolType === 'consumer' ? 'consumer' : 'assigning'
 }

@@ -12,9 +12,11 @@ import {
   DESCRIBE_STEADY_PARENTS,
   DESCRIBE_TOPIC_USERS,
   GROWTH_EXAMPLE,
+  JUDGE_READERS,
   OPTIONAL_IN_GROWTH,
 } from '../model/calls.ts'
 import type { GrowthControlCalls, GrowthShardCalls } from '../shard/control-calls.ts'
+import { ReaderJudge } from './reader-judge.ts'
 
 /** A newcomer waits for one second, or for two after a cut. */
 const LEAVING_MS_MAX = 3000
@@ -39,8 +41,12 @@ export const growthOnControl: ControlFeature = {
       reportCuts: (reports) => host.callController(cutReports, { reports }).catch(warn),
       reportMoves: (reports) => host.callController(moveReports, { reports }).catch(warn),
     }
+    const readers = new ReaderJudge()
     return {
       calls,
+      open({ ownRoute }) {
+        readers.ownRoute = ownRoute
+      },
       // A batch with acks=0 that still waits when the leadership ends is lost.
       async beforeLeaving() {
         const { clock } = host.env
@@ -57,6 +63,7 @@ export const growthOnControl: ControlFeature = {
           const refused = await Promise.all(shards().map((shard) => shard.refusedProducers()))
           return refused.flat().filter((each) => each.topic === topic)
         }),
+        atBroker(JUDGE_READERS, (question, context) => readers.judge(question, context)),
         atBroker(DESCRIBE_STEADY_PARENTS, ({ topicId }) => calls.steadyParents(topicId)),
         atBroker(DESCRIBE_TOPIC_USERS, async ({ topic }) =>
           (await Promise.all(shards().map((shard) => shard.topicUsers(topic)))).flat(),

@@ -50,6 +50,24 @@ export const DESCRIBE_TOPIC_USERS: BrokerCall<OfTopic, readonly TopicUser[]> = {
   needs: Operation.Describe,
 }
 
+export interface ReadersQuestion extends OfTopic {
+  readonly isCompacted: boolean
+}
+
+export interface ReadersVerdict {
+  /** Each line is a reason against the growth. */
+  readonly problems: readonly string[]
+  readonly warnings: readonly string[]
+}
+
+/** The caller also needs Alter on the topic. The result is null if the broker cannot see all groups either. */
+export const JUDGE_READERS: BrokerCall<ReadersQuestion, ReadersVerdict | null> = {
+  to: 'broker',
+  method: 'judgeReaders',
+  example: { topic: '', isCompacted: false },
+  needs: Operation.Describe,
+}
+
 export const GROW_TOPIC: ControllerCall<GrowthRequest> = {
   to: 'controller',
   method: 'growTopic',
