@@ -7,7 +7,10 @@ type NumberName = 'partition' | 'offset' | 'delivery.count'
 type Letter = Pick<RecordToProduce, 'headers'>
 
 /** Returns the empty string if the record has no such header. */
-export function letterText({ headers }: Letter, name: 'group' | 'topic' | 'message' | 'failure' | NumberName): string {
+export function letterText(
+  { headers }: Letter,
+  name: 'group' | 'topic' | 'message' | 'failure' | 'seal' | NumberName,
+): string {
   const value = headers?.findLast(({ key }) => key === DEAD_LETTER_HEADER + name)?.value
   return value ? Buffer.from(value).toString() : ''
 }

@@ -25,6 +25,14 @@ export const LOG_OUT: ControllerCall<{ readonly principals: readonly string[] }>
   needs: Operation.Alter,
 }
 
+/** Makes the secret with which brokers seal dead letters, unless the cluster has it. */
+export const ENSURE_SECRET: ControllerCall<Record<string, never>> = {
+  to: 'controller',
+  method: 'ensureSecret',
+  example: {},
+  needs: Operation.ClusterAction,
+}
+
 /** The controller responds with no member if it does not know the method. */
 export interface ControllerOutcome {
   readonly result?: true

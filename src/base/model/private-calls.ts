@@ -98,6 +98,23 @@ export const SEES_ALL_TRANSACTIONS: BrokerCall<Record<string, never>, boolean> =
   onlyReads: true,
 }
 
+/** The result says for each dead letter whether a broker of this cluster has written it. */
+export const CHECK_SEALS: BrokerCall<{ readonly letters: readonly SealedLetter[] }, readonly boolean[]> = {
+  to: 'broker',
+  method: 'checkSeals',
+  example: { letters: [{ digest: '', seal: '' }] },
+  needs: null,
+  onlyReads: true,
+}
+
+/** It bounds the work of one call on the control thread to a few milliseconds. */
+export const SEALS_PER_CALL_MAX = 500
+
+export interface SealedLetter {
+  readonly digest: string
+  readonly seal: string
+}
+
 /** What the broker's whole metadata has beyond the caller's lists. It has no name of a topic. */
 export interface HiddenReport {
   /** The number of topics that the caller may not describe. */

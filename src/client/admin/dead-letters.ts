@@ -1,23 +1,18 @@
-// Tracks which dead letters of a group have been returned, and finds the record that a letter stands for. Both
-// `millrace group redrive` and the console's retry use this.
+// Tracks which dead letters of a group have been returned. Both `millrace group redrive` and the console's retry use
+// this.
 //
 // The consumer group GROUP.redrive has an offset for each partition of the dead-letter topic, before which all letters
 // are returned. The offset's metadata lists the later ones that were returned singly.
-import { DEAD_LETTER_HEADER, DEAD_LETTERS_TOPIC } from '../../base/config/groups/dead-letter-topics.ts'
+import { DEAD_LETTERS_TOPIC } from '../../base/config/groups/dead-letter-topics.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { type Client, throwIfError } from '../client.ts'
 import { notesOfMetadata } from '../commit-metadata.ts'
-import { letterNumber } from '../dead-letter-headers.ts'
 import { commitOffsets, fetchOffsets } from '../offset-requests.ts'
 import { nameOf, type TopicPartition } from '../partitions.ts'
-import type { FetchedRecord } from '../records.ts'
 import type { Cluster } from './cluster.ts'
 import { configsOf } from './configs.ts'
 import { throwIfGroupError } from './errors.ts'
 import { shareOffsetsOf } from './share-groups.ts'
-
-/** A record that is this much younger than its letter is another one, in a new topic of the same name. */
-const CLOCK_SKEW_MS_MAX = 60_000
 
 export interface RedrivePlace {
   readonly offset: number
@@ -83,23 +78,4 @@ export async function keepRedrivePlace(
   const { errorCode } = result!.partitions[0]!
   const advice = errorCode === ErrorCode.OffsetMetadataTooLarge ? `: run millrace group redrive ${group}` : ''
   throwIfError(errorCode, `the group ${keeper} cannot keep its place in ${nameOf(where)}${advice}`)
-}
-
-/** A letter without a copy stands for its original. Resolves to null if `recordAt` no longer finds that. */
-export async function recordOfLetter<Found extends FetchedRecord>(
-  letter: Found,
-  recordAt: (offset: number) => Promise<Found | undefined>,
-): Promise<Found | null> {
-  if (hasCopy(letter)) return { ...letter, headers: ownHeadersOf(letter) }
-  const offset = letterNumber(letter, 'offset')
-  const original = offset === null ? undefined : await recordAt(offset)
-  return original === undefined || original.timestampMs > letter.timestampMs + CLOCK_SKEW_MS_MAX ? null : original
-}
-
-export function hasCopy(letter: FetchedRecord): boolean {
-  return letter.key !== null || letter.value !== null || ownHeadersOf(letter).length > 0
-}
-
-function ownHeadersOf({ headers }: FetchedRecord) {
-  return headers.filter(({ key }) => !key.startsWith(DEAD_LETTER_HEADER))
 }

@@ -10,9 +10,10 @@ import { ErrorCode } from '../../base/model/error-codes.ts'
 import { DESCRIBE_HIDDEN, SEES_ALL_TRANSACTIONS } from '../../base/model/private-calls.ts'
 import { describeTransactionsApi } from '../../base/wire/generated/65-describe-transactions.ts'
 import { listConfigResourcesApi } from '../../base/wire/generated/74-list-config-resources.ts'
+import { describeAcls } from '../apis.ts'
 import { type Client, hasCode, RefusedError } from '../client.ts'
 import { unknownOf } from '../routing/brokers.ts'
-import { allAcls } from './acls.ts'
+import { allAcls, EVERY_ACL } from './acls.ts'
 import { TOPIC } from './configs.ts'
 import { isDenial, lackingOnCluster } from './health/rights.ts'
 import { callBroker } from './private-calls.ts'
@@ -71,6 +72,13 @@ export async function mayDescribeAllTransactions(client: Client): Promise<boolea
     if (transactionStates.some(({ errorCode }) => isDenial(errorCode))) return false
   }
   return true
+}
+
+/** It needs no right, and puts no denial in the audit log. */
+export async function hasAuthorizer(client: Client): Promise<boolean> {
+  if ((await lackingOnCluster(client, [Operation.Describe])).length > 0) return true
+  const { errorCode } = await client.request(describeAcls, { ...EVERY_ACL, resourceTypeFilter: ResourceType.Cluster })
+  return errorCode !== ErrorCode.SecurityDisabled
 }
 
 async function probeTopics(client: Client): Promise<HiddenCount> {

@@ -2,13 +2,13 @@
 // controller.
 import { Operation } from '../../base/model/acl.ts'
 import type { ControllerCall, ControllerOutcome } from '../../base/model/controller-calls.ts'
-import { COMMIT_BARRIER, LOG_OUT } from '../../base/model/controller-calls.ts'
+import { COMMIT_BARRIER, ENSURE_SECRET, LOG_OUT } from '../../base/model/controller-calls.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { ApiError } from '../../cluster/controller/commands.ts'
 import { refusalOf } from '../../cluster/controller/limits/unstorable-error.ts'
 import { NotLeaderError } from '../../cluster/raft/proposals.ts'
 import type { HandledByController } from './api-feature.ts'
-import type { ControlContext } from './define-api.ts'
+import type { ControlContext, OwnContext } from './define-api.ts'
 import { isLike, serveJsonCall } from './json-shapes.ts'
 import { serveLogOut } from './log-out.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
@@ -27,6 +27,11 @@ const commitBarrier = atController(COMMIT_BARRIER, async (_, context) => {
   return barrier.error ?? { endOffset: barrier.endOffset }
 })
 
+export const ensureSecret: HandledByController<OwnContext, Record<string, never>> = {
+  call: ENSURE_SECRET,
+  serve: (_, { submit, newUuid }) => submit('ensure-decoy-key', { key: newUuid() }),
+}
+
 /** The call is `{ method, argument }`, and the response a `ControllerOutcome`. */
 export function serveControllerCall(bytes: Uint8Array, context: ControlContext): Promise<Uint8Array> {
   return serveJsonCall(bytes, controllerCallsOf(context.features), (handler, argument) =>
@@ -37,6 +42,7 @@ export function serveControllerCall(bytes: Uint8Array, context: ControlContext):
 export function controllerCallsOf(features: ControlContext['features']): HandledByController<ControlContext>[] {
   return [
     commitBarrier,
+    ensureSecret,
     atController(LOG_OUT, serveLogOut),
     ...features.flatMap(({ controllerCalls = [] }) => controllerCalls),
   ]

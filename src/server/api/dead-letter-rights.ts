@@ -8,7 +8,11 @@ import {
 } from '../../base/config/groups/dead-letter-topics.ts'
 import { Operation } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { SEALS_PER_CALL_MAX, type SealedLetter } from '../../base/model/private-calls.ts'
+import { isSealOf } from '../../client/dead-letter-seals.ts'
 import type { ApiError, ConfigChange, ConfigChanges } from '../../cluster/controller/commands.ts'
+import { decoyKeyOf } from '../../cluster/metadata/decoy-key.ts'
+import type { ImageView } from '../../cluster/metadata/image.ts'
 import { allowAll } from '../../cluster/security/authorizer.ts'
 import { type AuthorizationContext, hasClusterWide, isTopicAllowed, silently } from './permissions.ts'
 
@@ -52,4 +56,11 @@ export function missingRight(
   return missing === undefined
     ? null
     : `${setter.caller.principal} has set the group's dead-letter configs, and lacks ${missing.join(' on ')}`
+}
+
+/** Returns for each letter whether a broker has written it. */
+export function checkSeals(letters: readonly SealedLetter[], image: ImageView): boolean[] {
+  if (letters.length > SEALS_PER_CALL_MAX) throw new Error(`a call may have ${SEALS_PER_CALL_MAX} letters`)
+  const secret = decoyKeyOf(image)
+  return letters.map(({ digest, seal }) => secret !== undefined && isSealOf(seal, digest, secret))
 }

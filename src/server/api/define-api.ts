@@ -207,7 +207,7 @@ export interface ControlContext extends RequestContext {
 }
 
 /** A lone node makes its own calls to its controller without a request, and so their handlers get only this. */
-export type OwnContext = Pick<ControlContext, 'submit' | 'wallMs'>
+export type OwnContext = Pick<ControlContext, 'submit' | 'wallMs' | 'newUuid'>
 
 export type ForwardingContext = Omit<ControlContext, 'submit' | 'serveForwarded'>
 

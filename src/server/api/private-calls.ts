@@ -3,6 +3,7 @@ import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { BrokerCall, CallOutcome } from '../../base/model/private-calls.ts'
 import {
   ACCEPT_LOSSES,
+  CHECK_SEALS,
   DESCRIBE_DAMAGE,
   DESCRIBE_HIDDEN,
   DESCRIBE_LINKS,
@@ -12,6 +13,7 @@ import {
   SEES_ALL_TRANSACTIONS,
 } from '../../base/model/private-calls.ts'
 import type { HandledByBroker } from './api-feature.ts'
+import { checkSeals } from './dead-letter-rights.ts'
 import type { ControlContext } from './define-api.ts'
 import { describeHidden, seesAllTransactions } from './hidden-resources.ts'
 import { isLike, serveJsonCall } from './json-shapes.ts'
@@ -28,6 +30,7 @@ export function atBroker<Argument, Result>(
 const OWN_CALLS = [
   atBroker(DESCRIBE_DAMAGE, ({ isComplete }, context) => context.damage(isComplete)),
   atBroker(ACCEPT_LOSSES, ({ losses }, context) => context.acceptLosses(losses)),
+  atBroker(CHECK_SEALS, async ({ letters }, { image }) => checkSeals(letters, image)),
   atBroker(DESCRIBE_HIDDEN, async (_, context) => describeHidden(context)),
   atBroker(SEES_ALL_TRANSACTIONS, async (_, context) => seesAllTransactions(context)),
   atBroker(DESCRIBE_LINKS, (_, context) => context.links()),

@@ -88,6 +88,8 @@ export interface ShardOptions extends CoreOptions, Omit<UpkeepSetup, 'native'> {
   createInternalTopic?: (name: string) => Promise<unknown>
   /** Creates a topic that takes dead letters, and resolves to the error. If omitted, none is created. */
   createDeadLetterTopic?: (name: string) => Promise<number>
+  /** Has the controller make the secret for the seals of dead letters. If omitted, none is sealed. */
+  ensureSecret?: () => Promise<void>
   /** Asks the node's schema registry. If omitted, topics with schema validation reject every batch. */
   areRegistered?: AreRegistered
   /** Returns the methods that a feature's service serves on the control thread. If omitted, there is no such thread. */

@@ -92,6 +92,7 @@ export class TwoShards {
           createTopics: unused,
           confirmMetadata: unused,
           takeProducerId: unused,
+          ensureSecret: async () => undefined,
           createDeadLetterTopic: unused,
           areRegistered: unused,
           callFeature: unused,

@@ -116,6 +116,7 @@ export function addGroupCommands(parent: Command, terminal: Terminal): void {
     .argument('<group>')
     .option('--from <topic>', "the dead-letter topic (default: the one in the group's configs or commits)")
     .option('--skip-lost', 'pass over dead letters that cannot be returned')
+    .option('--trust-copies', 'return the copies in the letters, whoever has written them')
     .action((groupId: string, options: RedriveOptions) =>
       runInCluster(options, terminal, (cluster) =>
         new Redrive(cluster, groupId, options, routerOf(options, terminal)).run(),

@@ -11,9 +11,10 @@ import {
   keeperOf,
   keepRedrivePlace,
   letterSourcesOf,
-  recordOfLetter,
   redrivePlacesOf,
 } from '../../../client/admin/dead-letters.ts'
+import { hasAuthorizer } from '../../../client/admin/hidden.ts'
+import { isDoubt, recordOfLetter, sealedAmong } from '../../../client/admin/letter-records.ts'
 import { type Client, throwIfError } from '../../../client/client.ts'
 import { letterText } from '../../../client/dead-letter-headers.ts'
 import { inOrder, nameOf, type TopicPartition } from '../../../client/partitions.ts'
@@ -37,6 +38,7 @@ interface Stretch extends TopicPartition {
 export interface RedriveOptions extends RemoteOptions {
   readonly from?: string
   readonly skipLost?: boolean
+  readonly trustCopies?: boolean
 }
 
 export class Redrive {
@@ -50,6 +52,7 @@ export class Redrive {
   readonly #sources = new Map<string, TopicPartition & { records: number }>()
   readonly #errors: string[] = []
   #skipped = 0
+  #isOpen = false
 
   constructor(cluster: Cluster, group: string, options: RedriveOptions, router: Router) {
     this.#cluster = cluster
@@ -70,6 +73,7 @@ export class Redrive {
       this.#sources.set(nameOf({ topic, partition }), { topic, partition, records: 0 })
     if (this.#sources.size === 0) throw new InputError(`${group} is not a group that has read a topic`)
     const from = this.#options.from ?? (await this.#configuredTopic())
+    this.#isOpen = !(await hasAuthorizer(cluster.client))
     try {
       for (const stretch of await this.#stretchesOf(from)) await this.#returnAll(stretch)
     } finally {
@@ -119,13 +123,16 @@ export class Redrive {
     for (let next = start; next < end; await this.#keepPlace(where, next)) {
       const batches = await letters.read(where.partition, next)
       if (batches === null) throw new InputError(`${nameOf(where)} has lost offset ${next} meanwhile`)
-      for (const letter of batches.records.filter(({ offset }) => offset >= next && offset < end)) {
+      const due = batches.records.filter(({ offset }) => offset >= next && offset < end)
+      const sealed = await this.#cluster.callAny((broker) => sealedAmong(broker, due))
+      for (const letter of due) {
         if (where.returned.includes(letter.offset)) continue
-        const problem = await this.#return(letter)
+        const problem = await this.#return(letter, sealed.has(letter))
         if (problem === null) continue
         const line = `${nameOf(where)}: the dead letter at offset ${letter.offset} cannot be returned: ${problem}`
         if (!this.#options.skipLost) {
-          this.#errors.push(`${line}. To go on without it: --skip-lost`)
+          const trusting = isDoubt(problem) ? ' To return the copy: --trust-copies.' : ''
+          this.#errors.push(`${line}.${trusting} To go on without it: --skip-lost`)
           return this.#keepPlace(where, letter.offset)
         }
         this.#router.notify(line)
@@ -136,14 +143,15 @@ export class Redrive {
   }
 
   /** Resolves to why the letter cannot be returned, or to null. That of another group is passed over. */
-  async #return(letter: FetchedRecord): Promise<string | null> {
+  async #return(letter: FetchedRecord, isSealed: boolean): Promise<string | null> {
     if (letterText(letter, 'group') !== this.#group) return null
     const name = `${letterText(letter, 'topic')}-${letterText(letter, 'partition')}`
     const source = this.#sources.get(name)
     if (source === undefined) return `the group does not read ${shownText(name)}`
     const topic = await this.#topicOf(source.topic)
-    const record = await recordOfLetter(letter, (offset) => topic.recordAt(source.partition, offset))
-    if (record === null) return `it has no copy of its record, and ${name} no longer has that`
+    const trust = { isVouchedFor: isSealed || this.#options.trustCopies === true, isOpen: this.#isOpen }
+    const record = await recordOfLetter(letter, trust, (offset) => topic.recordAt(source.partition, offset))
+    if (typeof record === 'string') return record
     if (!this.#options.dryRun) await topic.add(source.partition, record)
     source.records++
     return null

@@ -6,14 +6,14 @@ import { EARLIEST, LATEST } from '../../../base/model/offset-marks.ts'
 import { FAILURE_CHARACTERS_MAX } from '../../../base/model/open-records.ts'
 import {
   deadLetterTopicOf,
-  hasCopy,
   keeperOf,
   keepRedrivePlace,
   letterSourcesOf,
-  recordOfLetter,
   redrivePlacesOf,
 } from '../../../client/admin/dead-letters.ts'
-import { hasCode, isRequestFailure, throwIfError } from '../../../client/client.ts'
+import { hasAuthorizer } from '../../../client/admin/hidden.ts'
+import { hasCopy, isDoubt, recordOfLetter, sealedAmong } from '../../../client/admin/letter-records.ts'
+import { hasCode, isRequestFailure, RefusedError, throwIfError } from '../../../client/client.ts'
 import { letterNumber, letterText } from '../../../client/dead-letter-headers.ts'
 import { nameOf } from '../../../client/partitions.ts'
 import type { Link } from '../broker-link.ts'
@@ -49,10 +49,11 @@ export async function deadJobsOf(link: Link, group: string, page: JobPage): Prom
   async function originalOf(letter: StoredRecord) {
     const source = sources.get(originOf(letter))
     if (source === undefined) return null
-    const record = await recordOfLetter(letter, (offset) => recordAt(link, source, offset)).catch((error) =>
+    const trust = { isVouchedFor: false, isOpen: false }
+    const record = await recordOfLetter(letter, trust, (offset) => recordAt(link, source, offset)).catch((error) =>
       isRequestFailure(error) ? null : Promise.reject(error),
     )
-    return record && { topic: source.topic, record }
+    return record === null || typeof record === 'string' ? null : { topic: source.topic, record }
   }
 
   return page.fill(stretches, async ({ partition, offset, end, returned, errorCode }) => {
@@ -102,9 +103,13 @@ async function returnLetter(given: Link, body: Body): Promise<{ value: Written; 
   if (origin === undefined || letterText(letter, 'group') !== group) {
     throw new BadRequest(`the letter is not from a partition that ${group} reads`)
   }
-  const record = await recordOfLetter(letter, (original) => recordAt(link, origin, original))
-  if (record === null)
-    throw new BadRequest(`the letter has no copy of its job, and ${nameOf(origin)} no longer has that`)
+  const isVouchedFor = (await sealedAmong(link.client, [letter])).has(letter)
+  const trust = { isVouchedFor, isOpen: !(await hasAuthorizer(link.client)) }
+  const record = await recordOfLetter(letter, trust, (original) => recordAt(link, origin, original))
+  if (typeof record === 'string') {
+    const advice = isDoubt(record) ? `. To return the copy: millrace group redrive ${group} --trust-copies` : ''
+    throw new BadRequest(`the letter cannot be returned: ${record}${advice}`)
+  }
 
   const where = { topic, partition }
   const [start] = await cluster.offsets([where], EARLIEST)
@@ -129,9 +134,13 @@ function originOf(letter: StoredRecord): string {
   return `${letterText(letter, 'topic')}-${letterText(letter, 'partition')}`
 }
 
+/** It finds no record of an aborted transaction, whose return would commit it. */
 async function recordAt(link: Link, { topic, partition }: { topic: string; partition: number }, offset: number) {
   try {
-    return (await readChosen(link, topic, `${partition}:${offset}`)).records[0]
+    const record = (await readChosen(link, topic, `${partition}:${offset}`)).records[0]!
+    if (record.transaction === null) return record
+    if (record.transaction === 'aborted') return undefined
+    throw new RefusedError(ErrorCode.OffsetNotAvailable, `offset ${offset} of ${topic} is in an open transaction`)
   } catch (error) {
     if (!hasCode(error, ErrorCode.OffsetOutOfRange)) throw error
     return undefined

@@ -24,6 +24,7 @@ import type { Authorizer } from '../../../cluster/security/authorizer.ts'
 import type { HandledByController } from '../../api/api-feature.ts'
 import { autoCreateTopics } from '../../api/auto-create-topics.ts'
 import { callIn, isTrial } from '../../api/call-summaries.ts'
+import { ensureSecret } from '../../api/controller-calls.ts'
 import type { ColdApi, ControlContext, OwnContext } from '../../api/define-api.ts'
 import { type BareRequest, type BareResponse, isForwarded } from '../../api/envelope.ts'
 import type { ApiTable } from '../../api/table.ts'
@@ -134,6 +135,12 @@ export class ControlRequests {
     if (forwarding !== null) return forwarding.createOwnTopic(name, configs)
     const internalTopics = new Map([[name, { partitionCount: -1, replicationFactor: -1, configs }]])
     return (await autoCreateTopics({ ...shared, internalTopics }, [name])).get(name) ?? ErrorCode.None
+  }
+
+  /** Resolves when this thread has the secret for seals, or when no controller makes it now. Never rejects. */
+  async ensureSecret(): Promise<void> {
+    await this.callController(ensureSecret, {}).catch(() => undefined)
+    await this.confirmMetadata()
   }
 
   /** Resolves to whether this thread is proven to have all metadata that was committed before. Never rejects. */

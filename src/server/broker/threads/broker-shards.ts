@@ -414,6 +414,7 @@ export class BrokerShards {
         takeProducerId: () => requests.takeProducerId(),
         confirmMetadata: () => whenApplied(requests.confirmMetadata()),
         createDeadLetterTopic: (name) => whenApplied(requests.createDeadLetterTopic(name)),
+        ensureSecret: () => whenApplied(requests.ensureSecret()),
         areRegistered: run.areRegistered,
         callFeature: serveFeatures(run.callsOf),
         verifyJwt: security.verifyJwt,

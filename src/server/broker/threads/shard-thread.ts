@@ -172,6 +172,7 @@ export function runShard(given: ShardData, port: MessagePort, ownsThread = false
     ...(settings['millrace.schema.registry.listener'] !== null && { areRegistered: control.call.areRegistered }),
     controlOf: (feature) => featureCalls(control, feature),
     createDeadLetterTopic: control.call.createDeadLetterTopic,
+    ...(settings.security.authorizer !== null && { ensureSecret: control.call.ensureSecret }),
     onDisk: control.notify.onDisk,
     onSlowBroker: control.notify.onSlowBroker,
     onLateFollower: control.notify.onLateFollower,

@@ -152,6 +152,7 @@ export interface ControlApi extends ControlThreadRequests {
   /** Resolves to -1 if no producer id is available now. */
   takeProducerId(): Promise<number>
   createDeadLetterTopic(name: string): Promise<number>
+  ensureSecret(): Promise<void>
   /** Only the shards of a node with a schema registry call it. */
   areRegistered: AreRegistered
   /** Rejects if the feature's method does. */

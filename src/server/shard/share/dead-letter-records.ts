@@ -6,6 +6,7 @@ import { viewOf } from '../../../base/lib/view-of.ts'
 import { BATCH_HEADER_BYTES, batchLastOffset } from '../../../base/wire/record-batch.ts'
 import type { RecordToAppend } from '../../../base/wire/record-batch-builder.ts'
 import { encodeText } from '../../../base/wire/text.ts'
+import { letterDigest, SEAL_HEADER, sealOf } from '../../../client/dead-letter-seals.ts'
 import { type FetchedRecord, recordAt } from '../../../client/records.ts'
 import type { DeadLetter } from '../../../groups/share/contract.ts'
 import { forEachRecord } from './batch-records.ts'
@@ -37,11 +38,19 @@ export interface DeadLetterBatch {
   oversizedOffset: number | null
 }
 
+export interface LetterRules {
+  readonly copiesRecords: boolean
+  /** With it, a letter that has a copy is sealed. */
+  readonly secret: string | undefined
+  readonly bytesMax: number
+  readonly timestampMs: number
+}
+
 /** A record that the log no longer has, or that cannot be read, gets its headers alone. */
 export async function deadLetterBatch(
   origin: Origin,
   letters: readonly DeadLetter[],
-  { copiesRecords, bytesMax, timestampMs }: { copiesRecords: boolean; bytesMax: number; timestampMs: number },
+  { copiesRecords, secret, bytesMax, timestampMs }: LetterRules,
 ): Promise<DeadLetterBatch> {
   const batch: DeadLetterBatch = { records: [], oversizedOffset: null }
   const copies = copiesRecords ? new Copies(origin, letters.slice(0, RECORDS_MAX)) : null
@@ -50,7 +59,8 @@ export async function deadLetterBatch(
     for (let offset = letter.firstOffset; offset <= letter.lastOffset; offset++) {
       const bare = { timestampMs, headers: headersOf(origin, letter, offset) }
       const copy = await copies?.of(offset)
-      const whole = copy === undefined ? bare : { ...bare, ...copy, headers: [...copy.headers, ...bare.headers] }
+      const whole =
+        copy === undefined ? bare : sealed({ ...bare, ...copy, headers: [...copy.headers, ...bare.headers] }, secret)
       const record = whole !== bare && BATCH_HEADER_BYTES + bytesOf(whole) > bytesMax ? bare : whole
       bytes += bytesOf(record)
       if (batch.records.length === RECORDS_MAX || (batch.records.length > 0 && bytes > bytesMax)) return batch
@@ -99,6 +109,12 @@ class Copies {
 /** A record's own headers cannot pass for those that say where it comes from. */
 function copyOf({ key, value, headers }: FetchedRecord): Copy {
   return { key, value, headers: headers.filter((header) => !header.key.startsWith(DEAD_LETTER_HEADER)) }
+}
+
+function sealed(letter: RecordToAppend, secret: string | undefined): RecordToAppend {
+  if (secret === undefined) return letter
+  const seal = { key: SEAL_HEADER, value: encodeText(sealOf(letterDigest(letter), secret)) }
+  return { ...letter, headers: [...(letter.headers ?? []), seal] }
 }
 
 function headersOf(origin: Origin, { deliveryCount, isRejected }: DeadLetter, offset: number) {

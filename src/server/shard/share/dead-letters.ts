@@ -17,6 +17,7 @@ import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
 import { LimitedLog } from '../../../base/observe/limited-log.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import { RESOURCE_GROUP } from '../../../cluster/metadata/configs.ts'
+import { decoyKeyOf } from '../../../cluster/metadata/decoy-key.ts'
 import type { ImageView } from '../../../cluster/metadata/image.ts'
 import { dynamicSetting } from '../../../cluster/metadata/topic-defaults.ts'
 import { type Authorizer, allowAll } from '../../../cluster/security/authorizer.ts'
@@ -31,6 +32,8 @@ const RETRY_MS_MIN = 50
 const RETRY_MS_MAX = 2000
 /** A change of the topic's leader is over sooner, and is worth no warning. */
 const QUIET_MS = 1000
+/** A controller of Apache Kafka or of an earlier release makes no secret, so it is asked only this often. */
+const SECRET_RETRY_MS = 60_000
 
 /** One share partition. It must be the same object in every call. */
 export interface DeadLetterSource extends Origin {
@@ -55,7 +58,7 @@ export interface DeadLettersOptions {
     'millrace.log.client.lines.max': number
   }>
   image: {
-    readonly configs: Pick<ImageView['configs'], 'of' | 'ofTopic'>
+    readonly configs: ImageView['configs']
     readonly topics: Pick<ImageView['topics'], 'partitionCountOf'>
   }
   authorizer: Authorizer | undefined
@@ -64,6 +67,8 @@ export interface DeadLettersOptions {
   producer: Pick<InternalProducer, 'produce'>
   /** Creates the topic with `errors.deadletterqueue.group.enable`, and resolves to the error. */
   createDeadLetterTopic: ((name: string) => Promise<number>) | undefined
+  /** It is missing without an authorizer, where a seal would prove nothing that matters. */
+  ensureSecret: (() => Promise<void>) | undefined
   clock: Clock
   log: Log
 }
@@ -72,6 +77,7 @@ export class DeadLetters {
   readonly #options: DeadLettersOptions
   readonly #log: LimitedLog
   readonly #queues = new Map<DeadLetterSource, DeadLetter[]>()
+  #secretRequest: { readonly done: Promise<void>; readonly untilMs: number } | null = null
 
   constructor(options: DeadLettersOptions) {
     const { settings, log, clock } = options
@@ -120,7 +126,8 @@ export class DeadLetters {
     }
     if (routes.topicByName(topic) === undefined) return this.#create(topic)
     if (!takesDeadLetters(image.configs.ofTopic(topic))) return `the topic does not have ${DEAD_LETTERS_ENABLE}=true`
-    const rules = { copiesRecords, bytesMax: settingsOf(topic).maxMessageBytes, timestampMs: clock.wallMs() }
+    const secret = copiesRecords ? await this.#secret() : undefined
+    const rules = { copiesRecords, secret, bytesMax: settingsOf(topic).maxMessageBytes, timestampMs: clock.wallMs() }
     const { records, oversizedOffset } = await deadLetterBatch(source, queue, rules)
     const route = routes.topicByName(topic)
     const count = image.topics.partitionCountOf(route?.image)
@@ -138,6 +145,18 @@ export class DeadLetters {
       this.#log.writeSeldom('oversized dead letter', 'warn', fields, message)
     }
     return records.length
+  }
+
+  /** A letter does not wait for a secret that no controller makes: a redrive then reads its original. */
+  async #secret(): Promise<string | undefined> {
+    const { ensureSecret, image, clock } = this.#options
+    if (ensureSecret === undefined) return undefined
+    if (decoyKeyOf(image) === undefined) {
+      if (this.#secretRequest === null || this.#secretRequest.untilMs < clock.nowMs())
+        this.#secretRequest = { done: ensureSecret(), untilMs: clock.nowMs() + SECRET_RETRY_MS }
+      await this.#secretRequest.done
+    }
+    return decoyKeyOf(image)
   }
 
   /** Resolves to what keeps the present attempt from succeeding. */

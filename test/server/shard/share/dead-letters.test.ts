@@ -65,9 +65,10 @@ function setUp(changes: object = {}) {
       configs: {
         of: () => undefined,
         ofTopic: () => new Map([['errors.deadletterqueue.group.enable', `${state.takesDeadLetters}`]]),
-      },
+      } as never,
     },
     authorizer: undefined,
+    ensureSecret: undefined,
     settingsOf: () => state,
     producer: {
       async produce(_topic, partition, records) {
