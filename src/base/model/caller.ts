@@ -53,3 +53,10 @@ export function shardClientId(nodeId: number, shardIndex: number): string {
 export function isShardClientId(clientId: string): boolean {
   return /^broker-\d+-shard-\d+$/.test(clientId)
 }
+
+export const REGISTRY_CLIENT_ID = 'millrace-schema-registry'
+
+/** Whether a node uses this id for connections that do the work of all its users. Any client may claim it. */
+export function isSharedClientId(clientId: string): boolean {
+  return clientId === REGISTRY_CLIENT_ID || isShardClientId(clientId)
+}

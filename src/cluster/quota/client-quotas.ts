@@ -1,10 +1,14 @@
 // Finds the quotas of a caller or an address in the metadata, and charges their budgets. Each thread has one.
 //
-// A request allocates nothing here: the budgets of a caller are looked up again only after a quota has changed.
+// A request allocates nothing here: the budgets of a caller are looked up again only after a quota or an ACL has
+// changed.
+//
+// A node's shards and its registry have no quota, because a pause of their connections would hold up every user. What
+// they write is charged to the user who has caused it.
 import type { Settings } from '../../base/config/settings.ts'
 import type { Clock } from '../../base/lib/env.ts'
 import { javaAddress } from '../../base/lib/ip-address.ts'
-import type { Caller } from '../../base/model/caller.ts'
+import { type Caller, isSharedClientId } from '../../base/model/caller.ts'
 import { EntityType, entityKey, QuotaKey } from '../../base/model/quota.ts'
 import type { SecurityImage } from '../metadata/security.ts'
 import { Budget, type BudgetShape, Budgets } from './budgets.ts'
@@ -42,18 +46,22 @@ export class ClientQuotas implements Quotas {
   readonly #metadata: () => SecurityImage
   readonly #budgets: Budgets
   readonly #clock: Pick<Clock, 'wallMs'>
+  readonly #isNode: (caller: Caller) => boolean
   readonly #shapes: Readonly<Record<QuotaKey, BudgetShape>>
   #byCaller = new WeakMap<Caller, ReadonlyMap<QuotaKey, Budget>>()
   /** The connection rates by address. The default has the empty name. */
   #addressRates = new Map<string, number>()
   #version = -1
+  #aclsVersion = -1
 
   constructor(
     settings: WindowSettings,
     metadata: () => SecurityImage,
     memory: SharedArrayBuffer,
     clock: Pick<Clock, 'wallMs'>,
+    isNode: (caller: Caller) => boolean,
   ) {
+    this.#isNode = isNode
     this.#metadata = metadata
     this.#budgets = new Budgets(memory)
     this.#clock = clock
@@ -112,8 +120,9 @@ export class ClientQuotas implements Quotas {
   }
 
   #follow(): void {
-    const { quotas, quotasVersion } = this.#metadata()
-    if (quotasVersion === this.#version) return
+    const { quotas, quotasVersion, acls } = this.#metadata()
+    if (quotasVersion === this.#version && acls.version === this.#aclsVersion) return
+    this.#aclsVersion = acls.version
     this.#version = quotasVersion
     this.#byCaller = new WeakMap()
     this.#addressRates = new Map()
@@ -130,6 +139,8 @@ export class ClientQuotas implements Quotas {
   #findBudgets(caller: Caller): ReadonlyMap<QuotaKey, Budget> {
     const user = caller.principal.slice(caller.principal.indexOf(':') + 1)
     const budgets = new Map<QuotaKey, Budget>()
+    this.#byCaller.set(caller, budgets)
+    if (isSharedClientId(caller.clientId) && this.#isNode(caller)) return budgets
     for (const [ofUser, ofClientId] of PRECEDENCE) {
       const entity = [...part(EntityType.User, user, ofUser), ...part(EntityType.ClientId, caller.clientId, ofClientId)]
       const values = this.#metadata().quotas.get(entityKey(entity))?.values ?? []
@@ -143,7 +154,6 @@ export class ClientQuotas implements Quotas {
         budgets.set(key, new Budget(name, key === QuotaKey.Request ? value * MS_PER_PERCENT : value, this.#shapes[key]))
       }
     }
-    this.#byCaller.set(caller, budgets)
     return budgets
   }
 }

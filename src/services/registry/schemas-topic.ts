@@ -2,6 +2,7 @@
 // schemas. Nothing is retried.
 
 import { compressedBatch } from '../../base/compression/record-batches.ts'
+import { REGISTRY_CLIENT_ID } from '../../base/model/caller.ts'
 import { Codec } from '../../base/model/codec.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { EARLIEST, LATEST } from '../../base/model/offset-marks.ts'
@@ -34,7 +35,7 @@ export class SchemasTopic {
   constructor(nodeId: number, broker: NodeRoute, newTopic: () => Promise<NewTopic>) {
     this.#newTopic = newTopic
     this.#leader = new PartitionLeader(PARTITION, nodeId, (local) => this.#describe(local))
-    this.#link = new NodeLink(broker, { clientId: 'millrace-schema-registry' })
+    this.#link = new NodeLink(broker, { clientId: REGISTRY_CLIENT_ID })
   }
 
   renew(broker: NodeRoute): void {

@@ -19,7 +19,14 @@ function node() {
   const image = new SecurityImage()
   const memory = createBudgetsMemory()
   const time = { ms: 1_800_000_000_000 }
-  const thread = () => new ClientQuotas(settings, () => image, memory, { wallMs: () => time.ms })
+  const thread = () =>
+    new ClientQuotas(
+      settings,
+      () => image,
+      memory,
+      { wallMs: () => time.ms },
+      ({ principal }) => principal === 'User:node',
+    )
   const set = (names: Record<string, string | null>, key: string, value: number | null) => {
     const entity = Object.entries(names).map(([entityType, entityName]) => ({ entityType, entityName }))
     image.apply({ type: 'ClientQuotaRecord', entity, key, value: value ?? 0, remove: value === null })
@@ -145,4 +152,14 @@ test('a pause stays as long under a lower quota, and shrinks under a higher one'
     return quotas.charge(alice, Produce, 0)
   })
   expect(pauses).toEqual([20_000, 5000, 0])
+})
+
+test("only a node's shared connections have no quota", () => {
+  const { quotas, set } = node()
+  set({ user: null }, Produce, 1)
+  const isLimited = (user: string, clientId: string) =>
+    Number.isFinite(quotas.burstOf(callerOf(user, clientId), Produce))
+  for (const clientId of ['broker-1-shard-0', 'millrace-schema-registry'])
+    expect([isLimited('node', clientId), isLimited('alice', clientId)]).toEqual([false, true])
+  expect(isLimited('node', 'millrace-console')).toBe(true)
 })

@@ -2,6 +2,8 @@
 
 import type { Settings } from '../../../base/config/settings.ts'
 import type { Env } from '../../../base/lib/env.ts'
+import { Operation } from '../../../base/model/acl.ts'
+import type { Caller } from '../../../base/model/caller.ts'
 import type { Counters } from '../../../base/observe/counters.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import { apis } from '../../../base/wire/generated/apis.ts'
@@ -14,6 +16,7 @@ import { TokenSecrets } from '../../../cluster/security/delegation-tokens.ts'
 import { Sessions, type SessionsOptions } from '../../../cluster/security/sessions.ts'
 import { StandardAuthorizer } from '../../../cluster/security/standard-authorizer.ts'
 import { Gate } from '../../api/gate.ts'
+import { isClusterAllowed } from '../../api/permissions.ts'
 
 export interface ThreadSecurityOptions extends Pick<SessionsOptions, 'verifyJwt' | 'ownDecoyKey'> {
   readonly settings: Settings
@@ -50,7 +53,10 @@ export function threadSecurity(options: ThreadSecurityOptions): ThreadSecurity {
   const audit = new AuditLog({ level, linesMax: settings['millrace.audit.lines.max'], log, clock })
   const secretKey = settings['delegation.token.secret.key']
   const tokens = secretKey ? new TokenSecrets(secretKey) : null
-  const quotas = new ClientQuotas(settings, metadata, budgets, clock)
+  const standard = authorizer && new StandardAuthorizer(authorizer, () => (isCurrent() ? metadata().acls : null))
+  const isNode = (caller: Caller) =>
+    isClusterAllowed({ authorizer: standard ?? allowAll, caller }, Operation.ClusterAction)
+  const quotas = new ClientQuotas(settings, metadata, budgets, clock, isNode)
   const sessions = new Sessions({
     listeners,
     metadata: loginMetadata,
@@ -62,10 +68,9 @@ export function threadSecurity(options: ThreadSecurityOptions): ThreadSecurity {
     clock,
     random,
   })
-  if (authorizer === null)
+  if (standard === null)
     return { gate: new Gate(allowAll, quotas, audit), sessions, quotas, audit, tokens, authorizerOf: () => allowAll }
 
-  const standard = new StandardAuthorizer(authorizer, () => (isCurrent() ? metadata().acls : null))
   const audited = { authorizer: standard, audit, counters, clock }
   const authorizerOf = (api: string, isTrial = false) => new AuditedAuthorizer(audited, api, isTrial)
   const byApi = new Map<number, Authorizer>(apis.map(({ key, name }) => [key, authorizerOf(name)]))
