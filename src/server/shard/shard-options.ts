@@ -4,6 +4,7 @@ import type { Arena, ArenaView } from '../../base/memory/arena.ts'
 import type { ConnectionUse } from '../../base/model/connection-use.ts'
 import type { DamageMark } from '../../base/model/damage.ts'
 import type { Native } from '../../base/native/contract.ts'
+import type { Quotas } from '../../cluster/quota/quotas.ts'
 import type { IsrChange } from '../../cluster/replication/isr-tracker.ts'
 import type { Authorizer } from '../../cluster/security/authorizer.ts'
 import type { OffsetChange, PartitionOffset } from '../../storage/shard-storage/disk/offset-checkpoint.ts'
@@ -46,6 +47,8 @@ export interface ShardOptions extends CoreOptions, Omit<UpkeepSetup, 'native'> {
   hasOnlyRings?: boolean
   /** Decides which topics a regular expression of a consumer group may match. If omitted, all. */
   authorizer?: Authorizer
+  /** Dead letters count against these. */
+  quotas?: Quotas
   /** The number of starts of this data directory. */
   runEpoch: number
   directory: string

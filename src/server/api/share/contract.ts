@@ -1,6 +1,7 @@
 // The shard of a connection sends these requests to the shards that own its share partitions. All of it is plain data,
 // since it crosses threads as JSON.
 
+import type { Caller } from '../../../base/model/caller.ts'
 import type { OpenKind, OpenRecords } from '../../../base/model/open-records.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { ShareCounts } from '../../../client/share-requests.ts'
@@ -40,6 +41,8 @@ export interface AcquireOrder {
 }
 
 export interface Visit extends Member {
+  /** Its quota pays for the dead letters. It is missing while the cluster has no quota. */
+  readonly caller?: Caller | undefined
   readonly acknowledgements: readonly { readonly handle: number; readonly batches: readonly AcknowledgementBatch[] }[]
   readonly order: AcquireOrder | null
 }

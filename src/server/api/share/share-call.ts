@@ -159,7 +159,14 @@ export abstract class ShareCall extends Call {
   protected async visit(shard: number, acknowledging: Acknowledging, order: AcquireOrder | null): Promise<Served> {
     const { groupId, memberId } = this.member
     const acknowledgements = acknowledging.map(({ row, route }) => ({ handle: route.handle, batches: row.batches }))
-    const result = await this.context.shards.call(shard, 'visit', { groupId, memberId, acknowledgements, order })
+    const caller = this.gate.quotas.isActive ? this.caller! : undefined
+    const result = await this.context.shards.call(shard, 'visit', {
+      groupId,
+      memberId,
+      caller,
+      acknowledgements,
+      order,
+    })
     for (const [i, { row }] of acknowledging.entries()) row.acknowledgeError = result.acknowledgeErrors[i]!
     return result
   }

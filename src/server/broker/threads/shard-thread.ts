@@ -147,6 +147,7 @@ export function runShard(given: ShardData, port: MessagePort, ownsThread = false
     hasOnlyRings: ownsThread && data.listenerNames.every((name) => name === ENGINE_LISTENER.name),
     links: loop.links,
     authorizer: gate.authorizerOf(consumerGroupHeartbeatApi.key),
+    quotas: gate.quotas,
     runEpoch: data.runEpoch,
     directory: data.directory,
     isOnlyMemory: isOnlyMemory(data.directory),

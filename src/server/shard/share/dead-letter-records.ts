@@ -34,6 +34,8 @@ type Copy = Pick<FetchedRecord, 'key' | 'value' | 'headers'>
 export interface DeadLetterBatch {
   /** They stand for the first offsets of the letters. There is at least one. */
   readonly records: RecordToAppend[]
+  /** The batch is at most this long. */
+  bytes: number
   /** An offset whose copy was left out, because it does not fit into a batch. */
   oversizedOffset: number | null
 }
@@ -43,6 +45,8 @@ export interface LetterRules {
   /** With it, a letter that has a copy is sealed. */
   readonly secret: string | undefined
   readonly bytesMax: number
+  /** A quota allows so much at once. Only a single letter may be longer, and it keeps its copy. */
+  readonly burstBytes: number
   readonly timestampMs: number
 }
 
@@ -50,11 +54,10 @@ export interface LetterRules {
 export async function deadLetterBatch(
   origin: Origin,
   letters: readonly DeadLetter[],
-  { copiesRecords, secret, bytesMax, timestampMs }: LetterRules,
+  { copiesRecords, secret, bytesMax, burstBytes, timestampMs }: LetterRules,
 ): Promise<DeadLetterBatch> {
-  const batch: DeadLetterBatch = { records: [], oversizedOffset: null }
+  const batch: DeadLetterBatch = { records: [], bytes: BATCH_HEADER_BYTES, oversizedOffset: null }
   const copies = copiesRecords ? new Copies(origin, letters.slice(0, RECORDS_MAX)) : null
-  let bytes = BATCH_HEADER_BYTES
   for (const letter of letters.slice(0, RECORDS_MAX)) {
     for (let offset = letter.firstOffset; offset <= letter.lastOffset; offset++) {
       const bare = { timestampMs, headers: headersOf(origin, letter, offset) }
@@ -62,8 +65,10 @@ export async function deadLetterBatch(
       const whole =
         copy === undefined ? bare : sealed({ ...bare, ...copy, headers: [...copy.headers, ...bare.headers] }, secret)
       const record = whole !== bare && BATCH_HEADER_BYTES + bytesOf(whole) > bytesMax ? bare : whole
-      bytes += bytesOf(record)
-      if (batch.records.length === RECORDS_MAX || (batch.records.length > 0 && bytes > bytesMax)) return batch
+      const bytes = batch.bytes + bytesOf(record)
+      const isFull = batch.records.length === RECORDS_MAX || bytes > Math.min(bytesMax, burstBytes)
+      if (isFull && batch.records.length > 0) return batch
+      batch.bytes = bytes
       if (record !== whole) batch.oversizedOffset = offset
       batch.records.push(record)
     }

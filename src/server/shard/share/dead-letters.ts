@@ -1,6 +1,6 @@
 // Appends rejected records, and those at the delivery count limit, to their group's dead-letter topic (KIP-1191). It
 // retries for as long as it takes, so a record may arrive twice. Meanwhile the record stays open, and a notice says
-// why.
+// why. Letters count against the `producer_byte_rate` of the group's worker, and wait while that is used up.
 //
 // Owner: the shard. Each share partition has one append in flight.
 
@@ -13,13 +13,16 @@ import {
 import type { TopicSettings } from '../../../base/config/topic-configs.ts'
 import { nextBackoffMs } from '../../../base/lib/backoff.ts'
 import type { Clock } from '../../../base/lib/env.ts'
+import type { Caller } from '../../../base/model/caller.ts'
 import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
+import { QuotaKey } from '../../../base/model/quota.ts'
 import { LimitedLog } from '../../../base/observe/limited-log.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import { RESOURCE_GROUP } from '../../../cluster/metadata/configs.ts'
 import { decoyKeyOf } from '../../../cluster/metadata/decoy-key.ts'
 import type { ImageView } from '../../../cluster/metadata/image.ts'
 import { dynamicSetting } from '../../../cluster/metadata/topic-defaults.ts'
+import { noQuotas, type Quotas } from '../../../cluster/quota/quotas.ts'
 import { type Authorizer, allowAll } from '../../../cluster/security/authorizer.ts'
 import type { DeadLetter, OffsetRange } from '../../../groups/share/contract.ts'
 import type { Routes } from '../../../storage/shard-storage/routes.ts'
@@ -42,6 +45,8 @@ export interface DeadLetterSource extends Origin {
    * appended.
    */
   target(): { readonly topic: string; readonly copiesRecords: boolean } | null
+  /** Returns whose quota pays for the letters, if anybody's does. */
+  payer(): Caller | undefined
   /** Once the share partition is dropped, its letters are forgotten. */
   isDropped(): boolean
   /** It is called after each failed attempt, once the failures have lasted. */
@@ -62,6 +67,7 @@ export interface DeadLettersOptions {
     readonly topics: Pick<ImageView['topics'], 'partitionCountOf'>
   }
   authorizer: Authorizer | undefined
+  quotas: Pick<Quotas, 'charge' | 'burstOf'> | undefined
   routes: Pick<Routes, 'topicByName'>
   settingsOf: (topic: string) => Pick<TopicSettings, 'maxMessageBytes'>
   producer: Pick<InternalProducer, 'produce'>
@@ -110,7 +116,16 @@ export class DeadLetters {
 
   /** Resolves to the number of offsets that are done, or to the problem. */
   async #attempt(source: DeadLetterSource, queue: readonly DeadLetter[]): Promise<number | string> {
-    const { settings, image, routes, settingsOf, producer, clock, authorizer = allowAll } = this.#options
+    const {
+      settings,
+      image,
+      routes,
+      settingsOf,
+      producer,
+      clock,
+      authorizer = allowAll,
+      quotas = noQuotas,
+    } = this.#options
     const target = source.target()
     if (target === null)
       return queue.reduce((sum, { firstOffset, lastOffset }) => sum + lastOffset - firstOffset + 1, 0)
@@ -126,14 +141,26 @@ export class DeadLetters {
     }
     if (routes.topicByName(topic) === undefined) return this.#create(topic)
     if (!takesDeadLetters(image.configs.ofTopic(topic))) return `the topic does not have ${DEAD_LETTERS_ENABLE}=true`
+    const payer = source.payer()
+    if (payer !== undefined && quotas.charge(payer, QuotaKey.Produce, 0) > 0)
+      return `the workers have used up their ${QuotaKey.Produce}`
+    const burstBytes = payer === undefined ? Number.POSITIVE_INFINITY : quotas.burstOf(payer, QuotaKey.Produce)
     const secret = copiesRecords ? await this.#secret() : undefined
-    const rules = { copiesRecords, secret, bytesMax: settingsOf(topic).maxMessageBytes, timestampMs: clock.wallMs() }
-    const { records, oversizedOffset } = await deadLetterBatch(source, queue, rules)
+    const rules = {
+      copiesRecords,
+      secret,
+      burstBytes,
+      bytesMax: settingsOf(topic).maxMessageBytes,
+      timestampMs: clock.wallMs(),
+    }
+    const { records, bytes, oversizedOffset } = await deadLetterBatch(source, queue, rules)
     const route = routes.topicByName(topic)
     const count = image.topics.partitionCountOf(route?.image)
     if (route === undefined || count === 0) return 'the topic does not exist'
     const error = await producer.produce(route, source.partition % count, records)
     if (error !== ErrorCode.None) return errorName(error)
+    // An attempt that fails is free, or a dead-letter topic that is down would slow the user's producers.
+    if (payer !== undefined) quotas.charge(payer, QuotaKey.Produce, bytes)
     if (oversizedOffset !== null) {
       const message = `the dead letter of offset ${oversizedOffset} has no copy of its record, which exceeds the max.message.bytes of its topic`
       const fields = () => ({

@@ -10,6 +10,7 @@
 import type { Timed } from '../../../base/lib/deadlines.ts'
 import type { Clock } from '../../../base/lib/env.ts'
 import { AcknowledgeType } from '../../../base/model/acknowledge-type.ts'
+import type { Caller } from '../../../base/model/caller.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { OpenKind, OpenRecords } from '../../../base/model/open-records.ts'
 import { COUNTER, type Counters } from '../../../base/observe/counters.ts'
@@ -76,6 +77,8 @@ export class PartitionDriver extends LogWatcher implements Timed, AcquireSource 
   /** The waiting fetches, oldest first. */
   readonly waits = new Set<Waiting>()
   settings: ShareGroupConfigs
+  /** The worker that has last fetched or acknowledged here pays for the dead letters with its quota. */
+  payer: Caller | undefined
   /** It says why the driver has ended. */
   error: number = ErrorCode.None
   deadlineMs = 0
@@ -399,6 +402,7 @@ export class PartitionDriver extends LogWatcher implements Timed, AcquireSource 
       failureOf: (offset) => this.#options.failures.of(this, offset),
       readBatch: (offset) => this.cursor.copyOf(offset),
       target: () => this.#options.settingsOf(groupId).deadLetters,
+      payer: () => this.payer,
       isDropped: () => machine !== this.#machine,
       onStuck: (topic, problem) => this.#reports.onDeadLettersStuck(machine.doomedCount, topic, problem),
       onAppended: (ranges) => {

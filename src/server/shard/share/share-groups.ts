@@ -21,7 +21,13 @@ export function assembleShareGroups(
   { storage: { files, indexes }, tier }: LocalLogs,
   { aborted, reads, ownerCalls }: Reading,
   { requests, producer, shareCoordinators }: Coordination,
-  { authorizer, createDeadLetterTopic, ensureSecret, createInternalTopic = async () => undefined }: ShardOptions,
+  {
+    authorizer,
+    quotas,
+    createDeadLetterTopic,
+    ensureSecret,
+    createInternalTopic = async () => undefined,
+  }: ShardOptions,
   barrierOf: BarrierOf,
 ) {
   const toCoordinators = core.newBrokerRequests({ idleMsMax: IDLE_MS_MAX })
@@ -41,7 +47,7 @@ export function assembleShareGroups(
     tier,
     callOwner: ownerCalls.call,
     errorOf: (failure, log, offset) => reads.errorOf(failure, log, offset),
-    deadLetters: new DeadLetters({ ...core, producer, authorizer, createDeadLetterTopic, ensureSecret }),
+    deadLetters: new DeadLetters({ ...core, producer, authorizer, quotas, createDeadLetterTopic, ensureSecret }),
   })
   const overtaken = new OvertakenQueues({ ...core, shareCoordinators, notices: shares.notices })
   return { shares, shareStates, toCoordinators, parts: [shares.partitions, shares.shards, overtaken, shareStates] }

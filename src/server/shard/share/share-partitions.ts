@@ -68,12 +68,14 @@ export class SharePartitions implements DriverOwner {
   }
 
   async visit(visit: Visit): Promise<VisitResult> {
-    const { groupId, memberId, acknowledgements, order } = visit
-    const acknowledged = acknowledgements.map(
-      ({ handle, batches }) =>
-        this.#groups.get(groupId)?.get(handle)?.acknowledge(memberId, batches) ?? ErrorCode.UnknownTopicOrPartition,
-    )
-    const { parts, isInterrupted } = order === null ? NOTHING : await this.#serve({ groupId, memberId }, order)
+    const { groupId, memberId, caller, acknowledgements, order } = visit
+    const acknowledged = acknowledgements.map(({ handle, batches }) => {
+      const driver = this.#groups.get(groupId)?.get(handle)
+      if (driver === undefined) return ErrorCode.UnknownTopicOrPartition
+      driver.payer = caller
+      return driver.acknowledge(memberId, batches)
+    })
+    const { parts, isInterrupted } = order === null ? NOTHING : await this.#serve({ groupId, memberId }, order, caller)
     return { parts, isInterrupted, acknowledgeErrors: await Promise.all(acknowledged) }
   }
 
@@ -179,7 +181,7 @@ export class SharePartitions implements DriverOwner {
       for (const driver of drivers.values()) driver.end(ErrorCode.NotLeaderOrFollower)
   }
 
-  #serve(member: Member, order: AcquireOrder): Promise<Served> | Served {
+  #serve(member: Member, order: AcquireOrder, caller: Visit['caller']): Promise<Served> | Served {
     const { routes, shardIndex, clock, wake } = this.#options
     const drivers: PartitionDriver[] = []
     const failed: AcquiredPart[] = []
@@ -189,6 +191,7 @@ export class SharePartitions implements DriverOwner {
       const driver = route === undefined ? ErrorCode.UnknownTopicId : this.#driverOf(member.groupId, route)
       if (typeof driver === 'number') failed.push(failedPart(handle, driver))
       else {
+        driver.payer = caller
         driver.join(member.memberId, order.starts?.[handle])
         drivers.push(driver)
       }

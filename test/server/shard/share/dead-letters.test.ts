@@ -43,6 +43,7 @@ function setUp(changes: object = {}) {
       return state.sourceTopic
     },
     failureOf: () => null,
+    payer: () => undefined,
     readBatch: async (offset) => (offset < 10 || offset > 19 ? null : batch),
     target: () => (state.topic === null ? null : { topic: state.topic, copiesRecords: state.copiesRecords }),
     onStuck: (_, problem) => seen.warnings.push(problem),
@@ -68,6 +69,7 @@ function setUp(changes: object = {}) {
       } as never,
     },
     authorizer: undefined,
+    quotas: undefined,
     ensureSecret: undefined,
     settingsOf: () => state,
     producer: {
