@@ -63,6 +63,11 @@ export interface RegistryHost {
   /** A null topic stands for the cluster. The verdict goes to the audit log. */
   allows(caller: Caller, operation: Operation, topic: string | null): boolean
   mayDescribe(caller: Caller, topics: readonly string[]): boolean[]
+  /**
+   * Returns the pause that the caller's `producer_byte_rate` demands before a write. The bytes count unless that
+   * exceeds `pauseMsMax`.
+   */
+  charge(caller: Caller, bytes: number, pauseMsMax: number): number
   /** Returns how `_schemas` is to be created. */
   newTopic(): NewTopic
   log(level: 'info' | 'warn' | 'error', message: string): void

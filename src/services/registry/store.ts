@@ -62,13 +62,18 @@ export class Store {
     return retryUntil(realClock.nowMs() + patienceMs, 'cannot be read', () => this.#sharedRead())
   }
 
-  /** The caller has read to the end since its request came. `decide` may be called several times. */
-  async write<Result>(decide: () => Decision<Result>): Promise<Result> {
-    const deadlineMs = realClock.nowMs() + PATIENCE_MS
+  /**
+   * The caller has read to the end since its request came. `decide` may be called several times. A write waits for
+   * `admit` before it takes its turn, so that one user's quota delays no other.
+   */
+  async write<Result>(decide: () => Decision<Result>, admit: (bytes: number) => Promise<void>): Promise<Result> {
     // Most registrations are of known schemas, and do not wait behind writes.
     let end = this.#position
     let decision = decide()
     if (decision.records.length === 0) return decision.result
+    await admit(decision.records.reduce((sum, { key, value }) => sum + Buffer.byteLength(key + (value ?? '')), 0))
+
+    const deadlineMs = realClock.nowMs() + PATIENCE_MS
     const written = this.#lastWrite.then(async () => {
       while (realClock.nowMs() < deadlineMs) {
         if (end !== this.#position) {

@@ -13,6 +13,11 @@ test.each([
   const appended: unknown[] = []
   const appendAt = async (_end: number, records: unknown) => Promise.reject(new Error(`${appended.push(records)}`))
   const store = new Store({ appendAt } as never, () => {})
-  await expect(store.write(() => ({ records: [GOOD, bad], result: null }))).rejects.toThrow('could not read it')
+  await expect(
+    store.write(
+      () => ({ records: [GOOD, bad], result: null }),
+      async () => {},
+    ),
+  ).rejects.toThrow('could not read it')
   expect(appended).toEqual([])
 })

@@ -8,6 +8,7 @@ import { brokerListeners } from '../../../base/config/settings.ts'
 import { installedPackage, threadProgram } from '../../../base/lib/package-folder.ts'
 import { setTimeout } from '../../../base/lib/timers.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../../../base/model/acl.ts'
+import { QuotaKey } from '../../../base/model/quota.ts'
 import type { RegistryApi, RegistryHost, RegistryLinks, RegistryStart } from '../../../services/registry/contract.ts'
 import { schemasTopic } from '../internal-topics.ts'
 import type { NodeSecurity } from '../security/node-security.ts'
@@ -159,6 +160,11 @@ export class RegistryThread implements Service {
         topics.map((topic) =>
           (authorizer.silent ?? authorizer).allows(caller, Operation.Describe, ResourceType.Topic, topic),
         ),
+      charge: (caller, bytes, pauseMsMax) => {
+        const pauseMs = thread.quotas.charge(caller, QuotaKey.Produce, 0)
+        if (pauseMs <= pauseMsMax) thread.quotas.charge(caller, QuotaKey.Produce, bytes)
+        return pauseMs
+      },
       newTopic: () => {
         const { partitionCount, replicationFactor, configs } = schemasTopic(
           settings,

@@ -7,6 +7,7 @@ import type { RegistryHost, RegistryStart } from '../contract.ts'
 import { withoutContext } from '../state/contexts.ts'
 import { Code, refuse } from '../state/errors.ts'
 import { Logins } from './logins.ts'
+import { awaitQuota } from './write-quota.ts'
 
 /** A long list is judged in pieces, between which the control thread does its other work. */
 const TOPICS_AT_ONCE = 1000
@@ -16,6 +17,8 @@ export interface Rights {
   /** For null or a whole context, the right is needed on the cluster. */
   require(operation: Operation, subject: string | null): Promise<void>
   visible<Item extends { readonly subject: string }>(items: readonly Item[]): Promise<readonly Item[]>
+  /** Resolves when the user's quota allows a write of so many bytes. */
+  admit(bytes: number): Promise<void>
 }
 
 /** The console reads with these for whoever acts as the node. */
@@ -37,7 +40,8 @@ export class Access {
     if (hasToken({ authorization }, token)) return allRights(callerOf(HTTP_TOKEN_PRINCIPAL, address))
     const stranger = callerOf(ANONYMOUS, address)
     const caller = needsLogin ? callerOf(await this.#principalOf(authorization, stranger), address) : stranger
-    return hasAuthorizer ? rightsByAcls(caller, this.#host) : allRights(caller)
+    const rights = hasAuthorizer ? rightsByAcls(caller, this.#host) : allRights(caller)
+    return { ...rights, admit: (bytes) => awaitQuota(this.#host, caller, bytes) }
   }
 
   async #principalOf(authorization: string, caller: Caller): Promise<string> {
@@ -49,14 +53,14 @@ export class Access {
 }
 
 function allRights(caller: Caller): Rights {
-  return { caller, require: async () => undefined, visible: async (items) => items }
+  return { caller, require: async () => undefined, visible: async (items) => items, admit: async () => undefined }
 }
 
 function callerOf(principal: string, address: string): Caller {
   return { principal, clientId: '', clientHost: `/${javaAddress(address)}`, listenerName: 'schema-registry' }
 }
 
-function rightsByAcls(caller: Caller, host: Calls<RegistryHost>): Rights {
+function rightsByAcls(caller: Caller, host: Calls<RegistryHost>): Omit<Rights, 'admit'> {
   return {
     caller,
     async require(operation, subject) {

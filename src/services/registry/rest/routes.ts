@@ -77,8 +77,8 @@ export const ROUTES: Readonly<Record<string, Handler>> = {
       await withOffer(call, subject, (offer) => call.subjects.lookUp(offer, call.request.flag('deleted'))),
     ),
   ),
-  'DELETE /subjects/:subject': onSubject(Delete, unaliased, ({ store, state, request }, subject) =>
-    store.write(() => deleteSubject(state, subject, request.flag('permanent'))),
+  'DELETE /subjects/:subject': onSubject(Delete, unaliased, ({ store, state, request, rights }, subject) =>
+    store.write(() => deleteSubject(state, subject, request.flag('permanent')), rights.admit),
   ),
   'GET /subjects/:subject/metadata': onSubject(Describe, subjectToRead, latestWithMetadata),
   'GET /subjects/:subject/versions': onSubject(Describe, unaliased, listVersions),
@@ -94,8 +94,11 @@ export const ROUTES: Readonly<Record<string, Handler>> = {
     const referrers = await rights.visible(live(state.referrersOf(versionOf(state, subject, request.version, true))))
     return request.page([...new Set(referrers.map(({ id }) => id))].sort((a, b) => a - b))
   }),
-  'DELETE /subjects/:subject/versions/:version': onSubject(Delete, unaliased, ({ store, state, request }, subject) =>
-    store.write(() => deleteVersion(state, subject, request.version, request.flag('permanent'))),
+  'DELETE /subjects/:subject/versions/:version': onSubject(
+    Delete,
+    unaliased,
+    ({ store, state, request, rights }, subject) =>
+      store.write(() => deleteVersion(state, subject, request.version, request.flag('permanent')), rights.admit),
   ),
   'POST /compatibility/subjects/:subject/versions/:version?': onSubject(Describe, unaliased, async (call, subject) => {
     const { request, subjects } = call
@@ -139,7 +142,7 @@ function configuring(decide: (call: Call) => Decision<unknown>): Handler {
   return async (call) => {
     await call.rights.require(AlterConfigs, call.request.subject)
     await call.store.readToEnd()
-    return call.store.write(() => decide(call))
+    return call.store.write(() => decide(call), call.rights.admit)
   }
 }
 
@@ -163,7 +166,7 @@ function register(call: Call, subject: string) {
   return withOffer(call, subject, async (offer) => {
     // Ids belong to the whole registry: a chosen one could be that of a removed schema, or the last there is.
     if (offer.id !== undefined) await call.rights.require(AlterConfigs, null)
-    return entityOf(call, await call.store.write(() => call.subjects.register(offer)))
+    return entityOf(call, await call.store.write(() => call.subjects.register(offer), call.rights.admit))
   })
 }
 
