@@ -15,7 +15,7 @@ import { hasAuthorizer } from '../../../client/admin/hidden.ts'
 import { hasCopy, isDoubt, recordOfLetter, sealedAmong } from '../../../client/admin/letter-records.ts'
 import { hasCode, isRequestFailure, RefusedError, throwIfError } from '../../../client/client.ts'
 import { letterNumber, letterText } from '../../../client/dead-letter-headers.ts'
-import { nameOf } from '../../../client/partitions.ts'
+import { nameOf, type TopicPartition } from '../../../client/partitions.ts'
 import type { Link } from '../broker-link.ts'
 import { BadRequest, type Body } from '../query.ts'
 import { readChosen } from '../records/chosen.ts'
@@ -75,20 +75,24 @@ export async function deadJobsOf(link: Link, group: string, page: JobPage): Prom
   })
 }
 
-/** A retry reads the group's place and writes it back, so two at once would forget one another. */
-let lastRetry: Promise<unknown> = Promise.resolve()
-
-export function retryJob(link: Link, body: Body): Promise<{ value: Written; errors: [] }> {
-  const retrying = lastRetry.then(() => returnLetter(link, body))
-  lastRetry = retrying.catch(() => undefined)
-  return retrying
-}
+/** The latest retry of each group that has one under way. */
+const lastRetries = new Map<string, Promise<unknown>>()
 
 /**
- * Appends a letter's record to the partition that it came from. The letter is marked as returned only afterwards, so a
- * failure may double a job, and loses none.
+ * A retry reads its group's place and writes it back, so two at once would forget one another. Those of other groups do
+ * not wait, because a user's quota may pause a retry for minutes.
  */
-async function returnLetter(given: Link, body: Body): Promise<{ value: Written; errors: [] }> {
+function inTurn<Result>(group: string, action: () => Promise<Result>): Promise<Result> {
+  const result = Promise.resolve(lastRetries.get(group)).then(action)
+  const ended: Promise<unknown> = result
+    .catch(() => undefined)
+    .then(() => lastRetries.get(group) === ended && lastRetries.delete(group))
+  lastRetries.set(group, ended)
+  return result
+}
+
+/** Appends a letter's record to the partition that it came from. Only a user who may read the letter takes a turn. */
+export async function retryJob(given: Link, body: Body): Promise<{ value: Written; errors: [] }> {
   const link = { ...given, registry: undefined }
   const { cluster } = link
   const group = body.text('group')
@@ -110,8 +114,20 @@ async function returnLetter(given: Link, body: Body): Promise<{ value: Written; 
     const advice = isDoubt(record) ? `. To return the copy: millrace group redrive ${group} --trust-copies` : ''
     throw new BadRequest(`the letter cannot be returned: ${record}${advice}`)
   }
+  const value = await inTurn(group, () =>
+    returnOnce(link, group, { topic, partition }, offset, () => writeOne(link, origin, record)),
+  )
+  return { value, errors: [] }
+}
 
-  const where = { topic, partition }
+/** The letter is marked as returned only after the write, so a failure may double a job, and loses none. */
+async function returnOnce(
+  { cluster }: Link,
+  group: string,
+  where: TopicPartition,
+  offset: number,
+  write: () => Promise<Written>,
+): Promise<Written> {
   const [start] = await cluster.offsets([where], EARLIEST)
   throwIfError(start!.errorCode)
   const place = (await redrivePlacesOf(cluster, group)).get(nameOf(where)) ?? { offset: start!.offset, returned: [] }
@@ -122,12 +138,12 @@ async function returnLetter(given: Link, body: Body): Promise<{ value: Written; 
     )
   // A user who may not keep the place finds out before anything is written.
   await keep(place.returned)
-  const written = await writeOne(link, origin, record)
+  const written = await write()
   await keep([...place.returned, offset].filter((each) => each >= start!.offset)).catch((error: Error) => {
     error.message = `the job is queued again, but stays in this list: ${error.message}`
     throw error
   })
-  return { value: written, errors: [] }
+  return written
 }
 
 function originOf(letter: StoredRecord): string {
