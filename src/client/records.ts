@@ -2,10 +2,11 @@
 
 import { isUtf8 } from 'node:buffer'
 import { isUint8Array } from 'node:util/types'
-import { decompressedBatch } from '../base/compression/record-batches.ts'
+import { decompressedBatch, isUndecodable } from '../base/compression/record-batches.ts'
 import { checkValueless } from '../base/config/options.ts'
 import { realClock } from '../base/lib/real-env.ts'
 import { viewOf } from '../base/lib/view-of.ts'
+import { ErrorCode } from '../base/model/error-codes.ts'
 import {
   BATCH_HEADER_BYTES,
   batchAttributes,
@@ -23,7 +24,7 @@ import { RecordCursor } from '../base/wire/record-cursor.ts'
 import { encodeText } from '../base/wire/text.ts'
 import { produce } from './apis.ts'
 import { crc32c } from './checksum.ts'
-import { type Client, throwIfError } from './client.ts'
+import { type Client, RefusedError, throwIfError } from './client.ts'
 import { FETCH_BYTES_MAX, type FetchBounds, fetchRequest, produceRequest } from './record-requests.ts'
 import { fetchWithinQuota } from './within-quota.ts'
 
@@ -141,8 +142,14 @@ export async function fetchOnce(client: Client, topic: string, partition: number
   const { errorCode, recordsOffset, recordsLength, highWatermark } = data
   throwIfError(errorCode)
   const byteLength = Math.max(0, recordsLength)
-  const { records, nextOffset } = recordsIn(bytes, recordsOffset, recordsOffset + byteLength)
-  return { records: records.filter((record) => record.offset >= offset), nextOffset, byteLength, highWatermark }
+  try {
+    const { records, nextOffset } = recordsIn(bytes, recordsOffset, recordsOffset + byteLength)
+    return { records: records.filter((record) => record.offset >= offset), nextOffset, byteLength, highWatermark }
+  } catch (error) {
+    if (!isUndecodable(error)) throw error
+    const message = `${topic}-${partition} has a batch at or after offset ${offset} that cannot be decoded: ${error.message}`
+    throw Object.assign(new RefusedError(ErrorCode.InvalidRecord, message), { cause: error })
+  }
 }
 
 /**

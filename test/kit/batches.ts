@@ -1,11 +1,15 @@
 // Builds and reads uncompressed record batches. The CRC is computed in JavaScript, independently of the add-on.
+import { compressedBatch } from '../../src/base/compression/record-batches.ts'
+import { Codec } from '../../src/base/model/codec.ts'
 import { crc32c } from '../../src/base/native/stand-in/crc32c.ts'
 import {
   BATCH_CRC_FROM,
+  BATCH_HEADER_BYTES,
   BATCH_OVERHEAD_BYTES,
   batchBaseOffset,
   batchBytes,
   batchCrc,
+  sealBatch,
 } from '../../src/base/wire/record-batch.ts'
 import { type BatchOptions, RecordBatchBuilder } from '../../src/base/wire/record-batch-builder.ts'
 import { RecordCursor } from '../../src/base/wire/record-cursor.ts'
@@ -91,4 +95,11 @@ export function recordsIn(bytes: Buffer): FetchedRecord[] {
   })
   if (end < bytes.length) throw new Error(`a batch is truncated after ${bytes.length - end} bytes`)
   return records
+}
+
+/** Builds a gzip batch with a valid header and CRC, whose records no codec can read. */
+export function spoiledBatch(): Buffer {
+  const batch = compressedBatch(batchOf([{ key: 'k', value: 'v', timestampMs: Date.now() }]), Codec.Gzip, crc32c)
+  sealBatch(batch.fill(7, BATCH_HEADER_BYTES), crc32c)
+  return Buffer.from(batch)
 }

@@ -2,6 +2,7 @@
 import type { Crc32c } from '../lib/crc32c.ts'
 import { freeNow } from '../lib/free-now.ts'
 import { Codec } from '../model/codec.ts'
+import { DecodeError } from '../wire/errors.ts'
 import {
   BATCH_HEADER_BYTES,
   batchAttributes,
@@ -12,6 +13,7 @@ import {
   setBatchLength,
 } from '../wire/record-batch.ts'
 import { compress, decompress } from './codecs.ts'
+import { CorruptCompressionError, DecompressedTooLongError } from './errors.ts'
 
 /**
  * Returns a new array with the batch decompressed, and an invalid CRC. Throws like `decompress`, with `bytesMax` as the
@@ -40,6 +42,15 @@ export function compressedBatch(
   const result = withRecords(batch, codec === Codec.None ? records : compress(codec, records, level), codec)
   sealBatch(result, crc32c)
   return result
+}
+
+/** Whether the error says that a batch's records cannot be decoded. With an intact CRC, its producer is at fault. */
+export function isUndecodable(error: unknown): error is Error {
+  return (
+    error instanceof CorruptCompressionError ||
+    error instanceof DecompressedTooLongError ||
+    error instanceof DecodeError
+  )
 }
 
 function withRecords(batch: Uint8Array, records: Uint8Array, codec: number): Uint8Array<ArrayBuffer> {
