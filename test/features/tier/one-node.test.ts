@@ -7,7 +7,7 @@ import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { listOffsetsApi } from '../../../src/base/wire/generated/02-list-offsets.ts'
 import { decodeDocument } from '../../../src/features/tier/service/format/documents.ts'
 import { millrace } from '../../apps/cli/millrace.ts'
-import { batchOf } from '../../kit/batches.ts'
+import { batchOf, spoiledBatch } from '../../kit/batches.ts'
 import {
   alterGroup,
   alterTopic,
@@ -352,4 +352,23 @@ test('a segment waits for its copy lag, which is no delay of the upload', async 
   expect(await node.command('status --json')).toMatch(/"pendingMs": ?0\b/)
   await alterTopic(node.client, 'events', { 'remote.copy.lag.ms': '1' })
   await until(async () => (await offsetOf(node.client, -5)) === 399)
+})
+
+test("a producer's bad batch stops only its own topic's compaction, and is no problem of the cluster", async () => {
+  const node = await start({ 'log.cleaner.backoff.ms': 50 }, { 'millrace.records.check': 'header' })
+  expect((await produce(node.client, 'events', 0, spoiledBatch())).errorCode).toBe(0)
+  expect(await node.command('topic grow events --times 2')).toMatch(
+    /^exit 1.*events-0 has a batch .* cannot be decoded/s,
+  )
+  expect(await node.command('topic hot events')).toContain('cannot be decoded')
+
+  await fill(node.client, 0, 450)
+  await untilEvicted(node.client, 400)
+  // A search by time meets the batch in the store.
+  await offsetOf(node.client, Date.now() - 600_000)
+  await node.command('config set --topic events cleanup.policy=compact,delete')
+  await node.untilStatus('events-0: it is not compacted while it has the batch at offset 0')
+  expect(await node.command('status')).toMatch(/^exit 0/)
+  expect(await node.command('topic delete-records events:0 --before 1')).toMatch(/^exit 0/)
+  await expect.poll(() => node.command('status')).not.toContain('not compacted')
 })

@@ -90,7 +90,7 @@ export class NodeTier implements FeatureService {
 
   async logDirsTags({ probe }: DescribeLogDirsRequest, { image }: ControlContext) {
     const report = await this.#report(image, this.#host.shards())
-    const tierAdvice = this.#duties?.advice() ?? []
+    const tierAdvice = [...(this.#duties?.advice() ?? []), ...(report?.advice ? [report.advice] : [])]
     const problem = report?.problem?.slice(0, PROBLEM_LENGTH_MAX) ?? null
     return {
       tiers: report && [{ ...report, pendingMs: Math.round(report.pendingMs), problem }],

@@ -23,7 +23,7 @@ import { defaultFolder } from '../config/topic-tiering.ts'
 import type { Heartbeat } from './cluster/heartbeats.ts'
 import type { Manifest, Run, TopicDescription } from './format/manifest.ts'
 import type { Aborted } from './format/run-index.ts'
-import type { Compaction, CompactionMemory } from './partition/compaction.ts'
+import type { BadBatch, Compaction, CompactionMemory } from './partition/compaction.ts'
 import type { Leader } from './partition/tier-writer.ts'
 import type { Upload } from './partition/upload.ts'
 
@@ -84,7 +84,7 @@ export interface TierApi {
   /** Uploads sealed segments, and appends them to the manifest as runs. */
   upload(place: Place, leader: Leader, uploads: readonly Upload[]): Promise<Manifest>
   /** Compacts the runs. `memory` overrides the cleaner's settings from the broker's start, which may have changed. */
-  compact(place: Place, leader: Leader, job: Compaction, memory?: CompactionMemory): Promise<void>
+  compact(place: Place, leader: Leader, job: Compaction, memory?: CompactionMemory): Promise<BadBatch | null>
   /** Replaces damaged or incomplete runs with new uploads of the same offsets. */
   replace(place: Place, leader: Leader, oldRuns: readonly Run[], uploads: readonly Upload[]): Promise<Manifest>
 
@@ -167,13 +167,16 @@ export interface TierReport {
   readonly problem: string | null
   /** The reason why a sealed segment is not uploaded yet, if that reason is not an error. */
   readonly waitsFor: string | null
+  /** A topic's own records keep it from being compacted. That is no failure of the store or the cluster. */
+  readonly advice: string | null
 }
 
 /** Merges reports into one. It has the sums of the counts, the longest wait, and the first message of each kind. */
 export function totalOf(reports: readonly Partial<TierReport>[]): TierReport {
   const sumOf = (key: 'tieredBytes' | 'pendingBytes' | 'failures') =>
     reports.reduce((sum, report) => sum + (report[key] ?? 0), 0)
-  const firstMessageOf = (key: 'problem' | 'waitsFor') => reports.find((report) => report[key])?.[key] ?? null
+  const firstMessageOf = (key: 'problem' | 'waitsFor' | 'advice') =>
+    reports.find((report) => report[key])?.[key] ?? null
 
   return {
     tieredBytes: sumOf('tieredBytes'),
@@ -182,6 +185,7 @@ export function totalOf(reports: readonly Partial<TierReport>[]): TierReport {
     pendingMs: reports.reduce((longestMs, { pendingMs = 0 }) => Math.max(longestMs, pendingMs), 0),
     problem: firstMessageOf('problem'),
     waitsFor: firstMessageOf('waitsFor'),
+    advice: firstMessageOf('advice'),
   }
 }
 

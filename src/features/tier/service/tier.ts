@@ -27,7 +27,7 @@ import { SavedStates } from './cluster/saved-states.ts'
 import type { Evicted, LoadedChunk, Place, TierApi, TierTraffic } from './contract.ts'
 import { EvictedReads } from './evicted-reads.ts'
 import type { Manifest, Run } from './format/manifest.ts'
-import { type Compaction, type CompactionMemory, compactRuns } from './partition/compaction.ts'
+import { type BadBatch, type Compaction, type CompactionMemory, compactRuns } from './partition/compaction.ts'
 import { DamageMarks } from './partition/damage-marks.ts'
 import { IndexCache } from './partition/index-cache.ts'
 import { PartitionFolder } from './partition/partition-folder.ts'
@@ -154,7 +154,7 @@ export class Tier implements TierApi {
     )
   }
 
-  compact(place: Place, leader: Leader, job: Compaction, currentMemory?: CompactionMemory): Promise<void> {
+  compact(place: Place, leader: Leader, job: Compaction, currentMemory?: CompactionMemory): Promise<BadBatch | null> {
     const { settings, env } = this.#options
     const memory = currentMemory ?? {
       mapBytes: settings['log.cleaner.dedupe.buffer.size'],

@@ -13,7 +13,7 @@ import type { CleanerSettings } from '../../../cluster/metadata/cleaner-settings
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import { keyDropOf } from '../../../storage/log/policy-answers.ts'
 import type { CallTier } from '../service/contract.ts'
-import type { Compaction } from '../service/partition/compaction.ts'
+import type { BadBatch, Compaction } from '../service/partition/compaction.ts'
 import { dueCompaction } from './plans.ts'
 import type { TierView } from './tier-view.ts'
 
@@ -34,6 +34,7 @@ export class TierCompactions {
   #isRunning = false
   /** The errors of the latest attempts that have failed in a row, newest first. At most two are kept. */
   #recentErrors: string[] = []
+  #badBatch: BadBatch | null = null
 
   constructor(log: PartitionLog, view: TierView, options: TierCompactionsOptions) {
     this.#log = log
@@ -48,6 +49,13 @@ export class TierCompactions {
   /** The message for the operator, or null. One failure is usual when the leader changes, or retention overtakes it. */
   get problem(): string | null {
     return this.#recentErrors.length > 1 ? `its compaction fails: ${this.#recentErrors[0]}` : null
+  }
+
+  /** Says that a producer's batch has stopped the compaction, for as long as the log has that batch. */
+  get advice(): string | null {
+    const batch = this.#badBatch
+    if (batch === null || batch.lastOffset < this.#log.logStartOffset) return null
+    return `it is not compacted while it has the batch at offset ${batch.lastOffset}, which cannot be decoded: ${batch.reason}`
   }
 
   /** Returns whether a round is needed, to start a compaction or to settle a failed one. A manifest must be adopted. */
@@ -73,6 +81,9 @@ export class TierCompactions {
     const { manifest } = this.#view
     assert(manifest !== null, 'a leader adopts a manifest before it plans a compaction')
 
+    // Another pass would download the same runs, and end at the same batch.
+    if (this.advice !== null) return null
+
     const compaction = dueCompaction(this.#log, manifest, trustedMs(), areAllInSync(this.#log))
     return compaction !== null && cleanerSettings().isEnabled ? compaction : null
   }
@@ -85,8 +96,9 @@ export class TierCompactions {
     const result = call('compact', this.#view.place, this.#view.describeLeader(), compaction, cleanerSettings())
     result
       .then(
-        () => {
-          if (drop) drop.isDoneInTier = true
+        (badBatch) => {
+          this.#badBatch = badBatch
+          if (drop && badBatch === null) drop.isDoneInTier = true
           return null
         },
         (error: Error) => error.message,

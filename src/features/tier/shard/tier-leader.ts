@@ -59,6 +59,10 @@ export class TierLeader {
     this.#options = options
   }
 
+  get advice(): string | null {
+    return this.#compactions.advice
+  }
+
   /** A problem for the operator that does not make the rounds fail, or null. */
   get problem(): string | null {
     const [firstDamage] = this.#damageByRunName.values()

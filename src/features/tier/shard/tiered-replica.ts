@@ -94,6 +94,7 @@ export class TieredReplica {
       pendingBytes: log.config.tiering.copies ? bytesFrom(log, tierEndOffset) : 0,
       pendingMs,
       waitsFor: isBlocked ? `${partitionName} waits for ${blocker}` : null,
+      advice: this.#leader.advice && `${partitionName}: ${this.#leader.advice}`,
     }
   }
 

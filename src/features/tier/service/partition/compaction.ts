@@ -17,10 +17,12 @@
 // - A run that a repair has left incomplete keeps its offsets and its `isPartial`. The replicas that still have all its
 //   records keep them only because of that flag, and only if the whole run is on their disk.
 
+import { isUndecodable } from '../../../../base/compression/record-batches.ts'
 import {
   batchBaseOffset,
   batchIsControl,
   batchIsTransactional,
+  batchLastOffset,
   batchProducerId,
 } from '../../../../base/wire/record-batch.ts'
 import { RecordCursor } from '../../../../base/wire/record-cursor.ts'
@@ -65,8 +67,43 @@ export interface CompactionContext {
 /** `map` has the latest offset of each key among the dirty records before `mappedEndOffset`. */
 type MappedKeys = Pick<CleaningRules, 'map' | 'mappedEndOffset'>
 
-/** Carries out one pass. If it rejects, the groups that were swapped until then stay compacted. */
-export async function compactRuns(leader: Leader, job: Compaction, context: CompactionContext): Promise<void> {
+/** A batch that its producer has spoiled. Its keys are unknown, so no pass can go beyond it. */
+export interface BadBatch {
+  readonly lastOffset: number
+  readonly reason: string
+}
+
+class BadBatchError extends Error {
+  readonly batch: BadBatch
+
+  constructor(batch: BadBatch) {
+    super(batch.reason)
+    this.batch = batch
+  }
+}
+
+/**
+ * Carries out one pass, and resolves to the batch that has ended it, or to null. If it ends early or rejects, the
+ * groups that were swapped until then stay compacted.
+ */
+export function compactRuns(leader: Leader, job: Compaction, context: CompactionContext): Promise<BadBatch | null> {
+  return runPass(leader, job, context).then(
+    () => null,
+    (error) => (error instanceof BadBatchError ? error.batch : Promise.reject(error)),
+  )
+}
+
+function decoding<Result>(batch: DataView, decode: () => Result): Result {
+  try {
+    return decode()
+  } catch (error) {
+    throw isUndecodable(error)
+      ? new BadBatchError({ lastOffset: batchLastOffset(batch, 0), reason: error.message })
+      : error
+  }
+}
+
+async function runPass(leader: Leader, job: Compaction, context: CompactionContext): Promise<void> {
   const { writer } = context
 
   // This change alters no run. It gets the current manifest, and stops a fenced leader before it downloads anything.
@@ -110,7 +147,7 @@ async function mapDirtyKeys(
     const baseOffset = batchBaseOffset(view, 0)
     if (batchIsTransactional(view, 0) && isAborted(index, batchProducerId(view, 0), baseOffset)) continue
 
-    const fullAtOffset = mapKeys(map, batch, view, 0, dirtyOffset, cursor)
+    const fullAtOffset = decoding(view, () => mapKeys(map, batch, view, 0, dirtyOffset, cursor))
     if (fullAtOffset !== null) return { map, mappedEndOffset: Math.max(fullAtOffset, baseOffset) }
   }
   return { map, mappedEndOffset: endOffset }
@@ -179,7 +216,7 @@ class GroupRewriter {
     for await (const { batch, view, index } of reader.batches(group, 0)) {
       // The cleaner returns the batch itself if it is unchanged, and null if nothing of it remains.
       this.#currentIndex = index
-      const cleaned = this.#cleaner.clean(batch)
+      const cleaned = decoding(view, () => this.#cleaner.clean(batch))
 
       if (output === null && cleaned !== batch) {
         output = beginOutput()
