@@ -7,6 +7,8 @@ import { RESTORE_GROWTH } from '../../../src/features/growth/model/calls.ts'
 import { millrace } from '../../apps/cli/millrace.ts'
 import { connect, EARLIEST, gate, QUICK_GROUPS } from '../../apps/node-api/package.ts'
 import { withClient } from '../../kit/admin.ts'
+import { spoiledBatch } from '../../kit/batches.ts'
+import { produce } from '../../kit/client.ts'
 import { bearer, send } from '../../kit/http.ts'
 import { keyFor, numbered, ordersIn } from '../../kit/keyed-records.ts'
 import { TestBroker } from '../../kit/test-broker.ts'
@@ -194,4 +196,14 @@ test('the console grows a topic once for each preview, and releases a group', as
   expect(await log.admin.describeGrowth('clicks')).toMatchObject({ waits: [], releasedGroups: ['of-clicks'] })
   await api('hold-group', { topic: 'clicks', group: 'of-clicks' })
   expect(await log.admin.describeGrowth('clicks')).toMatchObject({ waits, releasedGroups: [] })
+})
+
+test("a producer's bad batch does not hold up the copy of a compacted topic", async () => {
+  await run('topic create spoiled --partitions 1 --config millrace.records.check=header')
+  expect((await produce(await broker.connect(), 'spoiled', 0, spoiledBatch())).errorCode).toBe(0)
+  // The check samples only the last thousand records.
+  await run('produce spoiled --key-separator :', Array.from({ length: 1000 }, (_, i) => `${i}:v\n`).join(''))
+  await run('config set --topic spoiled cleanup.policy=compact')
+  expect(await run('topic grow spoiled --times 2 --hash murmur2')).toContain('grew spoiled from 1 to 2')
+  expect(await run('status')).toMatch(/^exit 0/)
 })
