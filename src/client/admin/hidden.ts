@@ -81,12 +81,26 @@ export async function hasAuthorizer(client: Client): Promise<boolean> {
   return errorCode !== ErrorCode.SecurityDisabled
 }
 
-async function probeTopics(client: Client): Promise<HiddenCount> {
+/**
+ * Resolves to the number of hidden topics whose names match, or to null if the user may not list the names. It uses
+ * only Kafka's protocol.
+ */
+export async function countHiddenByName(client: Client, matches: (name: string) => boolean): Promise<number | null> {
   const unseen = await unseenTopics(client)
+  return unseen && countDenied(client, unseen.filter(matches))
+}
+
+async function probeTopics(client: Client): Promise<HiddenCount> {
+  const count = await countHiddenByName(client, () => true)
+  if (count !== null) return count
+  return (await countDenied(client, await probesOf(client, ResourceType.Topic))) === 0 ? 0 : 'some'
+}
+
+async function countDenied(client: Client, topics: readonly string[]): Promise<number> {
   let count = 0
-  for (const names of chunksOf(unseen ?? (await probesOf(client, ResourceType.Topic)), PROBES_PER_REQUEST))
+  for (const names of chunksOf(topics, PROBES_PER_REQUEST))
     count += (await topicsOf(client, names)).filter(({ errorCode }) => isDenial(errorCode)).length
-  return unseen === null && count > 0 ? 'some' : count
+  return count
 }
 
 /**
@@ -94,6 +108,7 @@ async function probeTopics(client: Client): Promise<HiddenCount> {
  * DescribeConfigs on the cluster, and for Kafka before 4.1.
  */
 async function unseenTopics(client: Client): Promise<string[] | null> {
+  if (!client.serves(listConfigResourcesApi)) return null
   if ((await lackingOnCluster(client, [Operation.DescribeConfigs])).length > 0) return null
   const listed = await client.request(listConfigResourcesApi, { resourceTypes: [TOPIC] }).catch(unknownOf)
   if ('unknown' in listed || listed.errorCode !== ErrorCode.None) return null

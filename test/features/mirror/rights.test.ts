@@ -149,3 +149,12 @@ test('nothing is discarded for a user to whom the offsets of its groups are hidd
   await west.run('mirror resume east')
   expect(await west.run('mirror resume east --discard', 'alice')).toMatch(/^exit 1.*may not describe orders/s)
 })
+
+test('a whole mirror is not promoted while the source hides a topic that matches', async () => {
+  const { east, west } = await startSecuredSites()
+  await east.ok('acl add -p User:bob -o Describe,DescribeConfigs --group * --cluster')
+  await east.ok('acl add --deny -p User:bob -o All -t logs')
+  await west.ok('mirror start east --topics .*')
+  expect(await west.run('mirror promote east')).toMatch(/^exit 1.*1 topics of east match, and are hidden/s)
+  await west.ok('mirror promote east --topics orders')
+})

@@ -35,7 +35,10 @@ export function findRecordObstacles(
     (name) => `${name} matches, and is not mirrored: see millrace mirror status`,
   )
 
-  return [...topicObstacles, ...missingCopies]
+  const { hiddenCount = 0 } = secondSurvey
+  const hidden = `${hiddenCount} topics of ${source} match, and are hidden from the mirror's user: grant it the rights, or name the others with --topics`
+
+  return [...topicObstacles, ...missingCopies, ...(hiddenCount > 0 ? [hidden] : [])]
 }
 
 /** `earlier` and `current` are the source's topic in the first and in the second survey. */

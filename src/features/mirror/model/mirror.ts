@@ -203,6 +203,8 @@ export interface SourceSurvey {
   readonly topics: readonly SurveyedTopic[]
   /** The groups that have members, and may read those topics. */
   readonly activeGroups: readonly string[]
+  /** So many topics match the pattern, but are hidden from the mirror's user. It is missing if that is unknown. */
+  readonly hiddenCount?: number
 }
 
 /** `survey` covers the topics in `names`, and those that match `topics`. The other types take only `names`. */

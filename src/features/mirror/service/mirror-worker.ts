@@ -99,7 +99,9 @@ async function surveySource(source: SourceCluster, query: MirrorQuery): Promise<
     if (firstError !== undefined) throw new Error(firstError)
   }
 
-  return { clusterId: metadata.clusterId, topics, activeGroups: activeGroupsOf(groups, topicNames) }
+  const hiddenCount = query.topics === '' ? null : await source.countHidden(query.topics)
+  const activeGroups = activeGroupsOf(groups, topicNames)
+  return { clusterId: metadata.clusterId, topics, activeGroups, ...(hiddenCount !== null && { hiddenCount }) }
 }
 
 /** Resolves to a line for each of the topics whose schema ids stand for other schemas in this cluster's registry. */

@@ -17,6 +17,7 @@ import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { EARLIEST, LATEST } from '../../../base/model/offset-marks.ts'
 import { READ_COMMITTED, READ_UNCOMMITTED } from '../../../base/model/protocol-values.ts'
 import type { MetadataResponse, MetadataResponseTopic } from '../../../base/wire/generated/03-metadata.ts'
+import { countHiddenByName } from '../../../client/admin/hidden.ts'
 import { describeConfigs } from '../../../client/apis.ts'
 import { type Client, RefusedError, throwIfError } from '../../../client/client.ts'
 import { offsetsAt } from '../../../client/offset-requests.ts'
@@ -29,6 +30,7 @@ import { isTransient, retrying } from '../../../client/routing/retries.ts'
 import { Router } from '../../../client/routing/router.ts'
 import { type ClientSecurity, clientSecurityOf } from '../../../client/security.ts'
 import { fetchWithinQuota } from '../../../client/within-quota.ts'
+import { TOPIC as SCHEMAS_TOPIC } from '../../../services/registry/schemas-topic.ts'
 import type { MirrorSource } from '../config/sources.ts'
 import type { SurveyedTopic } from '../model/mirror.ts'
 
@@ -152,6 +154,16 @@ export class SourceCluster {
     const { leaderId } = partitions[0]!
     const { data } = await this.callBroker(leaderId, (leader) => fetchWithinQuota(leader, request))
     return data.errorCode !== ErrorCode.TopicAuthorizationFailed
+  }
+
+  /**
+   * Resolves to the number of topics that the pattern would copy if the user could describe them, or to null if the
+   * source does not tell. `_schemas` has a check of its own.
+   */
+  countHidden(pattern: string): Promise<number | null> {
+    const matches = matcherOf(pattern)
+    const isCopied = (name: string) => !name.startsWith('__') && name !== SCHEMAS_TOPIC && matches(name)
+    return this.callAnyBroker((broker) => countHiddenByName(broker, isCopied))
   }
 
   /** Sends one ListOffsets request to each leader. Resolves to the offsets by topic index, and then by partition. */

@@ -1,6 +1,7 @@
 // The rights that docs/acls.md lists for operating a cluster are enough, and each is needed. A deny on one topic makes
 // no command say that all is well.
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { describeProducersApi } from '../../../../src/base/wire/generated/61-describe-producers.ts'
 import { countHiddenTopics, countReplicasOn } from '../../../../src/client/admin/hidden.ts'
 import { createTopics, listReassignments, partitionsOf } from '../../../kit/admin.ts'
 import { FIELD, flipBit, storedBatchAt } from '../../../kit/damage.ts'
@@ -92,7 +93,10 @@ test('a hidden topic refuses what must see it, and is not named', async () => {
 test('where the broker cannot count, only proven rights pass', async () => {
   const alice = await users.connect('alice')
   // The private calls travel in an API that such a broker is taken not to serve.
-  const earlier = { serves: () => false, request: alice.request.bind(alice) } as never
+  const earlier = {
+    serves: (api: unknown) => api !== describeProducersApi,
+    request: alice.request.bind(alice),
+  } as never
   for (const [count, ...rights] of [
     [1, ...ALL_BUT_PAYROLL],
     ['some', 'Alter cluster', 'Describe topic *', 'deny All topic pay*'],
