@@ -2,6 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { Users } from '../../apps/cli/security/users.ts'
 import { AUTHORIZER_SETTINGS, TestAuthority } from '../../kit/certificates.ts'
+import { send } from '../../kit/http.ts'
 import { TestBroker } from '../../kit/test-broker.ts'
 
 test('the broker judges the groups that the user may not describe, and names none of them', async () => {
@@ -9,6 +10,7 @@ test('the broker judges the groups that the user may not describe, and names non
   const broker = await TestBroker.start({
     ...authority.brokerSettings('SASL_SSL'),
     ...AUTHORIZER_SETTINGS,
+    'millrace.http.listener': '127.0.0.1:0',
     'offsets.topic.num.partitions': 1,
     'share.coordinator.state.topic.num.partitions': 1,
   })
@@ -19,6 +21,7 @@ test('the broker judges the groups that the user may not describe, and names non
   await users.give('alice', 'All topic orders', 'All topic prices', 'Describe cluster', 'Describe group workers')
   const grow = (topic: string) => users.run('alice', `topic grow ${topic} --times 2 --hash murmur2 --dry-run`)
   expect(await grow('orders')).toMatch(/^exit 0.*1 groups that this user may not describe get no order/s)
+  expect((await send(broker.httpPort, '/metrics')).text).toMatch(/^millrace_denied_requests_total\S* 0$/m)
 
   await users.prepare('topic create billing-totals-changelog')
   const refusal = await grow('orders')

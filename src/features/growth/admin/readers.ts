@@ -2,11 +2,13 @@
 
 import { chunksOf } from '../../../base/lib/chunks.ts'
 import { groupBy } from '../../../base/lib/group-by.ts'
+import { Operation, ResourceType } from '../../../base/model/acl.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { Place } from '../../../client/admin/admin-feature.ts'
 import type { Cluster } from '../../../client/admin/cluster.ts'
 import { type DescribedMembers, describeAt, listAllGroups } from '../../../client/admin/groups.ts'
 import { isDenial } from '../../../client/admin/health/rights.ts'
+import { deniedAmong } from '../../../client/admin/own-rights.ts'
 import { callBrokerIfAllowed } from '../../../client/admin/private-calls.ts'
 import { shareOffsetsAt } from '../../../client/admin/share-groups.ts'
 import { type Client, throwIfError } from '../../../client/client.ts'
@@ -54,7 +56,12 @@ export async function groupsReading(cluster: Cluster, topics: readonly string[],
       for (const chunk of chunksOf(ofCoordinator, GROUPS_PER_REQUEST)) {
         const groupIds = chunk.map(({ groupId }) => groupId)
         await cluster.call(coordinator, async (broker) => {
-          const described = await describeAt(broker, groupIds)
+          const denied = await deniedAmong(broker, Operation.Describe, ResourceType.Group, groupIds)
+          deniedGroups.push(...denied)
+          const described = await describeAt(
+            broker,
+            groupIds.filter((groupId) => !denied.has(groupId)),
+          )
           const known = described.filter(({ errorCode }) => errorCode === ErrorCode.None)
           groups.push(...(await readersAmong(broker, known, topics)))
           // A group of the newer protocols is denied as a whole if any of its topics is.
