@@ -4,7 +4,6 @@
 // The only dynamic broker configs are those of base/config/changeable-defaults.ts, and the stores of
 // one broker's listeners. A broker reads all others at startup.
 
-import { brokerStates } from '../../base/config/balance-definitions.ts'
 import { changeableDefaults } from '../../base/config/changeable-defaults.ts'
 import { CORDONED } from '../../base/config/cordoned-directories.ts'
 import { KAFKA_KEYS } from '../../base/config/kafka-keys.ts'
@@ -29,10 +28,10 @@ import { groupSettingsOf } from './broker-config.ts'
 import { authorizeDeadLetters, withSetters } from './dead-letter-rights.ts'
 import type { ControlContext, ForwardingContext } from './define-api.ts'
 import { errorFields } from './errors.ts'
-import { lockOutBy, type SettingChanges, stoppedNodeBy } from './lock-out.ts'
-import { authorizeConfigs, clusterDenied, isClusterAllowed, isTopicAllowed, silently } from './permissions.ts'
+import { lockOutBy, stoppedNodeBy } from './lock-out.ts'
+import { authorizeConfigs, isTopicAllowed, silently } from './permissions.ts'
+import { authorizePrivileged } from './privileged-settings.ts'
 import { authorizeReserved, validateForwardedProtection } from './reserved-configs.ts'
-import { authorizeTrust } from './trust-settings.ts'
 
 /** Kafka's numbers for operations. */
 const OPERATIONS: readonly ConfigChange['operation'][] = ['set', 'delete', 'append', 'subtract']
@@ -78,7 +77,7 @@ export async function alterConfigs(
     const error = byKey.has(key)
       ? invalid('Each resource must appear at most once.')
       : (validateResource(resource, context) ??
-        validateTrust(resource, isWhole, context) ??
+        validatePrivileged(resource, isWhole, context) ??
         validateLimits(resource, isWhole, context))
     errors.set(key, error ?? (await validateStores(resource, { isWhole, validateOnly }, context)))
     byKey.set(key, resource)
@@ -141,7 +140,7 @@ export async function rejectProtective(
     const error = seen.has(resource.resourceName)
       ? invalid('Each resource must appear at most once.')
       : (validateProtective(resource, context) ??
-        validateTrust(resource, isWhole, context) ??
+        validatePrivileged(resource, isWhole, context) ??
         validateLimits(resource, isWhole, context) ??
         (await validateStores(resource, { isWhole, validateOnly }, context)))
     seen.add(resource.resourceName)
@@ -169,7 +168,7 @@ function validateProtective({ resourceName, configs }: NamedConfigs, context: Fo
   return refusal && (authorizeBroker(resourceName, context) ?? refusal)
 }
 
-function validateTrust(
+function validatePrivileged(
   { resourceType, resourceName, configs }: NamedConfigs,
   isWhole: boolean,
   context: ForwardingContext,
@@ -177,11 +176,7 @@ function validateTrust(
   if (resourceType !== RESOURCE_BROKER) return null
   // A caller without this right must not learn whether a value equals the stored one.
   if (authorizeBroker(resourceName, { ...context, ...silently(context) }) !== null) return null
-  return authorizeTrust(resourceName, settingChangesOf(configs), isWhole, context)
-}
-
-function settingChangesOf(configs: NamedConfigs['configs']): SettingChanges {
-  return new Map(configs.map((each) => [each.name, isSet(each) ? each.value : null]))
+  return authorizePrivileged(resourceName, configs, isWhole, context)
 }
 
 function validateLimits(
@@ -190,7 +185,7 @@ function validateLimits(
   context: ForwardingContext,
 ): ApiError | null {
   if (resourceType !== RESOURCE_BROKER) return null
-  const changes = settingChangesOf(configs)
+  const changes = new Map(configs.map((each) => [each.name, isSet(each) ? each.value : null]))
   const reason = lockOutBy(resourceName, changes, isWhole, context) ?? stoppedNodeBy(resourceName, changes, context)
   return reason === null ? null : (authorizeBroker(resourceName, context) ?? invalid(reason))
 }
@@ -260,9 +255,6 @@ function validateResource(
     case RESOURCE_TOPIC:
       return authorizeReserved(given, context, context.image.configs.ofTopic(resourceName))
     case RESOURCE_BROKER:
-      // These do what reassignments and UnregisterBroker do, so they need the same right.
-      if (given.some(({ name }) => brokerStates.has(name)) && !isClusterAllowed(context, Operation.Alter))
-        return clusterDenied
       return (
         validateNodeId(resourceName, configs, context) ??
         validateDynamic(given) ??

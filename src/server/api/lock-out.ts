@@ -14,7 +14,7 @@ import type { ForwardingContext } from './define-api.ts'
 const CONNECTIONS_PER_SHARD = 2
 
 /** A null value deletes the setting. */
-export type SettingChanges = ReadonlyMap<string, string | null>
+type SettingChanges = ReadonlyMap<string, string | null>
 
 /** An earlier release cannot enforce a stored limit of 0, and stops when it reads one. Returns the refusal, or null. */
 export function stoppedNodeBy(broker: string, changes: SettingChanges, context: ForwardingContext): string | null {

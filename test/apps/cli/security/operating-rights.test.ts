@@ -1,6 +1,7 @@
 // The rights that docs/acls.md lists for operating a cluster are enough, and each is needed. A deny on one topic makes
 // no command say that all is well.
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { BROKER_STATE } from '../../../../src/base/config/balance-definitions.ts'
 import { describeProducersApi } from '../../../../src/base/wire/generated/61-describe-producers.ts'
 import { countHiddenTopics, countReplicasOn } from '../../../../src/client/admin/hidden.ts'
 import { createTopics, listReassignments, partitionsOf } from '../../../kit/admin.ts'
@@ -66,6 +67,9 @@ test.for([
 test('the rights to pause the balancer do not end a drain', async () => {
   await users.give('alice', 'Describe cluster', 'AlterConfigs cluster')
   expect(await users.run('alice', 'cluster undrain 3')).toMatch(/^exit 1.*needs Alter on the cluster/s)
+  await users.prepare('cluster drain 3')
+  expect(await users.run('alice', `config delete --broker 3 ${BROKER_STATE}`)).toMatch(/^exit 1.*needs Alter on/s)
+  await users.prepare('cluster undrain 3')
 })
 
 test('a hidden topic refuses what must see it, and is not named', async () => {
