@@ -223,6 +223,7 @@ export class ControllerPair {
       quotas: noQuotas,
       image: this.image,
       nodeId: 100,
+      warn: () => undefined,
       newUuid: () => ids.shift()!,
       internalTopics: new Map(),
       brokerConfigs: [],
