@@ -29,6 +29,18 @@ test('a commit whose append fails has no effect', () => {
   expect(bench.committed(1)).toBe(-1)
 })
 
+test('a commit or a deletion that no batch could hold is refused before it is encoded', () => {
+  const bench = new Bench()
+  const groupId = 'g'.repeat(32_000)
+  expect(bench.commitErrors(bench.commit({ 0: 1 }, { groupId }))).toEqual([0])
+  bench.holds = true
+  const many = Object.fromEntries(Array.from({ length: 40 }, (_, partition) => [partition, 2]))
+  expect(bench.commitErrors(bench.commit(many, { groupId }))).toEqual(Array(40).fill(ErrorCode.UnknownServerError))
+  const topics = [{ name: 'orders', partitions: Array(40).fill({ partitionIndex: 0 }) }]
+  expect(bench.response(bench.send(47, 0, { groupId, topics })).errorCode).toBe(ErrorCode.UnknownServerError)
+  expect(bench.everyCommitted()).toEqual([`${groupId} orders 0: 1`])
+})
+
 test('a fetch with requireStable waits for the commits in flight', () => {
   const bench = new Bench()
   bench.holds = true

@@ -75,7 +75,7 @@ export interface GroupSettings {
   readonly groupMaxSessionTimeoutMs: number
   readonly groupInitialRebalanceDelayMs: number
   readonly groupMaxSize: number
-  /** `message.max.bytes` */
+  /** The partition takes no longer batch. It may change at any time. */
   readonly batchBytesMax: number
   readonly offsetMetadataMaxBytes: number
   readonly offsetsRetentionMs: number

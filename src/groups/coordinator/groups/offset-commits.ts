@@ -21,6 +21,7 @@ import type { Groups } from './groups.ts'
 import type { CommittedOffset, OffsetWrite } from './offsets.ts'
 
 const GROUP_ID_NOT_FOUND_FROM = 9
+const TOO_LARGE = appendError(ErrorCode.MessageTooLarge) as ErrorCode
 
 /** The offsets of an OffsetCommit or a TxnOffsetCommit. */
 type RequestedOffsets = Pick<OffsetCommitRequest, 'topics' | 'retentionTimeMs'>
@@ -123,7 +124,19 @@ export class OffsetCommits {
         return ErrorCode.None
       })
     })
-    return { errors, writes }
+    if (writes.length === 0 || this.#mayFitBatch(group!, writes)) return { errors, writes }
+    const refuse = (error: ErrorCode) => (error === ErrorCode.None ? TOO_LARGE : error)
+    return { errors: errors.map((ofTopic) => ofTopic.map(refuse)), writes: [] }
+  }
+
+  /**
+   * Each record repeats the group's id, so a small request can stand for gigabytes. This refuses those before they are
+   * encoded. It counts too little, and leaves a close call to the log.
+   */
+  #mayFitBatch({ id }: Group, writes: readonly OffsetWrite[]): boolean {
+    let bytes = 0
+    for (const { topic, value } of writes) bytes += id.length + topic.length + (value?.metadata.length ?? 0)
+    return bytes <= this.#options.settings.batchBytesMax
   }
 
   onDelete(event: RequestEvent<OffsetDeleteRequest, OffsetDeleteResponse>): void {
@@ -150,6 +163,7 @@ export class OffsetCommits {
     const respond = (errorCode: number): void =>
       this.#turn.respond(event.token, { errorCode, topics: errorCode === 0 ? topics : [] })
     if (writes.length === 0) respond(ErrorCode.None)
+    else if (!this.#mayFitBatch(group, writes)) respond(TOO_LARGE)
     else this.write(group, writes, (error) => respond(appendError(error)))
   }
 

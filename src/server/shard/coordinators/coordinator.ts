@@ -259,3 +259,8 @@ export abstract class Coordinator<Event, Effects> implements CoordinatorEffects,
 
 /** A coordinator of any kind. */
 export type AnyCoordinator = Coordinator<unknown, unknown>
+
+/** Returns the size of the longest batch that the coordinator's partition takes now. */
+export function batchBytesMaxOf({ log }: PartitionRoute, settings: { readonly 'message.max.bytes': number }): number {
+  return log ? Math.min(log.config.maxMessageBytes, log.config.segmentBytes) : settings['message.max.bytes']
+}

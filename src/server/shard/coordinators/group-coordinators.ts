@@ -18,7 +18,7 @@ import type { NewGroupPolicy } from '../../../groups/coordinator/groups/policy.t
 import { CoordinatorMemory } from '../../../groups/coordinator/memory.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
 import { shortened } from '../../api/errors.ts'
-import type { CoordinatorHost } from './coordinator.ts'
+import { batchBytesMaxOf, type CoordinatorHost } from './coordinator.ts'
 import type { CoordinatorKind } from './coordinators.ts'
 import { GroupCoordinator, type GroupServices } from './group-coordinator.ts'
 import { groupSettings } from './group-settings.ts'
@@ -52,13 +52,14 @@ export class GroupCoordinators implements CoordinatorKind {
   readonly #log: LimitedLog
   readonly #history: HistoryTopic | null
   readonly #memory: CoordinatorMemory
-  readonly #shared: Pick<GroupMachineOptions, 'settings' | 'topics' | 'pace'>
+  readonly #shared: Pick<GroupMachineOptions, 'topics' | 'pace'>
+  readonly #settings: ReturnType<typeof groupSettings>
   readonly #coordinators = new Set<GroupCoordinator>()
 
   constructor(options: GroupCoordinatorsOptions) {
     const { settings, clock, log, image, authorizer = allowAll } = options
+    this.#settings = groupSettings(settings, image)
     this.#shared = {
-      settings: groupSettings(settings, image),
       topics: new ImageTopics(image, authorizer),
       pace: new HeartbeatPace(),
     }
@@ -81,9 +82,15 @@ export class GroupCoordinators implements CoordinatorKind {
   }
 
   create(route: PartitionRoute, host: CoordinatorHost): GroupCoordinator {
-    const { random, trustedMs, counters, groupPolicies } = this.#options
+    const { settings, random, trustedMs, counters, groupPolicies } = this.#options
     const machine = new GroupMachine({
       ...this.#shared,
+      settings: {
+        ...this.#settings,
+        get batchBytesMax() {
+          return batchBytesMaxOf(route, settings)
+        },
+      },
       policies: groupPolicies,
       onRebalanced: (group, rebalance) => {
         counters.add(COUNTER[`rebalances:${rebalance.cause as RebalanceCause}`], 1)

@@ -13,7 +13,7 @@ import type { ShareSettings } from '../../../groups/share/contract.ts'
 /** Kafka also takes the class names of its own assignors. */
 const BUILT_IN_CLASS = /^org\.apache\.kafka\.coordinator\.group\.assignor\.(\w+)Assignor$/
 
-export function groupSettings(settings: Settings, image: ImageView): GroupSettings {
+export function groupSettings(settings: Settings, image: ImageView): Omit<GroupSettings, 'batchBytesMax'> {
   const policy = settings['group.consumer.migration.policy'].toUpperCase()
   const named = settings['group.consumer.assignors'].map(
     (name) => BUILT_IN_CLASS.exec(name)?.[1]?.toLowerCase() ?? name,
@@ -31,7 +31,6 @@ export function groupSettings(settings: Settings, image: ImageView): GroupSettin
     groupMaxSessionTimeoutMs: settings['group.max.session.timeout.ms'],
     groupInitialRebalanceDelayMs: settings['group.initial.rebalance.delay.ms'],
     groupMaxSize: settings['group.max.size'],
-    batchBytesMax: settings['message.max.bytes'],
     offsetMetadataMaxBytes: settings['offset.metadata.max.bytes'],
     offsetsRetentionMs: settings['offsets.retention.minutes'] * 60_000,
     offsetsRetentionCheckIntervalMs: settings['offsets.retention.check.interval.ms'],

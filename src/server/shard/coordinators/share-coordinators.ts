@@ -12,7 +12,7 @@ import type { ShareStateEffects, StartedPartition } from '../../../groups/coordi
 import { ShareStateMachine } from '../../../groups/coordinator/share/share-state-machine.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
 import type { CallOwner } from '../../api/owner-calls.ts'
-import { Coordinator, type CoordinatorHost } from './coordinator.ts'
+import { batchBytesMaxOf, Coordinator, type CoordinatorHost } from './coordinator.ts'
 import type { CoordinatorKind } from './coordinators.ts'
 
 export interface ShareCoordinatorsOptions {
@@ -45,8 +45,7 @@ export class ShareCoordinators implements CoordinatorKind {
         snapshotIntervalMs: settings['share.coordinator.cold.partition.snapshot.interval.ms'],
         pruneIntervalMs: settings['share.coordinator.state.topic.prune.interval.ms'],
         get batchBytesMax() {
-          const config = route.log?.config
-          return config ? Math.min(config.maxMessageBytes, config.segmentBytes) : settings['message.max.bytes']
+          return batchBytesMaxOf(route, settings)
         },
       },
       memory: this.#memory.part(),
