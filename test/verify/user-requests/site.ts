@@ -22,7 +22,11 @@ import { until } from '../../kit/until.ts'
 
 const USERS = ['admin', 'operator', 'tenant', 'guest']
 const PASSWORD = 'a-password'
-const SNAPSHOT_BYTES = 30_000
+const FILLER_BYTES = 30_000
+/** Most histories cause several snapshots. With less, one that has made much metadata would do nothing else. */
+const SNAPSHOT_BYTES = 10 * FILLER_BYTES
+/** It keeps three nodes responsive on two cores. */
+const THREE_NODES_PARTITIONS_MAX = 2000
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required'
 
 const SETTINGS: NodeSettings = {
@@ -89,7 +93,12 @@ export class Site extends Cluster {
     const nodeCount = layout === 'three nodes' ? 3 : 1
     super(directory, {
       ids: [11, 12, 13].slice(0, nodeCount),
-      settings: { ...SETTINGS, ...(nodeCount === 1 && SINGLE_REPLICAS) },
+      settings: {
+        ...SETTINGS,
+        ...(nodeCount === 1 && SINGLE_REPLICAS),
+        ...(nodeCount > 1 &&
+          release === undefined && { 'millrace.metadata.partitions.max': THREE_NODES_PARTITIONS_MAX }),
+      },
       launch: () => ({ shards: nodeCount === 1 ? 2 : 1, ...(release !== undefined && { release }) }),
       client: { sasl: { mechanism: 'PLAIN', username: 'admin', password: PASSWORD } },
     })
@@ -162,7 +171,7 @@ export class Site extends Cluster {
         )
       let round = 0
       const haveSnapshots = async () => {
-        const filler = `${round++}`.padEnd(SNAPSHOT_BYTES, 'x')
+        const filler = `${round++}`.padEnd(FILLER_BYTES, 'x')
         await alterGroup(client, 'kept-filler', { 'streams.rack.aware.assignment.tags': filler })
         return this.ids.every(hasSnapshot)
       }
