@@ -1,6 +1,8 @@
 // Says what a request has asked to change, and how each item has fared, for the audit log. Pure.
 //
 // A test requires a summary for each API that a listener serves, or its reason for having none.
+//
+// Invariant: a name that many items repeat is cut first, so the work stays in proportion to the request.
 import { formatAcl, Operation } from '../../base/model/acl.ts'
 import { type AuditedChange, type ChangeItem, changeItem } from '../../base/model/audited-change.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
@@ -65,10 +67,13 @@ type Summarize<Request, Response> = (
   context: Context,
 ) => ChangeItem[] | AuditedChange | null
 
-/** The name of what an item changes, and the item's text. */
-type Asked = readonly [name: string, text: string]
+/** The name of what a request changes, and the text of each item for it. */
+type Asked = readonly [name: string, ...texts: string[]]
 /** The name of what a response has a result for, and that result. */
 type Result = readonly [name: string, result: { readonly errorCode: number }]
+
+/** No topic has a longer name, so the cut keeps all topics apart. */
+const REPEATED_CHARACTERS_MAX = 256
 
 const CONFIG_RESOURCES: Readonly<Record<number, string>> = {
   [RESOURCE_TOPIC]: 'topic',
@@ -89,24 +94,32 @@ function summary<Request, Response>(
 function matched(asked: readonly Asked[], results: readonly Result[], errorCode = 0): ChangeItem[] {
   // A failed twin must not hide that an item was done.
   const byName = new Map([...results, ...results.filter(([, result]) => result.errorCode === ErrorCode.None)])
-  return asked.map(([name, text]) => changeItem(text, errorCode || (byName.get(name)?.errorCode ?? ErrorCode.None)))
+  return asked.flatMap(([name, ...texts]) => {
+    const code = errorCode || (byName.get(name)?.errorCode ?? ErrorCode.None)
+    return texts.map((text) => changeItem(text, code))
+  })
+}
+
+function cut(name: string): string {
+  return name.length > REPEATED_CHARACTERS_MAX ? `${name.slice(0, REPEATED_CHARACTERS_MAX)}…` : name
 }
 
 function ofPartition(topic: string, partition: number, text = ''): Asked {
-  return [`${topic}-${partition}`, `${topic}-${partition}${text}`]
+  const name = `${cut(topic)}-${partition}`
+  return [name, name + text]
 }
 
 function byPartition(topic: string, partitions: readonly { partitionIndex: number; errorCode: number }[]): Result[] {
-  return partitions.map((each) => [`${topic}-${each.partitionIndex}`, each])
+  return partitions.map((each) => [`${cut(topic)}-${each.partitionIndex}`, each])
 }
 
 function configs({ resources }: AlterConfigsRequest, { responses }: Pick<AlterConfigsResponse, 'responses'>) {
   const nameOf = ({ resourceType, resourceName }: { resourceType: number; resourceName: string }) =>
     `${CONFIG_RESOURCES[resourceType] ?? 'resource'} ${resourceName || '(default)'}`
-  const asked = resources.flatMap((resource): Asked[] => {
+  const asked = resources.map((resource): Asked => {
     const name = nameOf(resource)
     const keys = resource.configs.length === 0 ? ['no config'] : resource.configs.map((config) => config.name)
-    return keys.map((key) => [name, `${name}: ${key}`])
+    return [name, ...keys.map((key) => `${cut(name)}: ${key}`)]
   })
   return matched(
     asked,
@@ -124,7 +137,7 @@ function resetOffsets(request: OffsetCommitRequest, response: OffsetCommitRespon
     name || (image.topics.byId(topicId)?.name ?? topicId)
   const asked = topics.flatMap((topic) =>
     topic.partitions.map(({ partitionIndex, committedOffset }) =>
-      ofPartition(nameOf(topic), partitionIndex, ` to ${committedOffset} for ${groupId}`),
+      ofPartition(nameOf(topic), partitionIndex, ` to ${committedOffset} for ${cut(groupId)}`),
     ),
   )
   const items = matched(
@@ -134,7 +147,7 @@ function resetOffsets(request: OffsetCommitRequest, response: OffsetCommitRespon
   return {
     api: offsetCommitCodec.name,
     items,
-    routine: `${groupId} ${asked.map(([name], i) => `${name} ${items[i]!.error}`)}`,
+    routine: `${cut(groupId)} ${asked.map(([name], i) => `${name} ${items[i]!.error}`)}`,
   }
 }
 
@@ -187,7 +200,7 @@ export const SUMMARIES: ReadonlyMap<number, Summarize<never, never>> = new Map([
   summary(offsetDeleteCodec, ({ groupId, topics }, response) =>
     matched(
       topics.flatMap(({ name, partitions }) =>
-        partitions.map(({ partitionIndex }) => ofPartition(name, partitionIndex, ` for ${groupId}`)),
+        partitions.map(({ partitionIndex }) => ofPartition(name, partitionIndex, ` for ${cut(groupId)}`)),
       ),
       response.topics.flatMap(({ name, partitions }) => byPartition(name, partitions)),
       response.errorCode,
@@ -200,7 +213,7 @@ export const SUMMARIES: ReadonlyMap<number, Summarize<never, never>> = new Map([
     matched(
       topics.flatMap(({ topicName, partitions }) =>
         partitions.map(({ partitionIndex, startOffset }) =>
-          ofPartition(topicName, partitionIndex, ` to ${startOffset} for ${groupId}`),
+          ofPartition(topicName, partitionIndex, ` to ${startOffset} for ${cut(groupId)}`),
         ),
       ),
       responses.flatMap(({ topicName, partitions }) => byPartition(topicName, partitions)),
@@ -209,7 +222,7 @@ export const SUMMARIES: ReadonlyMap<number, Summarize<never, never>> = new Map([
   ),
   summary(deleteShareGroupOffsetsCodec, ({ groupId, topics }, { responses, errorCode }) =>
     matched(
-      topics.map(({ topicName }) => [topicName, `${topicName} for ${groupId}`]),
+      topics.map(({ topicName }) => [topicName, `${topicName} for ${cut(groupId)}`]),
       responses.map((each) => [each.topicName, each]),
       errorCode,
     ),
@@ -229,7 +242,7 @@ export const SUMMARIES: ReadonlyMap<number, Summarize<never, never>> = new Map([
   summary(alterReplicaLogDirsCodec, ({ dirs }, { results }) =>
     matched(
       dirs.flatMap(({ path, topics }) =>
-        topics.flatMap(({ name, partitions }) => partitions.map((each) => ofPartition(name, each, ` to ${path}`))),
+        topics.flatMap(({ name, partitions }) => partitions.map((each) => ofPartition(name, each, ` to ${cut(path)}`))),
       ),
       results.flatMap(({ topicName, partitions }) => byPartition(topicName, partitions)),
     ),
@@ -237,7 +250,7 @@ export const SUMMARIES: ReadonlyMap<number, Summarize<never, never>> = new Map([
   summary(electLeadersCodec, ({ electionType }, { replicaElectionResults, errorCode }) => {
     const election = electionType === 0 ? 'preferred' : 'unclean'
     const items = replicaElectionResults.flatMap(({ topic, partitionResult }) =>
-      partitionResult.map((each) => changeItem(`${topic}-${each.partitionId}: ${election}`, each.errorCode)),
+      partitionResult.map((each) => changeItem(`${cut(topic)}-${each.partitionId}: ${election}`, each.errorCode)),
     )
     return items.length > 0 || errorCode === ErrorCode.None ? items : [changeItem(`all: ${election}`, errorCode)]
   }),
@@ -265,14 +278,10 @@ export const SUMMARIES: ReadonlyMap<number, Summarize<never, never>> = new Map([
   ),
   summary(alterClientQuotasCodec, (request, response) =>
     matched(
-      request.entries.flatMap(({ entity, ops }) =>
-        ops.map(
-          ({ key, value, remove }): Asked => [
-            entityKey(entity),
-            `${formatEntity(entity)}: ${key}=${remove ? '' : value}`,
-          ],
-        ),
-      ),
+      request.entries.map(({ entity, ops }): Asked => {
+        const name = cut(formatEntity(entity))
+        return [entityKey(entity), ...ops.map(({ key, value, remove }) => `${name}: ${key}=${remove ? '' : value}`)]
+      }),
       response.entries.map((each) => [entityKey(each.entity), each]),
     ),
   ),

@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest'
 import { Operation } from '../../../src/base/model/acl.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import { offsetCommitCodec } from '../../../src/base/wire/generated/08-offset-commit.ts'
 import { summarizeCall } from '../../../src/server/api/call-summaries.ts'
-import { SUMMARIES } from '../../../src/server/api/change-summaries.ts'
+import { SUMMARIES, summarizeChange } from '../../../src/server/api/change-summaries.ts'
 import { atController } from '../../../src/server/api/controller-calls.ts'
 import { brokerApis, controllerApis } from '../../../src/server/api/table.ts'
 
@@ -52,4 +53,18 @@ test('a new call counts as a change, with an item for each element of its list',
   ])
   expect(itemsOf('look', {}, { result: true })).toBeUndefined()
   expect(itemsOf('describeLinks', {}, { result: {} })).toBeUndefined()
+})
+
+test('a long name is not repeated in full for each of its items', () => {
+  const name = 'x'.repeat(32_000)
+  const partitions = [0, 1].map((partitionIndex) => ({ partitionIndex, committedOffset: 5 }))
+  const results = [0, ErrorCode.TopicAuthorizationFailed].map((errorCode, partitionIndex) => ({
+    partitionIndex,
+    errorCode,
+  }))
+  const request = { groupId: name, generationIdOrMemberEpoch: -1, topics: [{ name, partitions }] }
+  const response = { topics: [{ name, partitions: results }] }
+  const change = summarizeChange(offsetCommitCodec, request, response, {} as never)!
+  expect(change.items.map(({ outcome }) => outcome)).toEqual(['done', 'denied'])
+  expect(JSON.stringify(change).length).toBeLessThan(3000)
 })
