@@ -10,6 +10,7 @@ import type { ApiError, CommandOf, ResultOf } from './commands.ts'
 import { changePartition, type Election } from './partition-change.ts'
 import { alike, circumstancesOf, isLeaderless, onlineElection } from './partition-updates.ts'
 import type { ControllerState, Outcome } from './state.ts'
+import { quotable } from './topic-names.ts'
 
 /** At most this many partitions change in one step. The others follow in the next. */
 const ELECTIONS_MAX = 1000
@@ -55,7 +56,7 @@ function electIn(
   const missing = (message: string): ApiError => ({ code: ErrorCode.UnknownTopicOrPartition, message })
   const topic = state.image.topics.byName(name)
   if (topic === undefined) {
-    return ids.map((partition) => ({ partition, error: missing(`No such topic as ${name}`) }))
+    return ids.map((partition) => ({ partition, error: missing(`No such topic as ${quotable(name)}`) }))
   }
   const elect = alike((_, partitionId) => elected(state, topic, partitionId, election))
   return ids.map((id) => {

@@ -15,6 +15,7 @@ import { DirectoryChoice } from './directory-choice.ts'
 import { changePartition, type RequestedChange } from './partition-change.ts'
 import { circumstancesOf, onlineElection } from './partition-updates.ts'
 import type { ControllerState, Outcome } from './state.ts'
+import { quotable } from './topic-names.ts'
 
 export function alterReassignments(
   state: ControllerState,
@@ -30,7 +31,7 @@ export function alterReassignments(
   ): ApiError | null => {
     const topic = state.image.topics.byName(name)
     const missing = (message: string): ApiError => ({ code: ErrorCode.UnknownTopicOrPartition, message })
-    if (topic === undefined) return missing(`Unable to find a topic named ${name}.`)
+    if (topic === undefined) return missing(`Unable to find a topic named ${quotable(name)}.`)
     const partition = topic.partitions[partitionId]
     if (partition === undefined) return missing(`Unable to find partition ${name}:${partitionId}.`)
     const change =

@@ -8,7 +8,7 @@ export function validateTopicName(name: string): string | null {
   if (name === '') return 'Topic name is invalid: the empty string is not allowed'
   if (name === '.' || name === '..') return `Topic name is invalid: '${name}' is not allowed`
   if (name.length > NAME_LENGTH_MAX) {
-    return `Topic name is invalid: the length of '${name}' is longer than the max allowed length ${NAME_LENGTH_MAX}`
+    return `Topic name is invalid: the length of '${quotable(name)}' is longer than the max allowed length ${NAME_LENGTH_MAX}`
   }
   if (!LEGAL.test(name)) {
     return (
@@ -17,6 +17,11 @@ export function validateTopicName(name: string): string | null {
     )
   }
   return null
+}
+
+/** A response may repeat a message for each partition, so a name that no topic can have is cut. */
+export function quotable(name: string): string {
+  return name.length > NAME_LENGTH_MAX + 1 ? `${name.slice(0, NAME_LENGTH_MAX)}...` : name
 }
 
 /** Names that differ only in '.' and '_' have the same key: metrics replace one by the other, so they would collide. */

@@ -1,6 +1,5 @@
 // AlterReplicaLogDirs (key 34), versions 1-2: moves replicas to other log directories of this broker (KIP-113). Runs on
 // the control thread. The response says only that a move has begun, and DescribeLogDirs shows how far it is.
-import { groupBy } from '../../base/lib/group-by.ts'
 import { Operation } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import {
@@ -18,17 +17,21 @@ export const alterReplicaLogDirs = defineControlApi(
 
 /** A partition that is named twice goes to the last of its directories. */
 function responseTo({ dirs }: AlterReplicaLogDirsRequest, errorOf: (name: PartitionName, path: string) => ErrorCode) {
-  const wanted = new Map<string, PartitionName & { readonly path: string }>()
+  // V8 hashes a very long string by its length alone, so keys that join a name and a partition could all collide.
+  const pathsByTopic = new Map<string, Map<number, string>>()
   for (const { path, topics } of dirs) {
-    for (const { name: topic, partitions } of topics)
-      for (const partition of partitions) wanted.set(`${topic} ${partition}`, { topic, partition, path })
+    for (const { name, partitions } of topics.filter((each) => each.partitions.length > 0)) {
+      const paths = pathsByTopic.get(name) ?? new Map()
+      pathsByTopic.set(name, paths)
+      for (const partition of partitions) paths.set(partition, path)
+    }
   }
-  const results = Array.from(
-    groupBy([...wanted.values()], ({ topic }) => topic),
-    ([topicName, ofTopic]) => ({
-      topicName,
-      partitions: ofTopic.map((each) => ({ partitionIndex: each.partition, errorCode: errorOf(each, each.path) })),
-    }),
-  )
+  const results = Array.from(pathsByTopic, ([topic, paths]) => ({
+    topicName: topic,
+    partitions: Array.from(paths, ([partition, path]) => ({
+      partitionIndex: partition,
+      errorCode: errorOf({ topic, partition }, path),
+    })),
+  }))
   return { results }
 }
