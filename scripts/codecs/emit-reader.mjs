@@ -65,7 +65,7 @@ function readField(struct, field) {
         : `${condition(field.nullable, field.versions)} ? ${nullable} : ${never}`
 
   if (field.array) {
-    const sizes = `${compact}, ${elementBytesMin(field, flexible)}, ${elementBytesDecoded(field)}`
+    const sizes = `${compact}, ${elementBytesMin(field, flexible)}, ${elementBytesDecoded(field, struct.block)}`
     const count = either(`reader.readNullableArrayCount(${sizes})`, `reader.readArrayCount(${sizes})`)
     return readArray(field, hot, into, count, compact)
   }

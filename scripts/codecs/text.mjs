@@ -62,9 +62,17 @@ export function elementBytesMin(field, flexible) {
 /** The cost of an element's slot in an array that doubles as it grows. */
 const slotBytes = 16
 
-/** The memory of an array's element, without its strings and arrays, which are charged when they are read. */
-export function elementBytesDecoded(field) {
-  return slotBytes + (field.struct ? decodedBytes(field.struct) : 0)
+/** A partition's result takes this much in a response, with an error code and a message. */
+const resultBytes = 88
+
+/**
+ * The memory of an array's element, without its strings and arrays, which are charged when they are read. A request
+ * that names a partition by its number alone is charged for the result too, or 8 MB could demand two million results.
+ */
+export function elementBytesDecoded(field, { name, hot }) {
+  if (field.struct) return slotBytes + decodedBytes(field.struct)
+  const namesPartitions = !hot && name.endsWith('Request') && /^partition(s|Indexes)$/.test(field.name)
+  return slotBytes + (namesPartitions ? resultBytes : 0)
 }
 
 function decodedBytes(struct) {

@@ -81,7 +81,7 @@ function readOffsetFetchRequestTopic(reader: Reader, version: number): OffsetFet
     partitionIndexes: [],
   }
   into.name = reader.readString(flexible)
-  into.partitionIndexes = reader.readInt32s(reader.readArrayCount(flexible, 4, 16))
+  into.partitionIndexes = reader.readInt32s(reader.readArrayCount(flexible, 4, 104))
   if (flexible) reader.skipTaggedFields()
   return into
 }
@@ -146,7 +146,7 @@ function readOffsetFetchRequestTopics(reader: Reader, version: number): OffsetFe
   }
   if (version <= 9) into.name = reader.readString(true)
   if (version >= 10) into.topicId = reader.readUuid()
-  into.partitionIndexes = reader.readInt32s(reader.readArrayCount(true, 4, 16))
+  into.partitionIndexes = reader.readInt32s(reader.readArrayCount(true, 4, 104))
   reader.skipTaggedFields()
   return into
 }

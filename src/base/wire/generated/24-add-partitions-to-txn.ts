@@ -134,7 +134,7 @@ function readAddPartitionsToTxnTopic(reader: Reader, _version: number): AddParti
     partitions: [],
   }
   into.name = reader.readString(true)
-  into.partitions = reader.readInt32s(reader.readArrayCount(true, 4, 16))
+  into.partitions = reader.readInt32s(reader.readArrayCount(true, 4, 104))
   reader.skipTaggedFields()
   return into
 }
@@ -158,7 +158,7 @@ function readAddPartitionsToTxnTopicV3(reader: Reader, version: number): AddPart
     partitions: [],
   }
   into.name = reader.readString(flexible)
-  into.partitions = reader.readInt32s(reader.readArrayCount(flexible, 4, 16))
+  into.partitions = reader.readInt32s(reader.readArrayCount(flexible, 4, 104))
   if (flexible) reader.skipTaggedFields()
   return into
 }

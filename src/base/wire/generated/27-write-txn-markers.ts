@@ -88,7 +88,7 @@ function readWritableTxnMarkerTopic(reader: Reader, _version: number): WritableT
     partitionIndexes: [],
   }
   into.name = reader.readString(true)
-  into.partitionIndexes = reader.readInt32s(reader.readArrayCount(true, 4, 16))
+  into.partitionIndexes = reader.readInt32s(reader.readArrayCount(true, 4, 104))
   reader.skipTaggedFields()
   return into
 }

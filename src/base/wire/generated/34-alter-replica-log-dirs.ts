@@ -79,7 +79,7 @@ function readAlterReplicaLogDirTopic(reader: Reader, version: number): AlterRepl
     partitions: [],
   }
   into.name = reader.readString(flexible)
-  into.partitions = reader.readInt32s(reader.readArrayCount(flexible, 4, 16))
+  into.partitions = reader.readInt32s(reader.readArrayCount(flexible, 4, 104))
   if (flexible) reader.skipTaggedFields()
   return into
 }

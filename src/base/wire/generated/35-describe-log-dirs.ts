@@ -110,7 +110,7 @@ function readDescribableLogDirTopic(reader: Reader, version: number): Describabl
     partitions: [],
   }
   into.topic = reader.readString(flexible)
-  into.partitions = reader.readInt32s(reader.readArrayCount(flexible, 4, 16))
+  into.partitions = reader.readInt32s(reader.readArrayCount(flexible, 4, 104))
   if (flexible) reader.skipTaggedFields()
   return into
 }

@@ -64,7 +64,7 @@ function readTopicPartitions(reader: Reader, version: number): TopicPartitions {
     partitions: [],
   }
   into.topic = reader.readString(flexible)
-  into.partitions = reader.readInt32s(reader.readArrayCount(flexible, 4, 16))
+  into.partitions = reader.readInt32s(reader.readArrayCount(flexible, 4, 104))
   if (flexible) reader.skipTaggedFields()
   return into
 }

@@ -78,7 +78,7 @@ function readListPartitionReassignmentsTopics(reader: Reader, _version: number):
     partitionIndexes: [],
   }
   into.name = reader.readString(true)
-  into.partitionIndexes = reader.readInt32s(reader.readArrayCount(true, 4, 16))
+  into.partitionIndexes = reader.readInt32s(reader.readArrayCount(true, 4, 104))
   reader.skipTaggedFields()
   return into
 }

@@ -62,7 +62,7 @@ function readTopicRequest(reader: Reader, _version: number): TopicRequest {
     partitionIndexes: [],
   }
   into.name = reader.readString(true)
-  into.partitionIndexes = reader.readInt32s(reader.readArrayCount(true, 4, 16))
+  into.partitionIndexes = reader.readInt32s(reader.readArrayCount(true, 4, 104))
   reader.skipTaggedFields()
   return into
 }

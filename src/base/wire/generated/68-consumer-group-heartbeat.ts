@@ -96,7 +96,7 @@ function readTopicPartitions(reader: Reader, _version: number): TopicPartitions 
     partitions: [],
   }
   into.topicId = reader.readUuid()
-  into.partitions = reader.readInt32s(reader.readArrayCount(true, 4, 16))
+  into.partitions = reader.readInt32s(reader.readArrayCount(true, 4, 104))
   reader.skipTaggedFields()
   return into
 }

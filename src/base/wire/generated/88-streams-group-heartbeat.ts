@@ -302,7 +302,7 @@ function readTaskIds(reader: Reader, _version: number): TaskIds {
     partitions: [],
   }
   into.subtopologyId = reader.readString(true)
-  into.partitions = reader.readInt32s(reader.readArrayCount(true, 4, 16))
+  into.partitions = reader.readInt32s(reader.readArrayCount(true, 4, 104))
   reader.skipTaggedFields()
   return into
 }

@@ -98,7 +98,7 @@ function readDescribeShareGroupOffsetsRequestTopic(
     partitions: [],
   }
   into.topicName = reader.readString(true)
-  into.partitions = reader.readInt32s(reader.readArrayCount(true, 4, 16))
+  into.partitions = reader.readInt32s(reader.readArrayCount(true, 4, 104))
   reader.skipTaggedFields()
   return into
 }
