@@ -72,7 +72,17 @@ type Asked = readonly [name: string, ...texts: string[]]
 /** The name of what a response has a result for, and that result. */
 type Result = readonly [name: string, result: { readonly errorCode: number }]
 
-/** No topic has a longer name, so the cut keeps all topics apart. */
+interface OfTopic<Partition> {
+  readonly name: string
+  readonly partitions: readonly Partition[]
+}
+
+interface PartitionResult {
+  readonly partitionIndex: number
+  readonly errorCode: number
+}
+
+/** No topic has a longer name. */
 const REPEATED_CHARACTERS_MAX = 256
 
 const CONFIG_RESOURCES: Readonly<Record<number, string>> = {
@@ -92,25 +102,48 @@ function summary<Request, Response>(
 
 /** A response may reorder or merge the items. One that it lacks has the error of the whole request. */
 function matched(asked: readonly Asked[], results: readonly Result[], errorCode = 0): ChangeItem[] {
-  // A failed twin must not hide that an item was done.
-  const byName = new Map([...results, ...results.filter(([, result]) => result.errorCode === ErrorCode.None)])
+  const codes = new Map<string, number>()
+  for (const [name, result] of results) keepBest(codes, name, result.errorCode)
   return asked.flatMap(([name, ...texts]) => {
-    const code = errorCode || (byName.get(name)?.errorCode ?? ErrorCode.None)
+    const code = errorCode || (codes.get(name) ?? ErrorCode.None)
     return texts.map((text) => changeItem(text, code))
   })
 }
 
+/** Works like `matched`, for the partitions of topics. `detailOf` returns the number of a partition and its text. */
+function matchedPartitions<Partition>(
+  asked: readonly OfTopic<Partition>[],
+  detailOf: (partition: Partition) => readonly [number, string],
+  results: readonly OfTopic<PartitionResult>[],
+  errorCode = 0,
+): ChangeItem[] {
+  const codesByTopic = new Map<string, Map<number, number>>()
+  for (const { name, partitions } of results) {
+    const codes = codesByTopic.get(name) ?? new Map()
+    codesByTopic.set(name, codes)
+    for (const each of partitions) keepBest(codes, each.partitionIndex, each.errorCode)
+  }
+  return asked.flatMap(({ name, partitions }) => {
+    const codes = codesByTopic.get(name)
+    const topic = cut(name)
+    return partitions.map((each) => {
+      const [index, detail] = detailOf(each)
+      return changeItem(`${topic}-${index}${detail}`, errorCode || (codes?.get(index) ?? ErrorCode.None))
+    })
+  })
+}
+
+/** A failed twin must not hide that an item was done. */
+function keepBest<Key>(codes: Map<Key, number>, key: Key, errorCode: number): void {
+  if (codes.get(key) !== ErrorCode.None) codes.set(key, errorCode)
+}
+
+function withName<Partition>(topic: { topicName: string; partitions: readonly Partition[] }): OfTopic<Partition> {
+  return { name: topic.topicName, partitions: topic.partitions }
+}
+
 function cut(name: string): string {
   return name.length > REPEATED_CHARACTERS_MAX ? `${name.slice(0, REPEATED_CHARACTERS_MAX)}…` : name
-}
-
-function ofPartition(topic: string, partition: number, text = ''): Asked {
-  const name = `${cut(topic)}-${partition}`
-  return [name, name + text]
-}
-
-function byPartition(topic: string, partitions: readonly { partitionIndex: number; errorCode: number }[]): Result[] {
-  return partitions.map((each) => [`${cut(topic)}-${each.partitionIndex}`, each])
 }
 
 function configs({ resources }: AlterConfigsRequest, { responses }: Pick<AlterConfigsResponse, 'responses'>) {
@@ -133,22 +166,20 @@ function configs({ resources }: AlterConfigsRequest, { responses }: Pick<AlterCo
 function resetOffsets(request: OffsetCommitRequest, response: OffsetCommitResponse, { image }: Context) {
   const { groupId, generationIdOrMemberEpoch, topics } = request
   if (generationIdOrMemberEpoch >= 0) return null
-  const nameOf = ({ name, topicId }: { name: string; topicId: string }) =>
-    name || (image.topics.byId(topicId)?.name ?? topicId)
-  const asked = topics.flatMap((topic) =>
-    topic.partitions.map(({ partitionIndex, committedOffset }) =>
-      ofPartition(nameOf(topic), partitionIndex, ` to ${committedOffset} for ${cut(groupId)}`),
-    ),
+  const named = <Topic extends { name: string; topicId: string }>(topic: Topic) => ({
+    ...topic,
+    name: topic.name || (image.topics.byId(topic.topicId)?.name ?? topic.topicId),
+  })
+  const results = response.topics.map(named)
+  const items = matchedPartitions(
+    topics.map(named),
+    ({ partitionIndex, committedOffset }) => [partitionIndex, ` to ${committedOffset} for ${cut(groupId)}`],
+    results,
   )
-  const items = matched(
-    asked,
-    response.topics.flatMap((topic) => byPartition(nameOf(topic), topic.partitions)),
+  const outcomes = results.map(
+    ({ name, partitions }) => `${name} ${partitions.map((each) => `${each.partitionIndex}:${each.errorCode}`)}`,
   )
-  return {
-    api: offsetCommitCodec.name,
-    items,
-    routine: `${cut(groupId)} ${asked.map(([name], i) => `${name} ${items[i]!.error}`)}`,
-  }
+  return { api: offsetCommitCodec.name, items, routine: `${groupId} ${outcomes}` }
 }
 
 /** The coordinators of millrace and of Kafka end every transaction with this request. */
@@ -158,8 +189,7 @@ function writtenMarkers({ markers }: WriteTxnMarkersRequest, response: WriteTxnM
   const commits = new Set(markers.flatMap(({ producerId, transactionResult }) => (transactionResult ? producerId : [])))
   return response.markers.flatMap(({ producerId, topics }) => {
     const verb = commits.has(producerId) ? 'commit' : 'abort'
-    const results = topics.flatMap(({ name, partitions }) => byPartition(name, partitions))
-    return results.map(([name, { errorCode }]) => changeItem(`${name}: ${verb} for producer ${producerId}`, errorCode))
+    return matchedPartitions(topics, (each) => [each.partitionIndex, `: ${verb} for producer ${producerId}`], topics)
   })
 }
 
@@ -175,13 +205,10 @@ export const SUMMARIES: ReadonlyMap<number, Summarize<never, never>> = new Map([
     ),
   ),
   summary(deleteRecordsCodec, (request, response) =>
-    matched(
-      request.topics.flatMap(({ name, partitions }) =>
-        partitions.map(({ partitionIndex, offset }) =>
-          ofPartition(name, partitionIndex, offset === -1 ? ': all records' : `: records before ${offset}`),
-        ),
-      ),
-      response.topics.flatMap(({ name, partitions }) => byPartition(name, partitions)),
+    matchedPartitions(
+      request.topics,
+      ({ partitionIndex, offset }) => [partitionIndex, offset === -1 ? ': all records' : `: records before ${offset}`],
+      response.topics,
     ),
   ),
   summary(writeTxnMarkersCodec, writtenMarkers),
@@ -198,11 +225,10 @@ export const SUMMARIES: ReadonlyMap<number, Summarize<never, never>> = new Map([
 
   summary(offsetCommitCodec, resetOffsets),
   summary(offsetDeleteCodec, ({ groupId, topics }, response) =>
-    matched(
-      topics.flatMap(({ name, partitions }) =>
-        partitions.map(({ partitionIndex }) => ofPartition(name, partitionIndex, ` for ${cut(groupId)}`)),
-      ),
-      response.topics.flatMap(({ name, partitions }) => byPartition(name, partitions)),
+    matchedPartitions(
+      topics,
+      ({ partitionIndex }) => [partitionIndex, ` for ${cut(groupId)}`],
+      response.topics,
       response.errorCode,
     ),
   ),
@@ -210,13 +236,10 @@ export const SUMMARIES: ReadonlyMap<number, Summarize<never, never>> = new Map([
     results.map(({ groupId, errorCode }) => changeItem(groupId, errorCode)),
   ),
   summary(alterShareGroupOffsetsCodec, ({ groupId, topics }, { responses, errorCode }) =>
-    matched(
-      topics.flatMap(({ topicName, partitions }) =>
-        partitions.map(({ partitionIndex, startOffset }) =>
-          ofPartition(topicName, partitionIndex, ` to ${startOffset} for ${cut(groupId)}`),
-        ),
-      ),
-      responses.flatMap(({ topicName, partitions }) => byPartition(topicName, partitions)),
+    matchedPartitions(
+      topics.map(withName),
+      ({ partitionIndex, startOffset }) => [partitionIndex, ` to ${startOffset} for ${cut(groupId)}`],
+      responses.map(withName),
       errorCode,
     ),
   ),
@@ -229,22 +252,20 @@ export const SUMMARIES: ReadonlyMap<number, Summarize<never, never>> = new Map([
   ),
 
   summary(alterPartitionReassignmentsCodec, ({ topics }, { responses, errorCode }) =>
-    matched(
-      topics.flatMap(({ name, partitions }) =>
-        partitions.map(({ partitionIndex, replicas }) =>
-          ofPartition(name, partitionIndex, replicas === null ? ': cancel' : ` to brokers ${replicas}`),
-        ),
-      ),
-      responses.flatMap(({ name, partitions }) => byPartition(name, partitions)),
+    matchedPartitions(
+      topics,
+      ({ partitionIndex, replicas }) => [partitionIndex, replicas === null ? ': cancel' : ` to brokers ${replicas}`],
+      responses,
       errorCode,
     ),
   ),
   summary(alterReplicaLogDirsCodec, ({ dirs }, { results }) =>
-    matched(
+    matchedPartitions(
       dirs.flatMap(({ path, topics }) =>
-        topics.flatMap(({ name, partitions }) => partitions.map((each) => ofPartition(name, each, ` to ${cut(path)}`))),
+        topics.map(({ name, partitions }) => ({ name, partitions: partitions.map((index) => ({ index, path })) })),
       ),
-      results.flatMap(({ topicName, partitions }) => byPartition(topicName, partitions)),
+      ({ index, path }) => [index, ` to ${cut(path)}`],
+      results.map(withName),
     ),
   ),
   summary(electLeadersCodec, ({ electionType }, { replicaElectionResults, errorCode }) => {

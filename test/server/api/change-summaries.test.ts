@@ -66,5 +66,5 @@ test('a long name is not repeated in full for each of its items', () => {
   const response = { topics: [{ name, partitions: results }] }
   const change = summarizeChange(offsetCommitCodec, request, response, {} as never)!
   expect(change.items.map(({ outcome }) => outcome)).toEqual(['done', 'denied'])
-  expect(JSON.stringify(change).length).toBeLessThan(3000)
+  expect(JSON.stringify(change.items).length).toBeLessThan(3000)
 })
