@@ -18,24 +18,23 @@ import { servePrivateCall } from './private-calls.ts'
 
 export const describeProducers = defineControlApi(describeProducersCodec, async (request, context) => {
   if (request.call !== undefined) return { topics: [], callResult: await servePrivateCall(request.call, context) }
-  const requested = [...partitionsOf(request)]
-  const names = requested.flatMap(([topic, partitions]) =>
-    Array.from(partitions, (partition) => ({ topic, partition })),
+  const requested = Array.from(partitionsOf(request), ([topic, indexes]) => ({
+    topic,
+    partitions: Array.from(indexes, (partition) => ({ partition, error: validate(topic, partition, context) })),
+  }))
+  const valid = requested.flatMap(({ topic, partitions }) =>
+    partitions.flatMap(({ partition, error }) => (error === null ? { topic, partition } : [])),
   )
-  const producers = await context.activeProducers(names)
+  const producers = await context.activeProducers(valid)
   let next = 0
   return {
-    topics: requested.map(([name, partitions]) => ({
-      name,
-      partitions: Array.from(partitions, (partitionIndex) => {
-        const error = validate(name, partitionIndex, context)
-        const found = producers[next++]!
-        return {
-          partitionIndex,
-          ...errorFields(error),
-          activeProducers: error === null ? [...found] : [],
-        }
-      }),
+    topics: requested.map(({ topic, partitions }) => ({
+      name: topic,
+      partitions: partitions.map(({ partition, error }) => ({
+        partitionIndex: partition,
+        ...errorFields(error),
+        activeProducers: error === null ? [...producers[next++]!] : [],
+      })),
     })),
   }
 })
