@@ -3,10 +3,16 @@
 //
 // Owner: the shard. Loaded state is always accepted, and nothing is evicted. New state is rejected when memory is
 // short. A part is reserved so that existing state can still grow: a member that rejoins with a longer subscription, or
-// an assignment.
+// an assignment. Beyond those bounds each user may take a little more, so that one who has filled the memory does not
+// lock the others out. That needs no owner for the state, which the log does not have.
 
-/** The share of the limit that only existing state may grow into. */
-const RESERVED_PART = 1 / 8
+/** New state may fill this share of the limit, and existing state may grow into the second. */
+const NEW_STATE_PART = 7 / 8
+const GROWTH_PART = 15 / 16
+/** By default this is 2 MiB for groups, or about a thousand members. Eight users can take all of theirs. */
+const ALLOWANCE_PART = 1 / 128
+/** Below this share, the shortage is over and all users get their allowances back. */
+const RELIEF_PART = 3 / 4
 
 /** The overhead of a string or a typed array, including the objects that hold it. */
 export const VALUE_BYTES = 256
@@ -14,11 +20,19 @@ export const VALUE_BYTES = 256
 export class CoordinatorMemory {
   readonly #bytesMax: number
   readonly #parent: CoordinatorMemory | null
+  readonly #shard: CoordinatorMemory
   #heldBytes = 0
+  /** Only the shard's account has a user and allowances. */
+  #user: string | null = null
+  #takenByUser: Map<string, number> | null = null
+  #hasRefused = false
+  /** The shard's account calls it for the first user whom a shortage refuses. */
+  onShortage: (user: string) => void = ignore
 
   constructor(bytesMax: number, parent: CoordinatorMemory | null = null) {
     this.#bytesMax = bytesMax
     this.#parent = parent
+    this.#shard = parent === null ? this : parent.#shard
   }
 
   /** Returns a child account, whose bytes also count in this one. */
@@ -30,19 +44,43 @@ export class CoordinatorMemory {
     return this.#heldBytes
   }
 
-  /** Returns whether new state of that size fits. */
-  hasRoomFor(bytes: number): boolean {
-    return this.#fits(bytes, this.#bytesMax * (1 - RESERVED_PART))
+  /** Names the principal whose request the present step serves, or null. */
+  actFor(user: string | null): void {
+    this.#shard.#user = user
+  }
+
+  /** Returns whether new state of that size fits. `addedBytes` of it are in the account already. */
+  hasRoomFor(bytes: number, addedBytes = 0): boolean {
+    return this.#shard.#fits(bytes, addedBytes, NEW_STATE_PART)
   }
 
   /** Returns whether existing state may grow by that much. */
-  hasRoomToGrow(bytes: number): boolean {
-    return this.#fits(bytes, this.#bytesMax)
+  hasRoomToGrow(bytes: number, addedBytes = 0): boolean {
+    return this.#shard.#fits(bytes, addedBytes, GROWTH_PART)
   }
 
-  #fits(bytes: number, bytesMax: number): boolean {
+  #fits(bytes: number, addedBytes: number, part: number): boolean {
     if (bytes <= 0) return true
-    return this.#parent === null ? this.#heldBytes + bytes <= bytesMax : this.#parent.#fits(bytes, bytesMax)
+    const neededBytes = this.#heldBytes + bytes - addedBytes
+    if (neededBytes <= this.#bytesMax * RELIEF_PART) {
+      this.#takenByUser = null
+      this.#hasRefused = false
+    }
+    if (neededBytes <= this.#bytesMax * part) return true
+    const user = this.#user
+    if (user === null) return false
+
+    const takenBytes = (this.#takenByUser?.get(user) ?? 0) + bytes
+    if (neededBytes > this.#bytesMax || takenBytes > this.#bytesMax * ALLOWANCE_PART) {
+      if (!this.#hasRefused && this.#heldBytes > this.#bytesMax * RELIEF_PART) {
+        this.#hasRefused = true
+        this.onShortage(user)
+      }
+      return false
+    }
+    this.#takenByUser ??= new Map()
+    this.#takenByUser.set(user, takenBytes)
+    return true
   }
 
   /** A negative number releases memory. */
@@ -61,3 +99,5 @@ export class CoordinatorMemory {
 export function textBytes(text: string | null): number {
   return text === null ? 0 : 2 * text.length
 }
+
+function ignore(): void {}

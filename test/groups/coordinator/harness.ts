@@ -66,6 +66,8 @@ export class Bench {
   nowMs = 0
   /** The offset of the wall clock from the true time. */
   jumpMs = 0
+  /** It sends the requests. */
+  principal = 'User:ANONYMOUS'
   readonly log: LoggedRecord[] = []
   readonly topicIds = new Map([['orders', ORDERS]])
   readonly partitionCounts = new Map<string, number>()
@@ -126,7 +128,7 @@ export class Bench {
       token,
       apiKey,
       apiVersion,
-      caller: callerNamed('client', '/10.0.0.1'),
+      caller: { ...callerNamed('client', '/10.0.0.1'), principal: this.principal },
       request,
     })
     return token

@@ -11,9 +11,9 @@ const FULL = 1 << 20
 const NEW_STATE_MAX = (FULL / 8) * 7
 
 /** New clients each join a new group until memory runs out. Returns how many were admitted. */
-function fillWithNewGroups(bench: Bench): number {
+function fillWithNewGroups(bench: Bench, prefix = 'stranger'): number {
   for (let count = 0; ; count++) {
-    const response = bench.response(bench.join({ group: `stranger-${count}` }))
+    const response = bench.response(bench.join({ group: `${prefix}-${count}` }))
     expect(bench.memory.heldBytes).toBeLessThanOrEqual(FULL)
     if (response.errorCode === ErrorCode.MemberIdRequired) continue
     expect([ErrorCode.CoordinatorNotAvailable, ErrorCode.GroupMaxSizeReached]).toContain(response.errorCode)
@@ -75,6 +75,8 @@ test('existing state may grow when there is no memory for new state', () => {
   const bench = new Bench({}, FULL)
   const id = bench.stable()
   bench.memory.add(NEW_STATE_MAX - bench.memory.heldBytes)
+  // These use up the user's allowance.
+  fillWithNewGroups(bench)
   expect(bench.response(bench.join({ group: 'other' })).errorCode).toBe(ErrorCode.CoordinatorNotAvailable)
   expect(bench.response(bench.join()).errorCode).toBe(ErrorCode.GroupMaxSizeReached)
   const again = bench.join({ member: id, protocols: { range: subscription('orders', 'payments') } })
@@ -217,4 +219,23 @@ test.each([1, 2, 3, 4, 5])('no memory is held once all groups are gone: seed %d'
   bench.pass(600_000)
   expect(peakBytes).toBeGreaterThan(10_000)
   expect(bench.memory.heldBytes).toBe(0)
+})
+
+test('a user who has filled the memory leaves room for the groups of others', () => {
+  const bench = new Bench({}, FULL)
+  const refused: string[] = []
+  bench.memory.onShortage = (user) => refused.push(user)
+  bench.principal = 'User:greedy'
+  const id = bench.stable()
+  const rejoin = (size: number) =>
+    bench.response(bench.join({ member: id, protocols: { range: new Uint8Array(size) } }))
+  fillWithNewGroups(bench)
+  for (let size = 0; rejoin(size).errorCode === ErrorCode.None; size += 1000);
+  expect(refused).toEqual(['User:greedy'])
+
+  for (const user of ['bob', 'carol']) {
+    bench.principal = `User:${user}`
+    expect(bench.commitErrors(bench.commit({ 0: 1 }, { groupId: user }))).toEqual([ErrorCode.None])
+    expect(fillWithNewGroups(bench, user)).toBeGreaterThan(0)
+  }
 })

@@ -152,6 +152,7 @@ export class GroupMachine implements CoordinatorMachine<GroupEvent, GroupEffects
 
   step(event: GroupEvent, nowMs: number, wallMs: number, effects: GroupEffects): void {
     this.#turn.begin(nowMs, wallMs, effects)
+    this.#options.memory.actFor(event.type === 'request' ? event.caller.principal : null)
     switch (event.type) {
       case 'request':
         this.#handlers.dispatch(event)

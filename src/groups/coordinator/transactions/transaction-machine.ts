@@ -73,6 +73,7 @@ export class TransactionMachine implements CoordinatorMachine<TransactionEvent, 
 
   step(event: TransactionEvent, nowMs: number, wallMs: number, effects: TransactionEffects): void {
     this.#turn.begin(nowMs, wallMs, effects)
+    this.#options.memory.actFor(event.type === 'request' ? event.caller.principal : null)
     switch (event.type) {
       case 'request':
         this.#onRequest(event)

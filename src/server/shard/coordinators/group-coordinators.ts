@@ -27,6 +27,7 @@ import { HistoryTopic, type HistoryTopicOptions } from './history-topic.ts'
 
 /** A longer prefix, in characters, is omitted, because the member id must still fit into a string of the protocol. */
 const MEMBER_PREFIX_MAX = 1024
+const MEMORY_USED_UP = 'the memory for groups is used up: delete groups, or raise millrace.shard.group.bytes.max'
 
 export interface GroupCoordinatorsOptions extends HistoryTopicOptions, GroupServices {
   image: ImageView
@@ -67,6 +68,7 @@ export class GroupCoordinators implements CoordinatorKind {
     this.loadBytesMax = settings['offsets.load.buffer.size']
     this.#memory = new CoordinatorMemory(settings['millrace.shard.group.bytes.max'])
     this.#log = new LimitedLog(log, settings['millrace.log.client.lines.max'], () => clock.nowMs())
+    this.#memory.onShortage = (principal) => log.warn({ principal }, MEMORY_USED_UP)
     const historyTopic = settings['millrace.rebalance.history.topic']
     this.#history = historyTopic ? new HistoryTopic(historyTopic, options, this.#log) : null
   }

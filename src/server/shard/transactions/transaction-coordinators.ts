@@ -17,6 +17,8 @@ import type { CoordinatorHost } from '../coordinators/coordinator.ts'
 import type { CoordinatorKind } from '../coordinators/coordinators.ts'
 import { TransactionCoordinator, type TransactionServices } from './transaction-coordinator.ts'
 
+const MEMORY_USED_UP = 'the memory for transactional ids is used up: raise millrace.shard.transaction.bytes.max'
+
 export interface TransactionCoordinatorsOptions {
   image: ImageView
   settings: Settings
@@ -41,6 +43,7 @@ export class TransactionCoordinators implements CoordinatorKind {
     this.#options = options
     this.loadBytesMax = settings['transaction.state.log.load.buffer.size']
     this.#memory = new CoordinatorMemory(settings['millrace.shard.transaction.bytes.max'])
+    this.#memory.onShortage = (principal) => options.log.warn({ principal }, MEMORY_USED_UP)
   }
 
   /** The memory of the transactional ids. */

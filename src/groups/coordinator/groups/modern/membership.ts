@@ -92,7 +92,8 @@ export abstract class ModernMembership<Of extends ModernGroup, Edit extends Mode
     const { group, change, before } = edit
     const { memory } = group.home
     const hasNewMember = [...before].some(([id, old]) => old === undefined && !edit.successors.has(id))
-    const hasRoom = memory.heldBytes <= heldBytes || (hasNewMember ? memory.hasRoomFor(1) : memory.hasRoomToGrow(1))
+    const added = memory.heldBytes - heldBytes
+    const hasRoom = hasNewMember ? memory.hasRoomFor(added, added) : memory.hasRoomToGrow(added, added)
     const error = hasRoom ? this.writes.validate(group.id, change.records) : ErrorCode.CoordinatorNotAvailable
     if (error !== ErrorCode.None) {
       change.undo()
