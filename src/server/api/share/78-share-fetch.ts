@@ -135,7 +135,8 @@ export class ShareFetchCall extends ShareCall {
     if (error !== ErrorCode.None) return error
     const added = named.map(({ topicId, partition }) => ({ topicId, partition }))
     const change = { groupId: member.groupId, memberId: member.memberId, epoch, added, forgotten: this.#forgotten }
-    const step = epoch === OPENING_EPOCH ? sessions.open(change, connection) : sessions.step(change)
+    const step =
+      epoch === OPENING_EPOCH ? sessions.open(change, connection, this.caller!.principal) : sessions.step(change)
     const session = 'then' in step ? await step : step
     // The wait keeps the client from asking again at once.
     if (session.error === ErrorCode.ShareSessionLimitReached) await this.#order(0, [], [], null, this.#leftMs())

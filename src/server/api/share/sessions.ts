@@ -2,6 +2,8 @@
 // opened it, and ends with that connection. A request on another shard's connection asks all shards for it, which
 // clients hardly ever need.
 //
+// A user who has little may exceed a limit, so that one who has reached it does not lock the others out.
+//
 // Owner: the shard.
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { CLOSING_EPOCH, OPENING_EPOCH } from '../../../base/model/protocol-values.ts'
@@ -18,14 +20,25 @@ import {
 const EPOCH_MAX = 2 ** 31 - 1
 /** The limit on the partitions of all sessions of a shard. */
 const PARTITIONS_MAX = 500_000
+/** Each user may have this part of a limit whatever the others have, until all exceed the limit by the second part. */
+const ALLOWANCE_PART = 1 / 32
+const EXCESS_PART = 1 / 8
 
 export interface SessionConnection {
   /** It is called when the connection has ended. While it is set, the connection stays on its shard. */
   onEnded: (() => void) | null
 }
 
+/** What one user has on this shard. */
+interface Holding {
+  readonly principal: string
+  sessionCount: number
+  partitionCount: number
+}
+
 interface ShareSession extends Member {
   readonly connection: SessionConnection
+  readonly holding: Holding
   readonly partitions: Map<string, PartitionId>
   epoch: number
 }
@@ -45,6 +58,7 @@ export class ShareSessions {
   readonly #byConnection = new Map<SessionConnection, Set<ShareSession>>()
   /** The releases of closed sessions that some shard has yet to carry out. */
   readonly #releases = new Map<string, Promise<unknown>>()
+  readonly #holdings = new Map<string, Holding>()
   #partitionCount = 0
 
   constructor(options: ShareSessionsOptions) {
@@ -52,18 +66,28 @@ export class ShareSessions {
   }
 
   /** Replaces the member's session, whose locks stay. */
-  async open(step: SessionStep, connection: SessionConnection): Promise<SteppedSession> {
+  async open(step: SessionStep, connection: SessionConnection, principal: string): Promise<SteppedSession> {
     const { groupId, memberId } = step
     const { shards, totals, sessionsMax } = this.#options
     const dropped = this.drop(step)
-    const session: ShareSession = { groupId, memberId, connection, partitions: new Map(), epoch: OPENING_EPOCH }
+    const holding = this.#holdings.get(principal) ?? { principal, sessionCount: 0, partitionCount: 0 }
+    const session: ShareSession = {
+      groupId,
+      memberId,
+      connection,
+      holding,
+      partitions: new Map(),
+      epoch: OPENING_EPOCH,
+    }
     this.#add(session)
     await Promise.all([
       dropped,
       ...this.#others().map((shard) => shards.call(shard, 'dropSession', { groupId, memberId })),
     ])
     if (this.#byKey.get(sessionKey(step)) !== session) return failed(ErrorCode.ShareSessionNotFound)
-    if (totals.get(COUNTER.shareSessions) <= sessionsMax) return this.stepHere(step)!
+    // Connections are spread evenly, so this shard stands for all.
+    const ownCount = (holding.sessionCount - 1) * shards.count + 1
+    if (fits(totals.get(COUNTER.shareSessions), ownCount, sessionsMax)) return this.stepHere(step)!
     this.#remove(session)
     return failed(ErrorCode.ShareSessionLimitReached)
   }
@@ -88,12 +112,13 @@ export class ShareSessions {
     }
     if (step.epoch !== session.epoch) return failed(ErrorCode.InvalidShareSessionEpoch)
     session.epoch = (session.epoch % EPOCH_MAX) + 1
-    const { partitions } = session
-    this.#partitionCount -= partitions.size
+    const { partitions, holding } = session
+    const countBefore = partitions.size
     for (const added of step.added) partitions.set(keyOf(added), added)
     for (const forgotten of step.forgotten) partitions.delete(keyOf(forgotten))
-    this.#partitionCount += partitions.size
-    if (this.#partitionCount <= PARTITIONS_MAX) return { error: ErrorCode.None, partitions: [...partitions.values()] }
+    this.#countPartitions(holding, partitions.size - countBefore)
+    if (fits(this.#partitionCount, holding.partitionCount, PARTITIONS_MAX))
+      return { error: ErrorCode.None, partitions: [...partitions.values()] }
     this.#close(session)
     return failed(ErrorCode.ShareSessionLimitReached)
   }
@@ -122,7 +147,9 @@ export class ShareSessions {
   }
 
   #add(session: ShareSession): void {
-    const { connection } = session
+    const { connection, holding } = session
+    holding.sessionCount++
+    this.#holdings.set(holding.principal, holding)
     const ofConnection = this.#byConnection.get(connection) ?? new Set()
     this.#byConnection.set(connection, ofConnection.add(session))
     connection.onEnded = () => {
@@ -138,7 +165,7 @@ export class ShareSessions {
   }
 
   #remove(session: ShareSession): void {
-    const { connection, partitions } = session
+    const { connection, partitions, holding } = session
     const ofConnection = this.#byConnection.get(connection)!
     ofConnection.delete(session)
     if (ofConnection.size === 0) {
@@ -146,9 +173,19 @@ export class ShareSessions {
       connection.onEnded = null
     }
     this.#byKey.delete(sessionKey(session))
-    this.#partitionCount -= partitions.size
+    this.#countPartitions(holding, -partitions.size)
+    if (--holding.sessionCount === 0) this.#holdings.delete(holding.principal)
     this.#options.counters.add(COUNTER.shareSessions, -1)
   }
+
+  #countPartitions(holding: Holding, added: number): void {
+    this.#partitionCount += added
+    holding.partitionCount += added
+  }
+}
+
+function fits(total: number, own: number, limit: number): boolean {
+  return total <= limit || (own <= limit * ALLOWANCE_PART && total <= limit * (1 + EXCESS_PART))
 }
 
 function sessionKey({ groupId, memberId }: Member): string {
