@@ -1,8 +1,11 @@
 // Users cannot make the metadata grow beyond its limits, and can always make it smaller.
 import { expect, test } from 'vitest'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
+import { HIDDEN_BROKER } from '../../../src/base/wire/metadata-record.ts'
 import type { ApiError, ConfigChange } from '../../../src/cluster/controller/commands.ts'
 import { MetadataSizes } from '../../../src/cluster/controller/limits/metadata-sizes.ts'
+import { Room } from '../../../src/cluster/controller/limits/room.ts'
+import { RESOURCE_BROKER } from '../../../src/cluster/metadata/configs.ts'
 import { aclOf } from '../../kit/security.ts'
 import { uuid } from '../metadata/records.ts'
 import { ClusterPlay } from './cluster-play.ts'
@@ -117,4 +120,17 @@ test('users and quotas have their limits', () => {
   expectExactSizes()
   expect(setQuotas(0, true)).toEqual([0, 0, 0])
   expectExactSizes()
+})
+
+test("a feature's hidden state takes none of the room for broker configs", () => {
+  const { play } = cluster()
+  const room = new Room(play.controller)
+  const take = (resourceName: string, name: string) =>
+    room.take([{ type: 'ConfigRecord', resourceType: RESOURCE_BROKER, resourceName, name, value: LONG }])?.message
+  expect(['a', 'b', 'c'].map((group) => take(HIDDEN_BROKER, `millrace.growth.id.released.${group}`))).toEqual([
+    undefined,
+    undefined,
+    expect.stringContaining('bytes of the state of millrace.growth'),
+  ])
+  expect([take(HIDDEN_BROKER, 'millrace.mirror.link.a.0'), take('1', 'any')]).toEqual([undefined, undefined])
 })

@@ -5,9 +5,11 @@ import { entityKey } from '../../../base/model/quota.ts'
 import type { AnyMetadataRecord } from '../../../base/wire/metadata-record.ts'
 import { RESOURCE_KINDS, RESOURCE_TOPIC } from '../../metadata/configs.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
+import { isHiddenResource } from '../../metadata/typed-state.ts'
 
 /** About this much of an image belongs to an entry beside its strings. */
 const ENTRY_BYTES = 64
+const FEATURE_PREFIX = /^millrace\.(copy\.)?[a-z]+/
 
 /** Bytes by the plural name of a kind, such as `group configs`. */
 export type Sizes = Map<string, number>
@@ -25,7 +27,7 @@ export class MetadataSizes {
     if (this.#sizes !== null) return this.#sizes
     const sizes: Sizes = new Map()
     for (const { type, name, configs } of this.#image.configs.all()) {
-      for (const [key, value] of configs) add(sizes, configKind(type), bytesOf(name, key, value))
+      for (const [key, value] of configs) add(sizes, configKind(type, name, key), bytesOf(name, key, value))
     }
     for (const record of this.#image.security.records()) addSecurity(sizes, record, 1)
     this.#sizes = sizes
@@ -47,11 +49,11 @@ export function growthBy(records: readonly AnyMetadataRecord[], image: MetadataI
       const { resourceType, resourceName, name, value } = record
       const before = image.configs.of(resourceType, resourceName)?.get(name) ?? null
       const sizeOf = (text: string | null) => (text === null ? 0 : bytesOf(resourceName, name, text))
-      add(growth, configKind(resourceType), sizeOf(value) - sizeOf(before))
+      add(growth, configKind(resourceType, resourceName, name), sizeOf(value) - sizeOf(before))
     } else if (record.type === 'RemoveTopicRecord') {
       const topic = image.topics.byId(record.topicId)?.name ?? ''
       for (const [name, value] of image.configs.ofTopic(topic) ?? [])
-        add(growth, configKind(RESOURCE_TOPIC), -bytesOf(topic, name, value))
+        add(growth, configKind(RESOURCE_TOPIC, topic, name), -bytesOf(topic, name, value))
     } else {
       addSecurity(growth, record, 1)
       addSecurity(growth, replacedBy(record, image), -1)
@@ -87,7 +89,10 @@ function addSecurity(sizes: Sizes, record: AnyMetadataRecord | undefined, sign: 
     add(sizes, 'quotas', sign * bytesOf(entityKey(record.entity), record.key))
 }
 
-function configKind(resourceType: number): string {
+/** Tenants can add to the hidden state of features, which must not use up the room for an operator's broker configs. */
+function configKind(resourceType: number, resourceName: string, name: string): string {
+  if (isHiddenResource(resourceType, resourceName))
+    return `the state of ${FEATURE_PREFIX.exec(name)?.[0] ?? 'other features'}`
   return `${RESOURCE_KINDS[resourceType] ?? 'other'} configs`
 }
 
