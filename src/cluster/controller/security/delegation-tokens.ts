@@ -18,11 +18,14 @@ const OWNER_TOKENS_MAX = 2000
 const TOKEN_CHARACTERS_MAX = 8192
 const OWNER_CHARACTERS_MAX = 512 << 10
 
+/** Apache Kafka and earlier releases forward no proof, and keep connections that are older than any logout. */
+const UNPROVEN = { logouts: 0 }
+
 export function createToken(
   { image }: ControllerState,
   { token, proof }: CommandOf<'create-token'>,
 ): Outcome<ErrorCode> {
-  if (proof && isOutdated(image, token.requester, proof))
+  if (isOutdated(image, token.requester, proof ?? UNPROVEN))
     return { records: [], result: ErrorCode.DelegationTokenRequestNotAllowed }
   const { tokens } = image.security
   const owned = [...tokens.values(), token].filter(({ owner }) => owner === token.owner)
