@@ -13,6 +13,7 @@ import { addReplicaCommands } from './cluster/commands.ts'
 import { addConfigCommands } from './config.ts'
 import { addDoctorCommand } from './doctor/doctor.ts'
 import { addGroupCommands } from './group/commands.ts'
+import { openPrivately } from './private-file.ts'
 import { type RemoteOptions, reportingErrors } from './remote.ts'
 import { addStatusCommand } from './status.ts'
 import type { Terminal } from './terminal.ts'
@@ -69,7 +70,12 @@ async function writeBundle(file: string | undefined, options: BundleOptions): Pr
     log: options.log === undefined ? null : endOf(options.log),
   }
   const out = options.out ?? `millrace-bundle-${madeAt.slice(0, 19).replaceAll(':', '-')}.json.gz`
-  writeFileSync(out, gzipSync(`${JSON.stringify(bundle, null, 2)}\n`), { mode: 0o600 })
+  const output = openPrivately(out, 'w')
+  try {
+    writeFileSync(output, gzipSync(`${JSON.stringify(bundle, null, 2)}\n`))
+  } finally {
+    closeSync(output)
+  }
   return out
 }
 

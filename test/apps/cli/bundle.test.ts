@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
@@ -20,7 +20,9 @@ afterAll(async () => {
 
 async function bundle(line: string, bootstrap: string) {
   const out = join(folder, 'bundle.json.gz')
+  writeFileSync(out, '', { mode: 0o644 })
   expect(await millrace(`bundle ${line} --out ${out}`, bootstrap)).toEqual(['exit 0', out])
+  expect(statSync(out).mode & 0o777).toBe(0o600)
   return JSON.parse(gunzipSync(readFileSync(out)).toString())
 }
 

@@ -1,7 +1,8 @@
 // `millrace user`: adds, deletes and lists the users of SCRAM, and logs users of any kind out. A password is salted
 // here, and never leaves this process.
+
 import { randomBytes } from 'node:crypto'
-import { appendFileSync, closeSync, fchmodSync, fstatSync, openSync } from 'node:fs'
+import { appendFileSync, closeSync } from 'node:fs'
 import { type Command, Option } from 'commander'
 import { LOGIN_MODULES } from '../../../base/config/security/classes.ts'
 import { LOG_OUT } from '../../../base/model/controller-calls.ts'
@@ -12,6 +13,7 @@ import { callController } from '../../../client/admin/private-calls.ts'
 import { deleteUser, flawOfUserName, mechanismsOf, setPassword, usersOf } from '../../../client/admin/users.ts'
 import { type Client, RefusedError } from '../../../client/client.ts'
 import { integerParser } from '../arguments.ts'
+import { openPrivately } from '../private-file.ts'
 import {
   changing,
   forEachNamed,
@@ -105,7 +107,7 @@ async function runAdd(name: string, options: AddOptions, terminal: Terminal): Pr
     const done = `${earlier.length > 0 ? 'changed the password of' : 'added'} User:${name}`
     if (options.dryRun) return checkMayAlter(client).then(() => ({ json: { name }, text: done }))
     // A file that cannot be written must fail the command before the password changes.
-    const file = saveTo === undefined ? null : openPrivately(saveTo)
+    const file = saveTo === undefined ? null : openPrivately(saveTo, 'a')
     try {
       const mechanisms = await setPassword(client, name, password, earlier, options)
       if (file !== null) appendFileSync(file, `\n${loginOf(name, password, mechanisms.at(-1)!)}`)
@@ -152,17 +154,6 @@ async function listUsers(client: Client): Promise<Result> {
     credentials.map(({ mechanism, iterations }) => [name, mechanism, iterations]),
   )
   return { json: users, text: table(['USER', 'MECHANISM', 'ITERATIONS'], rows) }
-}
-
-/** Opens a file for appending, and makes it readable by its owner only. */
-function openPrivately(path: string): number {
-  try {
-    const file = openSync(path, 'a', 0o600)
-    if (fstatSync(file).isFile()) fchmodSync(file, 0o600)
-    return file
-  } catch (error) {
-    throw new InputError(`${path} cannot be written: ${(error as NodeJS.ErrnoException).code}`)
-  }
 }
 
 function loginOf(name: string, password: string, mechanism: string): string {
