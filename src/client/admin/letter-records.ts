@@ -19,7 +19,7 @@ const CLOCK_SKEW_MS_MAX = 60_000
 const SEAL_LENGTH_MAX = 64
 
 const NO_COPY = 'it has no copy of its record, and its topic no longer has that'
-const UNPROVEN_COPY = 'its topic no longer has its record, and anybody who may write a letter could have made its copy'
+const UNPROVEN_COPY = 'its record is gone or aborted, and anybody who may write a letter could have made its copy'
 const OTHER_RECORD = 'its copy differs from the record that its topic has at that offset'
 
 export interface CopyTrust {

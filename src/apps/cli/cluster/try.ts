@@ -56,7 +56,7 @@ export function addClusterCommands(parent: Command, terminal: Terminal, program:
     )
     .option(
       '-p, --port <port>',
-      'the port of the first broker; the others use the next ports',
+      `the port of the first broker; the others use the next ports, and those ${INTERNAL_PORTS} and ${CONTROLLER_PORTS} higher`,
       integerParser(1, PORT_MAX),
       FIRST_PORT,
     )
