@@ -9,6 +9,8 @@ import { Bench, bytes, subscription } from './harness.ts'
 const FULL = 1 << 20
 /** The limit for new state. */
 const NEW_STATE_MAX = (FULL / 8) * 7
+/** Each user may take this much more, once. */
+const ALLOWANCE = FULL / 128
 
 /** New clients each join a new group until memory runs out. Returns how many were admitted. */
 function fillWithNewGroups(bench: Bench, prefix = 'stranger'): number {
@@ -75,8 +77,8 @@ test('existing state may grow when there is no memory for new state', () => {
   const bench = new Bench({}, FULL)
   const id = bench.stable()
   bench.memory.add(NEW_STATE_MAX - bench.memory.heldBytes)
-  // These use up the user's allowance.
-  fillWithNewGroups(bench)
+  bench.memory.actFor(bench.principal)
+  expect(bench.memory.hasRoomFor(ALLOWANCE)).toBe(true)
   expect(bench.response(bench.join({ group: 'other' })).errorCode).toBe(ErrorCode.CoordinatorNotAvailable)
   expect(bench.response(bench.join()).errorCode).toBe(ErrorCode.GroupMaxSizeReached)
   const again = bench.join({ member: id, protocols: { range: subscription('orders', 'payments') } })
