@@ -49,19 +49,22 @@ export class CoordinatorMemory {
     this.#shard.#user = user
   }
 
-  /** Returns whether new state of that size fits. `addedBytes` of it are in the account already. */
-  hasRoomFor(bytes: number, addedBytes = 0): boolean {
-    return this.#shard.#fits(bytes, addedBytes, NEW_STATE_PART)
+  /**
+   * Returns whether new state of that size fits. The account would then grow by `totalBytes`, which also counts what
+   * the caller was granted before and has yet to add, and leaves out what it has added already.
+   */
+  hasRoomFor(bytes: number, totalBytes = bytes): boolean {
+    return this.#shard.#fits(bytes, totalBytes, NEW_STATE_PART)
   }
 
   /** Returns whether existing state may grow by that much. */
-  hasRoomToGrow(bytes: number, addedBytes = 0): boolean {
-    return this.#shard.#fits(bytes, addedBytes, GROWTH_PART)
+  hasRoomToGrow(bytes: number, totalBytes = bytes): boolean {
+    return this.#shard.#fits(bytes, totalBytes, GROWTH_PART)
   }
 
-  #fits(bytes: number, addedBytes: number, part: number): boolean {
+  #fits(bytes: number, totalBytes: number, part: number): boolean {
     if (bytes <= 0) return true
-    const neededBytes = this.#heldBytes + bytes - addedBytes
+    const neededBytes = this.#heldBytes + totalBytes
     if (neededBytes <= this.#bytesMax * RELIEF_PART) {
       this.#takenByUser = null
       this.#hasRefused = false

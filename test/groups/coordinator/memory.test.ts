@@ -241,3 +241,11 @@ test('a user who has filled the memory leaves room for the groups of others', ()
     expect(fillWithNewGroups(bench, user)).toBeGreaterThan(0)
   }
 })
+
+test('a commit of many partitions takes from the allowance only what it adds', () => {
+  const bench = new Bench({}, FULL)
+  bench.memory.add(NEW_STATE_MAX)
+  const offsets = Object.fromEntries(Array.from({ length: 5 }, (_, partition) => [partition, 1]))
+  expect(bench.commitErrors(bench.commit(offsets))).toEqual(Array(5).fill(ErrorCode.None))
+  expect(bench.memory.heldBytes).toBeLessThanOrEqual(NEW_STATE_MAX + ALLOWANCE)
+})

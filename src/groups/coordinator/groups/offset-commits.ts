@@ -118,7 +118,7 @@ export class OffsetCommits {
         const value = this.#valueOf(partition, found.id, retentionTimeMs)
         const write = { topic: found.name, partition: partition.partitionIndex, value }
         const more = addedBytesOf(write)
-        if (more > 0 && !group!.memory.hasRoomFor(addedBytes + more)) return ErrorCode.CoordinatorNotAvailable
+        if (!group!.memory.hasRoomFor(more, addedBytes + more)) return ErrorCode.CoordinatorNotAvailable
         addedBytes += Math.max(more, 0)
         writes.push(write)
         return ErrorCode.None

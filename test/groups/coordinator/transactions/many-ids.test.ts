@@ -1,6 +1,7 @@
 // Many transactional ids at one coordinator: their memory, their expiry and ListTransactions.
 import { expect, test } from 'vitest'
 import { ErrorCode } from '../../../../src/base/model/error-codes.ts'
+import { callerNamed } from '../../../base/model/callers.ts'
 import { Bench, type Response } from './harness.ts'
 
 const DAY_MS = 86_400_000
@@ -104,4 +105,13 @@ test.each(REJECTED)('the pattern %.20s is rejected', (transactionalIdPattern) =>
     errorCode: ErrorCode.InvalidRegularExpression,
     transactionStates: [],
   })
+})
+
+test("a user whose ids fill the memory leaves room for another's", () => {
+  const bench = new Bench({}, 100_000)
+  for (let count = 0; bench.init({ transactionalId: `id-${count}` }).errorCode === 0; count++);
+  const request = { transactionalId: 'bobs', transactionTimeoutMs: 60_000, producerId: -1, producerEpoch: -1 }
+  const bob = { ...callerNamed('client'), principal: 'User:bob' }
+  expect(bench.init(request).errorCode).toBe(ErrorCode.CoordinatorNotAvailable)
+  expect(bench.response(bench.send(22, 5, request, bob)).errorCode).toBe(ErrorCode.None)
 })

@@ -93,7 +93,7 @@ export abstract class ModernMembership<Of extends ModernGroup, Edit extends Mode
     const { memory } = group.home
     const hasNewMember = [...before].some(([id, old]) => old === undefined && !edit.successors.has(id))
     const added = memory.heldBytes - heldBytes
-    const hasRoom = hasNewMember ? memory.hasRoomFor(added, added) : memory.hasRoomToGrow(added, added)
+    const hasRoom = hasNewMember ? memory.hasRoomFor(added, 0) : memory.hasRoomToGrow(added, 0)
     const error = hasRoom ? this.writes.validate(group.id, change.records) : ErrorCode.CoordinatorNotAvailable
     if (error !== ErrorCode.None) {
       change.undo()
