@@ -1,6 +1,7 @@
 // Lists a group's dead letters that have not been returned, and returns a single one.
 
 import { DEAD_LETTERS_TOPIC } from '../../../base/config/groups/dead-letter-topics.ts'
+import { KeyedLimits } from '../../../base/lib/keyed-limits.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { EARLIEST, LATEST } from '../../../base/model/offset-marks.ts'
 import { FAILURE_CHARACTERS_MAX } from '../../../base/model/open-records.ts'
@@ -75,21 +76,11 @@ export async function deadJobsOf(link: Link, group: string, page: JobPage): Prom
   })
 }
 
-/** The latest retry of each group that has one under way. */
-const lastRetries = new Map<string, Promise<unknown>>()
-
 /**
  * A retry reads its group's place and writes it back, so two at once would forget one another. Those of other groups do
  * not wait, because a user's quota may pause a retry for minutes.
  */
-function inTurn<Result>(group: string, action: () => Promise<Result>): Promise<Result> {
-  const result = Promise.resolve(lastRetries.get(group)).then(action)
-  const ended: Promise<unknown> = result
-    .catch(() => undefined)
-    .then(() => lastRetries.get(group) === ended && lastRetries.delete(group))
-  lastRetries.set(group, ended)
-  return result
-}
+const retriesByGroup = new KeyedLimits({ runningMax: 1, inFlightMax: Number.POSITIVE_INFINITY })
 
 /** Appends a letter's record to the partition that it came from. Only a user who may read the letter takes a turn. */
 export async function retryJob(given: Link, body: Body): Promise<{ value: Written; errors: [] }> {
@@ -114,7 +105,7 @@ export async function retryJob(given: Link, body: Body): Promise<{ value: Writte
     const advice = isDoubt(record) ? `. To return the copy: millrace group redrive ${group} --trust-copies` : ''
     throw new BadRequest(`the letter cannot be returned: ${record}${advice}`)
   }
-  const value = await inTurn(group, () =>
+  const value = await retriesByGroup.run(group, () =>
     returnOnce(link, group, { topic, partition }, offset, () => writeOne(link, origin, record)),
   )
   return { value, errors: [] }
