@@ -47,13 +47,7 @@ import { removeRaftVoterCodec } from '../../base/wire/generated/81-remove-raft-v
 import { alterShareGroupOffsetsCodec } from '../../base/wire/generated/91-alter-share-group-offsets.ts'
 import { deleteShareGroupOffsetsCodec } from '../../base/wire/generated/92-delete-share-group-offsets.ts'
 import { unregisterControllerCodec } from '../../base/wire/generated/94-unregister-controller.ts'
-import {
-  RESOURCE_BROKER,
-  RESOURCE_BROKER_LOGGER,
-  RESOURCE_CLIENT_METRICS,
-  RESOURCE_GROUP,
-  RESOURCE_TOPIC,
-} from '../../cluster/metadata/configs.ts'
+import { RESOURCE_BROKER_LOGGER, RESOURCE_KINDS } from '../../cluster/metadata/configs.ts'
 import { configsTunnelOf } from './api-feature.ts'
 import { isTrial, summarizeCall } from './call-summaries.ts'
 import type { ControlContext, RequestContext } from './define-api.ts'
@@ -85,13 +79,7 @@ interface PartitionResult {
 /** No topic has a longer name. */
 const REPEATED_CHARACTERS_MAX = 256
 
-const CONFIG_RESOURCES: Readonly<Record<number, string>> = {
-  [RESOURCE_TOPIC]: 'topic',
-  [RESOURCE_BROKER]: 'broker',
-  [RESOURCE_BROKER_LOGGER]: 'logger',
-  [RESOURCE_CLIENT_METRICS]: 'subscription',
-  [RESOURCE_GROUP]: 'group',
-}
+const CONFIG_RESOURCES: Readonly<Record<number, string>> = { ...RESOURCE_KINDS, [RESOURCE_BROKER_LOGGER]: 'logger' }
 
 function summary<Request, Response>(
   { key }: Codec<Request, Response>,
