@@ -12,7 +12,7 @@ import { groupBy } from '../../base/lib/group-by.ts'
 import type { AuditedChange } from '../../base/model/audited-change.ts'
 import type { Log } from '../../base/observe/log.ts'
 import type { DelegationTokenRecord } from '../../base/wire/generated/metadata-records.ts'
-import { AuditShares, type LineLevel, type Who } from './audit-shares.ts'
+import { AuditLimits, type LineLevel, type Who } from './audit-limits.ts'
 
 /** Clients choose the names. */
 const SHOWN_CHARACTERS_MAX = 256
@@ -40,7 +40,7 @@ export class AuditLog {
   readonly level: Level
   readonly #log: Log
   readonly #clock: AuditLogOptions['clock']
-  readonly #shares: AuditShares
+  readonly #limits: AuditLimits
   /** How often each client has sent each routine, until `#routinesEndMs`. */
   readonly #routines = new Map<string, number>()
   #routinesEndMs = Number.NEGATIVE_INFINITY
@@ -51,7 +51,7 @@ export class AuditLog {
     this.#log = log.child({ component: 'audit' })
     // A child that is created with its parent's level would go on to follow that.
     this.#log.level = 'info'
-    this.#shares = new AuditShares(linesMax, clock, (who, lineLevel, leftOut) =>
+    this.#limits = new AuditLimits(linesMax, clock, (who, lineLevel, leftOut) =>
       this.#log[lineLevel]({ ...fieldsOf(who), leftOut }, 'more lines like the last ones were left out'),
     )
   }
@@ -116,7 +116,7 @@ export class AuditLog {
   }
 
   #writeInShare(level: LineLevel, who: Who, fields: Fields, message: string): void {
-    if (this.#shares.take(who, level)) this.#log[level]({ ...fieldsOf(who), ...fields }, message)
+    if (this.#limits.take(who, level)) this.#log[level]({ ...fieldsOf(who), ...fields }, message)
   }
 }
 

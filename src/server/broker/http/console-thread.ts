@@ -8,7 +8,7 @@ import type { Console, ConsoleRequest, ConsoleResponse } from '../../../base/htt
 import { threadProgram } from '../../../base/lib/package-folder.ts'
 import { clearTimeout, setTimeout } from '../../../base/lib/timers.ts'
 import type { AuditedChange } from '../../../base/model/audited-change.ts'
-import type { Who } from '../../../cluster/security/audit-shares.ts'
+import type { Who } from '../../../cluster/security/audit-limits.ts'
 import type { RegistryApi } from '../../../services/registry/contract.ts'
 import type { ThreadSecurity } from '../security/thread-security.ts'
 import { ServiceThread } from '../threads/service-thread.ts'

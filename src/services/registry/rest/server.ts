@@ -15,7 +15,7 @@ import { bodyOf, type HttpServer, serveHttp } from '../../../base/http/server.ts
 import type { RegistryResponse, RegistryStart } from '../contract.ts'
 import { Code, refuse } from '../state/errors.ts'
 import type { Access, Rights } from './access.ts'
-import { type Holding, Shares } from './shares.ts'
+import { type Holding, InFlightLimits } from './in-flight-limits.ts'
 
 const HTTP_LIMITS = { connectionsMax: 1024, keepAliveTimeout: 30_000, timeout: 60_000 }
 const BODY_BYTES_MAX = 4 << 20
@@ -35,7 +35,7 @@ export interface Service {
 export function listen(start: RegistryStart, service: Service): Promise<HttpServer> {
   const { listener, https, token, needsLogin, needsCertificate } = start
   const hosts = needsLogin || !isLoopback(listener.host) ? null : loopbackHosts(listener.host)
-  const shares = new Shares()
+  const limits = new InFlightLimits()
 
   async function serve(request: IncomingMessage, holding: Holding): Promise<RegistryResponse> {
     const { hold } = holding
@@ -63,7 +63,7 @@ export function listen(start: RegistryStart, service: Service): Promise<HttpServ
 
   const address = { ...listener, tls: https, onRefused: service.onRefused }
   return serveHttp(address, HTTP_LIMITS, async (request, response) => {
-    const holding = shares.begin()
+    const holding = limits.begin()
     // A pipelined response that never gets the socket has no event of its own.
     const closed = new Promise<void>((resolve) => {
       const { socket } = request

@@ -19,7 +19,7 @@ export interface Holding {
   release(): void
 }
 
-export class Shares {
+export class InFlightLimits {
   readonly #all: Held = { requests: 0, bytes: 0 }
   readonly #byPrincipal = new Map<string, Held>()
 

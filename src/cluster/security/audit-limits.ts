@@ -22,7 +22,7 @@ interface Share {
 
 type OnLeftOut = (who: Who, level: LineLevel, count: number) => void
 
-export class AuditShares {
+export class AuditLimits {
   readonly #linesMax: number
   readonly #clock: Pick<Clock, 'sleep'>
   readonly #onLeftOut: OnLeftOut

@@ -1,8 +1,8 @@
 // One user's logins and requests cost the registry's other users nothing.
 import { expect, test, vi } from 'vitest'
 import { realClock } from '../../../src/base/lib/real-env.ts'
+import { InFlightLimits } from '../../../src/services/registry/rest/in-flight-limits.ts'
 import { LOGINS_KEPT_MAX, Logins } from '../../../src/services/registry/rest/logins.ts'
-import { Shares } from '../../../src/services/registry/rest/shares.ts'
 
 const caller = { principal: '', clientId: '', clientHost: '/127.0.0.1', listenerName: '' }
 
@@ -25,7 +25,7 @@ test("a user with very many tokens pushes no other user's login out", async () =
 })
 
 test("a user's slow bodies leave room for the others", () => {
-  const shares = new Shares()
+  const shares = new InFlightLimits()
   const hold = (principal: string) => {
     const holding = shares.begin()
     holding.belongTo(principal)
