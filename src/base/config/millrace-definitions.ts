@@ -246,8 +246,8 @@ export const MILLRACE_DEFINITIONS = {
     documentation:
       'Lets the node run although it does not enforce these parts of the metadata. With `acls`, a node without an authorizer runs, and every client may do everything. With `tiering`, a log directory of Apache Kafka opens without the records that only its remote tier has.',
   },
-  // On a node with one shard, a topic took 7 KB of memory and a partition up to 1.7 KB. So at the default limits a
-  // thread stays well within the heap of 4 GB that Node gives it on a machine with 16 GB.
+  // On a node with one shard, a topic took 7 KB of memory and a partition up to 1.7 KB. By those rates, the default
+  // limits keep a thread within the heap of 4 GB that Node gives it on a machine with 16 GB.
   'millrace.metadata.topics.max': {
     type: 'INT',
     default: '200000',

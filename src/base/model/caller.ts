@@ -21,7 +21,7 @@ export interface Credential {
   readonly id: string
 }
 
-/** What a client's identity rests on. Each part can be withdrawn while its connection is open. */
+/** A client's identity rests on these. Each can be withdrawn while its connection is open. */
 export interface Proof {
   /** The number of logouts that the cluster had had when the client connected: see cluster/metadata/logouts.ts. */
   readonly logouts: number

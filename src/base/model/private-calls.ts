@@ -107,7 +107,7 @@ export const CHECK_SEALS: BrokerCall<{ readonly letters: readonly SealedLetter[]
   onlyReads: true,
 }
 
-/** It bounds the work of one call on the control thread to a few milliseconds. */
+/** It bounds the work of one call on the control thread. */
 export const SEALS_PER_CALL_MAX = 500
 
 export interface SealedLetter {
@@ -115,7 +115,7 @@ export interface SealedLetter {
   readonly seal: string
 }
 
-/** What the broker's whole metadata has beyond the caller's lists. It has no name of a topic. */
+/** The report counts what the ACLs hide from the caller in the broker's metadata. It names no topic. */
 export interface HiddenReport {
   /** The number of topics that the caller may not describe. */
   readonly topicCount: number

@@ -19,7 +19,10 @@ export function validateTopicName(name: string): string | null {
   return null
 }
 
-/** A response may repeat a message for each partition, so a name that no topic can have is cut. */
+/**
+ * A response may repeat a message for each partition, so a long name is cut. One that is too long by a single character
+ * is quoted whole.
+ */
 export function quotable(name: string): string {
   return name.length > NAME_LENGTH_MAX + 1 ? `${name.slice(0, NAME_LENGTH_MAX)}...` : name
 }

@@ -38,7 +38,7 @@ export interface MetadataBatch {
    * lone node reads its log in this way, and only its image needs those records.
    */
   readonly repeats?: ReadonlyMap<AnyMetadataRecord, number>
-  /** What each record that cannot be read would have changed, by offset. `records` has a NoOpRecord in its place. */
+  /** This describes each unreadable record, by offset. `records` has a NoOpRecord in its place. */
   readonly setAside?: ReadonlyMap<number, string>
   /** The same records as one batch of the log, if its bytes are at hand. They must not be changed. */
   readonly bytes?: Uint8Array

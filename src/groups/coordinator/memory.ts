@@ -9,7 +9,7 @@
 /** New state may fill this share of the limit, and existing state may grow into the second. */
 const NEW_STATE_PART = 7 / 8
 const GROWTH_PART = 15 / 16
-/** By default this is 2 MiB for groups, or about a thousand members. Eight users can take all of theirs. */
+/** By default this is 2 MiB for groups. Eight users can take all of theirs. */
 const ALLOWANCE_PART = 1 / 128
 /** Below this share, the shortage is over and all users get their allowances back. */
 const RELIEF_PART = 3 / 4

@@ -7,9 +7,8 @@
 //      own error code.
 //   3. `quotas.throttleTimeMs`, when the response is complete, gives its throttle_time_ms (KIP-219).
 //
-// `serve` runs steps 2 and 3 around a handler, and gives the audit log what the request has changed.
-// Produce and Fetch have no handler and call the steps themselves, so no
-// step allocates.
+// `serve` runs steps 2 and 3 around a handler, and gives the audit log what the request has changed. Produce and Fetch
+// have no handler and call the steps themselves, so no step allocates.
 import { Operation } from '../../base/model/acl.ts'
 import type { Caller } from '../../base/model/caller.ts'
 import { apiVersionsApi } from '../../base/wire/generated/18-api-versions.ts'

@@ -35,7 +35,7 @@ export async function serveLogOut(
   // A single node's controller has no listeners, and its shards have the metadata before the response.
   if (context.quorum().voters.every(({ endpoints }) => endpoints.length === 0)) return null
 
-  // Whoever has fetched this later record has been told that the logout is committed.
+  // A node that has fetched this later record has been told that the logout is committed.
   const barrier = await context.submit('commit-barrier', {})
   if (barrier.error) return barrier.error
   const unable = unableNodes(context)

@@ -1,8 +1,8 @@
 // Some broker configs do more than AlterConfigs should allow, so a change of them needs Alter on the cluster too. Pure.
 //
-// Whoever chooses the CAs or the logins of a listener can become any user, and Alter is the right that can grant every
-// other. A node's own certificate decides nobody's identity, so its renewal needs no more than AlterConfigs. The states
-// of a broker do what reassignments and UnregisterBroker do, so they need the same right as those.
+// A user who chooses the CAs or the logins of a listener can become any other, and Alter is the right that can grant
+// all rights. A node's own certificate decides nobody's identity, so its renewal needs no more than AlterConfigs. The
+// states of a broker do what reassignments and UnregisterBroker do, so they need the same right as those.
 //
 // A broker checks this before it forwards a request, because Apache Kafka and earlier releases do not.
 import { brokerStates } from '../../base/config/balance-definitions.ts'

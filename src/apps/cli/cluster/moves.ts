@@ -109,7 +109,7 @@ export async function beginMove(
   replicas: readonly number[],
   allowsFewer: boolean,
 ): Promise<Result> {
-  // Whoever allows fewer replicas need not know how many there are.
+  // A user who allows fewer replicas need not know how many there are.
   if (!allowsFewer) await requireDescribed(client, [where.topic], 'comparing its replicas')
   const { partitions } = await findPlacement(client)
   const count = partitions.find((each) => nameOf(each) === nameOf(where))?.replicas.length ?? 0

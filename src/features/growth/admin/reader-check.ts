@@ -20,7 +20,7 @@ interface Readers {
   readonly streams: readonly ReadingGroup[]
   /** Each line says why groups may be missing, whoever asks. */
   readonly errors: readonly string[]
-  /** What the ACLs hide from whoever has asked, or null. */
+  /** This says what the ACLs hide from the caller. It is null if they hide nothing. */
   readonly blindSpot: string | null
 }
 

@@ -21,7 +21,7 @@ export function summarizeMirrorChanges(bytes: Uint8Array, results: readonly { er
   return texts.map((text, i) => changeItem(text, (results[i] ?? results[0])?.errorCode ?? ErrorCode.None))
 }
 
-/** Of the queries, only a reload changes something. */
+/** A reload is the only query that changes something. */
 export function summarizeMirrorQuery(
   { mirrorQuery }: DescribeLogDirsRequest,
   { mirrorResult, errorCode }: DescribeLogDirsResponse,

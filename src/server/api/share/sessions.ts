@@ -29,7 +29,7 @@ export interface SessionConnection {
   onEnded: (() => void) | null
 }
 
-/** What one user has on this shard. */
+/** A holding counts one user's sessions on this shard, and their partitions. */
 interface Holding {
   readonly principal: string
   sessionCount: number

@@ -11,7 +11,7 @@ interface Held {
   bytes: number
 }
 
-/** What one request holds. The first two methods refuse the request if there is no room. */
+/** A holding counts one request and its bytes. The first two methods refuse the request if there is no room. */
 export interface Holding {
   hold(bytes: number): void
   /** The request has logged in, and holds no bytes yet. */
