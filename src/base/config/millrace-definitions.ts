@@ -265,7 +265,7 @@ export const MILLRACE_DEFINITIONS = {
     default: '67108864',
     min: 1,
     documentation:
-      'The size beyond which the controller refuses more of one kind of metadata: ACLs, SCRAM users, quotas, or the configs of topics, groups, brokers or subscriptions. An entry counts with its strings and 64 bytes.',
+      'The size beyond which the controller refuses more of one kind of metadata: ACLs, SCRAM users, quotas, the configs of topics, groups, brokers or subscriptions, or the state of growths or of mirrors. An entry counts with its strings and 64 bytes.',
   },
   'millrace.log.level': {
     type: 'STRING',
