@@ -4,6 +4,8 @@
 import { formatAddress } from '../base/config/listeners.ts'
 import { checkOptions, type OptionKinds } from '../base/config/options.ts'
 import { realClock } from '../base/lib/real-env.ts'
+import { type Peer, peerOfHandshake } from '../base/model/capabilities/peer.ts'
+import type { Capability } from '../base/model/capabilities/table.ts'
 import { ErrorCode, errorName } from '../base/model/error-codes.ts'
 import { SOFTWARE } from '../base/model/protocol-values.ts'
 import { DecodeError } from '../base/wire/errors.ts'
@@ -104,15 +106,7 @@ export interface ClientOptions {
 export class Client {
   /** @internal The address that the client connected to. */
   readonly address: Address
-  /** @internal */
-  readonly servesConditionalAppend: boolean
-  /** @internal The broker judges the conditions of batches, and serves CURRENT_END. */
-  readonly judgesConditions: boolean
-  /**
-   * @internal The broker releases jobs without counting a delivery, begins a share group at a given place, and lists
-   * jobs.
-   */
-  readonly servesShareExtensions: boolean
+  readonly #peer: Peer
   readonly #connection: Connection
   readonly #security: ClientSecurity
   /** It is null without SASL. */
@@ -149,11 +143,9 @@ export class Client {
   }
 
   private constructor(address: Address, connection: Connection, security: ClientSecurity, served: ApiVersionsResponse) {
-    const { apiKeys, supportedFeatures, finalizedFeatures, conditionalAppend, unattemptedRelease } = served
+    const { apiKeys, supportedFeatures, finalizedFeatures } = served
     this.address = address
-    this.servesConditionalAppend = conditionalAppend
-    this.judgesConditions = served.judgesConditions
-    this.servesShareExtensions = unattemptedRelease
+    this.#peer = peerOfHandshake(served)
     this.#connection = connection
     this.#security = security
     this.#session = security.login && new SaslSession(security.login, formatAddress(address))
@@ -192,6 +184,11 @@ export class Client {
   /** @internal */
   serves({ key }: ClientApi<never, unknown>): boolean {
     return this.#served.has(key)
+  }
+
+  /** @internal */
+  supports(capability: Capability): boolean {
+    return this.#peer.supports(capability)
   }
 
   /** @internal The levels of a feature that the node supports; null if it does not know the feature. */

@@ -6,7 +6,7 @@ import { BROKER_STATE } from '../../src/base/config/balance-definitions.ts'
 import { DEFINITIONS } from '../../src/base/config/definitions.ts'
 import { isSetterConfig } from '../../src/base/config/groups/dead-letter-topics.ts'
 import { topicConfigs } from '../../src/base/config/topic-configs.ts'
-import { GENERATION } from '../../src/cluster/controller/feature-levels.ts'
+import { GENERATION } from '../../src/base/model/capabilities/peer.ts'
 import { leafCommands } from './commands.ts'
 import { type Block, hiddenConfigNames, PAGES, parseBlocks, ROOT, readPage, runnerOf } from './manual.ts'
 

@@ -40,7 +40,7 @@ await verify('rolling', { release: { type: 'string' } }, async ({ small, ...flag
       await operator.healthy(`node ${id} is ${step}`, cluster.ids)
       // A release before format 5 would stop at this limit.
       if (step === 'upgraded' && id === 1 && chosen.format < 5)
-        await atFirst.isRefused('a limit stops no node', SHUT_OUT, 'an earlier release')
+        await atFirst.isRefused('a limit stops no node', SHUT_OUT, 'a release of millrace before 0.4.0')
     }
   }
   await operator.succeeds('a feature is enabled', 'feature set eligible.leader.replicas.version=1')

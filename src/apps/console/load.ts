@@ -1,6 +1,7 @@
 // The load of this node, from shared memory, and that of all brokers, which each is asked for with the user's rights.
 
 import { Operation } from '../../base/model/acl.ts'
+import { softwareWithout } from '../../base/model/capabilities/table.ts'
 import { bucketEndMicros } from '../../base/observe/histograms.ts'
 import { type NodeLoad, nodeLoadOf } from '../../base/observe/load.ts'
 import { describeLogDirsApi } from '../../base/wire/generated/35-describe-log-dirs.ts'
@@ -31,12 +32,11 @@ export async function clusterLoadOf({ client, cluster }: Link): Promise<ClusterL
 }
 
 async function requestLoad(broker: Client) {
+  if (!broker.supports('brokerLoad')) return { unknown: `it runs ${softwareWithout('brokerLoad')}, and reports none` }
   const { errorCode, loads } = await broker.request(describeLogDirsApi, { topics: [], onlyLoad: true })
   throwIfError(errorCode)
   const load = loads?.[0]
-  return load === undefined
-    ? { unknown: 'it is Apache Kafka or an earlier release, and reports none' }
-    : withBuckets(load)
+  return load === undefined ? { unknown: 'it reports none' } : withBuckets(load)
 }
 
 function withBuckets(load: NodeLoad): Load {

@@ -181,12 +181,12 @@ function retentionMsIn(configs: ReadonlyMap<string, string | null>): number {
 
 /** Without the right to read a broker's configs, millrace checks the prefix itself, and Kafka has the usual one. */
 async function deadLetterRulesAt(broker: Client): Promise<{ prefix: string; hasDeadLetters: boolean }> {
-  const isMillrace = broker.servesShareExtensions
+  const isExtended = broker.supports('workerExtensions')
   const nodeId = await nodeIdOf(broker)
   const configs =
     nodeId === undefined ? undefined : await describeIfAllowed(broker, { broker: `${nodeId}` }).catch(ignoreRefusal)
-  const prefix = configs?.get(DEAD_LETTERS_PREFIX) ?? (isMillrace ? '' : USUAL_DEAD_LETTERS_PREFIX)
-  return { prefix, hasDeadLetters: isMillrace || broker.finalizedLevelOf('share.version') >= 2 }
+  const prefix = configs?.get(DEAD_LETTERS_PREFIX) ?? (isExtended ? '' : USUAL_DEAD_LETTERS_PREFIX)
+  return { prefix, hasDeadLetters: isExtended || broker.finalizedLevelOf('share.version') >= 2 }
 }
 
 /** Only a broker itself describes its configs. It is not found if it advertises another address. */

@@ -314,7 +314,7 @@ export class RemoteLog extends EventEmitter<ConnectionEvents> implements Log {
     const leaders = await this.#leaders.get(name)!
     return {
       targets: sender.targetsOf(leaders),
-      cluster: { server: this.#context.server, isMillrace: this.#context.router.isMillrace },
+      cluster: { server: this.#context.server, delaysJobs: this.#context.router.delaysJobs },
       retentionMs: () => this.opening.retentionMsOf(name),
       encode: null,
       decode: (record) => this.#context.schemas.decode(name, record),

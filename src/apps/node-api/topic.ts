@@ -77,7 +77,7 @@ export interface SendOptions extends AppendOptions {
 export interface TopicParts {
   readonly targets: TopicTargets
   /** It is absent on the engine. */
-  readonly cluster?: TracedServer & { readonly isMillrace: boolean }
+  readonly cluster?: TracedServer & { readonly delaysJobs: boolean }
   readonly partitioner?: KeyHash | undefined
   /** Returns how long the topic keeps a delayed job. It is a promise only until that is first known. */
   retentionMs(): number | Promise<number>
@@ -335,7 +335,7 @@ export class Topic<Value = Uint8Array | string> {
     const expectedOffset = expectedOffsetOf('send', options, SEND_OPTIONS)
     const { partition, delayMs } = options
     const record = delayMs === undefined ? given : delayed(given, delayMs)
-    if (delayMs !== undefined && delayMs > 0 && this.#parts.cluster?.isMillrace === false)
+    if (delayMs !== undefined && delayMs > 0 && this.#parts.cluster?.delaysJobs === false)
       throw new UnsupportedError(
         'send: delayMs needs millrace brokers, since Apache Kafka would deliver the job at once',
       )

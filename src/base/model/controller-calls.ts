@@ -13,6 +13,7 @@ export interface ControllerCall<Argument> extends CallDefinition<Argument> {
 export const COMMIT_BARRIER: ControllerCall<Record<string, never>> = {
   to: 'controller',
   method: 'commitBarrier',
+  capability: 'metadataBarrier',
   example: {},
   needs: Operation.ClusterAction,
 }
@@ -21,6 +22,7 @@ export const COMMIT_BARRIER: ControllerCall<Record<string, never>> = {
 export const LOG_OUT: ControllerCall<{ readonly principals: readonly string[] }> = {
   to: 'controller',
   method: 'logOut',
+  capability: 'logout',
   example: { principals: [''] },
   needs: Operation.Alter,
 }
@@ -29,6 +31,7 @@ export const LOG_OUT: ControllerCall<{ readonly principals: readonly string[] }>
 export const ENSURE_SECRET: ControllerCall<Record<string, never>> = {
   to: 'controller',
   method: 'ensureSecret',
+  capability: 'sealedLetters',
   example: {},
   needs: Operation.ClusterAction,
 }

@@ -11,7 +11,7 @@ export const EARLIEST_PENDING_UPLOAD = -6
 /** Asks for the offset before which everything survives a power cut of the leader. */
 export const DURABLE = -1001
 /**
- * This stands in for `REPLICA_SYNCED` when one node is of an earlier version. Only leaders respond, with
+ * This stands in for `REPLICA_SYNCED` when one node lacks `replicaSync`. Only leaders respond, with
  * `timestampOfLoss`.
  */
 export const SYNCED = -1003

@@ -1,8 +1,8 @@
 // Finds out what the ACLs hide from the user. Brokers filter lists silently, and a verdict on a part of the cluster
 // must not pass for one on all of it.
 //
-// The broker counts on its whole metadata. One of Apache Kafka or of a release before 0.6.0 cannot, so there the user's
-// rights are probed. Invariant: nothing counts as visible without such a proof.
+// The broker counts on its whole metadata. One without `rightsQueries` cannot, so there the user's rights are probed.
+// Invariant: nothing counts as visible without such a proof.
 
 import { chunksOf } from '../../base/lib/chunks.ts'
 import { Operation, probeNames, ResourceType } from '../../base/model/acl.ts'

@@ -1,6 +1,7 @@
 // Makes the calls of base/model/private-calls.ts and base/model/controller-calls.ts.
 
 import { CLUSTER_NAME, ResourceType } from '../../base/model/acl.ts'
+import { softwareWithout } from '../../base/model/capabilities/table.ts'
 import type { ControllerCall } from '../../base/model/controller-calls.ts'
 import { controllerCall, readOutcome } from '../../base/model/controller-calls.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
@@ -10,13 +11,13 @@ import { describeProducersApi } from '../../base/wire/generated/61-describe-prod
 import { incrementalAlterConfigs } from '../apis.ts'
 import { type Client, RefusedError } from '../client.ts'
 
-/** Resolves to undefined if the broker does not know the method. Rejects with a RefusedError if it refuses the call. */
+/** Resolves to undefined if the broker lacks the call's capability. Rejects with a RefusedError if it refuses. */
 export async function callBroker<Argument, Result>(
   broker: Client,
-  { method }: BrokerCall<Argument, Result>,
+  { method, capability }: BrokerCall<Argument, Result>,
   argument: NoInfer<Argument>,
 ): Promise<Result | undefined> {
-  if (!broker.serves(describeProducersApi)) return undefined
+  if (!broker.supports(capability)) return undefined
   const call = Buffer.from(JSON.stringify({ method, argument }))
   const { callResult } = await broker.request(describeProducersApi, { topics: [], call })
   if (callResult === undefined) return undefined
@@ -45,13 +46,12 @@ export async function callController<Argument>(
   broker: Client,
   call: ControllerCall<Argument>,
   argument: NoInfer<Argument>,
-  firstRelease = '0.4.0',
 ): Promise<void> {
   const { callResult } = await broker.request(incrementalAlterConfigs, controllerCall(call, argument))
   const { result, error } = readOutcome(callResult)
   if (error !== undefined) throw new RefusedError(error.code, error.message)
   if (result === undefined) {
-    const message = `the active controller is of Apache Kafka, or of a release of millrace before ${firstRelease}`
+    const message = `the active controller runs ${softwareWithout(call.capability)}`
     throw new RefusedError(ErrorCode.UnsupportedVersion, message)
   }
 }

@@ -3,6 +3,7 @@
 // A partition that waits for a leader holds up the others only by the memory that it takes.
 import { realClock } from '../../base/lib/real-env.ts'
 import { clearTimeout, setImmediate, setTimeout } from '../../base/lib/timers.ts'
+import { releaseWith } from '../../base/model/capabilities/table.ts'
 import type { Client } from '../client.ts'
 import { ConnectionError } from '../connection.ts'
 import { type EngineError, SendTimeoutError, UnsupportedError } from '../log/errors.ts'
@@ -208,6 +209,8 @@ export class Sender implements LinkOwner {
 
 /** A broker that does not know a condition would skip its tagged field, and append the batch whatever its log has. */
 function lackingIn(broker: Client, { whole: { condition } }: OutgoingBatch): string | null {
-  if (condition === null) return broker.servesConditionalAppend ? null : 'expectedOffset needs millrace 0.3 or later'
-  return broker.judgesConditions || condition.isOptional ? null : 'a condition or an id needs millrace 0.5 or later'
+  if (condition === null)
+    return broker.supports('conditionalAppend') ? null : `expectedOffset needs ${releaseWith('conditionalAppend')}`
+  if (condition.isOptional || broker.supports('tableConditions')) return null
+  return `a condition or an id needs ${releaseWith('tableConditions')}`
 }

@@ -46,8 +46,8 @@ export class Router {
   /** These are called when a connection of `atAny` has ended. A broker closes it when a topic grows. */
   readonly onHangUp = new Set<() => void>()
   readonly health = new Health(() => this.knownAddresses())
-  /** Some broker that has responded is millrace, and not Apache Kafka. */
-  isMillrace = false
+  /** Some broker that has responded supports `delayedJobs`. */
+  delaysJobs = false
   readonly #watched = new WeakSet<Client>()
   #laneCount = 0
   readonly #bootstrap: readonly Address[]
@@ -197,7 +197,7 @@ export class Router {
   #observed(dialing: Promise<Client>, address: Address, signal: AbortSignal | undefined): Promise<Client> {
     dialing.then(
       (broker) => {
-        this.isMillrace ||= broker.servesConditionalAppend
+        this.delaysJobs ||= broker.supports('delayedJobs')
         this.health.onDialed(address, null)
       },
       (error) => {

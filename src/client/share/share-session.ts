@@ -46,8 +46,8 @@ export class ShareSession {
   #partitions: readonly SharePartitionRequest[] = []
   #lockMs = Number.POSITIVE_INFINITY
   #renews = true
-  /** It is null until the broker has responded to a fetch. */
-  #servesShareExtensions: boolean | null = null
+  /** The broker supports `workerExtensions`. It is null until the broker has responded to a fetch. */
+  #isExtended: boolean | null = null
   #hasReportedStart = false
 
   constructor(
@@ -63,8 +63,8 @@ export class ShareSession {
     this.#onUnacknowledged = onUnacknowledged
   }
 
-  get hasFetchedFromKafka(): boolean {
-    return this.#servesShareExtensions === false
+  get hasFetchedUnextended(): boolean {
+    return this.#isExtended === false
   }
 
   fetch(partitions: readonly SharePartitionRequest[], options: ShareFetchOptions): Promise<readonly ShareFetched[]> {
@@ -74,8 +74,8 @@ export class ShareSession {
     this.#partitions = partitions
     return this.#send(async (leader, epoch) => {
       const response = await leader.request(shareFetch, { ...this.#member, ...options, epoch, partitions, forgotten })
-      this.#servesShareExtensions = leader.servesShareExtensions
-      if (!leader.servesShareExtensions) this.#noteIgnoredStart(partitions)
+      this.#isExtended = leader.supports('workerExtensions')
+      if (!this.#isExtended) this.#noteIgnoredStart(partitions)
       if (response.lockMs > 0) this.#learnLock(response.lockMs, leader)
       return response
     })
@@ -89,7 +89,7 @@ export class ShareSession {
     for (const { firstOffset, lastOffset } of fetched.acquired) {
       for (let offset = firstOffset; offset <= lastOffset; ) {
         const lock = this.held.add(new Lock(fetched, offset, nowMs))
-        lock.mayBeUncounted = this.#servesShareExtensions === true
+        lock.mayBeUncounted = this.#isExtended === true
         const record = records[acquired.length]
         if (record?.offset === offset) acquired.push({ record, lock })
         else {

@@ -4,8 +4,9 @@
 // The metadata only says that a broker is unfenced. That is not enough to give it work: it may still be catching up
 // after a restart, its peers may be unable to connect to it, or it may lack the settings to lead a mirror topic.
 
+import { type HeartbeatTags, type Peer, peerOfBroker } from '../../base/model/capabilities/peer.ts'
+import { softwareWithout } from '../../base/model/capabilities/table.ts'
 import type { BrokerHeartbeatRequest } from '../../base/wire/generated/63-broker-heartbeat.ts'
-import { isApacheKafka } from '../controller/feature-levels.ts'
 import { avoidanceOf } from '../metadata/balance-state.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import { conditions, type Durations } from './durations.ts'
@@ -44,11 +45,8 @@ export interface BrokerReadiness {
   readonly untried: readonly number[]
 }
 
-/** The tagged fields that a heartbeat has tell which features the broker's release has. */
-interface LastHeartbeat {
+interface LastHeartbeat extends HeartbeatTags {
   readonly receivedMs: number
-  readonly supportsBalancer: boolean
-  readonly supportsLeases: boolean
 }
 
 export class BrokerStates {
@@ -71,11 +69,7 @@ export class BrokerStates {
   }
 
   onHeartbeat({ brokerId, slowBroker, loads, isLoadRepeated, leaseClaims }: Heartbeat, nowMs: number): void {
-    this.#lastHeartbeats.set(brokerId, {
-      receivedMs: nowMs,
-      supportsBalancer: slowBroker !== undefined,
-      supportsLeases: leaseClaims !== undefined,
-    })
+    this.#lastHeartbeats.set(brokerId, { receivedMs: nowMs, slowBroker, leaseClaims })
 
     if (isLoadRepeated) return
     const report = loads?.[0]
@@ -96,10 +90,9 @@ export class BrokerStates {
    */
   get incompatibility(): string | null {
     for (const { id, fenced } of this.#image.brokers.all()) {
-      if (this.#lacksBalancer(id)) return `broker ${id} is Apache Kafka, or millrace before 0.3`
-
-      const lacksLeases = this.#lastHeartbeats.get(id)?.supportsLeases === false
-      if (!fenced && lacksLeases) return `broker ${id} has not been upgraded yet`
+      const peer = this.#peerOf(id)
+      if (!peer.supports('balancer')) return `broker ${id} is ${softwareWithout('balancer')}`
+      if (!fenced && !peer.supports('leaderLeases')) return `broker ${id} has not been upgraded yet`
     }
     return null
   }
@@ -109,7 +102,7 @@ export class BrokerStates {
    * broker whose own settings file switches the balancer off never reports.
    */
   readonly isAccountedFor = (brokerId: number): boolean => {
-    if (this.#survey.hasReportOf(brokerId) || this.#lacksBalancer(brokerId)) return true
+    if (this.#survey.hasReportOf(brokerId) || !this.#peerOf(brokerId).supports('balancer')) return true
     return this.#durations.observe(`unreported ${brokerId}`) > SILENT_MS
   }
 
@@ -191,9 +184,7 @@ export class BrokerStates {
     return true
   }
 
-  /** Apache Kafka and millrace before 0.3 neither report their load nor throttle the balancer's copies. */
-  #lacksBalancer(brokerId: number): boolean {
-    const features = this.#image.brokers.get(brokerId)?.features ?? []
-    return isApacheKafka(features) || this.#lastHeartbeats.get(brokerId)?.supportsBalancer === false
+  #peerOf(brokerId: number): Peer {
+    return peerOfBroker(this.#image.brokers.get(brokerId)?.features ?? [], this.#lastHeartbeats.get(brokerId))
   }
 }

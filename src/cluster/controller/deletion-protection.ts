@@ -5,15 +5,14 @@
 
 import { isTrue } from '../../base/config/config-value.ts'
 import { PROTECTED, PROTECTED_DEFAULT, protectedMessage } from '../../base/config/deletion-protection.ts'
+import { nodesLacking } from '../../base/model/capabilities/cluster.ts'
+import { peerOfRegistration, type RegisteredRanges } from '../../base/model/capabilities/peer.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { isInternalTopic } from '../../base/model/internal-topics.ts'
 import { RESOURCE_BROKER, RESOURCE_TOPIC } from '../metadata/configs.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import type { ApiError } from './commands.ts'
-import { type RegisteredRanges, softwareBefore } from './feature-levels.ts'
 import type { ControllerState } from './state.ts'
-
-const SINCE_RELEASE = '0.5.0'
 
 type Changes = readonly { readonly name: string; readonly value: string | null }[]
 
@@ -36,12 +35,9 @@ export function validateProtecting({ image, settings }: ControllerState, changes
   return validateAwareNodes(image, () => settings.voterIds?.() ?? [...image.controllers.keys()], changes)
 }
 
-/**
- * A node that is down counts too, since it would return without the rule. Of the controllers only the voters count,
- * because a registration outlasts the removal from the quorum.
- */
+/** Of the controllers, only the voters count. */
 export function validateAwareNodes(
-  { brokers, controllers }: MetadataImage,
+  image: MetadataImage,
   voterIds: () => readonly number[],
   changes: Changes,
 ): ApiError | null {
@@ -50,22 +46,19 @@ export function validateAwareNodes(
   )
   if (protecting === undefined) return null
 
-  const voters = voterIds().map((id) => ({ id, features: controllers.get(id)?.features ?? [] }))
-  for (const { id, features } of [...brokers.all(), ...voters]) {
-    const software = softwareBefore(features, SINCE_RELEASE)
-    if (software === null) continue
-    const message = `Node ${id} runs ${software}, which would ignore ${protecting.name}=true. Upgrade or remove it first.`
-    return { code: ErrorCode.PolicyViolation, message }
-  }
-  return null
+  const [node] = nodesLacking('deletionProtection', image, voterIds())
+  if (node === undefined) return null
+  const message = `Node ${node.id} runs ${node.software}, which would ignore ${protecting.name}=true. Upgrade or remove it first.`
+  return { code: ErrorCode.PolicyViolation, message }
 }
 
 /** Returns why a broker with these features must not join the cluster, or null. */
 export function validateUnprotectingBroker({ configs }: MetadataImage, features: RegisteredRanges): ApiError | null {
-  const software = softwareBefore(features, SINCE_RELEASE)
-  if (software === null) return null
+  const peer = peerOfRegistration(features)
+  if (peer.supports('deletionProtection')) return null
   const topic = [...configs.all()].find((each) => each.type === RESOURCE_TOPIC && isTrue(each.configs, PROTECTED))
   if (topic === undefined) return null
+  const software = peer.nameWithout('deletionProtection')
   const message = `The broker runs ${software}, which would ignore ${PROTECTED}=true of the topic ${topic.name}.`
   return { code: ErrorCode.UnsupportedVersion, message }
 }

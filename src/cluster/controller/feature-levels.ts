@@ -47,38 +47,6 @@ export const registeredFeatures: readonly SupportedFeature[] = [
   { name: 'kraft.version', minVersion: 0, maxVersion: 1 },
 ]
 
-/**
- * A registration names this range too, and no cluster finalizes it. Its maximum tells the node's release from earlier
- * ones, also while the node is down. It rises with each release that can run on metadata that stops the one before,
- * or that the one before would not honour.
- */
-export const GENERATION: SupportedFeature = { name: 'millrace.generation', minVersion: 0, maxVersion: 3 }
-
-const GENERATION_OF_RELEASE = { '0.4.0': 1, '0.5.0': 2, '0.6.0': 3 } as const
-
-type Release = keyof typeof GENERATION_OF_RELEASE
-
-export type RegisteredRanges = readonly { name: string; minSupportedVersion: number; maxSupportedVersion: number }[]
-
-/** Apache Kafka supports older metadata than any release of millrace. */
-export function isApacheKafka(features: RegisteredRanges): boolean {
-  return features.some(
-    ({ name, minSupportedVersion }) => name === VERSION_FEATURE && minSupportedVersion < METADATA_VERSION,
-  )
-}
-
-/** Returns whether a registration is of millrace before `release`. It is false for a node that has none. */
-export function isEarlierRelease(features: RegisteredRanges, release: Release): boolean {
-  const generation = features.find(({ name }) => name === GENERATION.name)?.maxSupportedVersion ?? 0
-  return features.length > 0 && !isApacheKafka(features) && generation < GENERATION_OF_RELEASE[release]
-}
-
-/** Names the software of a node that lacks what came with `release`. It is null for any other node. */
-export function softwareBefore(features: RegisteredRanges, release: Release): string | null {
-  if (isApacheKafka(features)) return 'Apache Kafka'
-  return isEarlierRelease(features, release) ? `a release of millrace before ${release}` : null
-}
-
 /** Returns the finalized features that clients may rely on. */
 export function servedFeatures(features: ReadonlyMap<string, number>): [name: string, level: number][] {
   return [...features].filter(([name, level]) => level > 0 && supportedFeatures.some((each) => each.name === name))

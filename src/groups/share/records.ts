@@ -27,9 +27,7 @@ export interface LoadedState {
   readonly startOffset: number
   /** The share partition uses them up. */
   readonly batches: StateBatches
-  /**
-   * The coordinator stores retry times, and any number of ranges. Those of Apache Kafka and of earlier releases do not.
-   */
+  /** The coordinator has `shareState`: it stores retry times, and any number of ranges. */
   readonly isExtended: boolean
 }
 

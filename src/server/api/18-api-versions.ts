@@ -7,6 +7,7 @@
 //
 // The response header is never flexible (see responseHeaderVersion), so that a client can read it in any version.
 
+import { handshakeTags } from '../../base/model/capabilities/peer.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { Unthrottled } from '../../base/wire/codec.ts'
 import {
@@ -39,9 +40,8 @@ export const apiVersions = defineShardApi(apiVersionsCodec, (request, context) =
       minVersionLevel: level,
     })),
   })
-  const isOwnClient = request.clientSoftwareName === 'millrace'
-  const judgesConditions = isOwnClient && context.requestPolicies.some((policy) => policy.judgesConditions)
-  return { ...response, conditionalAppend: isOwnClient, unattemptedRelease: isOwnClient, judgesConditions }
+  if (request.clientSoftwareName !== 'millrace') return response
+  return { ...response, ...handshakeTags(context.requestPolicies.some((policy) => policy.judgesConditions)) }
 })
 
 /**

@@ -130,7 +130,7 @@ function writeProof(writer: Writer, { logouts, credential }: Proof): void {
   writer.writeRaw(bytes)
 }
 
-/** Kafka and earlier releases send no tag. */
+/** A broker without `logout` sends no tag. */
 function readProof(reader: Reader): Pick<Caller, 'proof'> {
   if (reader.remaining === 0 || reader.readTagCount() === 0 || reader.readUnsignedVarint() !== PROOF_TAG) return {}
   reader.readTagEnd()

@@ -6,7 +6,7 @@
 import { isConnectionLimit, parseOverrides } from '../../base/config/connection-limits.ts'
 import { blocksClients } from '../../base/config/protective-settings.ts'
 import { addressToBytes, javaAddress } from '../../base/lib/ip-address.ts'
-import { isEarlierRelease } from '../../cluster/controller/feature-levels.ts'
+import { nodesLacking } from '../../base/model/capabilities/cluster.ts'
 import { RESOURCE_BROKER } from '../../cluster/metadata/configs.ts'
 import type { ForwardingContext } from './define-api.ts'
 
@@ -16,18 +16,15 @@ const CONNECTIONS_PER_SHARD = 2
 /** A null value deletes the setting. */
 type SettingChanges = ReadonlyMap<string, string | null>
 
-/** An earlier release cannot enforce a stored limit of 0, and stops when it reads one. Returns the refusal, or null. */
+/** A node without `zeroConnectionLimit` stops when it reads such a stored limit. Returns the refusal, or null. */
 export function stoppedNodeBy(broker: string, changes: SettingChanges, context: ForwardingContext): string | null {
   if (![...changes].some(([name, value]) => value !== null && blocksClients(name, value))) return null
 
-  // The registration of a controller outlasts its removal from the quorum.
-  const { image } = context
-  const voters = context.quorum().voters.map(({ id }) => ({ id, features: image.controllers.get(id)?.features ?? [] }))
-  const earlier = [...image.brokers.all(), ...voters].find(
-    ({ id, features }) => (broker === '' || broker === `${id}`) && isEarlierRelease(features, '0.4.0'),
-  )
-  if (earlier === undefined) return null
-  return `A limit of 0 would stop node ${earlier.id}, which runs an earlier release: upgrade it first`
+  const voterIds = context.quorum().voters.map(({ id }) => id)
+  const lacking = nodesLacking('zeroConnectionLimit', context.image, voterIds)
+  const node = lacking.find(({ id }) => broker === '' || broker === `${id}`)
+  if (node === undefined) return null
+  return `A limit of 0 would stop node ${node.id}, which runs ${node.software}: upgrade it first`
 }
 
 /**

@@ -1,10 +1,11 @@
 // Logs principals out on all nodes, and finds out whether each node has done so. Runs on the control thread of the
 // active controller. cluster/metadata/logouts.ts says how a node learns of it.
+
+import { nodesLacking } from '../../base/model/capabilities/cluster.ts'
 import { LOG_OUT } from '../../base/model/controller-calls.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { ApiError } from '../../cluster/controller/commands.ts'
 import { decide } from '../../cluster/controller/decide.ts'
-import { softwareBefore } from '../../cluster/controller/feature-levels.ts'
 import { logOut } from '../../cluster/controller/security/delegation-tokens.ts'
 import type { ControllerState } from '../../cluster/controller/state.ts'
 import type { ControlContext } from './define-api.ts'
@@ -64,17 +65,8 @@ function controllersOf({ image, quorum }: ControlContext) {
 
 /** Returns the software of the nodes that know no logout, by node id. */
 function unableNodes(context: ControlContext): Map<number, string> {
-  const { brokers, controllers } = context.image
-  const nodes = [
-    ...brokers.all(),
-    ...controllersOf(context).map(({ id }) => ({ id, features: controllers.get(id)?.features ?? [] })),
-  ]
-  return new Map(
-    nodes.flatMap(({ id, features }) => {
-      const software = softwareBefore(features, '0.6.0')
-      return software === null ? [] : [[id, software]]
-    }),
-  )
+  const controllerIds = controllersOf(context).map(({ id }) => id)
+  return new Map(nodesLacking('logout', context.image, controllerIds).map(({ id, software }) => [id, software]))
 }
 
 async function laggingNodes(endOffset: number, unable: ReadonlyMap<number, string>, context: ControlContext) {

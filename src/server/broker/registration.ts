@@ -1,9 +1,10 @@
 // Builds the contents of BrokerRegistration and ControllerRegistration requests.
 import type { Settings } from '../../base/config/settings.ts'
+import { GENERATION } from '../../base/model/capabilities/peer.ts'
 import { NO_EPOCH } from '../../base/model/ids.ts'
 import { SECURITY_PROTOCOLS } from '../../base/model/protocol-values.ts'
 import type { BrokerRegistrationRequest } from '../../base/wire/generated/62-broker-registration.ts'
-import { GENERATION, registeredFeatures } from '../../cluster/controller/feature-levels.ts'
+import { registeredFeatures } from '../../cluster/controller/feature-levels.ts'
 import type { LastRun } from '../../storage/shard-storage/recovery/last-run.ts'
 import { CONTROL_FEATURES } from './features.ts'
 import { advertisedOf, type BoundListener } from './listeners.ts'

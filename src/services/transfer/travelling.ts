@@ -18,7 +18,7 @@ import { retryUntilReady } from './session.ts'
  * Released nodes and stores may have these members, and a broker describes each with that call. A build that lacks the
  * feature refuses such a topic, because its copy would silently be wrong.
  */
-const RELEASED = [{ member: 'growth', method: 'describeGrowths' }]
+const RELEASED = [{ member: 'growth', method: 'describeGrowths', capability: 'growth' }] as const
 
 /** A description has a member for each feature whose state the topic has. */
 type Members = Readonly<Record<string, unknown>>
@@ -93,11 +93,12 @@ export async function restoreTravellingStates(
   }
 }
 
-function refusing({ member, method }: (typeof RELEASED)[number]): TravellingState {
+function refusing({ member, method, capability }: (typeof RELEASED)[number]): TravellingState {
   const refusal = `it has a ${member}, which this build of millrace cannot keep`
   const call: BrokerCall<{ topics: string[] }, readonly Members[]> = {
     to: 'broker',
     method,
+    capability,
     example: { topics: [''] },
     needs: null,
   }

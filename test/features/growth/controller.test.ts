@@ -1,6 +1,7 @@
 // What the controller decides about a topic that grows with its keys in order.
 import { expect, test } from 'vitest'
-import { GENERATION, registeredFeatures } from '../../../src/cluster/controller/feature-levels.ts'
+import { GENERATION } from '../../../src/base/model/capabilities/peer.ts'
+import { registeredFeatures } from '../../../src/cluster/controller/feature-levels.ts'
 import { alterGrowth } from '../../../src/features/growth/controller/alter-growth.ts'
 import { reportCuts } from '../../../src/features/growth/controller/cuts.ts'
 import { growTopic } from '../../../src/features/growth/controller/grow-topic.ts'

@@ -29,7 +29,13 @@ test('every API has a summary for the audit log, or a reason to have none', () =
 })
 
 test('a new call counts as a change, with an item for each element of its list', () => {
-  const call = { to: 'controller', method: 'paint', example: { color: '', topics: [''] }, needs: null } as const
+  const call = {
+    to: 'controller',
+    method: 'paint',
+    capability: 'growth',
+    example: { color: '', topics: [''] },
+    needs: null,
+  } as const
   const features = [
     {
       controllerCalls: [call, { ...call, method: 'look', onlyReads: true } as const].map((each) =>

@@ -8,7 +8,7 @@ const REFUSAL = 'it has a growth, which this build of millrace cannot keep'
 
 /** This broker has one topic with the state, and one without. */
 const broker = {
-  serves: () => true,
+  supports: () => true,
   async request(_: unknown, { call }: { call: Buffer }) {
     const { topics } = JSON.parse(call.toString()).argument as { topics: string[] }
     const result = topics.map((topic) => ({ topic, growth: topic === 'grown' ? { steps: [] } : null }))

@@ -4,11 +4,12 @@
 
 import { OffsetPromises } from '../../../src/base/lib/offset-promises.ts'
 import { isWithoutRoom, PatientDisk } from '../../../src/base/lib/patient-disk.ts'
+import { GENERATION } from '../../../src/base/model/capabilities/peer.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { NO_BROKER } from '../../../src/base/model/ids.ts'
 import { createLog } from '../../../src/base/observe/log.ts'
 import type { CommandOf, CommandType, Registration, ResultOf } from '../../../src/cluster/controller/commands.ts'
-import { GENERATION, registeredFeatures } from '../../../src/cluster/controller/feature-levels.ts'
+import { registeredFeatures } from '../../../src/cluster/controller/feature-levels.ts'
 import type { MetadataBatch, MetadataImage } from '../../../src/cluster/metadata/image.ts'
 import { ShardFeed } from '../../../src/cluster/metadata/shard-feed.ts'
 import type { QuorumDriver } from '../../../src/cluster/raft/quorum-driver.ts'

@@ -2,6 +2,7 @@
 // none has to keep running.
 
 import { BALANCE_PAUSED } from '../../../base/config/balance-definitions.ts'
+import { releaseWith, releaseWithout } from '../../../base/model/capabilities/table.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { balanceOf, setBrokerState, setPause } from '../../../client/admin/balance.ts'
 import { pauseAdvice } from '../../../client/admin/health/judgement.ts'
@@ -56,7 +57,7 @@ async function changePause(client: Client, wanted: 'all' | null): Promise<Balanc
     // A node that does not know the setting takes it for one that is read at the start, and says so.
     if (!hasCode(error, ErrorCode.InvalidRequest)) throw error
     throw new InputError(
-      `the active controller or this broker is of an earlier release, which has no pause. ${INSTEAD}`,
+      `the active controller or this broker runs ${releaseWithout('balancerPause')}, which has no pause. ${INSTEAD}`,
     )
   })
   for (let polls = 0; polls < PAUSE_POLLS_MAX; polls++) {
@@ -65,7 +66,7 @@ async function changePause(client: Client, wanted: 'all' | null): Promise<Balanc
     await pause(POLL_MS)
   }
   throw new InputError(
-    `the active controller does not follow ${BALANCE_PAUSED}: it may be of an earlier release, or have that setting in its file. ${INSTEAD}`,
+    `the active controller does not follow ${BALANCE_PAUSED}: it may run ${releaseWithout('balancerPause')}, or have that setting in its file. ${INSTEAD}`,
   )
 }
 
@@ -130,7 +131,7 @@ export async function drain(node: number, withBroker: RunOptions['withBroker']):
 /** It also ends a removal. */
 export async function undrain(node: number, client: Client): Promise<Result> {
   brokerIn(await requireBalancer(client), node)
-  // A controller before 0.6.0 would end the drain without this right, and refuse only the elections.
+  // A controller without `privilegedSettings` would end the drain without this right, and refuse only the elections.
   await checkMayAlter(client)
   await setBrokerState(client, node, null)
   await electPreferredLeaders(client, node)
@@ -144,7 +145,7 @@ async function requireBalancer(client: Client): Promise<Balance> {
   const balance = await balanceOf(client)
   if (balance !== null) return balance
   throw new InputError(
-    'there is no balancer: a single node has none, and a cluster needs an active controller of millrace 0.3 or later',
+    `there is no balancer: a single node has none, and a cluster needs an active controller of ${releaseWith('balancer')}`,
   )
 }
 

@@ -1,5 +1,6 @@
 // `millrace cluster connections`: who is connected to the brokers, the busiest first.
 
+import { releaseWith } from '../../../base/model/capabilities/table.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { describeLogDirsApi, type ListedConnection } from '../../../base/wire/generated/35-describe-log-dirs.ts'
 import type { Cluster } from '../../../client/admin/cluster.ts'
@@ -24,14 +25,16 @@ export async function listConnections(cluster: Cluster): Promise<Result> {
   const all: (ListedConnection & { readonly node: number })[] = []
   const warnings: string[] = []
   const failures = await cluster.eachBroker(async (broker, node) => {
+    if (!broker.supports('connectionList')) {
+      const message = `only ${releaseWith('connectionList')} lists its connections`
+      throw new RefusedError(ErrorCode.UnsupportedVersion, message)
+    }
     const {
       errorCode,
-      connectionCount,
+      connectionCount = 0,
       connections = [],
     } = await broker.request(describeLogDirsApi, { topics: [], onlyLoad: false, onlyConnections: true })
     throwIfError(errorCode)
-    if (connectionCount === undefined)
-      throw new RefusedError(ErrorCode.UnsupportedVersion, 'only millrace 0.3 or later lists its connections')
     if (connectionCount > connections.length)
       warnings.push(`broker ${node} lists the busiest ${connections.length} of ${connectionCount} connections`)
     all.push(...connections.map((each) => ({ node, ...each })))

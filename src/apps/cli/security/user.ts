@@ -144,7 +144,7 @@ async function logOutUsers(client: Client, names: readonly string[], { dryRun }:
   const flaw = names.map(flawOfUserName).find((each) => each !== null)
   if (flaw) throw new InputError(flaw)
   const principals = names.map((name) => `User:${name}`)
-  await (dryRun ? checkMayAlter(client) : callController(client, LOG_OUT, { principals }, '0.6.0'))
+  await (dryRun ? checkMayAlter(client) : callController(client, LOG_OUT, { principals }))
   return { json: { loggedOut: names }, text: principals.map((each) => `logged out ${shownText(each)}`).join('\n') }
 }
 

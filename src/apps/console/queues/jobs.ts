@@ -2,6 +2,7 @@
 
 import { nextBackoffMs } from '../../../base/lib/backoff.ts'
 import { realClock } from '../../../base/lib/real-env.ts'
+import { softwareWithout } from '../../../base/model/capabilities/table.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { OPEN_KINDS, type OpenKind, type OpenRecords } from '../../../base/model/open-records.ts'
 import { type Uuid, ZERO_UUID } from '../../../base/model/uuid.ts'
@@ -60,10 +61,10 @@ async function openRecordsAt(
   { topicId, partition, offset }: Place & { readonly topicId: Uuid },
   kind: OpenKind,
 ): Promise<readonly OpenRecords[]> {
-  if (!leader.servesShareExtensions) {
+  if (!leader.supports('workerExtensions')) {
     throw new RefusedError(
       ErrorCode.UnsupportedVersion,
-      'its leader is Apache Kafka or an earlier release, and lists no jobs',
+      `its leader runs ${softwareWithout('workerExtensions')}, and lists no jobs`,
     )
   }
   const partitions = [{ topicId, partition }]

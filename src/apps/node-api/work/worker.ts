@@ -105,7 +105,7 @@ export class Worker implements Driver, ShareTaker {
   async isReady(): Promise<boolean> {
     if (this.#topics.size === 0) return true
     if (!this.#reading.isAssigned) return false
-    const lacksStart = !this.#reading.hasFetchedFromKafka && (await this.lag()).some(({ offset }) => offset === null)
+    const lacksStart = !this.#reading.hasFetchedUnextended && (await this.lag()).some(({ offset }) => offset === null)
     // A paused worker that holds a job cannot fetch again.
     this.#needsStart = lacksStart && !(this.#isPaused && this.#waiting.length > 0)
     this.#reading.wake()

@@ -4,7 +4,7 @@
 // Its response header is v0 in every version, so that a client whose version is too high can read the error.
 // v3 flexible, client software, features   v5 cluster and node id, to find a wrong address
 //
-// Tag 10000 is millrace's own, and only its own client gets it.
+// The tags from 10000 on are millrace's own, and only its own client gets them.
 
 import { getInt64, setInt64 } from '../../lib/int64.ts'
 import { codecOf, type Unthrottled } from '../codec.ts'
@@ -72,6 +72,7 @@ export interface ApiVersionsResponse {
   conditionalAppend: boolean
   unattemptedRelease: boolean
   judgesConditions: boolean
+  generation?: number
 }
 
 export function readApiVersionsResponse(reader: Reader, version: number): ApiVersionsResponse {
@@ -111,6 +112,8 @@ export function readApiVersionsResponse(reader: Reader, version: number): ApiVer
         into.unattemptedRelease = reader.readBool()
       } else if (tag === 10002) {
         into.judgesConditions = reader.readBool()
+      } else if (tag === 10003) {
+        into.generation = reader.readInt16()
       } else reader.position = tagEnd
       reader.endTag(tagEnd)
     }
@@ -174,6 +177,12 @@ export function writeApiVersionsResponse(
     if (value.judgesConditions) {
       const mark = writer.beginTag(10002)
       writer.writeBool(value.judgesConditions)
+      writer.endTag(mark)
+      tags++
+    }
+    if (value.generation !== undefined) {
+      const mark = writer.beginTag(10003)
+      writer.writeInt16(value.generation)
       writer.endTag(mark)
       tags++
     }

@@ -35,9 +35,9 @@ interface BrokerFacts {
   readonly failedDirectories: readonly string[]
   readonly queueNotices?: readonly string[]
   readonly hasMirrors?: boolean | undefined
-  /** Apache Kafka and earlier releases report none. */
+  /** A broker without `damageRepair` reports none. */
   readonly damage?: DamageReport | undefined
-  /** Apache Kafka and earlier releases report none. */
+  /** A broker without `brokenLinks` reports none. */
   readonly links?: LinkReport | undefined
   /** Each names partition directories that the broker has found, and does not serve. */
   readonly unservedFiles?: readonly string[] | undefined

@@ -3,10 +3,11 @@
 
 import { takesDeadLetters } from '../../../base/config/groups/dead-letter-topics.ts'
 import { ENGINE_LISTENER } from '../../../base/model/caller.ts'
+import { nodesLacking } from '../../../base/model/capabilities/cluster.ts'
+import { peerOfRegistration } from '../../../base/model/capabilities/peer.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { BrokerFeature } from '../../../base/wire/generated/metadata-records.ts'
 import type { ApiError } from '../../../cluster/controller/commands.ts'
-import { softwareBefore } from '../../../cluster/controller/feature-levels.ts'
 import type { Outcome } from '../../../cluster/controller/state.ts'
 import type { ResourceConfigs } from '../../../cluster/metadata/configs.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
@@ -33,17 +34,11 @@ export function obstacleInConfigs(configs: ResourceConfigs | undefined): ApiErro
   return takesDeadLetters(configs) ? refused('Dead letters are placed by their source, and not by their keys.') : null
 }
 
-/** A node that is down counts too, since it would return without the rules. */
-export function obstacleInNodes({ brokers, controllers }: MetadataImage): ApiError | null {
-  const nodes = [
-    ...Array.from(brokers.all(), ({ id, features }) => ({ name: `Broker ${id}`, features })),
-    ...Array.from(controllers, ([id, { features }]) => ({ name: `Controller ${id}`, features })),
-  ]
-  for (const { name, features } of nodes) {
-    const software = softwareBefore(features, '0.4.0')
-    if (software !== null) return refused(`${name} runs ${software}, which does not keep keys in order.`)
-  }
-  const hasEngine = [...brokers.all()].some(({ endPoints }) =>
+export function obstacleInNodes(image: MetadataImage): ApiError | null {
+  const [node] = nodesLacking('growth', image, image.controllers.keys())
+  if (node !== undefined)
+    return refused(`${node.role} ${node.id} runs ${node.software}, which does not keep keys in order.`)
+  const hasEngine = [...image.brokers.all()].some(({ endPoints }) =>
     endPoints.some((each) => each.name === ENGINE_LISTENER.name),
   )
   return hasEngine ? refused("The engine's appends and reads do not follow a growth.") : null
@@ -51,8 +46,9 @@ export function obstacleInNodes({ brokers, controllers }: MetadataImage): ApiErr
 
 /** Returns why a broker with these features must not join the cluster, or null. */
 export function validateUnawareBroker(image: MetadataImage, features: readonly BrokerFeature[]): ApiError | null {
-  const software = softwareBefore(features, '0.4.0')
-  if (software === null) return null
+  const peer = peerOfRegistration(features)
+  if (peer.supports('growth')) return null
+  const software = peer.nameWithout('growth')
   for (const topicId of grownTopicIds(image)) {
     const growth = storedGrowthOf(image, topicId)
     const name = image.topics.byId(topicId)?.name

@@ -205,7 +205,7 @@ export class GrownTopics implements ShardPart {
     }
     const found = await this.#lookUps.lookUp(topic, partition, timestamp, details)
     if ('unknown' in found) return NO_RESPONSE
-    // A leader of release 0.4 takes this mark for a time.
+    // A leader without `relayedStrays` takes this mark for a time.
     return timestamp === UNFETCHED_FOR && found.timestamp !== timestamp ? NO_RESPONSE : found.offset
   }
 

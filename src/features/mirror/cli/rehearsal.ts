@@ -10,6 +10,7 @@
 // A rehearsal has three lists. `refusals` would call the promotion off, `failures` are errors that may pass by
 // themselves, and `notices` only inform.
 
+import { releaseWithout } from '../../../base/model/capabilities/table.ts'
 import { type Client, RefusedError } from '../../../client/client.ts'
 import { pause } from '../../../client/routing/retries.ts'
 import { REQUEST_MS } from '../../../client/routing/router.ts'
@@ -17,7 +18,6 @@ import { queryMirrors } from '../admin/mirrors.ts'
 import type { Rehearsal } from '../model/mirror.ts'
 import { type Local, namesOf } from '../service/local.ts'
 import { activeLine } from '../service/promotion.ts'
-import { servesQuery } from './earlier-releases.ts'
 import { ELECTION_GRACE_MS, type MirrorOperation } from './operation.ts'
 import { FOLLOWING_PHASES } from './switching.ts'
 
@@ -27,7 +27,10 @@ import { FOLLOWING_PHASES } from './switching.ts'
  */
 const RETRY_INTERVAL_MS = 250
 
-/** A coordinator of an earlier release reports with these words that it skips share groups. */
+/**
+ * A coordinator without `mirrorRehearsal` begins a notice with these words if the source has share groups. It reports
+ * them in no other way, and the command cannot reach the source.
+ */
 const SKIPPED_SHARE_GROUPS_NOTICE = 'the state of share groups is not copied'
 
 /** Repeats the rehearsal while it has failures and no refusal, but for no longer than an election takes. */
@@ -51,16 +54,15 @@ async function rehearseOnce(operation: MirrorOperation, local: Local): Promise<R
   const coordinatorId = Math.min(...cluster.brokerIds)
   const coordinator = view.brokers.get(coordinatorId)!
   if ('unknown' in coordinator) return failedRehearsal(`broker ${coordinatorId}: ${coordinator.unknown}`)
-  if (!servesQuery(coordinator, 'rehearsal')) return approximateRehearsal(operation, local, names, coordinatorId)
 
-  const rehearse = (broker: Client) => queryMirrors(broker, 'rehearsal', { source: operation.source, names })
-  try {
-    // A pass can take longer than the timeout of the command's other queries.
-    return await cluster.call(coordinatorId, rehearse, { timeoutMs: REQUEST_MS })
-  } catch (error) {
+  const rehearse = async (broker: Client) =>
+    broker.supports('mirrorRehearsal') ? queryMirrors(broker, 'rehearsal', { source: operation.source, names }) : null
+  // A pass can take longer than the timeout of the command's other queries.
+  const rehearsal = await cluster.call(coordinatorId, rehearse, { timeoutMs: REQUEST_MS }).catch((error) => {
     if (!(error instanceof RefusedError)) throw error
     return failedRehearsal(error.message)
-  }
+  })
+  return rehearsal ?? approximateRehearsal(operation, local, names, coordinatorId)
 }
 
 function failedRehearsal(failure: string): Rehearsal {
@@ -68,8 +70,8 @@ function failedRehearsal(failure: string): Rehearsal {
 }
 
 /**
- * A coordinator of an earlier release cannot rehearse. The command then refuses for the two things that such a release
- * does tell: groups that have members in the source, and share groups whose state it does not copy.
+ * A coordinator without `mirrorRehearsal` tells two things for which the command refuses a promotion:
+ * groups that have members in the source, and share groups whose state it does not copy.
  */
 async function approximateRehearsal(
   operation: MirrorOperation,
@@ -83,7 +85,7 @@ async function approximateRehearsal(
 
   const passNotices = operation.lastPass(view)?.notices ?? []
   const shareGroupNotices = passNotices.filter((notice) => notice.startsWith(SKIPPED_SHARE_GROUPS_NOTICE))
-  const cause = `broker ${coordinatorId} coordinates the mirror, and runs an earlier release`
+  const cause = `broker ${coordinatorId} coordinates the mirror, and runs ${releaseWithout('mirrorRehearsal')}`
 
   return {
     refusals: [

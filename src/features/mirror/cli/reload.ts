@@ -9,12 +9,12 @@
 
 import type { Result } from '../../../apps/cli/remote.ts'
 import { shownText } from '../../../apps/cli/table.ts'
+import { releaseWithout } from '../../../base/model/capabilities/table.ts'
 import type { Cluster } from '../../../client/admin/cluster.ts'
 import { type Client, isRequestFailure } from '../../../client/client.ts'
 import { describeBrokers } from '../../../client/routing/brokers.ts'
 import { queryMirrors } from '../admin/mirrors.ts'
 import type { MirrorResults } from '../model/mirror.ts'
-import { servesQuery } from './earlier-releases.ts'
 
 type ReloadOutcome = MirrorResults['reload']
 
@@ -38,7 +38,9 @@ export async function reloadSource(client: Client, cluster: Cluster, source: str
     try {
       const outcome = await reloadOnBroker(cluster, brokerId, source)
       if (outcome === null) {
-        errors.push(`broker ${brokerId} runs an earlier release, which reads its settings only when it starts`)
+        errors.push(
+          `broker ${brokerId} runs ${releaseWithout('mirrorReload')}, which reads its settings only when it starts`,
+        )
       } else {
         reloaded.push({ node: brokerId, outcome })
       }
@@ -62,9 +64,11 @@ export async function reloadSource(client: Client, cluster: Cluster, source: str
   }
 }
 
-/** Resolves to null if the broker runs a release that cannot reload. */
-async function reloadOnBroker(cluster: Cluster, brokerId: number, source: string): Promise<ReloadOutcome | null> {
-  const capabilities = await cluster.call(brokerId, (broker) => queryMirrors(broker, 'broker'))
-  if (!servesQuery(capabilities, 'reload')) return null
-  return cluster.call(brokerId, (broker) => queryMirrors(broker, 'reload', { source }))
+/** Resolves to null if the broker cannot reload. */
+function reloadOnBroker(cluster: Cluster, brokerId: number, source: string): Promise<ReloadOutcome | null> {
+  return cluster.call(brokerId, async (broker) => {
+    const isLacking = broker.supports('mirrors') && !broker.supports('mirrorReload')
+    // For a broker without mirrors, the query fails and says so.
+    return isLacking ? null : queryMirrors(broker, 'reload', { source })
+  })
 }

@@ -64,7 +64,7 @@ export function reversedLink(
     link = { ...link, topics, hasAcls, acls }
   }
 
-  // A controller of an earlier release rejects a property that it does not know, so this one is added only if it is
+  // A controller without `mirrorOptions` rejects a property that it does not know, so this one is added only if it is
   // true.
   return forwardLinks.every(({ ignoresSchemas }) => ignoresSchemas) ? { ...link, ignoresSchemas: true } : link
 }

@@ -47,7 +47,7 @@ export function linkWithOptions(source: string, storedLink: MirrorLink | undefin
     isFollowing: true,
   }
 
-  // A controller of an earlier release rejects a property that it does not know, so this one is absent unless it is
+  // A controller without `mirrorOptions` rejects a property that it does not know, so this one is absent unless it is
   // true.
   const ignoresSchemas = options.ignoreSchemas ?? ignoredSchemasBefore
   return ignoresSchemas ? { ...link, ignoresSchemas: true } : link

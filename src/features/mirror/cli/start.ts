@@ -15,13 +15,12 @@ import { InputError } from '../../../apps/cli/terminal.ts'
 import { groupBy } from '../../../base/lib/group-by.ts'
 import { topicsOf } from '../../../client/admin/topics.ts'
 import { someOf } from '../../../services/transfer/report.ts'
-import { EARLIER_CONTROLLER, type MirrorView, queryMirrors, type ViewedTopic } from '../admin/mirrors.ts'
+import { LACKING_CONTROLLER, type MirrorView, queryMirrors, type ViewedTopic } from '../admin/mirrors.ts'
 import { changeOf, deletedTopicsOf, type Phase, type SourceSurvey } from '../model/mirror.ts'
 import { type Local, namesOf } from '../service/local.ts'
 import { newState } from '../service/phases.ts'
 import { matcherOf } from '../service/source.ts'
 import { deletedNamesLine } from '../service/topics.ts'
-import { servesQuery } from './earlier-releases.ts'
 import { type AdoptableTopic, findAdoptableTopics } from './existing-topics.ts'
 import type { MirrorOperation } from './operation.ts'
 import { requirePhase } from './outcome.ts'
@@ -164,8 +163,7 @@ async function requireNoSchemaConflicts(operation: MirrorOperation, names: reado
   if (names.length === 0 || names.includes(SCHEMAS_TOPIC)) return
 
   const conflicts = await operation.withCluster(async ({ client }) => {
-    const broker = await queryMirrors(client, 'broker')
-    if (!servesQuery(broker, 'schemaConflicts')) return []
+    if (!client.supports('mirrorRehearsal')) return []
     return queryMirrors(client, 'schemaConflicts', { source: operation.source, names })
   })
   if (conflicts.length > 0) throw refusal(['nothing was changed', ...conflicts])
@@ -192,10 +190,10 @@ async function storePlan(operation: StartOperation, plan: StartPlan): Promise<vo
   })
 }
 
-/** If a controller of an earlier release rejects the option, `changeMirrors` silently stores the link without it. */
+/** If a controller lacks `mirrorOptions`, `changeMirrors` silently stores the link without it. */
 async function requireIgnoreSchemasStored(operation: MirrorOperation): Promise<void> {
   const link = operation.requireLink(await operation.readView())
-  if (!link.ignoresSchemas) throw refusal(['the mirror runs without --ignore-schemas', EARLIER_CONTROLLER])
+  if (!link.ignoresSchemas) throw refusal(['the mirror runs without --ignore-schemas', LACKING_CONTROLLER])
 }
 
 /** Mirror topics get this cluster's default replication factor, not the source's, and that default is often 1. */

@@ -101,7 +101,7 @@ export interface TopicChange extends MirrorTopic {
   readonly leaderEpochs: readonly number[]
 }
 
-/** An earlier controller rejects members that it does not know, so optional ones are sent only when they are used. */
+/** A controller without `mirrorOptions` rejects the optional members, so they are sent only when they are used. */
 export interface MirrorChanges {
   readonly links: readonly MirrorLink[]
   readonly topics: readonly TopicChange[]
@@ -111,7 +111,7 @@ export interface MirrorChanges {
   readonly forgottenTopics?: readonly DeletedTopic[]
 }
 
-/** A partition with this problem can neither copy nor end its copy. Earlier releases report the same text. */
+/** A partition with this problem can neither copy nor end its copy. Every release reports this text. */
 export const BELOW_MIN_ISR = 'its ISR in this cluster is below min.insync.replicas'
 
 export interface PartitionReport {
@@ -127,7 +127,7 @@ export interface PartitionReport {
   readonly lagMs: number | null
   /** The log is known to continue the source's. */
   readonly isVerified: boolean
-  /** The log is empty at offset 0, where the source has been seen to start. An earlier release lacks this member. */
+  /** The log is empty at offset 0, where the source has been seen to start. It comes with `mirrorRehearsal`. */
   readonly hasSeenZeroStart?: boolean
   /** The phase's work is done, and every replica that could lead ends at the high watermark. */
   readonly isSettled: boolean
@@ -149,7 +149,7 @@ export interface Remark {
   readonly text: string
 }
 
-/** The outcome of the coordinator's last pass over a source. An earlier release lacks the optional members. */
+/** The outcome of the coordinator's last pass over a source. The optional members come with `mirrorRehearsal`. */
 export interface Pass {
   readonly source: string
   readonly linkVersion: number
@@ -174,7 +174,7 @@ export interface StoredMirrors {
   readonly clusterId: string
   readonly links: readonly MirrorLink[]
   readonly topics: readonly MirrorTopic[]
-  /** An earlier release lacks it. */
+  /** It comes with `mirrorOptions`. */
   readonly deletedTopics?: readonly DeletedTopic[]
 }
 
@@ -183,7 +183,7 @@ export interface BrokerMirrors {
   readonly sources: readonly string[]
   readonly partitions: readonly PartitionReport[]
   readonly passes: readonly Pass[]
-  /** The types of queries that the broker serves. An earlier release lacks this member and those after it. */
+  /** Released commands look here for the types of queries. This and the next members come with `mirrorRehearsal`. */
   readonly queries?: readonly string[]
   readonly hasRegistry?: boolean
   /** The cluster's producer ids are its own: see base/model/producer-ids.ts. */

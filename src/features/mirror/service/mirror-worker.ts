@@ -89,7 +89,7 @@ async function surveySource(source: SourceCluster, query: MirrorQuery): Promise<
   })
   const topicNames = namesOf(topics)
 
-  // Only a command of an earlier release asks for groups here. A current one asks the coordinator for a rehearsal.
+  // A command asks for groups here only if it, or the coordinator, lacks `mirrorRehearsal`.
   let groups: SourceGroup[] = []
   if (query.groups !== '') {
     const remarks = new Remarks()

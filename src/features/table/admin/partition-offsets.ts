@@ -23,7 +23,7 @@ export async function partitionOffsets(leaders: TopicLeaders, query: OffsetsQuer
   const offsets = new Map<number, number>()
 
   async function ask(leader: Client, partitions: readonly number[]): Promise<void> {
-    const mark = query.mark === CURRENT_END && !leader.judgesConditions ? LATEST : query.mark
+    const mark = query.mark === CURRENT_END && !leader.supports('tableConditions') ? LATEST : query.mark
     const wanted = partitions.map((partition) => {
       return { topic, partition, currentLeaderEpoch: leaders.leadershipOf(partition).leaderEpoch }
     })

@@ -3,6 +3,7 @@
 // restore.ts and remove.ts call these checks on the command's main thread, before they change any folder.
 
 import { randomUUID } from 'node:crypto'
+import { softwareWithout } from '../../../base/model/capabilities/table.ts'
 import { describeLogDirsApi } from '../../../base/wire/generated/35-describe-log-dirs.ts'
 import type { Cluster } from '../../../client/admin/cluster.ts'
 import { throwIfError } from '../../../client/client.ts'
@@ -27,17 +28,14 @@ export async function requireSameStore({ store, url }: OpenedStore, cluster: Clu
   }
 }
 
-/** `probe` and `seesProbe` are tagged fields that millrace adds to DescribeLogDirs. Other brokers ignore them. */
 async function requireBrokerSeesProbe(cluster: Cluster, brokerId: number, probe: string, url: string): Promise<void> {
-  const { errorCode, seesProbe } = await cluster.call(brokerId, (broker) =>
-    broker.request(describeLogDirsApi, { topics: [], onlyLoad: false, probe }),
+  const response = await cluster.call(brokerId, async (broker) =>
+    broker.supports('restore') ? broker.request(describeLogDirsApi, { topics: [], onlyLoad: false, probe }) : null,
   )
-  throwIfError(errorCode)
-
-  if (seesProbe === undefined) {
-    throw new Error(`broker ${brokerId} cannot take a restore: it is of an earlier release, or Apache Kafka`)
-  }
-  if (!seesProbe) {
+  if (response === null)
+    throw new Error(`broker ${brokerId} cannot take a restore: it runs ${softwareWithout('restore')}`)
+  throwIfError(response.errorCode)
+  if (!response.seesProbe) {
     throw new Error(
       `broker ${brokerId} does not use ${url}, or cannot reach it: give this command the broker's own millrace.tier.url`,
     )

@@ -19,7 +19,7 @@ const RENEWAL_MS = TRUST_MS / 4
 /** The rest of a lease's time is a margin for clocks that drift, and for a tick that has begun before its end. */
 const DURATION_SHARE = 0.9
 /**
- * Apache Kafka and earlier releases name no duration. At the default timeouts, such a controller may respond for a
+ * A controller without `leaseDurations` names no duration. At the default timeouts, it may respond for a
  * third of a session after it was replaced.
  */
 const ASSUMED_SESSION_SHARE = 2 / 3

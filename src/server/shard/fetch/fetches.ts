@@ -40,7 +40,7 @@ export interface FetchesOptions extends ShardCore {
 /** For this long after this broker has become a partition's leader, its followers may be about to fetch it. */
 const FOLLOWERS_COME_MS = 1000
 /**
- * Followers of Apache Kafka and of earlier releases cannot interrupt a fetch. Theirs wait no longer than this
+ * Followers without `idleFetches` cannot interrupt a fetch. Theirs wait no longer than this
  * meanwhile, because only their next request can list the partition.
  */
 const COMING_WAIT_MS = 20

@@ -101,7 +101,7 @@ export class PartitionSyncs {
   }
 
   /**
-   * The replicas are on one broker. If it runs an earlier release, it gets that release's request for the partitions
+   * The replicas are on one broker. If it lacks `replicaSync`, it gets the request of `leaderSync` for the partitions
    * that it leads.
    */
   async #request(replicas: readonly Replica[], synced: Synced, mark = REPLICA_SYNCED): Promise<void> {

@@ -141,7 +141,7 @@ export class PlainProducers implements ShardPart {
   }
 }
 
-/** A broker of an earlier release does not know the question, and refuses strays. */
+/** A broker without `relayedStrays` does not know the question, and refuses strays. */
 function askLeaderOf(host: FeatureHost, toLeaders: Brokers): AskLeader {
   const control = host.control<GrowthControlCalls>()
   return async (brokerId, topicId) => {

@@ -68,7 +68,7 @@ export interface ClusterState {
   readonly users: readonly string[]
   /**
    * These are the users' credentials, encrypted by sealed-keys.ts and encoded as base64. It is null if the broker had
-   * no `millrace.state.secret`, or is Apache Kafka or an earlier release.
+   * no `millrace.state.secret`, or lacked `scramKeys`.
    */
   readonly sealedKeys: string | null
 }

@@ -8,6 +8,7 @@
 
 import { chunksOf } from '../../../../base/lib/chunks.ts'
 import { groupBy } from '../../../../base/lib/group-by.ts'
+import { softwareWithout } from '../../../../base/model/capabilities/table.ts'
 import type { ScramCredentialUpsertion } from '../../../../base/wire/generated/51-alter-user-scram-credentials.ts'
 import { alterUserScramCredentials, describeUserScramCredentials } from '../../../../client/apis.ts'
 import { type Client, throwIfError } from '../../../../client/client.ts'
@@ -51,10 +52,8 @@ export async function restoreUsers(
   if (sealer === undefined) throw new Error('their keys are encrypted, and millrace.state.secret is not set')
   const credentials = await sealer.unseal(Buffer.from(sealedKeys, 'base64'))
   if (credentials === null) throw new Error('their keys are encrypted with another millrace.state.secret')
-  // A broker that does not return keys would also ignore them in a request.
-  if (described.sealedKeys === undefined) {
-    throw new Error('this broker takes no keys: it is of an earlier release, or Apache Kafka')
-  }
+  if (!client.supports('scramKeys'))
+    throw new Error(`this broker takes no keys: it runs ${softwareWithout('scramKeys')}`)
 
   if (!isDryRun) await createUsers(client, missingUsers, credentials)
   report.done.push(`restored users: ${missingUsers.length}`)

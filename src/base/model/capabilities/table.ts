@@ -1,0 +1,329 @@
+// Lists what a peer may lack, because it is Apache Kafka or an earlier release. Code asks whether a peer supports a
+// capability (peer.ts), or the whole cluster (cluster.ts), and never which release it is.
+//
+// A row can go, with the code that does without it, once no supported release lacks it and Apache Kafka has it.
+
+/** The oldest comes first. */
+export const RELEASES = ['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0'] as const
+
+export type Release = (typeof RELEASES)[number]
+
+type Holder =
+  | 'every node'
+  | 'every broker'
+  | 'the active controller'
+  | 'the broker that is asked'
+  | "the partition's leader"
+  | "the group's coordinator"
+  | 'the share coordinator'
+  | "the mirror's coordinator"
+  | "the partition's leader and followers"
+  | 'the broker and the active controller'
+
+export interface CapabilityRow {
+  readonly since: Release
+  readonly isInKafka: boolean
+  /** These nodes must have the capability. */
+  readonly holder: Holder
+  /** This fails with an error without the capability. */
+  readonly refused?: string
+  /** This happens without an error. */
+  readonly instead?: string
+}
+
+export const CAPABILITIES = {
+  provenTopics: {
+    since: '0.1.0',
+    isInKafka: false,
+    holder: 'the active controller',
+    instead: 'A power cut counts as an unclean shutdown of all topics of the broker',
+  },
+  durableOffsets: {
+    since: '0.1.0',
+    isInKafka: false,
+    holder: 'the broker that is asked',
+    instead: '`topic describe` shows no durable offset, and no lag of a replica',
+  },
+  leaderSync: {
+    since: '0.1.0',
+    isInKafka: false,
+    holder: "the partition's leader",
+    instead: 'A transaction in an `os` topic is committed without an fsync',
+  },
+
+  replicaSync: {
+    since: '0.2.0',
+    isInKafka: false,
+    holder: "the partition's leader and followers",
+    instead: 'Such a follower does not fsync a transaction in an `os` topic',
+  },
+  authorization: {
+    since: '0.2.0',
+    isInKafka: true,
+    holder: 'every node',
+    instead: 'Such a node enforces no ACL and no quota',
+  },
+  schemaValidation: {
+    since: '0.2.0',
+    isInKafka: false,
+    holder: "the partition's leader",
+    instead: 'Records are not validated against their schemas',
+  },
+  brokerLoad: {
+    since: '0.2.0',
+    isInKafka: false,
+    holder: 'the broker that is asked',
+    instead: "The console plots no load, and `status` shows nothing of the broker's tier",
+  },
+  groupHistory: {
+    since: '0.2.0',
+    isInKafka: false,
+    holder: "the group's coordinator",
+    instead: 'A group has no history of rebalances, and no forecast of a loss',
+  },
+  shareCounts: {
+    since: '0.2.0',
+    isInKafka: false,
+    holder: "the partition's leader",
+    instead: "A queue's counts are unknown",
+  },
+  delayedJobs: {
+    since: '0.2.0',
+    isInKafka: false,
+    holder: "the partition's leader",
+    refused: '`send` with `delayMs`, if no broker that the client has reached has it',
+    instead: 'A worker holds a delayed job until its time',
+  },
+
+  conditionalAppend: {
+    since: '0.3.0',
+    isInKafka: false,
+    holder: "the partition's leader",
+    refused: '`send` with `expectedOffset`',
+  },
+  balancer: {
+    since: '0.3.0',
+    isInKafka: false,
+    holder: 'every node',
+    refused: '`cluster balance`, and draining or removing a node, while such a node is the active controller',
+    instead: 'The balancer only plans',
+  },
+  connectionList: {
+    since: '0.3.0',
+    isInKafka: false,
+    holder: 'the broker that is asked',
+    refused: '`cluster connections`, for that broker',
+  },
+  mirrors: {
+    since: '0.3.0',
+    isInKafka: false,
+    holder: 'every node',
+    refused: 'The `mirror` commands. While a mirror topic is read-only, such a broker cannot join',
+  },
+  restore: {
+    since: '0.3.0',
+    isInKafka: false,
+    holder: 'every broker',
+    refused: '`tier restore`',
+  },
+  scramKeys: {
+    since: '0.3.0',
+    isInKafka: false,
+    holder: 'the broker and the active controller',
+    refused: "Importing users' keys",
+    instead: 'An exported state has no keys',
+  },
+  shareState: {
+    since: '0.3.0',
+    isInKafka: false,
+    holder: 'the share coordinator',
+    instead: 'Backoffs are not stored, and a partition keeps fewer ranges of open jobs',
+  },
+  arrivalTimes: {
+    since: '0.3.0',
+    isInKafka: false,
+    holder: "the partition's leader",
+    instead: "`topic hot` goes by the records' timestamps",
+  },
+  notices: {
+    since: '0.3.0',
+    isInKafka: false,
+    holder: 'the broker that is asked',
+    instead: "`status` lacks the notices on queues, the tier, the metadata and the voters' addresses",
+  },
+
+  growth: {
+    since: '0.4.0',
+    isInKafka: false,
+    holder: 'every node',
+    refused: '`topic grow`. While a topic has cuts, such a broker cannot join',
+    instead: 'A mirror of such a source adds partitions without order',
+  },
+  zeroConnectionLimit: {
+    since: '0.4.0',
+    isInKafka: true,
+    holder: 'every node',
+    refused: 'A connection limit of 0 that would apply to such a node',
+  },
+  leaderLeases: {
+    since: '0.4.0',
+    isInKafka: false,
+    holder: 'every node',
+    instead: 'The balancer only plans, and an election can lose records with `acks=1`',
+  },
+  balancerPause: {
+    since: '0.4.0',
+    isInKafka: false,
+    holder: 'the broker and the active controller',
+    refused: 'Pausing the balancer',
+  },
+  moveReports: {
+    since: '0.4.0',
+    isInKafka: false,
+    holder: 'every node',
+    instead: 'Moves show no progress, and such a broker does not report which peers it reaches',
+  },
+  idleFetches: {
+    since: '0.4.0',
+    isInKafka: false,
+    holder: "the partition's leader and followers",
+    instead: 'An idle follower fetches once in each `replica.fetch.wait.max.ms`',
+  },
+  damageRepair: {
+    since: '0.4.0',
+    isInKafka: false,
+    holder: 'the broker that is asked',
+    refused: '`topic accept-loss`, for a replica on that broker',
+    instead: '`status` lists none of its damaged replicas, and it does not check a batch that a reader finds damaged',
+  },
+  workerExtensions: {
+    since: '0.4.0',
+    isInKafka: false,
+    holder: "the partition's leader",
+    refused: "Listing jobs in the console. A worker's dead letters, unless `share.version` is 2",
+    instead: "Every release of a job counts as a delivery, and a worker's start is ignored",
+  },
+  metadataBarrier: {
+    since: '0.4.0',
+    isInKafka: false,
+    holder: 'the active controller',
+    instead: 'A broker takes its metadata for current without a proof',
+  },
+  mirrorRehearsal: {
+    since: '0.4.0',
+    isInKafka: false,
+    holder: "the mirror's coordinator",
+    refused: '`mirror promote`, if the source has share groups',
+    instead: 'Share groups and retention holds do not follow, and schemas are not compared',
+  },
+  mirrorReload: {
+    since: '0.4.0',
+    isInKafka: false,
+    holder: 'the broker that is asked',
+    refused: '`mirror reload`, for that broker',
+  },
+  mirrorOptions: {
+    since: '0.4.0',
+    isInKafka: false,
+    holder: 'the active controller',
+    refused: 'Removing a mirror, mirroring a deleted topic again, and `--ignore-schemas`',
+  },
+  siteRanges: {
+    since: '0.4.0',
+    isInKafka: false,
+    holder: 'every node',
+    instead: '`mirror promote` and `mirror failover` warn that a producer must restart as it moves',
+  },
+
+  deletionProtection: {
+    since: '0.5.0',
+    isInKafka: false,
+    holder: 'every node',
+    refused: 'Protecting a topic from deletion, also by default. While a topic is protected, such a broker cannot join',
+  },
+  tableConditions: {
+    since: '0.5.0',
+    isInKafka: false,
+    holder: "the partition's leader",
+    refused: "A table's `put` with a condition or an id",
+    instead: "A table's `refresh` takes the leader's word that it still leads",
+  },
+  relocations: {
+    since: '0.5.0',
+    isInKafka: false,
+    holder: 'the broker that is asked',
+    refused: 'The `disk` commands, for that broker',
+  },
+  brokenLinks: {
+    since: '0.5.0',
+    isInKafka: false,
+    holder: 'every node',
+    instead: 'Such a node reports no broken link, and no partition is handed over by it',
+  },
+  leaseDurations: {
+    since: '0.5.0',
+    isInKafka: false,
+    holder: 'the active controller',
+    instead: 'A broker assumes that its lease lasts for two thirds of a session',
+  },
+  relayedStrays: {
+    since: '0.5.0',
+    isInKafka: false,
+    holder: "the partition's leader",
+    instead: 'After a growth, it relays no record of a producer without idempotence, and knows less of new groups',
+  },
+  voterRemovalCheck: {
+    since: '0.5.0',
+    isInKafka: false,
+    holder: 'the active controller',
+    instead: 'Only `millrace` itself checks that the other voters have a live majority before it removes one',
+  },
+
+  logout: {
+    since: '0.6.0',
+    isInKafka: false,
+    holder: 'every node',
+    refused: '`user logout`. If the active controller has it, the other nodes log the user out, and the command fails',
+    instead: 'After any logout, no delegation token is issued through such a broker to the users that it has hit',
+  },
+  rightsQueries: {
+    since: '0.6.0',
+    isInKafka: false,
+    holder: 'the broker that is asked',
+    refused: '`cluster remove` by a user who may not describe all topics',
+    instead: "Commands probe the user's rights, which may leave denials in the audit log",
+  },
+  readerCheck: {
+    since: '0.6.0',
+    isInKafka: false,
+    holder: 'the broker that is asked',
+    refused: '`topic grow` by a user who may not describe all groups, unless it is forced',
+  },
+  sealedLetters: {
+    since: '0.6.0',
+    isInKafka: false,
+    holder: 'the broker and the active controller',
+    refused: 'With ACLs, a redrive of a dead letter whose original is gone, unless it has `--trust-copies`',
+  },
+  privilegedSettings: {
+    since: '0.6.0',
+    isInKafka: false,
+    holder: 'the broker that is asked',
+    instead: "`AlterConfigs` is enough to change a listener's truststore, or to end a drain",
+  },
+} as const satisfies Record<string, CapabilityRow>
+
+export type Capability = keyof typeof CAPABILITIES
+
+/** This and the next two name software in a message. */
+export function releaseWith(capability: Capability): string {
+  return `millrace ${CAPABILITIES[capability].since.replace(/\.0$/, '')} or later`
+}
+
+export function releaseWithout(capability: Capability): string {
+  return `a release of millrace before ${CAPABILITIES[capability].since}`
+}
+
+export function softwareWithout(capability: Capability): string {
+  return `${CAPABILITIES[capability].isInKafka ? '' : 'Apache Kafka or '}${releaseWithout(capability)}`
+}
