@@ -1,7 +1,8 @@
 // Is this build compatible with earlier releases? Each listed release writes data and ends by a clean stop or by kill
 // -9. This build must find all of it, and write more. Then the release's tests of the engine, the embedded broker and
 // the examples run against this package, its command runs against this broker, and the command lines of its tests run
-// against this command. A release without tiered storage must refuse a directory with evicted segments.
+// against this command. A release without tiered storage must refuse a directory with evicted segments. The
+// table of capabilities must be right about each release, and about Apache Kafka.
 //
 //   npm run verify -- releases [--release COMMIT] [--only data] [--small]     needs a clone with its history, a JDK,
 //     and Maven once
@@ -21,6 +22,7 @@ import { installRelease, RELEASES, releaseOf, unpackRelease } from './lib/releas
 import { type Report, ROOT, requirePrograms, verify } from './lib/verify.ts'
 import { checkAcceptedLoss } from './releases/accepted-loss.ts'
 import { checkBypass } from './releases/bypass.ts'
+import { checkCapabilities, checkKafkaCapabilities } from './releases/capabilities.ts'
 import { checkFeatures } from './releases/features.ts'
 import { checkGrowth } from './releases/growth.ts'
 import { checkRuinedMetadata } from './releases/ruined-metadata.ts'
@@ -52,7 +54,7 @@ await verify('releases', OPTIONS, async ({ small, only, ...flags }, report) => {
   const goesOn = only === undefined
   requirePrograms('javac')
   await runToEnd(['javac', '-nowarn', '-cp', kafkaClassPath(), '-d', report.directory, CONTENTS])
-  for (const { format, commit } of flags.release === undefined ? RELEASES : [releaseOf(flags.release)]) {
+  for (const { version, format, commit } of flags.release === undefined ? RELEASES : [releaseOf(flags.release)]) {
     report.say(`format ${format}: ${commit}`)
     const release = installRelease(commit)
     const folderOf = (name: string) => join(report.directory, `${commit.slice(0, 8)}-${name}`)
@@ -69,9 +71,12 @@ await verify('releases', OPTIONS, async ({ small, only, ...flags }, report) => {
     if (format === 4 || (format >= 3 && goesOn)) await checkBypass(release, folderOf('bypass'), report)
     if (commit === LAST_TO_RUIN_METADATA) await checkRuinedMetadata(release, folderOf('ruined'), report)
     if (!goesOn) continue
+    // Format 1 had no clusters, and so no private tags.
+    if (format > 1) await checkCapabilities(release, version, folderOf('capabilities'), report)
     if (format === 2) for (const end of ENDS) await checkDowngrade(release, folderOf(`tiered-${end}`), end, report)
     if (!small || age === 0) await checkPrograms(format, commit, small, report)
   }
+  if (goesOn) await checkKafkaCapabilities(join(report.directory, 'kafka'), report)
 })
 
 async function checkPrograms(format: number, commit: string, small: boolean, report: Report): Promise<void> {

@@ -7,12 +7,12 @@ import { ROOT } from './verify.ts'
 
 /** The releases whose programs and data this build must keep working, oldest first. */
 export const RELEASES = [
-  { format: 1, commit: '2056d52fae89f0660fa03e86dea11b5c53d359f6' },
-  { format: 2, commit: 'ea9eaae5d56f16f6971ea7813b23cd355b179937' },
-  { format: 3, commit: '927864c94d5974a1ee643613976b30b37a12a27d' },
-  { format: 4, commit: '30f03356be25fd0292feaa3595857e09137ed3b6' },
-  { format: 5, commit: '8896dcfe037c078a706ae0c68b76753e169e06d2' },
-  { format: 5, commit: '8825654b22217490962b600f87bd6dc7375a5078' },
+  { version: '0.1.0', format: 1, commit: '2056d52fae89f0660fa03e86dea11b5c53d359f6' },
+  { version: '0.1.0', format: 2, commit: 'ea9eaae5d56f16f6971ea7813b23cd355b179937' },
+  { version: '0.2.0', format: 3, commit: '927864c94d5974a1ee643613976b30b37a12a27d' },
+  { version: '0.3.0', format: 4, commit: '30f03356be25fd0292feaa3595857e09137ed3b6' },
+  { version: '0.4.0', format: 5, commit: '8896dcfe037c078a706ae0c68b76753e169e06d2' },
+  { version: '0.5.0', format: 5, commit: '8825654b22217490962b600f87bd6dc7375a5078' },
 ] as const
 
 /** The commit may be shortened, as in the changelog. */
