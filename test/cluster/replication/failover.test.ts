@@ -1,11 +1,16 @@
 // How clients and followers see this broker become the leader, and lose the leadership.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { LIMITS } from '../../../src/base/config/limits.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { OFFSETS_TOPIC } from '../../../src/base/model/ids.ts'
 import { DURABLE, EARLIEST } from '../../../src/base/model/offset-marks.ts'
+import { setBatchLeaderEpoch } from '../../../src/base/wire/record-batch.ts'
 import { batchOf, recordsIn } from '../../kit/batches.ts'
 import { epochEnd, type FetchOptions, fetch, offsetAt, produce } from '../../kit/client.ts'
 import { commit, committed, describeGroups } from '../../kit/group-client.ts'
+import type { Appended } from '../../simulation/small-node.ts'
+import { partitionChange } from '../metadata/records.ts'
+import { Play } from './play.ts'
 import { type TestPartition, TwoShards } from './two-shards.ts'
 
 const LONG_MS = 20_000
@@ -73,19 +78,48 @@ test('a former leader tells clients that their metadata is stale', async () => {
   }
 })
 
-test('a batch sent to an in-sync follower waits until this broker knows that it leads', async () => {
-  const { near, spare, topic, change } = await shards.partition({ leader: 2 })
-  // On a busy machine the wait may be over before the metadata is there.
-  let errorCode: number = ErrorCode.NotLeaderOrFollower
-  while (errorCode !== ErrorCode.None) {
-    await change({ leader: 2 })
-    const waiting = produce(near, topic, 0, batchOf(['a']), { acks: 1 })
-    // The batch has arrived by the time that another connection has a response.
-    await offsetAt(spare, topic, 0, DURABLE)
-    await change({ leader: 1, isr: [1, 2] })
-    errorCode = (await waiting).errorCode
-    await change({ leader: 9, isr: [1, 2] })
+// The wait is too short for a busy machine's clock, so these tests move the clock by hand.
+describe('a batch sent to an in-sync follower', () => {
+  /** Resolves at the last millisecond of the wait. */
+  async function waitingBatches() {
+    const play = await Play.start({ leader: 2 })
+    const { node } = play
+    node.msPerTick = 0
+    const responses: Appended[] = []
+    const sent = ['a', 'b'].map(async (value) => responses.push(await node.append(0, 't', 0, batchOf([value]), 1)))
+    await node.tick()
+    for (let ms = 1; ms < LIMITS.electionWaitMsMax; ms++) await node.pass(1)
+    expect(responses).toEqual([])
+    return { play, responses, allResponded: () => node.settle(Promise.all(sent)) }
   }
+
+  test('waits until this broker knows that it leads', async () => {
+    const { play, responses, allResponded } = await waitingBatches()
+    play.apply(partitionChange(1, 0, { leader: 1, isr: [1] }))
+    await allResponded()
+    expect(responses).toEqual([0, 1].map((baseOffset) => ({ error: ErrorCode.None, baseOffset })))
+  })
+
+  test('is rejected when the metadata does not come', async () => {
+    const { play, responses, allResponded } = await waitingBatches()
+    await play.node.pass(1)
+    await allResponded()
+    expect(responses.map(({ error }) => error)).toEqual(Array(2).fill(ErrorCode.NotLeaderOrFollower))
+  })
+})
+
+test('a new leader knows the retry of a batch that it has got as a follower', async () => {
+  const play = await Play.start({ leader: 2 })
+  const { node } = play
+  const batch = batchOf(['a'], { producerId: 7, producerEpoch: 0, baseSequence: 0 })
+  const copied = Buffer.from(batch)
+  setBatchLeaderEpoch(new DataView(copied.buffer, copied.byteOffset, copied.length), 0, 0)
+  expect(node.follow('t', 0, copied)).toBe(ErrorCode.None)
+  while (play.log.durableOffset < 1) await node.tick()
+
+  play.apply(partitionChange(1, 0, { leader: 1, isr: [1] }))
+  expect(await node.settle(node.append(0, 't', 0, batch))).toEqual({ error: ErrorCode.None, baseOffset: 0 })
+  expect(play.log.endOffset).toBe(1)
 })
 
 test('the group coordinator moves with its partition: a waiting offset commit fails, and may or may not take effect', async () => {

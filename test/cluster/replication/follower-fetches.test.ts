@@ -138,14 +138,17 @@ describe('a follower of an os topic fsyncs a transaction', () => {
 })
 
 describe('a follower adapts its log to the leader', () => {
-  test('truncates where the logs diverge', async () => {
+  test('truncates where the logs diverge, and takes no high watermark before (KAFKA-14704)', async () => {
     const partition = await followed()
+    const droppedBefore = shards.count('droppedRecords')
     const { first, topicId } = partition
     first.respond(SESSION, topicId, { records: Buffer.concat([leadersBatch(['a'], 0), leadersBatch(['b'], 1)]) })
     const second = await nextOf(topicId)
     second.respond(SESSION, topicId, { diverging: { epoch: 0, endOffset: 1 }, highWatermark: 2 })
     const third = await nextOf(topicId)
     expect(third.partitions).toMatchObject([{ fetchOffset: 1, lastFetchedEpoch: 0 }])
+    // The truncated record has never counted as committed.
+    expect(shards.count('droppedRecords')).toBe(droppedBefore)
     third.respond(SESSION, topicId, { records: leadersBatch(['c'], 1), highWatermark: 2 })
     ;(await nextOf(topicId)).respond(SESSION)
     expect(await lead(partition)).toEqual([2, ['a', 'c']])

@@ -1,102 +1,27 @@
 // A whole shard leads a partition, and brokers 2 and 3 pretend to follow. The test is the controller and the clock.
 import { afterEach, describe, expect, test } from 'vitest'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
-import type { MetadataRecord, PartitionRecord } from '../../../src/base/wire/generated/metadata-records.ts'
+import type { MetadataRecord } from '../../../src/base/wire/generated/metadata-records.ts'
 import type { IsrChange } from '../../../src/cluster/replication/isr-tracker.ts'
-import type { FetchCall } from '../../../src/server/api/01-fetch.ts'
-import { FetchPart } from '../../../src/server/api/fetch-part.ts'
-import type { PartitionLog } from '../../../src/storage/log/partition-log.ts'
-import { LOG_END } from '../../../src/storage/log/read/commit-limit.ts'
 import { batchOf } from '../../kit/batches.ts'
-import { SmallNode } from '../../simulation/small-node.ts'
-import { brokerRecord, configRecord, partitionChange, partitionRecord, topicRecord } from '../metadata/records.ts'
-import { FakeDisk } from '../raft/fake-disk.ts'
+import { configRecord, partitionChange } from '../metadata/records.ts'
+import { epochOf, LAG_MS, Play } from './play.ts'
 
-const JOURNAL_BYTES = 4 * 32 * 1024
-const LAG_MS = 30_000
 /** The value of `inControlledShutdown` in a registration change that begins a controlled shutdown. */
 const SHUTS_DOWN = 1
 
-const epochOf = (brokerId: number) => 10 + brokerId
-
-class Play {
-  readonly node: SmallNode
-  #offset = 10
-
-  constructor(partition: Partial<PartitionRecord>, inSyncMin: number) {
-    const records = [
-      ...[1, 2, 3].map((id) => brokerRecord(id)),
-      topicRecord('t', 1),
-      configRecord('t', 'min.insync.replicas', `${inSyncMin}`),
-      partitionRecord(1, 0, { replicas: [1, 2, 3], isr: [1, 2, 3], ...partition }),
-    ]
-    this.node = new SmallNode(new FakeDisk(), 1, 1, JOURNAL_BYTES, { offset: this.#offset, epoch: 1, records })
-  }
-
-  static async start(partition: Partial<PartitionRecord> = {}, inSyncMin = 1): Promise<Play> {
-    play = new Play(partition, inSyncMin)
-    await play.node.start()
-    return play
-  }
-
-  get log(): PartitionLog {
-    return this.node.logOf('t', 0)
-  }
-
-  apply(...records: MetadataRecord[]): void {
-    this.node.shards[0]!.applyMetadata({ offset: ++this.#offset, epoch: 1, records })
-  }
-
-  /** Appends a record and has it fsynced. `acks` decides when the response comes. */
-  async write(acks = 1): Promise<{ readonly error: () => number | null }> {
-    let error: number | null = null
-    const end = this.log.endOffset + 1
-    this.node.append(0, 't', 0, batchOf(['x']), acks, 10 * LAG_MS).then((result) => {
-      error = result.error
-    })
-    while (this.log.durableOffset < end) await this.node.tick()
-    await this.node.tick()
-    return { error: () => error }
-  }
-
-  /** Fetches at `offset` as a follower. Returns the ISR changes that are proposed to the controller. */
-  async fetch(replicaId: number, offset: number, replicaEpoch = epochOf(replicaId)): Promise<IsrChange[]> {
-    const { routes } = this.node.shards[0]!
-    const { fetches } = this.node.shards[0]!.reading
-    const call = { supportsZstd: true, replicaId, request: { replicaState: { replicaEpoch } }, onRead: () => undefined }
-    const part = new FetchPart(call as unknown as FetchCall)
-    part.route = routes.topicByName('t')!.partitions[0]!
-    part.fetchOffset = offset
-    part.isolation = LOG_END
-    fetches.read(part, 1 << 20)
-    fetches.release(part)
-    return this.proposals()
-  }
-
-  async proposals(): Promise<IsrChange[]> {
-    await this.node.tick()
-    return this.node.isrChanges.splice(0)
-  }
-
-  respond(
-    change: IsrChange,
-    error: ErrorCode,
-    isr: readonly number[] = [],
-    partitionEpoch = change.partitionEpoch + 1,
-  ) {
-    const { leaderEpoch } = change
-    this.node.shards[0]!.replication!.isrChanges.onResponses([{ change, error, leaderEpoch, partitionEpoch, isr }])
-  }
-}
-
 let play: Play
-afterEach(() => play.node.discard())
+
+async function start(...options: Parameters<typeof Play.start>): Promise<Play> {
+  play = await Play.start(...options)
+  return play
+}
 
 const membersOf = (changes: readonly IsrChange[]) =>
   changes.map(({ members }) => members.map(({ brokerId, brokerEpoch }) => [brokerId, brokerEpoch]))
 
 test('a caught-up replica is proposed, counts from then on, and joins once although response and metadata both say so', async () => {
-  const { log } = await Play.start({ isr: [1] })
+  const { log } = await start({ isr: [1] })
   await play.write()
   expect(log.highWatermark).toBe(1)
   expect(await play.fetch(2, 0)).toEqual([])
@@ -120,7 +45,7 @@ test('a caught-up replica is proposed, counts from then on, and joins once altho
 })
 
 test('metadata that is older than the response does not shrink the ISR again', async () => {
-  const { log } = await Play.start({ isr: [1], partitionEpoch: 4 })
+  const { log } = await start({ isr: [1], partitionEpoch: 4 })
   const [change] = await play.fetch(2, 0)
   play.respond(change!, ErrorCode.None, [1, 2])
   // Metadata has the old state still when a setting changes.
@@ -130,7 +55,7 @@ test('metadata that is older than the response does not shrink the ISR again', a
 })
 
 test('only INELIGIBLE_REPLICA stops the high watermark from waiting for a rejected replica', async () => {
-  const { log } = await Play.start({ isr: [1] })
+  const { log } = await start({ isr: [1] })
   const [rejected] = await play.fetch(2, 0)
   await play.write()
   expect(log.highWatermark).toBe(0)
@@ -151,7 +76,7 @@ test('only INELIGIBLE_REPLICA stops the high watermark from waiting for a reject
 })
 
 test('a response from an earlier leader epoch is ignored', async () => {
-  const { log } = await Play.start({ isr: [1] })
+  const { log } = await start({ isr: [1] })
   const [change] = await play.fetch(2, 0)
   play.apply(partitionChange(1, 0, { leader: 2 }))
   expect(log.partition.isr).toBe(null)
@@ -161,8 +86,22 @@ test('a response from an earlier leader epoch is ignored', async () => {
   expect(log.partition.isr!.others).toMatchObject({ inSync: [], partitionEpoch: 2 })
 })
 
+test('the offset of a follower whose log has diverged commits nothing (KAFKA-13141)', async () => {
+  await start({ isr: [1, 2] })
+  await play.write()
+  play.apply(partitionChange(1, 0, { leader: 1 }))
+  await play.write()
+
+  // Its second record is of the earlier epoch.
+  expect(play.read(2, 2, { lastFetchedEpoch: 0 })).toMatchObject({ divergingEpoch: 0, divergingEndOffset: 1 })
+  await play.node.tick()
+  expect(play.log.highWatermark).toBe(0)
+  play.read(2, 2, { lastFetchedEpoch: 1 })
+  expect(play.log.highWatermark).toBe(2)
+})
+
 test('a broker that restarted, or stops, is not proposed, and no producer waits for it', async () => {
-  const { log } = await Play.start({ isr: [1] })
+  const { log } = await start({ isr: [1] })
   // Metadata still has its previous incarnation.
   expect(await play.fetch(2, 0, epochOf(2) + 5)).toEqual([])
   play.apply(shutdownOf(3))
@@ -172,7 +111,7 @@ test('a broker that restarted, or stops, is not proposed, and no producer waits 
 })
 
 test('a silent replica leaves after 30 to 45 seconds, and counts until the controller has confirmed it', async () => {
-  const { log, node } = await Play.start()
+  const { log, node } = await start()
   for (const replica of [2, 3]) await play.fetch(replica, 0)
   const sinceMs = node.clock.nowMs()
   const produced = await play.write(-1)
@@ -195,7 +134,7 @@ test('a silent replica leaves after 30 to 45 seconds, and counts until the contr
 })
 
 test('partitions whose ISR is caught up are not checked until they grow', async () => {
-  const { node } = await Play.start()
+  const { node } = await start()
   await play.write()
   for (const replica of [2, 3]) await play.fetch(replica, 1)
   const { isrChanges } = node.shards[0]!.replication!
@@ -211,7 +150,7 @@ test('partitions whose ISR is caught up are not checked until they grow', async 
 })
 
 test('producers get NOT_ENOUGH_REPLICAS before the append, and NOT_ENOUGH_REPLICAS_AFTER_APPEND after it', async () => {
-  const { log, node } = await Play.start({ isr: [1, 2] }, 2)
+  const { log, node } = await start({ isr: [1, 2] }, 2)
   const append = (timeoutMs: number) => node.append(0, 't', 0, batchOf(['x']), -1, timeoutMs)
   const appended = append(200)
   while (log.durableOffset < 1) await node.tick()
@@ -225,7 +164,7 @@ test('producers get NOT_ENOUGH_REPLICAS before the append, and NOT_ENOUGH_REPLIC
 })
 
 test('a retry of a batch that other replicas lack waits like the first', async () => {
-  const { log, node } = await Play.start({ isr: [1, 2] })
+  const { log, node } = await start({ isr: [1, 2] })
   const batch = batchOf(['x'], { producerId: 7, producerEpoch: 0, baseSequence: 0 })
   const errors: number[] = []
   const send = () => node.append(0, 't', 0, batch).then(({ error }) => errors.push(error))
@@ -240,14 +179,14 @@ test('a retry of a batch that other replicas lack waits like the first', async (
 })
 
 test('a partition with fewer replicas than min.insync.replicas needs all that it has', async () => {
-  const { log } = await Play.start({ replicas: [1], isr: [1] }, 2)
+  const { log } = await start({ replicas: [1], isr: [1] }, 2)
   expect((await play.write(-1)).error()).toBe(ErrorCode.None)
   play.apply(configRecord('t', 'min.insync.replicas', '3'))
   expect([(await play.write(-1)).error(), log.highWatermark]).toEqual([ErrorCode.None, 2])
 })
 
 test('replicas that a reassignment adds count for min.insync.replicas once they have been in the ISR', async () => {
-  const { log } = await Play.start({ replicas: [1], isr: [1] }, 2)
+  const { log } = await start({ replicas: [1], isr: [1] }, 2)
   play.apply(partitionChange(1, 0, { replicas: [1, 2, 3], addingReplicas: [2, 3] }))
   expect((await play.write(-1)).error()).toBe(ErrorCode.None)
 
@@ -264,7 +203,7 @@ test('replicas that a reassignment adds count for min.insync.replicas once they 
 })
 
 test('a new replica that leaves the ISR again may be eligible to lead, so nothing is committed without it', async () => {
-  const { log } = await Play.start({ replicas: [1], isr: [1] }, 2)
+  const { log } = await start({ replicas: [1], isr: [1] }, 2)
   play.apply(partitionChange(1, 0, { replicas: [1, 2, 3], addingReplicas: [2, 3] }))
   const [joining] = await play.fetch(2, 0)
   play.respond(joining!, ErrorCode.None, [1, 2])
@@ -301,7 +240,7 @@ describe('a record with acks=1', () => {
   })
 
   test('waits for the in-sync followers while the broker has no lease, however small the ISR is', async () => {
-    await Play.start({ isr: [1, 2] }, 3)
+    await start({ isr: [1, 2] }, 3)
     const early = await play.write()
     expect([early.error(), play.node.shards[0]!.reports.isAllReplicated()]).toEqual([ErrorCode.None, false])
 
@@ -313,7 +252,7 @@ describe('a record with acks=1', () => {
   })
 
   test('is not acknowledged below min.insync.replicas once a shutdown has begun', async () => {
-    await Play.start({ isr: [1] }, 2)
+    await start({ isr: [1] }, 2)
     leaseOf().publish(FOR_EVER, false)
     expect((await play.write()).error()).toBe(ErrorCode.None)
 
@@ -324,7 +263,7 @@ describe('a record with acks=1', () => {
   })
 
   test.each([1, -1])('waits after a pause if no follower can confirm the leadership, as does acks=%i', async (acks) => {
-    await Play.start({ isr: [1] })
+    await start({ isr: [1] })
     leaseOf().publish(Number.NEGATIVE_INFINITY, false)
     const confirmed = await play.write(acks)
     expect(confirmed.error()).toBe(null)
@@ -340,7 +279,7 @@ describe('a record with acks=1', () => {
   })
 
   test('is on the new replica before that joins the ISR and takes the place of the leader', async () => {
-    await Play.start({ replicas: [1, 2], isr: [1] }, 2)
+    await start({ replicas: [1, 2], isr: [1] }, 2)
     expect((await play.write()).error()).toBe(ErrorCode.None)
     play.apply(partitionChange(1, 0, { replicas: [3, 2, 1], addingReplicas: [3], removingReplicas: [1] }))
 
@@ -355,7 +294,7 @@ describe('a record with acks=1', () => {
 })
 
 test('shrinks and expansions of the ISR are counted', async () => {
-  await Play.start()
+  await start()
   const { counters } = play.node.shards[0]!
   await play.write()
   play.apply(partitionChange(1, 0, { isr: [1, 2] }))
@@ -379,7 +318,7 @@ describe('a leader that its followers cannot reach', () => {
   }
 
   test('hands over, and acknowledges nothing by itself until the controller has decided', async () => {
-    await Play.start({}, 2)
+    await start({}, 2)
     await play.write()
     for (const id of [2, 3]) await play.fetch(id, 1)
     const changes = await afterBreaking(TO_LEADER)
@@ -394,14 +333,14 @@ describe('a leader that its followers cannot reach', () => {
   })
 
   test('chooses the follower that has its acknowledged records, and leaves the ISR if it cannot reach that', async () => {
-    await Play.start({}, 2)
+    await start({}, 2)
     await play.write()
     await play.fetch(3, 1)
     expect(summaryOf(await afterBreaking([...TO_LEADER, { from: 1, to: 3 }]))).toEqual(['3 of 3'])
   })
 
   test('stays if each follower lacks an acknowledged record, and says how many', async () => {
-    await Play.start({}, 2)
+    await start({}, 2)
     await play.write()
     await play.fetch(3, 1)
     await play.write()
@@ -410,13 +349,13 @@ describe('a leader that its followers cannot reach', () => {
   })
 
   test('stays if no follower is reached better', async () => {
-    await Play.start({}, 2)
+    await start({}, 2)
     const everyLink = [1, 2, 3].flatMap((from) => [1, 2, 3].flatMap((to) => (from === to ? [] : { from, to })))
     expect([await afterBreaking(everyLink), handovers().stranded()]).toEqual([[], []])
   })
 
   test('stays if the links recover one after the other', async () => {
-    await Play.start({}, 2)
+    await start({}, 2)
     const everyLink = [1, 2, 3].flatMap((from) => [1, 2, 3].flatMap((to) => (from === to ? [] : { from, to })))
     await afterBreaking(everyLink)
     expect(await afterBreaking(TO_LEADER, 4000)).toEqual([])
@@ -424,7 +363,7 @@ describe('a leader that its followers cannot reach', () => {
   })
 
   test('hands over to a follower that has left the ISR with all acknowledged records, after a longer wait', async () => {
-    await Play.start({}, 2)
+    await start({}, 2)
     await play.write()
     await play.fetch(2, 1)
     play.apply(partitionChange(1, 0, { isr: [1] }))
