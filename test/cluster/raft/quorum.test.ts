@@ -245,6 +245,72 @@ test('records of an earlier epoch are committed with the first of the new one, n
   expect(step(fetch({ epoch: 2, offset: 11, lastEpoch: 2 }), 2505)).toContain('commit to 11')
 })
 
+/** Node 1 has just been elected in epoch 2 of a dynamic quorum of three. Its leader change is at offset 10. */
+function newLeader() {
+  const persisted = { leaderEpoch: 1, leaderId: 3, votedId: -1, votedDirectoryId: ZERO_UUID }
+  // By its snapshot it knows that the voters are committed.
+  const snapshot = { endOffset: 5, epoch: 1 }
+  const voterSets = [{ offset: 0, voters }]
+  const { start, step } = node(3, { endOffset: 10, epochs: [[1, 0]], snapshot, voterSets }, persisted)
+  start()
+  step({ type: 'time' }, 2500)
+  step(granted(2, 2, 1), 2501)
+  step(granted(3, 5, 2), 2502)
+  const now = (event: QuorumEvent) => step(event, 2503)
+  return {
+    synced: (endOffset: number) => now({ type: 'synced', endOffset }),
+    fetchedBy: (id: number, offset: number) =>
+      now(fetch({ epoch: 2, replica: voters[id - 1]!, offset, lastEpoch: offset > 10 ? 2 : 1 })),
+    remove: (id: number) =>
+      now({
+        type: 'request',
+        ticket: 9,
+        request: { type: 'change-voters', change: 'remove', voter: voters[id - 1]!, respondsAtOnce: false },
+      }),
+  }
+}
+
+const commitsIn = (lines: readonly string[]) => lines.filter((line) => line.startsWith('commit'))
+
+test("the leader's own record counts only once its disk has it (KAFKA-10533)", () => {
+  const { synced, fetchedBy } = newLeader()
+  expect(commitsIn(fetchedBy(2, 11))).toEqual([])
+  expect(commitsIn(synced(11))).toEqual(['commit to 11'])
+})
+
+test('voters do not change before the leader has committed a record of its own, though all are alive', () => {
+  const { synced, fetchedBy, remove } = newLeader()
+  const refusal = `response 9: change-voters, error ${ErrorCode.RequestTimedOut}`
+  synced(11)
+  for (const id of [2, 3]) fetchedBy(id, 10)
+  expect(remove(3)).toEqual([refusal])
+
+  expect(commitsIn(fetchedBy(2, 11))).toEqual(['commit to 11'])
+  expect(remove(3)).toContain('append-voters')
+})
+
+test.each([
+  [2, 3],
+  [3, 2],
+])('a leader that has removed itself needs voter %i and voter %i for a commit (KAFKA-16530)', (first, second) => {
+  const { synced, fetchedBy, remove } = newLeader()
+  synced(11)
+  for (const id of [2, 3]) fetchedBy(id, 11)
+  expect(remove(1)).toContain('append-voters')
+
+  expect(commitsIn([...synced(12), ...fetchedBy(first, 12)])).toEqual([])
+  expect(commitsIn(fetchedBy(second, 12))).toEqual(['commit to 12'])
+})
+
+test('a leader that is the only voter waits for nobody, however long (KAFKA-16144)', () => {
+  const { machine, start, step } = node(1)
+  start()
+  step({ type: 'synced', endOffset: 1 })
+  for (let nowMs = 1000; nowMs < 10 * TIMES.fetchTimeoutMs; nowMs += 1000)
+    expect(step({ type: 'time' }, nowMs)).toEqual([])
+  expect([machine.role, machine.epoch]).toEqual(['leader', 1])
+})
+
 test('candidates wait for random times, not equally long (KAFKA-18345)', () => {
   const roles = [0.1, 0.9].map((chance) => {
     const log = new LogOutline(voters, EMPTY)
