@@ -71,6 +71,16 @@ test.each([
   expect(world.values()).toEqual(['zero', 'one', 'two'])
 })
 
+test('an intact last batch of a torn journal write proves nothing of the batch before it', async () => {
+  const world = await worldWith()
+  const { disk } = world.node
+  for (const value of ['torn', 'whole']) world.send(value, -1)
+  await world.until(() => Buffer.from(disk.bytesOf(JOURNAL)).includes('whole'))
+  expect(world.log.highWatermark).toBe(3)
+  await world.restart(flipped(JOURNAL, 'torn'))
+  expect([world.log.endOffset, ...world.values()]).toEqual([3, 'zero', 'one', 'two'])
+})
+
 test('a torn manifest does not make a journal lack the files that a first start had yet to create', async () => {
   const world = await new World({}).start()
   // Records in the second half of a file say nothing of whether the next file was begun.

@@ -215,6 +215,19 @@ describe('durability is changed', () => {
     expect([world.log.isDirect, world.offsets]).toEqual([true, [4, 4, 4]])
   })
 
+  test('to os: not while the durable row would have recovery cut the segment', async () => {
+    const world = await new World({}).start()
+    await world.sent('a', -1)
+    await world.restart()
+    // No checkpoint becomes durable.
+    world.node.disk.gate = new Promise(() => undefined)
+    world.configure('millrace.durability', 'os')
+    for (const value of ['b', 'c']) await world.sent(value, -1)
+    expect(world.log.isDirect).toBe(false)
+    await world.restart()
+    expect(world.values()).toEqual(['a', 'b', 'c'])
+  })
+
   test('to durable: committed by the journal before the next response', async () => {
     const world = await new World(OS).start()
     await world.sent('a')

@@ -4,8 +4,9 @@ import { describe, expect, test, vi } from 'vitest'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { COUNTER } from '../../../src/base/observe/counters.ts'
 import { SealTimer } from '../../../src/storage/journal/seal-timer.ts'
-import { uuid } from '../../cluster/metadata/records.ts'
+import { partitionRecord, uuid } from '../../cluster/metadata/records.ts'
 import type { FakeDisk } from '../../cluster/raft/fake-disk.ts'
+import { batchOf } from '../../kit/batches.ts'
 import { World } from './world.ts'
 
 const SEGMENT = 'data/t-0/00000000000000000000.log'
@@ -46,6 +47,42 @@ describe('a partition with many bytes waiting', () => {
     expect(counted(world, COUNTER.journalBytes)).toBe(4096)
     await powerCut(world)
     expect(lengths(world)).toEqual([5, LARGE.length])
+  })
+
+  test('survives a power cut at its acknowledgement, although a checkpoint has passed its intent', async () => {
+    const world = await readyWorld()
+    const { node } = world
+    const writesBefore = world.journalWrites
+    node.disk.fault = (operation, path) => (operation === 'write' && path === SEGMENT ? 'ENOSPC' : null)
+    const result = world.send(LARGE, -1)
+    await world.until(() => world.journalWrites > writesBefore && node.shards[0]!.logs.storage.isSealed)
+    await node.settle(node.shards[0]!.logs.storage.passJournal())
+    node.disk.fault = null
+
+    await world.until(() => world.log.highWatermark === 2)
+    const disk = node.disk.afterPowerCut(() => 0)
+    expect(await node.settle(result)).toEqual({ error: ErrorCode.None, baseOffset: 1 })
+    await world.start(disk)
+    expect(lengths(world)).toEqual([5, LARGE.length])
+  })
+
+  test('shares a sync round with others, and each is fsynced when it is acknowledged', async () => {
+    const world = await readyWorld()
+    const { node } = world
+    const partitions = [0, 1, 2, 3, 4, 5]
+    world.apply(...partitions.slice(1).map((partition) => partitionRecord(1, partition)))
+    const sendAll = () => partitions.map((partition) => node.append(0, 't', partition, batchOf([LARGE])))
+    await node.settle(Promise.all(sendAll()))
+    await world.until(() => partitions.every((partition) => node.logOf('t', partition).checkpoint.isRowCurrent(false)))
+
+    const bytesBefore = counted(world, COUNTER.directBytes)
+    const isSynced = (partition: number) => node.disk.names.get(SEGMENT.replace('t-0', `t-${partition}`))!.isSynced
+    // The first writes wait for their files, and so miss their round.
+    for (let i = 0; i < 3; i++) {
+      const synced = sendAll().map((result, partition) => result.then(() => isSynced(partition)))
+      expect(await node.settle(Promise.all(synced))).toEqual(partitions.map(() => true))
+    }
+    expect(counted(world, COUNTER.directBytes) - bytesBefore).toBeGreaterThan(3 * partitions.length * LARGE.length)
   })
 
   test('gets its turn while a shortage of memory starts a drain at every tick', async () => {

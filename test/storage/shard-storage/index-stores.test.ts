@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { storeIndexes } from '../../../src/storage/log/segment/index-files.ts'
 import { Segment } from '../../../src/storage/log/segment/segment.ts'
 import { IndexStores } from '../../../src/storage/shard-storage/write/index-stores.ts'
 import { FakeDisk } from '../../cluster/raft/fake-disk.ts'
@@ -22,7 +23,7 @@ async function indexedSegment() {
     return storedEntries()
   }
   expect(await entriesAfterSync(4)).toBe(3)
-  return { stores, segment, entriesAfterSync, storedEntries }
+  return { disk, stores, segment, entriesAfterSync, storedEntries }
 }
 
 test('the entries of an active segment wait until enough of it is unindexed', async () => {
@@ -35,6 +36,15 @@ test('no entry of a sealed segment waits', async () => {
   await entriesAfterSync(2)
   segment.seal()
   expect([await entriesAfterSync(0), segment.isComplete]).toEqual([5, true])
+})
+
+test('two tasks that store the indexes of a segment take turns', async () => {
+  const { disk, segment, entriesAfterSync, storedEntries } = await indexedSegment()
+  await entriesAfterSync(2)
+  segment.seal()
+  disk.slowOpen = () => new Promise((resolve) => setImmediate(resolve))
+  await Promise.all([storeIndexes(disk, segment), storeIndexes(disk, segment)])
+  expect([disk.conflict, storedEntries()]).toEqual([null, 5])
 })
 
 test('a shutdown stores the entries that wait', async () => {

@@ -1,0 +1,88 @@
+// A log that is truncated, moved or copied leaves nothing behind that could come back, and loses nothing on its way.
+import { expect, test } from 'vitest'
+import { LogCopy } from '../../../src/storage/shard-storage/relocation/log-copy.ts'
+import { partitionRecord, topicRecord } from '../../cluster/metadata/records.ts'
+import { FakeDisk } from '../../cluster/raft/fake-disk.ts'
+import { batchOf, recordsIn } from '../../kit/batches.ts'
+import { SmallNode } from '../../simulation/small-node.ts'
+import { World } from './world.ts'
+
+const JOURNAL_BYTES = 1 << 20
+
+test('a producer snapshot goes with the truncation of its batches, so that a later truncation does not load it', async () => {
+  const world = await new World({}).start()
+  const { node } = world
+  const sent = (producerId: number, baseSequence: number) =>
+    world.sent('x', -1, { producerId, producerEpoch: 0, baseSequence })
+  const stored = async () => {
+    const { drainer } = node.shards[0]!.logs.storage
+    await node.settle(drainer.drainTo(world.log, world.log.endOffset).then(() => drainer.syncLog(world.log)))
+  }
+  for (const sequence of [0, 1]) await sent(7, sequence)
+  world.log.roll()
+  await sent(7, 2)
+  await stored()
+  expect(node.disk.hasFile('data/t-0/00000000000000000002.snapshot')).toBe(true)
+
+  await node.settle(node.truncate('t', 0, 1))
+  expect([await sent(8, 0), await sent(9, 0)]).toEqual([1, 2])
+  // Memory has only the last five batches of a producer.
+  for (let sequence = 1; sequence <= 6; sequence++) await sent(8, sequence)
+  await stored()
+  await node.settle(node.truncate('t', 0, 3))
+  expect([await sent(8, 0), world.log.endOffset]).toEqual([1, 3])
+})
+
+// A start reads the journals in the order of their shards, whichever has the later entries.
+test.each([0, 1])(
+  'a truncation in the journal of shard %i does not void what a moved log has appended',
+  async (from) => {
+    const records = [topicRecord('t', 1), ...[0, 1, 2, 3].map((partition) => partitionRecord(1, partition))]
+    const metadata = { offset: 10, epoch: 1, records }
+    const node = new SmallNode(new FakeDisk(), 2, 1, JOURNAL_BYTES, metadata)
+    await node.start()
+    const sent = (partition: number, value: string) => node.settle(node.append(0, 't', partition, batchOf([value])))
+    const shards = node.shards[0]!.routes.topicByName('t')!.partitions.map((route) => route!.shard)
+    const moved = shards.indexOf(from)
+    // Its batch stays in the journal, so no checkpoint passes the writes that follow.
+    await sent(shards.lastIndexOf(from), 'neighbour')
+    for (const value of ['a', 'b', 'c']) await sent(moved, value)
+    await node.settle(node.truncate('t', moved, 1))
+    expect(await node.settle(node.move('t', moved, 1 - from))).toBe(true)
+    for (const value of ['d', 'e']) await sent(moved, value)
+
+    const restarted = new SmallNode(node.disk.afterProcessKill(), 2, 2, JOURNAL_BYTES, metadata)
+    await restarted.start()
+    const segment = restarted.disk.bytesOf(restarted.logOf('t', moved).active.path)
+    expect(recordsIn(Buffer.from(segment)).map(({ value }) => value)).toEqual(['a', 'd', 'e'])
+  },
+)
+
+test('the finished copy of a log has all its files after a power cut, with the records that came after the last step', async () => {
+  const world = await new World({}).start()
+  const { node, log } = world
+  const { disk } = node
+  const { moves, storage } = node.shards[0]!.logs
+  const path = 'data/t-0.copy-future'
+  await disk.makeDirectory(path)
+  await disk.syncDirectory('data')
+  const copy = new LogCopy({ disk, evictFile: disk.evictFile, log, path })
+
+  await world.sent('early', -1)
+  await node.settle(storage.drainer.drainTo(log, 1))
+  expect(await copy.step(1 << 20)).toMatchObject({ lagBytes: 0, isCaughtUp: true })
+  await world.sent('late', -1)
+  log.beginMove()
+  await node.settle(moves.quiesce(log))
+  await copy.finish()
+
+  const filesOf = (each: FakeDisk, folder: string) =>
+    [...each.names]
+      .filter(([name]) => name.startsWith(`${folder}/`))
+      .map(([name, { live }]) => `${name.slice(folder.length)} ${Buffer.from(live).toString('hex')}`)
+      .sort()
+  expect(world.values()).toEqual(['early', 'late'])
+  // With this chance, nothing survives that was not fsynced.
+  const survivor = disk.afterPowerCut(() => 1)
+  expect(filesOf(survivor, path)).toEqual(filesOf(disk, 'data/t-0'))
+})
