@@ -267,6 +267,22 @@ describe("an operator's word", () => {
     expect(stateOf(partition!)).toBe('1 of 1,2,4 in sync 1,2,4')
   })
 
+  test('a reassignment overrules the move that was being planned for its partition', () => {
+    const model = new ClusterModel(2)
+    const [partition] = model.addTopic(1, () => [1], large)
+    model.addBroker()
+    model.setState(1, 'leaving')
+    let chosen = -1
+    model.beforeCommand = (begun) => {
+      if (begun.length === 0 || chosen >= 0) return
+      chosen = begun[0]!.replicas.includes(2) ? 3 : 2
+      model.reassign(partition!, [chosen])
+    }
+    model.run(MINUTE)
+    expect(chosen).toBeGreaterThan(1)
+    expect(partition!.state.addingReplicas).toEqual([chosen])
+  })
+
   test('a pause holds back a move that was being planned', () => {
     const model = new ClusterModel(1)
     model.addTopic(2, () => [1])

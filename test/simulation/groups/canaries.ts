@@ -3,10 +3,9 @@ import type { RequestEvent } from '../../../src/groups/coordinator/contract.ts'
 import { ClassicGroup } from '../../../src/groups/coordinator/groups/classic/group.ts'
 import { Rebalances } from '../../../src/groups/coordinator/groups/classic/rebalance.ts'
 import type { Canary } from '../canary.ts'
-import { replaceMethod } from '../replace-method.ts'
+import { around, replaceMethod } from '../replace-method.ts'
 import type { Bug } from './coordinator.ts'
 
-const OFFSET_COMMIT = 8
 const HEARTBEAT = 12
 const ILLEGAL_GENERATION = 22
 const UNKNOWN_MEMBER_ID = 25
@@ -55,13 +54,11 @@ export const CANARIES: Readonly<Record<string, Canary<never, Bug>>> = {
   },
   'a commit succeeds for any member and generation': {
     breaks: /is committed at \d+ after \d+/,
-    bug: {
-      response: (event, response) => {
-        if (event.apiKey !== OFFSET_COMMIT) return
-        for (const { partitions } of response.topics as { partitions: { errorCode: number }[] }[])
-          for (const partition of partitions) if (MEMBER_ERRORS.includes(partition.errorCode)) partition.errorCode = 0
-      },
-    },
+    install: () =>
+      around(ClassicGroup.prototype, 'validateCommit', (validate, _, committer) => {
+        const error = validate(committer)
+        return MEMBER_ERRORS.includes(error) ? 0 : error
+      }),
   },
   'the generation is not bumped': {
     breaks: TWO_OWNERS_IN_A_GENERATION,

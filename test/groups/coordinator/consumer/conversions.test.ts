@@ -128,6 +128,19 @@ test('a classic static member that replaces the last new one makes the group cla
   expect([errorCode, leader]).toEqual([27, memberId])
 })
 
+test('a classic static member does not inherit the regular expression of its predecessor (KAFKA-19720)', () => {
+  const bench = benchWith()
+  new Consumer(bench, 'a', { instanceId: 'one', subscribedTopicNames: [], subscribedTopicRegex: 'pay.*' })
+  new Consumer(bench, 'b')
+  bench.pass(1)
+  const regexOf = () =>
+    describeGroup(bench).members.find(({ instanceId }: { instanceId: string }) => instanceId === 'one')
+      .subscribedTopicRegex
+  expect(regexOf()).toBe('pay.*')
+  bench.join({ instance: 'one', protocols: protocolsOf() })
+  expect(regexOf()).toBe('')
+})
+
 test('an empty group takes either protocol, and keeps its offsets', () => {
   const bench = benchWith()
   bench.commit({ 0: 5 })

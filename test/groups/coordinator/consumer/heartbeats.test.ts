@@ -137,6 +137,33 @@ test('a regular expression matches whole names that the caller may describe, and
   expect([a.partitions, recordTypes(bench, from).slice(0, 3)]).toEqual([[], [5, -16, 3]])
 })
 
+test('a member that drops its regular expression begins an epoch, in which others get its partitions (KAFKA-19891)', () => {
+  const bench = benchWith()
+  const byRegex = { subscribedTopicNames: [], subscribedTopicRegex: 'orders.*' }
+  const a = new Consumer(bench, 'a', byRegex)
+  // The expression stays in use, so its removal is no other cause of an epoch.
+  const b = new Consumer(bench, 'b', byRegex)
+  bench.pass(1)
+  settle(a, b)
+  expect([a.partitions.length, b.partitions.length]).toEqual([3, 3])
+  a.beat({ subscribedTopicRegex: '' })
+  settle(a, b)
+  expect([a.partitions, b.partitions.toSorted()]).toEqual([[], ALL])
+})
+
+test('the new partitions of a topic that only a regular expression matches are assigned (KAFKA-18916)', () => {
+  const bench = benchWith()
+  const a = new Consumer(bench, 'a', { subscribedTopicNames: null, subscribedTopicRegex: 'orders.*' })
+  bench.pass(1)
+  settle(a)
+  expect(a.partitions).toEqual(ALL)
+  bench.partitionCounts.set('orders', ALL.length + 1)
+  bench.topicsGrown(ORDERS)
+  bench.pass(1)
+  settle(a)
+  expect(a.partitions).toEqual([...ALL, ALL.length])
+})
+
 test("a static member's successor takes its partitions without a new epoch, but only after it has left", () => {
   const bench = benchWith()
   const a = new Consumer(bench, 'a', { instanceId: 'one' })

@@ -36,6 +36,17 @@ test('a commit in transaction version 2 bumps the epoch for the next transaction
   expect(bench.addForLeader(next)).toBe(0)
 })
 
+test('each topic of a transaction gets its markers', () => {
+  const bench = new Bench()
+  const producer = bench.init({}, 1)
+  expect([bench.add(producer, [1], 'orders'), bench.add(producer, [0], 'payments')]).toEqual([0, 0])
+  bench.end(producer, true, 1)
+  expect(bench.markers.flatMap(({ partitions }) => partitions)).toEqual([
+    { topic: 'orders', partition: 1 },
+    { topic: 'payments', partition: 0 },
+  ])
+})
+
 test('an old client keeps its epoch from one transaction to the next', () => {
   const bench = new Bench()
   const producer = bench.init({}, 1)
