@@ -17,8 +17,8 @@ import { Appends } from '../../../src/server/shard/produce/appends.ts'
 import { EmptyPartitions } from '../../../src/server/shard/replica/empty-partitions.ts'
 import { FetchedPartitions } from '../../../src/server/shard/replica/fetched-partitions.ts'
 import { FollowedPartition } from '../../../src/server/shard/replica/followed-partition.ts'
-import { FollowerChanges } from '../../../src/server/shard/replica/follower-changes.ts'
 import { IsrChanges } from '../../../src/server/shard/replica/isr-changes.ts'
+import { PartitionResponses } from '../../../src/server/shard/replica/partition-responses.ts'
 import { LogProgress } from '../../../src/storage/log/log-progress.ts'
 import { LogWaits } from '../../../src/storage/log/log-waits.ts'
 import { PartitionLog } from '../../../src/storage/log/partition-log.ts'
@@ -26,7 +26,7 @@ import { ProducerState } from '../../../src/storage/log/producers/producer-state
 import { LogManager } from '../../../src/storage/shard-storage/log-manager.ts'
 import type { Canary } from '../canary.ts'
 import { around, replaceMethod, together } from '../replace-method.ts'
-import type { Climate, TopicPlan } from './climate.ts'
+import { type Climate, type TopicPlan, UNDISTURBED } from './climate.ts'
 
 const LACKS_COMMITTED = /is in sync and lacks \d+ committed batches/
 const DIVERGES = /has another batch at \d+, where one is committed/
@@ -121,7 +121,7 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a follower without a log is not woken by the first record': {
     breaks: /an undisturbed cluster keeps its ISRs/,
-    climate: { ...THREE, silentMs: 500, loss: 0, lateness: 0, fragility: 0, disturbances: [] },
+    climate: { ...THREE, ...UNDISTURBED, silentMs: 500 },
     install: () => replaceMethod(EmptyPartitions.prototype, 'onLed', () => () => undefined),
   },
   'a leaving replica stops counting before the controller has confirmed the shrink': {
@@ -199,31 +199,11 @@ export const CANARIES: Readonly<Record<string, Canary<Climate>>> = {
   },
   'a follower takes the high watermark before it has truncated its log (KAFKA-14704)': {
     breaks: DIVERGES,
-    install: () => {
-      const told = new Map<string, number>()
-      return all(
-        replaceMethod(
-          PartitionReads.prototype,
-          'read',
-          (original: PartitionReads['read']) =>
-            function (this: PartitionReads, ...given: Parameters<PartitionReads['read']>) {
-              const result = original.apply(this, given)
-              const [route, , , data] = given
-              if (data.divergingEpoch >= 0) told.set(route!.log!.identity.directory, data.highWatermark)
-              return result
-            },
-        ),
-        replaceMethod(
-          FollowerChanges.prototype,
-          'truncate',
-          (original: FollowerChanges['truncate']) =>
-            function (this: FollowerChanges, log: PartitionLog, offset: number) {
-              log.partition.onLeaderHighWatermark(told.get(log.identity.directory) ?? 0)
-              return original.call(this, log, offset)
-            },
-        ),
-      )
-    },
+    install: () =>
+      around(PartitionResponses.prototype, 'apply', (apply, _, partition: FollowedPartition, data, block) => {
+        if (data.divergingEpoch.epoch >= 0) partition.openLog?.partition.onLeaderHighWatermark(data.highWatermark)
+        apply(partition, data, block)
+      }),
   },
   'a broker that is fenced, or stops, joins the ISR (KAFKA-13916)': {
     breaks: /joins the ISR, and does not serve/,

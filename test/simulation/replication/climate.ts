@@ -75,6 +75,9 @@ const ANYTHING: readonly Disturbance[] = [
 const CRASHES: readonly Disturbance[] = ['power-cut', 'power-cut', 'kill', 'restart']
 const NETWORK: readonly Disturbance[] = ['divide', 'divide', 'pause', 'new-controller', 'elect-preferred']
 
+/** With fewer batches in a response, a slow follower falls behind two producers, and rightly leaves the ISR. */
+export const UNDISTURBED: Partial<Climate> = { disturbances: [], loss: 0, lateness: 0, fragility: 0, batchesAtOnce: 10 }
+
 export function climateOf(random: Random): Climate {
   const brokerCount = random.oneOf([1, 2, 3, 3, 3, 4, 5])
   const topicOf = (): TopicPlan => {

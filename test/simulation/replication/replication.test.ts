@@ -3,6 +3,7 @@
 import { expect, test } from 'vitest'
 import { testCanaries, testHistories } from '../histories.ts'
 import { CANARIES } from './canaries.ts'
+import { UNDISTURBED } from './climate.ts'
 import { World } from './world.ts'
 
 const SEEDS = 100
@@ -24,7 +25,7 @@ test.each([
 })
 
 test('without faults no replica leaves its ISR, before or after the first record', async () => {
-  const undisturbed = { disturbances: [], loss: 0, lateness: 0, fragility: 0, silentMs: 2500 }
+  const undisturbed = { ...UNDISTURBED, silentMs: 2500 }
   for (let seed = 1; seed <= 30; seed++) expect((await new World(seed, undisturbed).run()).isrChanges).toBe(0)
 })
 
