@@ -19,45 +19,8 @@ import { AbortedSearch } from '../../../src/storage/log/read/aborted-search.ts'
 import type { PartitionRoute } from '../../../src/storage/shard-storage/routes.ts'
 import type { Canary } from '../canary.ts'
 import { around, replaceMethod, together } from '../replace-method.ts'
-import type { Climate } from './climate.ts'
+import { type Climate, DARK, FRAGILE, HASTY, LAST_EPOCHS } from './climate.ts'
 import { Node } from './node.ts'
-
-/** Transactions follow each other closely, and requests that have timed out still arrive. */
-const HASTY: Partial<Climate> = {
-  level: 2,
-  oldClients: 0,
-  epochBefore: -1,
-  partitionCount: 1,
-  aborts: 0.3,
-  thinkMsMax: 10,
-  timeoutMs: 5000,
-  loss: 0.1,
-  lateness: 0,
-  lateMsMax: 300,
-  delayMsMax: 2,
-  diskMsMax: 1,
-  replicationMsMax: 1,
-  fragility: 0,
-  disturbances: ['move'],
-  calmMsMax: 1000,
-}
-/** Leaders change between any two writes, and their records are long on the way. */
-const FRAGILE: Partial<Climate> = {
-  epochBefore: -1,
-  diskMsMax: 1,
-  delayMsMax: 2,
-  loss: 0,
-  thinkMsMax: 10,
-  replicationMsMax: 50,
-  metadataMsMax: 1,
-  fragility: 0.3,
-  calmMsMax: 300,
-  disturbances: ['move', 'stall'],
-}
-/** All brokers lose their power now and then. */
-const DARK: Partial<Climate> = { ...HASTY, disturbances: [], powerCuts: 3, thinkMsMax: 300, diskMsMax: 20 }
-/** There are no faults, so no producer should be fenced. */
-const LAST_EPOCHS: Partial<Climate> = { ...HASTY, loss: 0, disturbances: [], epochBefore: 32_760 }
 
 type Change = TransactionalIds['change']
 

@@ -3,6 +3,7 @@
 import { expect, test } from 'vitest'
 import { testCanaries, testHistories } from '../histories.ts'
 import { CANARIES } from './canaries.ts'
+import { DARK } from './climate.ts'
 import { World } from './world.ts'
 
 const SEEDS = 50
@@ -14,6 +15,11 @@ testHistories('transactions are atomic under any faults', SEEDS, (seed) => new W
   powerCuts: 300,
   committed: 5000,
   aborted: 2000,
+})
+
+// One history in twenty of the usual ones would notice a marker that is not fsynced, and every second of these.
+testHistories('transactions are atomic when all brokers lose their power', 16, (seed) => new World(seed, DARK).run(), {
+  powerCuts: 1000,
 })
 
 /** These seeds have found bugs that are now fixed. */
