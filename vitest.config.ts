@@ -8,6 +8,8 @@ import { ResultsReporter } from './test/tiers/reporter.ts'
 /** Without a tier, vitest runs every test of the files that it is given. See CONTRIBUTING.md. */
 const TIER = process.env.TEST_TIER
 const REPORTS = process.env.TEST_REPORTS
+/** `verify canaries` plants one bug for each run, which ends at its first failure. */
+const HAS_CANARY = process.env.CANARY !== undefined
 
 /**
  * Loading the sources takes longer than most tests, so files share their processes. These measure what they allocate,
@@ -31,11 +33,14 @@ function isInTier({ tags }: TestCase): boolean {
   return TIER === undefined || tags.includes('long') === (TIER === 'long')
 }
 
-/** The longest files come first, so that all cores are busy to the end. */
-class LongestFirst extends BaseSequencer {
+/** The longest files come first, so that all cores are busy to the end. For a canary the shortest do. */
+class ByDuration extends BaseSequencer {
   override async sort(specifications: TestSpecification[]): Promise<TestSpecification[]> {
     const msOf = ({ moduleId }: TestSpecification) => DURATIONS_MS[relative('test', moduleId)] ?? 0
-    return specifications.toSorted((a, b) => a.project.name.localeCompare(b.project.name) || msOf(b) - msOf(a))
+    const order = HAS_CANARY ? -1 : 1
+    return specifications.toSorted(
+      (a, b) => a.project.name.localeCompare(b.project.name) || order * (msOf(b) - msOf(a)),
+    )
   }
 }
 
@@ -46,7 +51,7 @@ export default defineConfig({
     maxWorkers: availableParallelism() + (TIER === 'gate' ? 2 : 1),
     // Node loads what is built faster than vitest does.
     server: { deps: { external: [/\/dist\//] } },
-    sequence: { sequencer: LongestFirst },
+    sequence: { sequencer: ByDuration },
     // For a test that hangs. On a busy machine some of the others take a minute.
     testTimeout: 180_000,
     hookTimeout: 180_000,
@@ -56,6 +61,12 @@ export default defineConfig({
     ...(TIER !== undefined && { tagsFilter: [TIER === 'long' ? 'long' : '!long'] }),
     // A runner takes a line for each test as a sign of progress.
     ...(REPORTS && { reporters: ['verbose', new ResultsReporter(REPORTS, isInTier)] }),
+    ...(HAS_CANARY && {
+      setupFiles: ['test/simulation/planting/setup.ts'],
+      bail: 1,
+      maxWorkers: 1,
+      experimental: { fsModuleCache: true },
+    }),
     projects: (TIER === 'quick' ? QUICK : OTHERS).map((test) => ({ extends: true, test })),
   },
 })

@@ -2,6 +2,7 @@
 // history breaks the invariant that the canary names, and the same history is clean without the bug.
 //
 // A change of the product may change every history, so no canary depends on a seed. It is searched for within a budget.
+import { around } from './replace-method.ts'
 
 export interface Canary<Climate = never, Bug = never> {
   /** Matches the violation of the invariant that the bug must break. */
@@ -14,6 +15,11 @@ export interface Canary<Climate = never, Bug = never> {
   readonly bug?: Bug
   /** Patches classes, and returns the function that undoes it. */
   install?(): () => void
+}
+
+/** Returns a canary whose bug wraps one method. */
+export function canaryAround(breaks: RegExp, ...patch: Parameters<typeof around>): Canary {
+  return { breaks, install: () => around(...patch) }
 }
 
 /** Plays one history. It throws its violation, or returns an object that lists its `violations`. */

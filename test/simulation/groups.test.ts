@@ -3,6 +3,7 @@
 // partition has one owner per generation, committed offsets never go back and survive any restart, and every group
 // becomes stable when the faults stop.
 import { CANARIES } from './groups/canaries.ts'
+import type { Bug } from './groups/coordinator.ts'
 import { World } from './groups/world.ts'
 import { requireNone, testCanaries, testHistories } from './histories.ts'
 
@@ -12,8 +13,8 @@ const CANARY_SEEDS = 1000
 testHistories(
   'groups keep their promises under faults',
   SEEDS,
-  (seed) => {
-    const { violations, commits } = new World(seed).run()
+  (seed, bug?: Bug) => {
+    const { violations, commits } = new World(seed, bug).run()
     requireNone(violations)
     return { commits }
   },

@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { LONG } from '../kit/tier.ts'
 import { type Canary, CanarySearch, type Play } from './canary.ts'
+import { plantAnew } from './planting/planted.ts'
 import { FIRST_SEED, seedsOf } from './seeds.ts'
 
 /** The gate's seeds are divided among this many tests, so that none comes near its timeout on a busy machine. */
@@ -15,10 +16,10 @@ const PROGRESS_MS = 30_000
  * `play` throws a violation, or returns the counts of its events. `leasts` says how often each event must occur per
  * thousand seeds, or the histories would prove little. With 0 it must occur at all.
  */
-export function testHistories(
+export function testHistories<Bug = never>(
   claim: string,
   usualCount: number,
-  play: (seed: number) => object | Promise<object>,
+  play: (seed: number, bug?: Bug) => object | Promise<object>,
   leasts: Readonly<Record<string, number>>,
 ): void {
   const seeds = seedsOf(usualCount)
@@ -27,7 +28,8 @@ export function testHistories(
 
   async function playAndCount(seed: number): Promise<void> {
     try {
-      for (const [name, count] of Object.entries(await play(seed))) sum[name] = (sum[name] ?? 0) + count
+      const counts = await play(seed, plantAnew() as Bug | undefined)
+      for (const [name, count] of Object.entries(counts)) sum[name] = (sum[name] ?? 0) + count
     } catch (cause) {
       const { message } = cause as Error
       throw message.includes(`seed ${seed}`) ? cause : new Error(`seed ${seed}: ${message}`, { cause })

@@ -105,7 +105,7 @@ function longTests(name: string, pattern: RegExp, ...folders: (readonly string[]
 }
 
 export const LONG_PARTS: readonly LongPart[] = [
-  script('releases', STORAGE, RAFT, COMMAND, ['src/apps/engine', 'src/index.ts']),
+  script('releases', STORAGE, RAFT, COMMAND, ['src/apps/engine', 'src/base/model/capabilities', 'src/index.ts']),
   script('rolling', BROKER, CONTROLLER, REPLICATION),
   script('rolling --release 30f03356', BROKER, CONTROLLER, REPLICATION),
   script('rolling --release 8896dcfe', BROKER, CONTROLLER, REPLICATION),
@@ -185,6 +185,7 @@ export const LONG_PARTS: readonly LongPart[] = [
   script('container', BROKER),
   script('container-files', ['examples/container']),
   script('simulations', ['test/simulation']),
+  script('canaries', ['test/simulation', 'test/tiers']),
 
   oneAtATime(files('manual/one-host', MANUAL_FILES, ['README.md', 'docs', 'examples'], COMMAND, CLIENT, BALANCE, TIER)),
   play('clone', 'clone --small', ['README.md', 'docs/install.md'], PACKAGE),

@@ -20,6 +20,7 @@ import type { Routes } from '../../../src/storage/shard-storage/routes.ts'
 import { seededIntegers } from '../../kit/random.ts'
 import { atAll, testCanaries, testHistories } from '../../simulation/histories.ts'
 import { brokerRecord, uuid } from '../metadata/records.ts'
+import { type Bug, CANARIES } from './isr-canaries.ts'
 
 const LEADER = 1
 const FOLLOWERS = [2, 3]
@@ -54,9 +55,6 @@ interface Follower {
   end: number
 }
 
-/** A bug that is injected on purpose, which the invariant must find. */
-type Bug = 'none' | 'takes a lost response for a rejection' | 'forgets the epochs of brokers'
-
 class History {
   readonly #random: (below: number) => number
   readonly #bug: Bug
@@ -76,7 +74,7 @@ class History {
   #proposal: IsrChange | null = null
   joins = 0
 
-  constructor(seed: number, bug: Bug) {
+  constructor(seed: number, bug: Bug = 'none') {
     this.#random = seededIntegers(seed)
     this.#bug = bug
     const log = this.#log as unknown as PartitionLog
@@ -226,21 +224,13 @@ describe('every replica in the ISR has everything that is committed', () => {
   testHistories(
     'while replicas join again and again',
     500,
-    (seed) => {
-      const history = new History(seed, 'none')
+    (seed, bug?: Bug) => {
+      const history = new History(seed, bug)
       history.run()
       return { joins: history.joins }
     },
     atAll(['joins']),
   )
 
-  const breaks = /is in sync and ends at/
-  testCanaries<never, Bug>(
-    {
-      'a leader takes a lost response for a rejection': { breaks, bug: 'takes a lost response for a rejection' },
-      'a leader forgets the epochs of brokers': { breaks, bug: 'forgets the epochs of brokers' },
-    },
-    500,
-    (seed, _climate, bug = 'none') => new History(seed, bug).run(),
-  )
+  testCanaries(CANARIES, 500, (seed, _climate, bug) => new History(seed, bug).run())
 })

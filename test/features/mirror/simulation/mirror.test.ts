@@ -6,8 +6,8 @@ import { MarkerWatch } from '../../../../src/features/mirror/service/marker-watc
 import { PartitionCopy } from '../../../../src/features/mirror/service/partition-copy.ts'
 import { MirrorPolicy } from '../../../../src/features/mirror/shard/mirror-policy.ts'
 import { Transactions } from '../../../../src/storage/log/producers/transactions.ts'
+import { canaryAround } from '../../../simulation/canary.ts'
 import { testCanaries, testHistories } from '../../../simulation/histories.ts'
-import { around } from '../../../simulation/replace-method.ts'
 import { type Bug, World } from './world.ts'
 
 const play = (seed: number, climate?: unknown, bug?: Bug) => new World(seed, climate, bug).run()
@@ -23,25 +23,24 @@ testHistories("a mirror has its source's batches or says why not, and becomes wr
   aborted: 200,
 })
 
-const canary = (breaks: RegExp, ...patch: Parameters<typeof around>) => ({ breaks, install: () => around(...patch) })
 const copy = PartitionCopy.prototype
 
 testCanaries<never, Bug>(
   {
-    'a new leader of the source is trusted': canary(
+    'a new leader of the source is trusted': canaryAround(
       /mixes two histories/,
       copy,
       'requireVerification',
       () => undefined,
     ),
-    'batches are not compared': canary(/mixes two histories|overlaps/, copy, 'isLastBatch', () => true),
-    'a compacted batch counts as another': canary(
+    'batches are not compared': canaryAround(/mixes two histories|overlaps/, copy, 'isLastBatch', () => true),
+    'a compacted batch counts as another': canaryAround(
       /stops without a cause/,
       copy,
       'isLastBatch',
       (isLast, _, view) => isLast(view) && batchRecordCount(view, 0) > 0,
     ),
-    'a high watermark that steps back counts as a loss': canary(
+    'a high watermark that steps back counts as a loss': canaryAround(
       /stops without a cause/,
       copy,
       'onFetched',
@@ -51,7 +50,7 @@ testCanaries<never, Bug>(
         return step
       },
     ),
-    'the batch around the log start is skipped': canary(
+    'the batch around the log start is skipped': canaryAround(
       /log start passes|is missing/,
       copy,
       'onFetched',
@@ -62,7 +61,7 @@ testCanaries<never, Bug>(
           : step
       },
     ),
-    'overtaken records are not reported': canary(
+    'overtaken records are not reported': canaryAround(
       /skipped in silence/,
       copy,
       'onFetched',
@@ -72,25 +71,25 @@ testCanaries<never, Bug>(
         return step
       },
     ),
-    'a hole is never taken for a removed marker': canary(
+    'a hole is never taken for a removed marker': canaryAround(
       /passes a marker/,
       MarkerWatch.prototype,
       'appendLimit',
       (_, __, records) => records.byteLength,
     ),
-    'commits are copied as they are': canary(
+    'commits are copied as they are': canaryAround(
       /exceeds the high watermark/,
       CopiedCommits.prototype,
       'offsetFor',
       (_, __, theirs) => theirs,
     ),
-    'mirrored producers are remembered': canary(
+    'mirrored producers are remembered': canaryAround(
       /taken for a mirrored one/,
       MirrorPolicy.prototype,
       'setCopiedProducersAside',
       () => undefined,
     ),
-    "a mirrored transaction's epoch is remembered": canary(
+    "a mirrored transaction's epoch is remembered": canaryAround(
       /taken for a mirrored one/,
       Transactions.prototype,
       'forgetEnded',
