@@ -8,6 +8,7 @@ import {
 } from '../../base/config/groups/dead-letter-topics.ts'
 import { formatAddress } from '../../base/config/listeners.ts'
 import { realClock } from '../../base/lib/real-env.ts'
+import { softwareWithout } from '../../base/model/capabilities/table.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { DescribeConfigsResult } from '../../base/wire/generated/32-describe-configs.ts'
 import { configsOf, type NamedValue, optionalConfigsOf, type Resource, setConfigs } from '../../client/admin/configs.ts'
@@ -88,7 +89,8 @@ export class Opening {
   async prepareShareLetters(topic: string): Promise<void> {
     const refuse = (why: string) => Promise.reject(new UnsupportedError(`deadLetterTopic ${topic}: ${why}`))
     const { prefix, hasDeadLetters } = await this.#atAny(topic, deadLetterRulesAt)
-    if (!hasDeadLetters) return refuse('Apache Kafka writes dead letters only with share.version 2')
+    if (!hasDeadLetters)
+      return refuse(`${softwareWithout('workerDeadLetters')} writes dead letters only with share.version 2`)
     if (!topic.startsWith(prefix))
       return refuse(`the brokers write dead letters only to names that begin with ${prefix}`)
 
@@ -181,12 +183,12 @@ function retentionMsIn(configs: ReadonlyMap<string, string | null>): number {
 
 /** Without the right to read a broker's configs, millrace checks the prefix itself, and Kafka has the usual one. */
 async function deadLetterRulesAt(broker: Client): Promise<{ prefix: string; hasDeadLetters: boolean }> {
-  const isExtended = broker.supports('workerExtensions')
+  const writesLetters = broker.supports('workerDeadLetters')
   const nodeId = await nodeIdOf(broker)
   const configs =
     nodeId === undefined ? undefined : await describeIfAllowed(broker, { broker: `${nodeId}` }).catch(ignoreRefusal)
-  const prefix = configs?.get(DEAD_LETTERS_PREFIX) ?? (isExtended ? '' : USUAL_DEAD_LETTERS_PREFIX)
-  return { prefix, hasDeadLetters: isExtended || broker.finalizedLevelOf('share.version') >= 2 }
+  const prefix = configs?.get(DEAD_LETTERS_PREFIX) ?? (writesLetters ? '' : USUAL_DEAD_LETTERS_PREFIX)
+  return { prefix, hasDeadLetters: writesLetters || broker.finalizedLevelOf('share.version') >= 2 }
 }
 
 /** Only a broker itself describes its configs. It is not found if it advertises another address. */

@@ -8,9 +8,11 @@ export const RELEASES = ['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0'] a
 
 export type Release = (typeof RELEASES)[number]
 
+/** `the broker that is asked` is the one that a command or a client reaches first, unless the command names another. */
 type Holder =
   | 'every node'
   | 'every broker'
+  | 'any broker'
   | 'the active controller'
   | 'the broker that is asked'
   | "the partition's leader"
@@ -18,16 +20,18 @@ type Holder =
   | 'the share coordinator'
   | "the mirror's coordinator"
   | "the partition's leader and followers"
-  | 'the broker and the active controller'
+  | 'the broker that is asked, and the active controller'
+  | "the broker that is asked, and the queue's leader and the active controller when the letter was written"
 
 export interface CapabilityRow {
+  /** This release and all later ones have the capability. */
   readonly since: Release
   readonly isInKafka: boolean
-  /** These nodes must have the capability. */
+  /** These nodes must have the capability. In the next two, `such a node` is one of them that lacks it. */
   readonly holder: Holder
-  /** This fails with an error without the capability. */
+  /** Without the capability, this fails with an error. */
   readonly refused?: string
-  /** This happens without an error. */
+  /** Without the capability, this happens too, and is no error. */
   readonly instead?: string
 }
 
@@ -90,9 +94,8 @@ export const CAPABILITIES = {
   delayedJobs: {
     since: '0.2.0',
     isInKafka: false,
-    holder: "the partition's leader",
-    refused: '`send` with `delayMs`, if no broker that the client has reached has it',
-    instead: 'A worker holds a delayed job until its time',
+    holder: 'any broker',
+    refused: '`send` with `delayMs`',
   },
 
   conditionalAppend: {
@@ -104,9 +107,9 @@ export const CAPABILITIES = {
   balancer: {
     since: '0.3.0',
     isInKafka: false,
-    holder: 'every node',
-    refused: '`cluster balance`, and draining or removing a node, while such a node is the active controller',
-    instead: 'The balancer only plans',
+    holder: 'the active controller',
+    refused: '`cluster balance`, `cluster drain` and `cluster undrain`',
+    instead: 'While a broker lacks it, the balancer only plans',
   },
   connectionList: {
     since: '0.3.0',
@@ -118,7 +121,7 @@ export const CAPABILITIES = {
     since: '0.3.0',
     isInKafka: false,
     holder: 'every node',
-    refused: 'The `mirror` commands. While a mirror topic is read-only, such a broker cannot join',
+    refused: '`mirror start`. While a mirror topic is read-only, such a broker cannot join',
   },
   restore: {
     since: '0.3.0',
@@ -129,7 +132,7 @@ export const CAPABILITIES = {
   scramKeys: {
     since: '0.3.0',
     isInKafka: false,
-    holder: 'the broker and the active controller',
+    holder: 'the broker that is asked, and the active controller',
     refused: "Importing users' keys",
     instead: 'An exported state has no keys',
   },
@@ -156,14 +159,20 @@ export const CAPABILITIES = {
     since: '0.4.0',
     isInKafka: false,
     holder: 'every node',
-    refused: '`topic grow`. While a topic has cuts, such a broker cannot join',
-    instead: 'A mirror of such a source adds partitions without order',
+    refused: '`topic grow`. Once a topic with records has grown, such a broker cannot join',
+    instead: 'If the source of a mirror lacks it, the mirror adds partitions without order',
   },
   zeroConnectionLimit: {
     since: '0.4.0',
     isInKafka: true,
     holder: 'every node',
     refused: 'A connection limit of 0 that would apply to such a node',
+  },
+  dynamicLimits: {
+    since: '0.4.0',
+    isInKafka: true,
+    holder: 'the active controller',
+    refused: 'Changing a connection limit, or a `log.cleaner.*` setting, at runtime',
   },
   leaderLeases: {
     since: '0.4.0',
@@ -174,8 +183,8 @@ export const CAPABILITIES = {
   balancerPause: {
     since: '0.4.0',
     isInKafka: false,
-    holder: 'the broker and the active controller',
-    refused: 'Pausing the balancer',
+    holder: 'the active controller',
+    refused: '`cluster balance pause`',
   },
   moveReports: {
     since: '0.4.0',
@@ -200,8 +209,14 @@ export const CAPABILITIES = {
     since: '0.4.0',
     isInKafka: false,
     holder: "the partition's leader",
-    refused: "Listing jobs in the console. A worker's dead letters, unless `share.version` is 2",
+    refused: 'Listing jobs in the console',
     instead: "Every release of a job counts as a delivery, and a worker's start is ignored",
+  },
+  workerDeadLetters: {
+    since: '0.4.0',
+    isInKafka: false,
+    holder: 'the broker that is asked',
+    refused: "A worker's `deadLetterTopic`, unless `share.version` is 2",
   },
   metadataBarrier: {
     since: '0.4.0',
@@ -213,7 +228,7 @@ export const CAPABILITIES = {
     since: '0.4.0',
     isInKafka: false,
     holder: "the mirror's coordinator",
-    refused: '`mirror promote`, if the source has share groups',
+    refused: '`mirror promote`, if `--groups` matches a share group of the source',
     instead: 'Share groups and retention holds do not follow, and schemas are not compared',
   },
   mirrorReload: {
@@ -226,7 +241,13 @@ export const CAPABILITIES = {
     since: '0.4.0',
     isInKafka: false,
     holder: 'the active controller',
-    refused: 'Removing a mirror, mirroring a deleted topic again, and `--ignore-schemas`',
+    refused: '`mirror remove` and `--ignore-schemas`, though their dry runs pass',
+  },
+  deletedMirrorTopics: {
+    since: '0.4.0',
+    isInKafka: false,
+    holder: 'the broker that is asked',
+    refused: '`mirror start --again` for a topic that a later release has promoted: it times out',
   },
   siteRanges: {
     since: '0.4.0',
@@ -239,14 +260,21 @@ export const CAPABILITIES = {
     since: '0.5.0',
     isInKafka: false,
     holder: 'every node',
-    refused: 'Protecting a topic from deletion, also by default. While a topic is protected, such a broker cannot join',
+    refused:
+      'Protecting a topic from deletion, and with `millrace.deletion.protected.default` creating one. While a topic is protected, such a broker cannot join',
   },
   tableConditions: {
     since: '0.5.0',
     isInKafka: false,
     holder: "the partition's leader",
-    refused: "A table's `put` with a condition or an id",
+    refused: "A table's `put` or `delete` with a condition or an id",
     instead: "A table's `refresh` takes the leader's word that it still leads",
+  },
+  defaultDelays: {
+    since: '0.5.0',
+    isInKafka: false,
+    holder: "the partition's leader",
+    instead: 'Unless `millrace.share.delay.max.ms` is set, it delivers a delayed job at once, and the worker holds it',
   },
   relocations: {
     since: '0.5.0',
@@ -258,7 +286,7 @@ export const CAPABILITIES = {
     since: '0.5.0',
     isInKafka: false,
     holder: 'every node',
-    instead: 'Such a node reports no broken link, and no partition is handed over by it',
+    instead: 'Such a node reports no broken link, and hands no partition over',
   },
   leaseDurations: {
     since: '0.5.0',
@@ -270,7 +298,8 @@ export const CAPABILITIES = {
     since: '0.5.0',
     isInKafka: false,
     holder: "the partition's leader",
-    instead: 'After a growth, it relays no record of a producer without idempotence, and knows less of new groups',
+    instead:
+      'After a growth, it refuses the misplaced records of a producer without idempotence, and does not relay them',
   },
   voterRemovalCheck: {
     since: '0.5.0',
@@ -283,27 +312,27 @@ export const CAPABILITIES = {
     since: '0.6.0',
     isInKafka: false,
     holder: 'every node',
-    refused: '`user logout`. If the active controller has it, the other nodes log the user out, and the command fails',
-    instead: 'After any logout, no delegation token is issued through such a broker to the users that it has hit',
+    refused: '`user logout`. If the active controller has it, the nodes that have it still log the user out',
+    instead: 'Such a broker issues no delegation token to a user who has been logged out',
   },
   rightsQueries: {
     since: '0.6.0',
     isInKafka: false,
     holder: 'the broker that is asked',
-    refused: '`cluster remove` by a user who may not describe all topics',
-    instead: "Commands probe the user's rights, which may leave denials in the audit log",
+    refused: '`cluster remove`, while there is a topic that the user may not describe',
+    instead: "Other commands probe the user's rights, which may leave denials in the audit log",
   },
   readerCheck: {
     since: '0.6.0',
     isInKafka: false,
     holder: 'the broker that is asked',
-    refused: '`topic grow` by a user who may not describe all groups, unless it is forced',
+    refused: '`topic grow` without `--force --hash`, while there is a group that the user may not describe',
   },
   sealedLetters: {
     since: '0.6.0',
     isInKafka: false,
-    holder: 'the broker and the active controller',
-    refused: 'With ACLs, a redrive of a dead letter whose original is gone, unless it has `--trust-copies`',
+    holder: "the broker that is asked, and the queue's leader and the active controller when the letter was written",
+    refused: 'With ACLs, `group redrive` without `--trust-copies`, for a dead letter whose original is gone',
   },
   privilegedSettings: {
     since: '0.6.0',

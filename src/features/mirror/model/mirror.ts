@@ -174,7 +174,7 @@ export interface StoredMirrors {
   readonly clusterId: string
   readonly links: readonly MirrorLink[]
   readonly topics: readonly MirrorTopic[]
-  /** It comes with `mirrorOptions`. */
+  /** It comes with `deletedMirrorTopics`. */
   readonly deletedTopics?: readonly DeletedTopic[]
 }
 
