@@ -22,6 +22,8 @@ export class Lock {
   isUnattempted = false
   /** Its broker can leave a release uncounted. */
   mayBeUncounted = false
+  /** Its broker ignores delays by default, whatever the other brokers do. */
+  mayIgnoreDelay = false
   /** The error of its handler. */
   failure: string | null = null
   /** The broker may have given the record to another member. */

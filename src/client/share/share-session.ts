@@ -48,6 +48,7 @@ export class ShareSession {
   #renews = true
   /** The broker supports `workerExtensions`. It is null until the broker has responded to a fetch. */
   #isExtended: boolean | null = null
+  #mayIgnoreDelays = false
   #hasReportedStart = false
 
   constructor(
@@ -75,6 +76,7 @@ export class ShareSession {
     return this.#send(async (leader, epoch) => {
       const response = await leader.request(shareFetch, { ...this.#member, ...options, epoch, partitions, forgotten })
       this.#isExtended = leader.supports('workerExtensions')
+      this.#mayIgnoreDelays = !leader.supports('defaultDelays')
       if (!this.#isExtended) this.#noteIgnoredStart(partitions)
       if (response.lockMs > 0) this.#learnLock(response.lockMs, leader)
       return response
@@ -90,6 +92,7 @@ export class ShareSession {
       for (let offset = firstOffset; offset <= lastOffset; ) {
         const lock = this.held.add(new Lock(fetched, offset, nowMs))
         lock.mayBeUncounted = this.#isExtended === true
+        lock.mayIgnoreDelay = this.#mayIgnoreDelays
         const record = records[acquired.length]
         if (record?.offset === offset) acquired.push({ record, lock })
         else {

@@ -14,15 +14,15 @@ const HELD =
 
 /** @internal */
 export class EarlyJobs {
-  readonly #keepsDelays: boolean
+  readonly #delayMsMax: number
   readonly #notify: (message: string) => void
   readonly #onDue: (job: AcquiredJob) => void
   readonly #timers = new Map<AcquiredJob, NodeJS.Timeout>()
   #hasNotified = false
 
-  /** With `keepsDelays`, an early job has reached its group's limit, and is not held. `onDue` gets lost jobs too. */
-  constructor(keepsDelays: boolean, notify: (message: string) => void, onDue: (job: AcquiredJob) => void) {
-    this.#keepsDelays = keepsDelays
+  /** An early job that has reached its group's limit, `delayMsMax`, is not held. `onDue` gets lost jobs too. */
+  constructor(delayMsMax: number, notify: (message: string) => void, onDue: (job: AcquiredJob) => void) {
+    this.#delayMsMax = delayMsMax
     this.#notify = notify
     this.#onDue = onDue
   }
@@ -31,9 +31,10 @@ export class EarlyJobs {
   holds(job: AcquiredJob): boolean {
     const dueMs = dueMsOf(job)
     if (dueMs === null || dueMs <= realClock.wallMs() + EARLY_MS) return false
-    if (!this.#hasNotified) this.#notify(this.#keepsDelays ? AT_LIMIT : HELD)
+    const isAtLimit = this.#isAtLimit(job)
+    if (!this.#hasNotified) this.#notify(isAtLimit ? AT_LIMIT : HELD)
     this.#hasNotified = true
-    if (this.#keepsDelays) return false
+    if (isAtLimit) return false
 
     job.lock.onLost = () => this.#end(job)
     this.#wait(job, dueMs)
@@ -45,6 +46,12 @@ export class EarlyJobs {
     for (const timer of this.#timers.values()) clearTimeout(timer)
     this.#timers.clear()
     return jobs
+  }
+
+  /** One broker has told the limit. A leader without `defaultDelays` may have none, so there the job's age decides. */
+  #isAtLimit({ lock, record }: AcquiredJob): boolean {
+    if (this.#delayMsMax === 0) return false
+    return !lock.mayIgnoreDelay || record.timestampMs + this.#delayMsMax <= realClock.wallMs() + EARLY_MS
   }
 
   #wait(job: AcquiredJob, dueMs: number): void {

@@ -34,8 +34,8 @@ const CLOSING = 'the worker closes'
 
 export interface WorkerSettings extends MemberSettings {
   readonly prefetch: number
-  /** The group's leaders keep delays, up to a limit that its operator has chosen. */
-  readonly keepsDelays: boolean
+  /** The group's leaders keep delays up to this limit. It is 0 if they keep none, or if that is unknown. */
+  readonly delayMsMax: number
   readonly queueStart: QueueStart | null
   readonly deliveryLimit: DeliveryLimit
 }
@@ -82,7 +82,7 @@ export class Worker implements Driver, ShareTaker {
     this.#limit = settings.deliveryLimit
     const notify = (text: string) => reports.notify(text)
     this.#backoffMsAfter = backoffOf(settings, growingBackoff(BACKOFF_MS), notify)
-    this.#early = new EarlyJobs(settings.keepsDelays, notify, (job) => {
+    this.#early = new EarlyJobs(settings.delayMsMax, notify, (job) => {
       this.#waiting.push(job)
       this.#dispatch()
     })

@@ -69,8 +69,8 @@ export function work(context: ConsumerContext, options: WorkOptions, handler: Ha
       const deliveryLimit = new DeliveryLimit(limitIn(configs), async () =>
         limitIn(await opening.optionalGroupConfigs(group)),
       )
-      const keepsDelays = Number(configs?.get(DELAY_LIMIT)) > 0
-      const all = { ...settings, prefetch, keepsDelays, deliveryLimit, queueStart: start }
+      const delayMsMax = Number(configs?.get(DELAY_LIMIT)) || 0
+      const all = { ...settings, prefetch, delayMsMax, deliveryLimit, queueStart: start }
       return new Worker(context, all, topics, reports, handler as Handler<Job<unknown>>)
     },
   })
