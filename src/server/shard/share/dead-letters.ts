@@ -35,7 +35,7 @@ const RETRY_MS_MIN = 50
 const RETRY_MS_MAX = 2000
 /** A change of the topic's leader is over sooner, and is worth no warning. */
 const QUIET_MS = 1000
-/** A controller without `sealedLetters` makes no secret, so it is asked only this often. */
+/** A controller without `sealedLetters` makes no secret, so the same one is asked only this often. */
 const SECRET_RETRY_MS = 60_000
 
 /** One share partition. It must be the same object in every call. */
@@ -63,6 +63,7 @@ export interface DeadLettersOptions {
     'millrace.log.client.lines.max': number
   }>
   image: {
+    readonly epoch: number
     readonly configs: ImageView['configs']
     readonly topics: Pick<ImageView['topics'], 'partitionCountOf'>
   }
@@ -83,7 +84,7 @@ export class DeadLetters {
   readonly #options: DeadLettersOptions
   readonly #log: LimitedLog
   readonly #queues = new Map<DeadLetterSource, DeadLetter[]>()
-  #secretRequest: { readonly done: Promise<void>; readonly untilMs: number } | null = null
+  #secretRequest: { readonly done: Promise<void>; readonly untilMs: number; readonly epoch: number } | null = null
 
   constructor(options: DeadLettersOptions) {
     const { settings, log, clock } = options
@@ -179,8 +180,9 @@ export class DeadLetters {
     const { ensureSecret, image, clock } = this.#options
     if (ensureSecret === undefined) return undefined
     if (decoyKeyOf(image) === undefined) {
-      if (this.#secretRequest === null || this.#secretRequest.untilMs < clock.nowMs())
-        this.#secretRequest = { done: ensureSecret(), untilMs: clock.nowMs() + SECRET_RETRY_MS }
+      // The metadata's epoch changes with the active controller.
+      if (this.#secretRequest?.epoch !== image.epoch || this.#secretRequest.untilMs < clock.nowMs())
+        this.#secretRequest = { done: ensureSecret(), untilMs: clock.nowMs() + SECRET_RETRY_MS, epoch: image.epoch }
       await this.#secretRequest.done
     }
     return decoyKeyOf(image)

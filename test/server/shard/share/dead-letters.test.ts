@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { ErrorCode } from '../../../../src/base/model/error-codes.ts'
 import { crc32c } from '../../../../src/base/native/stand-in/crc32c.ts'
 import type { Log } from '../../../../src/base/observe/log.ts'
@@ -23,6 +23,8 @@ function setUp(changes: object = {}) {
     maxMessageBytes: 1_000_000,
     error: ErrorCode.None as number,
     isDropped: false,
+    controllerEpoch: 1,
+    ensureSecret: undefined as (() => Promise<void>) | undefined,
     ...changes,
   }
   const seen = {
@@ -62,6 +64,9 @@ function setUp(changes: object = {}) {
       topicByName: () => (state.exists ? ({} as TopicRoute) : undefined),
     },
     image: {
+      get epoch() {
+        return state.controllerEpoch
+      },
       topics: { partitionCountOf: () => 2 },
       configs: {
         of: () => undefined,
@@ -70,7 +75,7 @@ function setUp(changes: object = {}) {
     },
     authorizer: undefined,
     quotas: undefined,
-    ensureSecret: undefined,
+    ensureSecret: state.ensureSecret,
     settingsOf: () => state,
     producer: {
       async produce(_topic, partition, records) {
@@ -189,4 +194,14 @@ test.each([
   Object.assign(state, changes)
   await retry()
   expect([seen.done, seen.batches]).toEqual([done, []])
+})
+
+test('a controller that makes no secret is asked once, and its successor at once', async () => {
+  const ensureSecret = vi.fn(async () => undefined)
+  const { state, seen, append } = setUp({ ensureSecret })
+  for (const offset of ['10', '11']) await append(offset)
+  expect([seen.batches.length, ensureSecret.mock.calls.length]).toEqual([2, 1])
+  state.controllerEpoch++
+  await append('12')
+  expect(ensureSecret).toHaveBeenCalledTimes(2)
 })
