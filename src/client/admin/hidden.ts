@@ -6,6 +6,7 @@
 
 import { chunksOf } from '../../base/lib/chunks.ts'
 import { Operation, probeNames, ResourceType } from '../../base/model/acl.ts'
+import { softwareWithout } from '../../base/model/capabilities/table.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { DESCRIBE_HIDDEN, SEES_ALL_TRANSACTIONS } from '../../base/model/private-calls.ts'
 import { describeTransactionsApi } from '../../base/wire/generated/65-describe-transactions.ts'
@@ -58,7 +59,7 @@ export async function requireDescribed(client: Client, names: readonly string[],
 export async function countReplicasOn(client: Client, node: number) {
   const report = await callBroker(client, DESCRIBE_HIDDEN, {})
   if (report !== undefined) return report.nodes.find((each) => each.node === node) ?? NO_REPLICAS
-  await requireAllTopics(client, 'a removal through this broker')
+  await requireAllTopics(client, `a removal through ${softwareWithout('rightsQueries')}`)
   return null
 }
 

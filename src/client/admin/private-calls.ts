@@ -51,7 +51,7 @@ export async function callController<Argument>(
   const { result, error } = readOutcome(callResult)
   if (error !== undefined) throw new RefusedError(error.code, error.message)
   if (result === undefined) {
-    const message = `the active controller runs ${softwareWithout(call.capability)}`
+    const message = `the active controller runs ${softwareWithout(call.capability)}, and has done nothing: upgrade it first`
     throw new RefusedError(ErrorCode.UnsupportedVersion, message)
   }
 }

@@ -4,6 +4,7 @@
 // once its record is written, so a run that fails may return a record twice, and loses none.
 
 import { DEAD_LETTERS_TOPIC } from '../../../base/config/groups/dead-letter-topics.ts'
+import { releaseWith } from '../../../base/model/capabilities/table.ts'
 import { EARLIEST, LATEST } from '../../../base/model/offset-marks.ts'
 import { type Cluster, chosenPartitions } from '../../../client/admin/cluster.ts'
 import {
@@ -116,6 +117,11 @@ export class Redrive {
     })
   }
 
+  #sealAdviceOn(letter: FetchedRecord): string {
+    if (letterText(letter, 'seal') === '' || this.#cluster.client.supports('sealedLetters')) return ''
+    return ` To have its seal checked, give --bootstrap a broker of ${releaseWith('sealedLetters')}.`
+  }
+
   async #returnAll({ start, end, ...where }: Stretch): Promise<void> {
     const letters = await this.#topicOf(where.topic)
     // A user who may not keep the place finds out before anything is returned.
@@ -131,7 +137,7 @@ export class Redrive {
         if (problem === null) continue
         const line = `${nameOf(where)}: the dead letter at offset ${letter.offset} cannot be returned: ${problem}`
         if (!this.#options.skipLost) {
-          const trusting = isDoubt(problem) ? ' To return the copy: --trust-copies.' : ''
+          const trusting = isDoubt(problem) ? `${this.#sealAdviceOn(letter)} To return the copy: --trust-copies.` : ''
           this.#errors.push(`${line}.${trusting} To go on without it: --skip-lost`)
           return this.#keepPlace(where, letter.offset)
         }

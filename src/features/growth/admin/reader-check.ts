@@ -4,6 +4,7 @@
 // broker repeats the check as the node, and names only the groups that the user may describe.
 
 import { Operation } from '../../../base/model/acl.ts'
+import { releaseWith } from '../../../base/model/capabilities/table.ts'
 import type { Cluster } from '../../../client/admin/cluster.ts'
 import { lackingOnCluster } from '../../../client/admin/health/rights.ts'
 import { countHiddenTopics, requireDescribed } from '../../../client/admin/hidden.ts'
@@ -36,7 +37,10 @@ export async function checkReaders(
   if (ofBroker) return { groups, streams, ...ofBroker }
 
   const { problems, warnings } = judge(readers, question, () => true)
-  return { groups, streams, warnings, problems: [...problems, ...errors, ...(blindSpot === null ? [] : [blindSpot])] }
+  const advice =
+    mayAsk && !cluster.client.supports('readerCheck') ? `. A broker of ${releaseWith('readerCheck')} can tell` : ''
+  const unseen = blindSpot === null ? [] : [`${blindSpot}${advice}`]
+  return { groups, streams, warnings, problems: [...problems, ...errors, ...unseen] }
 }
 
 /** `cluster` has the node's own identity. Resolves to null if even that does not see all groups now. */
