@@ -27,7 +27,7 @@ export async function checkCapabilities(release: string, version: Release, direc
     ...EXTENSIONS.flatMap(({ capability, tags: paths = [] }) =>
       paths.map((name) => ({ name, capability, isThere: tags.has(name) })),
     ),
-    ...currentCalls().map((call) => ({ ...call, isThere: text.includes(`method: '${call.name}'`) })),
+    ...currentCalls().map((call) => ({ ...call, isThere: text.includes(`'${call.name}'`) })),
   ]
   const wrong = facts.filter(({ capability, isThere }) => capability !== null && peer.supports(capability) !== isThere)
   const names = wrong.map(({ name }) => ` ${name}`)
