@@ -2,7 +2,6 @@
 // no command say that all is well.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { BROKER_STATE } from '../../../../src/base/config/balance-definitions.ts'
-import { describeProducersApi } from '../../../../src/base/wire/generated/61-describe-producers.ts'
 import { countHiddenTopics, countReplicasOn } from '../../../../src/client/admin/hidden.ts'
 import { createTopics, listReassignments, partitionsOf } from '../../../kit/admin.ts'
 import { FIELD, flipBit, storedBatchAt } from '../../../kit/damage.ts'
@@ -96,9 +95,9 @@ test('a hidden topic refuses what must see it, and is not named', async () => {
 
 test('where the broker cannot count, only proven rights pass', async () => {
   const alice = await users.connect('alice')
-  // The private calls travel in an API that such a broker is taken not to serve.
   const earlier = {
-    serves: (api: unknown) => api !== describeProducersApi,
+    supports: () => false,
+    serves: alice.serves.bind(alice),
     request: alice.request.bind(alice),
   } as never
   for (const [count, ...rights] of [
