@@ -7,7 +7,7 @@
 // cores. The sleeper's bell is Atomics.notify; a real doorbell adds a write to an eventfd and a turn of libuv.
 
 import { Worker } from 'node:worker_threads'
-import { createRingMemory, MESSAGE_WORDS } from '../../dist/base/ring/descriptor.js'
+import { createRingMemory, MESSAGE_WORDS, ringIn } from '../../dist/base/ring/descriptor.js'
 import { RingReader } from '../../dist/base/ring/reader.js'
 import { createSleepMemory, SleepFlags } from '../../dist/base/ring/sleep.js'
 import { RingWriter } from '../../dist/base/ring/writer.js'
@@ -24,8 +24,8 @@ class Link {
   #worker
 
   constructor(sleeps) {
-    const requests = createRingMemory(SLOTS)
-    const results = createRingMemory(SLOTS)
+    const requests = ringIn(createRingMemory(SLOTS))
+    const results = ringIn(createRingMemory(SLOTS))
     const sleep = createSleepMemory(1)
     const bell = new SharedArrayBuffer(4)
     this.#writer = new RingWriter(requests)
@@ -58,7 +58,7 @@ class Link {
 
 heading('A message of 16 words through a ring')
 for (const batch of BATCHES) {
-  const memory = createRingMemory(SLOTS)
+  const memory = ringIn(createRingMemory(SLOTS))
   const writer = new RingWriter(memory)
   let sum = 0
   const reader = new RingReader(memory, (words, at) => {

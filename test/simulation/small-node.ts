@@ -31,7 +31,7 @@ import type { Background } from '../../src/server/shard/background.ts'
 import { recompressAll } from '../../src/server/shard/produce/recompress.ts'
 import { repartitioned } from '../../src/server/shard/produce/repartition.ts'
 import { Shard } from '../../src/server/shard/shard.ts'
-import { createSharedMemory, type SharedMemory } from '../../src/server/shard/shared-memory.ts'
+import { createSharedMemory, ringsOf, type SharedMemory } from '../../src/server/shard/shared-memory.ts'
 import { cleanLog } from '../../src/storage/cleaner/clean-log.ts'
 import { withKeysOf } from '../../src/storage/cleaner/keep-keys.ts'
 import { KeyHash } from '../../src/storage/cleaner/key-hash.ts'
@@ -403,7 +403,8 @@ export class SmallNode {
   discard(): void {
     const { shards, arenas, rings, sleep, descriptorHolds, counters, histograms } = this.#shared
     for (const { lent } of arenas) new Int32Array(lent).fill(0)
-    for (const ring of rings.flat()) if (ring !== null) new Int32Array(ring, 0, SLOTS_WORD).fill(0)
+    for (const thread of rings.keys())
+      for (const ring of ringsOf(this.#shared, thread).writers) ring?.fill(0, 0, SLOTS_WORD)
     for (const memory of [sleep, descriptorHolds, counters, histograms]) new Uint8Array(memory).fill(0)
     const key = `${shards} ${arenas[0]!.bytes.byteLength}`
     const spare = spareMemory.get(key)

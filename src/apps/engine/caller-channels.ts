@@ -23,7 +23,7 @@ import type { Message, Request } from '../../server/shard/cross-shard/messages/m
 import { relieve } from '../../server/shard/cross-shard/messages/relieve.ts'
 import { WatchCancel, WatchMessage } from '../../server/shard/cross-shard/messages/watch.ts'
 import { ShardChannels } from '../../server/shard/cross-shard/shard-channels.ts'
-import type { SharedMemory } from '../../server/shard/shared-memory.ts'
+import { ringsOf, type SharedMemory } from '../../server/shard/shared-memory.ts'
 
 /** Waking a thread costs as much as filling a batch, so messages share one wake-up until they lend this many bytes. */
 const GATHERED_BYTES = 512 << 10
@@ -75,8 +75,7 @@ export class CallerChannels {
     this.#reactor = native.createReactor(tablesWithoutSockets(this.arenas, this.own, this.arena), () => this.#tick())
     this.channels = new ShardChannels({
       thread: this.own,
-      writers: shared.rings[this.own]!,
-      readers: shared.rings.map((ringsFrom) => ringsFrom[this.own]!),
+      ...ringsOf(shared, this.own),
       credits: shared.ringCredits,
       sleep: this.#sleep,
       wake: (thread) => native.ringDoorbell(Atomics.load(this.#doorbells, thread) - 1),

@@ -18,11 +18,18 @@ export const TAIL_WORD = 16
 export const SLOTS_WORD = 32
 export const MESSAGE_WORDS = 16
 
-export function createRingMemory(capacity: number): SharedArrayBuffer {
+/** Creates that many rings in one buffer. The kernel gives a page memory only once a message has touched it. */
+export function createRingMemory(capacity: number, count = 1): SharedArrayBuffer {
   assert(capacity > 0 && (capacity & (capacity - 1)) === 0, "a ring's capacity is a power of two")
-  return new SharedArrayBuffer((SLOTS_WORD + capacity * MESSAGE_WORDS) * 4)
+  return new SharedArrayBuffer(count * (SLOTS_WORD + capacity * MESSAGE_WORDS) * Int32Array.BYTES_PER_ELEMENT)
 }
 
-export function ringCapacity(memory: SharedArrayBuffer): number {
-  return (memory.byteLength / 4 - SLOTS_WORD) / MESSAGE_WORDS
+/** Returns the words of one of the `count` rings in `memory`. */
+export function ringIn(memory: SharedArrayBuffer, index = 0, count = 1): Int32Array {
+  const bytes = memory.byteLength / count
+  return new Int32Array(memory, index * bytes, bytes / Int32Array.BYTES_PER_ELEMENT)
+}
+
+export function ringCapacity(ring: Int32Array): number {
+  return (ring.length - SLOTS_WORD) / MESSAGE_WORDS
 }

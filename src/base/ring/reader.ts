@@ -10,9 +10,9 @@ export class RingReader {
   readonly #onMessage: OnMessage
   #taken: number
 
-  constructor(memory: SharedArrayBuffer, onMessage: OnMessage) {
-    this.#words = new Int32Array(memory)
-    this.#mask = ringCapacity(memory) - 1
+  constructor(ring: Int32Array, onMessage: OnMessage) {
+    this.#words = ring
+    this.#mask = ringCapacity(ring) - 1
     this.#onMessage = onMessage
     this.#taken = Atomics.load(this.#words, HEAD_WORD)
   }

@@ -9,9 +9,9 @@ export class RingWriter {
   #claimed: number
   #published: number
 
-  constructor(memory: SharedArrayBuffer) {
-    this.words = new Int32Array(memory)
-    this.#mask = ringCapacity(memory) - 1
+  constructor(ring: Int32Array) {
+    this.words = ring
+    this.#mask = ringCapacity(ring) - 1
     this.#published = Atomics.load(this.words, TAIL_WORD)
     this.#claimed = this.#published
   }

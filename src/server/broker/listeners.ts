@@ -16,7 +16,7 @@ import type { Log } from '../../base/observe/log.ts'
 import { SleepFlags } from '../../base/ring/sleep.ts'
 import type { MetadataImage } from '../../cluster/metadata/image.ts'
 import { connectionQuota } from '../net/connection-quota.ts'
-import type { SharedMemory } from '../shard/shared-memory.ts'
+import { ringsOf, type SharedMemory } from '../shard/shared-memory.ts'
 import { followConnectionLimits } from './connection-limits.ts'
 import type { NodeSecurity } from './security/node-security.ts'
 import { type AcceptLimits, Acceptors, type AcceptorsOptions } from './threads/acceptors.ts'
@@ -133,7 +133,7 @@ export class Listeners {
       security,
       give: this.#options.give,
       listenerNames: configured.map(({ name }) => name),
-      rings: shared.rings[shared.shards]!.slice(0, shared.shards) as SharedArrayBuffer[],
+      rings: ringsOf(shared, shared.shards).writers.filter((ring) => ring !== null),
       sleep: new SleepFlags(shared.sleep),
       wake: (shard) => native.ringDoorbell(Atomics.load(doorbells, shard) - 1),
       endedCount: (shard) => counters[shard]!.get(COUNTER.connectionsEnded),

@@ -18,6 +18,7 @@ import { ShardChannels, type ShardChannelsOptions } from './cross-shard/shard-ch
 import { BrokerRequests, type BrokerRequestsOptions, type BrokersPart } from './inter-broker/broker-requests.ts'
 import { LeaseMemory } from './produce/lease-memory.ts'
 import type { CoreOptions } from './shard-options.ts'
+import { ringsOf } from './shared-memory.ts'
 
 export type ShardCore = Readonly<ReturnType<typeof createShardCore>>
 
@@ -85,8 +86,7 @@ export function createShardCore(
     lease: new LeaseMemory(shared.lease),
     channels: new ShardChannels({
       thread: shardIndex,
-      writers: shared.rings[shardIndex]!,
-      readers: shared.rings.map((ringsFrom) => ringsFrom[shardIndex]!),
+      ...ringsOf(shared, shardIndex),
       credits: shared.ringCredits,
       sleep,
       wake: options.wake,

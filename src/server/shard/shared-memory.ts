@@ -8,7 +8,7 @@ import { createDescriptorHoldsMemory } from '../../base/memory/descriptor-holds.
 import { createCountersMemory } from '../../base/observe/counters.ts'
 import { createErrorCountsMemory } from '../../base/observe/error-counts.ts'
 import { createHistogramsMemory } from '../../base/observe/histograms.ts'
-import { createRingMemory } from '../../base/ring/descriptor.ts'
+import { createRingMemory, ringIn } from '../../base/ring/descriptor.ts'
 import { createSleepMemory } from '../../base/ring/sleep.ts'
 import { createBudgetsMemory } from '../../cluster/quota/budgets.ts'
 import { createLeaseMemory } from './produce/lease-memory.ts'
@@ -16,11 +16,8 @@ import { createLeaseMemory } from './produce/lease-memory.ts'
 export interface SharedMemory {
   shards: number
   arenas: ArenaMemory[]
-  /**
-   * `rings[from][to]`. Null from a thread to itself, and towards a control thread without the engine, which gets calls
-   * on its ports.
-   */
-  rings: (SharedArrayBuffer | null)[][]
+  /** Each thread has one buffer with its rings to all threads that have an arena: see `ringsOf`. */
+  rings: SharedArrayBuffer[]
   /** The limit on the requests in flight from one thread to another. */
   ringCredits: number
   sleep: SharedArrayBuffer
@@ -54,13 +51,10 @@ export function createSharedMemory(
   const receivers = engineArenaBytes > 0 ? threads : shards
   const arenaSizes = Array.from({ length: receivers }, (_, thread) => (thread < shards ? arenaBytes : engineArenaBytes))
   const ringSlots = ringSlotsWithin(threads)
-  const rings = Array.from({ length: threads }, (_, from) =>
-    Array.from({ length: threads }, (_, to) => (from === to || to >= receivers ? null : createRingMemory(ringSlots))),
-  )
   return {
     shards,
     arenas: arenaSizes.map((bytes) => createArenaMemory(bytes, LIMITS.arenaBlockBytes)),
-    rings,
+    rings: Array.from({ length: threads }, () => createRingMemory(ringSlots, receivers)),
     ringCredits: ringSlots / LIMITS.ringCreditShare,
     sleep: createSleepMemory(threads),
     descriptorHolds: createDescriptorHoldsMemory(shards, segmentFilesMax),
@@ -75,4 +69,14 @@ export function createSharedMemory(
     lease: createLeaseMemory(),
     doorbells: new SharedArrayBuffer(threads * 4),
   }
+}
+
+/**
+ * Returns the rings from `thread` to each thread, and from each thread to it. There is none from a thread to itself,
+ * nor towards a control thread without the engine, which gets calls on its ports.
+ */
+export function ringsOf({ rings, arenas }: SharedMemory, thread: number) {
+  const ring = (from: number, to: number) =>
+    from === to || to >= arenas.length ? null : ringIn(rings[from]!, to, arenas.length)
+  return { writers: rings.map((_, to) => ring(thread, to)), readers: rings.map((_, from) => ring(from, thread)) }
 }

@@ -2,7 +2,7 @@
 import { Worker } from 'node:worker_threads'
 import { expect, test } from 'vitest'
 import { Arena, createArenaMemory } from '../../../src/base/memory/arena.ts'
-import { createRingMemory } from '../../../src/base/ring/descriptor.ts'
+import { createRingMemory, ringIn } from '../../../src/base/ring/descriptor.ts'
 import { RingReader } from '../../../src/base/ring/reader.ts'
 import { createSleepMemory } from '../../../src/base/ring/sleep.ts'
 
@@ -18,7 +18,7 @@ function run(workerData: Record<string, unknown>): Promise<{ taken: number; naps
 
 test('a reader sees whole messages, in order, each once', async () => {
   const iterations = 100_000
-  const ring = createRingMemory(16)
+  const ring = ringIn(createRingMemory(16))
   const outcomes = { whole: 0, torn: 0, 'out of order': 0 }
   let expected = 1
   const reader = new RingReader(ring, (words, at) => {
@@ -41,7 +41,7 @@ test('no wake-up is lost', async () => {
   const iterations = 40_000
   const shared = {
     iterations,
-    ring: createRingMemory(64),
+    ring: ringIn(createRingMemory(64)),
     sleep: createSleepMemory(1),
     gate: new SharedArrayBuffer(4),
   }

@@ -1,14 +1,13 @@
 import { expect, test } from 'vitest'
-import { createRingMemory, HEAD_WORD, TAIL_WORD } from '../../../src/base/ring/descriptor.ts'
+import { createRingMemory, HEAD_WORD, ringIn, TAIL_WORD } from '../../../src/base/ring/descriptor.ts'
 import { RingReader } from '../../../src/base/ring/reader.ts'
 import { createSleepMemory, SleepFlags } from '../../../src/base/ring/sleep.ts'
 import { RingWriter } from '../../../src/base/ring/writer.ts'
 
 function ringAt(count: number, capacity = 8) {
-  const memory = createRingMemory(capacity)
-  const words = new Int32Array(memory)
-  words[HEAD_WORD] = count
-  words[TAIL_WORD] = count
+  const memory = ringIn(createRingMemory(capacity))
+  memory[HEAD_WORD] = count
+  memory[TAIL_WORD] = count
   const taken: number[] = []
   const reader = new RingReader(memory, (slots, at) => taken.push(slots[at]!))
   return { writer: new RingWriter(memory), reader, taken }
@@ -51,7 +50,7 @@ test.each([0, 2 ** 31 - 3])('a full ring says so and takes no more, counts begin
 })
 
 test('a message that is published during a poll is left for the next poll', () => {
-  const memory = createRingMemory(4)
+  const memory = ringIn(createRingMemory(4))
   const writer = new RingWriter(memory)
   let count = 0
   const reader = new RingReader(memory, () => {

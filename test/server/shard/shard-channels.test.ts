@@ -1,7 +1,7 @@
 // Both ends of the rings between two threads, in one thread: credits, messages without a credit, and that no ring
 // overflows.
 import { describe, expect, test } from 'vitest'
-import { createRingMemory } from '../../../src/base/ring/descriptor.ts'
+import { createRingMemory, ringIn } from '../../../src/base/ring/descriptor.ts'
 import { createSleepMemory, SleepFlags } from '../../../src/base/ring/sleep.ts'
 import { type Requester, ShardChannels } from '../../../src/server/shard/cross-shard/shard-channels.ts'
 import { seededRandom } from '../../kit/random.ts'
@@ -13,7 +13,7 @@ const RESPONSE = 2
 const UNCREDITED = 3
 
 function pair() {
-  const rings = [createRingMemory(CAPACITY), createRingMemory(CAPACITY)]
+  const rings = [ringIn(createRingMemory(CAPACITY)), ringIn(createRingMemory(CAPACITY))]
   const sleep = new SleepFlags(createSleepMemory(2))
   const woken: number[] = []
   const inbox: number[][][] = [[], []]

@@ -30,7 +30,7 @@ export interface AcceptorsOptions {
   /** By listener number. */
   listenerNames: readonly string[]
   /** The rings from this thread to each shard. */
-  rings: readonly SharedArrayBuffer[]
+  rings: readonly Int32Array[]
   /** It takes the place of the rings where the engine is their writer. */
   give: ((shard: number, descriptor: number, listener: number, addressSlot: number) => void) | null
   sleep: SleepFlags
@@ -68,7 +68,7 @@ export class Acceptors {
 
   constructor(options: AcceptorsOptions) {
     this.#options = options
-    this.#writers = options.rings.map((memory) => new RingWriter(memory))
+    this.#writers = options.rings.map((ring) => new RingWriter(ring))
     this.#givenCounts = options.rings.map(() => 0)
     this.#addresses = new AddressCounts(options.addresses)
     this.#ends = new AddressEnds(options.addresses)

@@ -21,8 +21,8 @@ export interface ShardChannelsOptions {
   /** This thread's number. */
   thread: number
   /** The rings from this thread to thread i, and from thread i to this one. Null at this thread's own number. */
-  writers: readonly (SharedArrayBuffer | null)[]
-  readers: readonly (SharedArrayBuffer | null)[]
+  writers: readonly (Int32Array | null)[]
+  readers: readonly (Int32Array | null)[]
   /**
    * The limit on requests in flight to one thread. It is a quarter of a ring, so that responses and cancels fit beside
    * them.
@@ -53,11 +53,11 @@ export class ShardChannels {
 
   constructor(options: ShardChannelsOptions) {
     this.#options = options
-    this.#writers = options.writers.map((memory) => (memory === null ? null : new RingWriter(memory)))
-    this.#readers = options.readers.map((memory, thread) => {
-      if (memory === null) return null
+    this.#writers = options.writers.map((ring) => (ring === null ? null : new RingWriter(ring)))
+    this.#readers = options.readers.map((ring, thread) => {
+      if (ring === null) return null
       const onMessage: OnMessage = (words, at) => options.onMessage(thread, words, at)
-      return new RingReader(memory, onMessage)
+      return new RingReader(ring, onMessage)
     })
     this.#credits = options.writers.map(() => options.credits)
     this.#stalled = options.writers.map(() => new Queue())
