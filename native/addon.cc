@@ -7,6 +7,7 @@
 #include "disk/file_cache.h"
 #include "disk/file_lock.h"
 #include "disk/file_scan.h"
+#include "memory.h"
 #include "net/acceptor.h"
 #include "net/names.h"
 #include "net/reactor.h"
@@ -29,6 +30,7 @@ static Napi::Object init(Napi::Env env, Napi::Object exports) {
   millrace::register_reactor(env, exports);
   millrace::register_handshaker(env, exports);
   millrace::register_thread(env, exports);
+  millrace::register_memory(env, exports);
   millrace::register_file_cache(env, exports);
   millrace::register_file_lock(env, exports);
   millrace::register_file_scan(env, exports);

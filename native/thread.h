@@ -69,6 +69,9 @@ inline Napi::Value pin_thread(const Napi::CallbackInfo& info) {
   return env.Undefined();
 }
 
+// unpinThread(): void
+inline void unpin_thread(const Napi::CallbackInfo&) { leave_owners_cpu(); }
+
 // nameThread(name: string): void
 inline Napi::Value name_thread(const Napi::CallbackInfo& info) {
   Napi::Env env = info.Env();
@@ -84,6 +87,7 @@ inline Napi::Value name_thread(const Napi::CallbackInfo& info) {
 
 inline void register_thread(Napi::Env env, Napi::Object exports) {
   exports.Set("pinThread", Napi::Function::New(env, pin_thread, "pinThread"));
+  exports.Set("unpinThread", Napi::Function::New(env, unpin_thread, "unpinThread"));
   exports.Set("nameThread", Napi::Function::New(env, name_thread, "nameThread"));
 }
 

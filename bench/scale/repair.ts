@@ -23,7 +23,7 @@ import { registeredFeatures } from '../../src/cluster/controller/feature-levels.
 import { slowBrokerOf } from '../../src/cluster/metadata/balance-state.ts'
 import { MOVE_NOTE } from '../../src/cluster/metadata/move-notes.ts'
 import type { DataDirectories } from '../../src/server/broker/directories/data-directories.ts'
-import { LedTraffic } from '../../src/server/shard/reports/led-traffic.ts'
+import { LedTraffic, type ShardTraffic } from '../../src/server/shard/reports/led-traffic.ts'
 import { removeDirectory, temporaryDirectory } from '../../test/kit/directories.ts'
 import { CLUSTER_ID, propertiesOf, soleController } from '../../test/kit/settings.ts'
 import { crc32c } from '../../test/verify/lib/records.ts'
@@ -318,14 +318,14 @@ function modelReport(brokerId: number): LoadReport {
 }
 
 /** The shard has the broker's share of the replicas, and all are as large and as busy as the other brokers'. */
-function modelShard(): () => Promise<LedTraffic[]> {
+function modelShard(): () => Promise<ShardTraffic[]> {
   const ledCount = (TOPIC_COUNT * PARTITIONS_PER_TOPIC) / BROKER_COUNT
   let lastMs = clock.nowMs()
   return async () => {
     const bytes = (ledCount * PARTITION_BYTES_PER_SECOND * (clock.nowMs() - lastMs)) / 1000
     lastMs = clock.nowMs()
     const rest = { sizeBytes: ledCount * PARTITION_BYTES, evictableBytes: 0, inBytes: bytes, outBytes: bytes }
-    return [Object.assign(new LedTraffic(), { rest, logBytes: LOG_BYTES, logCount: 3 * ledCount })]
+    return [Object.assign(new LedTraffic(), { shardIndex: 0, rest, logBytes: LOG_BYTES, logCount: 3 * ledCount })]
   }
 }
 

@@ -15,6 +15,7 @@ import { setFlagsFromString } from 'node:v8'
 import { MessageChannel, Worker } from 'node:worker_threads'
 import type { MetadataRecord } from '../../src/base/wire/generated/metadata-records.ts'
 import type { MetadataBatch } from '../../src/cluster/metadata/image.ts'
+import { firstShards } from '../../src/storage/shard-storage/placement.ts'
 import { brokerRecord, partitionRecord, topicRecord, uuid } from '../../test/cluster/metadata/records.ts'
 import { removeDirectory, temporaryDirectory } from '../../test/kit/directories.ts'
 import { seededIntegers } from '../../test/kit/random.ts'
@@ -128,7 +129,7 @@ async function startShard(directory: string, image: unknown) {
     shardIndex: 0,
     nodeId: NODE_ID,
     hasFollowers: true,
-    beginsTogether: false,
+    isLate: false,
     clusterId: 'bench',
     runEpoch: 1,
     settings: loadSettings({ overrides }).settings,
@@ -136,7 +137,6 @@ async function startShard(directory: string, image: unknown) {
     tls: { listeners: {}, toBrokers: null, toControllers: null, http: null },
     ownDecoyKey: 'bench',
     shared: createSharedMemory(1, ARENA_BYTES),
-    image,
     recoveryPoints: [],
     lossMs: -1,
     untornTopics: [],
@@ -146,7 +146,8 @@ async function startShard(directory: string, image: unknown) {
     logStarts: [],
     cleanOffsets: [],
   })
-  await call.recover()
+  await call.begin(image, { shards: firstShards(1) })
+  await call.recover(null)
   await call.checkpoint()
   await call.open()
 
@@ -157,7 +158,8 @@ async function startShard(directory: string, image: unknown) {
       return (await once(port1, 'message'))[0]
     },
     async end(): Promise<void> {
-      await call.close()
+      await call.beginClose()
+      await call.close(0)
       await worker.terminate()
     },
   }

@@ -78,6 +78,7 @@ class DecompressorThread {
   }
 
   void decompress_all() {
+    std::atomic_ref<int32_t>(progress_[DECOMPRESSOR_THREAD_ID]).store(static_cast<int32_t>(syscall(SYS_gettid)));
     uint64_t rung_ns = 0;
     for (uint32_t at = 0;; at++) {
       submitted_.wait_beyond(at);
@@ -204,6 +205,7 @@ void register_batch_decompressor(Napi::Env env, Napi::Object exports) {
     {"DECOMPRESSOR_SLOTS", DECOMPRESSOR_SLOTS},
     {"DECOMPRESSOR_DONE", DECOMPRESSOR_DONE},
     {"DECOMPRESSOR_RUNG", DECOMPRESSOR_RUNG},
+    {"DECOMPRESSOR_THREAD_ID", DECOMPRESSOR_THREAD_ID},
     {"DECOMPRESSOR_WORDS", DECOMPRESSOR_WORDS},
   });
 }

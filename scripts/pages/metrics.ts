@@ -36,7 +36,7 @@ const SECTIONS: readonly (readonly [title: string, names: RegExp])[] = [
   ['Mirrors', /^millrace_mirror_/],
   ['Tiered storage', /^millrace_tier_/],
   ['Security and quotas', /^millrace_(tls|login|denied|quota|certificate|listener)/],
-  ['Shards and process', /^millrace_(shard|arena|event_loop|build)|process_/],
+  ['Shards and process', /^millrace_(shard|moved|arena|event_loop|build)|process_/],
 ]
 
 export async function metricTables(): Promise<Record<string, string>> {

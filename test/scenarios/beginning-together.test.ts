@@ -27,6 +27,8 @@ test('partitions and connections begin on one shard, unless the last run had spr
   await createTopic(await broker.connect(), 'light', PARTITIONS)
   expect(await writeToAll('first')).toEqual({ appended: [6, 0, 0], connected: [true, false, false] })
   await broker.stop()
+  await broker.start({ ...SETTINGS, 'millrace.shards.gather.ms': -1 })
+  await broker.stop()
   await writeFile(join(broker.directory, 'millrace.spread'), '')
   await broker.start(SETTINGS)
   expect(await writeToAll('second')).toEqual({ appended: [2, 2, 2], connected: [true, true, true] })

@@ -5,6 +5,7 @@ import { KAFKA_KEYS } from '../../src/base/config/kafka-keys.ts'
 import { journalBatchBytesMax, LIMITS, replicationBytes } from '../../src/base/config/limits.ts'
 import { loadSettings, type Settings } from '../../src/base/config/settings.ts'
 import type { Clock } from '../../src/base/lib/env.ts'
+import { Limited } from '../../src/base/lib/limited.ts'
 import { Arena, ArenaView } from '../../src/base/memory/arena.ts'
 import type { DamageMark } from '../../src/base/model/damage.ts'
 import type { Native } from '../../src/base/native/contract.ts'
@@ -21,7 +22,9 @@ import type { IsrChange } from '../../src/cluster/replication/isr-tracker.ts'
 import type { ProduceCall } from '../../src/server/api/00-produce.ts'
 import { openGate } from '../../src/server/api/gate.ts'
 import type { DeletionResult, OffsetResult } from '../../src/server/api/owner-calls.ts'
-import { movePartition } from '../../src/server/broker/threads/partition-mover.ts'
+import { movePartitions } from '../../src/server/broker/scaling/partition-mover.ts'
+import { ShardScaler, type ShardThreads } from '../../src/server/broker/scaling/shard-scaler.ts'
+import { surveyLastRun } from '../../src/server/broker/threads/last-run-survey.ts'
 import { clientsOf } from '../../src/server/net/clients.ts'
 import { ShardRequests } from '../../src/server/net/cold-requests.ts'
 import { connectionLimits } from '../../src/server/net/connection-limits.ts'
@@ -43,9 +46,9 @@ import { findRecord } from '../../src/storage/log/read/record-search.ts'
 import type { LogStartCheckpoint } from '../../src/storage/shard-storage/disk/log-start-checkpoint.ts'
 import type { PartitionOffset } from '../../src/storage/shard-storage/disk/offset-checkpoint.ts'
 import type { ShardDirectories } from '../../src/storage/shard-storage/disk/shard-directory.ts'
+import { directoryOfShard, firstShards, shardsIn } from '../../src/storage/shard-storage/placement.ts'
 import { holdEvidence, releaseEvidence } from '../../src/storage/shard-storage/recovery/held-evidence.ts'
 import type { DisplacedPartition, Root } from '../../src/storage/shard-storage/relocation/whereabouts.ts'
-import { directoryOfShard, shardsOfDirectory } from '../../src/storage/shard-storage/routes.ts'
 import { FakeDisk, fakeEnv } from '../cluster/raft/fake-disk.ts'
 import type { End, Wire } from './cluster/network.ts'
 import { SimulatedReactor } from './cluster/reactor.ts'
@@ -119,6 +122,8 @@ export interface EventCounts {
   truncations: number
   /** Partitions that went to another shard. */
   moves: number
+  begunShards: number
+  endedShards: number
 }
 
 export function noEvents(): EventCounts {
@@ -132,13 +137,17 @@ export function noEvents(): EventCounts {
     uncachedBytes: 0,
     truncations: 0,
     moves: 0,
+    begunShards: 0,
+    endedShards: 0,
   }
 }
 
 export class SmallNode {
   readonly disk: FakeDisk
+  /** The shards that take requests. */
   readonly shards: Shard[]
-  readonly arenas: Arena[]
+  readonly arenas: Arena[] = []
+  readonly scaler: ShardScaler
   /** The first fatal error of a shard. */
   failure: Error | null = null
   /** How far the wall clock is ahead of the time since the start. */
@@ -164,6 +173,11 @@ export class SmallNode {
   #batchesAhead = 0
   #truncations = 0
   #moves = 0
+  #begunShards = 0
+  #endedShards = 0
+  /** Every shard that is ticked, also while it begins or ends. */
+  readonly #threads: Shard[] = []
+  readonly #newShard: (shardIndex: number, shardCount: number) => Shard
   readonly #requests = new Map<FrameLoop, Requests>()
   readonly #shared: SharedMemory
   /** The shards' frame loops, if the node has a `Place`. */
@@ -185,9 +199,10 @@ export class SmallNode {
   ) {
     this.#paths = disks?.roots.map(({ path }) => path) ?? ['data']
     this.disk = disk
-    const shared = spareMemory.get(`${shardCount} ${arenaBytes}`)?.pop() ?? createSharedMemory(shardCount, arenaBytes)
+    // One more shard can begin, unless the node has connections, which no shard could take over here.
+    const shardsMax = place === null ? shardCount + 1 : shardCount
+    const shared = spareMemory.get(`${shardsMax} ${arenaBytes}`)?.pop() ?? createSharedMemory(shardsMax, arenaBytes)
     this.#shared = shared
-    this.arenas = shared.arenas.map((memory) => new Arena(memory))
     // By default no topic accepts larger batches than the journal does.
     const batchBytesMax = Math.min(journalBatchBytesMax(journalBytes), MESSAGE_BYTES_MAX)
     const settings = settingsWith([`message.max.bytes=${batchBytesMax}`, ...overrides])
@@ -201,7 +216,9 @@ export class SmallNode {
       ringDoorbell: () => undefined,
       evictFile: disk.evictFile,
     }
-    this.shards = this.arenas.map((arena, shardIndex) => {
+    this.#newShard = (shardIndex, count) => {
+      const arena = new Arena(shared.arenas[shardIndex]!)
+      this.arenas[shardIndex] = arena
       const loop = place === null ? null : this.#openLoop(place, arena, shardIndex, settings, native)
       const number = directoryOfShard(shardIndex, this.#paths.length)
       const starts = disks?.logStarts[number] ?? logStarts
@@ -213,8 +230,7 @@ export class SmallNode {
           links: loop.links,
           clients: clientsOf(loop.connections, () => this.#requests.get(loop)!),
         }),
-        ...(place !== null && { directories: directoriesOf(place, shared.shards) }),
-        ...(disks !== null && { directories: directoriesAmong(disks, number, shared.shards) }),
+        directories: disks === null ? directoriesOf(place, count) : directoriesAmong(disks, number, count),
         ...(place !== null && { confirmMetadata: place.confirmMetadata }),
         ...(place !== null && { controlOf: place.controlOf }),
         alterIsr: (changes) => {
@@ -276,11 +292,76 @@ export class SmallNode {
         trustedTimeMs: null,
         onTimeTrusted: () => undefined,
       })
-      if ('records' in metadata) shard.applyMetadata(metadata)
-      else shard.image.begin(metadata)
       if (loop !== null) this.#serve(loop, shard, settings)
+      this.#threads[shardIndex] = shard
       return shard
-    })
+    }
+    const shards = firstShards(shardCount)
+    this.shards = shards.running.map((index) => this.#newShard(index, shardCount))
+    for (const shard of this.shards) {
+      if ('records' in metadata) shard.routes.begin({ shards }, () => shard.applyMetadata(metadata))
+      else shard.begin(metadata, { shards })
+    }
+    this.scaler = new ShardScaler(this.#shardThreads(), shards)
+  }
+
+  /** Does what the control thread does with the threads of shards. A test applies no metadata during a change. */
+  #shardThreads(): ShardThreads {
+    const tasks = new Limited(1)
+    return {
+      directories: this.#paths.length,
+      enginePlacement: null,
+      shard: (index) => this.#threads[index]!.changes,
+      launch: (index) => this.#newShard(index, index + 1).logs.storage.openEmpty(),
+      join: (index, image, start) => {
+        const shard = this.#threads[index]!
+        shard.begin(structuredClone(image), structuredClone(start))
+        return shard.open()
+      },
+      part: () => undefined,
+      end: async (index) => {
+        const shard = this.#threads[index]!
+        await shard.retire()
+        this.#threads.pop()
+        shard.core.arena.bytes.fill(0)
+        await removeOldJournals(this.disk, shard.options.directory, (each) => each === index)
+      },
+      withoutMetadata: (task) => tasks.run(task),
+      onShards: ({ staying }) =>
+        void this.shards.splice(0, this.shards.length, ...staying.map((index) => this.#threads[index]!)),
+      sleep: this.clock.sleep,
+    }
+  }
+
+  /** Begins one more shard, if the node may have it. */
+  async beginShard(): Promise<void> {
+    const index = this.shards.length
+    if (index === this.#shared.shards) return
+    const directory = directoryOfShard(index, this.#paths.length)
+    await this.scaler.grow(directory, this.scaler.runningIn(directory).length + 1)
+    this.#begunShards++
+  }
+
+  /** Empties and ends the last shard, unless its directory has no other. Resolves to false if it has stayed. */
+  async endShard(): Promise<boolean> {
+    const { scaler } = this
+    const from = this.shards.length - 1
+    const directory = directoryOfShard(from, this.#paths.length)
+    const count = scaler.runningIn(directory).length
+    if (count === 1) return false
+    await scaler.keep(directory, count - 1)
+    const partitions = await this.#threads[from]!.changes.weighByFill()
+    const to = (i: number) => scaler.stayingIn(directory)[i % (count - 1)]!
+    this.#moves += (
+      await scaler.move(
+        partitions.map((each, i) => ({ ...each, from, to: to(i) })),
+        1000,
+      )
+    ).length
+    const hasEnded = (await scaler.endEmpty(directory)).length > 0
+    if (hasEnded) this.#endedShards++
+    else await scaler.keep(directory, count)
+    return hasEnded
   }
 
   protected get hasFollowers(): boolean {
@@ -364,7 +445,11 @@ export class SmallNode {
     handOver = async () => {},
     fence = async (_marks: readonly DamageMark[]) => {},
   } = {}): Promise<void> {
-    const reports = await this.settle(Promise.all(this.shards.map((shard) => shard.recover())))
+    const survey = (_path: string, number: number) =>
+      surveyLastRun(this.scaler.runningIn(number), (index) => this.shards[index]!.logs)
+    const surveys = await this.settle(Promise.all(this.#paths.map(survey)))
+    const recover = (shard: Shard, index: number) => shard.recover(surveys[directoryOfShard(index, surveys.length)])
+    const reports = await this.settle(Promise.all(this.shards.map(recover)))
     const damaged = this.shards.flatMap(({ logs }) => [...logs.manager.logs]).find(({ damage }) => damage !== null)
     if (damaged !== undefined && !mayBeDamaged) {
       throw new Error(`${damaged.identity.directory} is found damaged: ${JSON.stringify(damaged.damage!.stored)}`)
@@ -417,6 +502,8 @@ export class SmallNode {
     counts.batchesAhead += this.#batchesAhead
     counts.truncations += this.#truncations
     counts.moves += this.#moves
+    counts.begunShards += this.#begunShards
+    counts.endedShards += this.#endedShards
     for (const { counters } of this.shards) {
       counts.carriedBatches += counters.get(COUNTER.carriedBatches)
       counts.cleanedLogs += counters.get(COUNTER.cleanedLogs)
@@ -491,19 +578,33 @@ export class SmallNode {
 
   /** The partition's log, from the shard that owns it. */
   logOf(topic: string, partition: number): PartitionLog {
-    const routeOn = (shard: number) => this.shards[shard]!.routes.topicByName(topic)!.partitions[partition]!
+    const routeOn = (shard: number) => this.#threads[shard]!.routes.topicByName(topic)!.partitions[partition]!
     // While the partition moves, only its old and new shard know where it is.
     const shard = routeOn(routeOn(0).shard).shard
-    return this.shards[shard]!.routes.logOf(routeOn(shard))!
+    return this.#threads[shard]!.routes.logOf(routeOn(shard))!
   }
 
   /** Moves the partition to another shard, as the control thread does. Resolves to false if it has stayed. */
   async move(topic: string, partition: number, to: number): Promise<boolean> {
-    const { image, partitions } = this.shards[0]!.routes.topicByName(topic)!
-    const { shard } = partitions[partition]!
-    const hasMoved = shard !== to && (await movePartition(this.shards, image.topicId, partition, shard, to))
-    if (hasMoved) this.#moves++
-    return hasMoved
+    return (await this.moveAll(topic, [[partition, to]])) === 1
+  }
+
+  /** Moves these partitions to those shards at once. Resolves to the number that have moved. */
+  async moveAll(topic: string, targets: readonly (readonly [partition: number, to: number])[]): Promise<number> {
+    const { image, partitions, isInternal } = this.shards[0]!.routes.topicByName(topic)!
+    const moves = targets
+      .map(([partition, to]) => ({
+        topicId: image.topicId,
+        partition,
+        isInternal,
+        from: partitions[partition]!.shard,
+        to,
+      }))
+      .filter(({ from, to }) => from !== to)
+    const shards = new Map(this.shards.map(({ changes }, index) => [index, changes]))
+    const { length } = moves.length === 0 ? [] : await movePartitions(shards, moves)
+    this.#moves += length
+    return length
   }
 
   /** Deletes the records before `offset`, as if the request had arrived on shard `via`. */
@@ -557,7 +658,7 @@ export class SmallNode {
     if (!this.isDiskStuck) for (const queue of this.#queues) queue.step()
     for (const { reactor } of this.#loops) reactor.poll()
     if (this.#loops.length > 0) return
-    for (const shard of this.shards) {
+    for (const shard of this.#threads) {
       shard.beginTick(this.#nowMs)
       shard.work()
     }
@@ -596,15 +697,15 @@ export class GrowingNode extends SmallNode {
   }
 }
 
-function directoriesOf({ directoryId }: Place, shards: number): ShardDirectories {
-  return { ids: [directoryId], shards, isNeeded: true, isLost: false }
+function directoriesOf(place: Place | null, shards: number): ShardDirectories {
+  return { ids: place === null ? [] : [place.directoryId], shards, isNeeded: true, isLost: false }
 }
 
 /** The failure of either directory ends the node. */
 function directoriesAmong({ roots, displaced }: Disks, number: number, shards: number): ShardDirectories {
   return {
     ids: roots.map(({ id }) => id),
-    shards: shardsOfDirectory(number, shards, roots.length),
+    shards: shardsIn(firstShards(shards).running, number, roots.length).length,
     isNeeded: true,
     isLost: false,
     displaced: displaced.filter(({ home }) => home === number),

@@ -56,9 +56,10 @@ const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
     'transactions',
     'reports',
     'share',
+    'changes',
     'relocation',
   ],
-  broker: ['directories', 'security', 'control', 'threads', 'lifecycle', 'relocation', 'http'],
+  broker: ['directories', 'security', 'control', 'scaling', 'threads', 'lifecycle', 'relocation', 'http'],
 }
 
 /**

@@ -120,7 +120,7 @@ export class Appends {
     sent.block = caller.arena.blockOf(offset)
     sent.index = this.#sent.push(sent) - 1
     const request = this.#request
-    request.ticket = caller.channels.issueTicket(sent)
+    request.ticket = caller.channels.issueTicket(route.shard, sent)
     request.handle = route.handle
     request.metadataVersion = metadataVersion()
     request.arena = caller.own

@@ -118,7 +118,7 @@ export class CallerChannels {
     return new Promise((resolve, reject) => {
       if (this.#failure !== null) throw this.#failure
       const onResponse = (words: Int32Array, at: number) => resolve(response.read(words, at))
-      request.ticket = this.#ticket(onResponse, reject)
+      request.ticket = this.#ticket(shard, onResponse, reject)
       request.metadataVersion = this.#options.metadataVersion()
       this.channels.request(shard, request)
       this.publish()
@@ -141,7 +141,7 @@ export class CallerChannels {
         resolve()
       }
       const request = new WatchMessage()
-      cancelled.ticket = request.ticket = this.#ticket(onResponse, reject)
+      cancelled.ticket = request.ticket = this.#ticket(shard, onResponse, reject)
       request.handle = handle
       request.metadataVersion = metadataVersion()
       request.highWatermark = request.fetchOffset = highWatermark
@@ -195,9 +195,9 @@ export class CallerChannels {
     }
   }
 
-  #ticket(onResponse: (words: Int32Array, at: number) => void, reject: (reason: Error) => void): number {
+  #ticket(shard: number, onResponse: (words: Int32Array, at: number) => void, reject: (reason: Error) => void): number {
     this.#waiting.add(reject)
-    return this.channels.issueTicket({
+    return this.channels.issueTicket(shard, {
       onResponse: (words, at) => {
         this.#waiting.delete(reject)
         onResponse(words, at)

@@ -33,8 +33,9 @@ import {
 import { watchUntilClosed } from '../../client/producer/exit-notice.ts'
 import { TopicTargets } from '../../client/producer/topic-targets.ts'
 import { PLAINTEXT } from '../../client/security.ts'
-import { type ImageCopy, type MetadataBatch, MetadataImage } from '../../cluster/metadata/image.ts'
+import { type MetadataBatch, MetadataImage } from '../../cluster/metadata/image.ts'
 import { startForEngine } from '../../server/broker/broker.ts'
+import type { CallingThread } from '../../server/broker/calling-thread.ts'
 import { ScratchDirectory } from '../../server/broker/directories/scratch-directory.ts'
 import type { EngineBroker } from '../../server/broker/engine-broker.ts'
 import { advertisedOf } from '../../server/broker/listeners.ts'
@@ -366,17 +367,21 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
     const log = createLog({ level: this.#settings['millrace.log.level'], thread: 'main' })
     // The stand-in has no doorbell between threads.
     const where = shards === 0 || this.#native.kind === 'stand-in' ? 'here' : 'workers'
-    this.#routes = new Routes(where === 'here' ? 1 : shards)
     this.#image.listen({
       topicCreated: (topic) => this.#routes.addTopic(topic),
       partitionAdded: (topic, partition) => void this.#routes.addPartition(topic, partition),
+      partitionChanged: (topic, partition) => void this.#routes.changePartition(topic, partition),
       topicDeleted: (topic) => void this.#routes.removeTopic(topic),
       configsChanged: (_, name) => this.#onConfigsChanged(name),
     })
-    const onImage = (copy: ImageCopy) => this.#image.begin(copy)
+    const begin: CallingThread['begin'] = (copy, start, shardsMax, directoryIds) => {
+      this.#routes = new Routes(shardsMax, () => null, directoryIds, this.#settings['node.id'])
+      this.#routes.begin(start, () => this.#image.begin(copy))
+      return this.#routes.placement
+    }
     const onMetadata = (batch: MetadataBatch) => this.#image.apply(batch)
     try {
-      this.#broker = await startForEngine(this.#settings, log, where, { arenaBytes, hasListeners, onImage, onMetadata })
+      this.#broker = await startForEngine(this.#settings, log, where, { arenaBytes, hasListeners, begin, onMetadata })
     } catch (error) {
       throw asOpenError(error as Error)
     }

@@ -16,6 +16,14 @@ const CORES_LEFT = 1
 /** An idle process was measured at 54 MB, plus 18 MB for each shard. */
 const PROCESS_BYTES = 64 * MIB
 const SHARD_BYTES = 32 * MIB
+/**
+ * Most threads start with their first work, and a thread that cannot start then ends the broker. So these count all
+ * that may start: see the table in server/broker/README.md. Node has 11 of the process's.
+ */
+const PROCESS_THREADS = 24
+const SHARD_THREADS = 16
+
+const NO_LIMIT = Number.POSITIVE_INFINITY
 
 /** These limits of a shard default to at most these fractions of its share of the memory. */
 const PARTS = {
@@ -34,7 +42,7 @@ export function fitToMachine(values: Values, journalBytes: number, machine: Mach
   const requestBytes = values['socket.request.max.bytes']
   const arenaGiven = isUnset('millrace.arena.bytes') ? null : values['millrace.arena.bytes']
   const arenaWanted = arenaGiven ?? Math.max(values['millrace.arena.bytes'], arenaBytesFor(requestBytes, journalBytes))
-  const shards = values['millrace.shards'] ?? shardsWithin(machine, arenaWanted)
+  const shards = values['millrace.shards'] ?? defaultShards(machine, arenaWanted, report)
   const threads = Math.max(shards, (values['log.dirs'] ?? values['log.dir']).length)
 
   const { memoryBytes = Number.POSITIVE_INFINITY } = machine
@@ -67,19 +75,33 @@ export function fitToMachine(values: Values, journalBytes: number, machine: Mach
   }
 }
 
-/** Returns at least 1. */
-function shardsWithin(machine: Machine, arenaBytes: number): number {
-  const { coreCount, memoryBytes = Number.POSITIVE_INFINITY, descriptors = Number.POSITIVE_INFINITY } = machine
-  const byMemory = (memoryBytes - PROCESS_BYTES) / (SHARD_BYTES + arenaBytes)
-  const byDescriptors =
-    (descriptors - LIMITS.processDescriptors) / (LIMITS.shardDescriptors + LIMITS.segmentFilesOpenMin)
-  return Math.max(1, Math.floor(Math.min(coreCount - CORES_LEFT, byMemory, byDescriptors)))
+/** Returns how many shards each resource of the machine is enough for. The numbers need not be whole, or positive. */
+export function shardsWithin(machine: Machine, arenaBytes: number) {
+  const { memoryBytes = NO_LIMIT, descriptors = NO_LIMIT, threads = NO_LIMIT } = machine
+  return {
+    memory: (memoryBytes - PROCESS_BYTES) / (SHARD_BYTES + arenaBytes),
+    'file descriptors':
+      (descriptors - LIMITS.processDescriptors) / (LIMITS.shardDescriptors + LIMITS.segmentFilesOpenMin),
+    threads: (threads - PROCESS_THREADS) / SHARD_THREADS,
+  }
 }
 
-function allowed({ coreCount, memoryBytes, descriptors }: Machine): string {
+/** Returns at least 1. */
+function defaultShards(machine: Machine, arenaBytes: number, report: Report): number {
+  let shards = Math.max(1, machine.coreCount - CORES_LEFT)
+  for (const [resource, within] of Object.entries(shardsWithin(machine, arenaBytes))) {
+    const allowed = Math.max(1, Math.floor(within))
+    if (allowed < shards) report.note(`the limit on ${resource} allows only ${count(allowed, 'shard')}`)
+    shards = Math.min(shards, allowed)
+  }
+  return shards
+}
+
+function allowed({ coreCount, memoryBytes, descriptors, threads }: Machine): string {
   const limits = [count(coreCount, 'core')]
   if (memoryBytes !== undefined) limits.push(`${megabytes(memoryBytes)} of memory`)
   if (descriptors !== undefined && Number.isFinite(descriptors)) limits.push(count(descriptors, 'descriptor'))
+  if (threads !== undefined && Number.isFinite(threads)) limits.push(count(threads, 'thread'))
   return limits.join(', ')
 }
 

@@ -112,11 +112,10 @@ export const LIMITS = {
    */
   directCheckpointBytes: 2048 * MIB,
   segmentCheckpointMs: 60_000,
-  /**
-   * This many partitions may move to another shard before the load is measured again. As many start together on one
-   * shard.
-   */
+  /** A shard gives this many partitions away at once. Their producers wait until all have arrived. */
   partitionsMovedMax: 64,
+  /** A spread looks at this many of a shard's busiest partitions. */
+  partitionsWeighedMax: 4096,
   /** The number of group partitions whose lag the metrics show, with two series each. */
   groupLagsMax: 2048,
   /** The number of pairs of a group and a topic whose summed lag the metrics show, with one series each. */

@@ -11,19 +11,19 @@ export const MILLRACE_DEFINITIONS = {
     min: 1,
     max: 1024,
     documentation:
-      'The number of shards, the threads that serve connections and partitions. Defaults to the number of cores minus one, or fewer if memory or file descriptors are short.',
+      'The maximum number of shards, the threads that serve connections and partitions. Defaults to the number of cores minus one, or fewer if memory, file descriptors or threads are short.',
   },
   'millrace.shards.gather.ms': {
     type: 'LONG',
     default: '60000',
     min: -1,
     documentation:
-      'The first partitions start on one shard, where a light load costs least, and spread as the load grows. They return to one shard after this many milliseconds of light load. With -1, partitions are spread from the start and never move.',
+      'Shards begin as the load grows, and end after this many milliseconds in which fewer would have been enough. With -1, all shards run from the start, and partitions never move.',
   },
   'millrace.pin.threads': {
     type: 'BOOLEAN',
     default: 'false',
-    documentation: 'Whether each shard is pinned to one core.',
+    documentation: 'Whether each shard is pinned to one CPU. Shards take separate physical cores first.',
   },
   'millrace.arena.bytes': {
     type: 'LONG',
@@ -60,7 +60,7 @@ export const MILLRACE_DEFINITIONS = {
     default: '1000',
     min: -1,
     documentation:
-      'With more partitions on a shard than its even share of this, a clean shutdown leaves small amounts of records in the journals, which Apache Kafka cannot read. With -1, it always writes everything to segments.',
+      'With more recently written partitions than this, a clean shutdown leaves small amounts of records in the journals, which Apache Kafka cannot read. With -1, it always writes everything to segments.',
   },
   'millrace.io.uring.enable': {
     type: 'BOOLEAN',

@@ -8,6 +8,8 @@ export interface CgroupLimits {
   /** The CPU quota in cores, perhaps a fraction; Infinity for no limit. */
   readonly cpus: number
   readonly memoryBytes: number
+  /** How many more threads and processes may start. */
+  readonly tasksLeft: number
 }
 
 /** A mounted cgroup hierarchy, as far as this process can see it. */
@@ -33,6 +35,7 @@ export function cgroupLimits(read: (path: string) => string | null = readText): 
   })
   const numbers = (file: string) => groups.map((group) => numberIn(read(`${group}/${file}`)))
   const periods = numbers('cpu.cfs_period_us')
+  const taskCounts = numbers('pids.current').map((count) => (count === NONE ? 0 : count))
   return {
     cpus: Math.min(
       ...groups.map((group) => quotaIn(read(`${group}/cpu.max`))),
@@ -40,6 +43,7 @@ export function cgroupLimits(read: (path: string) => string | null = readText): 
     ),
     // Beyond `high` the kernel does not kill the process, but throttles it.
     memoryBytes: Math.min(...['memory.max', 'memory.high', 'memory.limit_in_bytes'].flatMap(numbers)),
+    tasksLeft: Math.min(...numbers('pids.max').map((limit, group) => limit - taskCounts[group]!)),
   }
 }
 
@@ -76,7 +80,7 @@ function withParents({ root, point }: Mount, path: string): string[] {
   return Array.from({ length: below.length + 1 }, (_, depth) => [point, ...below.slice(0, depth)].join('/'))
 }
 
-function readText(path: string): string | null {
+export function readText(path: string): string | null {
   try {
     return readFileSync(path, 'utf8')
   } catch {

@@ -3,6 +3,7 @@ import { availableParallelism, totalmem } from 'node:os'
 import { cgroupLimits } from './cgroup.ts'
 import { descriptorLimit } from './descriptor-limit.ts'
 import { canonicalHostName } from './host-name.ts'
+import { threadLimit } from './thread-limit.ts'
 
 export interface Machine {
   readonly hostName: string
@@ -11,6 +12,8 @@ export interface Machine {
   readonly memoryBytes?: number
   /** The limit of file descriptors. Undefined or Infinity means none. */
   readonly descriptors?: number
+  /** The limit of threads, less those that other processes have now. Undefined or Infinity means none. */
+  readonly threads?: number
 }
 
 export function thisMachine(): Machine {
@@ -24,5 +27,6 @@ export function thisMachine(): Machine {
     coreCount: Math.min(availableParallelism(), Math.ceil(limits.cpus)),
     memoryBytes: Math.min(totalmem(), limits.memoryBytes),
     descriptors: descriptorLimit(),
+    threads: threadLimit(limits.tasksLeft),
   }
 }

@@ -14,6 +14,7 @@ export interface WorkerPoolOptions {
   threadsMax: number
   /** The heap limit of a thread. The default is Node's. */
   heapMegabytesMax?: number
+  workerData?: unknown
   /** This reports the death of an idle thread, which no task would. */
   onDeath: (error: Error) => void
 }
@@ -42,11 +43,12 @@ export class WorkerPool {
   }
 
   async #start(): Promise<Piscina> {
-    const { program, threadsMax, heapMegabytesMax, onDeath } = this.#options
+    const { program, threadsMax, heapMegabytesMax, workerData, onDeath } = this.#options
     const { Piscina } = await import('piscina')
     const threads = new Piscina({
       ...threadFlags(),
       filename: threadProgram(program).href,
+      workerData,
       minThreads: 0,
       maxThreads: threadsMax,
       idleTimeout: IDLE_MS,

@@ -62,6 +62,8 @@ export class ArenaView {
 /** An arena as its owner sees it. */
 export class Arena extends ArenaView {
   readonly holders: Int32Array
+  /** The holds that the owner has even while it is idle: those on the blocks that it fills next. */
+  standingHolds = 0
   /** The length in blocks of the run that starts at each block. It is meaningful only at the first block of a run. */
   readonly #runBlocks: Int32Array
   readonly #blockCount: number
@@ -129,6 +131,13 @@ export class Arena extends ArenaView {
     for (let block = 0; block < this.#blockCount; block += this.#runBlocks[block]!)
       if (this.#isHeld(block)) blocks += this.#runBlocks[block]!
     return blocks * this.blockBytes
+  }
+
+  /** Returns whether no bytes of the arena are in use, on this thread or on any other. */
+  hasOnlyStandingHolds(): boolean {
+    let holds = 0
+    for (let block = 0; block < this.#blockCount; block++) if (this.#isHeld(block)) holds += this.holders[block]!
+    return holds === this.standingHolds
   }
 
   #isHeld(block: number): boolean {

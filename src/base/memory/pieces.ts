@@ -29,7 +29,9 @@ export class Pieces {
 
   /** Releases the rest of the current block. The pieces in it stay valid. */
   close(): void {
-    if (this.#block >= 0) this.#arena.release(this.#block)
+    if (this.#block < 0) return
+    this.#arena.release(this.#block)
+    this.#arena.standingHolds--
     this.#block = -1
     this.#end = 0
   }
@@ -39,7 +41,8 @@ export class Pieces {
     if (this.#position + length > this.#end) {
       const offset = arena.allocate(arena.blockBytes)
       if (offset < 0) return -1
-      if (this.#block >= 0) arena.release(this.#block)
+      this.close()
+      arena.standingHolds++
       this.#block = arena.blockOf(offset)
       this.#position = offset
       this.#end = offset + arena.blockBytes

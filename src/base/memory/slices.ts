@@ -172,6 +172,7 @@ export class SliceTables {
     const offset = this.#arena.allocate(Math.max(bytes, this.#arena.blockBytes))
     if (offset < 0) return false
     if (this.#block >= 0) this.#arena.release(this.#block)
+    else this.#arena.standingHolds++
     this.#block = this.#arena.blockOf(offset)
     this.#position = offset
     this.#end = offset + this.#arena.blockBytes

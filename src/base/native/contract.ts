@@ -397,7 +397,9 @@ export const DECOMPRESSOR_SLOTS = 256
  */
 export const DECOMPRESSOR_DONE = 0
 export const DECOMPRESSOR_RUNG = 1
-export const DECOMPRESSOR_WORDS = 2
+/** The kernel's id of the thread, which it stores before its first batch. */
+export const DECOMPRESSOR_THREAD_ID = 2
+export const DECOMPRESSOR_WORDS = 3
 
 /**
  * The tables are in shared memory. The n-th batch has row `n % DECOMPRESSOR_SLOTS` of both, as
@@ -476,6 +478,10 @@ export interface Native {
   ringDoorbell(doorbell: number): void
   /** Pins the calling thread to one CPU. Throws `{ code, errno }`. */
   pinThread(cpu: number): void
+  /** Lets the calling thread run on every CPU that the main thread may, whatever pin it has inherited. */
+  unpinThread(): void
+  /** Gives the pages of `bytes` back to the kernel, and the allocator's free ones. No thread may need their content. */
+  releaseMemory(bytes: Uint8Array): void
   /** Sets the calling thread's name in `top -H` and /proc: 1 to 15 bytes. */
   nameThread(name: string): void
   /**

@@ -36,6 +36,8 @@ export interface Addon
     | 'crc32c'
     | 'ringDoorbell'
     | 'pinThread'
+    | 'unpinThread'
+    | 'releaseMemory'
     | 'nameThread'
     | 'lockFile'
     | 'evictFile'
@@ -125,6 +127,8 @@ function fromAddon(addon: Addon): Native {
     crc32c: addon.crc32c,
     ringDoorbell: addon.ringDoorbell,
     pinThread: addon.pinThread,
+    unpinThread: addon.unpinThread,
+    releaseMemory: addon.releaseMemory,
     nameThread: addon.nameThread,
     lockFile: addon.lockFile,
     evictFile: addon.evictFile,

@@ -103,6 +103,10 @@ export const COUNTER_NAMES = [
   'fetchSessions',
   /** A gauge: the share sessions that are open now. */
   'shareSessions',
+  /** A gauge: see server/shard/changes/fill.ts. */
+  'fill',
+  /** The partitions that the shard has given to other shards of its log directory. */
+  'partitionsMoved',
   /** These count the records of share groups. */
   'shareAcquiredRecords',
   'shareRedeliveries',
@@ -130,9 +134,12 @@ export function createCountersMemory(threads: number): SharedArrayBuffer {
 
 export class Counters {
   readonly #row: Float64Array
+  /** The row as an earlier shard of the same number has left it. Null if there was none, which saves a sum a tick. */
+  readonly #before: Float64Array | null
 
   constructor(memory: SharedArrayBuffer, thread: number) {
     this.#row = new Float64Array(memory, thread * COUNTER_NAMES.length * 8, COUNTER_NAMES.length)
+    this.#before = this.#row.some((value) => value !== 0) ? this.#row.slice() : null
   }
 
   add(counter: number, amount: number): void {
@@ -141,6 +148,11 @@ export class Counters {
 
   set(counter: number, value: number): void {
     this.#row[counter] = value
+  }
+
+  /** Sets a counter that its thread keeps elsewhere, from 0 on. */
+  setTotal(counter: number, total: number): void {
+    this.#row[counter] = this.#before === null ? total : this.#before[counter]! + total
   }
 
   get(counter: number): number {

@@ -12,11 +12,12 @@ import {
   REJECTED,
   type RecordFacts,
   type ShareSettings,
+  type StateBatch,
 } from './contract.ts'
 import { KeyOrder } from './key-order.ts'
 import { addToRanges, type Range } from './ranges.ts'
-import type { StateBatches } from './state-batches.ts'
-import { NO_SLOT, State, Window } from './window.ts'
+import { StateBatches } from './state-batches.ts'
+import { NO_SLOT, State, Window, type WindowCopy } from './window.ts'
 
 /** The limits on the records that the driver has as dead letters, and on the skipped ranges of one write. */
 const DYING_MAX = 4000
@@ -29,6 +30,14 @@ export interface LoadedState {
   readonly batches: StateBatches
   /** The coordinator has `shareState`: it stores retry times, and any number of ranges. */
   readonly isExtended: boolean
+}
+
+export interface RecordsCopy {
+  readonly window: WindowCopy
+  readonly ahead: readonly StateBatch[]
+  readonly skipped: readonly OffsetRange[]
+  readonly isExtended: boolean
+  readonly counts: Pick<Records, 'deliveredCount' | 'lostCount' | 'hasMemberBackoff' | 'longestDelayMs'>
 }
 
 export class Records {
@@ -52,13 +61,30 @@ export class Records {
   /** The offsets that were settled without a write, since the last one. */
   readonly #skipped: { firstOffset: number; lastOffset: number }[] = []
 
-  constructor({ startOffset, batches, isExtended }: LoadedState, settings: ShareSettings) {
-    this.window = new Window(startOffset)
+  constructor(
+    { startOffset, batches, isExtended }: LoadedState,
+    settings: ShareSettings,
+    window = new Window(startOffset),
+  ) {
+    this.window = window
     this.isExtended = isExtended
     this.settings = settings
     this.#keys = new KeyOrder(this.window)
     this.ahead = batches
     this.skipTo(startOffset)
+  }
+
+  static from({ window, ahead, skipped, isExtended, counts }: RecordsCopy, settings: ShareSettings): Records {
+    const state = { startOffset: window.start, batches: new StateBatches().merge(ahead, 0), isExtended }
+    const records = Object.assign(new Records(state, settings, Window.from(window)), counts)
+    for (const { firstOffset, lastOffset } of skipped) records.addSkipped(firstOffset, lastOffset)
+    return records
+  }
+
+  copy(): RecordsCopy {
+    const { window, ahead, isExtended, deliveredCount, lostCount, hasMemberBackoff, longestDelayMs } = this
+    const counts = { deliveredCount, lostCount, hasMemberBackoff, longestDelayMs }
+    return { window: window.copy(), ahead: ahead.all(), skipped: this.#skipped, isExtended, counts }
   }
 
   /** Neither the window nor the stored state has an offset from this one on. */

@@ -22,13 +22,21 @@ import {
   type StateWrite,
 } from './contract.ts'
 import { listOpen, type OpenRange } from './listing.ts'
-import { type LoadedState, Records } from './records.ts'
-import { type Outcome, STORED, StateWrites } from './state-writes.ts'
+import { type LoadedState, Records, type RecordsCopy } from './records.ts'
+import { type Outcome, type PastWrites, STORED, StateWrites } from './state-writes.ts'
 import { State } from './window.ts'
 
 const NOBODY = 0
 /** Beyond this many, the numbers of members are forgotten whenever none holds a record. */
 const IDLE_HOLDERS_MAX = 256
+
+/** A share partition as plain data, with its locks. */
+export interface SharePartitionCopy {
+  readonly records: RecordsCopy
+  readonly holders: ReadonlyMap<string, number>
+  readonly lastHolder: number
+  readonly writes: PastWrites
+}
 
 export class SharePartition {
   readonly #records: Records
@@ -37,10 +45,37 @@ export class SharePartition {
   #lastHolder = NOBODY
   readonly #writes: StateWrites
 
-  /** The state's start offset must be resolved, and stored. */
-  constructor(state: LoadedState, settings: ShareSettings) {
+  /** The start offset of a loaded state must be resolved, and stored. */
+  constructor(state: LoadedState | SharePartitionCopy, settings: ShareSettings) {
+    if ('records' in state) {
+      this.#records = Records.from(state.records, settings)
+      this.#writes = new StateWrites(this.#records, state.writes)
+      for (const [memberId, holder] of state.holders) this.#holders.set(memberId, holder)
+      this.#lastHolder = state.lastHolder
+      return
+    }
+    const { startOffset } = state
     this.#records = new Records(state, settings)
-    this.#writes = new StateWrites(this.#records, state.startOffset)
+    this.#writes = new StateWrites(this.#records, {
+      sentStart: startOffset,
+      committedStart: startOffset,
+      hasFailed: false,
+    })
+  }
+
+  /** The share partition must not be writing, and must not be used afterwards. */
+  copy(): SharePartitionCopy {
+    return {
+      records: this.#records.copy(),
+      holders: this.#holders,
+      lastHolder: this.#lastHolder,
+      writes: this.#writes.past,
+    }
+  }
+
+  /** A change of the state, or a dead letter, is yet to be committed. */
+  get isWriting(): boolean {
+    return !this.#writes.isEmpty || this.doomedCount > 0
   }
 
   get startOffset(): number {
@@ -93,7 +128,7 @@ export class SharePartition {
 
   /** Dropping the partition now would lose nothing that a load does not bring back. */
   get isIdle(): boolean {
-    return this.#writes.isEmpty && this.acquiredCount + this.doomedCount === 0
+    return !this.isWriting && this.acquiredCount === 0
   }
 
   listOpen(kind: OpenKind, from: number, logEnd: number): OpenRange[] {

@@ -40,6 +40,13 @@ export interface Changes {
   readonly waiting: ((error: number) => void)[]
 }
 
+/** What the writes so far have done to the stored state. */
+export interface PastWrites {
+  readonly sentStart: number
+  readonly committedStart: number
+  readonly hasFailed: boolean
+}
+
 export class StateWrites {
   /** It is Infinity unless a write has just failed. */
   pauseEndMs = Number.POSITIVE_INFINITY
@@ -48,12 +55,17 @@ export class StateWrites {
   #inFlight: (Changes & { readonly startOffset: number }) | null = null
   #sentStart: number
   #committedStart: number
-  #hasFailed = false
+  #hasFailed: boolean
 
-  constructor(records: Records, startOffset: number) {
+  constructor(records: Records, { sentStart, committedStart, hasFailed }: PastWrites) {
     this.#records = records
-    this.#sentStart = startOffset
-    this.#committedStart = startOffset
+    this.#sentStart = sentStart
+    this.#committedStart = committedStart
+    this.#hasFailed = hasFailed
+  }
+
+  get past(): PastWrites {
+    return { sentStart: this.#sentStart, committedStart: this.#committedStart, hasFailed: this.#hasFailed }
   }
 
   get isEmpty(): boolean {

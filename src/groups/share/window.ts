@@ -36,6 +36,22 @@ export const State = {
 export type State = (typeof State)[keyof typeof State]
 const STATES = Object.keys(State).length
 
+/** A window as plain data. The rest follows from it. */
+export type WindowCopy = Pick<
+  Window,
+  | 'start'
+  | 'end'
+  | 'openCount'
+  | 'gapCount'
+  | 'slotCount'
+  | 'offsets'
+  | 'states'
+  | 'deliveryCounts'
+  | 'holders'
+  | 'timesMs'
+  | 'keys'
+>
+
 export class Window {
   /** Every offset before it is settled. */
   start: number
@@ -71,6 +87,21 @@ export class Window {
   constructor(start: number) {
     this.start = start
     this.end = start
+  }
+
+  /** The window takes the copy's arrays over. */
+  static from(copy: WindowCopy): Window {
+    const window = new Window(copy.start)
+    window.#allocate(copy.states.length)
+    Object.assign(window, copy)
+    window.#sweep(copy.states.length)
+    return window
+  }
+
+  /** The copy shares the arrays, so this window must not be used any more. */
+  copy(): WindowCopy {
+    const { start, end, openCount, gapCount, slotCount, offsets, states, deliveryCounts, holders, timesMs, keys } = this
+    return { start, end, openCount, gapCount, slotCount, offsets, states, deliveryCounts, holders, timesMs, keys }
   }
 
   /** Returns the first slot with this offset or a later one, or `slotCount`. Offsets mostly come in a row. */

@@ -30,14 +30,13 @@ import { nodeLoadOf } from '../../base/observe/load.ts'
 import type { Log } from '../../base/observe/log.ts'
 import type { MetadataBatch, MetadataImage } from '../../cluster/metadata/image.ts'
 import { isUnknownConfig } from '../../cluster/metadata/notices.ts'
-import { mendIdentities } from '../../cluster/raft/store/copies/identity-copy.ts'
-import { hasMetadataLog, locateMetadata } from '../../cluster/raft/store/metadata-location.ts'
 import { restrictMetadata } from '../../cluster/raft/store/private-files.ts'
 import { untornTopicsOf } from '../../storage/shard-storage/recovery/last-run.ts'
 import type { RequestFaults } from '../net/requests.ts'
 import { LeaseMemory } from '../shard/produce/lease-memory.ts'
 import type { ClosedLogs } from '../shard/reports/closed-logs.ts'
 import { createSharedMemory, type SharedMemory } from '../shard/shared-memory.ts'
+import type { CallingThread } from './calling-thread.ts'
 import { controlContext } from './control/control-context.ts'
 import { ControlPlane } from './control/control-plane.ts'
 import { ControlRequests } from './control/control-requests.ts'
@@ -46,9 +45,10 @@ import { planeOptions } from './control/plane-options.ts'
 import { SnapshotThread } from './control/snapshot-thread.ts'
 import { startController } from './controller-node.ts'
 import { BrokerRun } from './directories/broker-run.ts'
-import { DataDirectories, type DataDirectory } from './directories/data-directories.ts'
+import type { DataDirectories, DataDirectory } from './directories/data-directories.ts'
+import { openDirectories } from './directories/open-directories.ts'
 import { Strays } from './directories/strays.ts'
-import type { CallingThread, EngineBroker } from './engine-broker.ts'
+import type { EngineBroker } from './engine-broker.ts'
 import type { newTopics } from './given-topics.ts'
 import { ownRoute } from './http/console-node.ts'
 import { ClusterMembership } from './lifecycle/cluster-membership.ts'
@@ -67,7 +67,7 @@ import { NodeSecurity } from './security/node-security.ts'
 import { Services } from './services.ts'
 import { storedSettingsWarner, warnOfMetadataElsewhere } from './stored-settings.ts'
 import { BrokerShards, type ShardsPlace } from './threads/broker-shards.ts'
-import { shardCount } from './threads/shard-handle.ts'
+import { shardsMaxOf } from './threads/shard-handle.ts'
 
 type WantedTopic = ReturnType<typeof newTopics>[number]
 
@@ -163,7 +163,7 @@ class LocalBroker implements EngineBroker {
     const isAlone = this.#native.kind !== 'addon' || where === 'here'
     if (isAlone && directories > 1)
       throw new Error('several log.dirs need a thread each, and this broker runs in one thread')
-    const shards = isAlone ? 1 : shardCount(settings)
+    const shards = isAlone ? 1 : shardsMaxOf(settings)
     const segmentFilesMax = segmentFilesWithin(descriptorLimit(), shards)
     this.shared = createSharedMemory(shards, settings['millrace.arena.bytes'], engine?.arenaBytes, segmentFilesMax)
     const turns = new DirectoryTurns(this.shared.directoryTurns, settings['log.dirs'], shards, realClock)
@@ -201,7 +201,10 @@ class LocalBroker implements EngineBroker {
       shared: this.shared,
       where,
       faults,
-      hasEngine: this.#engine !== null,
+      native: this.#native,
+      engine,
+      directTo: (shards) => this.#listeners.directTo(shards),
+      onShardBegun: (shard) => this.#services.onShardBegun(shard),
       failed: this.failed,
       onFatal: this.#fail,
       onWorkerEnded: (shardIndex) => turns.onThreadEnded(shardIndex),
@@ -333,7 +336,6 @@ class LocalBroker implements EngineBroker {
       displaced: relocations.displaced,
       handOverDisplaced: () => this.#unlessFailed(relocations.handOver()),
       fence: (marks) => this.#unlessFailed(this.#membership.fenceDamaged(marks)),
-      onImage: (image) => this.#engine?.onImage(image),
       requireKnownBroker: (what) => strays.requireKnownBroker(what),
     })
     await run.recovered(image)
@@ -344,7 +346,7 @@ class LocalBroker implements EngineBroker {
     await this.#unlessFailed(this.#membership.serve())
     await this.#openServices(plane, directories)
     this.#env.disk.isPatient = true
-    this.#shards.balance((shards) => this.#listeners.directTo(shards))
+    this.#shards.scale()
   }
 
   async createTopics(wanted: readonly WantedTopic[]): Promise<void> {
@@ -384,6 +386,7 @@ class LocalBroker implements EngineBroker {
   }
 
   async #shutDown(): Promise<void> {
+    this.#shards.stopScaling()
     await Promise.race([this.#relocations?.close(), this.failed])
     await Promise.race([Promise.all(this.#services.all.map((service) => service.beforeLeaving?.())), this.failed])
     // Clients are served until other brokers have taken over the leaderships.
@@ -444,22 +447,7 @@ class LocalBroker implements EngineBroker {
   }
 
   async #openDirectories(): Promise<DataDirectories> {
-    const { 'log.dirs': paths, 'metadata.log.dir': metadataLogDir, 'node.id': nodeId, cluster } = this.#settings
-    const { disk } = this.#env
-    for (const path of await mendIdentities(disk, [...paths, metadataLogDir ?? paths[0]!], nodeId))
-      warnOfDamagedFile(this.#log, path)
-    const open = async (isAlone: boolean) => {
-      const opened = await DataDirectories.open(this.#env, paths, nodeId, this.#native, isAlone, metadataLogDir)
-      const { clusterId } = opened.metadata
-      for (const { path, isNew } of opened.all)
-        if (isNew) this.#log.info({ clusterId }, `${path} was empty, and is formatted now`)
-      return opened
-    }
-    // A sole controller without metadata starts as a single node does: it formats its directories, unless it finds
-    // partitions.
-    if (cluster?.isSoleController && !(await hasMetadataLog(disk, await locateMetadata(disk, paths, metadataLogDir))))
-      (await open(true)).unlock()
-    const directories = await open(cluster === null)
+    const directories = await openDirectories(this.#env, this.#settings, this.#native, this.#log)
     this.#directories = directories
     warnOfMetadataElsewhere(this.#settings, directories.metadata.path, this.#log)
     directories.onLost = (directory) => this.#onDirectoryLost(directory)
@@ -585,7 +573,7 @@ class LocalBroker implements EngineBroker {
       listeners: this.listeners,
       failingLinks: () => this.#membership.links?.failing ?? [],
       ownRoute: this.#hasListeners ? route : null,
-      shards: this.#shards.all,
+      shards: () => this.#shards.all,
       shared: this.shared,
       counters: this.#counters,
       failure: () => this.#failure,

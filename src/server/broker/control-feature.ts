@@ -32,7 +32,7 @@ export interface ControlFeature {
 /** The parts of the broker that a feature's service may use. */
 export interface ServiceHost extends Pick<NodeSecurity['options'], 'env' | 'settings' | 'log' | 'clientLog'> {
   readonly descriptorHolds: SharedArrayBuffer
-  /** The list is empty until the shards start. */
+  /** Returns the shards that run at this moment. Any of them may have ended after an await. */
   shards(): readonly ShardHandle[]
   /** It works once the shards start: see `ControlRequests.callController`. */
   callController<Argument>(handled: HandledByController<OwnContext, Argument>, argument: Argument): Promise<void>
@@ -49,6 +49,8 @@ export interface FeatureService extends Service, ApiFeature<ControlContext> {
   readonly calls: object
   /** It gets each committed batch, which the image has applied, before the shards do. */
   onMetadata?(records: readonly AnyMetadataRecord[]): void
+  /** A shard has begun in the running node. It gets the calls that are made now before it serves anybody. */
+  onShardBegun?(shard: ShardHandle): void
   /** A scrape asks only the shards that have responded to it, because any other may hang. */
   metrics?(hasResponded: (shard: number) => boolean): Promise<Family[]>
   /** Returns the names of other clusters that a leader would need, and that this broker's settings lack. */

@@ -169,8 +169,8 @@ class ControllerNode implements RunningNode {
     await this.#http?.open({
       plane,
       balancer: listeners.balancer,
-      shards: [],
-      shared: { counters: this.#countersMemory, histograms: createHistogramsMemory(0), errors: errorCounts },
+      shards: () => [],
+      shared: { shards: 0, counters: this.#countersMemory, histograms: createHistogramsMemory(0), errors: errorCounts },
       ownRoute: null,
       failingLinks: () => [],
       counters: [counters],

@@ -59,6 +59,7 @@ export class Listeners {
   readonly bound: BoundListener[] = []
   readonly #options: ListenersOptions
   #acceptors: Acceptors | null = null
+  #targetShards: readonly number[] = [0]
 
   constructor(options: ListenersOptions) {
     this.#options = options
@@ -111,9 +112,9 @@ export class Listeners {
     return client
   }
 
-  /** Sends new connections to these shards from now on: see `Acceptors.directTo`. */
+  /** Sends new connections to these shards from now on. */
   directTo(shards: readonly number[]): void {
-    this.#acceptors?.directTo(shards)
+    this.#targetShards = shards
   }
 
   get isHandingOver(): boolean {
@@ -132,6 +133,7 @@ export class Listeners {
       native,
       security,
       give: this.#options.give,
+      targetShards: () => this.#targetShards,
       listenerNames: configured.map(({ name }) => name),
       rings: ringsOf(shared, shared.shards).writers.filter((ring) => ring !== null),
       sleep: new SleepFlags(shared.sleep),

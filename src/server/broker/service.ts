@@ -36,9 +36,10 @@ export interface ServingNode {
   /** Returns how a service reaches the brokers as this node. It is null without listeners. */
   readonly ownRoute: (() => NodeRoute | null) | null
   readonly failingLinks: () => readonly FailingLink[]
-  readonly shards: readonly ShardHandle[]
-  readonly shared: Pick<SharedMemory, 'counters' | 'histograms' | 'errors'>
-  /** The counters of each shard, then those of the control thread. */
+  /** Returns the shards that run at this moment. */
+  readonly shards: () => readonly ShardHandle[]
+  readonly shared: Pick<SharedMemory, 'shards' | 'counters' | 'histograms' | 'errors'>
+  /** The counters of each shard that the node may have, then those of the control thread. */
   readonly counters: readonly Counters[]
   /** Returns the error that ended the node, or null while it is healthy. */
   readonly failure: () => Error | null

@@ -9,6 +9,7 @@ import { MetricsPort } from './http/metrics-port.ts'
 import { RegistryThread } from './http/registry-thread.ts'
 import type { NodeSecurity } from './security/node-security.ts'
 import type { Service } from './service.ts'
+import type { ShardHandle } from './threads/shard-handle.ts'
 
 export class Services {
   readonly registry: RegistryThread | null
@@ -37,6 +38,10 @@ export class Services {
   /** Returns the methods that the feature serves to its parts on the shards. */
   readonly callsOf = (feature: string): object =>
     this.features[CONTROL_FEATURES.findIndex(({ name }) => name === feature)]!.calls
+
+  onShardBegun(shard: ShardHandle): void {
+    for (const service of this.features) service.onShardBegun?.(shard)
+  }
 
   async whyNeeded(image: MetadataImage, stray: StrayDirectory, from: number): Promise<string | null> {
     const reasons = await Promise.all(this.features.map((service) => service.whyNeeded?.(image, stray, from)))

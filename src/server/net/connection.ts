@@ -8,6 +8,7 @@ import { ConnectionUse } from '../../base/model/connection-use.ts'
 import type { Login } from '../../base/sasl/server/login.ts'
 import { Session } from '../../cluster/security/session.ts'
 import type { Call, CallOwner } from '../api/call.ts'
+import type { SessionConnection } from '../api/share/sessions.ts'
 import type { ConnectionHome } from './connection-home.ts'
 
 /** The shard's loop (frame-loop.ts), as a connection uses it. */
@@ -47,8 +48,7 @@ export class Connection implements CallOwner, Timed {
   isTrusted = false
   /** The call that has the connection to itself, if any. */
   exclusive: Call | null = null
-  /** It is set while the connection has a share session, which ends with it and cannot move to another shard. */
-  onEnded: (() => void) | null = null
+  shareSessions: SessionConnection['shareSessions'] = null
   isPaused = false
   isClosed = false
   /** The client has closed its side. The requests that it sent still get responses. */
@@ -125,11 +125,11 @@ export class Connection implements CallOwner, Timed {
     this.#closeFollowerSession = null
   }
 
-  /** The connection is open, and has nothing in flight: no request, no pause, no login and no share session. */
+  /** The connection is open, and has nothing in flight: no request, no pause and no login. */
   get isQuiet(): boolean {
     const isOpen = !this.isClosed && !this.isEnding && !this.isClosing
-    const isBound = this.login?.isComplete === false || this.onEnded !== null
-    return isOpen && !isBound && this.inFlight === 0 && this.deferred.length === 0 && !this.isPaused
+    const isLoggingIn = this.login?.isComplete === false
+    return isOpen && !isLoggingIn && this.inFlight === 0 && this.deferred.length === 0 && !this.isPaused
   }
 
   /** The remote address and port, for log lines. */

@@ -12,6 +12,7 @@ import type { LimitedLog } from '../../base/observe/limited-log.ts'
 import { incrementalAlterConfigsApi } from '../../base/wire/generated/44-incremental-alter-configs.ts'
 import type { KnownIdentity, Sessions } from '../../cluster/security/sessions.ts'
 import { busiestOf, type ConnectionList } from '../api/connection-list.ts'
+import type { MovedSession } from '../api/share/sessions.ts'
 import { Connection, type ConnectionLoop } from './connection.ts'
 import { ConnectionHome } from './connection-home.ts'
 import type { Output } from './output.ts'
@@ -20,6 +21,11 @@ const NAME_LENGTH_MAX = 256
 /** The low bits of a connection's id are its shard's index, and the whole id is a small integer to V8. */
 const SHARD_BITS = 10
 const ID_MASK = 2 ** 30 - 1
+
+/** What a shard knows of a socket that it passes on, or a handshake of one that it has secured. */
+interface SocketNote extends KnownIdentity {
+  readonly shareSessions?: readonly MovedSession[]
+}
 
 export interface ConnectionsOptions {
   shardIndex: number
@@ -36,6 +42,8 @@ export interface ConnectionsOptions {
   log: LimitedLog
   /** There are other shards that connections may move to. */
   mayMove: boolean
+  /** The connection has brought a share session from another shard. */
+  onShareSession: (session: MovedSession, connection: Connection) => void
   /** A connection has ended, and no longer counts towards its address's limit. */
   onEnded: (addressSlot: number) => void
 }
@@ -64,14 +72,13 @@ export class Connections {
     // The other shard has counted it as ended, which it has not.
     if (isKnown) counters.add(COUNTER.connectionsEnded, -1)
     try {
-      // A handshake leaves a note, and so does a shard that passes a secured connection on. No other note is this
-      // socket's.
-      const note = hasTls || (isKnown && isSecured) ? native.takeNote(descriptor) : '{}'
+      // A handshake leaves a note, and so does a shard that passes a connection on. No other note is this socket's.
+      const note: SocketNote = hasTls || isKnown ? JSON.parse(native.takeNote(descriptor)) : {}
       const number = reactor.add(descriptor, (isKnown ? ADD_TRUSTED : 0) | (hasTls ? ADD_TLS : 0))
       const home = new ConnectionHome(shardIndex, isKnown || !mayMove)
       const id = ((++this.#acceptedCount << SHARD_BITS) | shardIndex) & ID_MASK
       const connection = new Connection(loop, number, id, listener, listenerName, addressSlot, home)
-      if (isSecured) connection.session = sessions.open(listenerName, connection.address, JSON.parse(note))
+      if (isSecured) connection.session = sessions.open(listenerName, connection.address, note)
       if (listenerName === ENGINE_LISTENER.name) connection.session.principal = ENGINE_PRINCIPAL
       this.#byNumber[number] = connection
       connection.countedFromMs = this.#options.clock.nowMs()
@@ -79,6 +86,7 @@ export class Connections {
       if (use !== undefined) connection.use = use
       connection.isIntroduced = isKnown
       counters.add(COUNTER.openConnections, 1)
+      for (const session of note.shareSessions ?? []) this.#options.onShareSession(session, connection)
     } catch (error) {
       log.write('warn', () => ({ err: error }), 'a connection could not be accepted')
       this.#countEnd(addressSlot)
@@ -90,15 +98,19 @@ export class Connections {
     for (const connection of this.#byNumber) connection?.home.follow()
   }
 
-  /** Spreads the connections over these shards. Each moves after its next response. */
-  share(shards: readonly number[]): void {
-    let next = 0
-    for (const connection of this.#byNumber) {
-      const shard = shards[next % shards.length]!
-      if (connection === undefined) continue
+  /**
+   * Deals the connections to these shards, the busiest first, and returns those that are to leave this one. A
+   * connection that has yet to send a valid request stays, because a move lifts the limits on its first one.
+   */
+  share(shards: readonly number[]): Connection[] {
+    const busiestFirst = this.open()
+      .filter(({ isTrusted }) => isTrusted)
+      .sort((a, b) => b.requests - a.requests)
+    return busiestFirst.filter((connection, rank) => {
+      const shard = shards[rank % shards.length]!
       if (shard !== this.#options.shardIndex) connection.home.leaveFor(shard)
-      next++
-    }
+      return shard !== this.#options.shardIndex
+    })
   }
 
   /**
@@ -109,12 +121,9 @@ export class Connections {
     const { native, sessions, reactor, counters } = this.#options
     const descriptor = reactor.release(connection.number)
     if (descriptor < 0) return -1
-    if (sessions?.isSecured(connection.listenerName)) {
-      const { principal, login, proof } = connection.session
-      const { cas, logouts } = proof!
-      const identity: KnownIdentity = { cas, logouts, ...(login === null ? { principal } : { login: login.result! }) }
-      native.attachNote(descriptor, JSON.stringify(identity))
-    }
+    const identity = sessions?.isSecured(connection.listenerName) ? identityOf(connection) : {}
+    const note: SocketNote = { ...identity, shareSessions: connection.shareSessions?.takeAlong() ?? [] }
+    native.attachNote(descriptor, JSON.stringify(note))
     connection.isClosed = true
     connection.closeFollowerSession()
     this.#byNumber[connection.number] = undefined
@@ -190,7 +199,7 @@ export class Connections {
     this.#countEnd(addressSlot)
     this.#options.output.forget(number)
     connection.closeFollowerSession()
-    connection.onEnded?.()
+    connection.shareSessions?.close()
   }
 
   /** Counts the connections of each listener, and their requests in flight. */
@@ -235,4 +244,9 @@ export class Connections {
     this.#options.counters.add(COUNTER.connectionsEnded, 1)
     this.#options.onEnded(addressSlot)
   }
+}
+
+function identityOf({ session: { principal, login, proof } }: Connection): KnownIdentity {
+  const { cas, logouts } = proof!
+  return { cas, logouts, ...(login === null ? { principal } : { login: login.result! }) }
 }

@@ -186,6 +186,7 @@ export class FrameLoop {
       counters,
       log,
       mayMove: openCountOf !== undefined,
+      onShareSession: (...moved) => this.#shard!.shareGroups.get().shares.sessions.adopt(...moved),
       onEnded,
     })
     const release = (connection: Connection) => (this.#isStopping ? -1 : this.connections.release(connection))
@@ -219,6 +220,12 @@ export class FrameLoop {
   /** The remote address and port, for a log line. */
   peerOf({ number }: Connection): string {
     return this.#reactor.peer(number)
+  }
+
+  /** Deals the connections to these shards, which need not include this one. */
+  shareConnections(shards: readonly number[]): void {
+    this.#moves?.sendAway(this.connections.share(shards))
+    this.wake()
   }
 
   /** Stops taking requests from clients. Responses in flight are still sent. */
@@ -311,7 +318,7 @@ export class FrameLoop {
       if (this.#options.log.hasLeftOut) this.#options.log.logLeftOut(nowMs)
       this.#flush()
       this.#throttles.endTick(nowMs)
-      if (this.#moves !== null) this.#moveOne(shard, this.#moves)
+      if (this.#moves?.hasDue) this.#moves.carryOut(shard)
       if (this.#onSettled !== null && shard.isQuiet) this.#onSettled()
       shard.core.sleep.fallAsleep(shardIndex)
       if (shard.hasMore || this.#unblocked.count > 0) {
@@ -523,13 +530,6 @@ export class FrameLoop {
     call.finish(true)
     if (connection.login !== null) this.connections.followLogin(connection)
     this.#moves?.onResponse(connection)
-  }
-
-  #moveOne({ core: { channels }, image }: Shard, moves: ConnectionMoves): void {
-    const to = moves.carryOut(image.version)
-    if (to < 0) return
-    channels.send(to, moves.message)
-    channels.publish()
   }
 
   #onClosed(connection: Connection, reason: number, detail: number): void {

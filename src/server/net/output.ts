@@ -79,6 +79,7 @@ export class Output extends Writer {
     this.sends = new Int32Array((rowsMax + connectionsMax * COMMANDS_PER_CONNECTION) * SEND_WORDS)
     this.#homeOffset = arena.allocate(arena.blockBytes)
     assert(this.#homeOffset >= 0, 'the arena is empty when the loop starts')
+    arena.standingHolds++
     this.#homeEnd = this.#homeOffset + arena.blockBytes
     this.reset(arena.bytes, arena.view, this.#homeOffset, this.#homeEnd)
   }

@@ -13,14 +13,23 @@ import {
 import { COUNTER, type Counters } from '../../base/observe/counters.ts'
 
 export function publishReactorCounters(words: Int32Array, counters: Counters): void {
-  counters.set(COUNTER.ticks, words[COUNTER_TICKS]! >>> 0)
-  counters.set(COUNTER.receivedBytes, fromWords(words[COUNTER_RECEIVED_BYTES]!, words[COUNTER_RECEIVED_BYTES + 1]!))
-  counters.set(COUNTER.sentBytes, fromWords(words[COUNTER_SENT_BYTES]!, words[COUNTER_SENT_BYTES + 1]!))
-  counters.set(COUNTER.sendfileBytes, fromWords(words[COUNTER_SENDFILE_BYTES]!, words[COUNTER_SENDFILE_BYTES + 1]!))
-  counters.set(COUNTER.coldReads, words[COUNTER_COLD_READS]! >>> 0)
-  counters.set(COUNTER.coldReadBytes, fromWords(words[COUNTER_COLD_READ_BYTES]!, words[COUNTER_COLD_READ_BYTES + 1]!))
+  counters.setTotal(COUNTER.ticks, words[COUNTER_TICKS]! >>> 0)
+  counters.setTotal(
+    COUNTER.receivedBytes,
+    fromWords(words[COUNTER_RECEIVED_BYTES]!, words[COUNTER_RECEIVED_BYTES + 1]!),
+  )
+  counters.setTotal(COUNTER.sentBytes, fromWords(words[COUNTER_SENT_BYTES]!, words[COUNTER_SENT_BYTES + 1]!))
+  counters.setTotal(
+    COUNTER.sendfileBytes,
+    fromWords(words[COUNTER_SENDFILE_BYTES]!, words[COUNTER_SENDFILE_BYTES + 1]!),
+  )
+  counters.setTotal(COUNTER.coldReads, words[COUNTER_COLD_READS]! >>> 0)
+  counters.setTotal(
+    COUNTER.coldReadBytes,
+    fromWords(words[COUNTER_COLD_READ_BYTES]!, words[COUNTER_COLD_READ_BYTES + 1]!),
+  )
   const movedInputBytes = fromWords(words[COUNTER_MOVED_INPUT_BYTES]!, words[COUNTER_MOVED_INPUT_BYTES + 1]!)
-  counters.set(COUNTER.movedInputBytes, movedInputBytes)
+  counters.setTotal(COUNTER.movedInputBytes, movedInputBytes)
   const copiedOutputBytes = fromWords(words[COUNTER_COPIED_OUTPUT_BYTES]!, words[COUNTER_COPIED_OUTPUT_BYTES + 1]!)
-  counters.set(COUNTER.copiedOutputBytes, copiedOutputBytes)
+  counters.setTotal(COUNTER.copiedOutputBytes, copiedOutputBytes)
 }

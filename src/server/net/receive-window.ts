@@ -15,6 +15,8 @@ export class ReceiveWindow {
   readonly words = new Int32Array(WINDOW_WORDS).fill(-1)
   readonly #arena: Arena
   readonly #isKept: boolean
+  /** The slots that had a block after the last refill. */
+  #filledCount = 0
 
   /** With `isKept`, the window may use the arena's reserved blocks. */
   constructor(arena: Arena, isKept = false) {
@@ -24,7 +26,11 @@ export class ReceiveWindow {
 
   /** Returns false if the arena had no block for an empty slot. */
   refill(): boolean {
-    return this.#fill(WINDOW_OFFSET, WINDOW_END) && this.#fill(WINDOW_SPARE_OFFSET, WINDOW_SPARE_END)
+    const isFull = this.#fill(WINDOW_OFFSET, WINDOW_END) && this.#fill(WINDOW_SPARE_OFFSET, WINDOW_SPARE_END)
+    const filledCount = Number(this.words[WINDOW_OFFSET]! >= 0) + Number(this.words[WINDOW_SPARE_OFFSET]! >= 0)
+    this.#arena.standingHolds += filledCount - this.#filledCount
+    this.#filledCount = filledCount
+    return isFull
   }
 
   #fill(offsetWord: number, endWord: number): boolean {

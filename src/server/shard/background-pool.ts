@@ -11,10 +11,12 @@ import type { RepartitionJob } from './produce/repartition.ts'
 export class BackgroundPool implements Background {
   readonly #threads: WorkerPool
 
-  constructor(log: Log) {
+  /** The thread stores its id in the kernel in the one word of `threadId`. */
+  constructor(log: Log, threadId: Int32Array) {
     this.#threads = new WorkerPool({
       program: 'server/shard/background-thread',
       threadsMax: 1,
+      workerData: threadId,
       onDeath: (error) => log.error({ err: error }, 'an idle background thread has died'),
     })
   }

@@ -1,5 +1,7 @@
 // The entry file of a background thread: see background.ts.
 
+import { workerData } from 'node:worker_threads'
+import { kernelThreadId } from '../../base/lib/thread-time.ts'
 import { loadNative } from '../../base/native/load.ts'
 import type { KeepKeysJob } from '../../storage/cleaner/keep-keys.ts'
 import { withKeysOf } from '../../storage/cleaner/keep-keys.ts'
@@ -8,7 +10,9 @@ import { type Recompressed, type RecompressionJob, recompressAll } from './produ
 import type { RepartitionJob } from './produce/repartition.ts'
 import { repartitioned } from './produce/repartition.ts'
 
-const { crc32c } = loadNative()
+const { crc32c, unpinThread } = loadNative()
+unpinThread()
+Atomics.store(workerData as Int32Array, 0, kernelThreadId() ?? 0)
 
 export { findRecord }
 

@@ -6,6 +6,7 @@
 
 import type { LossAcceptance, LossRefusal } from '../../base/model/damage.ts'
 import { partitionOf } from '../../cluster/metadata/topics.ts'
+import type { Slot } from '../../storage/journal/checkpoint.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import type { RollSource } from '../../storage/log/segment/segment-list.ts'
 import type { Tier } from '../../storage/log/tier.ts'
@@ -21,6 +22,12 @@ import {
   type ShardRecoveryOptions,
 } from '../../storage/shard-storage/recovery/shard-recovery.ts'
 import { recoverStrays } from '../../storage/shard-storage/recovery/stray-recovery.ts'
+import {
+  type JournalSurvey,
+  type Survey,
+  surveyCheckpoints,
+  surveyJournals,
+} from '../../storage/shard-storage/recovery/survey.ts'
 import { Truncations } from '../../storage/shard-storage/removal/truncations.ts'
 import type { PartitionRoute } from '../../storage/shard-storage/routes.ts'
 import { type LastCheckpoint, Storage } from '../../storage/shard-storage/storage.ts'
@@ -83,6 +90,7 @@ export class LocalLogs {
     })
     this.storage = new Storage({
       ...core,
+      position: Math.floor(core.shardIndex / core.routes.directoryCount),
       shards: all?.shards ?? shared.shards,
       runEpoch: shard.runEpoch,
       directory: shard.directory,
@@ -122,6 +130,7 @@ export class LocalLogs {
       isOpen: () => this.storage.isOpen,
       forget: (log) => this.storage.forget(log),
       checkpoint: () => this.storage.checkpointAgain(),
+      passJournal: () => this.storage.passJournal(),
       reroute: (log) => this.storage.reroute(log),
       beginEpoch: (log) => this.storage.beginEpoch(log),
       onLed: options.onLed,
@@ -149,7 +158,10 @@ export class LocalLogs {
       ...core,
       passJournal: () => this.storage.passJournal(),
       endCleaning: (log) => this.upkeep.leave(log),
+      mayDrain: () => this.storage.mayDrain(),
       manager: this.manager,
+      directories,
+      sleeping,
       drainer,
       files,
       directWrites,
@@ -195,14 +207,27 @@ export class LocalLogs {
     return partition === undefined || partition.isr.length === partition.replicas.length
   }
 
-  /** Opens the logs and recovers them up to the last durable record. The metadata must be applied first. */
-  async recover(): Promise<RecoveryReport> {
-    if (this.#options.shard.directories?.isLost) this.directory.lose()
-    return (await this.directory.use(() => this.#recover())) ?? NOTHING_RECOVERED
+  /** See survey.ts for these two. Both resolve to null if the directory has failed. */
+  async surveyCheckpoints(): Promise<Slot[] | null> {
+    return (await this.#atStart(() => surveyCheckpoints(this.#recoveryOptions))) ?? null
   }
 
-  async #recover(): Promise<RecoveryReport> {
-    const report = await recoverShard(this.#recoveryOptions)
+  async surveyJournals(slots: readonly Slot[]): Promise<JournalSurvey[] | null> {
+    return (await this.#atStart(() => surveyJournals(this.#recoveryOptions, slots))) ?? null
+  }
+
+  /** Opens the logs and recovers them up to the last durable record. The metadata must be applied first. */
+  async recover(survey: Survey | null): Promise<RecoveryReport> {
+    return (await this.#atStart(() => this.#recover(survey))) ?? NOTHING_RECOVERED
+  }
+
+  #atStart<Result>(work: () => Promise<Result>): Promise<Result | undefined> {
+    if (this.#options.shard.directories?.isLost) this.directory.lose()
+    return this.directory.use(work)
+  }
+
+  async #recover(survey: Survey | null): Promise<RecoveryReport> {
+    const report = await recoverShard(this.#recoveryOptions, survey)
     this.#lastCheckpoint = report
     // The segments that recovery scanned have their indexes in memory.
     const { indexes } = this.storage
@@ -223,12 +248,10 @@ export class LocalLogs {
   }
 
   get #recoveryOptions(): ShardRecoveryOptions {
-    const { shardIndex, shared, env, native, directory, logStarts, cleanOffsets, recoveryPoints, arena } =
-      this.#options.shard
+    const { shardIndex, env, native, directory, logStarts, cleanOffsets, recoveryPoints, arena } = this.#options.shard
     const { drainer, batches, sleeping } = this.storage
     return {
       shardIndex,
-      shards: shared.shards,
       disk: env.disk,
       directory,
       arena,
@@ -283,13 +306,15 @@ export class LocalLogs {
     return Promise.all(acceptances.map(accept))
   }
 
-  /** Drains all acknowledged records into segments: see `Storage.close`. The upkeep must be closed first. */
-  async close(): Promise<number> {
-    const { settings, shared } = this.#options.shard
-    const nodeDrainsMax = settings['millrace.stop.drains.max']
-    const drainsMax = nodeDrainsMax < 0 ? Number.POSITIVE_INFINITY : nodeDrainsMax / shared.shards
+  /** The number of logs with records that no segment has. */
+  get undrainedCount(): number {
     const { sleeping, drainer } = this.storage
-    if (sleeping.count + drainer.dirtyCount <= drainsMax) this.manager.wakeAll()
+    return sleeping.count + drainer.dirtyCount
+  }
+
+  /** Drains all acknowledged records into segments: see `Storage.close`. The upkeep must be closed first. */
+  async close(drainsMax: number): Promise<number> {
+    if (this.undrainedCount <= drainsMax) this.manager.wakeAll()
     return this.storage.close(drainsMax)
   }
 

@@ -1,53 +1,68 @@
-// Stops and resumes the parts of a shard that use a partition, when that is relocated to another log directory. Unlike
-// a move that only balances the shards, a relocation must not wait for a group or a queue to fall idle. So their state
-// is dropped here, and loaded again on the new shard.
+// Stops and resumes the parts of a shard that use partitions, when those go to another shard. A coordinator is dropped
+// here, and loaded again from its log on the new shard.
 //
 // Owner: the shard.
 import { TRANSACTIONS_TOPIC } from '../../base/model/ids.ts'
-import type { MovingPartition } from './moving-partition.ts'
-import type { PartitionUsers } from './relocation/shard-relocation.ts'
+import type { PartitionRoute } from '../../storage/shard-storage/routes.ts'
+import type { MovingPartitions } from './moving-partitions.ts'
 import type { ShardParts } from './shard-parts.ts'
 
-const MARKERS_WAIT_MS_MAX = 200
+/** How long a move waits for markers, and for the writes of queues. */
+const IDLE_WAIT_MS_MAX = 200
 const POLL_MS = 2
 
-export function partitionUsers(shard: ShardParts, moving: MovingPartition): PartitionUsers {
-  const { core, coordination, replication, shareGroups, features } = shard
+export class PartitionUsers {
+  readonly #shard: ShardParts
+  readonly #moving: MovingPartitions
 
-  /**
-   * The next coordinator has the same epoch, so nothing would fence a late marker of this one. That marker could end a
-   * later transaction of its producer.
-   */
-  async function whenMarkersEnd(): Promise<boolean> {
-    const { transactions } = coordination
-    for (let waitedMs = 0; transactions.hasOrphanedMarkers && waitedMs < MARKERS_WAIT_MS_MAX; waitedMs += POLL_MS)
-      await core.clock.sleep(POLL_MS)
-    return !transactions.hasOrphanedMarkers
+  constructor(shard: ShardParts, moving: MovingPartitions) {
+    this.#shard = shard
+    this.#moving = moving
   }
 
-  return {
-    async hold(route) {
-      if (features.pins(route)) return false
-      const isHeld = moving.hold(route)
+  /** Stops the appends and the coordinators. Resolves to the partitions that still have an append in flight. */
+  hold(routes: readonly PartitionRoute[]): Promise<ReadonlySet<PartitionRoute>> {
+    const { coordination, replication, shareGroups } = this.#shard
+    const busy = this.#moving.hold(routes)
+    for (const route of routes) {
       replication?.followers?.onMoving(route)
       coordination.coordinators.partitionChanged(route.topic.image, route.partition)
-      return isHeld
-    },
+    }
+    shareGroups.built?.shares.partitions.onMoving()
+    return busy
+  }
 
-    async whenIdle(route) {
-      await features.whenIdle(route.log!)
-      if (route.topic.image.name === TRANSACTIONS_TOPIC && !(await whenMarkersEnd())) return false
-      return replication?.followers?.isChanging !== true
-    },
+  /** Resolves to the partitions whose logs nothing changes any more. */
+  async whenIdle(routes: readonly PartitionRoute[]): Promise<ReadonlySet<PartitionRoute>> {
+    const { core, replication, features } = this.#shard
+    await Promise.all(routes.map(({ log }) => log && features.whenIdle(log)))
+    const isIdle = (route: PartitionRoute) => this.#isIdle(route)
+    for (let waitedMs = 0; !routes.every(isIdle) && waitedMs < IDLE_WAIT_MS_MAX; waitedMs += POLL_MS)
+      await core.clock.sleep(POLL_MS)
+    return new Set(replication?.followers?.isChanging === true ? [] : routes.filter(isIdle))
+  }
 
-    onLeaving: (route) => shareGroups.built?.shares.partitions.onLeaving(route),
+  /** The log is about to close here. As at a change of its leader, its acquired records will be delivered again. */
+  onLeaving(route: PartitionRoute): void {
+    this.#shard.shareGroups.built?.shares.partitions.onLeaving(route)
+  }
 
-    resume(route, hasArrived) {
-      if (hasArrived) features.onArrived(route.log!)
-      if (moving.route === null) return
-      moving.arrive()
-      replication?.followers?.onMoved(route)
-      coordination.coordinators.partitionChanged(route.topic.image, route.partition)
-    },
+  /** The routes name their owners, whether or not those have changed. */
+  resume(): void {
+    const { coordination, replication } = this.#shard
+    const { routes } = this.#moving
+    this.#moving.arrive()
+    replication?.followers?.onMoved(routes)
+    for (const { topic, partition } of routes) coordination.coordinators.partitionChanged(topic.image, partition)
+  }
+
+  /**
+   * The next transaction coordinator has the same epoch, so nothing would fence a late marker of this one. That marker
+   * could end a later transaction of its producer.
+   */
+  #isIdle(route: PartitionRoute): boolean {
+    const { coordination, shareGroups } = this.#shard
+    if (route.topic.image.name === TRANSACTIONS_TOPIC) return !coordination.transactions.hasOrphanedMarkers
+    return shareGroups.built?.shares.partitions.isWriting(route) !== true
   }
 }

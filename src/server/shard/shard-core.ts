@@ -18,7 +18,7 @@ import { ShardChannels, type ShardChannelsOptions } from './cross-shard/shard-ch
 import { BrokerRequests, type BrokerRequestsOptions, type BrokersPart } from './inter-broker/broker-requests.ts'
 import { LeaseMemory } from './produce/lease-memory.ts'
 import type { CoreOptions } from './shard-options.ts'
-import { ringsOf } from './shared-memory.ts'
+import { helperThreadsOf, ringsOf } from './shared-memory.ts'
 
 export type ShardCore = Readonly<ReturnType<typeof createShardCore>>
 
@@ -47,7 +47,6 @@ export function createShardCore(
   const { shardIndex, nodeId, shared, settings, native, log, links, arena, arenas, hasFollowers = false } = options
   const { clock, random } = options.env
   const routes = new Routes(shared.shards, openLog, options.directories?.ids, nodeId, settings.cluster === null)
-  if (options.beginsTogether) routes.beginTogether(LIMITS.partitionsMovedMax)
   const holds = new DescriptorHolds(shared.descriptorHolds)
   const sleep = new SleepFlags(shared.sleep)
   const listenerName = settings['inter.broker.listener.name']
@@ -71,7 +70,7 @@ export function createShardCore(
     holds,
     sleep,
     ...hooks,
-    shardCount: shared.shards,
+    shardsMax: shared.shards,
     disk: new PatientDisk(options.env),
     crc32c: native.crc32c,
     brokers: image.brokers,
@@ -83,6 +82,7 @@ export function createShardCore(
     totals: new TotalCounters(shared.counters),
     histograms: new Histograms(shared.histograms, shardIndex),
     tick: new TickClock(),
+    helperThreads: helperThreadsOf(shared, shardIndex),
     lease: new LeaseMemory(shared.lease),
     channels: new ShardChannels({
       thread: shardIndex,

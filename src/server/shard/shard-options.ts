@@ -25,8 +25,6 @@ export interface CoreOptions extends Pick<UpkeepSetup, 'settings' | 'env' | 'log
    * the metadata belong to a cluster that no longer exists, and are not waited for.
    */
   hasFollowers?: boolean
-  /** A light load is expected, so the first partitions begin on one shard: see `Routes.beginTogether`. */
-  beginsTogether?: boolean
   /** The connections to other brokers. If omitted, the shard follows no partition. */
   links?: BrokerLinks
   /** If omitted, the node has one log directory. */

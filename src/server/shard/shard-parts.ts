@@ -9,12 +9,13 @@ import { MetadataImage } from '../../cluster/metadata/image.ts'
 import { describeTravellingOf } from '../../cluster/metadata/travelling.ts'
 import { ClientTelemetry } from '../../services/telemetry/client-telemetry.ts'
 import { BatchScan } from '../../storage/shard-storage/batch-scan.ts'
+import { fillGauge } from './changes/fill.ts'
 import { assembleCoordination, type Coordination } from './coordination.ts'
 import { SHARD_FEATURES } from './features.ts'
 import { assembleReading, type Reading } from './fetch/reading.ts'
 import { JoinedFeatures } from './joined-features.ts'
 import { LocalLogs } from './local-logs.ts'
-import { MovingPartition } from './moving-partition.ts'
+import { MovingPartitions } from './moving-partitions.ts'
 import { Produces } from './produce/produces.ts'
 import { assembleReplication, type Replication } from './replica/replication.ts'
 import { createShardCore, type ShardCore } from './shard-core.ts'
@@ -45,7 +46,7 @@ export abstract class ShardParts {
   readonly features = new JoinedFeatures()
   readonly reports: ShardReports
   readonly telemetry: ClientTelemetry
-  protected readonly moving: MovingPartition
+  protected readonly moving: MovingPartitions
   protected readonly parts = new PartList()
   /**
    * True from `beginTick` to the end of `work`. Work that is queued meanwhile runs in this tick, and needs no wake-up.
@@ -62,7 +63,7 @@ export abstract class ShardParts {
     const { image, clock, random, settings } = core
     this.routes = core.routes
     this.counters = core.counters
-    this.moving = new MovingPartition(() => clock.nowMs(), core.wakeAgain)
+    this.moving = new MovingPartitions(() => clock.nowMs(), core.wakeAgain)
     this.produces = this.#createProduces()
     this.replication = core.hasFollowers
       ? assembleReplication(core, logs.followed, () => logs.manager.logs, options)
@@ -71,7 +72,7 @@ export abstract class ShardParts {
     this.coordination = this.#createCoordination()
     const { replication, reading, coordination } = this
     this.shareGroups = new Lazy(
-      () => assembleShareGroups(core, logs, reading, coordination, options, this.features.barrierOf),
+      () => assembleShareGroups(core, logs, reading, coordination, options, this.features.barrierOf, this.moving),
       () => this.#listParts(),
     )
     this.shownBrokers = new ShownBrokers(image.brokers, clock, settings['broker.session.timeout.ms'])
@@ -119,6 +120,7 @@ export abstract class ShardParts {
   #listParts(): void {
     const { core, logs, replication, reading, coordination } = this
     const shareGroups = this.shareGroups.built
+    const fill = core.shardsMax > 1 ? fillGauge(core, coordination.coordinators) : undefined
     const parts = [
       shareGroups?.parts,
       coordination.coordinators,
@@ -140,6 +142,7 @@ export abstract class ShardParts {
       // Only a partition with other replicas holds acknowledgements back, and the followers' fetches release them.
       replication === null ? null : this.produces.acknowledgements,
       this.#featureParts,
+      fill,
       this.#messages,
     ]
     // These call `wake` whenever they get work that cannot wait.
@@ -156,6 +159,7 @@ export abstract class ShardParts {
       replication?.fences,
       replication?.slowReplicas,
       replication?.peerRequests,
+      fill,
     ]
     this.parts.set(
       parts.flatMap((part) => part ?? []),

@@ -26,15 +26,12 @@ import { KeptForecasts } from './reports/kept-forecasts.ts'
 import { LagScrapes, type ScrapedLags } from './reports/lag-scrapes.ts'
 import { type Found, LeaderOffsets } from './reports/leader-offsets.ts'
 import { logSizes } from './reports/log-sizes.ts'
-import { type PartitionLoad, partitionLoads } from './reports/partition-loads.ts'
 import { type AllPartitionOffsets, partitionOffsets } from './reports/partition-offsets.ts'
 import type { ShardCore } from './shard-core.ts'
 import type { ShareGroups } from './share/share-groups.ts'
 import type { HeldPartition } from './transactions/hanging-transactions.ts'
 import type { Transactions } from './transactions/transactions.ts'
 
-/** How long the load of the partitions is sampled. */
-const LOADS_MS = 500
 /** The limit on the rejected markers, and on the blocked partitions, that a report names. */
 const PROBLEMS_MAX = 100
 
@@ -105,11 +102,6 @@ export class ShardReports {
   get heldPartitions(): HeldPartition[] {
     const { transactions, nowMs } = this.#options
     return transactions.hanging.partitions(nowMs(), PROBLEMS_MAX)
-  }
-
-  partitionLoads(countMax: number): Promise<PartitionLoad[]> {
-    const { clock, logs } = this.#options
-    return partitionLoads(logs.manager.logs, countMax, () => clock.sleep(LOADS_MS))
   }
 
   logSizes(): LogSize[] {

@@ -3,26 +3,39 @@
 // Thread: the shard's. `work` runs once a tick, after the sockets are read and before they are written. The write path
 // (rings, produce requests, storage) is called by name. All other parts are driven through the list `ShardParts.parts`.
 
-import type { Uuid } from '../../base/model/uuid.ts'
-import type { MetadataBatch } from '../../cluster/metadata/image.ts'
-import type { MovedLog } from '../../storage/shard-storage/log-moves.ts'
+import { COUNTER } from '../../base/observe/counters.ts'
+import type { ImageCopy, MetadataBatch } from '../../cluster/metadata/image.ts'
 import type { RecoveryReport } from '../../storage/shard-storage/recovery/shard-recovery.ts'
+import type { Survey } from '../../storage/shard-storage/recovery/survey.ts'
+import type { RoutesStart } from '../../storage/shard-storage/routes.ts'
 import type { UnknownPartition } from '../../storage/shard-storage/unknown-partition.ts'
+import type { ChangingShard } from './changes/changing-shard.ts'
+import { ShardChanges } from './changes/shard-changes.ts'
 import { relieve } from './cross-shard/messages/relieve.ts'
-import { partitionUsers } from './partition-users.ts'
+import { PartitionUsers } from './partition-users.ts'
 import type { RelocatingShard } from './relocation/relocating-shard.ts'
 import { ShardRelocation } from './relocation/shard-relocation.ts'
+import { drainsMaxOf } from './reports/closed-logs.ts'
 import { ShardParts } from './shard-parts.ts'
 
 export class Shard extends ShardParts {
+  readonly #users = new PartitionUsers(this, this.moving)
+  /** The steps by which partitions move within the log directory, and by which shards begin and end. */
+  readonly changes: ChangingShard = new ShardChanges(this, this.#users)
   /** The steps by which a partition goes to another log directory. */
   readonly relocation: RelocatingShard = new ShardRelocation({
     ...this.options,
     ...this.core,
     copyDisk: this.options.env.disk,
     logs: this.logs,
-    users: partitionUsers(this, this.moving),
+    features: this.features,
+    users: this.#users,
   })
+
+  /** Takes the first metadata image. */
+  begin(image: ImageCopy, start: RoutesStart): void {
+    this.routes.begin(start, () => this.image.begin(image))
+  }
 
   /**
    * With `hasMore`, further metadata is waiting to be applied. The fetches that wait for metadata then wait on, because
@@ -34,8 +47,8 @@ export class Shard extends ShardParts {
   }
 
   /** Opens this shard's logs and recovers them up to the last durable record. The metadata must be applied first. */
-  recover(): Promise<RecoveryReport> {
-    return this.logs.recover()
+  recover(survey: Survey | null = null): Promise<RecoveryReport> {
+    return this.logs.recover(survey)
   }
 
   /**
@@ -60,7 +73,7 @@ export class Shard extends ShardParts {
    */
   async open(): Promise<void> {
     await this.logs.directory.use(async () => {
-      this.logs.storage.open()
+      if (!this.logs.storage.isOpen) this.logs.storage.open()
       this.logs.manager.removeLeaving()
       this.coordination.coordinators.open()
       this.coordination.transactions.open()
@@ -74,49 +87,6 @@ export class Shard extends ShardParts {
   /** Takes the partitions of the failed log directory offline. The shard goes on serving its connections. */
   loseDirectory(): void {
     this.logs.directory.lose()
-  }
-
-  // --- a partition moves to another shard: see moving-partition.ts ---------------------------------------------------
-
-  /**
-   * Whether this shard can give or take a partition now: its disk has room, and a checkpoint takes no longer than this.
-   */
-  async mayMovePartitions(checkpointMsMax: number): Promise<boolean> {
-    return !this.logs.storage.isFull && this.logs.moves.isDiskQuick(checkpointMsMax)
-  }
-
-  /**
-   * Step 1, on every shard. Resolves to false if the partition has to stay. `partitionMoved` follows in either case.
-   */
-  async holdPartition(topicId: Uuid, partition: number): Promise<boolean> {
-    const route = this.routes.topicById(topicId)?.partitions[partition]
-    if (route === undefined || this.shareGroups.built?.shares.partitions.isInUse(route)) return false
-    if (this.features.pins(route)) return false
-    const isHeld = this.moving.hold(route)
-    this.replication?.followers?.onMoving(route)
-    return isHeld
-  }
-
-  /** Step 2, on the old owner. Resolves to false if the partition has to stay. */
-  async givePartition(to: number, take: (log: MovedLog) => Promise<void>): Promise<boolean> {
-    if (this.moving.route!.log !== null) await this.features.whenIdle(this.moving.route!.log)
-    return this.replication?.followers?.isChanging !== true && this.logs.moves.give(this.moving.route!, to, take)
-  }
-
-  /** Step 3, on the new owner, while `givePartition` waits. */
-  async takePartition(log: MovedLog): Promise<void> {
-    const route = this.moving.route!
-    await this.logs.moves.take(route, log)
-    if (route.log !== null) this.features.onArrived(route.log)
-  }
-
-  /** Step 4, on every shard: `shard` owns the partition from now on. */
-  partitionMoved(shard: number): void {
-    const { route } = this.moving
-    if (route === null) return
-    if (route.shard !== shard) this.routes.move(route, shard)
-    this.moving.arrive()
-    this.replication?.followers?.onMoved(route)
   }
 
   // --- a tick --------------------------------------------------------------------------------------------------------
@@ -175,9 +145,8 @@ export class Shard extends ShardParts {
    */
   relieveMemory(): void {
     this.logs.storage.drainer.startAll()
-    const { shardIndex, shared } = this.options
-    for (let shard = 0; shard < shared.shards; shard++)
-      if (shard !== shardIndex) this.core.channels.send(shard, relieve)
+    for (const shard of this.routes.shards.running)
+      if (shard !== this.options.shardIndex) this.core.channels.send(shard, relieve)
   }
 
   /** Another shard is short of memory, and this one may hold some of its blocks. */
@@ -205,13 +174,23 @@ export class Shard extends ShardParts {
   }
 
   /**
-   * Drains all acknowledged records into segments, so that the next start replays nothing. If there are very many logs,
-   * those with few records stay in the journal. Resolves to their number.
+   * Drains all acknowledged records into segments, so that the next start replays nothing. If more than `drainsMax`
+   * logs need that, those with few records stay in the journal. Resolves to their number.
    */
-  async close(): Promise<number> {
+  async close(drainsMax = drainsMaxOf(this.options.settings)): Promise<number> {
     this.produces.close()
     await this.parts.close()
-    return this.logs.close()
+    return this.logs.close(drainsMax)
+  }
+
+  /** Takes the place of a shutdown for a shard that ends while its node goes on. Nothing uses it any more. */
+  async retire(): Promise<void> {
+    const { directory, storage } = this.logs
+    this.beginClose()
+    this.produces.close()
+    await this.parts.close()
+    await directory.use(() => directory.unlessLost(storage.retire(), undefined))
+    for (const gauge of [COUNTER.fetchSessions, COUNTER.journalSizeBytes, COUNTER.fill]) this.counters.set(gauge, 0)
   }
 
   /** Releases everything and finishes nothing. Used after a failure, when the process lives on. */

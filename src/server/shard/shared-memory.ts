@@ -13,6 +13,8 @@ import { createSleepMemory } from '../../base/ring/sleep.ts'
 import { createBudgetsMemory } from '../../cluster/quota/budgets.ts'
 import { createLeaseMemory } from './produce/lease-memory.ts'
 
+const HELPERS = 2
+
 export interface SharedMemory {
   shards: number
   arenas: ArenaMemory[]
@@ -36,6 +38,8 @@ export interface SharedMemory {
   budgets: SharedArrayBuffer
   /** Whether the shards may acknowledge records on their own (produce/lease-memory.ts). */
   lease: SharedArrayBuffer
+  /** The kernel's ids of the threads that compute for each shard: see `helperThreadsOf`. */
+  helperThreads: SharedArrayBuffer
   /** Each thread's doorbell + 1, or 0 before it has one. */
   doorbells: SharedArrayBuffer
 }
@@ -67,6 +71,7 @@ export function createSharedMemory(
     addresses: new SharedArrayBuffer(LIMITS.addressesMax * 4),
     budgets: createBudgetsMemory(),
     lease: createLeaseMemory(),
+    helperThreads: new SharedArrayBuffer(shards * HELPERS * 4),
     doorbells: new SharedArrayBuffer(threads * 4),
   }
 }
@@ -79,4 +84,10 @@ export function ringsOf({ rings, arenas }: SharedMemory, thread: number) {
   const ring = (from: number, to: number) =>
     from === to || to >= arenas.length ? null : ringIn(rings[from]!, to, arenas.length)
   return { writers: rings.map((_, to) => ring(thread, to)), readers: rings.map((_, from) => ring(from, thread)) }
+}
+
+/** Each of a shard's helpers has one word, which is 0 until its thread has started. */
+export function helperThreadsOf({ helperThreads }: SharedMemory, shard: number) {
+  const word = (helper: number) => new Int32Array(helperThreads, (shard * HELPERS + helper) * 4, 1)
+  return { decompressor: word(0), background: word(1) }
 }

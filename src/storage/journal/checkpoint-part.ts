@@ -13,7 +13,7 @@
 //    40  u32  CRC-32C of the body                     60  i32    relative offset of the largest timestamp
 //    44  u32  run epoch                               64  i64    first timestamp
 //    48  u32  shard                                   72  i64    largest timestamp
-//    52  u32  shards                                  80  u32  leader epochs:  i32 epoch, i64 start offset
+//    52  u32  shards: see shard-count.ts              80  u32  leader epochs:  i32 epoch, i64 start offset
 //    56  u32  rows                                    84  u32  producers:      i64 id, i32 epoch, u32 batches,
 //    60  u32  removed partitions: topic id,                    i64 last timestamp, then for each batch
 //             i32 partition                                    i32 base, i32 last sequence, i64 offset, i64 timestamp

@@ -24,6 +24,7 @@ import {
   versionFor,
 } from './checkpoint-part.ts'
 import type { PartitionCheckpoint } from './checkpoint-row.ts'
+import { shardsField } from './shard-count.ts'
 
 /** A snapshot of the rows, read one by one while the logs go on changing, and the partitions that were removed. */
 export interface CheckpointRows {
@@ -36,6 +37,8 @@ export interface CheckpointWriterOptions {
   disk: Disk
   directory: string
   shard: number
+  /** The shard's position among those of its log directory, and their number. */
+  position: number
   shards: number
   runEpoch: number
   /**
@@ -56,6 +59,9 @@ export class CheckpointWriter {
   /** The file position of the next delta. */
   #end = 0
   #baseBytes = 0
+  /** The number of shards that the next part records, and the one that the current slot has. */
+  #shards: number
+  #shardsOfSlot: number
   bytesWritten = 0
   basesWritten = 0
 
@@ -63,6 +69,13 @@ export class CheckpointWriter {
     this.#options = options
     this.#generation = options.lastGeneration
     this.#slot = options.lastSlot
+    this.#shards = options.shards
+    this.#shardsOfSlot = options.shards
+  }
+
+  /** The log directory has that many shards from the next part on. Only its first shard is told. */
+  countShards(shards: number): void {
+    this.#shards = shards
   }
 
   /** The generation of the last durable part. */
@@ -70,19 +83,25 @@ export class CheckpointWriter {
     return this.#generation
   }
 
-  /** Whether the next part must have every partition. Each run begins with a base. */
+  /** Whether the next part must have every partition. Each run begins with a base, and so does a new count. */
   get isBaseDue(): boolean {
     const deltaBytes = this.#end - this.#baseBytes
-    return this.#end === 0 || deltaBytes > Math.max(this.#baseBytes, this.#options.deltaBytesMin)
+    if (this.#end === 0 || this.#shards !== this.#shardsOfSlot) return true
+    return deltaBytes > Math.max(this.#baseBytes, this.#options.deltaBytesMin)
   }
 
   /**
-   * Resolves when the checkpoint is durable. `rows` has every partition if a base is due, else those that changed.
-   * Every journal write before `unsyncedSequence` is fsynced.
+   * Resolves when the checkpoint is durable. `rows` has every partition for a base, else those that changed. Every
+   * journal write before `unsyncedSequence` is fsynced.
    */
-  async write(replayFromSequence: number, unsyncedSequence: number, rows: CheckpointRows): Promise<void> {
+  async write(
+    replayFromSequence: number,
+    unsyncedSequence: number,
+    rows: CheckpointRows,
+    isBase = this.isBaseDue,
+  ): Promise<void> {
     const { disk, directory, shard } = this.#options
-    const isBase = this.isBaseDue
+    if (isBase) this.#shardsOfSlot = this.#shards
     const slot = isBase ? (this.#slot + 1) % CHECKPOINT_SLOTS : this.#slot
     const start = isBase ? 0 : this.#end
     const files = await Copies.open((copy) => {
@@ -111,8 +130,21 @@ export class CheckpointWriter {
     this.basesWritten++
   }
 
+  /**
+   * Removes the checkpoints of a shard that has ended. The older slot goes first, because it may have rows of logs that
+   * other shards have appended to since.
+   */
+  async remove(): Promise<void> {
+    const { disk, directory, shard } = this.#options
+    for (const slot of [(this.#slot + 1) % CHECKPOINT_SLOTS, this.#slot]) {
+      for (let copy = 0; copy < CHECKPOINT_COPIES; copy++)
+        await disk.remove(checkpointPath(directory, shard, slot, copy))
+      await disk.syncDirectory(directory)
+    }
+  }
+
   #header(isBase: boolean, replayFromSequence: number, unsyncedSequence: number, body: Body): PartHeader {
-    const { runEpoch, shard, shards } = this.#options
+    const { runEpoch, shard, position } = this.#options
     return {
       kind: isBase ? PART_BASE : PART_DELTA,
       version: body.version,
@@ -123,7 +155,7 @@ export class CheckpointWriter {
       bodyChecksum: body.checksum,
       runEpoch,
       shard,
-      shards,
+      shards: shardsField(position, this.#shardsOfSlot),
       rows: body.rows,
       removed: body.removed,
     }

@@ -9,8 +9,9 @@
 // that a later checkpoint had existed. Nothing relies on a checkpoint until both files have it. So whichever file is
 // corrupt, the other still has the last checkpoint that anything relies on.
 //
-// Invariant: a run's checkpoints count only once every shard of that run has one. A start that crashes earlier leaves
-// the previous run intact: its checkpoints in the other slots, its journals untouched.
+// Invariant: a run's checkpoints count only if every shard that the first one counts has one: see shard-count.ts. A
+// start that crashes earlier leaves the previous run intact: its checkpoints in the other slots, its journals
+// untouched.
 import type { Crc32c } from '../../base/lib/crc32c.ts'
 import type { Disk, DiskError, DiskFile } from '../../base/lib/env.ts'
 import { isPresent } from '../../base/lib/files.ts'
@@ -28,14 +29,13 @@ import {
   type TakeBare,
 } from './checkpoint-part.ts'
 import type { PartitionCheckpoint } from './checkpoint-row.ts'
+import { areComplete } from './shard-count.ts'
 
 /** The content of a shard's slot, base and deltas together. */
 export interface Checkpoint {
   /** Counts the starts of this data directory. */
   runEpoch: number
   shard: number
-  /** The number of shards in the run. */
-  shards: number
   /** Grows with every checkpoint of a run. */
   generation: number
   slot: number
@@ -77,6 +77,12 @@ export async function readCheckpoints(
   isWanted: IsWanted = () => true,
   takeBare: TakeBare | null = null,
 ): Promise<Checkpoint[]> {
+  const slots = await readLastSlots(disk, directory, checksum)
+  return slots.map((slot) => checkpointIn(slot, isWanted, takeBare))
+}
+
+/** Reads the latest slot of each shard of the last complete run, in the order of the shards. */
+export async function readLastSlots(disk: Disk, directory: string, checksum: Crc32c): Promise<Slot[]> {
   const runs = new Map<number, Map<number, Slot>>()
   for (const shard of await shardsOnDisk(disk, directory)) {
     for (let number = 0; number < CHECKPOINT_SLOTS; number++) {
@@ -92,10 +98,10 @@ export async function readCheckpoints(
   let last: Slot[] = []
   for (const run of runs.values()) {
     const slots = [...run.values()]
-    const { shards, runEpoch } = slots[0]!.last
-    if (slots.length === shards && runEpoch > (last[0]?.last.runEpoch ?? 0)) last = slots
+    const headers = slots.map(({ last }) => last)
+    if (areComplete(headers) && headers[0]!.runEpoch > (last[0]?.last.runEpoch ?? 0)) last = slots
   }
-  return last.map((slot) => checkpointIn(slot, isWanted, takeBare))
+  return last
 }
 
 /** The last run that has begun a checkpoint in the directory; 0 if none has. */
@@ -148,8 +154,8 @@ async function readCopies<Content>(
   return copies
 }
 
-/** A slot, as read from the more complete of its two files. */
-interface Slot {
+/** A slot, as read from the more complete of its two files. It is plain data. */
+export interface Slot {
   readonly number: number
   readonly path: string
   readonly parts: readonly Part[]
@@ -180,7 +186,7 @@ async function readSlot(
   return { ...most, corruptPath: isCorrupt ? (other?.path ?? baseless?.path ?? null) : null }
 }
 
-function checkpointIn(
+export function checkpointIn(
   { number, path, parts, last, corruptPath }: Slot,
   isWanted: IsWanted,
   takeBare: TakeBare | null,
@@ -201,11 +207,10 @@ function checkpointIn(
       else numbers.add(partition)
     }
   }
-  const { runEpoch, shard, shards, generation, replayFromSequence, unsyncedSequence } = last
+  const { runEpoch, shard, generation, replayFromSequence, unsyncedSequence } = last
   return {
     runEpoch,
     shard,
-    shards,
     generation,
     slot: number,
     replayFromSequence,

@@ -44,9 +44,9 @@ export class JournalFiles {
   #zeros = new Uint8Array(0)
   /** The unit of direct I/O: 0 if it is too large, and null before the first file has shown it. */
   #directUnit: number | null = null
-  /** The write that the manifest is to be sealed with, and whether a seal is being written. */
+  /** The write that the manifest is to be sealed with, and the work on that, if there is any. */
   #sequenceToSeal = 0
-  #isSealing = false
+  #sealing: Promise<void> | null = null
   #isClosed = false
 
   constructor(options: JournalFilesOptions) {
@@ -69,10 +69,18 @@ export class JournalFiles {
   /**
    * Records that the writes up to `sequence` are fsynced. No acknowledgement waits for it, so a full disk does without.
    */
-  async seal(sequence: number): Promise<void> {
+  seal(sequence: number): Promise<void> {
     this.#sequenceToSeal = sequence
-    if (this.#isSealing) return
-    this.#isSealing = true
+    if (this.#sealing === null && this.sealedSequence < sequence && !this.#isClosed) this.#sealing = this.#writeSeals()
+    return this.#sealing ?? Promise.resolve()
+  }
+
+  /** Resolves when the first files exist, or one of them has failed. */
+  whenOpened(): Promise<void> {
+    return this.#changing
+  }
+
+  async #writeSeals(): Promise<void> {
     try {
       while (this.sealedSequence < this.#sequenceToSeal && !this.#isClosed) {
         await this.#manifest.change({ sealedSequence: this.#sequenceToSeal })
@@ -80,7 +88,7 @@ export class JournalFiles {
     } catch (error) {
       if (!isWithoutRoom(error)) this.#options.onFailure(error as Error)
     } finally {
-      this.#isSealing = false
+      this.#sealing = null
     }
   }
 

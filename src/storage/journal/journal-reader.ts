@@ -1,7 +1,7 @@
 // Reads one journal of the last run, as often as recovery needs it. `open` decides once how: replay.ts reads an intact
 // journal, and salvage.ts any other.
 //
-// Owner: a shard during recovery. Every shard reads every journal of its directory, and comes to the same result.
+// Owner: a shard during recovery. All shards that read a journal come to the same result.
 import { LIMITS } from '../../base/config/limits.ts'
 import { isUnreadable } from '../../base/lib/unreadable.ts'
 import type { Arena } from '../../base/memory/arena.ts'
@@ -35,6 +35,9 @@ export interface JournalDamage {
   readonly paths: readonly string[]
 }
 
+/** What `open` has found out, for a shard that has no reason to read the journal. */
+export type JournalState = Pick<JournalReader, 'hasManifest' | 'isClosed'>
+
 export class JournalReader {
   readonly checkpoint: Checkpoint
   readonly place: JournalPlace
@@ -49,6 +52,8 @@ export class JournalReader {
   damage: JournalDamage | null = null
   readonly #options: ReplayOptions
   #salvage: Salvage | null = null
+  /** The journal has nothing for this reader, so `read` finds no entry. */
+  #isSkipped = false
 
   constructor(place: JournalPlace, checkpoint: Checkpoint, arena: Arena, check: BatchCheck) {
     this.checkpoint = checkpoint
@@ -71,16 +76,27 @@ export class JournalReader {
     return this.#salvage?.lostSequence ?? 0
   }
 
-  /** Validates the whole journal, and changes nothing. `onBatch` may get a batch twice. */
-  async open(onBatch: (entry: JournalEntry) => void): Promise<void> {
+  /** Takes the place of `open` for a journal that has lost nothing, and has no entry that is wanted. */
+  skip({ hasManifest, isClosed }: JournalState): void {
+    this.hasManifest = hasManifest
+    this.isClosed = isClosed
+    this.#isSkipped = true
+  }
+
+  /** Validates the whole journal, and changes nothing. `visit` may get an entry twice. */
+  async open(visit: (entry: JournalEntry) => void): Promise<void> {
+    if (this.#isSkipped) return
     const { place } = this
-    const { runEpoch, unsyncedSequence } = this.checkpoint
+    const { runEpoch, replayFromSequence, unsyncedSequence } = this.checkpoint
     const neededRun = await readNeededRun(place.disk, place.directory)
     const isNeeded = neededRun === runEpoch
     this.isManifestDamaged = (isNeeded || (await hasManifest(place))) && !(await isManifestReadable(place))
     let expected = await expectedJournal(place, runEpoch)
     this.hasManifest = !expected.isGuessed
     this.isClosed = this.hasManifest && neededRun === 0
+    // The seal proves that this is the shutdown's checkpoint, or one that needs just as little.
+    this.#isSkipped = this.isClosed && replayFromSequence === expected.sealedSequence + 1
+    if (this.#isSkipped) return
     if (isNeeded && this.isManifestDamaged) {
       const fileBytes = await longestFileBytes(place)
       const files = (await this.#countUpToBlank(fileBytes)) ?? Math.max(expected.files, LIMITS.journalFiles)
@@ -88,8 +104,8 @@ export class JournalReader {
     }
 
     const onEntry = (entry: JournalEntry) => {
-      if (isBatchEntry(entry.kind)) onBatch(entry)
-      else this.hasBatchless = true
+      if (!isBatchEntry(entry.kind)) this.hasBatchless = true
+      visit(entry)
     }
     const fault = await this.#faultOf(expected, onEntry)
     if (fault === null) return
@@ -104,6 +120,7 @@ export class JournalReader {
   }
 
   async read(visitor: JournalVisitor): Promise<void> {
+    if (this.#isSkipped) return
     const options = { ...this.#options, onLostBatch: () => undefined, ...visitor }
     if (this.#salvage === null) await replayJournal(options)
     else await replaySalvage(options, this.#salvage)

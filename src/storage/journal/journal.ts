@@ -125,6 +125,7 @@ export class Journal {
     assert(options.writeBytesMax * 2 <= options.fileBytes, 'a journal file holds two writes')
     this.#tableStart = options.arena.allocate(TABLE_BYTES + UNIT_BYTES_MAX)
     assert(this.#tableStart >= 0, 'the arena is empty when the journal starts')
+    options.arena.standingHolds++
     this.#syncedSequence = 0
     this.#header = {
       sequence: 0,

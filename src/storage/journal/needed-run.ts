@@ -4,7 +4,6 @@
 // Thread: control stores the run once every shard has its first checkpoint, and removes it when a clean shutdown has
 // drained everything.
 import type { Disk } from '../../base/lib/env.ts'
-import type { Checkpoint } from './checkpoint.ts'
 import { CorruptJournalError } from './corrupt-journal-error.ts'
 import { markNeededRun } from './earlier-markers.ts'
 import { changeRunState, readRunState } from './run-state.ts'
@@ -18,13 +17,9 @@ export function removeNeededRun(disk: Disk, directory: string): Promise<void> {
   return storeNeededRun(disk, directory, 0)
 }
 
-/** Throws a CorruptJournalError unless `checkpoints` are those of the needed run, or later ones. */
-export async function requireNeededRun(
-  disk: Disk,
-  directory: string,
-  checkpoints: readonly Checkpoint[],
-): Promise<void> {
-  if ((checkpoints[0]?.runEpoch ?? 0) >= (await readNeededRun(disk, directory))) return
+/** Throws a CorruptJournalError unless the checkpoints of that run are those of the needed one, or later ones. */
+export async function requireNeededRun(disk: Disk, directory: string, runEpoch: number): Promise<void> {
+  if (runEpoch >= (await readNeededRun(disk, directory))) return
   throw new CorruptJournalError(
     `${directory}: the files millrace-shard-* of the last run are missing or damaged, and may have had acknowledged records`,
   )

@@ -74,18 +74,19 @@ export interface LogManagerOptions extends ReplicaRolesOptions {
   isOpen: () => boolean
   forget: (log: PartitionLog) => Promise<void>
   checkpoint: () => Promise<void>
+  passJournal: () => Promise<void>
   /** Switches the log between journaled and direct, if its settings call for that. */
   reroute: (log: PartitionLog) => void
   onFailure: (error: Error) => void
 }
 
 export class LogManager implements ImageListener {
+  readonly removals: LogRemovals
   readonly #options: LogManagerOptions
   readonly #logs = new Set<PartitionLog>()
   readonly #compacted = new Set<PartitionLog>()
   readonly #held = new Set<PartitionLog>()
   readonly #tiered = new Set<PartitionLog>()
-  readonly #removals: LogRemovals
   readonly #roles: ReplicaRoles
   /** Reads a dynamic broker config. */
   readonly server: BrokerSettingLookup
@@ -104,7 +105,7 @@ export class LogManager implements ImageListener {
     this.server = serverPropertyOf(image.configs, nodeId, file)
     const { routes } = options
     this.#roles = new ReplicaRoles(options)
-    this.#removals = new LogRemovals({
+    this.removals = new LogRemovals({
       ...options,
       hasTopic: (topicId) => routes.topicById(topicId) !== undefined,
       isHere: ({ topicId, partition }) => this.#isLocal(routes.topicById(topicId)?.partitions[partition]),
@@ -174,7 +175,7 @@ export class LogManager implements ImageListener {
    */
   openNew(route: PartitionRoute): PartitionLog | null {
     if (route.shard !== this.#options.shardIndex || route.placement === 'elsewhere') return null
-    return this.#removals.isBusy(this.identityOf(route)) ? null : this.#openWithoutFiles(route)
+    return this.removals.isBusy(this.identityOf(route)) ? null : this.#openWithoutFiles(route)
   }
 
   /**
@@ -185,7 +186,7 @@ export class LogManager implements ImageListener {
     const { routes, sleeping } = this.#options
     if (route.log !== null || this.#isLost || !this.#isLocal(route) || sleeping.has(route)) return false
     if (routes.byHandle(route.handle) !== route || this.configOf(route.topic.image.name).tiering.isOn) return false
-    return this.#removals.isIdle || !this.#removals.isBusy(this.identityOf(route))
+    return this.removals.isIdle || !this.removals.isBusy(this.identityOf(route))
   }
 
   #openWithoutFiles(route: PartitionRoute): PartitionLog {
@@ -234,7 +235,7 @@ export class LogManager implements ImageListener {
       (routes.topicById(topic.topicId)?.partitions[partition]?.placement ?? 'elsewhere') === 'elsewhere'
     const route = routes.changePartition(topic, partition)
     // A new partition, for which this node has now chosen a directory, may be led here at once.
-    if (wasElsewhere && this.#isLocal(route) && image.leader !== nodeId) this.#removals.prepare(this.identityOf(route))
+    if (wasElsewhere && this.#isLocal(route) && image.leader !== nodeId) this.removals.prepare(this.identityOf(route))
     if (route !== undefined && !(this.#isLocal(route) && image.leader === nodeId)) this.#wake([route])
     if (!route?.log) return
     const { log } = route
@@ -330,18 +331,19 @@ export class LogManager implements ImageListener {
     return log
   }
 
-  /** Closes a log that another shard has taken over. Its files stay where they are. */
+  /** Gives the partition to another shard, and closes its log if it has one. Its files stay where they are. */
   handOver(route: PartitionRoute, shard: number): void {
-    const log = route.log!
+    const { log } = route
     const { routes, directories } = this.#options
     route.log = null
     // The route changes before `close` wakes the readers, which look up the new shard there.
     routes.move(route, shard)
+    directories.forget(log?.identity ?? this.identityOf(route))
+    if (log === null) return
     this.#logs.delete(log)
     this.#compacted.delete(log)
     this.#held.delete(log)
     this.#tiered.delete(log)
-    directories.forget(log.identity)
     log.close(ErrorCode.NotLeaderOrFollower)
   }
 
@@ -354,7 +356,7 @@ export class LogManager implements ImageListener {
 
   /** Whether the files at that path are being removed, be they of this topic or of an earlier one. */
   isRemoving({ directory }: LogIdentity): boolean {
-    return this.#removals.isBusyAt(directory)
+    return this.removals.isBusyAt(directory)
   }
 
   /** Returns the partitions of this shard whose files the start has found in another log directory. */
@@ -417,7 +419,7 @@ export class LogManager implements ImageListener {
 
   /** Continues the removal of dropped logs. It runs when the journal opens, and after each journal write. */
   removeLeaving(): void {
-    this.#removals.run()
+    this.removals.run()
   }
 
   /** Removes the segments before the log start offset, and their files. A file that is being read stays open. */
@@ -466,7 +468,7 @@ export class LogManager implements ImageListener {
     this.#compacted.delete(log)
     this.#held.delete(log)
     this.#tiered.delete(log)
-    this.#removals.add(log, isCopied)
+    this.removals.add(log, isCopied)
   }
 
   #beginEpoch(log: PartitionLog): void {

@@ -1,5 +1,5 @@
-// Moves a log between two shards of the same log directory. Nothing is appended to it meanwhile: see
-// server/shard/moving-partition.ts.
+// Moves logs between the shards of one log directory. Nothing is appended to them meanwhile: see
+// server/shard/moving-partitions.ts.
 //
 // Owner: the shard. The steps, on both shards:
 //
@@ -26,9 +26,12 @@ import { indexTurns } from '../log/segment/index-turns.ts'
 import type { SegmentFiles } from '../log/segment/segment-files.ts'
 import { rowOf } from './checkpoint/row-changes.ts'
 import type { FileChanges } from './disk/file-changes.ts'
+import type { LogDirectories } from './disk/log-directories.ts'
 import type { LogManager } from './log-manager.ts'
+import { keepsOffline } from './recovery/log-opener.ts'
 import { recoverLog } from './recovery/log-recovery.ts'
-import type { PartitionRoute } from './routes.ts'
+import type { SleepingLogs } from './recovery/sleeping-logs.ts'
+import type { PartitionRoute, Routes } from './routes.ts'
 import type { DirectWrites } from './write/direct-writes.ts'
 import type { Drainer } from './write/drainer.ts'
 import type { JournalEntryWriter } from './write/journal-entry-writer.ts'
@@ -43,6 +46,14 @@ export interface MovedLog {
   readonly arrivals: Arrivals
 }
 
+/** A log that is drained, and whose files nothing changes until it is released or thawed. */
+export interface FrozenLog {
+  readonly route: PartitionRoute
+  readonly log: PartitionLog
+  /** Ends the turn among the changes of the log's files. */
+  readonly endTurn: () => void
+}
+
 export interface LogMovesOptions {
   /** See `ShardOptions`. */
   hasFollowers: boolean
@@ -50,6 +61,9 @@ export interface LogMovesOptions {
   native: Pick<Native, 'crc32c' | 'evictFile'>
   arenas: readonly ArenaView[]
   manager: LogManager
+  routes: Routes
+  directories: LogDirectories
+  sleeping: SleepingLogs
   drainer: Drainer
   files: SegmentFiles
   directWrites: DirectWrites
@@ -61,6 +75,8 @@ export interface LogMovesOptions {
   passJournal: () => Promise<void>
   /** Resolves when the log is not being compacted. */
   endCleaning: (log: PartitionLog) => Promise<void>
+  /** Resolves to whether the disk has room for what the journal has. */
+  mayDrain: () => Promise<boolean>
   nowMs: () => number
   wallMs: () => number
 }
@@ -73,11 +89,16 @@ export class LogMoves {
   }
 
   /**
-   * Whether a checkpoint finishes within `checkpointMsMax` now. Producers wait for two or three during a move. The
-   * trial also writes whatever would make those slow.
+   * Drains the logs that are about to leave while they still take records. Resolves to whether a checkpoint finishes
+   * within `checkpointMsMax` then, since producers wait for two or three during a move. The trial also writes whatever
+   * would make those slow.
    */
-  async isDiskQuick(checkpointMsMax: number): Promise<boolean> {
-    const { checkpoint, nowMs } = this.#options
+  async prepare(leaving: readonly PartitionRoute[], checkpointMsMax: number): Promise<boolean> {
+    const { routes, sleeping, drainer, checkpoint, passJournal, mayDrain, nowMs } = this.#options
+    if (!(await mayDrain())) return false
+    const logs = leaving.flatMap((route) => (sleeping.has(route) ? routes.logOf(route) : route.log) ?? [])
+    await drainer.drainInTurns(logs.filter(({ tail, isClosed }) => tail !== null && !isClosed))
+    if (this.#mustPassJournal(logs)) await passJournal()
     for (let i = 0; i < CHECKPOINTS_TRIED; i++) {
       const startedMs = nowMs()
       await checkpoint()
@@ -86,40 +107,62 @@ export class LogMoves {
     return false
   }
 
-  /**
-   * Gives the partition's log to `shard`, which has it once `take` resolves. Resolves to false, with no effect, if the
-   * log must stay.
-   */
-  async give(route: PartitionRoute, shard: number, take: (log: MovedLog) => Promise<void>): Promise<boolean> {
-    const { manager, drainer, files, fileChanges, checkpoint } = this.#options
-    const { hasFollowers, passJournal, endCleaning } = this.#options
-    const { log } = route
+  /** Returns whether another shard could open the partition as it is here. */
+  mayMove(route: PartitionRoute): boolean {
+    const { manager, sleeping, fileChanges } = this.#options
+    const { log, topic, partition } = route
+    if (manager.isRemoving(manager.identityOf(route))) return false
+    if (log === null) return !sleeping.has(route)
     // A change of its files may take long, because the scrubber reads them slowly.
-    if (log === null || !this.#mayMove(route, log) || fileChanges.isBusy(log)) return false
-    log.beginMove()
-    await endCleaning(log)
-    const end = await fileChanges.begin(log)
-    try {
-      await this.quiesce(log)
-      if (hasFollowers || log.checkpoint.wasTruncated) await passJournal()
-      await take(await this.describe(log))
-      manager.handOver(route, shard)
-      await drainer.discard(log)
-      await checkpoint()
-    } finally {
-      log.endMove()
-      end()
-    }
-    for (const segment of log.segments) await files.forget(segment)
-    return true
+    if (log.damage !== null || fileChanges.isBusy(log)) return false
+    const isLeaderless = topic.image.partitions[partition]!.replicas.length < 2 && !manager.leads(route)
+    return !isLeaderless && this.matchesMetadata(route, log) && this.isCommitted(log)
   }
 
-  /** An internal topic stays, because its coordinator would have to be loaded again. */
-  #mayMove(route: PartitionRoute, log: PartitionLog): boolean {
-    if (route.topic.isInternal || log.damage !== null || log.endOffset === 0) return false
-    const isLeaderless =
-      route.topic.image.partitions[route.partition]!.replicas.length < 2 && !this.#options.manager.leads(route)
-    return !isLeaderless && this.matchesMetadata(route, log) && this.isCommitted(log)
+  /** Takes step 1 for a partition with a log, up to `separate`. Resolves to null, with no effect, if it must stay. */
+  async freeze(route: PartitionRoute): Promise<FrozenLog | null> {
+    const { directories, fileChanges, endCleaning } = this.#options
+    if (!this.mayMove(route)) return null
+    const log = route.log!
+    log.beginMove()
+    await endCleaning(log)
+    const endTurn = await fileChanges.begin(log)
+    await this.quiesce(log)
+    // A later checkpoint of this shard would write that file while the new shard may.
+    await directories.storeLeaderEpochs(log)
+    return { route, log, endTurn }
+  }
+
+  /** Ends step 1 for all frozen logs together. */
+  async separate(frozen: readonly FrozenLog[]): Promise<void> {
+    if (this.#mustPassJournal(frozen.map(({ log }) => log))) await this.#options.passJournal()
+  }
+
+  /** Takes step 3 for the logs that other shards have taken. */
+  async release(given: readonly { readonly frozen: FrozenLog; readonly shard: number }[]): Promise<void> {
+    const { manager, drainer, files, checkpoint } = this.#options
+    if (given.length === 0) return
+    for (const { frozen, shard } of given) manager.handOver(frozen.route, shard)
+    for (const { frozen } of given) await drainer.discard(frozen.log)
+    await checkpoint()
+    for (const { frozen } of given) {
+      frozen.log.endMove()
+      frozen.endTurn()
+      for (const segment of frozen.log.segments) await files.forget(segment)
+    }
+  }
+
+  /** The log stays on this shard after all. */
+  thaw({ log, endTurn }: FrozenLog): void {
+    for (const segment of log.segments) segment.isHandedOver = false
+    log.endMove()
+    endTurn()
+  }
+
+  #mustPassJournal(logs: readonly PartitionLog[]): boolean {
+    const { hasFollowers, manager } = this.#options
+    const hasVoided = manager.removals.hasVoided
+    return logs.some(({ checkpoint }) => hasFollowers || hasVoided || checkpoint.wasTruncated)
   }
 
   /** The new shard knows only the row and the metadata, as after a restart. So it must find the same state there. */
@@ -160,10 +203,15 @@ export class LogMoves {
     return { checkpointRow: rowOf(log, this.#options.arenas), cleanOffset: log.cleanOffset, arrivals: log.arrivals }
   }
 
-  /** Resolves when this shard may append to the moved log. */
-  async take(route: PartitionRoute, moved: MovedLog): Promise<void> {
-    await this.open(route, moved)
-    await this.#options.checkpoint()
+  /** Like `open`. Resolves to false if a file of the log cannot be used, which its old shard may still have open. */
+  async take(route: PartitionRoute, moved: MovedLog): Promise<boolean> {
+    try {
+      await this.open(route, moved)
+      return true
+    } catch (error) {
+      if (!keepsOffline(error)) throw error
+      return false
+    }
   }
 
   /** Opens a moved log from its checkpoint row. A checkpoint must follow before anything is appended. */

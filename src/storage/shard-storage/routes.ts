@@ -1,24 +1,21 @@
-// Maps each partition to its shard and its log. All shards have the same table, because they build it from the same
-// metadata in the same order. So one number, the handle, names a partition in messages between shards. A foreign
-// partition has no route: see cluster/metadata/foreign-filter.ts.
+// Maps each partition to its shard and its log. All shards have the same table, because they change it by the same
+// events in the same order, and a shard that begins later gets a copy. So one number, the handle, names a partition in
+// messages between shards. A foreign partition has no route: see cluster/metadata/foreign-filter.ts.
 //
 // Owner: the shard. Only the owning shard's route has the log.
 
-import { textHash } from '../../base/lib/text-hash.ts'
 import { indexOfDirectory, isUnplaced, LOST } from '../../base/model/directory-ids.ts'
 import { isInternalTopic } from '../../base/model/internal-topics.ts'
 import { type Uuid, uuidToWords } from '../../base/model/uuid.ts'
 import type { PartitionImage, TopicImage } from '../../cluster/metadata/topics.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
-
-/** A power of two. */
-const NAME_SLOTS = 16384
+import { directoryOfShard, type NewPartition, Placement, type PlacementCopy, type ShardSet } from './placement.ts'
 
 /**
  * Where a partition's log is: `offline` in a log directory that this broker has lost, `elsewhere` on other brokers
  * only.
  */
-export type Placement = 'here' | 'offline' | 'elsewhere'
+export type ReplicaPlace = 'here' | 'offline' | 'elsewhere'
 
 export interface PartitionRoute {
   readonly handle: number
@@ -26,10 +23,12 @@ export interface PartitionRoute {
   readonly partition: number
   /**
    * The owning shard. It changes while the partition is here only if the partition moves: see
-   * server/shard/moving-partition.ts.
+   * server/shard/moving-partitions.ts.
    */
   shard: number
-  placement: Placement
+  placement: ReplicaPlace
+  /** This node is the partition's first replica: see placement.ts. */
+  isPreferred: boolean
   /** Resolves when a moving partition has reached its new shard. Null unless it is moving. */
   moved: Promise<void> | null
   /** The number of batches in flight from this shard to the owning shard. */
@@ -43,22 +42,28 @@ export interface TopicRoute {
   readonly image: TopicImage
   /** The topic id as the journal writes it. */
   readonly idWords: Int32Array
-  /** Spreads topics and their partitions over the shards. */
-  readonly ordinal: number
   /** A foreign partition leaves a hole, so the length is the number of partitions only in an internal topic. */
   readonly partitions: (PartitionRoute | undefined)[]
   /** Clients may read an internal topic, but not write to it. */
   readonly isInternal: boolean
 }
 
-/** Each shard has one log directory, so that a failed directory takes no other directory's partitions with it. */
-export function directoryOfShard(shard: number, directories: number): number {
-  return shard % directories
+/** The table as plain data. The arrays of a topic are indexed by partition. */
+export interface RoutesCopy {
+  readonly handleCount: number
+  readonly topics: ReadonlyMap<Uuid, { readonly handles: Int32Array; readonly shards: Int32Array }>
+  readonly placement: PlacementCopy
 }
 
-/** Returns how many shards share the directory. */
-export function shardsOfDirectory(directory: number, shards: number, directories: number): number {
-  return Math.ceil((shards - directory) / directories)
+/** The shards among which some partitions of one log directory must be placed, by topic id and partition. */
+export type Candidates = ReadonlyMap<Uuid, ReadonlyMap<number, readonly number[]>>
+
+/** How a thread places the partitions of its first image. A start has `candidates`, and a later shard has `copy`. */
+export interface RoutesStart {
+  readonly shards: ShardSet
+  /** There is one for each log directory. */
+  readonly candidates?: readonly Candidates[]
+  readonly copy?: RoutesCopy
 }
 
 /** These take the place of a directory index when the broker has lost the directory, or has no replica. */
@@ -85,61 +90,83 @@ export function directoryOfPartition(
 }
 
 export class Routes {
-  readonly #shards: number
+  /** A partition has left a path that stays with its shard, until `Placement.forgetAged`. */
+  onVacated: () => void = () => undefined
+  readonly placement: Placement
+  readonly directoryCount: number
   readonly #openLog: (route: PartitionRoute) => PartitionLog | null
   readonly #directories: readonly Uuid[]
   readonly #nodeId: number | null
   readonly #isAlone: boolean
   readonly #byName = new Map<string, TopicRoute>()
   readonly #byId = new Map<string, TopicRoute>()
-  readonly #byHandle: (PartitionRoute | undefined)[] = []
-  /**
-   * For each hash slot of topic names, the ordinal of its first topic, or -1. So a recreated topic lands on the same
-   * shards as its predecessor, which may still have its directories to remove.
-   */
-  readonly #ordinals = new Int16Array(NAME_SLOTS).fill(-1)
-  #slotsTaken = 0
-  /**
-   * The shards of partitions that have moved or began together, by topic name and partition. A recreated topic lands
-   * there too, for the same reason.
-   */
-  readonly #homes = new Map<string, number>()
-  /** The number of partitions that will still begin on the first shard. */
-  #togetherLeft = 0
+  #byHandle: (PartitionRoute | undefined)[] = []
+  /** It is null except during `begin`. */
+  #start: RoutesStart | null = null
 
   /**
-   * `openLog` creates the log of a partition that has none yet, or returns null if it is not on this shard.
-   * `directories` has the ids of the log directories in shard order, and is not needed for a single one. `nodeId` is
-   * null if every partition is here. `isAlone` means that the broker has no controller but its own.
+   * All `shardsMax` shards run, unless `begin` says otherwise. `openLog` creates the log of a partition that has none
+   * yet, or returns null if it is not on this shard. `directories` has the ids of the log directories in shard order,
+   * and is not needed for a single one. `nodeId` is null if every partition is here. `isAlone` means that the broker
+   * has no controller but its own.
    */
   constructor(
-    shards: number,
+    shardsMax: number,
     openLog: (route: PartitionRoute) => PartitionLog | null = () => null,
     directories: readonly Uuid[] = [],
     nodeId: number | null = null,
     isAlone = true,
   ) {
-    this.#shards = shards
+    this.directoryCount = Math.max(1, directories.length)
+    this.placement = new Placement(shardsMax, this.directoryCount)
     this.#openLog = openLog
     this.#directories = directories
     this.#nodeId = nodeId
     this.#isAlone = isAlone
   }
 
-  /**
-   * The first `count` partitions that come here begin on the first shard, until one of them moves. Those of internal
-   * topics do not, since they cannot move. Every shard does this before the first topic, in a node with one log
-   * directory.
-   */
-  beginTogether(count: number): void {
-    this.#togetherLeft = count
+  get shards(): ShardSet {
+    return this.placement.shards
+  }
+
+  /** Fills the empty table. `addAll` adds every topic and partition of the first image. */
+  begin(start: RoutesStart, addAll: () => void): void {
+    const { shards, copy } = start
+    this.placement.setShards(shards)
+    if (copy !== undefined) {
+      this.placement.begin(copy.placement)
+      this.#byHandle = Array.from({ length: copy.handleCount }, () => undefined)
+    }
+    this.#start = start
+    addAll()
+    this.#start = null
+  }
+
+  /** The copy must be posted at once. No partition may be moving. */
+  copy(): RoutesCopy {
+    const topics = Array.from(this.#byId.values(), ({ image, partitions }) => {
+      const handles = Int32Array.from(partitions, (route) => route?.handle ?? -1)
+      const shards = Int32Array.from(partitions, (route) => route?.shard ?? -1)
+      return [image.topicId, { handles, shards }] as const
+    })
+    return { handleCount: this.#byHandle.length, topics: new Map(topics), placement: this.placement.copy() }
+  }
+
+  /** Every thread does this between the same two metadata records. A shard that ends has no partition that is here. */
+  setShards(shards: ShardSet): void {
+    const ended = new Set(this.shards.running.filter((shard) => !shards.running.includes(shard)))
+    this.placement.setShards(shards)
+    if (ended.size === 0) return
+    for (const route of this.#byHandle) {
+      // Its shard only refuses requests, and the first one of that directory does so as well.
+      if (route !== undefined && ended.has(route.shard)) route.shard = this.#directoryOf(route.shard)
+    }
   }
 
   addTopic(image: TopicImage): void {
     const topic: TopicRoute = {
       image,
       idWords: uuidToWords(image.topicId),
-      ordinal: this.#ordinalOf(image.name),
       partitions: [],
       isInternal: isInternalTopic(image.name),
     }
@@ -149,20 +176,21 @@ export class Routes {
 
   addPartition(image: TopicImage, partition: number): PartitionRoute {
     const topic = this.#byId.get(image.topicId)!
-    const handle = this.#byHandle.length
+    const copied = this.#start?.copy?.topics.get(image.topicId)
     const route: PartitionRoute = {
-      handle,
+      handle: copied?.handles[partition] ?? this.#byHandle.length,
       topic,
       partition,
-      shard: 0,
+      shard: copied?.shards[partition] ?? 0,
       placement: 'elsewhere',
+      isPreferred: false,
       moved: null,
       appendsInFlight: 0,
       log: null,
     }
     this.#place(route, image)
     topic.partitions[partition] = route
-    this.#byHandle.push(route)
+    this.#byHandle[route.handle] = route
     return route
   }
 
@@ -186,21 +214,30 @@ export class Routes {
     this.#byId.delete(image.topicId)
     if (this.#byName.get(image.name) === topic) this.#byName.delete(image.name)
     const routes = routesOf(topic)
-    for (const route of routes) this.#byHandle[route.handle] = undefined
+    for (const route of routes) {
+      this.#byHandle[route.handle] = undefined
+      this.#count(route, -1)
+      if (route.placement === 'here') this.vacate(route, route.shard)
+    }
     return routes
   }
 
   /** Assigns the partition to another shard. Every shard does this between the same two metadata records. */
   move(route: PartitionRoute, shard: number): void {
+    this.#count(route, -1)
     route.shard = shard
-    this.#togetherLeft = 0
-    // With several directories a partition moves only to the shard that `shardIn` names, and so does its successor.
-    if (this.#directories.length < 2) this.#homes.set(homeOf(route), shard)
+    this.#count(route, 1)
   }
 
-  /** Returns the shard that owns the partition while it is in that log directory. */
-  shardIn({ topic, partition }: PartitionRoute, directory: number): number {
-    return this.#shardOf(topic.ordinal + partition, directory)
+  /** That shard removes the partition's files. Every shard notes this between the same two metadata records. */
+  vacate(route: PartitionRoute, shard: number): void {
+    if (this.placement.vacate(asNew(route), shard)) this.onVacated()
+  }
+
+  /** Returns the shard that should own the partition in that log directory. */
+  shardIn(route: PartitionRoute, directory: number): number {
+    const isThere = this.#directoryOf(route.shard) === directory
+    return isThere ? route.shard : this.placement.suggest(asNew(route), directory)
   }
 
   topicByName(name: string): TopicRoute | undefined {
@@ -232,33 +269,32 @@ export class Routes {
    * Every shard does this at the same record. A log that is here stays with its shard, whatever directory metadata
    * names.
    */
-  #place(route: PartitionRoute, { partitions }: TopicImage): void {
+  #place(route: PartitionRoute, { topicId, partitions }: TopicImage): void {
     const image = partitions[route.partition]
     const isHere = image === undefined || this.#nodeId === null
     const directory = isHere ? 0 : directoryOfPartition(image, this.#nodeId, this.#directories, this.#isAlone)
-    const { topic, placement } = route
-    if (placement !== 'here') {
-      if (this.#togetherLeft > 0 && directory >= 0 && !topic.isInternal && !this.#homes.has(homeOf(route))) {
-        this.#togetherLeft--
-        this.#homes.set(homeOf(route), 0)
-      }
-      const home = this.#homes.size === 0 ? undefined : this.#homes.get(homeOf(route))
-      route.shard = home ?? this.shardIn(route, Math.max(0, directory))
+    const wasHere = route.placement === 'here'
+    this.#count(route, -1)
+    route.isPreferred = isHere || image.replicas[0] === this.#nodeId
+    if (directory < 0) {
+      route.placement = directory === OFFLINE ? 'offline' : 'elsewhere'
+      if (wasHere) this.vacate(route, route.shard)
+      return
     }
-    if (directory >= 0) route.placement = 'here'
-    else route.placement = directory === OFFLINE ? 'offline' : 'elsewhere'
+    if (!wasHere && this.#start?.copy === undefined) {
+      const candidates = this.#start?.candidates?.[directory]?.get(topicId)?.get(route.partition)
+      route.shard = this.placement.choose(asNew(route), directory, candidates)
+    }
+    route.placement = 'here'
+    this.#count(route, 1)
   }
 
-  #ordinalOf(name: string): number {
-    const slot = textHash(name) & (NAME_SLOTS - 1)
-    if (this.#ordinals[slot]! < 0) this.#ordinals[slot] = this.#slotsTaken++
-    return this.#ordinals[slot]!
+  #count({ shard, placement, isPreferred }: PartitionRoute, count: 1 | -1): void {
+    if (placement === 'here') this.placement.count(shard, isPreferred, count)
   }
 
-  #shardOf(spread: number, directory: number): number {
-    const directories = Math.max(1, this.#directories.length)
-    const count = shardsOfDirectory(directory, this.#shards, directories)
-    return directory + directories * (Math.floor(spread / directories) % count)
+  #directoryOf(shard: number): number {
+    return directoryOfShard(shard, this.directoryCount)
   }
 }
 
@@ -267,6 +303,6 @@ export function routesOf(topic: TopicRoute | undefined): PartitionRoute[] {
   return topic?.partitions.filter((route) => route !== undefined) ?? []
 }
 
-function homeOf({ topic, partition }: PartitionRoute): string {
-  return `${topic.image.name} ${partition}`
+function asNew({ topic, partition, isPreferred }: PartitionRoute): NewPartition {
+  return { topic: topic.image, partition, isPreferred }
 }

@@ -12,7 +12,8 @@ import type { OffsetChange } from './disk/offset-checkpoint.ts'
 
 export interface StorageOptions {
   shardIndex: number
-  /** The number of shards that share the log directory, this one included. */
+  /** The shard's position among those of its log directory, and their number when it begins. */
+  position: number
   shards: number
   runEpoch: number
   directory: string

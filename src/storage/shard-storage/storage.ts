@@ -9,7 +9,6 @@ import {
   drainBounds,
   journalBatchBytesMax,
   journalFileBytes,
-  journalWriteBytesMax,
   LIMITS,
 } from '../../base/config/limits.ts'
 import { forEachLimited } from '../../base/lib/limited.ts'
@@ -18,8 +17,8 @@ import { Pool } from '../../base/lib/pool.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { COUNTER } from '../../base/observe/counters.ts'
 import { CheckpointWriter } from '../journal/checkpoint-writer.ts'
-import { JournalFiles } from '../journal/files.ts'
-import { Journal } from '../journal/journal.ts'
+import type { JournalFiles } from '../journal/files.ts'
+import type { Journal } from '../journal/journal.ts'
 import { ensureManifest } from '../journal/manifest.ts'
 import { SealTimer } from '../journal/seal-timer.ts'
 import { SpareTime } from '../journal/spare-time.ts'
@@ -32,20 +31,20 @@ import { SegmentFiles } from '../log/segment/segment-files.ts'
 import { Carrier } from './checkpoint/carrier.ts'
 import { CheckpointPace } from './checkpoint/checkpoint-pace.ts'
 import { Checkpointer } from './checkpoint/checkpointer.ts'
-import { JournalClearer } from './checkpoint/journal-clearer.ts'
-import { JournalSizing } from './checkpoint/journal-sizing.ts'
+import type { JournalClearer } from './checkpoint/journal-clearer.ts'
+import type { JournalSizing } from './checkpoint/journal-sizing.ts'
 import { RowChanges } from './checkpoint/row-changes.ts'
 import { DiskQueues } from './disk/disk-queues.ts'
 import { DiskSpace } from './disk/disk-space.ts'
 import { FileChanges } from './disk/file-changes.ts'
 import { LogDirectories } from './disk/log-directories.ts'
+import { assembleJournal } from './journal-assembly.ts'
 import { SleepingLogs } from './recovery/sleeping-logs.ts'
 import type { StorageOptions } from './storage-options.ts'
 import { Commits } from './write/commits.ts'
 import { DirectWrites } from './write/direct-writes.ts'
 import { Drainer } from './write/drainer.ts'
 import { JournalEntryWriter } from './write/journal-entry-writer.ts'
-import { JournalProgress } from './write/journal-progress.ts'
 import { OnceThreshold } from './write/once-threshold.ts'
 import { PageCacheUse } from './write/page-cache-use.ts'
 import { SegmentSyncs } from './write/segment-syncs.ts'
@@ -200,15 +199,15 @@ export class Storage {
       onFailure,
       wake,
     })
-    const reserveBytes = diskReserveBytes(options.journalBytes, options.shards)
     this.#space = new DiskSpace({
       directory,
       disk: env.disk,
       queues: this.#queues,
-      reserveBytes,
+      reserveBytes: diskReserveBytes(options.journalBytes, options.shards),
       undrainedBytesReserved: options.journalBytes,
       onChange: (isShort, freeBytes) => {
         const advice = options.isOnlyMemory ? `. It is memory: ${MORE_MEMORY_FILES}` : ''
+        const { reserveBytes } = this.#space
         if (isShort)
           log.error({ directory, freeBytes, reserveBytes }, `the disk is full: no more records are accepted${advice}`)
         else log.info({ directory, freeBytes }, 'the disk has room: records are accepted again')
@@ -229,6 +228,11 @@ export class Storage {
   /** See `DiskSpace`. */
   hasRoomFor(bytes: number): Promise<boolean> {
     return this.#space.hasRoomFor(bytes)
+  }
+
+  /** See `DiskSpace`. */
+  mayDrain(): Promise<boolean> {
+    return this.#space.mayDrain()
   }
 
   /** Tiered logs evict early then, so that producers are not rejected. */
@@ -289,12 +293,14 @@ export class Storage {
    * checkpoints.
    */
   async checkpoint({ lastGeneration, lastSlot }: LastCheckpoint): Promise<void> {
-    const { shardIndex, shards, runEpoch, directory, journalBytes, env, native, counters, tick } = this.#options
+    const { shardIndex, position, shards, runEpoch, directory, journalBytes, env, native, counters, tick } =
+      this.#options
     const { logs, storeLogStarts } = this.#options
     const writer = new CheckpointWriter({
       disk: env.disk,
       directory,
       shard: shardIndex,
+      position,
       shards,
       runEpoch,
       lastGeneration,
@@ -319,8 +325,8 @@ export class Storage {
       },
       onCheckpoint: (sequence, segments) => {
         counters.add(COUNTER.checkpoints, 1)
-        counters.set(COUNTER.checkpointBases, writer.basesWritten)
-        counters.set(COUNTER.checkpointBytes, writer.bytesWritten)
+        counters.setTotal(COUNTER.checkpointBases, writer.basesWritten)
+        counters.setTotal(COUNTER.checkpointBytes, writer.bytesWritten)
         // This runs between ticks, so the clock is read again for a journal write that has waited for a free file.
         tick.read(env.clock.nowMs())
         this.#journal?.release(sequence)
@@ -341,77 +347,54 @@ export class Storage {
    * be needed.
    */
   open(): void {
-    const { shardIndex, env, native, directory, journalBytes, runEpoch, arena, logs } = this.#options
-    const { counters, histograms, tick, onWriteDurable, wake } = this.#options
-    const fileBytes = journalFileBytes(journalBytes)
-    const writeBytesMax = journalWriteBytesMax(journalBytes)
-    this.#journal = new Journal({
-      shard: shardIndex,
-      runEpoch,
-      fileBytes,
-      writeBytesMax,
-      arena,
-      queue: this.#queues.openJournalQueue(writeBytesMax),
-      progress: this.#queues.progress[0]!,
-      ring: this.#queues.openRing(),
-      checksum: native.crc32c,
-      checkpointGeneration: () => this.#checkpointWriter!.generation,
-      oldestSequence: () => this.drainer.oldestSequence,
-      supply: (journal) => this.commits.supply(journal),
-      listener: new JournalProgress({
-        journal: () => this.journal,
-        drainer: this.drainer,
-        threshold: this.#threshold,
-        counters,
-        histograms,
-        tick,
-        onWriteDurable,
-        onFileFull: () => {
-          this.#sizing?.onFileFull()
-          this.#clearer!.start()
-        },
-        onFailure: (error) => this.onFailure(error),
-      }),
-      carried: this.#carrier,
-      spareTime: this.spareTime,
-    })
-    const onResized = () => {
-      counters.set(COUNTER.journalSizeBytes, this.#journalFiles!.count * fileBytes)
-      wake()
-    }
-    this.#journalFiles = new JournalFiles({
-      disk: env.disk,
-      directory,
-      shard: shardIndex,
-      checksum: native.crc32c,
-      runEpoch,
-      fileBytes,
-      isOnlyMemory: this.#options.isOnlyMemory,
-      directUnitOf: native.directUnitOf,
-      onOpened: (file, unitBytes) => {
-        this.#journal!.addFile(file, unitBytes)
-        onResized()
-      },
-      onFailure: (error) => this.onFailure(error),
-    })
-    this.#clearer = new JournalClearer({
+    const { journal, files, clearer, sizing } = assembleJournal(this.#options, {
+      queues: this.#queues,
       drainer: this.drainer,
+      commits: this.commits,
       carrier: this.#carrier,
       checkpointer: this.#checkpointer!,
-      bounds: carryBounds(journalBytes),
-      // A retired file may have a journal write in flight.
-      sequenceToDrain: () => Math.min(this.journal.files.sequenceToDrain, this.journal.unsyncedSequence),
-      wake,
+      checkpointWriter: this.#checkpointWriter!,
+      threshold: this.#threshold,
+      spareTime: this.spareTime,
+      space: this.#space,
       onFailure: (error) => this.onFailure(error),
     })
-    const filesMax = Math.floor(this.#options.journalBytesMax / fileBytes)
-    if (filesMax > LIMITS.journalFiles && !this.#options.isOnlyMemory) {
-      const onRetiring = () => this.#clearer!.start()
-      const parts = { journal: this.#journal, files: this.#journalFiles, space: this.#space }
-      this.#sizing = new JournalSizing({ ...parts, fileBytes, filesMax, onRetiring, onResized })
-    }
+    this.#journal = journal
+    this.#journalFiles = files
+    this.#clearer = clearer
+    this.#sizing = sizing
     this.#space.setPatient(true)
-    for (const log of logs()) this.reroute(log)
+    for (const log of this.#options.logs()) this.reroute(log)
+  }
+
+  /** Gives a shard that begins in a running node its first checkpoint and all its journal. It waits for no space. */
+  async openEmpty(): Promise<void> {
+    await this.checkpoint({ lastGeneration: 0, lastSlot: -1 })
+    this.open()
+    this.#space.setPatient(false)
+    await this.#journalFiles!.whenOpened()
+    this.#space.setPatient(true)
+  }
+
+  /** That many shards share the log directory from now on. */
+  reserveFor(shards: number): void {
+    this.#space.reserveBytes = diskReserveBytes(this.#options.journalBytes, shards)
+  }
+
+  /** Resolves when the checkpoint of this shard, the directory's first, has that number of shards. */
+  countShards(shards: number): Promise<void> {
+    this.#checkpointWriter!.countShards(shards)
+    return this.checkpointAgain()
+  }
+
+  /** Takes the place of `close` for a shard that has no log, and is no longer counted. It removes the checkpoints. */
+  async retire(): Promise<void> {
+    this.#isClosing = true
+    await this.#clearer!.stop()
+    await this.#checkpointer!.whenIdle()
+    await this.#closeFiles()
+    await this.#checkpointWriter!.remove()
+    await this.#options.env.disk.endSyncs()
   }
 
   /** Runs once a tick, after the tick's appends. */
@@ -515,6 +498,8 @@ export class Storage {
     const { count } = this.sleeping
     const left = count + ((await this.#checkpointer?.finish(drainsMax - count)) ?? 0)
     if (left === 0) {
+      // With the seal the next start can tell that it needs nothing of the journal.
+      await this.#journalFiles?.seal(this.#unsyncedSequence() - 1)
       await forEachLimited(logs(), SNAPSHOTS_AT_ONCE, (log) => storeProducerSnapshot(env.disk, log, native.crc32c))
     }
     await this.#closeFiles()

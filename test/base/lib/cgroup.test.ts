@@ -2,9 +2,11 @@
 import { expect, test } from 'vitest'
 import { cpuOf } from '../../../src/base/lib/allowed-cpus.ts'
 import { cgroupLimits } from '../../../src/base/lib/cgroup.ts'
+import { threadLimit } from '../../../src/base/lib/thread-limit.ts'
 
 const MIB = 2 ** 20
-const NO_LIMIT = { cpus: Number.POSITIVE_INFINITY, memoryBytes: Number.POSITIVE_INFINITY }
+const NONE = Number.POSITIVE_INFINITY
+const NO_LIMIT = { cpus: NONE, memoryBytes: NONE, tasksLeft: NONE }
 
 const limitsIn = (files: Readonly<Record<string, string>>) => cgroupLimits((path) => files[path] ?? null)
 
@@ -19,7 +21,7 @@ test('version 2: the smallest limit on the way up counts, whichever group has it
     '/sys/fs/cgroup/pods/one/broker/memory.max': 'max\n',
     '/sys/fs/cgroup/pods/one/broker/cpu.max': '400000 100000\n',
   }
-  expect(limitsIn(tree)).toEqual({ cpus: 1.5, memoryBytes: 512 * MIB })
+  expect(limitsIn(tree)).toEqual({ ...NO_LIMIT, cpus: 1.5, memoryBytes: 512 * MIB })
   const high = { ...tree, '/sys/fs/cgroup/pods/one/broker/memory.high': `${256 * MIB}\n` }
   expect(limitsIn(high).memoryBytes).toBe(256 * MIB)
 })
@@ -31,7 +33,7 @@ test('version 2 in a namespace of its own: the group is the root that can be see
     '/sys/fs/cgroup/memory.max': `${512 * MIB}\n`,
     '/sys/fs/cgroup/cpu.max': '50000 100000\n',
   }
-  expect(limitsIn(tree)).toEqual({ cpus: 0.5, memoryBytes: 512 * MIB })
+  expect(limitsIn(tree)).toEqual({ ...NO_LIMIT, cpus: 0.5, memoryBytes: 512 * MIB })
   expect(limitsIn({ ...tree, '/proc/self/cgroup': '0::/../elsewhere\n' }).memoryBytes).toBe(512 * MIB)
 })
 
@@ -48,7 +50,7 @@ test('version 1: a tree for each kind, which a container sees from its own group
     '/sys/fs/cgroup/memory/memory.limit_in_bytes': `${512 * MIB}\n`,
     '/sys/fs/cgroup/memory/inner/memory.limit_in_bytes': '9223372036854771712\n',
   }
-  expect(limitsIn(tree)).toEqual({ cpus: 2, memoryBytes: 512 * MIB })
+  expect(limitsIn(tree)).toEqual({ ...NO_LIMIT, cpus: 2, memoryBytes: 512 * MIB })
   expect(limitsIn({ ...tree, '/sys/fs/cgroup/cpu,cpuacct/cpu.cfs_quota_us': '-1\n' }).cpus).toBe(NO_LIMIT.cpus)
 })
 
@@ -59,7 +61,32 @@ test('no cgroups, or files that say something else, are no limit', () => {
   )
 })
 
-test('shards are pinned to CPUs that the process may use, in turn', () => {
-  const status = 'Cpus_allowed:\tf3\nCpus_allowed_list:\t4-5,8\n'
-  expect([0, 1, 2, 3].map((own) => cpuOf(own, status))).toEqual([4, 5, 8, 4])
+test('the threads that a process may have are its own and those that every group above it has left', () => {
+  const { tasksLeft } = limitsIn({
+    '/proc/self/mountinfo': '30 24 0:26 / /sys/fs/cgroup rw - cgroup2 cgroup2 rw\n',
+    '/proc/self/cgroup': '0::/pods/broker\n',
+    '/sys/fs/cgroup/pods/pids.max': '500\n',
+    '/sys/fs/cgroup/pods/pids.current': '420\n',
+    '/sys/fs/cgroup/pods/broker/pids.max': '200\n',
+    '/sys/fs/cgroup/pods/broker/pids.current': '20\n',
+  })
+  const asUser = (uid: number) => (path: string) =>
+    path.endsWith('status')
+      ? `Uid:\t${uid}\t${uid}\nThreads:\t20\n`
+      : 'Max processes             90     4000   processes\n'
+  expect([threadLimit(tasksLeft, asUser(0)), threadLimit(tasksLeft, asUser(1000))]).toEqual([100, 90])
+})
+
+test('shards are pinned to CPUs that the process may use, and to the siblings of cores last', () => {
+  const pinned = (allowed: string, siblingsOf: (cpu: number) => string | null) => {
+    const read = (path: string) =>
+      path.endsWith('status')
+        ? `Cpus_allowed:\tf3\nCpus_allowed_list:\t${allowed}\n`
+        : siblingsOf(Number(/cpu(\d+)/.exec(path)![1]))
+    return [0, 1, 2, 3].map((shard) => cpuOf(shard, read))
+  }
+  expect(pinned('4-5,8', () => null)).toEqual([4, 5, 8, 4])
+  expect(pinned('0-3', (cpu) => (cpu < 2 ? '0-1\n' : '2-3\n'))).toEqual([0, 2, 1, 3])
+  expect(pinned('1-3', (cpu) => (cpu < 2 ? '0-1\n' : '2-3\n'))).toEqual([1, 2, 3, 1])
+  expect(pinned('0-3', (cpu) => (cpu % 2 === 0 ? '0,2\n' : '1,3\n'))).toEqual([0, 1, 2, 3])
 })

@@ -17,7 +17,7 @@ import type { IsrChange } from '../../../src/cluster/replication/isr-tracker.ts'
 import { callingThread, ShardHandle } from '../../../src/server/broker/threads/shard-handle.ts'
 import { runShard } from '../../../src/server/broker/threads/shard-thread.ts'
 import { createSharedMemory } from '../../../src/server/shard/shared-memory.ts'
-import { Routes } from '../../../src/storage/shard-storage/routes.ts'
+import { firstShards } from '../../../src/storage/shard-storage/placement.ts'
 import { Client } from '../../kit/client.ts'
 import { brokerRecord, configRecord, partitionChange, partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
 
@@ -47,7 +47,6 @@ export class TwoShards {
   readonly #shards: ShardHandle[] = []
   readonly #clients: Client[] = []
   readonly #image = new MetadataImage()
-  readonly #routes = new Routes(SHARDS)
   readonly #listening: number[] = []
   /** The ISR changes that the shards have proposed. */
   readonly isrChanges: IsrChange[] = []
@@ -82,39 +81,44 @@ export class TwoShards {
       const ignore = () => undefined
       const unused = () => Promise.reject(new Error('a shard calls the control thread, and there is none here'))
       this.#shards.push(
-        new ShardHandle(thread, {
-          verifyJwt: unused,
-          onSlowBroker: () => undefined,
-          onLateFollower: () => undefined,
-          onFetchFailure: () => undefined,
-          markDamaged: () => undefined,
-          handleRequest: unused,
-          createTopics: unused,
-          confirmMetadata: unused,
-          takeProducerId: unused,
-          ensureSecret: async () => undefined,
-          createDeadLetterTopic: unused,
-          areRegistered: unused,
-          callFeature: unused,
-          cleanLog: unused,
-          onApplied: ignore,
-          onTimeTrusted: ignore,
-          onDisk: ignore,
-          onDirectoryLost: ignore,
-          // These shards never restart, so nothing has to be stored.
-          storeLogStarts: async () => undefined,
-          storeCleanOffsets: async () => undefined,
-          alterIsr: (changes) => this.isrChanges.push(...changes),
-          onFatal: (error) => {
-            this.failure ??= error
+        new ShardHandle(
+          thread,
+          {
+            verifyJwt: unused,
+            onSlowBroker: () => undefined,
+            onLateFollower: () => undefined,
+            onFetchFailure: () => undefined,
+            markDamaged: () => undefined,
+            handleRequest: unused,
+            createTopics: unused,
+            confirmMetadata: unused,
+            takeProducerId: unused,
+            ensureSecret: async () => undefined,
+            createDeadLetterTopic: unused,
+            areRegistered: unused,
+            callFeature: unused,
+            cleanLog: unused,
+            onApplied: ignore,
+            onVacated: ignore,
+            onTimeTrusted: ignore,
+            onDisk: ignore,
+            onDirectoryLost: ignore,
+            // These shards never restart, so nothing has to be stored.
+            storeLogStarts: async () => undefined,
+            storeCleanOffsets: async () => undefined,
+            alterIsr: (changes) => this.isrChanges.push(...changes),
+            onFatal: (error) => {
+              this.failure ??= error
+            },
           },
-        }),
+          { index: shardIndex, shared, isNeeded: true },
+        ),
       )
       const data = {
         shardIndex,
         nodeId: this.#nodeId,
         hasFollowers: true,
-        beginsTogether: false,
+        isLate: false,
         clusterId: 'the-cluster',
         runEpoch: 1,
         settings,
@@ -122,7 +126,6 @@ export class TwoShards {
         tls: { listeners: {}, toBrokers: null, toControllers: null, http: null },
         ownDecoyKey: 'secret',
         shared,
-        image: this.#image.copy(),
         recoveryPoints: [],
         lossMs: -1,
         untornTopics: [],
@@ -134,7 +137,8 @@ export class TwoShards {
       }
       thread.start(data)
     }
-    await this.#each(({ call }) => call.recover())
+    await this.#each(({ call }) => call.begin(this.#image.copy(), { shards: firstShards(SHARDS) }))
+    await this.#each(({ call }) => call.recover(null))
     await this.#each(({ call }) => call.checkpoint())
     await this.#each((shard) => shard.open())
     this.#listening.push(...(await this.#each(({ call }) => call.listen(0, '127.0.0.1', 0, 16))))
@@ -153,8 +157,8 @@ export class TwoShards {
       partitionRecord(id, 0, { replicas: [1, 2], isr: [1, 2], directories: [1, 2].map(directoryOf), ...record }),
     )
     const image = this.#image.topics.byName(topic)!
-    this.#routes.addTopic(image)
-    const { shard } = this.#routes.addPartition(image, 0)
+    const { routes } = await this.#shards[0]!.changes.copyTables()
+    const shard = routes.topics.get(image.topicId)!.shards[0]!
     // With more connections there, the far one is not moved to the partition's shard.
     const [near, spare, far] = await Promise.all([shard, shard, 1 - shard].map((each) => this.connect(each)))
     const change = (change: Partial<PartitionChangeRecord>) => this.apply(partitionChange(id, 0, change))
@@ -194,7 +198,8 @@ export class TwoShards {
   async close(): Promise<void> {
     for (const client of this.#clients) client.close()
     await this.#each((shard) => shard.settle())
-    await this.#each((shard) => shard.close())
+    await this.#each((shard) => shard.beginClose())
+    await this.#each((shard) => shard.close(Number.POSITIVE_INFINITY))
     await this.#each((shard) => shard.end())
     await rm(this.directory, { recursive: true })
     if (this.failure !== null) throw this.failure

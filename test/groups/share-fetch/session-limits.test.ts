@@ -6,9 +6,9 @@ import { type SessionConnection, ShareSessions } from '../../../src/server/api/s
 function oneShard(sessionsMax: number) {
   let total = 0
   const counters = { add: (_: number, count: number) => (total += count), get: () => total }
-  const shards = { count: 1, call: async () => undefined }
+  const shards = { running: [0], call: async () => undefined }
   const sessions = new ShareSessions({ shardIndex: 0, shards, sessionsMax, counters, totals: counters } as never)
-  const connection: SessionConnection = { onEnded: null }
+  const connection: SessionConnection = { shareSessions: null }
   let members = 0
   async function open(user: string, partitionCount = 0) {
     const added = Array.from({ length: partitionCount }, (_, partition) => ({ topicId: 't', partition }))
@@ -20,7 +20,7 @@ function oneShard(sessionsMax: number) {
     while ((await open(user)) === ErrorCode.None) count++
     return count
   }
-  return { open, openAll, hangUp: () => connection.onEnded!() }
+  return { open, openAll, hangUp: () => connection.shareSessions!.close() }
 }
 
 test('each other user gets a few sessions beyond the limit, and all of them an eighth', async () => {

@@ -4,6 +4,7 @@ import { Counters, createCountersMemory, TotalCounters } from '../../../src/base
 import type { FetchSession } from '../../../src/server/api/fetch-session.ts'
 import { FetchSessions } from '../../../src/server/api/fetch-sessions.ts'
 import { NodeSessionSlots } from '../../../src/server/shard/fetch/node-session-slots.ts'
+import { Routes } from '../../../src/storage/shard-storage/routes.ts'
 import { sessionSlots } from './session-slots.ts'
 
 const USER = 'User:alice'
@@ -107,7 +108,13 @@ test('one shard may take all slots of the node, and returns its unused ones when
   const shards = [0, 1].map((shardIndex) => {
     const settings = { 'max.incremental.fetch.session.cache.slots': 3 }
     const counts = { counters: new Counters(memory, shardIndex), totals: new TotalCounters(memory) }
-    const slots = new NodeSessionSlots({ settings, ...counts, channels: { send }, shardIndex, shardCount: 2 } as never)
+    const slots = new NodeSessionSlots({
+      settings,
+      ...counts,
+      channels: { send },
+      shardIndex,
+      routes: new Routes(2),
+    } as never)
     return sessionsOf(BYTES, slots)
   })
   const create = (shard: number) => shards[shard]!.create(USER, true, nowMs)

@@ -55,7 +55,7 @@ async function run(brokerEpoch: number, logsLeft: number | null, ...meanwhile: M
   if (meanwhile.length > 0) apply(...meanwhile)
   // No background write is in flight after this.
   await one.begin(image)
-  if (logsLeft !== null) await one.end([{ ends: [], logsLeft }], brokerEpoch)
+  if (logsLeft !== null) await one.end([{ shardIndex: 0, ends: [], logsLeft }], brokerEpoch)
   directories.unlock()
   lastRun = one.last
   const { previousBrokerEpoch, incompleteBrokerEpoch, unprovenTopics } = lastRunOf(lastRun)

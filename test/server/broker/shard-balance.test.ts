@@ -1,117 +1,110 @@
-// When partitions gather on one shard, and when they spread: measurements in, shifts out.
+// When shards begin and end, and when partitions spread: measurements in, plans out.
 import { expect, test } from 'vitest'
-import { partitionsToMove, ShardBalance, type ShardTime } from '../../../src/server/broker/threads/shard-balance.ts'
+import {
+  homesAmong,
+  NO_LOAD,
+  partitionsToMove,
+  ShardBalance,
+  type ShardLoad,
+} from '../../../src/server/broker/scaling/shard-balance.ts'
 
 const LIGHT_MS = 10_000
 
 /** The shards run without waiting for a core. */
-const alone = (...ran: number[]) => ran.map((share) => ({ ran: share, waited: 0 }))
-const loadsOf = (...records: number[]) =>
-  records.map((count, partition) => ({ topicId: 't', partition, records: count }))
+const alone = (...ran: number[]) => ran.map((share) => ({ ...NO_LOAD, ran: share }))
+const filled = (...fills: number[]) => fills.map((fill) => ({ ...NO_LOAD, fill }))
+const weighed = (...weights: number[]) =>
+  weights.map((weight, partition) => ({ topicId: 't', partition, isInternal: false, weight }))
 
-/** Measures once a second, and returns the first shifts with their time. */
-function firstShifts(balance: ShardBalance, fromMs: number, times: readonly ShardTime[], seconds = 60) {
-  for (let nowMs = fromMs; nowMs <= fromMs + seconds * 1000; nowMs += 1000) {
-    const shifts = balance.measured(nowMs, times)
-    if (shifts.length > 0) return { afterMs: nowMs - fromMs, shifts }
+/** Measures once a second, and returns the first plan that changes something, with its time. */
+function firstPlan(loads: readonly ShardLoad[], countMax = 8, balance = new ShardBalance(LIGHT_MS), fromMs = 0) {
+  for (let afterMs = 0; afterMs < 59_000; afterMs += 1000) {
+    const plan = balance.measured(fromMs + afterMs, loads, countMax)
+    if (plan.count !== loads.length || plan.spreads.length > 0) return { afterMs, ...plan }
   }
   return null
 }
 
-test('a light load gathers on the shard that has most of it, once it has been light for long enough', () => {
-  const shifts = [0, 3].map((from) => ({ kind: 'gather', from, to: 1, needed: [1] }))
-  expect(firstShifts(new ShardBalance(LIGHT_MS), 0, alone(0.1, 0.2, 0, 0.1))).toEqual({ afterMs: LIGHT_MS, shifts })
+test('a light load needs one shard, once it has been light for long enough', () => {
+  expect(firstPlan(alone(0.1, 0.2, 0, 0.1))).toEqual({ afterMs: LIGHT_MS, count: 1, spreads: [] })
 })
 
-test('a load that is light only now and then stays where it is', () => {
+test('a load that is light only now and then keeps its shards', () => {
   const balance = new ShardBalance(LIGHT_MS)
   for (let second = 0; second < 100; second++) {
-    expect(balance.measured(second * 1000, second % 9 === 0 ? alone(0.5, 0.4) : alone(0.1, 0.1))).toEqual([])
+    const loads = second % 9 === 0 ? alone(0.5, 0.4) : alone(0.1, 0.1)
+    expect(balance.measured(second * 1000, loads, 8)).toEqual({ count: 2, spreads: [] })
   }
 })
 
-test('a shard that is full in two measurements shares its load with one other that is in use', () => {
-  const shifts = [{ kind: 'spread', from: 0, to: 1, needed: [0, 1] }]
-  expect(firstShifts(new ShardBalance(LIGHT_MS), 0, alone(0.95, 0.2, 0.1))).toEqual({ afterMs: 1000, shifts })
+test('a shard that is full in two measurements shares its load with the lightest, and only else with a new one', () => {
+  const spread = (from: number, to: number) => ({ from, to, by: 'ran' })
+  expect(firstPlan(alone(0.95, 0.2, 0.1))).toEqual({ afterMs: 1000, count: 3, spreads: [spread(0, 2)] })
+  expect(firstPlan(alone(0.7, 0.9, 0.1))).toEqual({ afterMs: 1000, count: 4, spreads: [spread(1, 2), spread(0, 3)] })
+  expect(firstPlan(alone(0.7, 0.9), 3)).toEqual({ afterMs: 1000, count: 3, spreads: [spread(1, 2)] })
+  expect(firstPlan(alone(0.7, 0.9), 2)).toBeNull()
 })
 
 test('a shard that always runs or waits for a core counts as full, unless its load is light', () => {
-  const shifts = [{ kind: 'spread', from: 1, to: 0, needed: [1, 0] }]
-  const [idle] = alone(0)
-  expect(firstShifts(new ShardBalance(LIGHT_MS), 0, [idle!, { ran: 0.5, waited: 0.45 }])).toEqual({
-    afterMs: 1000,
-    shifts,
-  })
-  expect(firstShifts(new ShardBalance(LIGHT_MS), 0, [idle!, { ran: 0.2, waited: 0.8 }])).toBeNull()
-  expect(firstShifts(new ShardBalance(LIGHT_MS), 0, [idle!, { ran: 0.5, waited: 0.2 }])).toBeNull()
+  expect(firstPlan([{ ran: 0.5, waited: 0.45, fill: 0 }])).toMatchObject({ afterMs: 1000, count: 2 })
+  expect(firstPlan([{ ran: 0.2, waited: 0.8, fill: 0 }])).toBeNull()
+  expect(firstPlan([{ ran: 0.5, waited: 0.2, fill: 0 }])).toBeNull()
 })
 
-test('a shard from which nothing can move gets a backoff', () => {
-  const balance = new ShardBalance(LIGHT_MS)
-  const times = alone(0.1, 0.2)
-  const { afterMs, shifts } = firstShifts(balance, 0, times)!
-  balance.stayed(afterMs, shifts[0]!)
-  expect(firstShifts(balance, afterMs, times, 59)).toBeNull()
-  expect(firstShifts(balance, afterMs + 59_000, times)).toEqual({ afterMs: 1000, shifts })
+test('an idle shard that has used half of a limit gets a partner, and they gather only when they fit one', () => {
+  expect(firstPlan(filled(0.5))).toEqual({ afterMs: 1000, count: 2, spreads: [{ from: 0, to: 1, by: 'fill' }] })
+  expect(firstPlan(filled(0.25, 0.25))).toBeNull()
+  expect(firstPlan(filled(0.15, 0.2))).toMatchObject({ afterMs: LIGHT_MS, count: 1 })
 })
 
-test('an intermittent load moves a few times, and ends on one shard', () => {
+test('a shard from which nothing can move gets a backoff, and keeps one partner', () => {
   const balance = new ShardBalance(LIGHT_MS)
-  // Each partition's share of a core, and its shard.
-  const shards = [0, 1, 2, 3, 0, 1, 2, 3]
-  let moves = 0
-  for (let second = 0; second < 1000; second++) {
-    const share = second >= 300 && second < 600 ? 0.3 : 0.03
-    const busy = [0, 0, 0, 0]
-    for (const shard of shards) busy[shard] = Math.min(1, busy[shard]! + share)
-    for (const shift of balance.measured(second * 1000, alone(...busy))) {
-      const loads = loadsOf(...shards.map(() => 100)).filter(({ partition }) => shards[partition] === shift.from)
-      for (const load of partitionsToMove(shift, alone(...busy), loads)) {
-        shards[load.partition] = shift.to
-        moves++
-      }
-    }
-    if (second === 299 || second === 999) expect(new Set(shards).size).toBe(1)
-    if (second === 304) expect(busy).toEqual([0.6, 0.6, 0.6, 0.6])
-  }
-  expect(moves).toBe(6 + 8 + 6)
+  const { afterMs, spreads } = firstPlan(alone(0.9, 0), 8, balance)!
+  balance.stayed(afterMs, spreads[0]!)
+  expect(firstPlan(alone(0.9, 0), 8, balance, afterMs)).toBeNull()
+  expect(firstPlan(alone(0.9, 0), 8, balance, afterMs + 59_000)).toEqual({ afterMs: 1000, count: 2, spreads })
 })
 
-test('a load takes as many of 31 shards as it needs, as it grows and as it falls, and then stays', () => {
+test('the shards that end go to the least loaded ones, and idle ones are dealt out in turn', () => {
+  expect(homesAmong(2, alone(0.3, 0.1, 0.05, 0.25))).toEqual([0, 1, 0, 1])
+  expect(homesAmong(2, alone(0, 0, 0, 0, 0, 0))).toEqual([0, 1, 0, 1, 0, 1])
+})
+
+test('a load takes as many of 63 shards as it needs, as it grows and as it falls, and then stays', () => {
   const balance = new ShardBalance(LIGHT_MS)
-  const shards = new Array<number>(64).fill(0)
+  let shardOf = new Array<number>(256).fill(0)
+  let count = 1
   let nowMs = 0
   const play = (cores: number, seconds: number) => {
-    let moves = 0
+    let changes = 0
     for (const endMs = nowMs + seconds * 1000; nowMs < endMs; nowMs += 1000) {
       const on = (shard: number) =>
-        loadsOf(...shards.map(() => 1)).filter(({ partition }) => shards[partition] === shard)
-      const times = alone(...Array.from({ length: 31 }, (_, shard) => Math.min(1, (on(shard).length * cores) / 64)))
-      for (const shift of balance.measured(nowMs, times)) {
-        const moved = partitionsToMove(shift, times, on(shift.from))
-        for (const { partition } of moved) shards[partition] = shift.to
-        moves += moved.length
+        weighed(...shardOf.map(() => 1)).filter(({ partition }) => shardOf[partition] === shard)
+      const loads = alone(...Array.from({ length: count }, (_, shard) => Math.min(1, (on(shard).length * cores) / 256)))
+      const plan = balance.measured(nowMs, loads, 63)
+      for (const { from, to } of plan.spreads) {
+        for (const { partition } of partitionsToMove(loads[from]!.ran, loads[to]?.ran ?? 0, on(from)))
+          shardOf[partition] = to
       }
+      if (plan.count < count) shardOf = shardOf.map((shard) => homesAmong(plan.count, loads)[shard]!)
+      changes += plan.spreads.length + Math.abs(plan.count - count)
+      count = plan.count
     }
-    return moves
+    return changes
   }
-  for (const [cores, count] of [
-    [0.9, 2],
-    [8, 16],
-    [1.8, 4],
-    [0.3, 1],
-  ] as const) {
-    play(cores, 12)
-    expect([new Set(shards).size, play(cores, 30)]).toEqual([count, 0])
-  }
+  const counts = [0.9, 8, 60, 1.8, 0.3].map((cores) => {
+    play(cores, 24)
+    expect(play(cores, 60)).toBe(0)
+    return count
+  })
+  expect(counts).toEqual([2, 16, 63, 4, 1])
 })
 
 test('a spread evens out two shards, and counts the load that the other already has', () => {
-  const shift = { kind: 'spread', from: 0, to: 1, needed: [0, 1] } as const
-  const moved = (ran: number[], ...records: number[]) =>
-    partitionsToMove(shift, alone(...ran), loadsOf(...records)).map((load) => load.records)
-  expect(moved([0.9, 0], 6, 4, 3, 2)).toEqual([4, 3])
-  expect(moved([0.9, 0.5], 5, 5)).toEqual([])
-  expect(moved([0.9, 0.1], 5, 5)).toEqual([5])
-  expect(moved([1, 0], 7)).toEqual([])
+  const moved = (from: number, to: number, ...weights: number[]) =>
+    partitionsToMove(from, to, weighed(...weights)).map(({ weight }) => weight)
+  expect(moved(0.9, 0, 6, 4, 3, 2)).toEqual([4, 3])
+  expect(moved(0.9, 0.5, 5, 5)).toEqual([])
+  expect(moved(0.9, 0.1, 5, 5)).toEqual([5])
+  expect(moved(1, 0, 7)).toEqual([])
 })

@@ -41,7 +41,7 @@ export const STATE = {
   ],
 }
 
-type Shard = BrokerMetricsOptions['shards'][number]
+type Shard = ReturnType<BrokerMetricsOptions['shards']>[number]['shared']
 
 export function shardWith(reports: Partial<Shard>): Shard {
   return {
@@ -60,7 +60,10 @@ export const late: Shard = {
   clientMetrics: () => never,
 }
 
-export function stage(options: Partial<BrokerMetricsOptions> = {}) {
+/** A hole among the shards is one that does not run. */
+type StageOptions = Partial<Omit<BrokerMetricsOptions, 'shards'>> & { readonly shards?: readonly Shard[] }
+
+export function stage({ shards = [shardWith({})], ...options }: StageOptions = {}) {
   const counters = new Counters(createCountersMemory(1), 0)
   const histograms = new Histograms(createHistogramsMemory(1), 0)
   const errorsMemory = createErrorCountsMemory(2)
@@ -68,7 +71,7 @@ export function stage(options: Partial<BrokerMetricsOptions> = {}) {
   const controlErrors = new ErrorCounts(errorsMemory, 1)
   const metrics = new BrokerMetrics({
     image: new MetadataImage(),
-    shards: [shardWith({})],
+    shards: () => shards.flatMap((shared, index) => ({ index, shared })),
     groupLagsMax: 3,
     groupLagSumsMax: 3,
     partitionOffsetsMax: 2,

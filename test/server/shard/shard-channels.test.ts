@@ -54,7 +54,7 @@ function request(
   value: number,
   onResponse: Requester['onResponse'] = () => undefined,
 ): void {
-  channels.request(to, message(REQUEST, channels.issueTicket({ onResponse }), value))
+  channels.request(to, message(REQUEST, channels.issueTicket(to, { onResponse }), value))
 }
 
 function send(channels: ShardChannels, to: number, value: number): void {

@@ -52,7 +52,7 @@ export class Storage {
       journal: () => ({ writesSynced: 0, bytesWritten: 0 }),
       drainer: { onDurable: nothing, pace: { onJournalWrite: nothing } },
       threshold: { onJournalWrite: nothing },
-      counters: { set: nothing },
+      counters: { setTotal: nothing },
       histograms: { observe: nothing },
       tick: { micros: 0 },
       onWriteDurable,

@@ -1,8 +1,6 @@
 // Bugs that are injected into the storage on purpose. Each must be found, or the campaign checks the wrong things.
 
-import { textHash } from '../../../src/base/lib/text-hash.ts'
 import { DISK_ALIGNED, DISK_SYNC, DISK_UNCACHED } from '../../../src/base/native/contract.ts'
-import type { TopicImage } from '../../../src/cluster/metadata/topics.ts'
 import { HighWatermarkTracker } from '../../../src/cluster/replication/high-watermark.ts'
 import { BatchCheck } from '../../../src/storage/journal/batch-check.ts'
 import { FileRotation } from '../../../src/storage/journal/file-rotation.ts'
@@ -18,7 +16,7 @@ import type { Segment } from '../../../src/storage/log/segment/segment.ts'
 import { RowChanges } from '../../../src/storage/shard-storage/checkpoint/row-changes.ts'
 import { DiskSpace } from '../../../src/storage/shard-storage/disk/disk-space.ts'
 import { DiskWriter } from '../../../src/storage/shard-storage/disk/disk-writer.ts'
-import { Routes } from '../../../src/storage/shard-storage/routes.ts'
+import { Placement } from '../../../src/storage/shard-storage/placement.ts'
 import { Storage } from '../../../src/storage/shard-storage/storage.ts'
 import { DirectWrites } from '../../../src/storage/shard-storage/write/direct-writes.ts'
 import { Drainer } from '../../../src/storage/shard-storage/write/drainer.ts'
@@ -449,15 +447,6 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
   'topic-recreated-elsewhere': {
     breaks: /another task is writing this file/,
     hint: 241,
-    install: () =>
-      replaceMethod(
-        Routes.prototype,
-        'addTopic',
-        (original: (image: TopicImage) => void) =>
-          function (this: Routes, image: TopicImage): void {
-            original.call(this, image)
-            Object.assign(this.topicById(image.topicId)!, { ordinal: textHash(image.topicId) & 0xff })
-          },
-      ),
+    install: () => replaceMethod(Placement.prototype, 'vacate', () => () => false),
   },
 }

@@ -149,7 +149,7 @@ export class TwoDisks {
         ...this.#search,
         clock: hastyClock(node),
         isOnline: () => true,
-        shards: node.shards.map(({ relocation }) => relocation),
+        shards: () => new Map(node.shards.map(({ relocation }, index) => [index, relocation])),
         notes: this.#notes,
         homes: { place },
         spareBytes: 1,

@@ -295,10 +295,22 @@ export class Workload {
   /** The partition goes to another shard, if it can. No metadata comes meanwhile. */
   async #changeShard({ name }: TopicHistory, { partition, requestedStart }: PartitionHistory): Promise<void> {
     const node = this.#node
-    if (node.shards.length === 1 || node.disk.fault !== null) return
+    if (node.disk.fault !== null) return
     // A deletion that a move overtakes is rejected, and its client retries.
     if (requestedStart > 0) await this.#settle()
-    await node.settle(node.move(name, partition, this.#random() % node.shards.length))
+    if (this.#random() % 8 === 0) await this.#changeShards()
+    else await node.settle(node.move(name, partition, this.#random() % node.shards.length))
+  }
+
+  /** A shard begins or ends, or the shards forget the paths that partitions have left. */
+  async #changeShards(): Promise<void> {
+    const node = this.#node
+    const dice = this.#random() % 3
+    // An end moves every partition of the shard.
+    await this.#settle()
+    await node.settle<unknown>(
+      dice === 0 ? node.beginShard() : dice === 1 ? node.endShard() : node.scaler.freeVacated(),
+    )
   }
 
   #move(topic: TopicHistory): void {
@@ -331,7 +343,8 @@ export class Workload {
     const isEmptied = expected < logStartOffset || (expected === logStartOffset && beginsWithGap)
     if (isEmptied) promised.fullTruncation = expected
     // This call makes a shard write checkpoints, which race with the truncation in the log's files.
-    if (this.#random() % 2 === 0) for (const shard of node.shards) shard.mayMovePartitions(-1).catch(() => undefined)
+    if (this.#random() % 2 === 0)
+      for (const shard of node.shards) shard.changes.prepareMoves([], -1).catch(() => undefined)
     const end = await node.settle(node.truncate(topic.name, promised.partition, target))
     if (end !== expected)
       throw new Violation(`${topic.name}-${promised.partition} is truncated to ${end}, not ${expected}`)

@@ -23,6 +23,7 @@ function writer(some: Partial<CheckpointWriterOptions> = {}): CheckpointWriter {
     disk,
     directory: DIRECTORY,
     shard: 0,
+    position: some.shard ?? 0,
     shards: 1,
     runEpoch: 1,
     lastGeneration: 0,

@@ -2,7 +2,8 @@ import { expect, test } from 'vitest'
 import { LOST, UNASSIGNED } from '../../../src/base/model/directory-ids.ts'
 import { ZERO_UUID } from '../../../src/base/model/uuid.ts'
 import type { TopicImage } from '../../../src/cluster/metadata/topics.ts'
-import { Routes } from '../../../src/storage/shard-storage/routes.ts'
+import { firstShards } from '../../../src/storage/shard-storage/placement.ts'
+import { type PartitionRoute, Routes } from '../../../src/storage/shard-storage/routes.ts'
 import { partitionChange, partitionRecord, topicRecord, uuid } from '../../cluster/metadata/records.ts'
 import { imageOf } from '../../server/api/harness.ts'
 
@@ -17,41 +18,85 @@ function shardsOf(routes: Routes, image: TopicImage): number[] {
   return [0, 1, 2].map((partition) => routes.addPartition(image, partition).shard)
 }
 
-test('a recreated topic gets the same shards as before', () => {
+test('a recreated topic gets the same shards as before, until their removals have ended', () => {
   const routes = new Routes(SHARDS)
   const images = Array.from({ length: 50 }, (_, i) => topic(`topic-${i}`, i))
   const first = images.map((image) => shardsOf(routes, image))
+  routes.move(routes.topicByName('topic-0')!.partitions[0]!, 3)
+  first[0]![0] = 3
   for (const image of images) routes.removeTopic(image)
-  const again = images.toReversed().map(({ name }, i) => shardsOf(routes, topic(name, 100 + i)))
-  expect(again.toReversed()).toEqual(first)
+  routes.placement.ageVacated()
+  const again = images.toReversed().map(({ name }, i) => topic(name, 100 + i))
+  expect(again.map((image) => shardsOf(routes, image)).toReversed()).toEqual(first)
+
+  // The paths that were left later stay for one more round.
+  for (const image of again) routes.removeTopic(image)
+  routes.placement.forgetAged()
+  expect(shardsOf(routes, topic('topic-0', 200))).toEqual([3, 1, 2])
+  routes.placement.ageVacated()
+  routes.placement.forgetAged()
+  expect(shardsOf(routes, topic('topic-2', 201))).not.toEqual(first[2])
 })
 
-test('the first partitions start on one shard, but not those of internal topics, and none after a move', () => {
+test('new partitions go only to the shards that stay', () => {
   const routes = new Routes(SHARDS)
-  routes.beginTogether(7)
-  expect(shardsOf(routes, topic('__consumer_offsets', 1))).toEqual([0, 1, 2])
-  const first = topic('first', 2)
-  expect([shardsOf(routes, first), shardsOf(routes, topic('second', 3))].flat()).toEqual([0, 0, 0, 0, 0, 0])
-  routes.move(routes.topicByName('second')!.partitions[0]!, 3)
-  expect(shardsOf(routes, topic('third', 4))).toEqual([3, 0, 1])
-  routes.removeTopic(first)
-  expect(shardsOf(routes, topic('first', 5))).toEqual([0, 0, 0])
+  routes.setShards(firstShards(1))
+  expect(shardsOf(routes, topic('first', 1))).toEqual([0, 0, 0])
+  routes.setShards({ running: [0, 1, 2], staying: [0, 1] })
+  expect(shardsOf(routes, topic('second', 2))).toEqual([1, 0, 1])
 })
 
-test('partitions beyond those that start on one shard are spread', () => {
+test('a table that begins with a copy has the same handles and shards, and chooses alike from then on', () => {
   const routes = new Routes(SHARDS)
-  routes.beginTogether(1)
-  expect(shardsOf(routes, topic('wide', 1))).toEqual([0, 1, 2])
-  expect(shardsOf(routes, topic('next', 2))).toEqual([1, 2, 3])
+  const images = ['a', 'b', 'c'].map((name, i) => topic(name, i))
+  for (const image of images) shardsOf(routes, image)
+  routes.move(routes.topicByName('c')!.partitions[1]!, 0)
+  routes.removeTopic(images.shift()!)
+
+  const copied = new Routes(SHARDS)
+  const shards = firstShards(SHARDS)
+  copied.begin({ shards, copy: structuredClone(routes.copy()) }, () => {
+    for (const image of images) shardsOf(copied, image)
+  })
+  routes.setShards(shards)
+  for (const each of [routes, copied]) for (const image of [topic('a', 10), topic('d', 11)]) shardsOf(each, image)
+  expect(copied.copy()).toEqual(routes.copy())
 })
 
-test('a few topics are spread evenly, many nearly so', () => {
-  const routes = new Routes(SHARDS)
-  const few = ['orders', 'payments', 'users', 'events'].map((name, i) => shardsOf(routes, topic(name, i))[0])
-  expect(new Set(few).size).toBe(SHARDS)
-  const counts = new Array(SHARDS).fill(0)
-  for (let i = 0; i < 20_000; i++) counts[shardsOf(routes, topic(`topic-${i}`, 10 + i))[0]!]++
-  expect(Math.min(...counts)).toBeGreaterThan(4500)
+test('any topics of a cluster are spread evenly: each by itself, all together, and the first replicas', () => {
+  const spreadOf = (routes: readonly PartitionRoute[], shards: number) => {
+    const counts = Array.from({ length: shards }, (_, shard) => routes.filter((route) => route.shard === shard).length)
+    return Math.max(...counts) - Math.min(...counts)
+  }
+  for (const shards of [2, 3, 4, 6, 7, 15]) {
+    for (const brokers of [1, 3, 4, 6]) {
+      for (const partitions of [1, 2, 3, 6, 12, 31]) {
+        const routes = new Routes(shards, () => null, [], 0)
+        const topics = Array.from({ length: 12 }, (_, id) => {
+          // The controller rotates the replicas through the brokers.
+          const replicasOf = (partition: number) =>
+            [0, 1, 2].slice(0, brokers).map((i) => (id + partition + i) % brokers)
+          const records = Array.from({ length: partitions }, (_, i) =>
+            partitionRecord(id + 1, i, { replicas: replicasOf(i) }),
+          )
+          const image = imageOf(topicRecord('t', id + 1), ...records).topics.byName('t')!
+          routes.addTopic(image)
+          return records.map((_, i) => routes.addPartition(image, i)).filter(({ placement }) => placement === 'here')
+        })
+        const what = `${shards} shards, ${brokers} brokers, ${partitions} partitions`
+        for (const each of [...topics, topics.flat()]) {
+          expect(
+            spreadOf(
+              each.filter(({ isPreferred }) => isPreferred),
+              shards,
+            ),
+            what,
+          ).toBeLessThanOrEqual(1)
+          expect(spreadOf(each, shards), what).toBeLessThanOrEqual(2)
+        }
+      }
+    }
+  }
 })
 
 const FIRST = uuid(101)

@@ -208,7 +208,7 @@ test.each(['index', 'timeindex'])(
     const truncation = node.truncate('t', 0, 2)
     await world.until(() => create !== null)
     // To measure its disk, a shard writes checkpoints.
-    const checkpoint = node.shards[0]!.mayMovePartitions(30)
+    const checkpoint = node.shards[0]!.changes.prepareMoves([], 30)
     for (let ticks = 0; ticks < 20; ticks++) await node.tick()
     create!()
     const [endOffset] = await node.settle(Promise.all([truncation, checkpoint]))

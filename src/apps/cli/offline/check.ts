@@ -43,7 +43,7 @@ import {
 } from '../../../storage/shard-storage/recovery/evidence.ts'
 import { neededEvidence } from '../../../storage/shard-storage/recovery/held-evidence.ts'
 import { readLastRun, untornTopicsOf } from '../../../storage/shard-storage/recovery/last-run.ts'
-import { trustedCheckpoints } from '../../../storage/shard-storage/recovery/shard-recovery.ts'
+import { trustedCheckpoints } from '../../../storage/shard-storage/recovery/trusted-checkpoints.ts'
 import type { Finding } from './finding.ts'
 import { LogsCheck } from './logs-check.ts'
 import { Placement } from './placement.ts'

@@ -34,6 +34,8 @@ export const standIn: Native = {
   ringDoorbell: wake,
   resolveName,
   pinThread() {},
+  unpinThread() {},
+  releaseMemory() {},
   nameThread() {},
   scanFile: () => Promise.reject(systemError('pread', 'ENOSYS')),
   isAbandoned: () => false,

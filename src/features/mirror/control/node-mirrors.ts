@@ -17,6 +17,7 @@ import type { ControlContext } from '../../../server/api/define-api.ts'
 import type { FeatureService, ServiceHost } from '../../../server/broker/control-feature.ts'
 import type { ServingNode } from '../../../server/broker/service.ts'
 import { ServiceThread } from '../../../server/broker/threads/service-thread.ts'
+import type { ShardHandle } from '../../../server/broker/threads/shard-handle.ts'
 import { serveMirrorQuery } from '../api/mirrors.ts'
 import type { MirrorSource } from '../config/sources.ts'
 import { allMirrors, deletedTopics, isMirrorConfig, mirroredTopicOf, mirrorStateOf } from '../metadata/mirrors.ts'
@@ -118,6 +119,12 @@ export class NodeMirrors implements FeatureService {
     return this.#thread.close()
   }
 
+  /** The shard's settings have the sources of the node's start, which may have been reloaded since. */
+  onShardBegun(shard: ShardHandle): void {
+    if (this.#sources !== this.#options.settings.mirrorSources)
+      void shard.feature<MirrorShardCalls>('mirror').useSources(this.#sources, '')
+  }
+
   /** Returns the sources that mirror topics copy from, and that this node's settings lack. */
   missingSources(): string[] {
     const needed = new Set(this.#stored.topics.flatMap(({ state }) => (isReadOnly(state) ? state.source : [])))
@@ -165,7 +172,7 @@ export class NodeMirrors implements FeatureService {
 
   /** A scrape leaves out the shards that hang. */
   async #facts(isAsked: (shard: number) => boolean = () => true): Promise<MirrorFacts> {
-    const shards = this.#node?.shards.filter((_, shard) => isAsked(shard)) ?? []
+    const shards = this.#node?.shards().filter(({ index }) => isAsked(index)) ?? []
     const reports = (
       await Promise.all(shards.map((shard) => shard.feature<MirrorShardCalls>('mirror').report()))
     ).filter((each) => each !== null)
@@ -204,7 +211,7 @@ export class NodeMirrors implements FeatureService {
 
     // The connections are opened anew even for the same settings, because a store that they name may have changed.
     this.#sources = [...this.#sources.filter((each) => each !== before), ...(after === null ? [] : [after])]
-    const shards = this.#node?.shards ?? []
+    const shards = this.#node?.shards() ?? []
     await Promise.all([
       thread.call.useSources(this.#sources, name),
       ...shards.map((shard) => shard.feature<MirrorShardCalls>('mirror').useSources(this.#sources, name)),

@@ -102,7 +102,7 @@ export class NodeTier implements FeatureService {
   async metrics(hasResponded: (shard: number) => boolean): Promise<Family[]> {
     const report = await this.#report(
       this.#image!,
-      this.#host.shards().filter((_, shard) => hasResponded(shard)),
+      this.#host.shards().filter(({ index }) => hasResponded(index)),
     )
     if (report === null) return []
     const traffic = this.#thread?.running ? ((await this.#relay('traffic', [])) as TierTraffic) : NO_TRAFFIC

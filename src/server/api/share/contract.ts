@@ -96,7 +96,7 @@ export interface ShareShard {
   /** Ends a visit's wait without acquiring anything. */
   endWait(id: number): void
   /** Releases the member's records, and ends its waits. */
-  release(member: Member): void
+  release(member: Member): Promise<void>
   counts(request: { readonly groupId: string; readonly handle: number }): ShareCounts
   /** Returns null while the state is being loaded. */
   list(order: ListOrder): OpenRecords[] | null
@@ -107,7 +107,7 @@ export interface ShareShard {
 }
 
 export interface ShareShards {
-  readonly count: number
+  readonly running: readonly number[]
   /** A call to the caller's own shard begins before this returns. Never rejects. */
   call<Name extends keyof ShareShard>(
     shard: number,

@@ -1,6 +1,6 @@
 // The share sessions of a broker (KIP-932): one for a group and member. Each lives on the shard of the connection that
-// opened it, and ends with that connection. A request on another shard's connection asks all shards for it, which
-// clients hardly ever need.
+// opened it, and moves and ends with that connection. A request on another shard's connection asks all shards for it,
+// which clients hardly ever need.
 //
 // A user who has little may exceed a limit, so that one who has reached it does not lock the others out.
 //
@@ -24,9 +24,21 @@ const PARTITIONS_MAX = 500_000
 const ALLOWANCE_PART = 1 / 32
 const EXCESS_PART = 1 / 8
 
+/** A session that moves to another shard with its connection. It survives JSON. */
+export interface MovedSession extends Member {
+  readonly principal: string
+  readonly partitions: readonly PartitionId[]
+  readonly epoch: number
+}
+
 export interface SessionConnection {
-  /** It is called when the connection has ended. While it is set, the connection stays on its shard. */
-  onEnded: (() => void) | null
+  /** It is null while the connection has no share session. */
+  shareSessions: {
+    /** The connection has ended. */
+    close(): void
+    /** The connection leaves this shard. */
+    takeAlong(): MovedSession[]
+  } | null
 }
 
 /** A holding counts one user's sessions on this shard, and their partitions. */
@@ -70,7 +82,7 @@ export class ShareSessions {
     const { groupId, memberId } = step
     const { shards, totals, sessionsMax } = this.#options
     const dropped = this.drop(step)
-    const holding = this.#holdings.get(principal) ?? { principal, sessionCount: 0, partitionCount: 0 }
+    const holding = this.#holdingOf(principal)
     const session: ShareSession = {
       groupId,
       memberId,
@@ -86,7 +98,7 @@ export class ShareSessions {
     ])
     if (this.#byKey.get(sessionKey(step)) !== session) return failed(ErrorCode.ShareSessionNotFound)
     // Connections are spread evenly, so this shard stands for all.
-    const ownCount = (holding.sessionCount - 1) * shards.count + 1
+    const ownCount = (holding.sessionCount - 1) * shards.running.length + 1
     if (fits(totals.get(COUNTER.shareSessions), ownCount, sessionsMax)) return this.stepHere(step)!
     this.#remove(session)
     return failed(ErrorCode.ShareSessionLimitReached)
@@ -123,6 +135,14 @@ export class ShareSessions {
     return failed(ErrorCode.ShareSessionLimitReached)
   }
 
+  /** The connection has brought the session from another shard. One that the member has opened since prevails. */
+  adopt({ principal, partitions, ...moved }: MovedSession, connection: SessionConnection): void {
+    if (this.#byKey.has(sessionKey(moved))) return
+    const holding = this.#holdingOf(principal)
+    this.#add({ ...moved, connection, holding, partitions: new Map(partitions.map((each) => [keyOf(each), each])) })
+    this.#countPartitions(holding, partitions.length)
+  }
+
   async drop(member: Member): Promise<void> {
     const session = this.#byKey.get(sessionKey(member))
     if (session !== undefined) this.#remove(session)
@@ -141,9 +161,13 @@ export class ShareSessions {
     if (this.#releases.get(key) === released) this.#releases.delete(key)
   }
 
+  #holdingOf(principal: string): Holding {
+    return this.#holdings.get(principal) ?? { principal, sessionCount: 0, partitionCount: 0 }
+  }
+
   #others(): number[] {
     const { shardIndex, shards } = this.#options
-    return Array.from({ length: shards.count - 1 }, (_, i) => (i < shardIndex ? i : i + 1))
+    return shards.running.filter((shard) => shard !== shardIndex)
   }
 
   #add(session: ShareSession): void {
@@ -152,11 +176,20 @@ export class ShareSessions {
     this.#holdings.set(holding.principal, holding)
     const ofConnection = this.#byConnection.get(connection) ?? new Set()
     this.#byConnection.set(connection, ofConnection.add(session))
-    connection.onEnded = () => {
-      for (const each of ofConnection) this.#close(each)
+    connection.shareSessions = {
+      close: () => {
+        for (const each of ofConnection) this.#close(each)
+      },
+      takeAlong: () => [...ofConnection].map((each) => this.#takeAlong(each)),
     }
     this.#byKey.set(sessionKey(session), session)
     this.#options.counters.add(COUNTER.shareSessions, 1)
+  }
+
+  #takeAlong(session: ShareSession): MovedSession {
+    const { groupId, memberId, epoch, partitions, holding } = session
+    this.#remove(session)
+    return { groupId, memberId, epoch, partitions: [...partitions.values()], principal: holding.principal }
   }
 
   #close(session: ShareSession): void {
@@ -170,7 +203,7 @@ export class ShareSessions {
     ofConnection.delete(session)
     if (ofConnection.size === 0) {
       this.#byConnection.delete(connection)
-      connection.onEnded = null
+      connection.shareSessions = null
     }
     this.#byKey.delete(sessionKey(session))
     this.#countPartitions(holding, -partitions.size)

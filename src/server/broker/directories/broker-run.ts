@@ -118,9 +118,6 @@ export class BrokerRun {
       await this.#directories.endRunWithJournals(brokerEpoch)
       return
     }
-    await this.#directories.endRun(
-      brokerEpoch,
-      closed.map((logs) => logs.ends),
-    )
+    await this.#directories.endRun(brokerEpoch, closed)
   }
 }

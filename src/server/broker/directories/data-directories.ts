@@ -43,6 +43,7 @@ import {
 } from '../../../storage/shard-storage/disk/offset-checkpoint.ts'
 import { removeDeletedDirectories } from '../../../storage/shard-storage/disk/renamed-directories.ts'
 import type { ShardDirectories } from '../../../storage/shard-storage/disk/shard-directory.ts'
+import { directoryOfShard } from '../../../storage/shard-storage/placement.ts'
 import {
   announceToLastRun,
   endLastRun,
@@ -53,8 +54,9 @@ import {
   writeRunRecord,
 } from '../../../storage/shard-storage/recovery/last-run.ts'
 import type { DisplacedPartition } from '../../../storage/shard-storage/relocation/whereabouts.ts'
-import { directoryOfPartition, directoryOfShard, shardsOfDirectory } from '../../../storage/shard-storage/routes.ts'
+import { directoryOfPartition } from '../../../storage/shard-storage/routes.ts'
 import type { LogDirDescription, LogSize } from '../../api/define-api.ts'
+import type { ClosedLogs } from '../../shard/reports/closed-logs.ts'
 import { hasRunIn } from './earlier-runs.ts'
 import { KnownDirectories, MissingDiskError } from './known-directories.ts'
 
@@ -193,12 +195,12 @@ export class DataDirectories {
     return this.all[directoryOfShard(shard, this.all.length)]!
   }
 
-  /** Describes a shard's directory, and the others, for that shard. */
+  /** Describes a shard's directory, which has that many shards, and the others. */
   describeFor(shard: number, shards: number): ShardDirectories {
     const number = directoryOfShard(shard, this.all.length)
     return {
       ids: this.ids,
-      shards: shardsOfDirectory(number, shards, this.all.length),
+      shards,
       isNeeded: number === 0,
       isLost: this.all[number]!.failure !== null,
     }
@@ -298,15 +300,15 @@ export class DataDirectories {
   }
 
   /**
-   * Marks a clean shutdown with all acknowledged records fsynced in segments. `ends` has the log end offsets of each
+   * Marks a clean shutdown with all acknowledged records fsynced in segments. `closed` has the log end offsets of each
    * shard.
    */
-  async endRun(brokerEpoch: number, ends: readonly (readonly PartitionOffset[])[]): Promise<void> {
+  async endRun(brokerEpoch: number, closed: readonly Pick<ClosedLogs, 'shardIndex' | 'ends'>[]): Promise<void> {
     await this.endRunWithJournals(brokerEpoch)
     await this.each(({ path }) => removeNeededRun(this.#disk, path))
     await this.#incarnations?.end(brokerEpoch)
     await this.each(async (directory) => {
-      const endsHere = ends.filter((_, shard) => this.ofShard(shard) === directory).flat()
+      const endsHere = closed.flatMap(({ shardIndex, ends }) => (this.ofShard(shardIndex) === directory ? ends : []))
       await writeCleanShutdown(this.#disk, directory.path, brokerEpoch, endsHere)
     })
   }
@@ -321,12 +323,12 @@ export class DataDirectories {
    * the files of shards that no longer exist or now have another directory. Checkpoints go last, because a journal
    * cannot be read without one.
    */
-  async onRecovered(shards: number, runEpoch: number): Promise<void> {
+  async onRecovered(shards: readonly number[], runEpoch: number): Promise<void> {
     await this.each(async (directory) => {
       const { path } = directory
       await this.#disk.syncDirectory(path)
       await storeNeededRun(this.#disk, path, runEpoch)
-      await removeOldJournals(this.#disk, path, (shard) => shard >= shards || this.ofShard(shard) !== directory)
+      await removeOldJournals(this.#disk, path, (shard) => !shards.includes(shard) || this.ofShard(shard) !== directory)
     })
     await this.#incarnations?.takenOver()
   }

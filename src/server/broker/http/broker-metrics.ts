@@ -33,11 +33,12 @@ type Shard = Pick<Calls<ShardApi>, 'state' | 'groupLags' | 'clientMetrics' | 'pa
 
 export interface BrokerMetricsOptions {
   readonly image: MetadataImage
-  readonly shards: readonly Shard[]
-  /** The counters and histograms of each shard. */
+  /** Returns the shards that run at this moment. */
+  readonly shards: () => readonly { readonly index: number; readonly shared: Shard }[]
+  /** The counters and histograms of each shard that the node may have. */
   readonly counters: readonly Counters[]
   readonly histograms: readonly Histograms[]
-  /** The counts of each shard, then those of the control thread. */
+  /** The counts of each of those, then those of the control thread. */
   readonly errors: readonly ErrorCounts[]
   readonly arenaBytes: number
   readonly listenerNames: readonly string[]
@@ -152,6 +153,11 @@ const COUNTED: readonly (readonly [CounterName, name: string, help: string])[] =
   ['cleanedLogs', 'cleaner_passes_total', 'Compaction passes of the log cleaner, each over one partition.'],
   ['cleanerReadBytes', 'cleaner_read_bytes_total', 'Bytes read by the log cleaner.'],
   ['cleanerWrittenBytes', 'cleaner_written_bytes_total', 'Bytes written by the log cleaner.'],
+  [
+    'partitionsMoved',
+    'moved_partitions_total',
+    'Partitions that the shard has given to other shards of its log directory.',
+  ],
   ['ticks', 'event_loop_ticks_total', "Iterations (ticks) of the shard's event loop."],
   ['shareAcquiredRecords', 'share_acquired_records_total', 'Records delivered to members of share groups.'],
   [
@@ -241,7 +247,7 @@ export class BrokerMetrics {
     ]
   }
 
-  /** Resolves to the result of each shard, with null for a shard that timed out. */
+  /** Resolves to the result of each shard by its number: null if it timed out, and a hole if it does not run. */
   async #collect<Result>(request: (shard: Shard) => Promise<Result>): Promise<(Result | null)[]> {
     const { shards, stateTimeoutMs } = this.#options
     let timer: NodeJS.Timeout | undefined
@@ -249,7 +255,13 @@ export class BrokerMetrics {
       timer = setTimeout(resolve, stateTimeoutMs, null)
     })
     try {
-      return await Promise.all(shards.map((shard) => Promise.race([request(shard), timeout])))
+      const results: (Result | null)[] = []
+      await Promise.all(
+        shards().map(async ({ index, shared }) => {
+          results[index] = await Promise.race([request(shared), timeout])
+        }),
+      )
+      return results
     } finally {
       clearTimeout(timer)
     }
@@ -261,6 +273,7 @@ export class BrokerMetrics {
     return (await Promise.all(features.map(async (feature) => (await feature.metrics?.(hasResponded)) ?? []))).flat()
   }
 
+  /** A shard has its counters whether or not it runs, so that no series appears late and no sum goes back. */
   #counted(): Family[] {
     const snapshots = this.#options.counters.map((each) => each.snapshot())
     const samplesOf = (counted: CounterName) =>
@@ -334,7 +347,7 @@ export class BrokerMetrics {
       gauge(
         'shard_up',
         `1 if the shard responded to this scrape within ${stateTimeoutMs} ms, else 0.`,
-        states.map((state, shard) => ({ labels: { shard }, value: state === null ? 0 : 1 })),
+        states.flatMap((state, shard) => ({ labels: { shard }, value: state === null ? 0 : 1 })),
       ),
       gauge(
         'connections',
@@ -439,7 +452,7 @@ export class BrokerMetrics {
       gauge(
         'arena_bytes',
         'Size of the shard arena, the memory for requests, responses and recent batches.',
-        states.map((_, shard) => ({ labels: { shard }, value: arenaBytes })),
+        states.flatMap((_, shard) => ({ labels: { shard }, value: arenaBytes })),
       ),
     ]
   }

@@ -72,7 +72,7 @@ export function consoleNode(settings: Settings, node: ServingNode, hasRegistry: 
     },
     needsCertificate: needsCertificate(settings, node.listeners),
     hasRegistry,
-    shards: node.shards.length,
+    shards: node.shared.shards,
     counters: node.shared.counters,
     histograms: node.shared.histograms,
   }

@@ -96,10 +96,10 @@ function metricsOf(
   const links = () => linkMetrics(settings['node.id'], node.failingLinks())
   return new BrokerMetrics({
     image: plane.image,
-    shards: shards.map(({ shared }) => shared),
-    counters: counters.slice(0, shards.length),
-    histograms: shards.map((_, shard) => new Histograms(histograms, shard)),
-    errors: Array.from({ length: shards.length + 1 }, (_, thread) => new ErrorCounts(errors, thread)),
+    shards,
+    counters: counters.slice(0, shared.shards),
+    histograms: Array.from({ length: shared.shards }, (_, shard) => new Histograms(histograms, shard)),
+    errors: Array.from({ length: shared.shards + 1 }, (_, thread) => new ErrorCounts(errors, thread)),
     arenaBytes: settings['millrace.arena.bytes'],
     listenerNames: listeners.map(({ name }) => name),
     logDirectories: directories.all,

@@ -5,7 +5,7 @@ import { diskReserveBytes } from '../../../base/config/limits.ts'
 import { spaceOf } from '../../../base/lib/file-system-space.ts'
 import type { ReportedDisk } from '../../../base/wire/generated/63-broker-heartbeat.ts'
 import { FreedSpace } from '../../../cluster/balance/freed-space.ts'
-import type { LedTraffic } from '../../shard/reports/led-traffic.ts'
+import type { ShardTraffic } from '../../shard/reports/led-traffic.ts'
 import type { DataDirectories } from '../directories/data-directories.ts'
 
 interface MeasuredDisk {
@@ -28,16 +28,16 @@ export class DiskUsage {
   }
 
   /** `shards` has a fresh report of each shard. */
-  async measure(shards: readonly LedTraffic[], nowMs: number): Promise<ReportedDisk[]> {
+  async measure(shards: readonly ShardTraffic[], nowMs: number): Promise<ReportedDisk[]> {
     const directories = this.#directories
-    const reserveBytes = diskReserveBytes(this.#journalBytes, shards.length)
     const measured: MeasuredDisk[] = []
     for (const [i, directory] of directories.all.entries()) {
       if (directory.failure !== null) continue
       const { path } = directory
       const { usedBytes: fileBytes, freeBytes } = await spaceOf(path)
 
-      const itsShards = shards.filter((_, shard) => directories.ofShard(shard) === directory)
+      const itsShards = shards.filter(({ shardIndex }) => directories.ofShard(shardIndex) === directory)
+      const reserveBytes = diskReserveBytes(this.#journalBytes, itsShards.length)
       const logBytes = itsShards.reduce((sum, each) => sum + each.logBytes, 0)
       const evictableBytes = itsShards.reduce((sum, each) => sum + each.evictableBytes, 0)
       const usedBytes = Math.max(0, this.#freed[i]!.measure(fileBytes, logBytes, nowMs) - evictableBytes)

@@ -18,7 +18,7 @@ import type { LoadReport, ReportedDisk } from '../../../base/wire/generated/63-b
 import { balanceSettings } from '../../../cluster/metadata/balance-state.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
 import { dynamicSetting } from '../../../cluster/metadata/topic-defaults.ts'
-import { joinTraffic, type LedTraffic } from '../../shard/reports/led-traffic.ts'
+import { joinTraffic, type ShardTraffic } from '../../shard/reports/led-traffic.ts'
 import type { DataDirectories } from '../directories/data-directories.ts'
 import { DiskUsage } from './disk-usage.ts'
 import { LedPartitions } from './led-partitions.ts'
@@ -43,7 +43,7 @@ export interface LoadReporterOptions {
   readonly peers: Pick<LinkWatch, 'reachedIds' | 'unreachedIds'>
   readonly log: Log
   /** Resolves to a report for each shard. */
-  readonly ledTraffic: () => Promise<LedTraffic[]>
+  readonly ledTraffic: () => Promise<ShardTraffic[]>
   /** Returns a number that grows whenever a log of this broker is written or read. */
   readonly trafficBytes: () => number
   /** See `FeatureService.missingSources`. */

@@ -27,7 +27,6 @@ import {
   type Whereabouts,
   type WhereaboutsOptions,
 } from '../../../storage/shard-storage/relocation/whereabouts.ts'
-import { shardsOfDirectory } from '../../../storage/shard-storage/routes.ts'
 import type { PartitionName } from '../../api/define-api.ts'
 import type { DataDirectories } from '../directories/data-directories.ts'
 import type { BrokerShards } from '../threads/broker-shards.ts'
@@ -117,7 +116,10 @@ export class NodeRelocations {
 
   async handOver(): Promise<void> {
     const { shards, log } = this.#options
-    const handed = await handOverDisplaced({ ...this.#search, shards: shards.relocating }, this.#found.displaced)
+    const handed = await handOverDisplaced(
+      { ...this.#search, shards: [...shards.relocating.values()] },
+      this.#found.displaced,
+    )
     for (const { topic, partition, path } of handed)
       log.info(`${topic}-${partition} is found in ${path}, and is served there`)
   }
@@ -245,16 +247,16 @@ export class NodeRelocations {
 
   #relocate(order: Order): Promise<string | null> {
     const { env, settings, directories, shards } = this.#options
-    const shardCount = shardsOfDirectory(order.to, shards.all.length, directories.all.length)
+    const shardCount = shards.scaler.runningIn(order.to).length
     const options = {
       ...this.#search,
       clock: env.clock,
       isOnline: (directory: number) => directories.all[directory]!.failure === null,
-      shards: shards.relocating,
+      shards: () => shards.relocating,
       notes: this.#notes!,
       spareBytes: SPARE_RESERVES * diskReserveBytes(settings['millrace.journal.bytes'], shardCount),
       withoutMetadata: <Result>(task: () => Promise<Result>) => shards.withoutMetadata(task),
     }
-    return relocate(options, order)
+    return shards.scaler.relocating(order, () => relocate(options, order))
   }
 }

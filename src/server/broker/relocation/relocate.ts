@@ -4,6 +4,7 @@
 // Thread: control. The shards' part is in server/shard/relocation/.
 // Invariant: nothing is appended to the copy before the note of the switch is durable, nor to the original after it.
 import { type Clock, type Disk, DiskError } from '../../../base/lib/env.ts'
+import { directoryOfShard } from '../../../storage/shard-storage/placement.ts'
 import type { CopyProgress } from '../../../storage/shard-storage/relocation/log-copy.ts'
 import {
   futurePath,
@@ -13,7 +14,6 @@ import {
   type RelocationNotes,
 } from '../../../storage/shard-storage/relocation/notes.ts'
 import { type Homes, isOfTopic, type Root } from '../../../storage/shard-storage/relocation/whereabouts.ts'
-import { directoryOfShard } from '../../../storage/shard-storage/routes.ts'
 import { isObstacle, type Obstacle, type RelocatingShard } from '../../shard/relocation/relocating-shard.ts'
 
 // The numbers below were chosen, not measured.
@@ -35,7 +35,8 @@ export interface RelocateOptions {
   readonly disk: Disk
   readonly roots: readonly Root[]
   readonly isOnline: (directory: number) => boolean
-  readonly shards: readonly RelocatingShard[]
+  /** Returns the shards by their numbers. Some may begin during a relocation, but none ends. */
+  readonly shards: () => ReadonlyMap<number, RelocatingShard>
   readonly notes: RelocationNotes
   readonly homes: Pick<Homes, 'place'>
   /** A copy leaves this much free, so that its directory goes on taking records. */
@@ -60,7 +61,7 @@ const CANCELLED: Obstacle = { reason: 'it was cancelled', isFinal: true }
 /** Resolves to null when the partition is in that directory and the metadata says so, or else to why it has stayed. */
 export async function relocate(options: RelocateOptions, order: Order): Promise<string | null> {
   const { topic, topicId, partition, to } = order
-  const pair = await options.shards[0]!.shardsFor({ topic, topicId, partition }, to)
+  const pair = await options.shards().get(0)!.shardsFor({ topic, topicId, partition }, to)
   if (pair === null) return 'the replica is offline, or no longer on this broker'
   if (pair.source === pair.target) return null
   return (await new Relocation(options, order, pair.source, pair.target).run())?.reason ?? null
@@ -84,7 +85,7 @@ class Relocation {
     this.#order = order
     this.#sourceIndex = source
     this.#targetIndex = target
-    this.#source = shards[source]!
+    this.#source = shards().get(source)!
     this.#from = directoryOfShard(source, roots.length)
     this.#root = roots[to]!.path
     this.#futurePath = futurePath(this.#root, order)
@@ -177,17 +178,17 @@ class Relocation {
   }
 
   async #switch(): Promise<Obstacle | null> {
-    const { shards } = this.#options
+    const shards = this.#options.shards()
     const { topicId, partition } = this.#order
-    const held = await Promise.all(shards.map((shard) => shard.beginSwitch(topicId, partition)))
+    const held = await Promise.all(Array.from(shards.values(), (shard) => shard.beginSwitch(topicId, partition)))
     const obstacle = held.includes(false)
       ? { reason: 'its followers have to catch up, or its topic has to finish growing', isFinal: false }
       : await this.#handOver()
     const owner = obstacle === null ? this.#targetIndex : this.#sourceIndex
     const target = obstacle === null ? owner : null
     // The owner refuses appends until then, so the other shards must not send theirs earlier.
-    await shards[owner]!.endSwitch(target)
-    await Promise.all(shards.filter((_, index) => index !== owner).map((shard) => shard.endSwitch(target)))
+    await shards.get(owner)!.endSwitch(target)
+    await Promise.all(Array.from(shards, ([index, shard]) => index !== owner && shard.endSwitch(target)))
     return obstacle
   }
 
@@ -195,7 +196,7 @@ class Relocation {
     const { shards, notes } = this.#options
     const log = await this.#source.freezeLog()
     if (isObstacle(log)) return log
-    const obstacle = await shards[this.#targetIndex]!.adoptCopy(this.#futurePath, log)
+    const obstacle = await shards().get(this.#targetIndex)!.adoptCopy(this.#futurePath, log)
     if (obstacle !== null) return obstacle
     const switched = { ...this.#note, isSwitched: true }
     await notes.replace(this.#note, switched)

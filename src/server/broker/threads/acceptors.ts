@@ -33,6 +33,8 @@ export interface AcceptorsOptions {
   rings: readonly Int32Array[]
   /** It takes the place of the rings where the engine is their writer. */
   give: ((shard: number, descriptor: number, listener: number, addressSlot: number) => void) | null
+  /** Each new connection goes to the one of these shards that has the fewest. */
+  targetShards: () => readonly number[]
   sleep: SleepFlags
   wake: (shard: number) => void
   /** The total of connections that have closed on the shard or left it, less those that came from other shards. */
@@ -64,7 +66,6 @@ export class Acceptors {
   readonly #tls: TlsAccepts
   /** The sockets that wait because of their address's rate. */
   readonly #held = new Set<number>()
-  #targetShards: readonly number[] | null = null
 
   constructor(options: AcceptorsOptions) {
     this.#options = options
@@ -108,11 +109,6 @@ export class Acceptors {
 
   resume(): void {
     this.#acceptor.pause(1)
-  }
-
-  /** Sends each new connection to the one of these shards that has the fewest. Until this call all shards take part. */
-  directTo(shards: readonly number[]): void {
-    this.#targetShards = shards
   }
 
   /** Takes a connection of the engine itself, to which no quota applies. */
@@ -206,7 +202,7 @@ export class Acceptors {
   #leastLoaded(): number {
     let least = 0
     let leastCount = Number.POSITIVE_INFINITY
-    for (const shard of this.#targetShards ?? this.#writers.keys()) {
+    for (const shard of this.#options.targetShards()) {
       const count = this.#givenCounts[shard]! - this.#options.endedCount(shard)
       if (count >= leastCount) continue
       least = shard

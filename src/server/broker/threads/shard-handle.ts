@@ -1,20 +1,22 @@
 // A shard as the control thread sees it: the thread that it runs on, and the calls to it.
 //
-// Thread: control. If a shard's thread ends before it is told to, the broker fails: `onFatal`.
+// Thread: control. If the thread of a shard that is needed ends before it is told to, the broker fails: `onFatal`.
 
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads'
+import { LIMITS } from '../../../base/config/limits.ts'
 import type { Settings } from '../../../base/config/settings.ts'
 import { threadProgram } from '../../../base/lib/package-folder.ts'
 import type { Calls } from '../../../base/lib/thread-calls.ts'
-import { ThreadCalls, type ThreadPort } from '../../../base/lib/thread-calls.ts'
+import { proxy, ThreadCalls, type ThreadPort } from '../../../base/lib/thread-calls.ts'
 import { threadFlags } from '../../../base/lib/thread-flags.ts'
 import { type ThreadTime, threadTimeOf } from '../../../base/lib/thread-time.ts'
-import type { MovedLog } from '../../../storage/shard-storage/log-moves.ts'
+import { COUNTER, Counters } from '../../../base/observe/counters.ts'
+import type { ChangingShard } from '../../shard/changes/changing-shard.ts'
 import type { RelocatingShard } from '../../shard/relocation/relocating-shard.ts'
 import type { ClosedLogs } from '../../shard/reports/closed-logs.ts'
+import { helperThreadsOf, type SharedMemory } from '../../shard/shared-memory.ts'
+import type { BalancedShard } from '../scaling/shard-balancer.ts'
 import { featureCalls } from './feature-calls.ts'
-import type { MovingShard } from './partition-mover.ts'
-import type { BalancedShard } from './shard-balancer.ts'
 import type { ControlApi, ShardApi, ShardData } from './thread-apis.ts'
 
 /**
@@ -55,14 +57,14 @@ export function workerThread(shardIndex: number): ShardThread {
   }
 }
 
-/** Starts the workers that a node with these settings needs. A node that is only a controller needs none. */
+/** Starts the workers of the shards that every start has. A node that is only a controller needs none. */
 export function startWorkers(settings: Settings): ShardThread[] {
   if (!settings['process.roles'].includes('broker')) return []
-  return Array.from({ length: shardCount(settings) }, (_, shardIndex) => workerThread(shardIndex))
+  return Array.from({ length: settings['log.dirs'].length }, (_, shardIndex) => workerThread(shardIndex))
 }
 
 /** Each log directory needs at least one shard. */
-export function shardCount(settings: Settings): number {
+export function shardsMaxOf(settings: Settings): number {
   return Math.max(settings['millrace.shards'], settings['log.dirs'].length)
 }
 
@@ -88,33 +90,67 @@ export function callingThread(run: (data: ShardData, port: MessagePort) => void)
   }
 }
 
+export interface ShardHandleOptions {
+  readonly index: number
+  readonly shared: SharedMemory
+  /** Without this, a failure of the shard concerns nobody else until `need` is called. */
+  readonly isNeeded: boolean
+}
+
+/** Where the failures of a shard go. */
+interface Failures {
+  isNeeded: boolean
+  /** Resolves with the first failure while the shard is not needed. */
+  readonly spared: Promise<Error>
+  readonly control: ControlApi
+}
+
 /**
  * Most methods of `ShardApi` are used through `call`, `notify` and `shared`. The methods here are those that keep
  * state.
  */
-export class ShardHandle extends ThreadCalls<ShardApi, ControlApi> implements MovingShard, BalancedShard {
+export class ShardHandle extends ThreadCalls<ShardApi, ControlApi> implements BalancedShard {
+  readonly index: number
+  readonly changes = proxy<ChangingShard>((step, args) => this.call.change(step as keyof ChangingShard, args))
+  readonly relocation = proxy<RelocatingShard>((step, args) => this.call.relocate(step as keyof RelocatingShard, args))
+  readonly shareConnections = this.notify.shareConnections
   readonly #thread: ShardThread
+  readonly #failures: Failures
   readonly #ended: Promise<Error>
+  readonly #counters: Counters
+  readonly #helperThreads: readonly Int32Array[]
   /** The kernel's id of the thread, or null while it is unknown. */
   #threadId: number | null = null
   #isEnding = false
-  /** Passes the log that this shard gives away to its new owner. Set by `givePartition`. */
-  #take: ((log: MovedLog) => Promise<void>) | null = null
 
-  constructor(thread: ShardThread, control: Omit<ControlApi, 'handOver'>) {
-    const onError = (error: Error) => control.onFatal(error, null)
-    super(
-      thread.port,
-      { ...control, handOver: (log) => this.#take!(log) },
-      { rejecting: ['cleanLog', 'callFeature'], onError },
-    )
+  constructor(thread: ShardThread, control: ControlApi, { index, shared, isNeeded }: ShardHandleOptions) {
+    const failures = failuresOf(control, isNeeded)
+    const onError = (error: Error) => failures.control.onFatal(error, null)
+    super(thread.port, failures.control, { rejecting: ['cleanLog', 'callFeature'], onError })
+    this.index = index
     this.#thread = thread
+    this.#failures = failures
+    this.#counters = new Counters(shared.counters, index)
+    this.#helperThreads = Object.values(helperThreadsOf(shared, index))
+    for (const word of this.#helperThreads) word.fill(0)
     this.#ended = new Promise((resolve) => {
       thread.onEnd((reason) => {
         resolve(reason)
         if (!this.#isEnding) onError(reason)
       })
     })
+  }
+
+  /** Rejects if the shard, which is not needed, fails before the work ends. */
+  unlessFailed<Result>(work: Promise<Result>): Promise<Result> {
+    return Promise.race([work, this.#failures.spared.then((error) => Promise.reject(error))])
+  }
+
+  /** From now on a failure of the shard is one of the broker, or of its log directory. So is an earlier one. */
+  need(): void {
+    const { spared, control } = this.#failures
+    this.#failures.isNeeded = true
+    void spared.then((error) => control.onFatal(error, null))
   }
 
   async open(): Promise<void> {
@@ -126,27 +162,20 @@ export class ShardHandle extends ThreadCalls<ShardApi, ControlApi> implements Mo
     return featureCalls(this, name)
   }
 
-  threadTime(): ThreadTime {
-    const time = this.#threadId === null ? null : threadTimeOf(this.#threadId)
-    return time ?? { ranMs: this.#thread.busyMs(), waitedMs: 0 }
+  threadTimes(): Map<number, ThreadTime> {
+    const own = this.#threadId === null ? null : threadTimeOf(this.#threadId)
+    const times = new Map([[0, own ?? { ranMs: this.#thread.busyMs(), waitedMs: 0 }]])
+    for (const word of this.#helperThreads) {
+      const threadId = Atomics.load(word, 0)
+      const time = threadId === 0 ? null : threadTimeOf(threadId)
+      if (time !== null) times.set(threadId, time)
+    }
+    return times
   }
 
-  readonly partitionLoads = this.shared.partitionLoads
-  readonly shareConnections = this.notify.shareConnections
-  readonly holdPartition = this.call.holdPartition
-  readonly takePartition = this.call.takePartition
-  readonly partitionMoved = this.notify.partitionMoved
-
-  readonly relocation = new Proxy({} as RelocatingShard, {
-    get:
-      (_, step: keyof RelocatingShard) =>
-      (...args: unknown[]) =>
-        this.call.relocate(step, args),
-  })
-
-  givePartition(to: number, take: (log: MovedLog) => Promise<void>): Promise<boolean> {
-    this.#take = take
-    return this.call.givePartition(to)
+  fill(): number {
+    const counters = this.#counters
+    return Math.max(counters.get(COUNTER.fill), counters.get(COUNTER.openConnections) / LIMITS.shardConnectionsMax)
   }
 
   /** Resolves when this shard no longer needs the others, or its thread has ended. */
@@ -154,12 +183,14 @@ export class ShardHandle extends ThreadCalls<ShardApi, ControlApi> implements Mo
     await Promise.race([this.call.settle(), this.#ended])
   }
 
-  /**
-   * Resolves when all acknowledged records are durable. The thread then only waits for `end`. Rejects if the thread
-   * ends first, because the shutdown must not be recorded as clean then.
-   */
-  close(): Promise<ClosedLogs> {
-    return Promise.race([this.call.close(), this.#ended.then((reason) => Promise.reject(reason))])
+  /** Rejects if the thread ends first, because the shutdown must not be recorded as clean then. So does `close`. */
+  beginClose(): Promise<number> {
+    return this.#unlessEnded(this.call.beginClose())
+  }
+
+  /** Resolves when all acknowledged records are durable. The thread then only waits for `end`. */
+  close(drainsMax: number): Promise<ClosedLogs> {
+    return this.#unlessEnded(this.call.close(drainsMax))
   }
 
   /** Resolves when the thread has ended. Every shard must be closed first. */
@@ -169,10 +200,44 @@ export class ShardHandle extends ThreadCalls<ShardApi, ControlApi> implements Mo
     await this.#ended
   }
 
+  /** Ends a shard that nothing uses, and has it remove its checkpoints. */
+  async retire(): Promise<void> {
+    if (!this.#failures.isNeeded) return this.abandon()
+    await this.call.retire()
+    await this.end()
+  }
+
+  /** Like `terminate`, but the thread first closes its files, and lets its fsyncs end. */
+  async abandon(): Promise<void> {
+    this.#isEnding = true
+    this.notify.abandon()
+    await this.#ended
+  }
+
   async terminate(): Promise<void> {
     this.#isEnding = true
     const terminate = this.#thread.terminate ?? this.notify.abandon
     terminate()
     await this.#ended
   }
+
+  #unlessEnded<Result>(work: Promise<Result>): Promise<Result> {
+    return Promise.race([work, this.#ended.then((reason) => Promise.reject(reason))])
+  }
+}
+
+function failuresOf(control: ControlApi, isNeeded: boolean): Failures {
+  let spare = (_error: Error): void => undefined
+  const failures: Failures = {
+    isNeeded,
+    spared: new Promise((resolve) => {
+      spare = resolve
+    }),
+    control: {
+      ...control,
+      onFatal: (error, disk) => (failures.isNeeded ? control.onFatal(error, disk) : spare(error)),
+      onDirectoryLost: (error) => (failures.isNeeded ? control.onDirectoryLost(error) : spare(error)),
+    },
+  }
+  return failures
 }

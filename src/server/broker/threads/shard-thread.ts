@@ -38,6 +38,7 @@ import { INTERNAL_CALLER } from '../../shard/inter-broker/local-broker.ts'
 import { activeProducers } from '../../shard/reports/active-producers.ts'
 import { ledTraffic } from '../../shard/reports/led-traffic.ts'
 import { Shard } from '../../shard/shard.ts'
+import { helperThreadsOf } from '../../shard/shared-memory.ts'
 import { threadSecurity } from '../security/thread-security.ts'
 import { cleanOnOtherThread } from './cleaning-port.ts'
 import { featureCalls, serveFeatures } from './feature-calls.ts'
@@ -55,17 +56,16 @@ const NO_SLOT = -1
  * Starts the shard that `data` describes on the calling thread. It runs until the control thread calls `end` or
  * `abandon` on `port`. `ownsThread` is true if nothing else runs on this thread.
  */
-export function runShard(given: ShardData, port: MessagePort, ownsThread = false, faults?: RequestFaults): void {
-  // No closure below refers to the copy of the image, so its memory is free once the shard has begun.
-  const { image, ...data } = given
+export function runShard(data: ShardData, port: MessagePort, ownsThread = false, faults?: RequestFaults): void {
   const { shardIndex, settings, shared } = data
   const native = loadNative()
   const env = envOf(data, native)
   const log = createLog({ level: settings['millrace.log.level'], thread: `shard-${shardIndex}` })
   const clientLog = new LimitedLog(log, settings['millrace.log.client.lines.max'], () => env.clock.nowMs())
+  let isNeeded = !data.isLate
   const onFatal = (error: Error): void => {
-    // Only a start or a shutdown fails on a full disk, and its caller reports that.
-    if (!isWithoutRoom(error)) log.fatal({ err: error }, error.message)
+    // Only a start or a shutdown fails on a full disk, and its caller reports that. So does that of `openEmpty`.
+    if (isNeeded && !isWithoutRoom(error)) log.fatal({ err: error }, error.message)
     const { operation, path, code } = error as DiskError
     control.notify.onFatal(error, error instanceof DiskError ? { operation, path, code } : null)
   }
@@ -138,12 +138,11 @@ export function runShard(given: ShardData, port: MessagePort, ownsThread = false
     else native.ringDoorbell(Atomics.load(doorbells, thread) - 1)
   }
 
-  const background = new BackgroundPool(log)
+  const background = new BackgroundPool(log, helperThreadsOf(shared, shardIndex).background)
   const shard: Shard = new Shard({
     shardIndex,
     nodeId: data.nodeId,
     hasFollowers: data.hasFollowers,
-    beginsTogether: data.beginsTogether,
     hasOnlyRings: ownsThread && data.listenerNames.every((name) => name === ENGINE_LISTENER.name),
     links: loop.links,
     authorizer: gate.authorizerOf(consumerGroupHeartbeatApi.key),
@@ -211,21 +210,32 @@ export function runShard(given: ShardData, port: MessagePort, ownsThread = false
     tlsAccepts.close()
   }
 
-  shard.image.begin(image)
-  sessions.follow(shard.image)
+  let hasVacated = false
+  shard.routes.onVacated = () => {
+    if (shardIndex === 0 && !hasVacated) control.notify.onVacated()
+    hasVacated = true
+  }
   sessions.onEnding(() => {
     loop.connections.closeEnded()
     loop.wake()
   })
-  control.notify.onApplied(image.offset)
 
   function shardApi(): ShardApi {
     const callFeature = serveFeatures((feature) => shard.features.callsOf(feature))
     return {
-      recover: () => shard.recover(),
+      surveyCheckpoints: () => shard.logs.surveyCheckpoints(),
+      surveyJournals: (slots) => shard.logs.surveyJournals(slots),
+      begin(image, start) {
+        isNeeded = true
+        shard.begin(image, start)
+        sessions.follow(shard.image)
+        control.notify.onApplied(image.offset)
+      },
+      recover: (survey) => shard.recover(survey),
       recoverStrays: (partitions) => shard.recoverStrays(partitions),
       checkpoint: () => shard.checkpoint(),
       open: () => shard.open().then(kernelThreadId),
+      openEmpty: () => shard.logs.storage.openEmpty(),
       listen: (...where) => acceptor.listen(...where),
       accept: (...socket) => loop.connections.accept(...socket),
 
@@ -264,18 +274,16 @@ export function runShard(given: ShardData, port: MessagePort, ownsThread = false
       activeProducers: (partitions) => activeProducers(shard.routes, partitions),
       callFeature: (...call) => turns.run(0, () => callFeature(...call)),
 
-      partitionLoads: () => shard.reports.partitionLoads(LIMITS.partitionsMovedMax),
-      shareConnections: (shards) => loop.connections.share(shards),
-      mayMovePartitions: (checkpointMsMax) => shard.mayMovePartitions(checkpointMsMax),
-      // A partition moves between the same two records on every shard.
-      holdPartition: (topicId, partition) => turns.run(0, () => shard.holdPartition(topicId, partition)),
-      givePartition: (to) => shard.givePartition(to, control.call.handOver),
-      takePartition: (log) => shard.takePartition(log),
-      partitionMoved(to) {
-        shard.partitionMoved(to)
-        loop.connections.follow()
-      },
-
+      shareConnections: (shards) => loop.shareConnections(shards),
+      // Every shard takes a step between the same two metadata records.
+      change: (step, args) =>
+        turns.run(0, async () => {
+          if (step === 'ageVacated') hasVacated = false
+          const result = Reflect.apply(shard.changes[step], shard.changes, args) as Promise<unknown>
+          shard.core.wakeAgain()
+          if (step === 'endMoves') loop.connections.follow()
+          return result
+        }),
       // A step sees all metadata that the control thread had when it called.
       relocate: (step, args) =>
         turns.run(0, async () => {
@@ -292,14 +300,23 @@ export function runShard(given: ShardData, port: MessagePort, ownsThread = false
         while (shard.coordination.transactions.areEnding && env.clock.nowMs() < endMs)
           await env.clock.sleep(SETTLE_POLL_MS)
       },
-      async close() {
+      async beginClose() {
         await turns.run(0, () => shard.beginClose())
         await loop.whenIdle()
-        const logsLeft = await shard.close()
+        return shard.logs.undrainedCount
+      },
+      async close(drainsMax) {
+        const logsLeft = await shard.close(drainsMax)
         await background.close()
         // A closed doorbell must not be rung, so every shard is mute before the first one ends.
         isMute = true
-        return { ends: logsLeft > 0 ? [] : shard.reports.logEnds(), logsLeft }
+        return { shardIndex, ends: logsLeft > 0 ? [] : shard.reports.logEnds(), logsLeft }
+      },
+      async retire() {
+        stopAccepting()
+        await shard.retire()
+        await background.close()
+        isMute = true
       },
       end() {
         turns.close()
@@ -322,7 +339,7 @@ export function runShard(given: ShardData, port: MessagePort, ownsThread = false
   }
 }
 
-function envOf({ shared, settings, shardIndex, directory }: Omit<ShardData, 'image'>, native: Native): Env {
+function envOf({ shared, settings, shardIndex, directory }: ShardData, native: Native): Env {
   const env = realEnvInTurns(new DirectoryTurns(shared.directoryTurns, settings['log.dirs'], shardIndex, realClock))
   if (native.kind !== 'addon') return env
   const filesMax = shared.segmentFilesMax / LIMITS.removedFilesShare

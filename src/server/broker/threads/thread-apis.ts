@@ -2,7 +2,7 @@
 // Record batches and urgent messages go through the rings instead.
 //
 // A new report or command is a method of `ShardApi`, implemented in shard-thread.ts. A new service of the control
-// thread is a method of `ControlApi`, implemented in broker-shards.ts. An error that a method throws ends the broker,
+// thread is a method of `ControlApi`, implemented in shard-launcher.ts. An error that a method throws ends the broker,
 // unless its comment says "Rejects".
 
 import type { MessagePort } from 'node:worker_threads'
@@ -10,7 +10,6 @@ import type { Settings } from '../../../base/config/settings.ts'
 import type { DiskError } from '../../../base/lib/env.ts'
 import type { DamageMark, DamageReport, LossAcceptance, LossRefusal } from '../../../base/model/damage.ts'
 import type { StrandedPartition } from '../../../base/model/links.ts'
-import type { Uuid } from '../../../base/model/uuid.ts'
 import type { LogLevel } from '../../../base/observe/log.ts'
 import type { JwtVerdict } from '../../../base/sasl/server/exchange.ts'
 import type { BrokenLink } from '../../../base/wire/generated/63-broker-heartbeat.ts'
@@ -20,20 +19,22 @@ import type { IsrChange, IsrChangeResponse } from '../../../cluster/replication/
 import type { ClientMetrics } from '../../../services/telemetry/client-telemetry.ts'
 import type { CleaningReport } from '../../../storage/cleaner/clean-log.ts'
 import type { CleaningJob } from '../../../storage/cleaner/cleaning-job.ts'
+import type { Slot } from '../../../storage/journal/checkpoint.ts'
 import type { OffsetChange, PartitionOffset } from '../../../storage/shard-storage/disk/offset-checkpoint.ts'
 import type { ShardDirectories } from '../../../storage/shard-storage/disk/shard-directory.ts'
-import type { MovedLog } from '../../../storage/shard-storage/log-moves.ts'
 import type { RecoveryReport } from '../../../storage/shard-storage/recovery/shard-recovery.ts'
+import type { JournalSurvey, Survey } from '../../../storage/shard-storage/recovery/survey.ts'
+import type { RoutesStart } from '../../../storage/shard-storage/routes.ts'
 import type { UnknownPartition } from '../../../storage/shard-storage/unknown-partition.ts'
 import type { ConnectionList } from '../../api/connection-list.ts'
 import type { ActiveProducer, LogSize, PartitionName } from '../../api/define-api.ts'
 import type { ControlThreadRequests } from '../../net/cold-requests.ts'
+import type { ChangingShard } from '../../shard/changes/changing-shard.ts'
 import type { AreRegistered } from '../../shard/produce/schema-validation.ts'
 import type { RelocatingShard } from '../../shard/relocation/relocating-shard.ts'
 import type { ClosedLogs } from '../../shard/reports/closed-logs.ts'
 import type { ScrapedLags } from '../../shard/reports/lag-scrapes.ts'
 import type { LedTraffic } from '../../shard/reports/led-traffic.ts'
-import type { PartitionLoad } from '../../shard/reports/partition-loads.ts'
 import type { AllPartitionOffsets } from '../../shard/reports/partition-offsets.ts'
 import type { ShardState } from '../../shard/reports/shard-state.ts'
 import type { SharedMemory } from '../../shard/shared-memory.ts'
@@ -45,7 +46,8 @@ export interface ShardData {
   shardIndex: number
   nodeId: number
   hasFollowers: boolean
-  beginsTogether: boolean
+  /** The shard begins in a running node. */
+  isLate: boolean
   clusterId: string
   runEpoch: number
   directory: string
@@ -56,7 +58,6 @@ export interface ShardData {
   tls: NodeTls
   ownDecoyKey: string
   shared: SharedMemory
-  image: ImageCopy
   logStarts: readonly PartitionOffset[]
   cleanOffsets: readonly PartitionOffset[]
   recoveryPoints: readonly PartitionOffset[]
@@ -69,11 +70,16 @@ export interface ShardData {
 /** The methods of a shard that the control thread calls. */
 export interface ShardApi {
   // The start, in this order. Every shard finishes a step before any shard begins the next: see server/shard/shard.ts.
-  recover(): Promise<RecoveryReport>
+  surveyCheckpoints(): Promise<readonly Slot[] | null>
+  surveyJournals(slots: readonly Slot[]): Promise<readonly JournalSurvey[] | null>
+  begin(image: ImageCopy, start: RoutesStart): void
+  recover(survey: Survey | null): Promise<RecoveryReport>
   recoverStrays(partitions: readonly UnknownPartition[]): Promise<void>
   checkpoint(): Promise<void>
   /** Resolves to the kernel's id of the thread, or to null if the system has none. */
   open(): Promise<number | null>
+  /** A shard that begins in a running node takes this step first, and then only `begin` and `open`. */
+  openEmpty(): Promise<void>
   /**
    * Only for the stand-in, whose sockets live on the shard. Returns the bound port. Rejects if the address cannot be
    * bound.
@@ -120,24 +126,22 @@ export interface ShardApi {
   /** It sees all metadata that the control thread had when it called. */
   callFeature: CallFeature
 
-  // Balancing the load between shards: see shard-balancer.ts and partition-mover.ts.
-  partitionLoads(): Promise<readonly PartitionLoad[]>
+  /** Deals the connections to these shards. */
   shareConnections(shards: readonly number[]): void
-  mayMovePartitions(checkpointMsMax: number): Promise<boolean>
-  holdPartition(topicId: Uuid, partition: number): Promise<boolean>
-  /** Calls `ControlApi.handOver` before it resolves to true. */
-  givePartition(to: number): Promise<boolean>
-  takePartition(log: MovedLog): Promise<void>
-  partitionMoved(shard: number): void
-
+  /** Takes a step of `ChangingShard`. */
+  change(step: keyof ChangingShard, args: readonly unknown[]): Promise<unknown>
   /** Takes a step of `RelocatingShard`. */
   relocate(step: keyof RelocatingShard, args: readonly unknown[]): Promise<unknown>
 
   // The shutdown, in this order, and again step by step on all shards.
   /** Closes the client connections, and gives decided transactions a moment to write their markers on any shard. */
   settle(): Promise<void>
-  /** Makes the appends in flight durable, and drains them. The shard wakes no other thread afterwards. */
-  close(): Promise<ClosedLogs>
+  /** Makes the appends in flight durable. Resolves to the number of logs with records that no segment has. */
+  beginClose(): Promise<number>
+  /** Drains those, or only the large ones if there are more. The shard wakes no other thread afterwards. */
+  close(drainsMax: number): Promise<ClosedLogs>
+  /** Takes the place of those three steps for a shard that ends in a running node. */
+  retire(): Promise<void>
   /** Closes the port, which ends a worker thread. */
   end(): void
   /**
@@ -166,8 +170,6 @@ export interface ControlApi extends ControlThreadRequests {
    * failed.
    */
   cleanLog(job: CleaningJob, port: MessagePort): Promise<CleaningReport | null>
-  /** Resolves when the new owner has taken the log of the partition that this shard gives away. */
-  handOver(log: MovedLog): Promise<void>
   /** Requests ISR changes for partitions that the shard leads. `ShardApi.onIsrAltered` follows. */
   alterIsr(changes: readonly IsrChange[]): void
   /** See `Membership`. */
@@ -177,6 +179,8 @@ export interface ControlApi extends ControlThreadRequests {
 
   /** The shard has applied the metadata up to and including `offset`. */
   onApplied(offset: number): void
+  /** The first shard says that `ShardScaler.freeVacated` has work to do. */
+  onVacated(): void
   /** The shard trusts the wall clock at this time. */
   onTimeTrusted(wallMs: number): void
   /** The shard's log directory has run out of space for records, or has space again. */

@@ -123,8 +123,10 @@ export class CoordinatorRequests {
       route: PartitionRoute | undefined,
       codec: Codec<Request, Response>,
       request: Request,
-    ) =>
-      new Promise<CoordinatorResult<Response>>((resolve) => {
+    ): Promise<CoordinatorResult<Response>> =>
+      // A partition that is moving has no coordinator, and a client that learns of that looks for another broker.
+      route?.moved?.then(() => sendTo(route, codec, request)) ??
+      new Promise((resolve) => {
         const onResponse = (response: unknown, error: ErrorCode) => {
           call.onGone = null
           resolve(response === null ? { response, error } : { response: response as Response, error: null })
@@ -196,7 +198,7 @@ export class CoordinatorRequests {
       return null
     }
     const forwarded = new ForwardedRequest(this, requester, route.shard, codec, apiVersion)
-    const ticket = channels.issueTicket(forwarded)
+    const ticket = channels.issueTicket(route.shard, forwarded)
     const message = this.#message
     message.ticket = ticket
     message.handle = route.handle

@@ -12,6 +12,7 @@ import type { Uuid } from '../../../base/model/uuid.ts'
 import { RecordBatchBuilder } from '../../../base/wire/record-batch-builder.ts'
 import type { ImageListener } from '../../../cluster/metadata/listener.ts'
 import type { TopicImage } from '../../../cluster/metadata/topics.ts'
+import type { CoordinatorMemory } from '../../../groups/coordinator/memory.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import { LogRecords } from '../../../storage/log/read/log-records.ts'
 import type { BatchScan } from '../../../storage/shard-storage/batch-scan.ts'
@@ -34,7 +35,9 @@ export interface CoordinatorKind {
   readonly hasEpoch: boolean
   /** The size of one read during the load. */
   readonly loadBytesMax: number
-  create(route: PartitionRoute, host: CoordinatorHost): AnyCoordinator
+  /** The shard's account for this kind. Each coordinator gets a part of it. */
+  readonly memory: CoordinatorMemory
+  create(route: PartitionRoute, host: CoordinatorHost, memory: CoordinatorMemory): AnyCoordinator
   onRemoved(coordinator: AnyCoordinator): void
   /** Runs once a tick. */
   run?(nowMs: number): void
@@ -54,6 +57,7 @@ export interface CoordinatorsOptions
 interface Coordinating {
   readonly kind: CoordinatorKind
   readonly coordinator: AnyCoordinator
+  readonly memory: CoordinatorMemory
   leaderEpoch: number
 }
 
@@ -103,6 +107,16 @@ export class Coordinators implements CoordinatorHost, ImageListener {
   /** Returns undefined if this shard does not own the partition, or another node leads it. */
   byHandle(handle: number): AnyCoordinator | undefined {
     return this.#byHandle.get(handle)?.coordinator
+  }
+
+  /** The sum of the shares that all kinds take of their limits on memory. */
+  get fill(): number {
+    return this.#options.kinds.reduce((sum, { memory }) => sum + memory.fill, 0)
+  }
+
+  /** Returns the partition's part of `fill`. */
+  fillOf(handle: number): number {
+    return this.#byHandle.get(handle)?.memory.fill ?? 0
   }
 
   topicGrown({ topicId }: TopicImage): void {
@@ -210,7 +224,7 @@ export class Coordinators implements CoordinatorHost, ImageListener {
     const { shardIndex, nodeId } = this.#options
     const { handle, topic, partition, shard, placement, log } = route
     const { leader, leaderEpoch } = topic.image.partitions[partition]!
-    // A partition that is being relocated has no coordinator, because its next shard loads one from the log.
+    // A partition that is moving has no coordinator, because its next shard loads one from the log.
     const isLed = shard === shardIndex && placement === 'here' && leader === nodeId && route.moved === null
     const known = this.#byHandle.get(handle)
     const epochsPassed = known === undefined ? 0 : leaderEpoch - known.leaderEpoch
@@ -220,8 +234,9 @@ export class Coordinators implements CoordinatorHost, ImageListener {
     }
     if (known !== undefined) this.#remove(handle)
     if (!isLed) return
-    const coordinator = kind.create(route, this)
-    this.#byHandle.set(handle, { kind, coordinator, leaderEpoch })
+    const memory = kind.memory.part()
+    const coordinator = kind.create(route, this, memory)
+    this.#byHandle.set(handle, { kind, coordinator, memory, leaderEpoch })
     if (log === null || log.endOffset === 0) coordinator.open()
     else this.#load(kind, coordinator, log)
   }

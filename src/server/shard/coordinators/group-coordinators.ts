@@ -48,11 +48,11 @@ export class GroupCoordinators implements CoordinatorKind {
   readonly served = 'groups'
   readonly hasEpoch = false
   readonly loadBytesMax: number
+  readonly memory: CoordinatorMemory
   readonly #options: GroupCoordinatorsOptions
   /** Clients decide how much groups log, so the rate is limited. */
   readonly #log: LimitedLog
   readonly #history: HistoryTopic | null
-  readonly #memory: CoordinatorMemory
   readonly #shared: Pick<GroupMachineOptions, 'topics' | 'pace'>
   readonly #settings: ReturnType<typeof groupSettings>
   readonly #coordinators = new Set<GroupCoordinator>()
@@ -66,16 +66,16 @@ export class GroupCoordinators implements CoordinatorKind {
     }
     this.#options = options
     this.loadBytesMax = settings['offsets.load.buffer.size']
-    this.#memory = new CoordinatorMemory(settings['millrace.shard.group.bytes.max'])
+    this.memory = new CoordinatorMemory(settings['millrace.shard.group.bytes.max'])
     this.#log = new LimitedLog(log, settings['millrace.log.client.lines.max'], () => clock.nowMs())
-    this.#memory.onShortage = (principal) => log.warn({ principal }, MEMORY_USED_UP)
+    this.memory.onShortage = (principal) => log.warn({ principal }, MEMORY_USED_UP)
     const historyTopic = settings['millrace.rebalance.history.topic']
     this.#history = historyTopic ? new HistoryTopic(historyTopic, options, this.#log) : null
   }
 
   /** The memory of members, pending members and committed offsets. */
   get heldBytes(): number {
-    return this.#memory.heldBytes
+    return this.memory.heldBytes
   }
 
   /** The caller may pause. A coordinator that is created meanwhile is left out, or its groups could come twice. */
@@ -83,7 +83,7 @@ export class GroupCoordinators implements CoordinatorKind {
     for (const coordinator of [...this.#coordinators]) yield* coordinator.committedPositions(wallMs)
   }
 
-  create(route: PartitionRoute, host: CoordinatorHost): GroupCoordinator {
+  create(route: PartitionRoute, host: CoordinatorHost, memory: CoordinatorMemory): GroupCoordinator {
     const { settings, random, trustedMs, counters, groupPolicies } = this.#options
     const machine = new GroupMachine({
       ...this.#shared,
@@ -98,7 +98,7 @@ export class GroupCoordinators implements CoordinatorKind {
         counters.add(COUNTER[`rebalances:${rebalance.cause as RebalanceCause}`], 1)
         void this.#history?.append(group, rebalance)
       },
-      memory: this.#memory.part(),
+      memory,
       trustedMs,
       newMemberId: (prefix) => `${prefix.length <= MEMBER_PREFIX_MAX ? prefix : ''}-${randomHex(random)}`,
       log: (message) => this.#log.write('info', () => ({ coordinator: route.partition }), shortened(message)),

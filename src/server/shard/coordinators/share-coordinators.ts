@@ -27,17 +27,17 @@ export class ShareCoordinators implements CoordinatorKind {
   readonly served = 'share partitions'
   readonly hasEpoch = false
   readonly loadBytesMax: number
+  readonly memory: CoordinatorMemory
   readonly #options: ShareCoordinatorsOptions
-  readonly #memory: CoordinatorMemory
   readonly #coordinators = new Set<ShareCoordinator>()
 
   constructor(options: ShareCoordinatorsOptions) {
     this.#options = options
     this.loadBytesMax = options.settings['share.coordinator.load.buffer.size']
-    this.#memory = new CoordinatorMemory(options.settings['millrace.shard.share.state.bytes.max'])
+    this.memory = new CoordinatorMemory(options.settings['millrace.shard.share.state.bytes.max'])
   }
 
-  create(route: PartitionRoute, host: CoordinatorHost): ShareCoordinator {
+  create(route: PartitionRoute, host: CoordinatorHost, memory: CoordinatorMemory): ShareCoordinator {
     const { image, settings, callOwner } = this.#options
     const machine = new ShareStateMachine({
       settings: {
@@ -48,7 +48,7 @@ export class ShareCoordinators implements CoordinatorKind {
           return batchBytesMaxOf(route, settings)
         },
       },
-      memory: this.#memory.part(),
+      memory,
       partitionCountOf: (topicId) => image.topics.partitionCountOf(image.topics.byId(topicId)),
       logEndOffset: () => route.log?.endOffset ?? 0,
     })

@@ -121,7 +121,7 @@ export class OwnerCalls {
     const { shard } = route
     return new Promise((resolve) => {
       const request = new OwnerCallMessage()
-      request.ticket = channels.issueTicket({
+      request.ticket = channels.issueTicket(route.shard, {
         onResponse: (words, at) => resolve(this.#resultOf(shard, result, words, at)),
       })
       request.handle = route.handle

@@ -16,37 +16,48 @@ const MEMORY_RETRY_MS = 5
 type Envelope = [id: number, name: string | null, value: unknown]
 
 export interface ShardCallsOptions
-  extends Pick<ShardCore, 'shardIndex' | 'arenas' | 'channels' | 'metadataVersion' | 'nowMs' | 'wake'> {
+  extends Pick<ShardCore, 'shardIndex' | 'routes' | 'arenas' | 'channels' | 'metadataVersion' | 'nowMs' | 'wake'> {
   pieces: Pieces
 }
 
 // biome-ignore lint/suspicious/noExplicitAny: each method has its own types, which `call` keeps.
 export class ShardCalls<Target extends Record<keyof Target, (argument: any) => unknown>> {
-  readonly count: number
   readonly #options: ShardCallsOptions
   readonly #target: Target
   readonly #message = new CallMessage()
-  readonly #pending = new Map<number, (result: never) => void>()
+  readonly #pending = new Map<number, { readonly shard: number; readonly resolve: (result: never) => void }>()
   readonly #unsent = new Queue<{ shard: number; bytes: Uint8Array; isLast: boolean }>()
   /** The pieces of the text that each shard has begun. */
   readonly #begun = new Map<number, Uint8Array[]>()
   #lastId = 0
 
-  constructor(count: number, target: Target, options: ShardCallsOptions) {
-    this.count = count
+  constructor(target: Target, options: ShardCallsOptions) {
     this.#target = target
     this.#options = options
   }
 
-  /** A call to this shard begins before this returns. The methods must not throw. */
+  get running(): readonly number[] {
+    return this.#options.routes.shards.running
+  }
+
+  /** Returns whether that shard has yet to get a message of this one, or to respond to one. */
+  isWaitingFor(shard: number): boolean {
+    return this.#unsent.length > 0 || [...this.#pending.values()].some((call) => call.shard === shard)
+  }
+
+  /**
+   * A call to this shard begins before this returns. It also takes the calls to a shard that has ended, since it has
+   * just as little of what the caller looks for there. The methods must not throw.
+   */
   call<Name extends keyof Target & string>(
     shard: number,
     name: Name,
     argument: Parameters<Target[Name]>[0],
   ): Promise<Awaited<ReturnType<Target[Name]>>> {
-    if (shard === this.#options.shardIndex) return Promise.resolve(this.#target[name](argument) as never)
+    const isHere = shard === this.#options.shardIndex || !this.running.includes(shard)
+    if (isHere) return Promise.resolve(this.#target[name](argument) as never)
     return new Promise((resolve) => {
-      this.#pending.set(++this.#lastId, resolve)
+      this.#pending.set(++this.#lastId, { shard, resolve })
       this.#send(shard, [this.#lastId, name, argument])
     })
   }
@@ -73,7 +84,7 @@ export class ShardCalls<Target extends Record<keyof Target, (argument: any) => u
 
   #onEnvelope(shard: number, [id, name, value]: Envelope): void {
     if (name === null) {
-      this.#pending.get(id)!(value as never)
+      this.#pending.get(id)!.resolve(value as never)
       this.#pending.delete(id)
     } else {
       const result = this.#target[name as keyof Target](value)

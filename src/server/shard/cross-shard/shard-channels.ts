@@ -49,6 +49,8 @@ export class ShardChannels {
   readonly #roomMin: number
   /** The requesters by ticket. Tickets are reused. */
   readonly #requesters: (Requester | null)[] = []
+  /** The thread that owes the response, by ticket. */
+  readonly #responders: number[] = []
   readonly #freeTickets: number[] = []
 
   constructor(options: ShardChannelsOptions) {
@@ -71,11 +73,18 @@ export class ShardChannels {
     return this.#options.credits
   }
 
-  /** Returns a ticket whose response goes to `requester`. */
-  issueTicket(requester: Requester): number {
+  /** Returns a ticket whose response comes from `thread`, and goes to `requester`. */
+  issueTicket(thread: number, requester: Requester): number {
     const ticket = this.#freeTickets.pop() ?? this.#requesters.length
     this.#requesters[ticket] = requester
+    this.#responders[ticket] = thread
     return ticket
+  }
+
+  /** Returns whether the thread has yet to take a message of this one, or to respond to one. */
+  isWaitingFor(thread: number): boolean {
+    if (this.#writers[thread]?.isEmpty() === false || this.#unsent[thread]!.length > 0) return true
+    return this.#requesters.some((requester, ticket) => requester !== null && this.#responders[ticket] === thread)
   }
 
   /** Sends a request to a thread, now or when there is a credit. */

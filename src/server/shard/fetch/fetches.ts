@@ -137,7 +137,7 @@ export class Fetches implements FetchContext, ImageListener {
     remote.bytesMax = bytesMax
     remote.shard = route.shard
     const request = this.#fetch
-    request.ticket = channels.issueTicket(remote)
+    request.ticket = channels.issueTicket(route.shard, remote)
     request.handle = route.handle
     request.metadataVersion = metadataVersion()
     request.fetchOffset = part.fetchOffset
@@ -166,7 +166,7 @@ export class Fetches implements FetchContext, ImageListener {
     }
     const watching = this.#watching.take()
     watching.watcher = watcher
-    watching.ticket = channels.issueTicket(watching)
+    watching.ticket = channels.issueTicket(route.shard, watching)
     watching.shard = route.shard
     watcher.remoteWatch = watching
     const request = this.#watch

@@ -11,7 +11,7 @@ import type { ShardCore } from '../shard-core.ts'
 /** A consumer without a session asks for one with every fetch, and the other shards must not be woken that often. */
 const RECLAIM_INTERVAL_MS = 1000
 
-type Options = Pick<ShardCore, 'settings' | 'counters' | 'totals' | 'channels' | 'shardIndex' | 'shardCount'>
+type Options = Pick<ShardCore, 'settings' | 'counters' | 'totals' | 'channels' | 'shardIndex' | 'routes'>
 
 export class NodeSessionSlots implements SessionSlots {
   readonly #options: Options
@@ -33,11 +33,11 @@ export class NodeSessionSlots implements SessionSlots {
   }
 
   reclaim(nowMs: number): void {
-    const { counters, totals, channels, shardIndex, shardCount } = this.#options
+    const { counters, totals, channels, shardIndex, routes } = this.#options
     const haveOthersSessions = totals.get(COUNTER.fetchSessions) > counters.get(COUNTER.fetchSessions)
     if (nowMs < this.#reclaimAtMs || !haveOthersSessions) return
 
     this.#reclaimAtMs = nowMs + RECLAIM_INTERVAL_MS
-    for (let shard = 0; shard < shardCount; shard++) if (shard !== shardIndex) channels.send(shard, evictSessions)
+    for (const shard of routes.shards.running) if (shard !== shardIndex) channels.send(shard, evictSessions)
   }
 }

@@ -14,6 +14,7 @@ import {
   DECOMPRESSOR_DONE,
   DECOMPRESSOR_RUNG,
   DECOMPRESSOR_SLOTS,
+  DECOMPRESSOR_THREAD_ID,
   DECOMPRESSOR_WORDS,
   type Native,
   RUN_RESULT_WORDS,
@@ -25,6 +26,8 @@ export interface DecompressionsOptions {
   native: Native
   arenas: readonly ArenaView[]
   doorbell: number
+  /** Its one word gets the kernel's id of the thread. */
+  threadId: Int32Array
   /** The batch's rows are at `slot` of `results` and `rows`, and are valid only during this call. */
   onDecompressed: (append: Append, slot: number) => void
 }
@@ -75,6 +78,7 @@ export class Decompressions {
     // The flag is cleared first, so that the thread rings the doorbell for any batch that the load below misses.
     Atomics.store(progress, DECOMPRESSOR_RUNG, 0)
     const done = Atomics.load(progress, DECOMPRESSOR_DONE)
+    this.#options.threadId[0] = progress[DECOMPRESSOR_THREAD_ID]!
     for (; this.#done !== done; this.#done = (this.#done + 1) | 0) {
       const append = this.#inFlight.shift()!
       this.#leave(append.log!)

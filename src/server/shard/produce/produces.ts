@@ -23,7 +23,7 @@ import type { ProduceScreen, RequestPolicy } from '../../api/request-policy.ts'
 import type { Background } from '../background.ts'
 import { ProduceMessage, ProduceResponseMessage } from '../cross-shard/messages/produce.ts'
 import type { Requester } from '../cross-shard/shard-channels.ts'
-import type { MovingPartition } from '../moving-partition.ts'
+import type { MovingPartitions } from '../moving-partitions.ts'
 import type { ShardCore } from '../shard-core.ts'
 import type { Acknowledgements } from './acknowledgements.ts'
 import type { Append, AppendCaller, InternalTransaction } from './append.ts'
@@ -44,7 +44,7 @@ export interface ProducesOptions extends ShardCore {
   storage: Storage
   background: Background
   doorbell: number
-  moving: Pick<MovingPartition, 'keep'>
+  moving: Pick<MovingPartitions, 'keep'>
   verificationRequests: Pick<VerificationRequests, 'addPartition'>
   areRegistered: AreRegistered | undefined
   requestPolicies: readonly RequestPolicy[]
@@ -87,6 +87,7 @@ export class Produces implements ProduceContext {
       native,
       arenas,
       doorbell,
+      threadId: options.helperThreads.decompressor,
       onDecompressed: (append, slot) => this.#appends.onDecompressed(append, slot),
     })
     this.#recompressions = new Recompressions({
@@ -357,7 +358,7 @@ export class Produces implements ProduceContext {
     route.appendsInFlight++
     forwarded.resultIndex = resultIndex
     const request = this.#request
-    request.ticket = channels.issueTicket(forwarded)
+    request.ticket = channels.issueTicket(route.shard, forwarded)
     request.handle = route.handle
     request.metadataVersion = metadataVersion()
     request.arena = shardIndex

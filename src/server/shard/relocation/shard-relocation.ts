@@ -14,7 +14,9 @@ import type { MovedLog } from '../../../storage/shard-storage/log-moves.ts'
 import { type CopyProgress, LogCopy } from '../../../storage/shard-storage/relocation/log-copy.ts'
 import type { NamedPartition } from '../../../storage/shard-storage/relocation/notes.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
+import type { JoinedFeatures } from '../joined-features.ts'
 import type { LocalLogs } from '../local-logs.ts'
+import type { PartitionUsers } from '../partition-users.ts'
 import type { ShardCore } from '../shard-core.ts'
 import type { ShardOptions } from '../shard-options.ts'
 import type { HandedLog, Obstacle, RelocatingShard } from './relocating-shard.ts'
@@ -25,22 +27,11 @@ const DAMAGED: Obstacle = { reason: 'the replica is damaged, and can move after 
 const BUSY: Obstacle = { reason: 'other work on its files has to end', isFinal: false }
 const UNSETTLED: Obstacle = { reason: 'its leader or its in-sync replicas are changing, or lag', isFinal: false }
 
-/** What the rest of the shard does when a partition leaves it or arrives. */
-export interface PartitionUsers {
-  /** Stops the appends, and the partition's coordinator. Resolves to whether none is in flight. */
-  hold(route: PartitionRoute): Promise<boolean>
-  /** Resolves to false if something still changes the log. */
-  whenIdle(route: PartitionRoute): Promise<boolean>
-  /** The log is about to close here. */
-  onLeaving(route: PartitionRoute): void
-  /** The route names the owner, whether or not it has changed. */
-  resume(route: PartitionRoute, hasArrived: boolean): void
-}
-
 export interface ShardRelocationOptions extends Pick<ShardCore, 'shardIndex' | 'routes' | 'native' | 'disk'> {
   /** Its writes fail on a full disk, and its failures leave this shard's directory online. */
   readonly copyDisk: Disk
   readonly logs: LocalLogs
+  readonly features: Pick<JoinedFeatures, 'pins' | 'onArrived'>
   readonly users: PartitionUsers
   readonly storeCleanOffsets: ShardOptions['storeCleanOffsets']
   readonly storeLogStarts: ShardOptions['storeLogStarts']
@@ -132,7 +123,8 @@ export class ShardRelocation implements RelocatingShard {
     const route = this.#routeOf({ topicId, partition })
     if (route === undefined) return false
     this.#switching = { route, owner: route.shard, adopted: null }
-    return this.#options.users.hold(route)
+    const { features, users } = this.#options
+    return !features.pins(route) && (await users.hold([route])).size === 0
   }
 
   freezeLog(): Promise<MovedLog | Obstacle> {
@@ -140,7 +132,7 @@ export class ShardRelocation implements RelocatingShard {
     const { moves, storage } = logs
     return this.#onSource(async (source) => {
       const { route, log, copy } = source
-      if (!(await users.whenIdle(route)) || storage.fileChanges.isBusy(log)) return BUSY
+      if ((await users.whenIdle([route])).size === 0 || storage.fileChanges.isBusy(log)) return BUSY
       if (log.damage !== null) return DAMAGED
       if (!moves.matchesMetadata(route, log) || !moves.isCommitted(log)) return UNSETTLED
       log.beginMove()
@@ -185,7 +177,7 @@ export class ShardRelocation implements RelocatingShard {
   }
 
   async endSwitch(target: number | null): Promise<void> {
-    const { routes, logs, users } = this.#options
+    const { routes, logs, users, features } = this.#options
     if (this.#switching === null) return
     const { route, owner, adopted } = this.#switching
     this.#switching = null
@@ -193,8 +185,12 @@ export class ShardRelocation implements RelocatingShard {
     // This shard's directory has failed since it opened the copy.
     if (adopted !== null && target === null) logs.manager.handOver(route, owner)
     adopted?.endMove()
-    if (target !== null) routes.move(route, target)
-    users.resume(route, adopted !== null && target !== null)
+    if (target !== null) {
+      routes.move(route, target)
+      routes.vacate(route, owner)
+      if (adopted !== null) features.onArrived(adopted)
+    }
+    users.resume()
   }
 
   #thaw(): void {
@@ -226,8 +222,8 @@ export class ShardRelocation implements RelocatingShard {
   }
 
   async adoptDisplaced(all: readonly (HandedLog & { readonly foundIn: number })[]): Promise<boolean> {
-    const { shardIndex, routes, logs } = this.#options
-    const own = all.filter((each) => routes.shardIn(this.#routeOf(each)!, each.foundIn) === shardIndex)
+    const { shardIndex, logs } = this.#options
+    const own = all.filter(({ foundIn }, i) => this.#heirOf(i, foundIn) === shardIndex)
     const adopt = async () => {
       await this.#storeCleanOffsets(own)
       for (const each of own) await logs.moves.open(this.#routeOf(each)!, each.log)
@@ -244,9 +240,9 @@ export class ShardRelocation implements RelocatingShard {
     const { shardIndex, routes, logs, storeCleanOffsets, storeLogStarts } = this.#options
     const { directory, manager, storage } = logs
     const released: PartitionLog[] = []
-    for (const each of all) {
+    for (const [i, each] of all.entries()) {
       const route = this.#routeOf(each)!
-      const owner = routes.shardIn(route, each.foundIn)
+      const owner = this.#heirOf(i, each.foundIn)
       if (route.log === null || owner === shardIndex) routes.move(route, owner)
       else {
         released.push(route.log)
@@ -270,6 +266,12 @@ export class ShardRelocation implements RelocatingShard {
 
   get #isLost(): boolean {
     return this.#options.logs.directory.isLost
+  }
+
+  /** The displaced partitions are dealt to the shards by their place in the list, which both steps get alike. */
+  #heirOf(place: number, directory: number): number {
+    const shards = this.#options.routes.placement.stayingIn(directory)
+    return shards[place % shards.length]!
   }
 
   #routeOf({ topicId, partition }: Omit<NamedPartition, 'topic'>): PartitionRoute | undefined {

@@ -98,6 +98,19 @@ export class EmptyPartitions implements ImageListener {
     wake()
   }
 
+  /**
+   * The partition goes to another shard. Returns false if it must stay, because that one would not know the proposal.
+   */
+  giveUp(route: PartitionRoute): boolean {
+    const led = this.#find(route)
+    if (led === undefined) return true
+    if (led.proposal !== null) return false
+    this.#led.take(route.topic.image.topicId, route.partition)
+    led.followers.wake()
+    this.#options.wake()
+    return true
+  }
+
   /** An accepted proposal stands until the metadata has its ISR, because a new log takes its ISR from there. */
   onResponses(responses: readonly IsrChangeResponse[]): void {
     for (const { change, error } of responses) {

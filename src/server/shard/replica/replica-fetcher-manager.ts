@@ -113,7 +113,7 @@ export class ReplicaFetcherManager implements ImageListener {
     return partition?.openLog === log && this.#fetchers.get(partition.leaderId)!.refetch(partition, offset)
   }
 
-  // --- a partition moves to another shard: see moving-partition.ts ---------------------------------------------------
+  // --- partitions move to other shards: see moving-partitions.ts ---------------------------------------------
 
   /** Some log is being truncated or fsynced for its leader. */
   get isChanging(): boolean {
@@ -125,9 +125,9 @@ export class ReplicaFetcherManager implements ImageListener {
     if (this.#isOpen) this.#reconcile(topic.image, partition)
   }
 
-  onMoved({ topic, partition }: PartitionRoute): void {
+  onMoved(routes: readonly PartitionRoute[]): void {
     if (!this.#isOpen) return
-    this.#reconcile(topic.image, partition)
+    for (const { topic, partition } of routes) this.#reconcile(topic.image, partition)
     this.#connect()
   }
 

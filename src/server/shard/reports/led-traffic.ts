@@ -86,3 +86,7 @@ function add(sum: Amounts, { sizeBytes, evictableBytes, inBytes, outBytes }: Amo
   sum.inBytes += inBytes
   sum.outBytes += outBytes
 }
+
+export interface ShardTraffic extends LedTraffic {
+  readonly shardIndex: number
+}

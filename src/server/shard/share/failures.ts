@@ -22,12 +22,23 @@ export class Failures {
   note(queue: Queue, batches: readonly AcknowledgementBatch[]): void {
     for (const { firstOffset, failure } of batches) {
       if (!failure) continue
-      const key = keyOf(queue, firstOffset)
-      this.#texts.delete(key)
-      if (this.#texts.size >= FAILURES_MAX) this.#texts.delete(this.#texts.keys().next().value!)
       // A slice would keep the whole of a longer text in memory.
-      this.#texts.set(key, Buffer.from(failure.slice(0, FAILURE_CHARACTERS_MAX)).toString())
+      this.add(keyOf(queue, firstOffset), Buffer.from(failure.slice(0, FAILURE_CHARACTERS_MAX)).toString())
     }
+  }
+
+  /** Removes and returns the queue's failures, for `add` on another shard. */
+  take(queue: Queue): [key: string, text: string][] {
+    const prefix = prefixOf(queue)
+    const taken = [...this.#texts].filter(([key]) => key.startsWith(prefix))
+    for (const [key] of taken) this.#texts.delete(key)
+    return taken
+  }
+
+  add(key: string, text: string): void {
+    this.#texts.delete(key)
+    if (this.#texts.size >= FAILURES_MAX) this.#texts.delete(this.#texts.keys().next().value!)
+    this.#texts.set(key, text)
   }
 
   of(queue: Queue, offset: number): string | null {
@@ -35,6 +46,11 @@ export class Failures {
   }
 }
 
-function keyOf({ groupId, route }: Queue, offset: number): string {
-  return `${route.topic.image.topicId} ${route.partition} ${offset} ${groupId}`
+function keyOf(queue: Queue, offset: number): string {
+  return `${prefixOf(queue)}${offset}`
+}
+
+/** The length keeps one group's prefix from being the beginning of another's. */
+function prefixOf({ groupId, route }: Queue): string {
+  return `${route.topic.image.topicId} ${route.partition} ${groupId.length} ${groupId}`
 }

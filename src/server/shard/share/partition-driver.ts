@@ -19,12 +19,13 @@ import { SharePartition } from '../../../groups/share/share-partition.ts'
 import { LogWatcher } from '../../../storage/log/log-watchers.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
-import type { AcquiredPart, Room } from '../../api/share/contract.ts'
+import type { AcquiredPart, Room, Served } from '../../api/share/contract.ts'
 import type { ShareGroupConfigs } from '../coordinators/group-settings.ts'
 import type { Acquirer, AcquireSource } from './acquire.ts'
 import { BatchCursor, type BatchCursorOptions } from './batch-cursor.ts'
 import type { DeadLetterSource, DeadLetters } from './dead-letters.ts'
 import type { Failures } from './failures.ts'
+import type { DriverCopy } from './moved-queue.ts'
 import type { PartitionReports } from './partition-reports.ts'
 import type { BarrierOf, ShareBarrier } from './share-barrier.ts'
 import { StateStore, type StateStoreOptions } from './stored-state.ts'
@@ -47,6 +48,7 @@ const WIDE_RECORDS = 8192
 /** A fetch that waits. It leaves `waits` when it is served. */
 export interface Waiting {
   attempt(): void
+  end(served: Served): void
 }
 
 export interface DriverOptions extends BatchCursorOptions, StateStoreOptions {
@@ -160,6 +162,11 @@ export class PartitionDriver extends LogWatcher implements Timed, AcquireSource 
     if (this.#machine === null || this.error !== ErrorCode.None || this.isBusy || this.#isHeld) return false
     const { nextOffset } = this.#machine
     return nextOffset >= 0 && nextOffset < this.limit
+  }
+
+  /** A load may write the start offset. */
+  get isWriting(): boolean {
+    return this.#machine?.isWriting ?? this.#isAsking
   }
 
   get counts(): { inFlightCount: number; waitingCount: number } {
@@ -312,6 +319,24 @@ export class PartitionDriver extends LogWatcher implements Timed, AcquireSource 
     this.#owner.onEnded(this, -this.#openCount)
     this.#unload(error)
     for (const wait of this.waits) wait.attempt()
+  }
+
+  /** Ends the driver, which must not be writing. Returns null if it has no state that a load would not bring back. */
+  takeAlong(): DriverCopy | null {
+    const machine = this.#machine?.copy()
+    const rest = { members: [...this.#members], loadedSettings: this.#loadedSettings, version: this.#store.version }
+    this.end(ErrorCode.NotLeaderOrFollower)
+    return machine === undefined ? null : { machine, ...rest }
+  }
+
+  /** A new driver goes on where another has ended. The group may have been reset since, so it asks the coordinator. */
+  resume({ machine, members, loadedSettings, version }: DriverCopy): void {
+    this.#machine = new SharePartition(machine, loadedSettings)
+    this.#loadedSettings = loadedSettings
+    this.#store.resume(version)
+    for (const memberId of members) this.#members.add(memberId)
+    this.#usedMs = this.#options.clock.nowMs()
+    this.#dueCheckCount++
   }
 
   #checkBarrier(): void {

@@ -3,6 +3,7 @@
 import type { Coordination } from '../coordination.ts'
 import type { Reading } from '../fetch/reading.ts'
 import type { LocalLogs } from '../local-logs.ts'
+import type { MovingPartitions } from '../moving-partitions.ts'
 import type { ShardCore } from '../shard-core.ts'
 import type { ShardOptions } from '../shard-options.ts'
 import { DeadLetters } from './dead-letters.ts'
@@ -29,6 +30,7 @@ export function assembleShareGroups(
     createInternalTopic = async () => undefined,
   }: ShardOptions,
   barrierOf: BarrierOf,
+  moving: Pick<MovingPartitions, 'whenMoved'>,
 ) {
   const toCoordinators = core.newBrokerRequests({ idleMsMax: IDLE_MS_MAX })
   const shareStates = new ShareStates({
@@ -45,6 +47,7 @@ export function assembleShareGroups(
     shareStates,
     barrierOf,
     tier,
+    whenMoved: () => moving.whenMoved(),
     callOwner: ownerCalls.call,
     errorOf: (failure, log, offset) => reads.errorOf(failure, log, offset),
     deadLetters: new DeadLetters({ ...core, producer, authorizer, quotas, createDeadLetterTopic, ensureSecret }),

@@ -1,7 +1,7 @@
 // The share partitions of the logs that this shard owns, and the fetches that wait on them. Requests reach them through
 // `ShareShard`.
 //
-// Owner: the shard. A log with a share partition does not move to another shard, and a log that is moving gets none.
+// Owner: the shard. A log that is moving gets no share partition, and those that it has go with it: see moved-queue.ts.
 
 import { Deadlines } from '../../../base/lib/deadlines.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
@@ -18,6 +18,7 @@ import {
   type Visit,
   type VisitResult,
 } from '../../api/share/contract.ts'
+import type { MovedQueue } from './moved-queue.ts'
 import type { Notices, Subject } from './notices.ts'
 import { type DriverOptions, type DriverOwner, PartitionDriver } from './partition-driver.ts'
 import { NO_TOTALS, PartitionReports, type Totals } from './partition-reports.ts'
@@ -36,6 +37,9 @@ export interface SharePartitionsOptions extends DriverOptions {
   notices: Notices
   /** The limit on the open records of all share partitions. */
   openRecordsMax: number
+  /** Returns null unless partitions are moving. */
+  whenMoved: () => Promise<void> | null
+  visitOn: (shard: number, visit: Visit) => Promise<VisitResult>
   /** Schedules a tick, unless one is running. */
   wake: () => void
 }
@@ -58,23 +62,51 @@ export class SharePartitions implements DriverOwner {
     this.#options = options
   }
 
-  isInUse({ handle }: PartitionRoute): boolean {
-    return [...this.#groups.values()].some((drivers) => drivers.has(handle))
+  // --- partitions move to other shards -------------------------------------------------------------------------------
+
+  /** Interrupts the fetches that wait for a moving partition, so that nothing more is acquired there. */
+  onMoving(): void {
+    for (const drivers of this.#groups.values()) {
+      for (const { route, waits } of drivers.values())
+        if (route.moved !== null) for (const wait of waits) wait.end(INTERRUPTED)
+    }
+  }
+
+  isWriting(route: PartitionRoute): boolean {
+    return this.#driversOf(route).some(({ isWriting }) => isWriting)
+  }
+
+  /** Ends the partition's drivers, and returns their states. Returns null, with no effect, if one is writing. */
+  takeAlong(route: PartitionRoute): MovedQueue[] | null {
+    if (this.isWriting(route)) return null
+    return this.#driversOf(route).flatMap((each) => {
+      const { groupId } = each
+      const driver = each.takeAlong()
+      if (driver === null) return []
+      const totals = this.#totalsOf(groupId, route.handle)
+      this.#totals.delete(totalsKey(groupId, route.handle))
+      return [{ groupId, driver, totals, failures: this.#options.failures.take(each) }]
+    })
+  }
+
+  /** If the queue can have no driver here, its records are delivered again, as after a change of the leader. */
+  resume(route: PartitionRoute, { groupId, driver, totals, failures }: MovedQueue): void {
+    Object.assign(this.#totalsOf(groupId, route.handle), totals)
+    for (const [key, text] of failures) this.#options.failures.add(key, text)
+    const resumed = this.#driverOf(groupId, route)
+    if (typeof resumed !== 'number') resumed.resume(driver)
   }
 
   /** The partition leaves this shard. As at a change of its leader, its acquired records will be delivered again. */
-  onLeaving({ handle }: PartitionRoute): void {
-    for (const drivers of this.#groups.values()) drivers.get(handle)?.end(ErrorCode.NotLeaderOrFollower)
+  onLeaving(route: PartitionRoute): void {
+    for (const driver of this.#driversOf(route)) driver.end(ErrorCode.NotLeaderOrFollower)
   }
+
+  // --- requests ------------------------------------------------------------------------------------------------------
 
   async visit(visit: Visit): Promise<VisitResult> {
     const { groupId, memberId, caller, acknowledgements, order } = visit
-    const acknowledged = acknowledgements.map(({ handle, batches }) => {
-      const driver = this.#groups.get(groupId)?.get(handle)
-      if (driver === undefined) return ErrorCode.UnknownTopicOrPartition
-      driver.payer = caller
-      return driver.acknowledge(memberId, batches)
-    })
+    const acknowledged = acknowledgements.map((each) => this.#acknowledge(visit, each))
     const { parts, isInterrupted } = order === null ? NOTHING : await this.#serve({ groupId, memberId }, order, caller)
     return { parts, isInterrupted, acknowledgeErrors: await Promise.all(acknowledged) }
   }
@@ -83,7 +115,10 @@ export class SharePartitions implements DriverOwner {
     this.#waits.get(id)?.end(NOTHING)
   }
 
-  release({ groupId, memberId }: Member): void {
+  async release({ groupId, memberId }: Member): Promise<void> {
+    // A queue that is on its way between two shards is on neither.
+    const moved = this.#options.whenMoved()
+    if (moved !== null) await moved
     for (const wait of this.#waits.values())
       if (wait.member.memberId === memberId && wait.member.groupId === groupId) wait.end(INTERRUPTED)
     for (const driver of this.#groups.get(groupId)?.values() ?? []) driver.release(memberId)
@@ -179,6 +214,25 @@ export class SharePartitions implements DriverOwner {
     this.#isClosed = true
     for (const drivers of this.#groups.values())
       for (const driver of drivers.values()) driver.end(ErrorCode.NotLeaderOrFollower)
+  }
+
+  /** An acknowledgement follows its partition, if that has moved since the request was routed. */
+  #acknowledge(visit: Visit, acknowledgement: Visit['acknowledgements'][number]): Promise<number> | number {
+    const { routes, shardIndex, visitOn } = this.#options
+    const route = routes.byHandle(acknowledgement.handle)
+    if (route?.moved) return route.moved.then(() => this.#acknowledge(visit, acknowledgement))
+    if (route !== undefined && route.shard !== shardIndex) {
+      const followed = visitOn(route.shard, { ...visit, acknowledgements: [acknowledgement], order: null })
+      return followed.then(({ acknowledgeErrors }) => acknowledgeErrors[0]!)
+    }
+    const driver = this.#groups.get(visit.groupId)?.get(acknowledgement.handle)
+    if (driver === undefined) return ErrorCode.UnknownTopicOrPartition
+    driver.payer = visit.caller
+    return driver.acknowledge(visit.memberId, acknowledgement.batches)
+  }
+
+  #driversOf({ handle }: PartitionRoute): PartitionDriver[] {
+    return [...this.#groups.values()].flatMap((drivers) => drivers.get(handle) ?? [])
   }
 
   #serve(member: Member, order: AcquireOrder, caller: Visit['caller']): Promise<Served> | Served {

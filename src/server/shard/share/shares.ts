@@ -22,10 +22,18 @@ import { SharePartitions, type SharePartitionsOptions } from './share-partitions
 type PartsOptions = SharePartitionsOptions & AcquirerOptions & FileRunsOptions & ShardCallsOptions
 
 export interface SharesOptions
-  extends Pick<ShardCore, 'nodeId' | 'image' | 'shardCount' | 'settings' | 'log' | 'totals'>,
+  extends Pick<ShardCore, 'nodeId' | 'image' | 'shardsMax' | 'settings' | 'log' | 'totals'>,
     Omit<
       PartsOptions,
-      'pieces' | 'failures' | 'runs' | 'acquirer' | 'settingsOf' | 'limitedLog' | 'notices' | 'openRecordsMax'
+      | 'pieces'
+      | 'failures'
+      | 'runs'
+      | 'acquirer'
+      | 'settingsOf'
+      | 'limitedLog'
+      | 'notices'
+      | 'openRecordsMax'
+      | 'visitOn'
     > {}
 
 export class Shares implements ShareContext {
@@ -42,7 +50,7 @@ export class Shares implements ShareContext {
   #waitCount = 0
 
   constructor(options: SharesOptions) {
-    const { settings, image, arena, shardCount } = options
+    const { settings, image, arena } = options
     this.#options = options
     this.nodeId = options.nodeId
     this.image = image
@@ -54,6 +62,7 @@ export class Shares implements ShareContext {
     const partitions = new SharePartitions({
       ...options,
       settingsOf: this.#settingsOf,
+      visitOn: (shard, visit) => this.shards.call(shard, 'visit', visit),
       limitedLog,
       notices: this.notices,
       openRecordsMax: 2 * settings['millrace.share.partition.open.records.max'],
@@ -71,7 +80,7 @@ export class Shares implements ShareContext {
       dropSession: (member) => this.sessions.drop(member),
     }
     this.partitions = partitions
-    this.shards = new ShardCalls(shardCount, served, { ...options, pieces: new Pieces(arena) })
+    this.shards = new ShardCalls(served, { ...options, pieces: new Pieces(arena) })
     const sessionsMax = settings['group.share.max.share.sessions']
     this.sessions = new ShareSessions({ ...options, shards: this.shards, sessionsMax })
   }
@@ -85,7 +94,7 @@ export class Shares implements ShareContext {
   }
 
   nextWaitId(): number {
-    return ++this.#waitCount * this.shards.count + this.#options.shardIndex
+    return ++this.#waitCount * this.#options.shardsMax + this.#options.shardIndex
   }
 
   release({ tableArena, tableOffset, rows }: AcquiredPart): void {

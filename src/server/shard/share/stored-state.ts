@@ -23,6 +23,12 @@ export interface StateStoreOptions {
   limitedLog: LimitedLog
 }
 
+/** Names a state that was loaded. */
+export interface StateVersion {
+  readonly stateEpoch: number
+  readonly createdMs: number
+}
+
 export class StateStore {
   readonly #options: StateStoreOptions
   readonly #route: PartitionRoute
@@ -39,6 +45,16 @@ export class StateStore {
     this.#route = route
     this.#key = { groupId, topicId: route.topic.image.topicId, partition: route.partition }
     this.#leaderEpoch = leaderEpoch
+  }
+
+  get version(): StateVersion {
+    return { stateEpoch: this.#stateEpoch, createdMs: this.#createdMs }
+  }
+
+  /** Takes the place of `load` for a state that another shard has loaded. */
+  resume({ stateEpoch, createdMs }: StateVersion): void {
+    this.#stateEpoch = stateEpoch
+    this.#createdMs = createdMs
   }
 
   /**

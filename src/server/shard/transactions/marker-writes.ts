@@ -55,7 +55,7 @@ export class MarkerWrites {
     if (route.shard === shardIndex) return this.#writeHere(route, marker)
     return new Promise((resolve) => {
       const request = Object.assign(new WriteMarkerMessage(), marker)
-      request.ticket = channels.issueTicket({
+      request.ticket = channels.issueTicket(route.shard, {
         onResponse: (words, at) => {
           const { error, isOpen } = new WriteMarkerResponseMessage().read(words, at)
           resolve({ error: error as ErrorCode, isOpen })

@@ -34,21 +34,21 @@ export class TransactionCoordinators implements CoordinatorKind {
   readonly served = 'transactional ids'
   readonly hasEpoch = true
   readonly loadBytesMax: number
+  readonly memory: CoordinatorMemory
   readonly #options: TransactionCoordinatorsOptions
-  readonly #memory: CoordinatorMemory
   readonly #machines = new Map<TransactionCoordinator, TransactionMachine>()
 
   constructor(options: TransactionCoordinatorsOptions) {
     const { settings } = options
     this.#options = options
     this.loadBytesMax = settings['transaction.state.log.load.buffer.size']
-    this.#memory = new CoordinatorMemory(settings['millrace.shard.transaction.bytes.max'])
-    this.#memory.onShortage = (principal) => options.log.warn({ principal }, MEMORY_USED_UP)
+    this.memory = new CoordinatorMemory(settings['millrace.shard.transaction.bytes.max'])
+    this.memory.onShortage = (principal) => options.log.warn({ principal }, MEMORY_USED_UP)
   }
 
   /** The memory of the transactional ids. */
   get heldBytes(): number {
-    return this.#memory.heldBytes
+    return this.memory.heldBytes
   }
 
   get isAppending(): boolean {
@@ -67,7 +67,7 @@ export class TransactionCoordinators implements CoordinatorKind {
     return rejected
   }
 
-  create(route: PartitionRoute, host: CoordinatorHost): TransactionCoordinator {
+  create(route: PartitionRoute, host: CoordinatorHost, memory: CoordinatorMemory): TransactionCoordinator {
     const { image, settings, services, trustedMs } = this.#options
     const coordinatorEpoch = route.topic.image.partitions[route.partition]!.leaderEpoch
     const offsetsPartitions = () =>
@@ -84,7 +84,7 @@ export class TransactionCoordinators implements CoordinatorKind {
         coordinatorEpoch: () => coordinatorEpoch,
         isRetired: (producerId) => isRetiredProducerId(producerId, image.nextProducerId),
       },
-      memory: this.#memory.part(),
+      memory,
       offsetsPartitionOf: (groupId) => coordinatorPartition(groupId, offsetsPartitions()),
       defersTransaction: this.#options.defersTransaction,
       onMarkerRejected: (rejected) => this.#logRejected(rejected),

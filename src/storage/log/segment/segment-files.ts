@@ -156,6 +156,12 @@ export class SegmentFiles {
     return true
   }
 
+  /** Returns whether any thread may still read from one of the files. */
+  areHeld(): boolean {
+    const { holds, firstHolder } = this.#options
+    return this.#slots.some((_, i) => holds.isHeld(firstHolder + i))
+  }
+
   async closeAll(): Promise<void> {
     for (let i = 0; i < this.#slots.length; i++) {
       const slot = this.#slots[i]

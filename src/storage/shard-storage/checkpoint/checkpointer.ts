@@ -166,7 +166,7 @@ export class Checkpointer {
     const logStarts = logStartChanges(isBase ? logs() : snapshot.changed)
     if (logStarts.length > 0) await storeLogStarts(logStarts)
     if (this.#failure !== null) throw this.#failure
-    await writer.write(replayFromSequence, unsyncedSequence, snapshot)
+    await writer.write(replayFromSequence, unsyncedSequence, snapshot, isBase)
     rows.end()
     for (const log of snapshot.taken) {
       log.checkpoint.onRowDurable(log.isSparse)

@@ -31,8 +31,8 @@ export class JournalClearer {
   readonly #options: JournalClearerOptions
   #running: Promise<void> | null = null
   #isStopped = false
-  /** The pending call of `clearBefore`. There is one at a time. */
-  #pending: { readonly sequence: number; readonly resolve: () => void } | null = null
+  /** The pending calls of `clearBefore`, in the order of their sequences. */
+  readonly #pending: { readonly sequence: number; readonly resolve: () => void }[] = []
   /** The end sequence of the file that is being cleared, and how many bytes may still be carried out of it. */
   #carriedFor = 0
   #carryBytesLeft = 0
@@ -46,11 +46,9 @@ export class JournalClearer {
     if (this.#running !== null || this.#isStopped) return
     const { drainer, checkpointer, sequenceToDrain, wake, onFailure } = this.#options
     checkpointer.start()
-    if (this.#pending !== null && drainer.oldestSequence >= this.#pending.sequence) {
-      this.#pending.resolve()
-      this.#pending = null
-    }
-    const sequence = Math.max(sequenceToDrain(), this.#pending?.sequence ?? 0)
+    while (this.#pending.length > 0 && drainer.oldestSequence >= this.#pending[0]!.sequence)
+      this.#pending.shift()!.resolve()
+    const sequence = Math.max(sequenceToDrain(), this.#pending[0]?.sequence ?? 0)
     if (sequence === 0 || drainer.oldestSequence >= sequence) return
     this.#running = this.#round(sequence).then(() => {
       this.#running = null
@@ -66,7 +64,7 @@ export class JournalClearer {
    */
   clearBefore(sequence: number): Promise<void> {
     return new Promise((resolve) => {
-      this.#pending = { sequence, resolve }
+      this.#pending.push({ sequence, resolve })
       this.start()
     })
   }

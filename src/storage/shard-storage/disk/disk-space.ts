@@ -18,7 +18,7 @@ export interface DiskSpaceOptions {
   directory: string
   disk: PatientDisk
   queues: Pick<DiskQueues, 'isWaitingForRoom' | 'setPatient'>
-  /** The bytes that are kept free. */
+  /** The bytes that are kept free at first. */
   reserveBytes: number
   /** The reserve has room for this many undrained bytes of the shard. Batches that wait for the journal may be more. */
   undrainedBytesReserved: number
@@ -33,6 +33,8 @@ export class DiskSpace {
   readonly #options: DiskSpaceOptions
   /** Whether new records are rejected. */
   isShort = false
+  /** The bytes that are kept free. They follow the number of the directory's shards. */
+  reserveBytes: number
   #freeBytes = Number.POSITIVE_INFINITY
   #isChecking = false
   #checkAtMs = 0
@@ -44,6 +46,7 @@ export class DiskSpace {
 
   constructor(options: DiskSpaceOptions) {
     this.#options = options
+    this.reserveBytes = options.reserveBytes
   }
 
   /** Sets whether a write to a full disk waits for space or fails. */
@@ -60,13 +63,21 @@ export class DiskSpace {
 
   /** Whether `bytes` can be spared for something optional. */
   canSpare(bytes: number): boolean {
-    return !this.isShort && this.#freeBytes - bytes >= SPARE_RESERVES * this.#options.reserveBytes
+    return !this.isShort && this.#freeBytes - bytes >= SPARE_RESERVES * this.reserveBytes
   }
 
   /** Whether `bytes` can be written for something necessary, without touching the reserve. */
   async hasRoomFor(bytes: number): Promise<boolean> {
-    const { disk, directory, reserveBytes } = this.#options
-    return !this.isShort && (await disk.freeBytes(directory)) - bytes >= reserveBytes
+    const { disk, directory } = this.#options
+    return !this.isShort && (await disk.freeBytes(directory)) - bytes >= this.reserveBytes
+  }
+
+  /**
+   * Whether the journal can be drained without a wait. That is what the reserve is for, unless others have taken it.
+   */
+  async mayDrain(): Promise<boolean> {
+    const { disk, directory } = this.#options
+    return (await disk.freeBytes(directory)) >= this.reserveBytes / 2
   }
 
   /**
@@ -74,7 +85,8 @@ export class DiskSpace {
    * memory.
    */
   run(nowMs: number, appendedBytes: number, undrainedBytes: number): void {
-    const { disk, queues, reserveBytes, undrainedBytesReserved, onChange, onStuck } = this.#options
+    const { disk, queues, undrainedBytesReserved, onChange, onStuck } = this.#options
+    const { reserveBytes } = this
     const appended = appendedBytes - this.#checkedAppended
     const isDue = nowMs >= this.#checkAtMs && (appended > 0 || this.isShort)
     if (isDue || appended * CHECKED_PARTS >= reserveBytes) this.#check(nowMs, appendedBytes, undrainedBytes)

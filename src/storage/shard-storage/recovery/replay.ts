@@ -87,7 +87,9 @@ export class Replay {
   /** The first pass. It finds all damage of the journals, before anything is changed by what they say. */
   async collectEntries(): Promise<EntriesByPartition> {
     for (const journal of this.journals) {
-      await journal.open((entry) => this.#collector.noteBatch(entry))
+      await journal.open((entry) => {
+        if (isBatchEntry(entry.kind)) this.#collector.noteBatch(entry)
+      })
       if (!journal.hasBatchless) continue
       // The rows reflect the entries that were durable when they were taken.
       const { unsyncedSequence } = journal.checkpoint

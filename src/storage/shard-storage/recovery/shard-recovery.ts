@@ -1,9 +1,9 @@
 // Recovers a shard's logs at startup: opens them from checkpoints and segments, then replays the journals on top.
 //
-// Each shard reads all checkpoints and journals of the last run, because the number of shards may have changed, and
-// keeps the records of its partitions. Nothing of the last run is overwritten until all shards have recovered. The
-// control thread holds them at two barriers: before their first checkpoints, which supersede the last run's, and before
-// they open their journals.
+// The number of shards may have changed, so each looks for its partitions in all checkpoints of the last run, and in
+// the journals that survey.ts has found them in. Nothing of the last run is overwritten until all shards have
+// recovered. The control thread holds them at two barriers: before their first checkpoints, which supersede the last
+// run's, and before they open their journals.
 
 import { LIMITS } from '../../../base/config/limits.ts'
 import type { Disk } from '../../../base/lib/env.ts'
@@ -13,12 +13,10 @@ import type { DamageMark } from '../../../base/model/damage.ts'
 import { PartitionMap } from '../../../base/model/partition-map.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { Native } from '../../../base/native/contract.ts'
-import { type Checkpoint, readCheckpoints, shardsOnDisk } from '../../journal/checkpoint.ts'
+import { type Checkpoint, checkpointIn } from '../../journal/checkpoint.ts'
 import type { IsWanted, TakeBare } from '../../journal/checkpoint-part.ts'
 import type { PartitionCheckpoint } from '../../journal/checkpoint-row.ts'
 import type { JournalReader } from '../../journal/journal-reader.ts'
-import { requireNeededRun } from '../../journal/needed-run.ts'
-import { lastJournalRun } from '../../journal/replay.ts'
 import type { Batch } from '../../log/batch.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import type { PartitionOffset } from '../disk/offset-checkpoint.ts'
@@ -36,11 +34,11 @@ import type { RecoveryNotices } from './recovery-notices.ts'
 import { Replay, type ReplayOptions } from './replay.ts'
 import { routesOnDisk } from './routes-on-disk.ts'
 import type { SleepingLogs } from './sleeping-logs.ts'
+import { concerns, type Survey } from './survey.ts'
+import { trustedCheckpoints, trustedSlots } from './trusted-checkpoints.ts'
 
 export interface ShardRecoveryOptions {
   shardIndex: number
-  /** The number of shards in this run. */
-  shards: number
   disk: Disk
   directory: string
   arena: Arena
@@ -101,20 +99,25 @@ export const NOTHING_RECOVERED: RecoveryReport = {
   offlinePartitions: [],
 }
 
-export async function recoverShard(options: ShardRecoveryOptions): Promise<RecoveryReport> {
+/** `survey` is null if the log directory has no other shard. */
+export async function recoverShard(options: ShardRecoveryOptions, survey: Survey | null): Promise<RecoveryReport> {
   const { disk, directory, native, manager, sleeping, notices } = options
   const isLocal: IsWanted = (topicId, partition) => manager.isLocal(topicId, partition)
   const sleepOn: TakeBare = (topicId, partition, batches) => {
     const route = manager.sleeperOf(topicId, partition)
     return route !== null && sleeping.add(route, batches)
   }
-  const checkpoints = await trustedCheckpoints(disk, directory, native, isLocal, sleepOn)
-  // Every shard reads every journal, and one is enough to report on it.
-  const isInCharge = ({ checkpoint }: JournalReader) => checkpoint.shard % options.shards === options.shardIndex
+  const slots = survey?.slots ?? (await trustedSlots(disk, directory, native))
+  const checkpoints = slots.map((slot) => checkpointIn(slot, isLocal, sleepOn))
+  const surveyOf = ({ checkpoint }: JournalReader) => survey?.journals.find(({ shard }) => shard === checkpoint.shard)
+  const isInCharge = (journal: JournalReader) => survey === null || surveyOf(journal)!.surveyor === options.shardIndex
   const onTorn: ReplayOptions['onTorn'] = async (journal, ...torn) => {
     if (isInCharge(journal)) await notices.onDiscarded(...torn)
   }
   const replay = new Replay({ ...options, makeRoom: () => drainReplayed(options), onTorn }, checkpoints)
+  for (const journal of replay.journals) {
+    if (!isInCharge(journal) && !concerns(surveyOf(journal)!, isLocal)) journal.skip(surveyOf(journal)!)
+  }
   const evidence = await gatherEvidence(replay, {
     starts: byPartition(options.logStarts),
     cleanOffsets: byPartition(options.cleanOffsets),
@@ -233,29 +236,6 @@ async function settleDamage(
     if (log.damage.isShort) shortReplicas.push({ topicId, partition, isDamaged: true })
   }
   return shortReplicas
-}
-
-/**
- * Reads the checkpoints of the last run, with the partitions that are wanted. Throws if they are too old for a journal,
- * or for the run that the directory needs.
- */
-export async function trustedCheckpoints(
-  disk: Disk,
-  directory: string,
-  native: Pick<Native, 'crc32c'>,
-  isWanted?: IsWanted,
-  takeBare?: TakeBare,
-): Promise<Checkpoint[]> {
-  const checkpoints = await readCheckpoints(disk, directory, native.crc32c, isWanted, takeBare)
-  const runEpoch = checkpoints[0]?.runEpoch ?? 0
-  for (const shard of await shardsOnDisk(disk, directory)) {
-    const last = await lastJournalRun(disk, directory, shard, native.crc32c)
-    if (last > runEpoch) {
-      throw new Error(`${directory}: shard ${shard} has a journal of run ${last}, whose checkpoints cannot all be read`)
-    }
-  }
-  await requireNeededRun(disk, directory, checkpoints)
-  return checkpoints
 }
 
 /**

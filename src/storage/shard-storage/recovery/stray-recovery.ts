@@ -17,7 +17,8 @@ import type { UnknownPartition } from '../unknown-partition.ts'
 import { type Evidence, gatherEvidence, knownOf, NO_SURROUNDINGS } from './evidence.ts'
 import { recoverLog } from './log-recovery.ts'
 import { Replay } from './replay.ts'
-import { type ShardRecoveryOptions, trustedCheckpoints } from './shard-recovery.ts'
+import type { ShardRecoveryOptions } from './shard-recovery.ts'
+import { trustedCheckpoints } from './trusted-checkpoints.ts'
 
 export interface StrayRecoveryOptions extends ShardRecoveryOptions {
   readonly files: SegmentFiles

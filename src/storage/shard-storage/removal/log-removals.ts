@@ -38,6 +38,8 @@ export interface LogRemovalsOptions {
   forget: (log: PartitionLog) => Promise<void>
   /** Resolves when a checkpoint is durable that began after this call. */
   checkpoint: () => Promise<void>
+  /** Resolves when recovery needs none of the journal writes that are fsynced by now. */
+  passJournal: () => Promise<void>
   hasTopic: (topicId: Uuid) => boolean
   isHere: (partition: LogIdentity) => boolean
   onFailure: (error: Error) => void
@@ -45,8 +47,13 @@ export interface LogRemovalsOptions {
 
 export class LogRemovals {
   readonly #options: LogRemovalsOptions
-  /** Closed logs with batches that the journal still reads. */
-  readonly #waiting = new Set<PartitionLog>()
+  /** Closed logs with batches that the journal still reads, each with the function that begins its removal. */
+  readonly #waiting = new Map<PartitionLog, () => void>()
+  /** Each resolves when a path is free again. */
+  readonly #unfinished = new Set<Promise<void>>()
+  /** The entries that have voided a log, and how many of them recovery no longer reads. */
+  #voidedCount = 0
+  #passedCount = 0
   readonly #copied = new WeakSet<PartitionLog>()
   /** The partitions whose directories are being removed or made, by path. */
   readonly #busy = new Map<string, Uuid>()
@@ -57,6 +64,24 @@ export class LogRemovals {
 
   get isIdle(): boolean {
     return this.#busy.size === 0
+  }
+
+  /** The journal may have an entry that voids a log. Recovery would apply it to that partition's batches in another. */
+  get hasVoided(): boolean {
+    return this.#passedCount < this.#voidedCount
+  }
+
+  /** Any shard could open a log at the paths that partitions have left here. */
+  get areFinished(): boolean {
+    return this.#unfinished.size === 0 && !this.hasVoided
+  }
+
+  /** Resolves when any shard could open a log at the paths that partitions have left by now. */
+  async finish(): Promise<void> {
+    await Promise.all(this.#unfinished)
+    const voidedCount = this.#voidedCount
+    if (this.hasVoided) await this.#options.passJournal()
+    this.#passedCount = Math.max(this.#passedCount, voidedCount)
   }
 
   /** Whether the partition's log has to wait before it is opened. */
@@ -73,18 +98,19 @@ export class LogRemovals {
     if (isCopied) this.#copied.add(log)
     this.#options.directories.leave(log.identity)
     this.#busy.set(log.identity.directory, log.identity.topicId)
-    this.#waiting.add(log)
+    const isDue = new Promise<void>((begin) => this.#waiting.set(log, begin))
+    this.#track(isDue.then(() => this.#remove(log)))
   }
 
   /** Removes the closed logs whose batches the journal has finished with. Called after each journal write. */
   run(): void {
-    const { isOpen, onFailure } = this.#options
+    const { isOpen } = this.#options
     // Until the journal is open, recovery still depends on the last run's files.
     if (this.#waiting.size === 0 || !isOpen()) return
-    for (const log of this.#waiting) {
+    for (const [log, begin] of this.#waiting) {
       if (log.durableOffset < log.journaledOffset) continue
       this.#waiting.delete(log)
-      this.#remove(log).catch(onFailure)
+      begin()
     }
   }
 
@@ -96,7 +122,12 @@ export class LogRemovals {
   prepare(identity: LogIdentity): void {
     if (this.isBusy(identity)) return
     this.#busy.set(identity.directory, identity.topicId)
-    this.#makeRoom(identity).catch(this.#options.onFailure)
+    this.#track(this.#makeRoom(identity))
+  }
+
+  #track(work: Promise<void>): void {
+    const ended = work.catch(this.#options.onFailure).finally(() => this.#unfinished.delete(ended))
+    this.#unfinished.add(ended)
   }
 
   async #remove(log: PartitionLog): Promise<void> {
@@ -109,6 +140,7 @@ export class LogRemovals {
       // A file change in flight may write journal entries too.
       await fileChanges.whenIdle(log)
       await forget(log)
+      this.#voidedCount++
     }
     await drainer.discard(log)
     // Once the log is gone, its directory may belong to another topic.

@@ -89,8 +89,8 @@ export class JournalProgress implements JournalListener {
     this.#logsInWrite.clear()
 
     histograms.observe(HISTOGRAM.journalSync, this.#writeStartedAtMicros, tick.micros)
-    counters.set(COUNTER.journalGroups, journal().writesSynced)
-    counters.set(COUNTER.journalBytes, journal().bytesWritten)
+    counters.setTotal(COUNTER.journalGroups, journal().writesSynced)
+    counters.setTotal(COUNTER.journalBytes, journal().bytesWritten)
     onWriteDurable()
   }
 

@@ -1,5 +1,5 @@
-// Remembers across a restart that the load needed more than one shard, so that the partitions do not start on one shard
-// again.
+// Remembers across a restart that the load needed more than one shard for a log directory, so that the node starts with
+// all that it had.
 //
 // Thread: control. The note is an empty file in the log directory. It is only a hint, so it is not fsynced.
 import type { Disk } from '../../../base/lib/env.ts'

@@ -1,0 +1,83 @@
+// The steps that a shard takes when partitions move between the shards of a log directory, and when shards begin and
+// end. The control thread calls them: see server/broker/scaling/README.md. The *giver* is the shard that has a
+// partition, and the *taker* is the one that gets it.
+//
+// No step rejects, unless the broker cannot go on. Each ends even if the shard's log directory fails.
+
+import type { Uuid } from '../../../base/model/uuid.ts'
+import type { ImageCopy } from '../../../cluster/metadata/image.ts'
+import type { MovedLog } from '../../../storage/shard-storage/log-moves.ts'
+import type { ShardSet } from '../../../storage/shard-storage/placement.ts'
+import type { RoutesCopy } from '../../../storage/shard-storage/routes.ts'
+import type { MovedQueue } from '../share/moved-queue.ts'
+
+export interface OwnedPartition {
+  readonly topicId: Uuid
+  readonly partition: number
+  readonly isInternal: boolean
+}
+
+/** The weights of one list have the same unit. */
+export interface WeighedPartition extends OwnedPartition {
+  readonly weight: number
+}
+
+export interface PartitionMove extends OwnedPartition {
+  readonly from: number
+  readonly to: number
+}
+
+export interface FrozenPartition {
+  readonly move: PartitionMove
+  /** It is null if the partition has no log. */
+  readonly log: MovedLog | null
+  readonly queues: readonly MovedQueue[]
+}
+
+export interface MovingShard {
+  /** Samples how many records the shard appends to each partition, and resolves to the busiest ones. */
+  weighByRecords(countMax: number): Promise<readonly WeighedPartition[]>
+  /** Resolves to every partition of the shard, with its part of the shard's fill. */
+  weighByFill(): Promise<readonly WeighedPartition[]>
+  /**
+   * A giver or taker does beforehand what would make the moves slow. Resolves to false if its disk has no room, or if
+   * a checkpoint takes longer than this.
+   */
+  prepareMoves(moves: readonly PartitionMove[], checkpointMsMax: number): Promise<boolean>
+
+  // A move, in this order. No metadata is applied meanwhile.
+  /** Every shard stops its appends. Resolves to whether each partition may move. `endMoves` follows in any case. */
+  holdPartitions(moves: readonly PartitionMove[]): Promise<readonly boolean[]>
+  /** A giver drains the logs. Resolves to the partitions that can leave it. */
+  freezePartitions(moves: readonly PartitionMove[]): Promise<readonly FrozenPartition[]>
+  /** A taker opens the logs, and makes their rows durable. Resolves to the moves that it has taken. */
+  takePartitions(frozen: readonly FrozenPartition[]): Promise<readonly PartitionMove[]>
+  /** A giver closes those logs and removes their rows. It goes on with its other frozen ones. */
+  releasePartitions(taken: readonly PartitionMove[]): Promise<void>
+  /** Every shard routes those partitions to their takers, and resumes its appends. */
+  endMoves(taken: readonly PartitionMove[]): Promise<void>
+}
+
+export interface ChangingShard extends MovingShard {
+  /** Any shard resolves to what a new one begins with. No metadata may follow before the new one has it. */
+  copyTables(): Promise<{ readonly image: ImageCopy; readonly routes: RoutesCopy }>
+  /** Every shard takes this step between the same two metadata records. */
+  setShards(shards: ShardSet): Promise<void>
+  /** The first shard of a log directory records its number of shards. Resolves to false if the directory has failed. */
+  countShards(count: number): Promise<boolean>
+
+  // A path that a partition has left is forgotten, in this order: see `Placement`.
+  ageVacated(): Promise<void>
+  finishRemovals(): Promise<void>
+  forgetAged(): Promise<void>
+
+  // Shards end, in this order.
+  /** Resolves to whether the shard has no partition and no connection, and nothing to remove. */
+  isEmpty(): Promise<boolean>
+  /** Every shard drains the batches that lie in the arenas of those shards. */
+  drainBatchesOf(shards: readonly number[]): Promise<void>
+  /** Resolves to whether this shard has a message on its way to one of those, or waits for one from it. */
+  isWaitingFor(shards: readonly number[]): Promise<boolean>
+  /** Resolves to whether the shard is empty and waits for no other, and no other holds its memory or its files. */
+  isUnused(): Promise<boolean>
+}
