@@ -7,6 +7,7 @@
 #include "disk/file_cache.h"
 #include "disk/file_lock.h"
 #include "disk/file_scan.h"
+#include "disk/file_threads.h"
 #include "memory.h"
 #include "net/acceptor.h"
 #include "net/names.h"
@@ -34,6 +35,7 @@ static Napi::Object init(Napi::Env env, Napi::Object exports) {
   millrace::register_file_cache(env, exports);
   millrace::register_file_lock(env, exports);
   millrace::register_file_scan(env, exports);
+  millrace::register_file_threads(env, exports);
   millrace::register_names(env, exports);
   return exports;
 }

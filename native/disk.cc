@@ -3,5 +3,7 @@
 #include "disk/disk_ring.cc"
 #include "disk/file_cache.cc"
 #include "disk/file_lock.cc"
+#include "disk/file_operations.cc"
 #include "disk/file_scan.cc"
+#include "disk/file_threads.cc"
 #include "disk/file_writes.cc"

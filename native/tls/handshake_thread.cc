@@ -47,14 +47,18 @@ HandshakeThread::HandshakeThread(uint64_t timeout_ms, OnEnded on_ended)
   doorbell_ = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
   epoll_event event{};
   event.events = EPOLLIN | EPOLLET;
-  if (epoll_ctl(epoll_, EPOLL_CTL_ADD, doorbell_, &event) == 0) thread_ = std::thread([this] { run(); });
+  const auto begin = [](void* self) -> void* {
+    static_cast<HandshakeThread*>(self)->run();
+    return nullptr;
+  };
+  is_running_ = epoll_ctl(epoll_, EPOLL_CTL_ADD, doorbell_, &event) == 0 && pthread_create(&thread_, nullptr, begin, this) == 0;
 }
 
 HandshakeThread::~HandshakeThread() {
   if (is_running()) {
     is_stopping_ = true;
     eventfd_write(doorbell_, 1);
-    thread_.join();
+    pthread_join(thread_, nullptr);
   }
   if (epoll_ >= 0) close(epoll_);
   if (doorbell_ >= 0) close(doorbell_);

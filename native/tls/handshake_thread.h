@@ -5,6 +5,8 @@
 // Time:   every handshake ends by its deadline.
 #pragma once
 
+#include <pthread.h>
+
 #include <atomic>
 #include <cstdint>
 #include <functional>
@@ -12,7 +14,6 @@
 #include <memory>
 #include <mutex>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "tls/tls_stream.h"
@@ -45,8 +46,8 @@ class HandshakeThread {
   /** Closes the sockets of the handshakes in flight, and reports none of them. */
   ~HandshakeThread();
 
-  /** Returns false if the system has no descriptors left for the thread. */
-  bool is_running() const { return thread_.joinable(); }
+  /** Returns false if the system has no descriptors or threads left for it. */
+  bool is_running() const { return is_running_; }
   void submit(std::unique_ptr<HandshakeJob> job);
 
  private:
@@ -82,7 +83,8 @@ class HandshakeThread {
   std::list<Entry> entries_;  // by deadline
   std::list<Entry*> active_;  // oldest first
   std::list<Entry*> waiting_;
-  std::thread thread_;
+  pthread_t thread_{};
+  bool is_running_ = false;
 };
 
 }  // namespace millrace

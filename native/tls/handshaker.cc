@@ -33,7 +33,10 @@ class Handshaker : public Napi::ObjectWrap<Handshaker> {
     thread_ = std::make_unique<HandshakeThread>(integer_of(info[0]), on_ended);
     // Hooks run in reverse order, so the thread ends before the callback does.
     napi_add_env_cleanup_hook(env, end_with_environment, this);
-    if (!thread_->is_running()) throw_system_error(env, "epoll", EMFILE);
+    if (thread_->is_running()) return;
+    const int error = errno == EBADF ? EMFILE : EAGAIN;
+    finish();
+    throw_system_error(env, "handshake thread", error);
   }
 
   ~Handshaker() override { finish(); }

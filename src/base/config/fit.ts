@@ -21,7 +21,7 @@ const SHARD_BYTES = 32 * MIB
  * that may start: see the table in server/broker/README.md. Node has 11 of the process's.
  */
 const PROCESS_THREADS = 24
-const SHARD_THREADS = 16
+const SHARD_THREADS = 24
 
 const NO_LIMIT = Number.POSITIVE_INFINITY
 

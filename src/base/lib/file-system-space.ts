@@ -3,8 +3,7 @@
 // A file system gives 0 for a count that it does not define, as ramfs does. And the counts are in units of f_frsize,
 // for which most versions of Node have no field. That differs from f_bsize only if a FUSE daemon says so.
 import { execFileSync } from 'node:child_process'
-import type { StatsFs } from 'node:fs'
-import { statfs } from './node-files.ts'
+import { type FileSystemStatus, nodeFiles } from './file-calls.ts'
 
 /** A file system without a size is reported as an empty one of this size. */
 const UNLIMITED_BYTES = 2 ** 50
@@ -18,16 +17,14 @@ export interface Space {
   readonly freeBytes: number
 }
 
-type Counts = Pick<StatsFs, 'type' | 'bsize' | 'blocks' | 'bfree' | 'bavail'> & { readonly frsize?: number }
-
 const fuseUnits = new Map<string, number>()
 
-export async function spaceOf(path: string): Promise<Space> {
-  return spaceIn(await statfs(path), path)
+export async function spaceOf(path: string, calls = nodeFiles): Promise<Space> {
+  return spaceIn(await calls.statfs(path), path)
 }
 
 /** `counts` are those of the file system that has `path`. */
-export function spaceIn({ type, bsize, frsize, blocks, bfree, bavail }: Counts, path: string): Space {
+export function spaceIn({ type, bsize, frsize, blocks, bfree, bavail }: FileSystemStatus, path: string): Space {
   if (blocks === 0) return { totalBytes: UNLIMITED_BYTES, usedBytes: 0, freeBytes: UNLIMITED_BYTES }
   const unit = frsize || (type === FUSE ? fuseUnitOf(path) : 0) || bsize
   return { totalBytes: blocks * unit, usedBytes: (blocks - bfree) * unit, freeBytes: bavail * unit }

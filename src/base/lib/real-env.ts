@@ -3,8 +3,9 @@ import { randomBytes, randomFillSync } from 'node:crypto'
 import { constants } from 'node:fs'
 import type { DirectoryTurns } from './directory-turns.ts'
 import type { Clock, Disk, Env, OpenMode, Random } from './env.ts'
+import { type FileCalls, nodeFiles } from './file-calls.ts'
 import { spaceOf } from './file-system-space.ts'
-import { access, chmod, close, fsync, mkdir, open, readdir, rename, rm, stat } from './node-files.ts'
+import { access, chmod, mkdir, stat } from './node-files.ts'
 import { isWindows } from './platform.ts'
 import { attempt, codeOf, diskError, RealFile } from './real-file.ts'
 import { setTimeout } from './timers.ts'
@@ -22,14 +23,18 @@ const SHARED_FILE = 0o666
 const PRIVATE_FILE = 0o600
 const OF_OTHER_USERS = 0o077
 
+/** Returns the calls that a path needs. */
+type CallsFor = (path: string) => FileCalls
+
 export function realEnv(): Env {
   return { clock: realClock, random: realRandom, disk: realDisk }
 }
 
 /** This disk fsyncs log directories in turns with the broker's other threads. */
-export function realEnvInTurns(turns: DirectoryTurns): Env {
-  const syncDirectory = (path: string) => turns.sync(path, realDisk.syncDirectory)
-  return { ...realEnv(), disk: { ...realDisk, syncDirectory } }
+export function realEnvInTurns(turns: DirectoryTurns, callsFor: CallsFor = () => nodeFiles): Env {
+  const disk = diskWith(callsFor)
+  const syncDirectory = (path: string) => turns.sync(path, disk.syncDirectory)
+  return { ...realEnv(), disk: { ...disk, syncDirectory } }
 }
 
 /** This clock stays Node's while a test fakes the time: see timers.ts. */
@@ -51,12 +56,13 @@ export const realRandom: Random = {
   bytes: (count) => new Uint8Array(randomBytes(count)),
 }
 
-export const realDisk: Disk = {
+const diskWith = (callsFor: CallsFor): Disk => ({
   async open(path, mode, isPrivate = false) {
+    const calls = callsFor(path)
     let failure: unknown
     for (const flags of FLAGS[mode]) {
       try {
-        return new RealFile(path, await open(path, flags, isPrivate ? PRIVATE_FILE : SHARED_FILE))
+        return new RealFile(path, await calls.open(path, flags, isPrivate ? PRIVATE_FILE : SHARED_FILE), calls)
       } catch (error) {
         failure = error
         const code = codeOf(error)
@@ -74,52 +80,57 @@ export const realDisk: Disk = {
     })
   },
   async list(path) {
-    return (await attempt('list', path, () => readdir(path))).sort()
+    return (await attempt('list', path, () => callsFor(path).readdir(path))).sort()
   },
   async exists(path) {
-    return (await realDisk.sizeOf(path)) >= 0
+    return (await sizeOf(callsFor(path), path)) >= 0
   },
-  async sizeOf(path) {
-    try {
-      return (await stat(path)).size
-    } catch (error) {
-      const code = codeOf(error)
-      // A path beneath a file does not exist.
-      if (code === 'ENOENT' || code === 'ENOTDIR') return -1
-      throw diskError('stat', path, error)
-    }
-  },
+  sizeOf: (path) => sizeOf(callsFor(path), path),
   async requireWritable(path) {
     await attempt('open', path, () => access(path, constants.W_OK))
   },
   async freeBytes(path) {
-    return (await attempt('statfs', path, () => spaceOf(path))).freeBytes
+    return (await attempt('statfs', path, () => spaceOf(path, callsFor(path)))).freeBytes
   },
   async makeDirectory(path) {
-    await attempt('mkdir', path, () => makeWithParents(path))
+    await attempt('mkdir', path, () => makeWithParents(callsFor(path), path))
   },
   async rename(from, to) {
-    await attempt('rename', from, () => rename(from, to))
+    await attempt('rename', from, () => callsFor(from).rename(from, to))
   },
   async remove(path) {
-    await attempt('remove', path, () => rm(path, { recursive: true, force: true }))
+    await attempt('remove', path, () => callsFor(path).remove(path))
   },
   async syncDirectory(path) {
     // Windows cannot open a directory for an fsync.
     if (isWindows) return
-    const directory = await attempt('open', path, () => open(path, 'r'))
+    const calls = callsFor(path)
+    const directory = await attempt('open', path, () => calls.open(path, 'r'))
     try {
-      await attempt('fsync', path, () => fsync(directory))
+      await attempt('fsync', path, () => calls.fsync(directory))
     } finally {
-      await close(directory)
+      await calls.close(directory)
     }
   },
+})
+
+export const realDisk = diskWith(() => nodeFiles)
+
+async function sizeOf(calls: FileCalls, path: string): Promise<number> {
+  try {
+    return (await calls.stat(path)).size
+  } catch (error) {
+    const code = codeOf(error)
+    // A path beneath a file does not exist.
+    if (code === 'ENOENT' || code === 'ENOTDIR') return -1
+    throw diskError('stat', path, error)
+  }
 }
 
 /** With `recursive`, Node reports every failure as ENOENT, also a full disk. So the plain call comes first. */
-async function makeWithParents(path: string): Promise<void> {
+async function makeWithParents(calls: FileCalls, path: string): Promise<void> {
   try {
-    await mkdir(path)
+    await calls.mkdir(path)
   } catch (error) {
     const code = codeOf(error)
     if (code === 'ENOENT') await mkdir(path, { recursive: true })

@@ -1,9 +1,9 @@
 // Implements `DiskFile` with a real file descriptor (see env.ts).
 //
-// Owner: the thread that opened it. Node closes the descriptor when that thread ends.
+// Owner: the thread that opened it. The descriptor is closed when that thread ends.
 // Invariant: no call uses the descriptor once it is closed, since the kernel gives its number to the next file.
 import { DiskError, type DiskFile } from './env.ts'
-import { close, fdatasync, fstat, ftruncate, read, write } from './node-files.ts'
+import { type FileCalls, nodeFiles } from './file-calls.ts'
 
 /** This is the unit of st_blocks on every file system. */
 const STAT_BLOCK_BYTES = 512
@@ -12,34 +12,36 @@ export class RealFile implements DiskFile {
   readonly path: string
   /** The descriptor is -1 once the file is closed. */
   descriptor: number
+  readonly #calls: FileCalls
   #callsInFlight = 0
   /** `close` waits for the calls in flight. */
   #onIdle: (() => void) | null = null
   #closed: Promise<void> | null = null
 
-  constructor(path: string, descriptor: number) {
+  constructor(path: string, descriptor: number, calls = nodeFiles) {
+    this.#calls = calls
     this.path = path
     this.descriptor = descriptor
   }
 
   async size(): Promise<number> {
-    return (await this.#call('stat', () => fstat(this.descriptor))).size
+    return (await this.#call('stat', () => this.#calls.fstat(this.descriptor))).size
   }
 
   async isSparse(): Promise<boolean> {
-    const { blocks, size } = await this.#call('stat', () => fstat(this.descriptor))
+    const { blocks, size } = await this.#call('stat', () => this.#calls.fstat(this.descriptor))
     return blocks * STAT_BLOCK_BYTES < size
   }
 
   async modifiedMs(): Promise<number> {
-    return Math.floor((await this.#call('stat', () => fstat(this.descriptor))).mtimeMs)
+    return Math.floor((await this.#call('stat', () => this.#calls.fstat(this.descriptor))).mtimeMs)
   }
 
   async read(into: Uint8Array, position: number): Promise<number> {
     let done = 0
     while (done < into.length) {
-      const { bytesRead } = await this.#call('read', () =>
-        read(this.descriptor, into, done, into.length - done, position + done),
+      const bytesRead = await this.#call('read', () =>
+        this.#calls.read(this.descriptor, into.subarray(done), position + done),
       )
       if (bytesRead === 0) break
       done += bytesRead
@@ -50,19 +52,16 @@ export class RealFile implements DiskFile {
   async write(bytes: Uint8Array, position: number): Promise<void> {
     let done = 0
     while (done < bytes.length) {
-      const { bytesWritten } = await this.#call('write', () =>
-        write(this.descriptor, bytes, done, bytes.length - done, position + done),
-      )
-      done += bytesWritten
+      done += await this.#call('write', () => this.#calls.write(this.descriptor, bytes.subarray(done), position + done))
     }
   }
 
   sync(): Promise<void> {
-    return this.#call('fdatasync', () => fdatasync(this.descriptor))
+    return this.#call('fdatasync', () => this.#calls.fdatasync(this.descriptor))
   }
 
   truncate(size: number): Promise<void> {
-    return this.#call('truncate', () => ftruncate(this.descriptor, size))
+    return this.#call('truncate', () => this.#calls.ftruncate(this.descriptor, size))
   }
 
   close(): Promise<void> {
@@ -74,7 +73,7 @@ export class RealFile implements DiskFile {
     while (this.#callsInFlight > 0) await new Promise<void>((resolve) => (this.#onIdle = resolve))
     const { descriptor } = this
     this.descriptor = -1
-    await attempt('close', this.path, () => close(descriptor))
+    await attempt('close', this.path, () => this.#calls.close(descriptor))
   }
 
   async #call<Result>(operation: string, action: () => Promise<Result>): Promise<Result> {

@@ -5,6 +5,7 @@
 // once, and one call per tick crosses between them.
 import type { Duplex } from 'node:stream'
 import type { DiskQueue, DiskRing } from './disk-contract.ts'
+import type { FileThreads, OnFileDone } from './file-contract.ts'
 import type { RecordSieve } from './sieve-contract.ts'
 import type { Handshaker, OnHandshake } from './tls-contract.ts'
 
@@ -513,6 +514,8 @@ export interface Native {
   ): Promise<{ length: number; crc: number; headers: Buffer }>
   readonly resolveName: ResolveName
   /** A handshake that takes longer than `timeoutMs` fails. */
+  /** It is null where only Node's threads can make file calls. */
+  readonly createFileThreads: ((threadsMax: number, onDone: OnFileDone) => FileThreads) | null
   createHandshaker(timeoutMs: number, onHandshake: OnHandshake): Handshaker
   /** Leaves a text for the thread that gets this socket next. It replaces an earlier one. */
   attachNote(descriptor: number, note: string): void

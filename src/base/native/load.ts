@@ -26,6 +26,7 @@ import type {
   RecordSieve,
 } from './contract.ts'
 import * as contract from './contract.ts'
+import * as fileContract from './file-contract.ts'
 import { standIn } from './stand-in/stand-in.ts'
 import type { Handshaker, OnHandshake } from './tls-contract.ts'
 
@@ -59,6 +60,7 @@ export interface Addon
     doorbell: number,
     alignedBytesMax: number,
   ) => DiskQueue
+  readonly FileThreads: new (threadsMax: number, onDone: fileContract.OnFileDone) => fileContract.FileThreads
   readonly DiskRing: new (arenas: readonly ArenaBytes[], doorbell: number) => DiskRing
   readonly BatchValidator: new (arenas: readonly ArenaBytes[], decompressedBytesMax: number) => BatchValidator
   readonly BatchDecompressor: new (
@@ -107,7 +109,7 @@ export function loadAddon(path: string = addonPath()): Addon {
 }
 
 export function checkConstants(constants: Readonly<Record<string, number>>): void {
-  for (const [name, value] of Object.entries(contract)) {
+  for (const [name, value] of Object.entries({ ...contract, ...fileContract })) {
     assert(constants[name] === value, `the add-on has ${name} = ${constants[name]}, the contract ${value}: rebuild it`)
   }
 }
@@ -140,6 +142,7 @@ function fromAddon(addon: Addon): Native {
     isAbandoned: addon.isAbandoned,
     scanFile: addon.scanFile,
     resolveName: addon.resolveName,
+    createFileThreads: (threadsMax, onDone) => new addon.FileThreads(threadsMax, onDone),
     createHandshaker: (timeoutMs, onHandshake) => new addon.Handshaker(timeoutMs, onHandshake),
     attachNote: addon.attachNote,
     takeNote: addon.takeNote,

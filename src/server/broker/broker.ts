@@ -21,6 +21,7 @@ import { ErrorCode } from '../../base/model/error-codes.ts'
 import { NO_LINKS } from '../../base/model/links.ts'
 import { randomUuid } from '../../base/model/uuid.ts'
 import type { Native } from '../../base/native/contract.ts'
+import { DirectoryFiles } from '../../base/native/directory-files.ts'
 import { loadNative } from '../../base/native/load.ts'
 import { type CounterSnapshot, Counters, TotalCounters } from '../../base/observe/counters.ts'
 import { warnOfDamagedFile } from '../../base/observe/damaged-file.ts'
@@ -122,6 +123,7 @@ class LocalBroker implements EngineBroker {
   readonly #clientLog: LimitedLog
   readonly #env: Env & { readonly disk: PatientDisk }
   readonly #native: Native = loadNative()
+  readonly #files: DirectoryFiles
   readonly shared: SharedMemory
   readonly #counters: Counters[]
   readonly #security: NodeSecurity
@@ -167,7 +169,8 @@ class LocalBroker implements EngineBroker {
     const segmentFilesMax = segmentFilesWithin(descriptorLimit(), shards)
     this.shared = createSharedMemory(shards, settings['millrace.arena.bytes'], engine?.arenaBytes, segmentFilesMax)
     const turns = new DirectoryTurns(this.shared.directoryTurns, settings['log.dirs'], shards, realClock)
-    const env = realEnvInTurns(turns)
+    this.#files = new DirectoryFiles(directories > 1 ? settings['log.dirs'] : [], this.#native)
+    const env = realEnvInTurns(turns, this.#files.callsFor)
     this.#env = { ...env, disk: new PatientDisk(env) }
     this.#counters = Array.from({ length: shards + 1 }, (_, thread) => new Counters(this.shared.counters, thread))
     this.failed = new Promise((resolve) => {
@@ -406,9 +409,7 @@ class LocalBroker implements EngineBroker {
       if (this.#failure === null) await this.#run?.end(closed, brokerEpoch)
     } finally {
       await this.#plane?.close()
-      await this.#controllers?.close()
-      await this.#snapshots.close()
-      this.#directories?.unlock()
+      await this.#release()
     }
     this.#log.debug({ counters: this.counters() }, 'counters')
   }
@@ -420,8 +421,14 @@ class LocalBroker implements EngineBroker {
     await Promise.all(this.#services.all.map((service) => service.end?.()))
     await this.#plane?.halt()
     await this.#run?.abandon()
+    await this.#release()
+  }
+
+  /** Follows the end of the shards and of the metadata log. */
+  async #release(): Promise<void> {
     await this.#controllers?.close()
     await this.#snapshots.close()
+    this.#files.close()
     this.#directories?.unlock()
   }
 

@@ -4,11 +4,12 @@
 // Owner: the thread that accepts.
 import type { Settings } from '../../base/config/settings.ts'
 import type { Native } from '../../base/native/contract.ts'
-import type { Handshaker, TlsOptions } from '../../base/native/tls-contract.ts'
+import type { TlsOptions } from '../../base/native/tls-contract.ts'
 import { COUNTER, type Counters } from '../../base/observe/counters.ts'
 import type { LimitedLog } from '../../base/observe/limited-log.ts'
 import type { KnownIdentity } from '../../cluster/security/sessions.ts'
 import { identifyClient, logFailedHandshake } from '../../cluster/security/tls-clients.ts'
+import { HandshakerPool } from './handshaker-pool.ts'
 
 export interface AcceptedSocket {
   readonly listener: number
@@ -22,6 +23,8 @@ export interface TlsAcceptsOptions {
   readonly settings: Settings
   /** By listener number. */
   readonly listenerNames: readonly string[]
+  /** The most shards that the node may have. */
+  readonly shardsMax: number
   readonly counters: Counters
   readonly log: LimitedLog
   /** Returns false if the socket cannot be served, which is then closed. */
@@ -35,7 +38,7 @@ export class TlsAccepts {
   /** By listener number. */
   readonly #truststores: string[] = []
   /** It is null on a node without a TLS listener. */
-  #handshaker: Handshaker | null = null
+  #handshaker: HandshakerPool | null = null
   #lastTicket = 0
   #isClosed = false
 
@@ -49,11 +52,11 @@ export class TlsAccepts {
 
   /** Sets the certificates for the handshakes that begin from now on, by listener name. */
   configure(listeners: Readonly<Record<string, TlsOptions>>): void {
-    const { native, settings, listenerNames } = this.#options
+    const { native, settings, listenerNames, shardsMax } = this.#options
     for (const [listener, name] of listenerNames.entries()) {
       if (listeners[name] === undefined || this.#isClosed) continue
       const timeoutMs = settings['millrace.tls.handshake.timeout.ms']
-      this.#handshaker ??= native.createHandshaker(timeoutMs, (...result) => this.#onHandshake(...result))
+      this.#handshaker ??= new HandshakerPool(native, timeoutMs, shardsMax, (...result) => this.#onHandshake(...result))
       this.#truststores[listener] = listeners[name].ca
       this.#handshaker.configure(listener, listeners[name])
     }

@@ -27,6 +27,7 @@ export const standIn: Native = {
   createBatchValidator: (arenas) => new StandInBatchValidator(arenas),
   createBatchDecompressor: () => null,
   createRecordSieve: () => null,
+  createFileThreads: null,
   createHandshaker: (timeoutMs, onHandshake) => new StandInHandshaker(timeoutMs, onHandshake),
   attachNote,
   takeNote,

@@ -77,6 +77,7 @@ export class Acceptors {
     this.#tls = new TlsAccepts({
       ...options,
       settings: node.settings,
+      shardsMax: options.rings.length,
       counters: node.counters,
       onSecured: (descriptor, socket) => this.#handOver(descriptor, socket),
       onClosed: ({ addressSlot }) => this.#ends.add(addressSlot),

@@ -9,7 +9,6 @@ import { DirectoryTurns } from '../../../base/lib/directory-turns.ts'
 import type { Env } from '../../../base/lib/env.ts'
 import { DiskError } from '../../../base/lib/env.ts'
 import { isOnlyMemory } from '../../../base/lib/memory-files.ts'
-import { statfs } from '../../../base/lib/node-files.ts'
 import { isWithoutRoom } from '../../../base/lib/patient-disk.ts'
 import { realClock, realEnvInTurns } from '../../../base/lib/real-env.ts'
 import { ThreadCalls } from '../../../base/lib/thread-calls.ts'
@@ -17,6 +16,7 @@ import { kernelThreadId, threadTimeOf } from '../../../base/lib/thread-time.ts'
 import { Arena, ArenaView } from '../../../base/memory/arena.ts'
 import { ENGINE_LISTENER, shardClientId } from '../../../base/model/caller.ts'
 import type { Native } from '../../../base/native/contract.ts'
+import { DirectoryFiles } from '../../../base/native/directory-files.ts'
 import { loadNative } from '../../../base/native/load.ts'
 import { COUNTER, Counters } from '../../../base/observe/counters.ts'
 import { ErrorCounts } from '../../../base/observe/error-counts.ts'
@@ -199,7 +199,7 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
     return true
   }
   const { listenerNames } = data
-  const own = { native, settings, listenerNames, counters: counters[shardIndex]!, log: clientLog }
+  const own = { native, settings, listenerNames, shardsMax: 1, counters: counters[shardIndex]!, log: clientLog }
   const tlsAccepts = new TlsAccepts({ ...own, onSecured: accept, onClosed: () => undefined })
   if (native.kind !== 'addon') tlsAccepts.configure(data.tls.listeners)
   const acceptor = native.createAcceptor((descriptor, listener, address) => {
@@ -340,8 +340,15 @@ export function runShard(data: ShardData, port: MessagePort, ownsThread = false,
 }
 
 function envOf({ shared, settings, shardIndex, directory }: ShardData, native: Native): Env {
-  const env = realEnvInTurns(new DirectoryTurns(shared.directoryTurns, settings['log.dirs'], shardIndex, realClock))
+  const paths = settings['log.dirs']
+  // Node's threads are enough for one shard on one disk.
+  const { callsFor } = new DirectoryFiles(paths.length > 1 || shardIndex > 0 ? paths : [], native)
+  const env = realEnvInTurns(new DirectoryTurns(shared.directoryTurns, paths, shardIndex, realClock), callsFor)
   if (native.kind !== 'addon') return env
+  const calls = callsFor(directory)
   const filesMax = shared.segmentFilesMax / LIMITS.removedFilesShare
-  return { ...env, disk: new GradualRemovals({ ...env, native, statfs: () => statfs(directory), filesMax }).disk }
+  return {
+    ...env,
+    disk: new GradualRemovals({ ...env, native, calls, statfs: () => calls.statfs(directory), filesMax }).disk,
+  }
 }

@@ -6,7 +6,7 @@
 // here is needed for correctness, so after any error the file is closed, and the kernel frees the rest.
 import { constants, type StatsFs } from 'node:fs'
 import type { Clock, Disk } from '../../../base/lib/env.ts'
-import { close, ftruncate, lstat, open, readdir } from '../../../base/lib/node-files.ts'
+import { type FileCalls, nodeFiles } from '../../../base/lib/file-calls.ts'
 import type { Native } from '../../../base/native/contract.ts'
 import { DELETE_SUFFIX } from './renamed-directories.ts'
 
@@ -35,6 +35,8 @@ interface Removed {
 
 export interface GradualRemovalsOptions {
   readonly disk: Disk
+  /** The calls of the log directory. If omitted, Node's. */
+  readonly calls?: FileCalls
   /** Describes the file system of the log directory. */
   readonly statfs: () => Promise<Pick<StatsFs, 'type' | 'bavail' | 'blocks'>>
   readonly clock: Clock
@@ -47,11 +49,13 @@ export class GradualRemovals {
   /** The disk, with gradual removals. */
   readonly disk: Disk
   readonly #options: GradualRemovalsOptions
+  readonly #calls: FileCalls
   #count = 0
   #freeing: Promise<void> = Promise.resolve()
 
   constructor(options: GradualRemovalsOptions) {
     this.#options = options
+    this.#calls = options.calls ?? nodeFiles
     const { disk } = options
     this.disk = {
       ...disk,
@@ -62,8 +66,9 @@ export class GradualRemovals {
 
   async #remove(path: string): Promise<void> {
     // A partition directory may be a symbolic link, and then only the link is removed.
-    const isFolder = path.endsWith(DELETE_SUFFIX) && (await lstat(path).catch(() => null))?.isDirectory()
-    const names = isFolder ? await readdir(path).catch(() => []) : []
+    const status = path.endsWith(DELETE_SUFFIX) ? await this.#calls.lstat(path).catch(() => null) : null
+    const isFolder = status !== null && (status.mode & constants.S_IFMT) === constants.S_IFDIR
+    const names = isFolder ? await this.#calls.readdir(path).catch(() => []) : []
     for (const name of names) if (name.endsWith('.log')) await this.#remove(`${path}/${name}`)
     await this.#unlink(path, () => this.#options.disk.remove(path))
   }
@@ -81,9 +86,13 @@ export class GradualRemovals {
 
   async #hold(path: string): Promise<Removed | null> {
     const { filesMax, clock } = this.#options
-    const { size, nlink } = await lstat(path)
+    const { size, nlink } = await this.#calls.lstat(path)
     if (size <= STEP_BYTES || nlink > 1 || !(await this.#mayWait()) || this.#count >= filesMax) return null
-    return { descriptor: await open(path, constants.O_RDWR | constants.O_NOFOLLOW), bytes: size, atMs: clock.nowMs() }
+    return {
+      descriptor: await this.#calls.open(path, constants.O_RDWR | constants.O_NOFOLLOW),
+      bytes: size,
+      atMs: clock.nowMs(),
+    }
   }
 
   async #mayWait(): Promise<boolean> {
@@ -102,12 +111,12 @@ export class GradualRemovals {
         const haste = Math.ceil(this.#count / FILES_A_STEP)
         steps = Math.max(0, steps - haste)
         const beganMs = clock.nowMs()
-        await ftruncate(descriptor, steps * STEP_BYTES)
+        await this.#calls.ftruncate(descriptor, steps * STEP_BYTES)
         await clock.sleep(((clock.nowMs() - beganMs) * PAUSE_FACTOR) / haste)
       }
     } finally {
       this.#count--
-      await close(descriptor)
+      await this.#calls.close(descriptor)
     }
   }
 }
