@@ -176,7 +176,8 @@ const KAFKA_DEFINITIONS = {
   'log.cleanup.policy': { documentation: 'The default cleanup policy: `delete`, `compact`, or both.' },
   'log.cleaner.enable': { documentation: 'Whether the log cleaner compacts topics with the `compact` policy.' },
   'log.cleaner.threads': {
-    documentation: 'The maximum number of cleaner threads. They run only while there is a log to compact.',
+    documentation:
+      'The maximum number of cleaner threads. They run only while there is a log to compact. If neither this, their memory nor their rate is set, there is up to one for every four shards, each with the default memory.',
   },
   'log.cleaner.backoff.ms': {
     documentation: 'How long the cleaner waits when there is no log to compact.',

@@ -34,7 +34,7 @@ export function storedTopicDefault(
 
 /** Returns the effective topic defaults of a broker. `file` has those of its properties file. */
 export function serverPropertyOf(
-  configs: ConfigsImage,
+  configs: Pick<ConfigsImage, 'of'>,
   nodeId: number,
   file: BrokerSettingLookup,
 ): BrokerSettingLookup {
