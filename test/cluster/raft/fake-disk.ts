@@ -71,7 +71,7 @@ export class FakeDisk implements Disk {
   /** Says with which error a path cannot be used in that way, as after a change of its owner. */
   denial: ((path: string, use: 'read' | 'write') => string | null) | null = null
   /** Called before each operation: the power could go now. */
-  watch: (() => void) | null = null
+  watch: ((operation: DiskOperation | 'read', path: string) => void) | null = null
   /** By descriptor, for a fake disk queue. */
   readonly files: FakeFile[] = []
 
@@ -79,7 +79,7 @@ export class FakeDisk implements Disk {
   begin(operation: DiskOperation | 'read', path: string): void {
     if (this.operationsLeft-- <= 0) throw new PowerCut('the power is off')
     this.operations++
-    this.watch?.()
+    this.watch?.(operation, path)
     const code = operation === 'read' ? null : (this.fault?.(operation, path) ?? null)
     if (code === null) return
     if (code === 'ENOSPC') this.hasBeenFull = true

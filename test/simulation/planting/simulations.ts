@@ -94,6 +94,11 @@ export const SIMULATIONS: Readonly<Record<string, Simulation>> = {
       'storage/shard-storage/whereabouts.test.ts',
     ],
   },
+  shards: {
+    modules: ['simulation/storage/shard-canaries.ts'],
+    seeded: 'simulation/storage/shards.test.ts',
+    scripted: [],
+  },
   transactions: {
     modules: ['simulation/transactions/canaries.ts'],
     seeded: 'simulation/transactions/transactions.test.ts',

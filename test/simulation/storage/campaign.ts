@@ -12,7 +12,7 @@ import {
   removeDirectory,
 } from '../../../src/storage/shard-storage/disk/renamed-directories.ts'
 import { listStrays, settleStrays } from '../../../src/storage/shard-storage/disk/stray-directories.ts'
-import { FakeDisk, fakeEnv } from '../../cluster/raft/fake-disk.ts'
+import { type DiskOperation, FakeDisk, fakeEnv } from '../../cluster/raft/fake-disk.ts'
 import { seededRandom } from '../../kit/random.ts'
 import { replaceMethod } from '../replace-method.ts'
 import { GrowingNode, noEvents, SmallNode } from '../small-node.ts'
@@ -45,6 +45,9 @@ const SEAL_TICKS_MAX = 600
 /** In these histories even the smallest logs are written once, and they get their records in bursts. */
 const isCrowded = (seed: number) => seed % 4 === 2
 
+/** A `restless` node begins and ends shards, and crashes only during those changes. */
+export type NodeKind = 'plain' | 'two-disks' | 'restless'
+
 export interface Outcome extends DiskCounts {
   /** Crashes that a node has recovered from, or had to report. */
   points: number
@@ -76,6 +79,8 @@ export interface Outcome extends DiskCounts {
   truncations: number
   /** Partitions that went to another shard. */
   moves: number
+  begunShards: number
+  endedShards: number
   /** Crashes after which a log had a gap, or an empty batch, from its leader. */
   gaps: number
   emptyBatches: number
@@ -105,6 +110,8 @@ export function emptyOutcome(): Outcome {
     shrunk: 0,
     truncations: 0,
     moves: 0,
+    begunShards: 0,
+    endedShards: 0,
     gaps: 0,
     emptyBatches: 0,
     compactedFollowers: 0,
@@ -112,6 +119,8 @@ export function emptyOutcome(): Outcome {
     transactionalFollowers: 0,
   }
 }
+
+type IsPoint = (operation: DiskOperation | 'read', path: string) => boolean
 
 /** A disk as a crash leaves it, and what must be on it. */
 interface Point {
@@ -128,14 +137,16 @@ export class Campaign {
   readonly #stride: number
   readonly #steps: number
   readonly #hasTwoDisks: boolean
+  readonly #isRestless: boolean
   /** It belongs to the node that has started last. */
   #disks: TwoDisks | null = null
   readonly #journalBytes: number
   readonly #valueBytesMax: number
 
   /** With a `stride`, the history is the same, but only one in so many of its crashes is tried. */
-  constructor(seed: number, stride = 1, hasTwoDisks = false) {
-    this.#hasTwoDisks = hasTwoDisks
+  constructor(seed: number, stride = 1, kind: NodeKind = 'plain') {
+    this.#hasTwoDisks = kind === 'two-disks'
+    this.#isRestless = kind === 'restless'
     const random = seededRandom(seed)
     this.#seed = seed
     this.#stride = stride
@@ -166,17 +177,23 @@ export class Campaign {
     addTopics(history, random, KIND_NAMES[this.#seed % KIND_NAMES.length]!, this.#valueBytesMax)
     const disk = new FakeDisk()
     const operationsAPoint = Math.ceil((this.#steps * OPERATIONS_A_STEP) / POINTS)
-    const points = this.#watch(disk, history, () => random() % operationsAPoint === 0)
-    const fate = random() % 8
+    let workload: Workload | null = null
+    // A checkpoint's write and a removal are the steps of a change, so no stride passes over them.
+    const isInChange: IsPoint = (operation, path) => {
+      if (workload?.isChangingShards !== true || operation === 'read') return false
+      const isStep = path.includes('.checkpoint-') && (operation === 'write' || operation === 'remove')
+      return isStep || disk.operations % this.#stride === 0
+    }
+    const points = this.#watch(disk, history, this.#isRestless ? isInChange : () => random() % operationsAPoint === 0)
+    const fate = this.#isRestless ? Number.POSITIVE_INFINITY : random() % 8
     if (fate < 2) breakDisk(disk, random)
     else if (fate < 4) fillDisk(disk, random)
     if (this.#seed % SLOW_EVERY === 0) slowDisk(disk, seededRandom(this.#seed))
     let node: SmallNode | null = null
     try {
       node = await this.#start(disk, history, random)
-      await new Workload(node, history, random, this.#valueBytesMax, isCrowded(this.#seed), this.#disks).run(
-        this.#steps,
-      )
+      workload = new Workload(node, history, random, this.#valueBytesMax, isCrowded(this.#seed), this.#disks)
+      await (this.#isRestless ? workload.beginAndEndShard() : workload.run(this.#steps))
     } catch (error) {
       // A full disk may fail a start, but never a running node.
       const mayEnd = disk.hasFailed || (disk.hasBeenFull && node === null)
@@ -193,8 +210,9 @@ export class Campaign {
     points.push(this.#crash(disk, history, points.length * this.#stride, random, disk.hasFailed))
     if (node !== null && !disk.hasFailed) await this.#idle(node)
     if (node !== null) this.#discard(node)
-    for (const point of points) if (point.number % this.#stride === 0) await this.#tryPoint(point, 0, `${point.number}`)
-    for (let i = 0; !disk.hasFailed && !this.#hasTwoDisks && i < ROTTEN_DISKS; i++)
+    const tried = this.#isRestless ? points : points.filter(({ number }) => number % this.#stride === 0)
+    for (const point of tried) await this.#tryPoint(point, 0, `${point.number}`)
+    for (let i = 0; !disk.hasFailed && !this.#hasTwoDisks && !this.#isRestless && i < ROTTEN_DISKS; i++)
       await this.#tryRot(this.#crash(disk, history, i, random), random)
     return this.outcome
   }
@@ -267,10 +285,11 @@ export class Campaign {
   }
 
   /** Samples a crash at every operation for which `isPoint` is true. */
-  #watch(disk: FakeDisk, history: History, isPoint: () => boolean): Point[] {
+  #watch(disk: FakeDisk, history: History, isPoint: IsPoint): Point[] {
     const points: Point[] = []
-    disk.watch = () => {
-      if (isPoint()) points.push(this.#crash(disk, history, points.length, seededRandom(disk.operations)))
+    disk.watch = (operation, path) => {
+      if (isPoint(operation, path))
+        points.push(this.#crash(disk, history, points.length, seededRandom(disk.operations)))
     }
     return points
   }
@@ -361,6 +380,8 @@ export class Campaign {
     this.outcome.streamSyncs += counts.streamSyncs
     this.outcome.uncachedBytes += counts.uncachedBytes
     this.outcome.moves += counts.moves
+    this.outcome.begunShards += counts.begunShards
+    this.outcome.endedShards += counts.endedShards
     this.outcome.truncations += counts.truncations
     node.discard()
   }

@@ -46,7 +46,7 @@ else {
 }
 
 async function play(seed: number): Promise<Report> {
-  const campaign = new Campaign(seed, Number(values.stride), values['two-disks'])
+  const campaign = new Campaign(seed, Number(values.stride), values['two-disks'] ? 'two-disks' : 'plain')
   const violation = await campaign.run().then(
     () => null,
     (error: Error) => {

@@ -18,18 +18,20 @@ const TWO_DISK_STRIDE = 60
 
 // Few disks fail here, and few batches are replayed out of order. power-cut.test.ts has many of those.
 const { faults: _faults, cachedRestarts: _restarts, batchesAhead: _ahead, ...deeds } = emptyOutcome()
+/** shards.test.ts has these. */
+const ELSEWHERE = ['begunShards', 'endedShards', ...Object.keys(noDiskCounts())]
 
 testHistories(
   'nothing that was promised is lost, whenever the node crashes',
   SEEDS,
   (seed) => new Campaign(seed, STRIDE).run(),
-  atAll(Object.keys(deeds).filter((name) => !(name in noDiskCounts()))),
+  atAll(Object.keys(deeds).filter((name) => !ELSEWHERE.includes(name))),
 )
 
 testHistories(
   'nothing is lost when partitions move between two disks, whenever the node crashes',
   TWO_DISK_SEEDS,
-  (seed) => new Campaign(seed, TWO_DISK_STRIDE, true).run(),
+  (seed) => new Campaign(seed, TWO_DISK_STRIDE, 'two-disks').run(),
   atAll(Object.keys(noDiskCounts())),
 )
 
@@ -46,4 +48,4 @@ test('nothing is lost at any crash of four histories', { ...LONG, timeout: 0 }, 
 })
 
 testCanaries(CANARIES, CANARY_SEEDS, (seed) => new Campaign(seed, STRIDE).run())
-testCanaries(DISK_CANARIES, CANARY_SEEDS, (seed) => new Campaign(seed, STRIDE, true).run())
+testCanaries(DISK_CANARIES, CANARY_SEEDS, (seed) => new Campaign(seed, STRIDE, 'two-disks').run())

@@ -50,6 +50,8 @@ const builder = new RecordBatchBuilder(crc32c)
 const text = new TextEncoder()
 
 export class Workload {
+  /** It is set by `beginAndEndShard`, from the first step of each change until each topic has had a record. */
+  isChangingShards = false
   readonly #node: SmallNode
   readonly #history: History
   readonly #random: () => number
@@ -92,6 +94,43 @@ export class Workload {
     }
     await this.#settle()
     if (this.#disks?.running) await this.#node.settle(this.#disks.running)
+  }
+
+  /** A shard begins, takes partitions and gives them back, and ends. Records are in flight at each change. */
+  async beginAndEndShard(): Promise<void> {
+    const node = this.#node
+    const spread = async () => {
+      const to = node.shards.length - 1
+      for (const { name, partitions } of this.#history.topics) {
+        const leaving = partitions.filter(({ partition }) => partition === 0 || this.#random() % 4 === 0)
+        await node.moveAll(
+          name,
+          leaving.map(({ partition }) => [partition, to]),
+        )
+      }
+    }
+    for (const change of [() => node.beginShard(), spread, () => node.endShard()]) {
+      await this.#burst()
+      // After these ticks every append has reached its shard, and few are fsynced.
+      for (let i = 0; i < node.shards.length; i++) await node.tick()
+      this.isChangingShards = true
+      await node.settle<unknown>(change())
+      for (const topic of this.#history.topics) await this.#send(topic, topic.partitions[0]!, true)
+      await this.#settle()
+      this.#observe()
+      this.isChangingShards = false
+      await this.#burst()
+      await this.#settle()
+      this.#observe()
+    }
+    // This shard has no partition to give away, so no move drains the batches that it has received for the others.
+    await node.settle(node.beginShard())
+    await this.#burst()
+    await this.#settle()
+    await node.settle(node.endShard())
+    // Whatever is still in memory goes to the segments, and the journals forget it.
+    this.#relieve()
+    await node.pass(CHECKPOINT_MS)
   }
 
   async #act(): Promise<void> {
