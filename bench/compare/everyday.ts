@@ -159,7 +159,7 @@ export function jsonEvents(count: number): Buffer[] {
 }
 
 /** Writes one compressed batch of JSON events, and returns the file's path. */
-function writeEvents(directory: string, compression: string): string {
+export function writeEvents(directory: string, compression: string): string {
   const path = join(directory, `events.${compression}`)
   writeFileSync(path, compressed(batchNow(jsonEvents(EVENTS_PER_BATCH)), compression))
   return path

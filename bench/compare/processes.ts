@@ -17,15 +17,26 @@ export function sum<Item>(items: readonly Item[], valueFor: (item: Item) => numb
 /** User and system time in clock ticks of 10 ms, including threads that have exited. */
 export const cpuSeconds = (pids: Pids) => sum(pids, (pid) => statOf(pid).cpuSeconds)
 /** The same in nanosecond resolution, for a light load. Threads that have exited are missing. */
-export const preciseCpuSeconds = (pids: Pids) =>
-  sum(pids, (pid) =>
-    sum(readdirSync(`/proc/${pid}/task`), (id) => Number.parseInt(read(pid, `task/${id}/schedstat`), 10) / 1e9),
-  )
+export const preciseCpuSeconds = (pids: Pids) => sum([...threadTimes(pids).values()], ({ seconds }) => seconds)
 export const residentMb = (pids: Pids) => sum(pids, (pid) => status(pid, 'VmRSS') * 1024) / 1e6
 export const descriptors = (pids: Pids) => sum(pids, (pid) => readdirSync(`/proc/${pid}/fd`).length)
 export const threads = (pids: Pids) => sum(pids, (pid) => status(pid, 'Threads'))
 /** By default, `vm.max_map_count` allows a process 65,530 of these. */
 export const memoryMaps = (pids: Pids) => sum(pids, (pid) => read(pid, 'maps').split('\n').length - 1)
+
+/** Returns the name and the CPU time of each thread, by its id. */
+export function threadTimes(pids: Pids): Map<string, { name: string; seconds: number }> {
+  const timeOf = (pid: number, id: string) => {
+    try {
+      const seconds = Number.parseInt(read(pid, `task/${id}/schedstat`), 10) / 1e9
+      return [[id, { name: read(pid, `task/${id}/comm`).trim(), seconds }] as const]
+    } catch {
+      // The thread has just exited.
+      return []
+    }
+  }
+  return new Map(pids.flatMap((pid) => readdirSync(`/proc/${pid}/task`).flatMap((id) => timeOf(pid, id))))
+}
 
 /** The last reading of each kernel thread, and the sum for those that have exited since. */
 let threadSeconds = new Map<number, number>()
