@@ -5,6 +5,7 @@
 //
 //   --loads      of spread/loads.ts; by default all
 //   --shards     the number to compare with one shard; by default 8, and 4 on each of three nodes
+//   --set        a setting of both brokers, as key=value; it may be repeated
 //   --release    the folder of another built millrace, to measure in place of this one
 //   --directory  for the data; by default the system's temporary directory
 //
@@ -36,6 +37,7 @@ const { values: given } = parseArgs({
     loads: { type: 'string', default: Object.keys(LOADS).join() },
     shards: { type: 'string' },
     samples: { type: 'string', default: '3' },
+    set: { type: 'string', multiple: true, default: [] },
     release: { type: 'string' },
     directory: { type: 'string', default: tmpdir() },
     small: { type: 'boolean', default: false },
@@ -75,7 +77,12 @@ process.exit()
 
 async function startWarm({ nodes, prepare }: Load, shards: number) {
   const own = join(directory, `${shards}`)
-  const overrides = { ...QUICK_RETENTION, 'millrace.shards': shards, 'millrace.shards.gather.ms': -1 }
+  const overrides = {
+    ...QUICK_RETENTION,
+    ...Object.fromEntries(given.set.map((text) => text.split('='))),
+    'millrace.shards': shards,
+    'millrace.shards.gather.ms': -1,
+  }
   const release = given.release && resolve(given.release)
   const server = await millrace.start({ directory: own, settings: 'default', nodes, overrides }, release)
   const run = await prepare(server, shards, directory)

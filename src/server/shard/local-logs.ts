@@ -41,6 +41,7 @@ import type { FollowedLogs } from './replica/follower-changes.ts'
 import { ReplicaRecords } from './replica/replica-records.ts'
 import type { ShardCore } from './shard-core.ts'
 import type { ShardOptions } from './shard-options.ts'
+import { workOfOthers } from './shared-disk.ts'
 
 export interface LocalLogsOptions {
   shard: ShardOptions
@@ -98,6 +99,7 @@ export class LocalLogs {
       journalBytes: settings['millrace.journal.bytes'],
       journalBytesMax: settings['millrace.journal.bytes.max'],
       onceBytes: settings['millrace.write.once.bytes'],
+      workOfOthers: workOfOthers(shared, core.shardIndex, core.routes.directoryCount),
       segmentFilesMax: shared.segmentFilesMax,
       indexBytesMax: settings['millrace.shard.index.bytes.max'],
       isRingWanted: settings['millrace.io.uring.enable'],

@@ -9,6 +9,7 @@ import type { Histograms, TickClock } from '../../base/observe/histograms.ts'
 import type { Log } from '../../base/observe/log.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import type { OffsetChange } from './disk/offset-checkpoint.ts'
+import type { DiskWork } from './write/once-threshold.ts'
 
 export interface StorageOptions {
   shardIndex: number
@@ -24,6 +25,8 @@ export interface StorageOptions {
   journalBytesMax: number
   /** The setting `millrace.write.once.bytes`. */
   onceBytes: number | null
+  /** Returns what the other shards of the log directory have written. */
+  workOfOthers?: () => DiskWork
   /** The most segment files that are open at a time. */
   segmentFilesMax: number
   /** The memory for the indexes of sealed segments. */

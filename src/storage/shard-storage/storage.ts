@@ -157,7 +157,7 @@ export class Storage {
       bytesMax: journalFileBytes(options.journalBytes),
     })
     this.entries = new JournalEntryWriter({ journal: () => this.journal, batches: this.batches, wake })
-    this.#threshold = new OnceThreshold(options.onceBytes)
+    this.#threshold = new OnceThreshold(options.onceBytes, options.workOfOthers)
     const onCheckpointDue = () => this.#checkpointer!.startDue()
     this.commits = new Commits({
       entries: this.entries,

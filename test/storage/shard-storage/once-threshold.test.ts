@@ -9,9 +9,15 @@ const WRITE_BYTES = 500_000
 class Shard {
   readonly threshold: OnceThreshold
   #nowMs = 0
+  #writtenBytes = 0
+  #onceWrites = 0
 
-  constructor(fixedBytes: number | null = null) {
-    this.threshold = new OnceThreshold(fixedBytes)
+  /** The disk's other shards do the same as this one. */
+  constructor(fixedBytes: number | null = null, otherShards = 0) {
+    this.threshold = new OnceThreshold(fixedBytes, () => ({
+      writtenBytes: otherShards * this.#writtenBytes,
+      onceWrites: otherShards * this.#onceWrites,
+    }))
     this.threshold.run(0)
   }
 
@@ -21,6 +27,7 @@ class Shard {
     return this.#repeat(ms, micros / busyShare, () => {
       this.threshold.onJournalWrite(bytes, micros)
       this.threshold.onSegmentWrite(bytes)
+      this.#writtenBytes += 2 * bytes
     })
   }
 
@@ -30,6 +37,8 @@ class Shard {
     return this.#repeat(ms, micros, () => {
       this.threshold.onSegmentWrite(80_000)
       this.threshold.onWrittenOnce(micros)
+      this.#writtenBytes += 80_000
+      this.#onceWrites++
     })
   }
 
@@ -50,6 +59,13 @@ test.each([
   [1500, USUAL],
 ])('a busy disk of %i MB/s leads to %i bytes', (speed, bytes) => {
   expect(new Shard().writeInline(600, speed)).toBe(bytes)
+})
+
+test('eight shards that share a disk and its time reach the threshold of one that has it alone', () => {
+  expect(new Shard(null, 7).writeInline(600, 1500 / 8)).toBe(USUAL)
+  const [alone, sharing] = [new Shard(), new Shard(null, 7)]
+  expect(sharing.writeInline(600, 400 / 8)).toBe(alone.writeInline(600, 400))
+  expect(sharing.writeOnce(3000, 400 / 8, 8 * 1000)).toBe(alone.writeOnce(3000, 400, 1000))
 })
 
 test('a disk with time to spare, one that is busy with small writes, and one that stalls keep the usual threshold', () => {

@@ -16,6 +16,9 @@
 // - The segments that are written once show what an fsync costs beyond the time for its bytes. That is much on a
 //   spinning disk, and on a volume that allows few operations.
 //
+// The other shards of the log directory have the same disk, so their writes count too. Each shard would otherwise take
+// its share of the speed for the whole, and fsync a file for far too few bytes.
+//
 // Each way of writing shows only one of the factors. So a measurement expires: the way of writing that it leads to may
 // never show that the disk has changed.
 //
@@ -65,6 +68,14 @@ const EXPIRY_MS = 30_000
 
 const UNKNOWN_SPEED = Number.POSITIVE_INFINITY
 
+/** These totals never fall. */
+export interface DiskWork {
+  readonly writtenBytes: number
+  readonly onceWrites: number
+}
+
+const NO_WORK: DiskWork = { writtenBytes: 0, onceWrites: 0 }
+
 /** A window counts the disk's work since `beganMs`. */
 class MeasurementWindow {
   /** All bytes of batches that went to the journal or to segments. */
@@ -85,6 +96,8 @@ export class OnceThreshold {
   /** A log with at least this many bytes waiting is written once. */
   bytes: number
   readonly #isFixed: boolean
+  readonly #workOfOthers: () => DiskWork
+  #others = NO_WORK
   #window = new MeasurementWindow(Number.NEGATIVE_INFINITY)
   #diskBytesPerMicro = UNKNOWN_SPEED
   #speedExpiresMs = 0
@@ -93,8 +106,12 @@ export class OnceThreshold {
   /** The cost of an fsync in the last window that has measured it. */
   #previousFsyncMicros = FSYNC_MICROS_MIN
 
-  /** `fixedBytes` is the value of `millrace.write.once.bytes`, or null if the operator has not set it. */
-  constructor(fixedBytes: number | null) {
+  /**
+   * `fixedBytes` is the value of `millrace.write.once.bytes`, or null if the operator has not set it. `workOfOthers`
+   * returns that of the directory's other shards.
+   */
+  constructor(fixedBytes: number | null, workOfOthers = () => NO_WORK) {
+    this.#workOfOthers = workOfOthers
     this.bytes = fixedBytes ?? USUAL_THRESHOLD_BYTES
     this.#isFixed = fixedBytes !== null
   }
@@ -146,6 +163,11 @@ export class OnceThreshold {
     const wasBusyWritingOnce = window.onceWriteMicros >= busyMicrosMin && window.onceWrites >= WINDOW_WRITES_MIN
     const wasBusyWithJournal =
       window.largeJournalWriteMicros >= busyMicrosMin && window.largeJournalWrites >= WINDOW_WRITES_MIN
+
+    const before = this.#others
+    this.#others = this.#workOfOthers()
+    window.writtenBytes += this.#others.writtenBytes - before.writtenBytes
+    window.onceWrites += this.#others.onceWrites - before.onceWrites
 
     if (wasBusyWritingOnce) this.#measureFsyncCost(window, nowMs)
     else if (wasBusyWithJournal) this.#measureSpeed(window, nowMs)
