@@ -12,6 +12,8 @@ import { bootstrapOf, type Server } from '../compare/server.ts'
 import { type LoadOptions, runLoad } from '../load/generator.ts'
 
 const TOPIC = 'spread'
+/** This is the default of `share.coordinator.state.topic.num.partitions`. */
+const STATE_PARTITIONS = 50
 const JOBS_A_BATCH = 100
 const BATCHES_A_PARTITION = 2000
 
@@ -57,7 +59,9 @@ async function workers(server: Server, shards: number): Promise<Run> {
   const backlog = { connections: partitions, inflight: 1, records: JOBS_A_BATCH, recordBytes: 100 }
   await produce(server, { ...backlog, partitions, requestsMax: BATCHES_A_PARTITION * partitions, seconds: 120 })
   const { topicId } = (await withFirstNode(server, (client) => metadataOf(client, [TOPIC]))).topics[0]!
-  await withFirstNode(server, (client) => createTopics(client, [{ name: SHARE_STATE_TOPIC }]))
+  await withFirstNode(server, (client) =>
+    createTopics(client, [{ name: SHARE_STATE_TOPIC, partitions: STATE_PARTITIONS }]),
+  )
   let groupCount = 0
 
   async function workOff(partition: number, endMs: number): Promise<number> {
