@@ -2,6 +2,7 @@
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { countChanges, restless, restlessOptions } from './large-host.ts'
 import { type Exit, NodeProcess } from './node-process.ts'
 import { type Environment, runToEnd } from './run.ts'
 import { CLUSTER_ID, isFormatted, type NodeSettings, propertiesOf } from './settings.ts'
@@ -64,7 +65,9 @@ export class BrokerProcess extends NodeProcess {
   port = 0
 
   /** Launches the node without waiting, for a caller that kills it during its start. */
-  constructor(options: BrokerOptions) {
+  constructor(given: BrokerOptions) {
+    const isRestless = restless.isOn && (given.release ?? ROOT) === ROOT
+    const options = isRestless ? restlessOptions(given) : given
     const { directory, shards = 1, settings, environment, release = ROOT } = options
     const all = {
       'log.dirs': directory,
@@ -76,6 +79,7 @@ export class BrokerProcess extends NodeProcess {
       ...settings,
     }
     super(millraceCommand(['start'], all, options), { stderrPath: `${directory}.stderr`, environment })
+    if (isRestless) void this.exited.then(() => countChanges(this.log))
   }
 
   async ready(): Promise<this> {

@@ -1,7 +1,9 @@
 // Crashes a loaded broker at random moments, again and again on the same data directory, and checks all data after each
 // restart.
+import { setTimeout as sleep } from 'node:timers/promises'
 import { type BrokerOptions, type BrokerProcess, startBroker } from '../../kit/broker-process.ts'
 import { Client } from '../../kit/client.ts'
+import { RESTLESS_PERIOD_MS, restless } from '../../kit/large-host.ts'
 import { until } from '../../kit/until.ts'
 import type { Report } from '../lib/verify.ts'
 
@@ -72,6 +74,8 @@ export async function crashRepeatedly(plan: CrashPlan, workloads: Workload[], { 
     // On a slow machine all crashes could come before the first acknowledgement, so every other round waits for a few.
     const hasProgress = () => workloads.every(({ acknowledged }, i) => acknowledged > before[i]! + 2)
     if (round % 2 === 0) await Promise.race([loads, until(hasProgress)])
+    // The first of these rounds lasts until shards have ended.
+    if (restless.isOn) await sleep(RESTLESS_PERIOD_MS * (round === 0 ? 1 : random() ** 2))
     await crasher.duringLoad(broker)
     await loads
   }

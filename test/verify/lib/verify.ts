@@ -4,6 +4,7 @@ import { randomInt } from 'node:crypto'
 import { fileURLToPath } from 'node:url'
 import { type ParseArgsConfig, parseArgs } from 'node:util'
 import { removeDirectory, temporaryDirectory } from '../../kit/directories.ts'
+import { restless } from '../../kit/large-host.ts'
 import { killNodes, unexpectedExits } from '../../kit/node-process.ts'
 
 export const ROOT = fileURLToPath(new URL('../../..', import.meta.url))
@@ -13,6 +14,8 @@ export const LOADER = ['--import', new URL('../../../scripts/typescript.mjs', im
 const COMMON_OPTIONS = {
   small: { type: 'boolean', default: false },
   keep: { type: 'boolean', default: false },
+  /** The brokers see 16 cores, and their shards begin, trade partitions and end all the time. */
+  restless: { type: 'boolean', default: false },
 } as const
 
 /** The flag `--seed`. Each run takes a new seed, and `npm run test:long` gives all of its parts the same one. */
@@ -48,6 +51,7 @@ export async function verify<const Given extends Options>(
 ): Promise<never> {
   const { values } = parseArgs({ options: { ...COMMON_OPTIONS, ...options } })
   const { small, keep } = values as Flags
+  restless.isOn = (values as Flags).restless
   const directory = temporaryDirectory(name, process.env.MILLRACE_VERIFY_DIR)
   const startedMs = performance.now()
   exitOnSignals()
@@ -64,6 +68,14 @@ export async function verify<const Given extends Options>(
     check(false, (error as Error).stack ?? `${error}`)
   }
   await killNodes()
+  if (restless.isOn) {
+    const counts = Object.entries(restless.counts)
+    const text = counts.map(([kind, count]) => `${count} ${kind}`).join(', ')
+    check(
+      counts.every(([, count]) => count > 0),
+      `shards have come and gone: ${text}`,
+    )
+  }
   for (const line of unexpectedExits) check(false, line)
   if (keep || hasFailed) say(`kept: ${directory}`)
   else await removeDirectory(directory)
