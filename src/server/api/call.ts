@@ -49,7 +49,7 @@ export abstract class Call {
   mustClose = false
   /** The request comes from another node, or is part of a login, so no quota applies. */
   isExempt = false
-  /** The shard that owns all partitions of a Produce or Fetch; negative if there is no such shard. */
+  /** The shard that owns all partitions of a Produce, a Fetch or a share call; negative if there is no such shard. */
   shard = NO_SHARD
   /** The memory that the call takes while in flight: its frame, its decoded request and itself. */
   costBytes = 0

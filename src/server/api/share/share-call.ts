@@ -160,6 +160,7 @@ export abstract class ShareCall extends Call {
     const { groupId, memberId } = this.member
     const acknowledgements = acknowledging.map(({ row, route }) => ({ handle: route.handle, batches: row.batches }))
     const caller = this.gate.quotas.isActive ? this.caller! : undefined
+    this.visits(shard)
     const result = await this.context.shards.call(shard, 'visit', {
       groupId,
       memberId,
