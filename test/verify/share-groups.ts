@@ -31,7 +31,7 @@ const options = {
   broker: { type: 'string', default: 'millrace' },
 } as const
 
-await verify('share-groups', options, ({ only, broker, records, small }, report) => {
+await verify('share-groups', options, ({ only, broker, records, small, restless }, report) => {
   const parts = {
     kills: (report: Report) => kills(report, small ? 10_000 : 200_000, small ? 2 : 10),
     order: (report: Report) => order(report, small ? 5000 : 100_000, small ? 1 : 5),
@@ -43,5 +43,7 @@ await verify('share-groups', options, ({ only, broker, records, small }, report)
     mixed: (report: Report) => mixed(report, small ? 500 : 10_000),
     replace: (report: Report) => replace(report, small ? 1000 : 20_000),
   }
-  return runParts(parts, only ?? (small ? 'kills,order,dead-letters,delay,passing,pruning' : undefined), report)
+  // The part `pruning` compares the heaps of the same threads over time.
+  const smallParts = `kills,order,dead-letters,delay,passing${restless ? '' : ',pruning'}`
+  return runParts(parts, only ?? (small ? smallParts : undefined), report)
 })

@@ -10,6 +10,8 @@ import type { PartitionRoute } from '../../storage/shard-storage/routes.ts'
 
 /** How long a move waits for the appends in flight. After that a partition stays where it is. */
 const QUIET_MS_MAX = 200
+/** A coordinator has this long to load on its new shard. After that its clients are told to wait. */
+const SETTLING_MS = 2000
 
 interface Moving {
   readonly routes: readonly PartitionRoute[]
@@ -28,6 +30,8 @@ export class MovingPartitions {
   readonly #nowMs: () => number
   readonly #wake: () => void
   #moving: Moving | null = null
+  /** The internal partitions that have arrived lately, with the end of their `SETTLING_MS`. */
+  readonly #settledAtMs = new WeakMap<PartitionRoute, number>()
 
   /** `wake` schedules a tick. */
   constructor(nowMs: () => number, wake: () => void) {
@@ -61,6 +65,11 @@ export class MovingPartitions {
     })
   }
 
+  /** Returns whether the partition of a coordinator is moving, or has just arrived. */
+  isUnsettled(route: PartitionRoute): boolean {
+    return route.moved !== null || this.#nowMs() < (this.#settledAtMs.get(route) ?? Number.NEGATIVE_INFINITY)
+  }
+
   /** Calls `send` when the partitions have arrived. */
   keep(send: () => void): void {
     this.#moving!.kept.push(send)
@@ -71,7 +80,10 @@ export class MovingPartitions {
     if (this.#moving === null) return
     const { routes, kept, resolveMoved } = this.#moving
     this.#moving = null
-    for (const route of routes) route.moved = null
+    for (const route of routes) {
+      route.moved = null
+      if (route.topic.isInternal) this.#settledAtMs.set(route, this.#nowMs() + SETTLING_MS)
+    }
     for (const send of kept) send()
     resolveMoved()
     this.#wake()

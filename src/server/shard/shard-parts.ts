@@ -255,6 +255,7 @@ export abstract class ShardParts {
     const { storage, manager, upkeep } = this.logs
     return assembleCoordination(this.core, {
       produces: this.produces,
+      moving: this.moving,
       callOwner: this.reading.ownerCalls.call,
       awaitMetadata: (isKnown) => this.reading.metadataWaits.until(isKnown),
       scan: new BatchScan(storage.drainer, storage.files, this.core.holds, storage.fileChanges),

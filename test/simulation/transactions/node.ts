@@ -198,6 +198,7 @@ export class Node {
       awaitMetadata: () => clock.sleep(METADATA_WAIT_MS),
       suspect: () => undefined,
       takeProducerId: async () => host.takeProducerId(),
+      moving: { isUnsettled: () => false },
     }
     const { coordinators, requests, transactions, markers, localBroker } = assembleCoordination(core, {
       ...services,
