@@ -27,6 +27,8 @@ export const MEASUREMENTS: readonly Measurement[] = [
   { name: 'transactions', command: compare('--rows', '26', '--settings', 'default') },
   { name: 'tables', command: ['tables.ts', '--keep'] },
   { name: 'shards', command: ['shards.ts', '--keep'] },
+  { name: 'cores', command: ['cores.ts', '--keep'] },
+  { name: 'spread', command: ['spread.ts', '--keep'] },
   { name: 'scale-idle', command: ['scale/idle.ts', '--keep'] },
   { name: 'scale-partitions', command: ['scale/partitions.ts', '--keep'] },
   { name: 'engine', command: ['embedded.mjs', '--stores', 'millrace,lmdb,better-sqlite3,pino', '--keep'] },

@@ -1,4 +1,5 @@
-// A preload that makes a process see a host with HOST_CORES cores and 4 GiB for each.
+// A preload that makes a process see a host with HOST_CORES cores and 4 GiB for each. No thread seems to wait
+// for a core.
 //
 // With HOST_BUSY_MS, every thread seems to run all the time for that long, then to sleep for as long, and so on. A
 // broker's shards then begin, trade partitions and end, whatever its load is.
@@ -14,14 +15,20 @@ os.availableParallelism = () => cores
 os.cpus = () => Array(cores).fill(cpu)
 os.totalmem = () => cores * 2 ** 32
 
-function ranMs() {
+function ranInWaves() {
   const nowMs = performance.now()
-  return Math.floor(nowMs / (2 * busyMs)) * busyMs + Math.min(nowMs % (2 * busyMs), busyMs)
+  return 1e6 * (Math.floor(nowMs / (2 * busyMs)) * busyMs + Math.min(nowMs % (2 * busyMs), busyMs))
+}
+
+/** The time in which a thread has waited for one of this machine's cores would have been work on one of its own. */
+function ranOnOwnCore(schedstat) {
+  const [ran, waited] = schedstat.split(' ').map(Number)
+  return ran + waited
 }
 
 const { readFileSync } = fs
-if (busyMs > 0) {
-  fs.readFileSync = (path, ...rest) =>
-    `${path}`.endsWith('/schedstat') ? `${Math.round(ranMs() * 1e6)} 0 0` : readFileSync(path, ...rest)
+fs.readFileSync = (path, ...rest) => {
+  if (!`${path}`.endsWith('/schedstat')) return readFileSync(path, ...rest)
+  return `${Math.round(busyMs > 0 ? ranInWaves() : ranOnOwnCore(readFileSync(path, 'latin1')))} 0 0`
 }
 syncBuiltinESMExports()

@@ -5,10 +5,14 @@ export const GATE_TESTS: Part = { name: 'gate/files', command: vitestCommand(), 
 
 /**
  * A small form of each promise whose breach would cost a user data, on real processes and with fixed seeds. The
- * failover is multi-node/failover.test.ts.
+ * failover is multi-node/failover.test.ts. The restless ones see 16 cores, and their shards come and go.
  */
 const PROMISES = {
   releases: 'releases --small --only data',
+  'restless/power-loss': 'power-loss --small --seed 1 --restless',
+  'restless/kill': 'kill --small --seed 1 --restless',
+  'restless/exactly-once': 'exactly-once --small --clients apache-kafka --nodes 3 --seed 1 --restless',
+  'restless/share-groups': 'share-groups --small --only kills,order,dead-letters --restless',
   rolling: 'rolling --small',
   damage: 'damage --rounds 6 --seed 1',
   'exactly-once': 'exactly-once --small --clients apache-kafka --nodes 3 --seed 1',

@@ -162,6 +162,7 @@ export const LONG_PARTS: readonly LongPart[] = [
   script('controller', CONTROLLER),
   script('many-partitions', CONTROLLER),
   script('partitions', SHARD, STORAGE),
+  script('cores', BROKER, SHARD),
   script('same-responses', API),
   script('cluster-clients', API),
   script('corpus', SHARD, COMPRESSION),
