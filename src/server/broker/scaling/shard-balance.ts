@@ -57,6 +57,7 @@ export class ShardBalance {
   readonly #enoughSinceMs: number[] = []
   /** The shards that were full at the last measurement. */
   #wereFull: readonly number[] = []
+  #lastSpreads: readonly Spread[] = []
   /** The end of each shard's backoff. */
   readonly #backoffUntilMs: number[] = []
 
@@ -74,10 +75,13 @@ export class ShardBalance {
     }
     const enough = this.#enoughSinceMs.findIndex((sinceMs) => nowMs - sinceMs >= this.#lightMsMin)
     const full = [...loads.keys()].filter((shard) => fullBy(loads[shard]!) !== null)
-    const isDue = (shard: number) => this.#wereFull.includes(shard) && nowMs >= (this.#backoffUntilMs[shard] ?? 0)
+    // A taker may look full only because its code is cold. If its giver is still full too, the load is rising.
+    const rising = this.#lastSpreads.flatMap(({ from, to }) => (full.includes(from) ? [from, to] : []))
+    const confirmed = [...this.#wereFull, ...rising]
+    const isDue = (shard: number) => confirmed.includes(shard) && nowMs >= (this.#backoffUntilMs[shard] ?? 0)
     const plan = pair(full.filter(isDue), loads, countMax)
-    // After a spread, the load is measured again before more partitions move.
-    this.#wereFull = plan.spreads.length > 0 ? [] : full
+    this.#wereFull = full
+    this.#lastSpreads = plan.spreads
     return plan.spreads.length === 0 && enough > 0 ? { count: enough, spreads: [] } : plan
   }
 
