@@ -41,7 +41,6 @@ test('a partition keeps its locks, and one without any is served wherever it has
   const held = await take(a, locked)
   for (let round = 0, next = 0; round < 2; round++) {
     const before = moveCount()
-    // Only partitions that are being written move.
     await until(async () => {
       for (const { partition } of partitions) await produce(1, partition)
       return moveCount() > before

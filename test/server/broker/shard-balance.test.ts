@@ -45,6 +45,16 @@ test('a shard that is full in two measurements shares its load with the lightest
   expect(firstPlan(alone(0.7, 0.9), 2)).toBeNull()
 })
 
+test('after a spread both shards spread again at once if the giver is still full, and a cold taker alone does not', () => {
+  const planAfterSpread = (loads: readonly ShardLoad[]) => {
+    const balance = new ShardBalance(LIGHT_MS)
+    const { afterMs } = firstPlan(alone(1), 8, balance)!
+    return balance.measured(afterMs + 1000, loads, 8)
+  }
+  expect(planAfterSpread(alone(1, 1)).count).toBe(4)
+  expect(planAfterSpread(alone(0.5, 1)).count).toBe(2)
+})
+
 test('a shard that always runs or waits for a core counts as full, unless its load is light', () => {
   expect(firstPlan([{ ran: 0.5, waited: 0.45, fill: 0 }])).toMatchObject({ afterMs: 1000, count: 2 })
   expect(firstPlan([{ ran: 0.2, waited: 0.8, fill: 0 }])).toBeNull()

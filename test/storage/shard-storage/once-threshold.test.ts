@@ -63,7 +63,8 @@ test.each([
 
 test('eight shards that share a disk and its time reach the threshold of one that has it alone', () => {
   expect(new Shard(null, 7).writeInline(600, 1500 / 8)).toBe(USUAL)
-  const [alone, sharing] = [new Shard(), new Shard(null, 7)]
+  const alone = new Shard()
+  const sharing = new Shard(null, 7)
   expect(sharing.writeInline(600, 400 / 8)).toBe(alone.writeInline(600, 400))
   expect(sharing.writeOnce(3000, 400 / 8, 8 * 1000)).toBe(alone.writeOnce(3000, 400, 1000))
 })
