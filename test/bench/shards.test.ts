@@ -6,3 +6,15 @@ test('bench/shards.ts', async () => {
   expect(output).toMatch(/^\| 2 forced( \| [\d.,]+){5} \| ([\d.]+|unknown) \| [\d.,]+ \|$/m)
   expect(output.match(/^\| bare loop, .* \| [\d.,]+ \|$/gm)).toHaveLength(3)
 }, 300_000)
+
+test('bench/cores.ts', async () => {
+  const output = await runSmall('cores.ts')
+  expect(output).toMatch(/^\| 16( \| [\d.,]+){6} \|$/m)
+  expect(output).toMatch(/^\| 2 shards( \| [\d.,]+){4} \|$/m)
+}, 300_000)
+
+test('bench/spread.ts', async () => {
+  expect((await runSmall('spread.ts', '--shards', '2')).match(/^\| `\w+` \|.* \| 2( \| [\d.]+){2} \|$/gm)).toHaveLength(
+    6,
+  )
+}, 300_000)

@@ -9,15 +9,12 @@ export const GATE_TESTS: Part = { name: 'gate/files', command: vitestCommand(), 
  */
 const PROMISES = {
   releases: 'releases --small --only data',
-  'restless/power-loss': 'power-loss --small --seed 1 --restless',
-  'restless/kill': 'kill --small --seed 1 --restless',
-  'restless/exactly-once': 'exactly-once --small --clients apache-kafka --nodes 3 --seed 1 --restless',
-  'restless/share-groups': 'share-groups --small --only kills,order,dead-letters --restless',
   rolling: 'rolling --small',
   damage: 'damage --rounds 6 --seed 1',
-  'exactly-once': 'exactly-once --small --clients apache-kafka --nodes 3 --seed 1',
+  'exactly-once': 'exactly-once --small --clients apache-kafka --nodes 3 --seed 1 --restless',
   'power-loss': 'power-loss --small --seed 1',
-  kill: 'kill --small --seed 1',
+  kill: 'kill --small --seed 1 --restless',
+  'share-groups': 'share-groups --small --only kills --restless',
   'user-requests': 'user-requests --seeds 4 --seed 1',
   'sync-order': 'sync-order --small',
 }

@@ -163,6 +163,7 @@ export const LONG_PARTS: readonly LongPart[] = [
   script('many-partitions', CONTROLLER),
   script('partitions', SHARD, STORAGE),
   script('cores', BROKER, SHARD),
+  ...['power-loss', 'share-groups', 'damage'].map((name) => script(`${name} --restless`, BROKER, SHARD)),
   script('same-responses', API),
   script('cluster-clients', API),
   script('corpus', SHARD, COMPRESSION),

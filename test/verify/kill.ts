@@ -2,7 +2,7 @@
 // again on the same data directory, and everything is read back after each kill. crashes/producers.ts and
 // crashes/committers.ts list what must hold.
 //
-//   npm run verify -- kill [--kills 50] [--seed N] [--small]
+//   npm run verify -- kill [--kills 50] [--seed N] [--small] [--restless]
 //
 // A kill leaves the page cache intact. sync-order.ts and power-loss.ts check that the bytes are on the disk.
 import { join } from 'node:path'
@@ -32,7 +32,8 @@ await verify('kill', { kills: { type: 'string' }, seed: SEED_OPTION }, async (fl
     duringStart: (options) => killWithin(new BrokerProcess(options), START_MS_MAX),
     duringLoad: (broker) => killWithin(broker, LOAD_MS_MAX),
   }
-  for (const shards of [[1], [3], [3, 1, 2]]) {
+  // A restless broker chooses its shards, so one series is enough.
+  for (const shards of flags.restless ? [[1]] : [[1], [3], [3, 1, 2]]) {
     const broker = { directory: join(report.directory, `shards-${shards.join('-')}`), settings: SETTINGS }
     const plan = { broker, shards, crashes: Number(kills), random, crasher }
     await crashRepeatedly(plan, [new Producers(TOPICS), new Committers()], report)

@@ -63,7 +63,10 @@ export async function crashRepeatedly(plan: CrashPlan, workloads: Workload[], { 
     if (damage !== null || round === crashes) {
       await broker.kill()
       const counts = `${round} crashes under load and ${recoveryCrashes} during recovery`
-      check(damage === null, `shards ${shards.join(', ')}: ${counts}: ${damage ?? 'no damage'}`)
+      check(
+        damage === null,
+        `shards ${restless.isOn ? 'come and go' : shards.join(', ')}: ${counts}: ${damage ?? 'no damage'}`,
+      )
       if (damage === null) for (const { acknowledged, claim } of workloads) check(acknowledged > crashes, claim)
       return damage === null
     }
