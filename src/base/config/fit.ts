@@ -13,7 +13,7 @@ import type { Report } from './report.ts'
  * more than two do, for a quarter less CPU.
  */
 const CORES_LEFT = 1
-/** An idle process was measured at 54 MB, plus 18 MB for each shard. */
+/** An idle process was measured at 54 MB, plus 38 MB for each shard. */
 const PROCESS_BYTES = 64 * MIB
 const SHARD_BYTES = 32 * MIB
 /**
