@@ -10,6 +10,7 @@ import type { RecordSieve } from './sieve-contract.ts'
 import type { Handshaker, OnHandshake } from './tls-contract.ts'
 
 export * from './disk-contract.ts'
+export * from './file-contract.ts'
 export * from './sieve-contract.ts'
 
 /** A shard's SharedArrayBuffer, mapped into every isolate. Only that shard allocates its blocks. */

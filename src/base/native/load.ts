@@ -18,15 +18,16 @@ import type {
   DecompressorTables,
   DiskQueue,
   DiskRing,
+  FileThreads,
   Native,
   OnAccepted,
+  OnFileDone,
   OnTick,
   Reactor,
   ReactorTables,
   RecordSieve,
 } from './contract.ts'
 import * as contract from './contract.ts'
-import * as fileContract from './file-contract.ts'
 import { standIn } from './stand-in/stand-in.ts'
 import type { Handshaker, OnHandshake } from './tls-contract.ts'
 
@@ -60,7 +61,7 @@ export interface Addon
     doorbell: number,
     alignedBytesMax: number,
   ) => DiskQueue
-  readonly FileThreads: new (threadsMax: number, onDone: fileContract.OnFileDone) => fileContract.FileThreads
+  readonly FileThreads: new (threadsMax: number, onDone: OnFileDone) => FileThreads
   readonly DiskRing: new (arenas: readonly ArenaBytes[], doorbell: number) => DiskRing
   readonly BatchValidator: new (arenas: readonly ArenaBytes[], decompressedBytesMax: number) => BatchValidator
   readonly BatchDecompressor: new (
@@ -109,7 +110,7 @@ export function loadAddon(path: string = addonPath()): Addon {
 }
 
 export function checkConstants(constants: Readonly<Record<string, number>>): void {
-  for (const [name, value] of Object.entries({ ...contract, ...fileContract })) {
+  for (const [name, value] of Object.entries(contract)) {
     assert(constants[name] === value, `the add-on has ${name} = ${constants[name]}, the contract ${value}: rebuild it`)
   }
 }
