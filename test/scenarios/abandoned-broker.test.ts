@@ -4,11 +4,11 @@ import { createTopic } from '../kit/client.ts'
 import { fromDist, TestBroker } from '../kit/test-broker.ts'
 
 test('a write that fails while the broker is abandoned is no failure, and ends before the directory is unlocked', async () => {
-  const { realDisk } = await fromDist<typeof import('../../src/base/lib/real-env.ts')>('base/lib/real-env.js')
-  const { rename } = realDisk
+  const { nodeFiles } = await fromDist<typeof import('../../src/base/lib/file-calls.ts')>('base/lib/file-calls.js')
+  const { rename } = nodeFiles
   let failWrite: ((error: Error) => void) | undefined
   let isArmed = false
-  const spy = vi.spyOn(realDisk, 'rename').mockImplementation((from, to) => {
+  const spy = vi.spyOn(nodeFiles, 'rename').mockImplementation((from, to) => {
     if (!isArmed || !to.endsWith('millrace.last-run')) return rename(from, to)
     return new Promise((_, reject) => {
       failWrite = reject

@@ -1,7 +1,7 @@
 // The disk of this broker is full while it follows broker 2, which is the test. test/verify/full-follower.ts fills a
 // real disk.
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { realDisk } from '../../../src/base/lib/real-env.ts'
+import * as space from '../../../src/base/lib/file-system-space.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { brokerRecord } from '../metadata/records.ts'
 import { leadersBatch, MockLeader, type PartitionResponse } from './mock-leader.ts'
@@ -15,7 +15,11 @@ let leader: MockLeader
 let freeBytes = 0
 
 beforeEach(() => {
-  vi.spyOn(realDisk, 'freeBytes').mockImplementation(async () => freeBytes)
+  vi.spyOn(space, 'spaceOf').mockImplementation(async () => ({
+    totalBytes: PLENTY_BYTES,
+    usedBytes: PLENTY_BYTES - freeBytes,
+    freeBytes,
+  }))
 })
 
 afterEach(async () => {
