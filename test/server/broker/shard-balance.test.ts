@@ -71,8 +71,15 @@ test('a shard from which nothing can move gets a backoff, and keeps one partner'
   const balance = new ShardBalance(LIGHT_MS)
   const { afterMs, spreads } = firstPlan(alone(0.9, 0), 8, balance)!
   balance.stayed(afterMs, spreads[0]!)
-  expect(firstPlan(alone(0.9, 0), 8, balance, afterMs)).toBeNull()
-  expect(firstPlan(alone(0.9, 0), 8, balance, afterMs + 59_000)).toEqual({ afterMs: 1000, count: 2, spreads })
+  expect(firstPlan(alone(0.9, 0), 8, balance, afterMs)).toEqual({ afterMs: 10_000, count: 2, spreads })
+})
+
+test('the backoff ends with the load that caused it', () => {
+  const balance = new ShardBalance(LIGHT_MS)
+  const { afterMs, spreads } = firstPlan(alone(0.9, 0), 8, balance)!
+  balance.stayed(afterMs, spreads[0]!)
+  balance.measured(afterMs + 1000, alone(0.1, 0), 8)
+  expect(firstPlan(alone(0.9, 0), 8, balance, afterMs + 2000)).toEqual({ afterMs: 1000, count: 2, spreads })
 })
 
 test('the shards that end go to the least loaded ones, and idle ones are dealt out in turn', () => {

@@ -24,8 +24,11 @@ const FULL_FILL_MIN = 0.5
 const SPREAD_SHARE_MAX = 0.6
 /** So little makes no shard fuller, whatever it has already. */
 const NEGLIGIBLE = 0.05
-/** The backoff for a shard from which no partition could move. */
-const BACKOFF_MS = 60_000
+/**
+ * The backoff for a full shard from which no partition could move. The load may change its kind meanwhile, so this is a
+ * third of the 30 s that a surge may take.
+ */
+const BACKOFF_MS = 10_000
 
 export interface ShardLoad {
   /** The share of the time since the last measurement in which the shard's busiest thread ran on a core. */
@@ -58,8 +61,8 @@ export class ShardBalance {
   /** The shards that were full at the last measurement. */
   #wereFull: readonly number[] = []
   #lastSpreads: readonly Spread[] = []
-  /** The end of each shard's backoff. */
-  readonly #backoffUntilMs: number[] = []
+  /** The end of each full shard's backoff. */
+  readonly #backoffUntilMs = new Map<number, number>()
 
   /** `lightMsMin` is how long the load must be light before shards end (millrace.shards.gather.ms). */
   constructor(lightMsMin: number) {
@@ -75,10 +78,11 @@ export class ShardBalance {
     }
     const enough = this.#enoughSinceMs.findIndex((sinceMs) => nowMs - sinceMs >= this.#lightMsMin)
     const full = [...loads.keys()].filter((shard) => fullBy(loads[shard]!) !== null)
+    for (const shard of this.#backoffUntilMs.keys()) if (!full.includes(shard)) this.#backoffUntilMs.delete(shard)
     // A taker may look full only because its code is cold. If its giver is still full too, the load is rising.
     const rising = this.#lastSpreads.flatMap(({ from, to }) => (full.includes(from) ? [from, to] : []))
     const confirmed = [...this.#wereFull, ...rising]
-    const isDue = (shard: number) => confirmed.includes(shard) && nowMs >= (this.#backoffUntilMs[shard] ?? 0)
+    const isDue = (shard: number) => confirmed.includes(shard) && nowMs >= (this.#backoffUntilMs.get(shard) ?? 0)
     const plan = pair(full.filter(isDue), loads, countMax)
     this.#wereFull = full
     this.#lastSpreads = plan.spreads
@@ -87,7 +91,7 @@ export class ShardBalance {
 
   /** Reports that no partition of the spread could move. */
   stayed(nowMs: number, { from }: Spread): void {
-    this.#backoffUntilMs[from] = nowMs + BACKOFF_MS
+    this.#backoffUntilMs.set(from, nowMs + BACKOFF_MS)
   }
 }
 
