@@ -23,6 +23,16 @@ const SHARD_BYTES = 32 * MIB
 const PROCESS_THREADS = 24
 const SHARD_THREADS = 24
 
+/**
+ * Threads and heaps reserve far more memory than they use. Under load a process with one shard was measured at 2.5 GB
+ * of address space and 0.55 GB of data, and each further shard at 0.75 and 0.18 GB besides its arena. These leave room
+ * for the threads that start later.
+ */
+const PROCESS_ADDRESS_BYTES = 2048 * MIB
+const SHARD_ADDRESS_BYTES = 1280 * MIB
+const PROCESS_DATA_BYTES = 256 * MIB
+const SHARD_DATA_BYTES = 320 * MIB
+
 const NO_LIMIT = Number.POSITIVE_INFINITY
 
 /** These limits of a shard default to at most these fractions of its share of the memory. */
@@ -78,8 +88,11 @@ export function fitToMachine(values: Values, journalBytes: number, machine: Mach
 /** Returns how many shards each resource of the machine is enough for. The numbers need not be whole, or positive. */
 export function shardsWithin(machine: Machine, arenaBytes: number) {
   const { memoryBytes = NO_LIMIT, descriptors = NO_LIMIT, threads = NO_LIMIT } = machine
+  const { addressBytes = NO_LIMIT, dataBytes = NO_LIMIT } = machine
   return {
     memory: (memoryBytes - PROCESS_BYTES) / (SHARD_BYTES + arenaBytes),
+    'address space': (addressBytes - PROCESS_ADDRESS_BYTES) / (SHARD_ADDRESS_BYTES + arenaBytes),
+    'the data segment': (dataBytes - PROCESS_DATA_BYTES) / (SHARD_DATA_BYTES + arenaBytes),
     'file descriptors':
       (descriptors - LIMITS.processDescriptors) / (LIMITS.shardDescriptors + LIMITS.segmentFilesOpenMin),
     threads: (threads - PROCESS_THREADS) / SHARD_THREADS,

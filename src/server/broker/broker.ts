@@ -10,11 +10,11 @@
 import type { Duplex } from 'node:stream'
 import { segmentFilesWithin } from '../../base/config/limits.ts'
 import { brokerListeners, type Settings } from '../../base/config/settings.ts'
-import { descriptorLimit } from '../../base/lib/descriptor-limit.ts'
 import { DirectoryTurns } from '../../base/lib/directory-turns.ts'
 import type { Env } from '../../base/lib/env.ts'
 import { isWithoutRoom, PatientDisk } from '../../base/lib/patient-disk.ts'
 import { ProcessHold } from '../../base/lib/process-hold.ts'
+import { descriptorLimit } from '../../base/lib/process-limits.ts'
 import { realClock, realEnvInTurns } from '../../base/lib/real-env.ts'
 import { ENGINE_LISTENER } from '../../base/model/caller.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
@@ -187,7 +187,7 @@ class LocalBroker implements EngineBroker {
     const ofEngine = engine === null ? [] : [ENGINE_LISTENER]
     this.#listeners = new Listeners({
       configured,
-      give: engine && ((shard, ...socket) => void this.#shards.all[shard]!.call.accept(...socket)),
+      give: engine && ((shard, ...socket) => void this.#shards.at(shard).call.accept(...socket)),
       settings,
       security: this.#security,
       native: this.#native,

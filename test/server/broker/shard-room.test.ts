@@ -27,6 +27,8 @@ test('a large host has room for all, and nothing is logged', async () => {
 test.each([
   ['memory', { memoryBytes: 2 * GIB }, undefined],
   ['file descriptors', { descriptors: 1024 }, undefined],
+  ['address space', { addressBytes: 8 * GIB }, undefined],
+  ['the data segment', { dataBytes: 2 * GIB }, undefined],
   ['threads', { threads: 200 }, undefined],
   ['disk space', {}, 2 * GIB],
 ])('the limit on %s is named once', async (resource, limits, freeBytes) => {

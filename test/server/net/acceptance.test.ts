@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { connectionsWithin, segmentFilesWithin } from '../../../src/base/config/limits.ts'
 import { loadSettings } from '../../../src/base/config/settings.ts'
-import { parseDescriptorLimit } from '../../../src/base/lib/descriptor-limit.ts'
+import { parseLimit } from '../../../src/base/lib/process-limits.ts'
 import { AcceptRate } from '../../../src/server/net/accept-rate.ts'
 import { AddressCounts, AddressEnds } from '../../../src/server/net/address-counts.ts'
 import { connectionQuota } from '../../../src/server/net/connection-quota.ts'
@@ -61,12 +61,12 @@ test('a rate of 0 accepts one connection a second', () => {
 test('the file descriptor limit is read from the system', () => {
   const limits = 'Limit                     Soft Limit           Hard Limit           Units     \n'
   expect(
-    parseDescriptorLimit(`${limits}Max open files            20000                20000                files`),
+    parseLimit(`${limits}Max open files            20000                20000                files`, 'open files'),
   ).toBe(20_000)
   expect(
-    parseDescriptorLimit(`${limits}Max open files            unlimited            unlimited            files`),
+    parseLimit(`${limits}Max open files            unlimited            unlimited            files`, 'open files'),
   ).toBe(Number.POSITIVE_INFINITY)
-  expect(parseDescriptorLimit('')).toBe(Number.POSITIVE_INFINITY)
+  expect(parseLimit('', 'open files')).toBe(Number.POSITIVE_INFINITY)
 })
 
 test('file descriptors go first to the shards, and then equally to segments and connections', () => {
