@@ -30,6 +30,8 @@ export class MovingPartitions {
   readonly #nowMs: () => number
   readonly #wake: () => void
   #moving: Moving | null = null
+  /** The number of moves that have begun. */
+  moveCount = 0
   /** The internal partitions that have arrived lately, with the end of their `SETTLING_MS`. */
   readonly #settledAtMs = new WeakMap<PartitionRoute, number>()
 
@@ -59,6 +61,7 @@ export class MovingPartitions {
       resolveMoved = resolve
     })
     for (const route of routes) route.moved = moved
+    if (routes.length > 0) this.moveCount++
     return new Promise((onQuiet) => {
       this.#moving = { routes, kept: [], resolveMoved, busy: routes, onQuiet, quietByMs: this.#nowMs() + QUIET_MS_MAX }
       this.#wake()

@@ -10,6 +10,8 @@ import type { ShardParts } from './shard-parts.ts'
 /** How long a move waits for markers, and for the writes of queues. */
 const IDLE_WAIT_MS_MAX = 200
 const POLL_MS = 2
+/** Moves are seconds apart, so a second measurement is nearly always whole. */
+const MEASUREMENTS_MAX = 3
 
 export class PartitionUsers {
   readonly #shard: ShardParts
@@ -54,6 +56,19 @@ export class PartitionUsers {
     this.#moving.arrive()
     replication?.followers?.onMoved(routes)
     for (const { topic, partition } of routes) coordination.coordinators.partitionChanged(topic.image, partition)
+  }
+
+  /** Takes a measurement of the partitions or their groups at a time when none of them is between two shards. */
+  async betweenMoves<Result>(measure: () => Result | Promise<Result>): Promise<Result> {
+    const { core, coordination } = this.#shard
+    const moving = this.#moving
+    const isLoading = () => coordination.coordinators.loading.some((route) => moving.isUnsettled(route))
+    for (let count = 1; ; count++) {
+      while (moving.routes.length > 0 || isLoading()) await core.clock.sleep(POLL_MS)
+      const { moveCount } = moving
+      const result = await measure()
+      if (moving.moveCount === moveCount || count === MEASUREMENTS_MAX) return result
+    }
   }
 
   /**

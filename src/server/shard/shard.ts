@@ -32,6 +32,11 @@ export class Shard extends ShardParts {
     users: this.#users,
   })
 
+  /** See `PartitionUsers`. */
+  betweenMoves<Result>(measure: () => Result | Promise<Result>): Promise<Result> {
+    return this.#users.betweenMoves(measure)
+  }
+
   /** Takes the first metadata image. */
   begin(image: ImageCopy, start: RoutesStart): void {
     this.routes.begin(start, () => this.image.begin(image))

@@ -9,8 +9,7 @@ import type { Calls } from '../../../base/lib/thread-calls.ts'
 import { clearTimeout, setTimeout } from '../../../base/lib/timers.ts'
 import { errorName } from '../../../base/model/error-codes.ts'
 import { REBALANCE_CAUSES } from '../../../base/model/rebalance-causes.ts'
-import type { CounterName, Counters } from '../../../base/observe/counters.ts'
-import { ACKNOWLEDGE_TYPES } from '../../../base/observe/counters.ts'
+import { ACKNOWLEDGE_TYPES, COUNTER, type CounterName, type Counters } from '../../../base/observe/counters.ts'
 import { ErrorCounts } from '../../../base/observe/error-counts.ts'
 import { HISTOGRAM, type Histograms, stagesOf, sumOf } from '../../../base/observe/histograms.ts'
 import { buildInfo, processMetrics } from '../../../base/observe/process-metrics.ts'
@@ -201,8 +200,8 @@ export class BrokerMetrics {
     const [standardProcessMetrics, states, lags, offsets, ofClients] = await Promise.all([
       processMetrics(),
       this.#collect((shard) => shard.state()),
-      this.#collect((shard) => shard.groupLags()),
-      this.#collect((shard) => shard.partitionOffsets()),
+      this.#collectWhole((shard) => shard.groupLags()),
+      this.#collectWhole((shard) => shard.partitionOffsets()),
       this.#collect((shard) => shard.clientMetrics()),
     ])
     const { image, minIsrOf } = this.#options
@@ -245,6 +244,14 @@ export class BrokerMetrics {
       ...directories.filter((problem) => problem !== null),
       ...full.map((shard) => `shard ${shard} rejects records: its log directory has too little free space`),
     ]
+  }
+
+  /** If one shard answers before a move and another after it, a partition is missing or there twice. */
+  async #collectWhole<Result>(request: (shard: Shard) => Promise<Result>): Promise<(Result | null)[]> {
+    const movedCount = () => this.#options.counters.reduce((sum, each) => sum + each.get(COUNTER.partitionsMoved), 0)
+    const before = movedCount()
+    const results = await this.#collect(request)
+    return movedCount() === before ? results : this.#collect(request)
   }
 
   /** Resolves to the result of each shard by its number: null if it timed out, and a hole if it does not run. */

@@ -148,6 +148,10 @@ export class BrokerShards {
     return new Map(this.all.map(({ index, relocation }) => [index, relocation]))
   }
 
+  at(index: number): ShardHandle {
+    return this.#running!.at(index)
+  }
+
   /** Runs a task that gives a partition another owner. The shards get their metadata when it has ended. */
   withoutMetadata<Result>(task: () => Promise<Result>): Promise<Result> {
     return this.#running!.withoutMetadata(task)

@@ -107,7 +107,7 @@ export interface ShardApi {
   state(): ShardState
   groupLags(): Promise<ScrapedLags>
   clientMetrics(): ClientMetrics
-  partitionOffsets(): AllPartitionOffsets
+  partitionOffsets(): Promise<AllPartitionOffsets>
   connections(): ConnectionList
   /** It has the traffic since the last call. */
   ledTraffic(): Promise<LedTraffic>

@@ -114,6 +114,7 @@ export class ShardMoves implements MovingShard {
   }
 
   async releasePartitions(taken: readonly PartitionMove[]): Promise<void> {
+    this.shard.counters.add(COUNTER.partitionsMoved, taken.length)
     const given = taken.flatMap((move) => {
       const held = this.#heldOf(move)
       const { frozen } = held
@@ -125,7 +126,7 @@ export class ShardMoves implements MovingShard {
   }
 
   async endMoves(taken: readonly PartitionMove[]): Promise<void> {
-    const { logs, routes, counters, core } = this.shard
+    const { logs, routes } = this.shard
     const moved = new Set(taken.map((move) => this.#heldOf(move)))
     for (const held of this.#held.values()) {
       const { route, move, frozen, queues } = held
@@ -134,7 +135,6 @@ export class ShardMoves implements MovingShard {
       this.#resumeQueues(route, queues)
     }
     this.#held.clear()
-    counters.add(COUNTER.partitionsMoved, taken.filter(({ from }) => from === core.shardIndex).length)
     this.#users.resume()
   }
 

@@ -109,6 +109,11 @@ export class Coordinators implements CoordinatorHost, ImageListener {
     return this.#byHandle.get(handle)?.coordinator
   }
 
+  /** The partitions whose coordinators do not serve yet. */
+  get loading(): PartitionRoute[] {
+    return [...this.#byHandle.values()].flatMap(({ coordinator }) => (coordinator.isLoading ? [coordinator.route] : []))
+  }
+
   /** The sum of the shares that all kinds take of their limits on memory. */
   get fill(): number {
     return this.#options.kinds.reduce((sum, { memory }) => sum + memory.fill, 0)
