@@ -1,16 +1,20 @@
 // The partitions of coordinators move between shards, and neither their clients nor a scrape can tell.
 import { expect, onTestFinished, test } from 'vitest'
+import { endTxnApi } from '../../src/base/wire/generated/26-end-txn.ts'
 import { startBroker } from '../kit/broker-process.ts'
 import { Client, createTopic } from '../kit/client.ts'
 import { removeDirectory, temporaryDirectory } from '../kit/directories.ts'
 import { commit, findCoordinators } from '../kit/group-client.ts'
 import { restlessOptions } from '../kit/large-host.ts'
 import { freePort } from '../kit/ports.ts'
+import { addPartitions, initProducer } from '../kit/transaction-client.ts'
 import { until } from '../kit/until.ts'
 
 const GROUPS = Array.from({ length: 12 }, (_, number) => `group-${number}`)
+/** Kafkajs uses this version, and does not repeat the request when its transaction is busy. */
+const END_TXN_VERSION = 1
 
-test('every commit succeeds, and every scrape has every group once', async () => {
+test('every commit of offsets or of a transaction succeeds, and every scrape has every group once', async () => {
   const directory = temporaryDirectory('moving-coordinators')
   const httpPort = await freePort()
   const settings = { 'millrace.http.listener': `127.0.0.1:${httpPort}`, 'millrace.journal.bytes': 16 << 20 }
@@ -23,15 +27,24 @@ test('every commit succeeds, and every scrape has every group once', async () =>
     await until(async () => (await commit(clients[i]!, group, 't', { 0: 0 }))[0] === 0)
   }
 
-  const endCount = () => broker.log.split('shards have ended').length
-  const endsBefore = endCount()
+  const logStart = broker.log.length
+  const hasCycled = () =>
+    /the load is spread.*the load is gathered.*the load is spread/s.test(broker.log.slice(logStart))
   let isOver = false
   const commitAll = GROUPS.map(async (group, i) => {
     while (!isOver) expect(await commit(clients[i]!, group, 't', { 0: 0 })).toEqual([0])
   })
+  const transactAll = GROUPS.map(async (transactionalId) => {
+    const client = await Client.connect(broker.port)
+    const producer = await initProducer(client, transactionalId)
+    while (!isOver) {
+      expect(await addPartitions(client, producer, 't', [0])).toEqual([0])
+      const ended = await client.call(endTxnApi, { ...producer, committed: true }, END_TXN_VERSION)
+      expect(ended.errorCode).toBe(0)
+    }
+  })
   const scrape = async () => {
-    // The second end follows a whole cycle under this load.
-    while (endCount() < endsBefore + 2) {
+    while (!hasCycled()) {
       const text = await (await fetch(`http://127.0.0.1:${httpPort}/metrics`)).text()
       const shown = Array.from(
         text.matchAll(/^millrace_group_committed_offset\{group="([^"]+)"/gm),
@@ -41,6 +54,5 @@ test('every commit succeeds, and every scrape has every group once', async () =>
     }
     isOver = true
   }
-  await Promise.all([scrape(), ...commitAll])
-  expect(broker.log).toContain('the load is gathered')
+  await Promise.all([scrape(), ...commitAll, ...transactAll])
 })

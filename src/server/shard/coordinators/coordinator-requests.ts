@@ -65,6 +65,8 @@ const DECODED_BYTES_MAX = 2 ** 40
 /** It stands for the error of a coordinator that is moving, and never reaches a client. */
 const MOVING = -2 as ErrorCode
 const REPEAT_MS = 5
+/** Markers take milliseconds. After 5 s the client gets the coordinator's own response. */
+const REPEATS_MAX = 1000
 
 /** The APIs that coordinators serve, by key. */
 const codecs: ReadonlyMap<number, AnyCodec> = new Map(
@@ -102,6 +104,12 @@ const codecs: ReadonlyMap<number, AnyCodec> = new Map(
 /** JoinGroup and SyncGroup get their response when the rest of the group has joined, which may take minutes. */
 const waitsForOthers = ({ key }: AnyCodec): boolean => key === joinGroupCodec.key || key === syncGroupCodec.key
 
+/** A repeated EndTxn finds the transaction busy with the end that it has begun, and kafkajs would not try again. */
+function meetsItself(response: unknown, repeats: number): boolean {
+  const isBusy = (response as { errorCode?: number } | null)?.errorCode === ErrorCode.ConcurrentTransactions
+  return isBusy && repeats > 0 && repeats < REPEATS_MAX
+}
+
 export interface CoordinatorRequestsOptions
   extends Pick<ShardCore, 'shardIndex' | 'routes' | 'arenas' | 'channels' | 'metadataVersion' | 'wake' | 'clock'> {
   moving: Pick<MovingPartitions, 'isUnsettled'>
@@ -132,12 +140,15 @@ export class CoordinatorRequests {
       route: PartitionRoute | undefined,
       codec: Codec<Request, Response>,
       request: Request,
+      repeats = 0,
     ): Promise<CoordinatorResult<Response>> =>
-      route?.moved?.then(() => sendTo(route, codec, request)) ??
+      route?.moved?.then(() => sendTo(route, codec, request, repeats)) ??
       new Promise((resolve) => {
         const onResponse = (response: unknown, error: ErrorCode) => {
           call.onGone = null
-          if (error === MOVING) resolve(this.#options.clock.sleep(REPEAT_MS).then(() => sendTo(route, codec, request)))
+          const repeat = () => sendTo(route, codec, request, repeats + 1)
+          if (error === MOVING || meetsItself(response, repeats))
+            resolve(this.#options.clock.sleep(REPEAT_MS).then(repeat))
           else resolve(response === null ? { response, error } : { response: response as Response, error: null })
         }
         const cancel = this.#send({ onResponse }, route, codec, apiVersion, caller, request)
