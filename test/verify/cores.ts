@@ -7,10 +7,12 @@
 //   threads   under a limit on threads the same load gets fewer shards and a log line, and no exit. It needs root
 //   earlier   two directories that 0.5.0 has written with 31 shards open whole, after a stop and after a kill, and
 //             0.5.0 opens them again after shards have come and gone
+
 import { existsSync, mkdirSync, readFileSync, rmdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { writeEvents } from '../../bench/compare/everyday.ts'
 import { runLoad } from '../../bench/load/generator.ts'
+import { connect } from '../apps/node-api/package.ts'
 import { type BrokerOptions, type BrokerProcess, startBroker } from '../kit/broker-process.ts'
 import { Client } from '../kit/client.ts'
 import { onHostWith, restlessOptions } from '../kit/large-host.ts'
@@ -65,6 +67,10 @@ async function surgeOn({ port }: BrokerProcess, directory: string, seconds: numb
 
 async function surge({ directory, say, check }: Report): Promise<void> {
   const broker = await startLarge(directory, { settings: { 'millrace.shards.gather.ms': 3000 } })
+  // An idle consumer leaves its fetch session behind when its connection moves.
+  const log = await connect({ bootstrap: `127.0.0.1:${broker.port}` })
+  await log.topic('quiet', { partitions: PARTITIONS })
+  for (const group of ['a', 'b', 'c', 'd']) log.consume({ group, topics: ['quiet'] }, () => undefined)
   const idleBytes = residentBytes(broker.pid)
   const startedMs = Date.now()
   const { records, latency } = await surgeOn(broker, directory, SURGE_SECONDS)
@@ -82,6 +88,7 @@ async function surge({ directory, say, check }: Report): Promise<void> {
   const endBytes = residentBytes(broker.pid)
   const sizes = [idleBytes, busyBytes, endBytes].map(megabytes).join(', ')
   check(endBytes - idleBytes <= KEPT_BYTES_MAX, `the memory before, under and after the load: ${sizes}`)
+  await log.close()
   await broker.stop()
 }
 

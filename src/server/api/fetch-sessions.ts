@@ -97,6 +97,11 @@ export class FetchSessions {
     session.close()
   }
 
+  /** The shard has no connections, and a session that one has left behind would go on watching its partitions. */
+  clear(): void {
+    for (const session of this.#consumers.sessions.values()) this.remove(session)
+  }
+
   /**
    * Evicts at most `countMax` of the consumers' sessions that are no longer used. Evicting active ones would thrash:
    * each client would come back at once and evict the next.

@@ -74,7 +74,7 @@ export interface ChangingShard extends MovingShard {
   // Shards end, in this order.
   /** Resolves to whether the shard has no partition and no connection, and nothing to remove. */
   isEmpty(): Promise<boolean>
-  /** Every shard drains the batches that lie in the arenas of those shards. */
+  /** Every shard drains the batches that lie in the arenas of those shards, and those drop their fetch sessions. */
   drainBatchesOf(shards: readonly number[]): Promise<void>
   /** Resolves to whether this shard has a message on its way to one of those, or waits for one from it. */
   isWaitingFor(shards: readonly number[]): Promise<boolean>

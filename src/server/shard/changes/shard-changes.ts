@@ -49,6 +49,7 @@ export class ShardChanges extends ShardMoves implements ChangingShard {
 
   drainBatchesOf(shards: readonly number[]): Promise<void> {
     const { drainer } = this.shard.logs.storage
+    if (shards.includes(this.shard.core.shardIndex)) this.shard.reading.fetches.sessions.clear()
     const logs = [...drainer.dirty].filter((log) => !log.isClosed && hasBatchIn(log, shards))
     return this.unlessLost(() => drainer.drainInTurns(logs), undefined)
   }
