@@ -21,6 +21,6 @@ function stagedMirror(report: Partial<PartitionReport> = {}, problems: string[] 
     topics: [{ name: 'orders', topicId: 'id', partitionCount: 1, state: { ...NEVER_MIRRORED, source: 'east' } }],
     partitions: [{ ...caughtUp, ...report } as PartitionReport],
     passes: [{ source: 'east', linkVersion: 1, problems, notices: [], lastKnown }],
-    fetchedBytes: [new Map([['east', 0]])],
+    fetchedBytes: new Map([['east', 0]]),
   })
 }

@@ -7,7 +7,7 @@ import { currentLagOf, type MirrorState, type PartitionReport } from '../model/m
 
 export interface MirrorFacts extends BrokerMirrors {
   readonly topics: readonly MirrorTopic[]
-  readonly fetchedBytes: readonly ReadonlyMap<string, number>[]
+  readonly fetchedBytes: ReadonlyMap<string, number>
 }
 
 export function mirrorMetrics({ topics, partitions, passes, fetchedBytes }: MirrorFacts): Family[] {
@@ -26,10 +26,6 @@ export function mirrorMetrics({ topics, partitions, passes, fetchedBytes }: Mirr
           ),
         ).length,
     )
-  const bytes = groupBy(
-    fetchedBytes.flatMap((ofShard) => [...ofShard]),
-    ([source]) => source,
-  )
   return [
     gauge(
       'mirror_lag_records',
@@ -68,10 +64,7 @@ export function mirrorMetrics({ topics, partitions, passes, fetchedBytes }: Mirr
     counter(
       'mirror_fetched_bytes_total',
       'Bytes of records fetched from the source.',
-      Array.from(bytes, ([source, all]) => ({
-        labels: { source },
-        value: all.reduce((sum, [, count]) => sum + count, 0),
-      })),
+      Array.from(fetchedBytes, ([source, value]) => ({ labels: { source }, value })),
     ),
   ]
 }

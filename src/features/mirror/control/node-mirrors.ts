@@ -51,6 +51,9 @@ export class NodeMirrors implements FeatureService {
   readonly #passes = new Map<string, Pass>()
   /** By source: the time until which its rate is used up. */
   readonly #spent = new Map<string, { readonly rate: number; readonly untilMs: number }>()
+  /** By source, these are the sums of all shards, also of those that have ended, and each one's last report. */
+  readonly #fetchedBytes = new Map<string, number>()
+  readonly #fetchedByShard = new WeakMap<ShardHandle, ReadonlyMap<string, number>>()
   /** Reloads take turns, so that older settings never overtake newer ones. */
   readonly #reloads = new Limited(1)
   #sources: readonly MirrorSource[]
@@ -173,9 +176,12 @@ export class NodeMirrors implements FeatureService {
   /** A scrape leaves out the shards that hang. */
   async #facts(isAsked: (shard: number) => boolean = () => true): Promise<MirrorFacts> {
     const shards = this.#node?.shards().filter(({ index }) => isAsked(index)) ?? []
-    const reports = (
-      await Promise.all(shards.map((shard) => shard.feature<MirrorShardCalls>('mirror').report()))
-    ).filter((each) => each !== null)
+    const reportOf = async (shard: ShardHandle) => {
+      const report = await shard.feature<MirrorShardCalls>('mirror').report()
+      if (report !== null) this.#countFetched(shard, report.fetchedBytes)
+      return report
+    }
+    const reports = (await Promise.all(shards.map(reportOf))).filter((each) => each !== null)
     const isLoginMissing = this.#isCoordinating && !this.#node?.ownRoute?.()
     const passOf = ({ name: source, version: linkVersion }: MirrorLink) =>
       isLoginMissing ? { source, linkVersion, problems: [NO_ROUTE], notices: [] } : (this.#passes.get(source) ?? [])
@@ -183,9 +189,16 @@ export class NodeMirrors implements FeatureService {
       sources: this.#sources.map(({ name }) => name),
       topics: this.#stored.topics,
       partitions: reports.flatMap(({ partitions }) => partitions),
-      fetchedBytes: reports.map(({ fetchedBytes }) => fetchedBytes),
+      fetchedBytes: this.#fetchedBytes,
       passes: this.#isCoordinating ? this.#stored.links.flatMap(passOf) : [],
     }
+  }
+
+  #countFetched(shard: ShardHandle, totals: ReadonlyMap<string, number>): void {
+    const before = this.#fetchedByShard.get(shard)
+    for (const [source, bytes] of totals)
+      this.#fetchedBytes.set(source, (this.#fetchedBytes.get(source) ?? 0) + bytes - (before?.get(source) ?? 0))
+    this.#fetchedByShard.set(shard, new Map(totals))
   }
 
   #charge: ChargeMirror = async (source, bytes) => {
