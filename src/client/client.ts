@@ -29,6 +29,7 @@ import {
 } from './security.ts'
 import type { Throttle } from './throttle.ts'
 
+const API_VERSIONS_WITH_TARGET = 5
 /** @internal */
 export const DEFAULT_OPTIONS = { clientId: 'millrace', timeoutMs: 30_000 }
 
@@ -113,6 +114,8 @@ export class Client {
   readonly #session: SaslSession | null
   /** The versions that the broker supports, by API key. */
   readonly #served: ReadonlyMap<number, { minVersion: number; maxVersion: number }>
+  /** The broker has confirmed this id. */
+  #nodeId: number | null = null
   readonly #features: ApiVersionsResponse['supportedFeatures']
   readonly #finalizedFeatures: ApiVersionsResponse['finalizedFeatures']
 
@@ -181,6 +184,15 @@ export class Client {
     return version
   }
 
+  /** @internal Resolves to false only if the broker says that it is another node (KIP-1242). */
+  async mayBeNode(clusterId: string, nodeId: number): Promise<boolean> {
+    const canSay = (this.#served.get(apiVersionsApi.key)?.maxVersion ?? 0) >= API_VERSIONS_WITH_TARGET
+    if (!canSay || this.#nodeId === nodeId) return true
+    const { errorCode } = await this.request(apiVersionsApi, { ...SOFTWARE, clusterId, nodeId })
+    if (errorCode === ErrorCode.None) this.#nodeId = nodeId
+    return errorCode !== ErrorCode.RebootstrapRequired
+  }
+
   /** @internal */
   serves({ key }: ClientApi<never, unknown>): boolean {
     return this.#served.has(key)
@@ -234,7 +246,7 @@ export class Client {
  * supports.
  */
 async function negotiate(connection: Connection): Promise<ApiVersionsResponse> {
-  // Version 5 adds nothing that this client uses, and would cost a second round trip to older brokers.
+  // Version 5 adds nothing that a handshake needs, and would cost a second round trip to older brokers.
   let version = 4
   for (;;) {
     const requested = version

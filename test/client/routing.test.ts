@@ -1,4 +1,5 @@
 // The mechanisms under all routing. The failovers of whole commands are in test/apps/cli.
+
 import { getEventListeners } from 'node:events'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Polling } from '../../src/apps/cli/polling.ts'
@@ -6,6 +7,7 @@ import { ErrorCode } from '../../src/base/model/error-codes.ts'
 import { Client, isRequestFailure, RefusedError } from '../../src/client/client.ts'
 import { AuthenticationError, ConnectionError } from '../../src/client/connection.ts'
 import { firstToRespond } from '../../src/client/routing/connections.ts'
+import { metadataOf, soleAddressOf } from '../../src/client/routing/metadata.ts'
 import { NodeLink } from '../../src/client/routing/node-link.ts'
 import { pause, retrying } from '../../src/client/routing/retries.ts'
 import { Router } from '../../src/client/routing/router.ts'
@@ -101,4 +103,15 @@ test('a command that keeps running skips a broker that rejects its login', async
   onTestFinished(() => connect.mockRestore())
   const polling = new Polling([{ host: '127.0.0.1', port: 1 }, address])
   expect((await polling.use(itself)).address).toEqual(address)
+})
+
+test('the bootstrap broker stands in for the only broker that it lists, unless that is another node', async () => {
+  const { address } = await startBroker()
+  const client = await Client.connect(address)
+  onTestFinished(() => client.close())
+  const response = await metadataOf(client, [])
+  const [own] = response.brokers
+  const listing = (nodeId: number) => ({ ...response, brokers: [{ ...own!, nodeId, host: 'advertised.invalid' }] })
+  expect(await soleAddressOf(client, listing(own!.nodeId + 1))).toBeNull()
+  expect(await soleAddressOf(client, listing(own!.nodeId))).toEqual(address)
 })

@@ -6,7 +6,7 @@ import { formatAddress } from '../../base/config/listeners.ts'
 import type { Client } from '../../client/client.ts'
 import type { Address } from '../../client/connection.ts'
 import type { SecuredAddress } from '../../client/routing/connect.ts'
-import { metadataOf } from '../../client/routing/metadata.ts'
+import { metadataOf, soleAddressOf } from '../../client/routing/metadata.ts'
 import { Failures, type Notify } from '../../client/routing/retries.ts'
 import { Router } from '../../client/routing/router.ts'
 import { CLIENT } from './remote.ts'
@@ -63,11 +63,11 @@ export class Polling {
 
   /** A broker that rejects the login is skipped like any other: it alone may have an expired certificate. */
   async #connect(lane: string): Promise<Client> {
-    const { client, metadata } = await this.#router.atFirst(this.#addressesInOrder(), lane, async (client) => ({
-      client,
-      metadata: await metadataOf(client, []),
-    }))
-    this.#router.learn(metadata, client.address)
+    const { client, metadata, sole } = await this.#router.atFirst(this.#addressesInOrder(), lane, async (client) => {
+      const metadata = await metadataOf(client, [])
+      return { client, metadata, sole: await soleAddressOf(client, metadata) }
+    })
+    this.#router.learn(metadata, sole)
     this.#ranks.set(formatAddress(client.address), -++this.#rankCount)
     return client
   }

@@ -23,7 +23,7 @@ import { IdempotentIdentity } from '../../client/producer/identity.ts'
 import { accumulatorWithin, Sender, type SenderOptions } from '../../client/producer/sender.ts'
 import type { SecuredAddress } from '../../client/routing/connect.ts'
 import type { Dial } from '../../client/routing/connections.ts'
-import { metadataOf } from '../../client/routing/metadata.ts'
+import { metadataOf, soleAddressOf } from '../../client/routing/metadata.ts'
 import { Failures } from '../../client/routing/retries.ts'
 import { Router } from '../../client/routing/router.ts'
 import type { TopicLeaders } from '../../client/routing/topic-leaders.ts'
@@ -274,7 +274,10 @@ export class RemoteLog extends EventEmitter<ConnectionEvents> implements Log {
     let failure: unknown = new ConnectionError(`no bootstrap broker has responded in ${timeoutMs} ms`)
     const attempt = () =>
       router
-        .atAny(0, async (broker, address) => router.learn(await metadataOf(broker, []), address))
+        .atAny(0, async (broker) => {
+          const response = await metadataOf(broker, [])
+          router.learn(response, await soleAddressOf(broker, response))
+        })
         .catch((error) => {
           failure = error
           throw error

@@ -14,7 +14,7 @@ import { offsetsAt } from '../offset-requests.ts'
 import { byTopic, inOrder, nameOf, type TopicChoice, type TopicPartition, topicRows } from '../partitions.ts'
 import { Brokers, NO_TIMEOUT, PARTITIONS_PER_REQUEST, type PartitionResult, unknownOf } from '../routing/brokers.ts'
 import type { Connections } from '../routing/connections.ts'
-import { addressesIn, leadersIn, metadataOf } from '../routing/metadata.ts'
+import { addressesIn, leadersIn, metadataOf, soleAddressOf } from '../routing/metadata.ts'
 import type { NodeLink } from '../routing/node-link.ts'
 import { errorLines } from './errors.ts'
 import { deniedAmong } from './own-rights.ts'
@@ -38,7 +38,9 @@ export interface FoundProducers extends PartitionResult {
 export class Cluster extends Brokers {
   /** The caller keeps ownership of the client and the connections. */
   static async around(client: Client, connections: Connections, timeoutMs: number): Promise<Cluster> {
-    return new Cluster(client, addressesIn(await metadataOf(client, [])), connections, timeoutMs)
+    const response = await metadataOf(client, [])
+    const isSole = (await soleAddressOf(client, response)) !== null
+    return new Cluster(client, addressesIn(response), isSole, connections, timeoutMs)
   }
 
   /** The link's node is the bootstrap broker, and `client` is its connection in `lane`. */

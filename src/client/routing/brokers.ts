@@ -38,6 +38,8 @@ export class Brokers {
   readonly client: Client
   /** By node id. */
   readonly addresses: ReadonlyMap<number, Address>
+  /** The bootstrap broker is the only one in `addresses`: see `soleAddressOf`. */
+  readonly #isSole: boolean
   readonly #connections: Connections
   /** The brokers that did not respond, by node id. They get no further requests. */
   readonly #failures = new Map<number, ConnectionError>()
@@ -45,12 +47,14 @@ export class Brokers {
   protected constructor(
     client: Client,
     addresses: ReadonlyMap<number, Address>,
+    isSole: boolean,
     connections: Connections,
     timeoutMs: number,
   ) {
     this.timeoutMs = timeoutMs
     this.client = client
     this.addresses = addresses
+    this.#isSole = isSole
     this.#connections = connections
   }
 
@@ -68,8 +72,7 @@ export class Brokers {
     { address = this.addresses.get(nodeId)!, timeoutMs = this.timeoutMs } = {},
   ): Promise<Response> {
     if (this.#failures.has(nodeId)) throw this.#failures.get(nodeId)
-    // The only broker of a cluster is reached at the bootstrap address, whatever it advertises.
-    const isAlone = this.addresses.size === 1 && this.addresses.has(nodeId)
+    const isAlone = this.#isSole && this.addresses.has(nodeId)
     if (isAlone && this.timeoutMs === NO_TIMEOUT) return send(this.client)
     try {
       return await this.#connections.call(isAlone ? this.client.address : address, send, timeoutMs)

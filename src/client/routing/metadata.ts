@@ -39,6 +39,18 @@ export function addressesIn({ brokers }: MetadataResponse): Map<number, Address>
   return new Map(brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }]))
 }
 
+/**
+ * The only broker of a cluster is reached where it has responded, whatever address it advertises. Resolves to that
+ * address, or to null if the response lists any other node than its sender, as that of a fenced broker does.
+ */
+export async function soleAddressOf(sender: Client, { brokers, clusterId }: MetadataResponse): Promise<Address | null> {
+  const [sole] = brokers
+  if (sole === undefined || brokers.length > 1) return null
+  const { address } = sender
+  const isAdvertised = sole.host === address.host && sole.port === address.port
+  return isAdvertised || clusterId === null || (await sender.mayBeNode(clusterId, sole.nodeId)) ? address : null
+}
+
 /** Returns the leaders by topic and partition. A topic with an error is left out. */
 export function leadersIn(topics: readonly MetadataResponseTopic[]): Map<string, Map<number, Leadership>> {
   return new Map(

@@ -100,12 +100,12 @@ export class Router {
       throw new RefusedError(ErrorCode.InconsistentClusterId, 'a broker of another cluster responds')
   }
 
-  /** The only broker of a cluster is reached at `from`, where it has responded, whatever address it advertises. */
-  learn(response: MetadataResponse, from: Address): void {
+  /** `sole` is the result of `soleAddressOf`. */
+  learn(response: MetadataResponse, sole: Address | null): void {
     this.#clusterId ??= response.clusterId
     const advertised = addressesIn(response)
     const isAlone = new Set([...this.#addresses.keys(), ...advertised.keys()]).size === 1
-    for (const [nodeId, address] of advertised) this.#addresses.set(nodeId, isAlone ? from : address)
+    for (const [nodeId, address] of advertised) this.#addresses.set(nodeId, isAlone ? (sole ?? address) : address)
   }
 
   /** A `ConnectionError` names the broker. */

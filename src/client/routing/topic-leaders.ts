@@ -5,7 +5,7 @@ import type { KeyHash } from '../../base/model/key-hashes.ts'
 import type { MetadataResponse } from '../../base/wire/generated/03-metadata.ts'
 import { type Client, hasCode, RefusedError, throwIfError } from '../client.ts'
 import { UnreadableError } from '../unreadable.ts'
-import { type Leadership, NO_LEADER, watchedMetadataOf } from './metadata.ts'
+import { type Leadership, NO_LEADER, soleAddressOf, watchedMetadataOf } from './metadata.ts'
 import { BACKOFF_MS, Failures, isTransient, pause, RETRY_TIMEOUT_MS } from './retries.ts'
 import type { Router } from './router.ts'
 
@@ -168,13 +168,14 @@ export class TopicLeaders {
   async refresh(): Promise<void> {
     const mayCreate = this.#isProducer && this.#isWanted
     this.#isWanted = false
-    const { response, address, hash } = await this.router
-      .atAny(this.#turn++, async (broker, address) => {
+    const { response, sole, hash } = await this.router
+      .atAny(this.#turn++, async (broker) => {
         const response = await watchedMetadataOf(broker, this.topic, mayCreate)
         this.#check(response)
         const { topicId, partitions } = response.topics[0]!
         const isKnown = topicId === this.#topicId && partitions.length <= this.partitionCount
-        return { response, address, hash: isKnown ? undefined : await this.lookUpHash?.(broker, this.topic) }
+        const sole = await soleAddressOf(broker, response)
+        return { response, sole, hash: isKnown ? undefined : await this.lookUpHash?.(broker, this.topic) }
       })
       .catch((error) => {
         this.#isMissing = hasCode(error, ErrorCode.UnknownTopicOrPartition)
@@ -193,7 +194,7 @@ export class TopicLeaders {
     }
     this.#topicId = topicId
     if (hash !== undefined) this.requiredHash = hash
-    this.router.learn(response, address)
+    this.router.learn(response, sole)
     this.#noteBehind(partitions.some((each) => each.leaderEpoch < this.leadershipOf(each.partitionIndex).leaderEpoch))
     for (const { partitionIndex, leaderId, leaderEpoch } of partitions) {
       const known = this.leadershipOf(partitionIndex)

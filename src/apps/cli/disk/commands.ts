@@ -56,7 +56,7 @@ function ofBroker(command: Command): Command {
   return command.option('-n, --broker <id>', 'the broker, unless there is only one', parseIndex)
 }
 
-/** A broker with a full disk is fenced, so no other knows its address. It is reached as the bootstrap server. */
+/** No other broker lists one that is fenced, so that is reached only as the bootstrap server. */
 async function atBroker(
   client: Client,
   wanted: number | undefined,

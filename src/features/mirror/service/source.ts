@@ -25,7 +25,7 @@ import { nameOf, type TopicPartition } from '../../../client/partitions.ts'
 import { fetchRequest } from '../../../client/record-requests.ts'
 import { connectTo } from '../../../client/routing/connect.ts'
 import type { Dial } from '../../../client/routing/connections.ts'
-import { metadataOf } from '../../../client/routing/metadata.ts'
+import { metadataOf, soleAddressOf } from '../../../client/routing/metadata.ts'
 import { isTransient, retrying } from '../../../client/routing/retries.ts'
 import { Router } from '../../../client/routing/router.ts'
 import { type ClientSecurity, clientSecurityOf } from '../../../client/security.ts'
@@ -81,11 +81,11 @@ export class SourceCluster {
     const rotation = this.#brokerRotation
     this.#brokerRotation++
 
-    return this.router.atAny(rotation, async (broker, address) => {
+    return this.router.atAny(rotation, async (broker) => {
       const response = await metadataOf(broker, topicNames)
       // The check comes first, so that the router never learns the brokers of a wrong cluster.
       if (expectedClusterId !== null) requireCluster(response, expectedClusterId)
-      this.router.learn(response, address)
+      this.router.learn(response, await soleAddressOf(broker, response))
 
       for (const { partitions } of response.topics) partitions.sort((a, b) => a.partitionIndex - b.partitionIndex)
       return {
