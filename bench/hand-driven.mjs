@@ -90,7 +90,6 @@ export class HandDriven {
       cleanOffsets: [],
       recoveryPoints: [],
       lossMs: -1,
-      trustedTimeMs: null,
       directory: this.#directory,
       settings,
       shared,
@@ -125,7 +124,6 @@ export class HandDriven {
       wake: () => undefined,
       onFatal,
       onAccepted: () => undefined,
-      onTimeTrusted: () => undefined,
     })
     const cold = new ShardRequests(this.#shard, { ...shardSettings, clusterId: 'bench' }, openGate, null)
     this.#loop.attach(this.#shard, new Requests({ shard: this.#shard, cold, gate: openGate, log: clientLog }))

@@ -131,8 +131,6 @@ const shard = new Shard({
   recoveryPoints: [],
   lossMs: -1,
   cleanOffsets: [],
-  trustedTimeMs: null,
-  onTimeTrusted: () => undefined,
   storeLogStarts: () => Promise.resolve(),
   storeCleanOffsets: () => Promise.resolve(),
   // No topic is compacted.

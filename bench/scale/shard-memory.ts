@@ -140,7 +140,6 @@ async function startShard(directory: string, image: unknown) {
     recoveryPoints: [],
     lossMs: -1,
     untornTopics: [],
-    trustedTimeMs: null,
     directory,
     directories: { ids: [uuid(2000 + NODE_ID)], shards: 1, isNeeded: true, isLost: false },
     logStarts: [],

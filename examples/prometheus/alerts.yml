@@ -20,6 +20,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'Node {{ $labels.from }} cannot reach {{ $labels.role }} {{ $labels.to }}: {{ $labels.error }}.'
+      - alert: MillraceClockWrong
+        expr: millrace_wrong_clock_seconds != 0 or on (instance) max by (instance) (millrace_retention_held) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The clock of {{ $labels.instance }} has jumped, or is far from those of the other nodes.'
       - alert: MillraceControllerWithoutVote
         expr: millrace_quorum_voter == 0
         for: 5m

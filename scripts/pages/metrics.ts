@@ -6,6 +6,7 @@ import type { Family } from '../../src/base/observe/prometheus.ts'
 import { MetadataImage } from '../../src/cluster/metadata/image.ts'
 import type { BalanceDriver } from '../../src/server/broker/control/balance-driver.ts'
 import type { ControlPlane } from '../../src/server/broker/control/control-plane.ts'
+import { clockMetrics } from '../../src/server/broker/http/clock-metrics.ts'
 import { linkMetrics } from '../../src/server/broker/http/link-metrics.ts'
 import { quorumMetrics } from '../../src/server/broker/http/quorum-metrics.ts'
 import { securityMetrics } from '../../src/server/broker/http/security-metrics.ts'
@@ -21,7 +22,7 @@ const SECTIONS: readonly (readonly [title: string, names: RegExp])[] = [
   ],
   [
     'Partitions and replication',
-    /^millrace_(topics|partition|moving|under|offline|replica|isr|dropped_records|link|throttled)/,
+    /^millrace_(topics|partition|moving|under|offline|replica|isr|dropped_records|link|wrong_clock|throttled)/,
   ],
   ['Consumer groups and transactions', /^millrace_(group|open_transaction|transaction)/],
   ['Share groups', /^millrace_share_/],
@@ -95,12 +96,15 @@ function stagedFamilies(): Promise<Family[]> {
     lastReport: { obstacles: [], runningCount: 0, waitingCount: 0, brokers: [{ id: 1 }] },
     begunCounts: [['', 1]],
   }
-  const links = linkMetrics(1, [{ to: 2, role: 'broker', address: '', error: '', failingMs: 0 }])
+  const faults = [
+    linkMetrics(1, [{ to: 2, role: 'broker', address: '', error: '', failingMs: 0 }]),
+    clockMetrics(1, new MetadataImage()),
+  ]
   const { metrics, histograms, errors } = stage({
     shards: [shard],
     // A help text quotes this value of a real node.
     stateTimeoutMs: 2000,
-    quorum: () => quorumMetrics(plane as unknown as ControlPlane, true, balancer as unknown as BalanceDriver, links),
+    quorum: () => quorumMetrics(plane as unknown as ControlPlane, true, balancer as unknown as BalanceDriver, faults),
     features: FEATURES,
     security: () =>
       securityMetrics({ counters: [], expiries: [{ listener: 'SSL', wallMs: 0 }], openListeners: ['PLAINTEXT'] }),

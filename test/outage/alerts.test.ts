@@ -5,9 +5,11 @@ import { readFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { NO_DAMAGE } from '../../src/base/model/damage.ts'
 import { COUNTER } from '../../src/base/observe/counters.ts'
+import { VERDICT } from '../../src/cluster/metadata/health/verdicts.ts'
 import { MetadataImage } from '../../src/cluster/metadata/image.ts'
 import type { BalanceDriver } from '../../src/server/broker/control/balance-driver.ts'
 import type { ControlPlane } from '../../src/server/broker/control/control-plane.ts'
+import { clockMetrics } from '../../src/server/broker/http/clock-metrics.ts'
 import { linkMetrics } from '../../src/server/broker/http/link-metrics.ts'
 import { quorumMetrics } from '../../src/server/broker/http/quorum-metrics.ts'
 import { securityMetrics } from '../../src/server/broker/http/security-metrics.ts'
@@ -47,7 +49,7 @@ function quorumOf(image: MetadataImage, described: object, uncleanCount = 0) {
         lastReport,
         begunCounts: new Map(),
       } as unknown as BalanceDriver,
-      linkMetrics(1, isFaulty ? [link] : []),
+      [linkMetrics(1, isFaulty ? [link] : []), clockMetrics(1, image)],
     )
 }
 
@@ -61,7 +63,7 @@ const HEALTHY_FEATURES = await stagedFeatures('healthy')
 const FAILING_FEATURES = await stagedFeatures('failing')
 
 function healthyNode(described = {}): Promise<string> {
-  const state = { ...STATE, heldPartitions: [], rejectedMarkers: [], damage: NO_DAMAGE }
+  const state = { ...STATE, heldPartitions: [], rejectedMarkers: [], damage: NO_DAMAGE, isRetentionHeld: false }
   const shards = [shardWith({ state: async () => state })]
   return stage({
     shards,
@@ -75,7 +77,8 @@ function faultyNode(): Promise<string> {
   const image = new MetadataImage()
   const offline = partitionRecord(1, 0, { replicas: [1, 2], directories: [], isr: [2], leader: -1 })
   const brokers = [brokerRecord(1), { ...brokerRecord(2), fenced: true }]
-  image.apply({ offset: 10, epoch: 1, records: [...brokers, topicRecord('orders', 1), offline] })
+  const wrongClock = VERDICT.record({ nodeId: 1 }, { clock: { offsetMs: -3_600_000, isDisputed: false } })
+  image.apply({ offset: 10, epoch: 1, records: [...brokers, topicRecord('orders', 1), offline, wrongClock] })
   const [hanging] = STATE.heldPartitions
   const state = {
     ...STATE,

@@ -6,6 +6,7 @@ import { journalBatchBytesMax, LIMITS, replicationBytes } from '../../src/base/c
 import { loadSettings, type Settings } from '../../src/base/config/settings.ts'
 import type { Clock } from '../../src/base/lib/env.ts'
 import { Limited } from '../../src/base/lib/limited.ts'
+import { NodeTime } from '../../src/base/lib/node-time.ts'
 import { Arena, ArenaView } from '../../src/base/memory/arena.ts'
 import type { DamageMark } from '../../src/base/model/damage.ts'
 import type { Native } from '../../src/base/native/contract.ts'
@@ -289,8 +290,6 @@ export class SmallNode {
             throttle,
           })
         },
-        trustedTimeMs: null,
-        onTimeTrusted: () => undefined,
       })
       if (loop !== null) this.#serve(loop, shard, settings)
       this.#threads[shardIndex] = shard
@@ -445,6 +444,8 @@ export class SmallNode {
     handOver = async () => {},
     fence = async (_marks: readonly DamageMark[]) => {},
   } = {}): Promise<void> {
+    // As on a single node, the clock of the start is trusted until it jumps.
+    new NodeTime(this.clock, this.#shared.time, 0).setTrusted(this.wallAheadMs)
     const survey = (_path: string, number: number) =>
       surveyLastRun(this.scaler.runningIn(number), (index) => this.shards[index]!.logs)
     const surveys = await this.settle(Promise.all(this.#paths.map(survey)))

@@ -252,6 +252,11 @@ export const EXTENSIONS: readonly Extension[] = [
     timestamps: [-1010],
   },
   {
+    capability: 'verdicts',
+    reason: 'Clocks are compared at each heartbeat, and a call of their own would double the requests of an idle node.',
+    tags: ['BrokerHeartbeatRequest.health', 'BrokerHeartbeatResponse.majorityMs'],
+  },
+  {
     capability: null,
     reason: 'It tells every later capability, so no release needs another tag in the handshake.',
     tags: ['ApiVersionsResponse.generation'],

@@ -59,7 +59,7 @@ const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
     'changes',
     'relocation',
   ],
-  broker: ['directories', 'security', 'control', 'scaling', 'threads', 'lifecycle', 'relocation', 'http'],
+  broker: ['time', 'directories', 'security', 'control', 'scaling', 'threads', 'lifecycle', 'relocation', 'http'],
 }
 
 /**

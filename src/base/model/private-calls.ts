@@ -4,7 +4,8 @@
 import { Operation, ResourceType } from './acl.ts'
 import type { Capability } from './capabilities/table.ts'
 import type { DamageReport, LossAcceptance, LossRefusal } from './damage.ts'
-import type { LinkReport } from './links.ts'
+import type { LinkReport } from './health/links.ts'
+import type { VerdictReport } from './health/verdicts.ts'
 
 /** The caller and the node that serves a call share its definition. */
 export interface CallDefinition<Argument> {
@@ -78,6 +79,14 @@ export const DESCRIBE_LINKS: BrokerCall<Record<string, never>, LinkReport> = {
   to: 'broker',
   method: 'describeLinks',
   capability: 'brokenLinks',
+  example: {},
+  needs: Operation.Describe,
+}
+
+export const DESCRIBE_VERDICTS: BrokerCall<Record<string, never>, VerdictReport> = {
+  to: 'broker',
+  method: 'describeVerdicts',
+  capability: 'verdicts',
   example: {},
   needs: Operation.Describe,
 }

@@ -8,6 +8,7 @@ import { type HeartbeatTags, type Peer, peerOfBroker } from '../../base/model/ca
 import { softwareWithout } from '../../base/model/capabilities/table.ts'
 import type { BrokerHeartbeatRequest } from '../../base/wire/generated/63-broker-heartbeat.ts'
 import { avoidanceOf } from '../metadata/balance-state.ts'
+import { verdictsOf } from '../metadata/health/verdicts.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import { conditions, type Durations } from './durations.ts'
 import type { Plan } from './plan.ts'
@@ -132,7 +133,7 @@ export class BrokerStates {
       // Some of the replicas that are still to come bring their leadership along, so a broker that is being filled
       // would end up with too many.
       const isBeingFilled = this.#eveningDurations.heldLastRound(conditions.brokerBeingFilled(id))
-      broker.takesLeaders = isRecovered && isFit && !isBeingFilled
+      broker.takesLeaders = isRecovered && isFit && !isBeingFilled && !verdictsOf(plan.image).isImpaired(id)
 
       // A new replica waits for the report of its target's disks, except in mode `off`, in which nobody reports.
       if (broker.takesReplicas) {

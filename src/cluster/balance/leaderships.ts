@@ -6,7 +6,9 @@
 //
 // Invariant: neither goal changes the order of the replicas. That order is the only record of what a broker led, so the
 // broker gets the same partitions back, also from another controller.
+
 import { avoidanceOf } from '../metadata/balance-state.ts'
+import { HANDICAP, verdictsOf } from '../metadata/health/verdicts.ts'
 import type { BrokerReadiness } from './broker-states.ts'
 import type { Durations } from './durations.ts'
 import type { Broker } from './layout.ts'
@@ -114,7 +116,11 @@ function takeFromAvoidedLeader(plan: Plan, partition: TrackedPartition, leader: 
   }
 }
 
-/** Returns the first replica that is in sync and on an open broker. */
-function electionWinnerOf(plan: Plan, { state }: TrackedPartition): number | undefined {
-  return state.replicas.find((id) => state.isr.includes(id) && plan.broker(id).isOpen)
+/** Returns the first replica that is in sync and on an open broker, unless the controller's verdicts favor another. */
+function electionWinnerOf(plan: Plan, { topic, state }: TrackedPartition): number | undefined {
+  const verdicts = verdictsOf(plan.image)
+  const handicapOf = (id: number) =>
+    verdicts.handicapOf(topic, state, id) + (plan.broker(id).isOpen ? 0 : HANDICAP.avoided)
+  const [winner] = state.replicas.filter((id) => state.isr.includes(id)).sort((a, b) => handicapOf(a) - handicapOf(b))
+  return winner !== undefined && plan.broker(winner).isOpen ? winner : undefined
 }

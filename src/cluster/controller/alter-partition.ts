@@ -12,6 +12,7 @@ import type {
   ResponseTopic,
 } from '../../base/wire/generated/56-alter-partition.ts'
 import type { PartitionChangeRecord } from '../../base/wire/generated/metadata-records.ts'
+import { verdictsOf } from '../metadata/health/verdicts.ts'
 import type { PartitionImage, TopicImage } from '../metadata/topics.ts'
 import { validateBrokerEpoch } from './broker-epoch.ts'
 import type { CommandOf, ResultOf } from './commands.ts'
@@ -107,6 +108,7 @@ function errorOf(
   const isEligible = newIsrWithEpochs.every((member) => {
     const broker = state.image.brokers.get(member.brokerId)
     if (broker === undefined || broker.fenced || broker.inControlledShutdown) return false
+    if (!before.isr.includes(broker.id) && verdictsOf(state.image).isFull(before, broker.id)) return false
     // The leader sends no broker epoch for a replica if it does not know the real one.
     return member.brokerEpoch === NO_EPOCH || member.brokerEpoch === broker.epoch
   })

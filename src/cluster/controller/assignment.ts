@@ -7,6 +7,7 @@ import type { Uuid } from '../../base/model/uuid.ts'
 import type { PartitionRecord } from '../../base/wire/generated/metadata-records.ts'
 import { avoidanceOf } from '../metadata/balance-state.ts'
 import type { BrokerImage } from '../metadata/brokers.ts'
+import { verdictsOf } from '../metadata/health/verdicts.ts'
 import type { ApiError } from './commands.ts'
 import type { DirectoryChoice } from './directory-choice.ts'
 import { isActiveBroker, isAvoided } from './partition-updates.ts'
@@ -45,7 +46,7 @@ export function automaticAssignment(
     }
   }
 
-  const fit = usable.filter(({ id }) => !isAvoided(state, id) && !hints.full.includes(id))
+  const fit = usable.filter(({ id }) => !isAvoided(state, id) && !hints.full.includes(id) && hasRoom(state, id))
   const racksOf = (brokers: readonly BrokerImage[]) =>
     Math.min(replicationFactor, new Set(brokers.map(({ rack }) => rack)).size)
   const areEnough = fit.filter(({ fenced }) => !fenced).length >= replicationFactor && racksOf(fit) === racksOf(usable)
@@ -112,6 +113,7 @@ export function newPartition(
   directories: DirectoryChoice,
 ): PartitionRecord {
   const isr = replicas.filter((id) => isActiveBroker(state, id))
+  const isSound = (id: number) => hasRoom(state, id) && !verdictsOf(state.image).hasWrongClock(id)
   return {
     type: 'PartitionRecord',
     partitionId,
@@ -120,7 +122,7 @@ export function newPartition(
     isr,
     removingReplicas: [],
     addingReplicas: [],
-    leader: isr.find((id) => !isAvoided(state, id)) ?? isr[0] ?? NO_BROKER,
+    leader: isr.find((id) => !isAvoided(state, id) && isSound(id)) ?? isr.find(isSound) ?? isr[0] ?? NO_BROKER,
     leaderRecoveryState: 0,
     leaderEpoch: 0,
     partitionEpoch: 0,
@@ -128,4 +130,9 @@ export function newPartition(
     eligibleLeaderReplicas: null,
     lastKnownElr: null,
   }
+}
+
+function hasRoom({ image }: ControllerState, brokerId: number): boolean {
+  const { length } = verdictsOf(image).fullDirectoriesOf(brokerId)
+  return length === 0 || length < image.brokers.get(brokerId)!.logDirs.length
 }

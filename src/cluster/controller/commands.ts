@@ -154,7 +154,7 @@ export interface Commands {
   }
   'register-broker': { command: Registration; result: ResultOrError<{ readonly brokerEpoch: number }> }
   heartbeat: {
-    command: BrokerHeartbeatRequest
+    command: BrokerHeartbeatRequest & { readonly controllerWallMs?: number }
     result: ResultOrError<{
       readonly isCaughtUp: boolean
       readonly isFenced: boolean
@@ -162,6 +162,7 @@ export interface Commands {
       readonly leaseResponses?: LeaseResponse[]
       readonly brokenLinks?: BrokenLink[]
       readonly waitingLeaders?: number[]
+      readonly majorityMs?: number
     }>
   }
   /** The broker's host has refused a connection, so the process is gone. Another incarnation may register at once. */

@@ -9,7 +9,9 @@
 // Invariants: the records of a command, or of each of its parts (state.ts), become visible together or not at all, as
 // one batch or one transaction. `nextOffset` is the offset of the next record. Nothing else is decided between two
 // parts. No record leaves this object unless it has been read back and applied: otherwise an UnstorableError is thrown.
+
 import { assert } from '../../base/lib/assert.ts'
+import { NO_BROKER } from '../../base/model/ids.ts'
 import type { AnyMetadataRecord } from '../../base/wire/metadata-record.ts'
 import { copyRecordsFor } from '../metadata/config-copies.ts'
 import { type ImageCopy, MetadataImage } from '../metadata/image.ts'
@@ -28,6 +30,7 @@ import { deleteTopics } from './delete-topics.ts'
 import { assignDirectories } from './directory-assignments.ts'
 import { balanceLeaders, electLeaders, electUncleanLeaders, isFull } from './elections.ts'
 import { updateFeatures } from './feature-updates.ts'
+import { Judge } from './health/judge.ts'
 import { brokerDied, fence, heartbeat } from './heartbeats.ts'
 import { MetadataSizes } from './limits/metadata-sizes.ts'
 import { readBack } from './limits/read-back.ts'
@@ -101,6 +104,8 @@ export class Controller implements ControllerState {
   readonly sizes = new MetadataSizes(this.image)
   readonly settings: ControllerSettings
   readonly sessions: BrokerSessions
+  readonly judge: Judge
+  readonly passes: ControllerState['passes'] = new Map()
   readonly hints: BalanceHints = { recovering: [], full: [], unfit: [], recalled: [], returnsLeaders: false }
   readonly #epoch: number
   readonly #collisionKeys = new Map<string, string>()
@@ -125,6 +130,7 @@ export class Controller implements ControllerState {
     })
     this.image.begin(committed)
     this.sessions = new BrokerSessions(settings.cluster?.sessionTimeoutMs ?? Infinity, this.image, nowMs)
+    this.judge = new Judge(this.image, settings.cluster?.nodeId ?? NO_BROKER)
     this.#balanceMs = nowMs + (settings.cluster?.balanceIntervalMs ?? Infinity)
     this.#uncleanElectionMs = nowMs + (settings.cluster?.uncleanElectionIntervalMs ?? Infinity)
   }

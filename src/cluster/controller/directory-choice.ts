@@ -1,6 +1,8 @@
 // Chooses the log directory of each new replica: the broker's directory with the fewest replicas, as Kafka's brokers
 // do. Pure. Each command has its own instance, which counts the replicas that the command adds.
+
 import { type Uuid, ZERO_UUID } from '../../base/model/uuid.ts'
+import { verdictsOf } from '../metadata/health/verdicts.ts'
 import type { ControllerState } from './state.ts'
 
 export class DirectoryChoice {
@@ -16,7 +18,9 @@ export class DirectoryChoice {
     const broker = this.#state.image.brokers.get(brokerId)
     const all = broker?.logDirs ?? []
     const open = all.filter((directory) => !broker?.cordonedLogDirs?.includes(directory))
-    const [first = ZERO_UUID, ...others] = open.length > 0 ? open : all
+    const full = verdictsOf(this.#state.image).fullDirectoriesOf(brokerId)
+    const roomy = open.filter((directory) => !full.includes(directory))
+    const [first = ZERO_UUID, ...others] = [roomy, open].find(({ length }) => length > 0) ?? all
     if (others.length === 0) return first
     this.#counts ??= this.#countAll()
     let chosen = first

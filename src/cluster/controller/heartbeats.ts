@@ -1,13 +1,18 @@
 // Decides BrokerHeartbeat and the expiry of sessions: brokers are unfenced, fenced, and led through a controlled
 // shutdown. Pure.
+
 import { CORDONED_DIRECTORIES_VERSION } from '../../base/config/cordoned-directories.ts'
 import { isSameValue } from '../../base/lib/same-value.ts'
+import { NO_MAJORITY } from '../../base/model/health/verdicts.ts'
 import type { MetadataRecord } from '../../base/wire/generated/metadata-records.ts'
+import { verdictsOf } from '../metadata/health/verdicts.ts'
 import { decideLease } from './balance/leases.ts'
 import { validateBrokerEpoch } from './broker-epoch.ts'
 import type { CommandOf, ResultOf } from './commands.ts'
+import { enforce } from './health/enforcement.ts'
+import { hear } from './health/hearing.ts'
 import { isLeaderless, updatePartitions } from './partition-updates.ts'
-import type { ControllerState, Outcome } from './state.ts'
+import { type ControllerState, type Outcome, PAUSE } from './state.ts'
 
 type Heartbeat = CommandOf<'heartbeat'>
 type Changes = Generator<readonly MetadataRecord[], void>
@@ -34,6 +39,7 @@ export function heartbeat(state: ControllerState, request: Heartbeat, nowMs: num
   const brokenLinks = sessions.brokenLinks(state.image)
   const claim = request.leaseClaims?.[0]
   const lease = claim === undefined ? null : decideLease(state, brokerId, claim)
+  const hearing = hear(state, request, nowMs)
   const result = {
     error: null,
     isCaughtUp: currentMetadataOffset >= sessions.get(brokerId)!.registeredOffset,
@@ -43,10 +49,18 @@ export function heartbeat(state: ControllerState, request: Heartbeat, nowMs: num
     // Only a broker that some other cannot reach has a use for them.
     ...(brokenLinks.some(({ to }) => to === brokerId) && { brokenLinks }),
     ...(waitingLeaders.length > 0 && { waitingLeaders }),
+    ...(request.health && { majorityMs: hearing.majorityMs ?? NO_MAJORITY }),
   }
   function* changes(): Changes {
     if (lease !== null && lease.records.length > 0) yield lease.records
+    if (hearing.records.length > 0) yield* [hearing.records, PAUSE]
     yield* changesBy(state, request, before, after, lost)
+    if (before !== 'serving' || after !== 'serving') return
+    // The image must show a lease that has just ended, or that has just been granted.
+    if (verdictsOf(state.image).byNode.size > 0) yield PAUSE
+    yield* enforce(state, brokerId, nowMs)
+    if (lease !== null && state.passes.get(brokerId)?.needsLease)
+      result.leaseResponses = [{ ...lease.response, isRecalled: true }]
   }
   return {
     records: changes(),

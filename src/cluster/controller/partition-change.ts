@@ -36,8 +36,8 @@ export interface Circumstances {
   readonly inSyncMin: number
   canLead(brokerId: number): boolean
   isDamaged(brokerId: number): boolean
-  /** Such a broker leads only if no other can. */
-  isAvoided(brokerId: number): boolean
+  /** A broker leads only if none with a lower handicap can. */
+  handicapOf(brokerId: number): number
   /** A registered broker may return with its replica, however long it has been fenced. */
   isRegistered(brokerId: number): boolean
   /** Returns how many of its target replicas must be in the ISR before the reassignment may complete. */
@@ -157,14 +157,14 @@ function elect(
 ): { readonly leader: number; readonly isUnclean: boolean } {
   const { replicas, isr } = assigned
   const { election = 'online' } = change
-  const { isElrEnabled, canLead, isAvoided, isDamaged } = circumstances
+  const { isElrEnabled, canLead, handicapOf, isDamaged } = circumstances
 
   // A damaged replica may be left alone in the ISR, which it has joined so that producers could go on.
   const isIsrSpent = isr.length === 0 || (eligible.length > 0 && isr.every(isDamaged))
   const hasAll = isIsrSpent ? eligible : isr
   const order = [...(election === 'preferred' ? replicas.slice(0, 1) : []), before.leader, ...replicas]
   const able = order.filter((id) => hasAll.includes(id) && canLead(id))
-  const clean = able.find((id) => id === change.successor) ?? able.find((id) => !isAvoided(id)) ?? able[0]
+  const clean = able.find((id) => id === change.successor) ?? able.sort((a, b) => handicapOf(a) - handicapOf(b))[0]
   if (clean !== undefined) return { leader: clean, isUnclean: false }
 
   const [lastLeader, ...others] = before.lastKnownElr

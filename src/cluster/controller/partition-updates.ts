@@ -2,11 +2,13 @@
 
 import { isMarkedDamaged } from '../../base/model/directory-ids.ts'
 import { NO_BROKER } from '../../base/model/ids.ts'
+import { isInternalTopic } from '../../base/model/internal-topics.ts'
 import { MIN_INSYNC_REPLICAS } from '../../base/model/protocol-values.ts'
 import { sameChange } from '../../base/wire/alike-records.ts'
 import type { PartitionChangeRecord } from '../../base/wire/generated/metadata-records.ts'
 import { avoidanceOf } from '../metadata/balance-state.ts'
 import { RESOURCE_BROKER } from '../metadata/configs.ts'
+import { HANDICAP, verdictsOf } from '../metadata/health/verdicts.ts'
 import { holdsLease } from '../metadata/leader-leases.ts'
 import { moveNoteOf } from '../metadata/move-notes.ts'
 import { isReassigned, type PartitionImage, type TopicImage } from '../metadata/topics.ts'
@@ -34,29 +36,36 @@ export function isLeaderless({ leader }: PartitionImage): boolean {
 
 type Choice = (partition: PartitionImage, topic: TopicImage, partitionId: number) => boolean
 
-/**
- * Updates the partitions that `concerns` selects. It works in parts, since each partition's change is valid by itself.
- */
-export function* updatePartitions(
+/** Updates the partitions that `concerns` selects. */
+export function updatePartitions(
   state: ControllerState,
   transition: BrokerTransition,
   concerns: Choice,
 ): Generator<readonly PartitionChangeRecord[], void> {
   const { leaving, returning } = transition
   const isActive = (id: number) => id !== leaving && (id === returning || isActiveBroker(state, id))
+  return changeEach(state.image.topics.all(), concerns, (topic, partition, partitionId) => {
+    const isUnclean = leaving !== undefined && transition.lacksRecords?.(topic) === true
+    const change: RequestedChange = {
+      isr: partition.isr.filter((id) => id !== leaving),
+      election: onlineElection(state, topic),
+      ...(isUnclean && { uncleanBroker: leaving }),
+    }
+    const circumstances = circumstancesOf(state, topic, partitionId, isActive)
+    return changePartition(topic.topicId, partitionId, partition, change, circumstances)
+  })
+}
+
+/** It works in parts, since each partition's change is valid by itself. */
+export function* changeEach(
+  topics: Iterable<TopicImage>,
+  concerns: Choice,
+  change: (topic: TopicImage, partition: PartitionImage, partitionId: number) => PartitionChangeRecord | null,
+): Generator<readonly PartitionChangeRecord[], void> {
   let part: PartitionChangeRecord[] = []
   let scanned = 0
-  for (const topic of state.image.topics.all()) {
-    const isUnclean = leaving !== undefined && transition.lacksRecords?.(topic) === true
-    const update = alike((partition, partitionId) => {
-      const change: RequestedChange = {
-        isr: partition.isr.filter((id) => id !== leaving),
-        election: onlineElection(state, topic),
-        ...(isUnclean && { uncleanBroker: leaving }),
-      }
-      const circumstances = circumstancesOf(state, topic, partitionId, isActive)
-      return changePartition(topic.topicId, partitionId, partition, change, circumstances)
-    })
+  for (const topic of topics) {
+    const update = alike((partition, partitionId) => change(topic, partition, partitionId))
     const { partitions } = topic
     for (let partitionId = 0; partitionId < partitions.length; partitionId++) {
       if (++scanned % SCANNED_PER_TURN === 0) yield PAUSE
@@ -101,6 +110,18 @@ export function isAvoided({ image, hints }: ControllerState, brokerId: number): 
   return avoidanceOf(image, brokerId) !== null || hints.unfit.includes(brokerId)
 }
 
+/**
+ * A leader with a lease stays until it has given that back, or it could take acknowledged records with it. A
+ * coordinator has none of those. A leader that some peer cannot reach decides by itself whether to hand over.
+ */
+function handicapOf(state: ControllerState, { name }: TopicImage, partition: PartitionImage, id: number): number {
+  const { image } = state
+  const byVerdicts = verdictsOf(image).handicapOf(name, partition, id)
+  if (id !== partition.leader) return byVerdicts + (isAvoided(state, id) ? HANDICAP.avoided : 0)
+  if (holdsLease(image, id)) return isInternalTopic(name) ? byVerdicts : 0
+  return byVerdicts + (avoidanceOf(image, id) !== null ? HANDICAP.avoided : 0)
+}
+
 export function circumstancesOf(
   state: ControllerState,
   topic: TopicImage,
@@ -116,10 +137,7 @@ export function circumstancesOf(
     inSyncMin: inSyncMinOf(state, topic),
     canLead: (id) => isActive(id) && brokers.hasDirectory(id, partition.directories[partition.replicas.indexOf(id)]),
     isDamaged: (id) => isMarkedDamaged(partition.directories[partition.replicas.indexOf(id)]),
-    // A leader with a lease stays until it has given that back, or it could take acknowledged records with it. One that
-    // some peer cannot reach decides by itself whether to hand over.
-    isAvoided: (id) =>
-      id === partition.leader ? avoidanceOf(image, id) !== null && !holdsLease(image, id) : isAvoided(state, id),
+    handicapOf: (id) => handicapOf(state, topic, partition, id),
     isRegistered: (id) => brokers.get(id) !== undefined,
     inSyncToComplete: (assignment) => moveNoteOf(image, topic.topicId, partitionId, assignment)?.inSyncCount ?? 0,
     directoryFor: (id) => directories.next(id),

@@ -7,6 +7,7 @@ import type { MetadataImage } from '../metadata/image.ts'
 import type { AnyState } from '../metadata/typed-state.ts'
 import type { BrokerSessions } from './broker-sessions.ts'
 import type { ApiError, BalanceHints, Registration } from './commands.ts'
+import type { Judge } from './health/judge.ts'
 import type { MetadataSizes } from './limits/metadata-sizes.ts'
 
 export interface ControllerSettings {
@@ -76,6 +77,15 @@ export interface ArrivingTopic {
   readonly states: object
 }
 
+/** See health/enforcement.ts. */
+export interface Pass {
+  readonly atMs: number
+  /** This is the text of what the pass has enforced, which is only compared. */
+  readonly grounds: string
+  /** A leadership waits for the broker's lease. */
+  needsLease: boolean
+}
+
 export interface ClusterSettings {
   readonly clusterId: string
   /** The id of this controller. */
@@ -98,12 +108,15 @@ export interface ClusterSettings {
 }
 
 /**
- * A rule reads this state. It changes only the sessions and the hints directly; all else changes through its records.
+ * A rule reads this state. It changes the image only through its records.
  */
 export interface ControllerState {
   readonly image: MetadataImage
   readonly settings: ControllerSettings
   readonly sessions: BrokerSessions
+  readonly judge: Judge
+  /** By broker, this is the last pass that has enforced its verdicts. */
+  readonly passes: Map<number, Pass>
   readonly hints: BalanceHints
   readonly sizes: Pick<MetadataSizes, 'current'>
   readonly nextOffset: number

@@ -78,6 +78,8 @@ export interface IsrChangeResponse {
 
 /** The log that the other replicas copy. */
 export interface LeaderLog {
+  /** It is missing while the partition has no log. */
+  readonly identity?: { readonly topicId: string; readonly partition: number }
   readonly highWatermark: number
   readonly endOffset: number
   readonly config: { readonly minInSyncReplicas: number }
@@ -99,6 +101,8 @@ export interface IsrContext {
   mayJoin(replica: number, brokerEpoch: number): boolean
   /** Whether the follower's broker has a broken link to this one, and no ISR that can spare it is to wait for it. */
   isCutOff(replica: number): boolean
+  /** Whether the controller has found the replica's log directory full. */
+  isFull(replica: number, log: LeaderLog): boolean
   /** Returns the rack of a follower's broker, or null if it has none. */
   rackOf(replica: number): string | null
   readonly leaderRack: string | null
@@ -295,7 +299,11 @@ export class IsrTracker {
     // the same. It would join and leave again and again.
     const isStuck = (each: Follower) => (Boolean(log.damage) || !each.hasAdvanced) && isOutOfSync(each, log, context)
     const joins = (each: Follower) =>
-      mayGrow && hasRequired(each) && !this.#isKeptOut(each, log) && canJoin(each, log, context) && !isStuck(each)
+      mayGrow &&
+      hasRequired(each) &&
+      !this.#isKeptOut(each, log, context) &&
+      canJoin(each, log, context) &&
+      !isStuck(each)
     const able = this.#followers.filter((each) =>
       inSync.includes(each.id) ? !isOutOfSync(each, log, context) : each.id === fetcher && joins(each),
     )
@@ -348,7 +356,7 @@ export class IsrTracker {
     return this.#followers.filter((each) => {
       if (inSync.includes(each.id)) return false
       if (this.#proposed?.includes(each)) return true
-      if (this.#isKeptOut(each, log) || isCutOff(each, log, context)) return false
+      if (this.#isKeptOut(each, log, context) || isCutOff(each, log, context)) return false
       if (each.id === context.slowId && this.#sparesSlow(this.#followers, log, context)) return false
       return hasCaughtUp(each, log, context) && context.mayJoin(each.id, each.brokerEpoch)
     })
@@ -374,11 +382,16 @@ export class IsrTracker {
     return rack === null || rack === context.leaderRack || prompt.some(({ id }) => context.rackOf(id) === rack)
   }
 
-  /** A damaged replica stores new records as well as any, so it joins if producers would be rejected without it. */
-  #isKeptOut({ id }: Follower, { config }: LeaderLog): boolean {
+  /**
+   * A full replica stores no new records. One whose link flaps would hold producers up again, and a damaged one must
+   * not lead, so those two join only if the ISR needs them.
+   */
+  #isKeptOut({ id }: Follower, log: LeaderLog, context: IsrContext): boolean {
     const others = this.#others
+    if (context.isFull(id, log)) return true
+    if (context.isCutOff(id) && 1 + others.inSync.length >= Math.max(2, log.config.minInSyncReplicas)) return true
     if (others.damaged?.includes(id) !== true) return false
-    return 1 + others.inSync.length >= inSyncMinOf(config.minInSyncReplicas, others)
+    return 1 + others.inSync.length >= inSyncMinOf(log.config.minInSyncReplicas, others)
   }
 
   #find(replica: number): Follower | undefined {

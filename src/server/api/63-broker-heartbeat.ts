@@ -13,10 +13,10 @@ import { type ControlContext, defineControlApi } from './define-api.ts'
 export const brokerHeartbeat = defineControlApi(
   brokerHeartbeatCodec,
   async (request, context) => {
-    const result = await context.submit('heartbeat', request)
+    const result = await context.submit('heartbeat', { ...request, controllerWallMs: context.wallMs() })
     if (result.error !== null) return errorResponse(result.error)
     const hasLoad = context.balancer()?.onHeartbeat(request)
-    const { isCaughtUp, isFenced, shouldShutDown, leaseResponses, brokenLinks, waitingLeaders } = result
+    const { isCaughtUp, isFenced, shouldShutDown, leaseResponses, brokenLinks, waitingLeaders, majorityMs } = result
     return {
       errorCode: ErrorCode.None,
       isCaughtUp,
@@ -25,6 +25,7 @@ export const brokerHeartbeat = defineControlApi(
       ...(leaseResponses && { leaseResponses: leaseResponses.map((each) => shortened(each, context)) }),
       ...(brokenLinks && { brokenLinks }),
       ...(waitingLeaders && { waitingLeaders }),
+      ...(majorityMs !== undefined && { majorityMs }),
       ...(hasLoad && { hasLoad }),
     }
   },

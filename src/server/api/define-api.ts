@@ -9,7 +9,7 @@ import type { Operation } from '../../base/model/acl.ts'
 import type { Caller } from '../../base/model/caller.ts'
 import type { DamageReport, LossAcceptance, LossRefusal } from '../../base/model/damage.ts'
 import type { ErrorCode } from '../../base/model/error-codes.ts'
-import type { LinkReport } from '../../base/model/links.ts'
+import type { LinkReport } from '../../base/model/health/links.ts'
 import type { RelocationReport, RelocationState } from '../../base/model/private-calls.ts'
 import type { Uuid } from '../../base/model/uuid.ts'
 import type { NodeLoad } from '../../base/observe/load.ts'
@@ -175,6 +175,8 @@ export interface ControlContext extends RequestContext {
   } | null
   connections(): Promise<ConnectionList>
   links(): Promise<LinkReport>
+  /** See `VerdictReport`. */
+  clockJumpMs(): number
   isCordoned(path: string): boolean
   /** Returns why this node could not honour the value of `cordoned.log.dirs`, or null. */
   validateCordoned(text: string): string | null

@@ -1,4 +1,5 @@
 // Serves the calls of base/model/private-calls.ts, and those of features. Runs on the control thread.
+
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { BrokerCall, CallOutcome } from '../../base/model/private-calls.ts'
 import {
@@ -9,9 +10,11 @@ import {
   DESCRIBE_LINKS,
   DESCRIBE_RELOCATIONS,
   DESCRIBE_RIGHTS,
+  DESCRIBE_VERDICTS,
   NO_RELOCATIONS,
   SEES_ALL_TRANSACTIONS,
 } from '../../base/model/private-calls.ts'
+import { verdictsOf } from '../../cluster/metadata/health/verdicts.ts'
 import type { HandledByBroker } from './api-feature.ts'
 import { checkSeals } from './dead-letter-rights.ts'
 import type { ControlContext } from './define-api.ts'
@@ -34,6 +37,10 @@ const OWN_CALLS = [
   atBroker(DESCRIBE_HIDDEN, async (_, context) => describeHidden(context)),
   atBroker(SEES_ALL_TRANSACTIONS, async (_, context) => seesAllTransactions(context)),
   atBroker(DESCRIBE_LINKS, (_, context) => context.links()),
+  atBroker(DESCRIBE_VERDICTS, async (_, { image, clockJumpMs }) => ({
+    verdicts: Array.from(verdictsOf(image).byNode, ([node, verdict]) => ({ node, ...verdict })),
+    jumpMs: Math.round(clockJumpMs()),
+  })),
   atBroker(
     DESCRIBE_RELOCATIONS,
     async (_, { relocations, nodeId }) => relocations?.report() ?? { ...NO_RELOCATIONS, nodeId },

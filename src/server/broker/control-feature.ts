@@ -1,6 +1,7 @@
 // Defines how a feature joins the control thread. features.ts lists those that do.
 
 import type { Settings } from '../../base/config/settings.ts'
+import type { NodeTime } from '../../base/lib/node-time.ts'
 import type { Family } from '../../base/observe/prometheus.ts'
 import type { BrokerRegistrationRequest } from '../../base/wire/generated/62-broker-registration.ts'
 import type { AnyMetadataRecord } from '../../base/wire/metadata-record.ts'
@@ -31,6 +32,7 @@ export interface ControlFeature {
 
 /** The parts of the broker that a feature's service may use. */
 export interface ServiceHost extends Pick<NodeSecurity['options'], 'env' | 'settings' | 'log' | 'clientLog'> {
+  readonly time: NodeTime
   readonly descriptorHolds: SharedArrayBuffer
   /** Returns the shards that run at this moment. Any of them may have ended after an await. */
   shards(): readonly ShardHandle[]

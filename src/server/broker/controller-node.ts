@@ -7,7 +7,7 @@ import type { Settings } from '../../base/config/settings.ts'
 import type { Env } from '../../base/lib/env.ts'
 import { ProcessHold } from '../../base/lib/process-hold.ts'
 import { realEnv } from '../../base/lib/real-env.ts'
-import { NO_LINKS } from '../../base/model/links.ts'
+import { NO_LINKS } from '../../base/model/health/links.ts'
 import { loadNative } from '../../base/native/load.ts'
 import { type CounterSnapshot, Counters, createCountersMemory } from '../../base/observe/counters.ts'
 import { warnOfDamagedFile } from '../../base/observe/damaged-file.ts'
@@ -156,6 +156,7 @@ class ControllerNode implements RunningNode {
       logLevel,
       balancer: () => listeners.balancer,
       links: async () => NO_LINKS,
+      clockJumpMs: () => 0,
       load: () => null,
       services: [],
       queueNotices: async () => [],

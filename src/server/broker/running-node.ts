@@ -1,4 +1,4 @@
-// A running node as its owner sees it: a broker (broker.ts), or a node that is only a controller (controller-node.ts).
+// A running node as its owner sees it: a broker (local-broker.ts), or only a controller (controller-node.ts).
 import type { CounterSnapshot } from '../../base/observe/counters.ts'
 import type { BoundListener } from './listeners.ts'
 

@@ -1,6 +1,6 @@
 // A service is what a node runs beside its shards. services.ts has the list.
 
-import type { FailingLink } from '../../base/model/links.ts'
+import type { FailingLink } from '../../base/model/health/links.ts'
 import type { Counters } from '../../base/observe/counters.ts'
 import type { NodeRoute } from '../../client/routing/node-link.ts'
 import type { SharedMemory } from '../shard/shared-memory.ts'

@@ -20,7 +20,7 @@ export class Services {
 
   constructor(
     security: NodeSecurity,
-    broker: Pick<ServiceHost, 'descriptorHolds' | 'shards' | 'callController' | 'onFatal'>,
+    broker: Pick<ServiceHost, 'time' | 'descriptorHolds' | 'shards' | 'callController' | 'onFatal'>,
   ) {
     const { settings } = security.options
     const host: ServiceHost = {

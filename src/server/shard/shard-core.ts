@@ -2,8 +2,10 @@
 // assembles its parts from all of it.
 //
 // Owner: the shard.
+
 import { LIMITS } from '../../base/config/limits.ts'
 import type { TopicSettings } from '../../base/config/topic-configs.ts'
+import { NodeTime } from '../../base/lib/node-time.ts'
 import { PatientDisk } from '../../base/lib/patient-disk.ts'
 import { DescriptorHolds } from '../../base/memory/descriptor-holds.ts'
 import { SliceTables } from '../../base/memory/slices.ts'
@@ -45,7 +47,8 @@ export function createShardCore(
   { openLog, onMessage, local, ...hooks }: CoreHooks,
 ) {
   const { shardIndex, nodeId, shared, settings, native, log, links, arena, arenas, hasFollowers = false } = options
-  const { clock, random } = options.env
+  const time = new NodeTime(options.env.clock, shared.time, settings['millrace.retention.clock.jump.max.ms'])
+  const clock = time.stampingClock
   const routes = new Routes(shared.shards, openLog, options.directories?.ids, nodeId, settings.cluster === null)
   const holds = new DescriptorHolds(shared.descriptorHolds)
   const sleep = new SleepFlags(shared.sleep)
@@ -59,8 +62,10 @@ export function createShardCore(
     hasFollowers,
     settings,
     native,
+    /** Its wall time is that of stamps. */
     clock,
-    random,
+    time,
+    random: options.env.random,
     log,
     links,
     image,

@@ -3,7 +3,7 @@
 
 export interface ShardPart {
   /** Does the part's work of one tick. */
-  run?(nowMs: number, wallMs: number): void
+  run?(nowMs: number): void
   /** The latest time at which `run` must be called, or Infinity. */
   nextDeadlineMs?(): number
   /** Whether the next tick must follow at once. */
@@ -21,7 +21,7 @@ export interface ShardPart {
 
 /** The hooks of every tick, looked up once. A lookup across a dozen classes would double the cost of an idle tick. */
 class TickHooks {
-  readonly #runs: readonly ((nowMs: number, wallMs: number) => void)[]
+  readonly #runs: readonly ((nowMs: number) => void)[]
   readonly #deadlines: readonly (() => number)[]
   readonly #resumable: readonly ShardPart[]
 
@@ -31,9 +31,9 @@ class TickHooks {
     this.#resumable = parts.filter((part) => 'hasMore' in part)
   }
 
-  run(nowMs: number, wallMs: number): void {
+  run(nowMs: number): void {
     const runs = this.#runs
-    for (let i = 0; i < runs.length; i++) runs[i]!(nowMs, wallMs)
+    for (let i = 0; i < runs.length; i++) runs[i]!(nowMs)
   }
 
   nextDeadlineMs(): number {
@@ -93,16 +93,16 @@ export class PartList {
     this.#isAlerted = true
   }
 
-  run(nowMs: number, wallMs: number): void {
+  run(nowMs: number): void {
     this.#haveRested = !this.#isAlerted && nowMs < this.#restEndMs
     if (this.#haveRested) {
-      this.#restless.run(nowMs, wallMs)
+      this.#restless.run(nowMs)
       return
     }
     this.#isAlerted = false
     this.#ranAllAtMs = nowMs
     this.#restEndMs = nowMs
-    this.#all.run(nowMs, wallMs)
+    this.#all.run(nowMs)
   }
 
   nextDeadlineMs(): number {

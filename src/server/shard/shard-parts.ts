@@ -210,7 +210,7 @@ export abstract class ShardParts {
 
   #createLogs(): LocalLogs {
     return new LocalLogs(this.core, {
-      shard: this.options,
+      shard: { ...this.options, env: { ...this.options.env, clock: this.core.clock } },
       shareStartOf: (key) => this.shareGroups.get().shareStates.startOffsetOf(key),
       onLed: (log) => this.replication?.onLed(log),
       policiesOf: this.features.policiesOf,
@@ -262,7 +262,7 @@ export abstract class ShardParts {
       sync: (log) => storage.directWrites.sync(log),
       logs: () => manager.logs,
       suspect: (log) => void upkeep.inspector.inspectLog(log),
-      trustedMs: () => upkeep.trustedMs(),
+      trustedMs: () => this.core.time.expiryMs(),
       authorizer: this.options.authorizer,
       takeProducerId: () => this.takeProducerId(),
       groupPolicies: this.features.groupPolicies,

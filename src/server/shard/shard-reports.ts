@@ -35,7 +35,7 @@ import type { Transactions } from './transactions/transactions.ts'
 /** The limit on the rejected markers, and on the blocked partitions, that a report names. */
 const PROBLEMS_MAX = 100
 
-export interface ShardReportsOptions extends Pick<ShardCore, 'clock' | 'image' | 'routes' | 'nowMs' | 'wake'> {
+export interface ShardReportsOptions extends Pick<ShardCore, 'clock' | 'time' | 'image' | 'routes' | 'nowMs' | 'wake'> {
   logs: LocalLogs
   coordinators: GroupCoordinators
   shareCoordinators: GroupLagsOptions['shareCoordinators']
@@ -61,7 +61,7 @@ export class ShardReports {
 
   /** The wall clock has jumped, so time-based retention follows the elapsed time. */
   get isRetentionHeld(): boolean {
-    return this.#options.logs.upkeep.isRetentionHeld
+    return this.#options.time.isCorrected
   }
 
   /** The records that retention holds keep for slow groups. */

@@ -102,8 +102,9 @@ export class Shard extends ShardParts {
     this.core.tick.read(nowMs)
     this.logs.storage.spareTime.awake(nowMs)
     const wallMs = this.options.env.clock.wallMs()
-    this.produces.beginTick(nowMs, wallMs)
-    this.logs.rolls.wallMs = wallMs
+    const stampMs = this.core.time.stampMs(nowMs, wallMs)
+    this.produces.beginTick(nowMs, wallMs, stampMs)
+    this.logs.rolls.wallMs = stampMs
     this.reading.fetches.nowMs = nowMs
     if (this.replication !== null) this.replication.isrChanges.nowMs = nowMs
   }
@@ -119,7 +120,7 @@ export class Shard extends ShardParts {
     if (this.options.hasOnlyRings && !channels.hasMessages()) logs.storage.spareTime.refundWait()
     // Other threads can act on the completed writes while this one runs its other parts.
     channels.publish()
-    this.parts.run(nowMs, logs.rolls.wallMs)
+    this.parts.run(nowMs)
     channels.publish()
     this.isTicking = false
   }

@@ -1,8 +1,10 @@
 // All memory that threads share. The control thread creates it once, and posts it to every shard. The control thread is
 // the last thread, number `shards`. If it runs the engine (apps/engine/caller-channels.ts), it also has an arena, and
 // rings from the shards.
+
 import { LIMITS, ringSlotsWithin } from '../../base/config/limits.ts'
 import { createDirectoryTurnsMemory } from '../../base/lib/directory-turns.ts'
+import { createTimeMemory } from '../../base/lib/node-time.ts'
 import { type ArenaMemory, createArenaMemory } from '../../base/memory/arena.ts'
 import { createDescriptorHoldsMemory } from '../../base/memory/descriptor-holds.ts'
 import { createCountersMemory } from '../../base/observe/counters.ts'
@@ -38,6 +40,8 @@ export interface SharedMemory {
   budgets: SharedArrayBuffer
   /** Whether the shards may acknowledge records on their own (produce/lease-memory.ts). */
   lease: SharedArrayBuffer
+  /** See `NodeTime`. */
+  time: SharedArrayBuffer
   /** The kernel's ids of the threads that compute for each shard: see `helperThreadsOf`. */
   helperThreads: SharedArrayBuffer
   /** Each thread's doorbell + 1, or 0 before it has one. */
@@ -71,6 +75,7 @@ export function createSharedMemory(
     addresses: new SharedArrayBuffer(LIMITS.addressesMax * 4),
     budgets: createBudgetsMemory(),
     lease: createLeaseMemory(),
+    time: createTimeMemory(),
     helperThreads: new SharedArrayBuffer(shards * HELPERS * 4),
     doorbells: new SharedArrayBuffer(threads * 4),
   }

@@ -46,6 +46,7 @@ export function cleaningJob(
   timeMs: number,
   keepsTombstones: boolean,
   hold: TombstoneLimits = NOTHING_HELD,
+  doubtMs = 0,
 ): CleaningJob {
   const { identity, segments, config, producers } = log
   const { segmentBytes, segmentIndexBytes, deleteRetentionMs, indexIntervalBytes } = config
@@ -56,7 +57,7 @@ export function cleaningJob(
     endOffset,
     producers: producers === null ? [] : [...producers.lastOffsets()],
     timeMs,
-    deleteRetentionMs: config.keepsTombstones ? null : deleteRetentionMs,
+    deleteRetentionMs: config.keepsTombstones ? null : deleteRetentionMs + doubtMs,
     keepsTombstones,
     hold,
     indexIntervalBytes,

@@ -10,6 +10,7 @@
 
 import { backoffMsAfter } from '../../base/lib/backoff.ts'
 import type { Disk } from '../../base/lib/env.ts'
+import type { NodeTime } from '../../base/lib/node-time.ts'
 import { untilAborted } from '../../base/lib/until-aborted.ts'
 import type { DescriptorHolds } from '../../base/memory/descriptor-holds.ts'
 import { COUNTER, type Counters } from '../../base/observe/counters.ts'
@@ -26,7 +27,6 @@ import type { OffsetChange } from '../shard-storage/disk/offset-checkpoint.ts'
 import type { Drainer } from '../shard-storage/write/drainer.ts'
 import type { RetentionHolds } from './retention-holds.ts'
 import type { SegmentReplacements } from './segment-replacements.ts'
-import type { WallClockGuard } from './wall-clock-guard.ts'
 
 const LOGS_PER_TICK = 2048
 /** The number of segments whose timestamps are loaded between two scans. */
@@ -60,7 +60,7 @@ export interface CleaningOptions {
   logs: () => ReadonlySet<PartitionLog>
   /** Whether every replica of the log has all committed records. */
   areAllInSync: (log: PartitionLog) => boolean
-  guard: WallClockGuard
+  time: Pick<NodeTime, 'expiryMs' | 'doubtMs'>
   /** These two hold until `configure`. */
   isEnabled: boolean
   backoffMs: number
@@ -197,10 +197,10 @@ export class Cleaning {
   }
 
   /** Called once a tick. */
-  run(nowMs: number, wallMs: number): void {
+  run(nowMs: number): void {
     this.#nowMs = nowMs
     if (this.#pass !== null || (this.#remaining === null && nowMs < this.#nextScanMs)) return
-    const timeMs = this.#options.guard.now(nowMs, wallMs)
+    const timeMs = this.#options.time.expiryMs()
     if (this.#remaining === null) this.#beginScan()
     if (!this.#scan(nowMs, timeMs)) return
     this.#endScan(nowMs)
@@ -339,7 +339,9 @@ export class Cleaning {
       const hold = log.retentionHold?.tombstoneLimits(this.#nowMs)
       // Without its tombstone, an older value in the tier would come back.
       const keepsTombstones = !areAllInSync(log) || log.tier !== null
-      report = await clean(cleaningJob(found, timeMs, keepsTombstones, hold), { swapIn, signal })
+      // A tombstone's horizon is a stamp, so it counts from the later time.
+      const job = cleaningJob(found, timeMs, keepsTombstones, hold, this.#options.time.doubtMs())
+      report = await clean(job, { swapIn, signal })
     } catch (error) {
       // Retention may have deleted the segments that the pass was about to read.
       const isLeft = log.isClosed || signal.aborted || log.localStartOffset > localStartOffset

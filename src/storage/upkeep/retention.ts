@@ -4,10 +4,11 @@
 // Owner: the shard. A check visits a limited number of logs a tick, so a hundred thousand of them stall no request.
 // Logs with expired segments are handled together, asynchronously, and the check continues when that is durable. It
 // does not wait for logs that must be drained first, since a full disk has room for that only after other deletions.
-// wall-clock-guard.ts protects it from clock jumps.
+// `NodeTime` protects it from a wrong clock.
 
 import type { Disk } from '../../base/lib/env.ts'
 import { forEachLimited } from '../../base/lib/limited.ts'
+import type { NodeTime } from '../../base/lib/node-time.ts'
 import type { DescriptorHolds } from '../../base/memory/descriptor-holds.ts'
 import { COUNTER, type Counters } from '../../base/observe/counters.ts'
 import type { Log } from '../../base/observe/log.ts'
@@ -21,7 +22,6 @@ import type { Retained } from '../log/tier-state.ts'
 import type { Drainer } from '../shard-storage/write/drainer.ts'
 import type { LogStarts, NewLogStart } from './log-starts.ts'
 import type { RetentionHolds } from './retention-holds.ts'
-import type { WallClockGuard } from './wall-clock-guard.ts'
 
 /** The number is low because a visit may have to wake a sleeping log. */
 const LOGS_PER_TICK = 256
@@ -41,15 +41,13 @@ export interface RetentionOptions {
   logs: () => IterableIterator<PartitionLog>
   starts: LogStarts
   retentionHolds: RetentionHolds
-  guard: WallClockGuard
+  time: Pick<NodeTime, 'expiryMs'>
   /** See `Inspector.verify`. */
   verify: (log: PartitionLog, offset: number) => Promise<number | null>
   checkIntervalMs: number
   initialDelayMs: number
   producerExpirationMs: () => number
   counters: Counters
-  /** Called once a check, if the wall clock is trusted. */
-  onTimeTrusted: (wallMs: number) => void
   onFailure: (error: Error) => void
   log: Log
   /** Schedules a tick. */
@@ -103,12 +101,12 @@ export class Retention {
   }
 
   /** Called once a tick. */
-  run(nowMs: number, wallMs: number): void {
+  run(nowMs: number): void {
     if (this.#draining === null && this.#undrained.size > 0) this.#drain()
     if (this.#step !== null) return
     if (!this.hasMore && nowMs < this.nextDeadlineMs()) return
-    const timeMs = this.#options.guard.now(nowMs, wallMs)
-    this.#remaining ??= this.#begin(nowMs, wallMs)
+    const timeMs = this.#options.time.expiryMs()
+    this.#remaining ??= this.#begin(nowMs)
     const found = this.#visitLogs(this.#remaining, timeMs)
     if (found.length === 0) return
     this.#step = this.#delete(found, nowMs, timeMs)
@@ -119,8 +117,8 @@ export class Retention {
       })
   }
 
-  #begin(nowMs: number, wallMs: number): IterableIterator<PartitionLog> {
-    const { logs, retentionHolds, guard, checkIntervalMs, onTimeTrusted } = this.#options
+  #begin(nowMs: number): IterableIterator<PartitionLog> {
+    const { logs, retentionHolds, checkIntervalMs } = this.#options
     const drained = this.#drained
     this.#drained = []
     this.#isCheckingDrained = drained.length > 0
@@ -128,7 +126,6 @@ export class Retention {
     this.#nextHeldCheckMs = nowMs + Math.min(checkIntervalMs, HELD_CHECK_MS)
     if (nowMs < this.#nextCheckMs) return retentionHolds.logs.values()
     this.#nextCheckMs = nowMs + checkIntervalMs
-    if (!guard.isDoubted) onTimeTrusted(wallMs)
     return logs()
   }
 

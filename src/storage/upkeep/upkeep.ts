@@ -5,6 +5,7 @@
 
 import type { Settings } from '../../base/config/settings.ts'
 import type { Clock, Disk, Env } from '../../base/lib/env.ts'
+import type { NodeTime } from '../../base/lib/node-time.ts'
 import type { DescriptorHolds } from '../../base/memory/descriptor-holds.ts'
 import type { Native } from '../../base/native/contract.ts'
 import type { Counters } from '../../base/observe/counters.ts'
@@ -28,7 +29,6 @@ import { Retention } from './retention.ts'
 import { type HeldState, RetentionHolds, type ShareStartOf } from './retention-holds.ts'
 import { Scrubber } from './scrubber.ts'
 import { SegmentReplacements } from './segment-replacements.ts'
-import { WallClockGuard } from './wall-clock-guard.ts'
 
 /** The part of a shard's options that upkeep needs. */
 export interface UpkeepSetup {
@@ -40,15 +40,11 @@ export interface UpkeepSetup {
   storeCleanOffsets: (changes: readonly OffsetChange[]) => Promise<void>
   /** Runs a compaction pass on a cleaner thread. */
   clean: RunCleaning
-  /**
-   * The last trusted wall-clock time before this start, or null. `onTimeTrusted` reports this run's from time to time.
-   */
-  trustedTimeMs: number | null
-  onTimeTrusted: (wallMs: number) => void
 }
 
 export interface UpkeepOptions {
   shard: UpkeepSetup & { readonly directory: string }
+  time: NodeTime
   image: ImageView
   disk: Disk
   holds: DescriptorHolds
@@ -77,7 +73,6 @@ export class Upkeep {
   readonly #clock: Clock
   readonly #image: ImageView
   readonly #settings: Settings
-  readonly #guard: WallClockGuard
   readonly #retentionHolds: RetentionHolds
   readonly #retention: Retention
   readonly #scrubber: Scrubber
@@ -90,17 +85,13 @@ export class Upkeep {
 
   constructor(options: UpkeepOptions) {
     const { shard, image, disk, holds, storage, manager, starts, counters, groups, shareStartOf } = options
-    const { areAllInSync, onFailure, wake } = options
-    const { settings, env, native, log, trustedTimeMs } = shard
+    const { time, areAllInSync, onFailure, wake } = options
+    const { settings, env, native, log } = shard
     const { files, drainer, fileChanges, indexes } = storage
     this.#clock = env.clock
     this.#image = image
     this.#settings = settings
     this.#onDamageChanged = options.onDamageChanged
-    this.#guard = new WallClockGuard(settings['millrace.retention.clock.jump.max.ms'], trustedTimeMs, (jumpMs) => {
-      if (jumpMs === 0) log.info('the clock is trusted again: retention goes by it')
-      else log.warn({ jumpMs: Math.round(jumpMs) }, 'the clock has jumped: retention goes by the time that passes')
-    })
     this.#retentionHolds = new RetentionHolds({ logs: () => manager.held, groups, shareStartOf, counters, log })
     const common = {
       disk,
@@ -111,7 +102,7 @@ export class Upkeep {
       onFailure,
       log,
       wake,
-      guard: this.#guard,
+      time,
       retentionHolds: this.#retentionHolds,
     }
     this.#retention = new Retention({
@@ -121,7 +112,6 @@ export class Upkeep {
       verify: (checked, offset) => this.inspector.verify(checked, offset),
       checkIntervalMs: settings['log.retention.check.interval.ms'],
       initialDelayMs: settings['log.initial.task.delay.ms'],
-      onTimeTrusted: shard.onTimeTrusted,
       producerExpirationMs: () =>
         Number(manager.server('producer.id.expiration.ms') ?? settings['producer.id.expiration.ms']),
     })
@@ -129,7 +119,7 @@ export class Upkeep {
     // This disk does not wait for free space, because the deletions that free some may wait for its users.
     const { disk: impatient } = env
     const nowMs = () => env.clock.nowMs()
-    const trustedMs = () => this.trustedMs()
+    const trustedMs = () => time.expiryMs()
     const onDamaged = (damaged: PartitionLog) => this.onDamaged(damaged)
     this.inspector = new Inspector({ disk: impatient, native, fileChanges, indexes, nowMs, onDamaged, counters, log })
     const suspect = (suspected: PartitionLog) => void this.inspector.inspectLog(suspected)
@@ -141,7 +131,7 @@ export class Upkeep {
       crc32c,
       fileChanges,
       nowMs,
-      wallMs: trustedMs,
+      wallMs: () => time.stampMs(),
       peers: options.peers,
       replication: options.replication,
       appendEmptyBatch: options.appendEmptyBatch,
@@ -181,16 +171,6 @@ export class Upkeep {
       storeCleanOffsets: shard.storeCleanOffsets,
       suspect,
     })
-  }
-
-  /** Whether the wall clock has jumped, so that retention goes by elapsed time. */
-  get isRetentionHeld(): boolean {
-    return this.#guard.isDoubted
-  }
-
-  /** The wall-clock time; after a jump, the last trusted time plus the time elapsed since. */
-  trustedMs(): number {
-    return this.#guard.now(this.#clock.nowMs(), this.#clock.wallMs())
   }
 
   /** The data that retention holds for slow groups. */
@@ -240,10 +220,10 @@ export class Upkeep {
   }
 
   /** Called once a tick. */
-  run(nowMs: number, wallMs: number): void {
-    this.#retention.run(nowMs, wallMs)
+  run(nowMs: number): void {
+    this.#retention.run(nowMs)
     this.#scrubber.run(nowMs)
-    this.#cleaning.run(nowMs, wallMs)
+    this.#cleaning.run(nowMs)
     this.repairs.run(nowMs)
     this.#setAside.run(nowMs)
   }

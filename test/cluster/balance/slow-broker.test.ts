@@ -96,6 +96,7 @@ test.each([
       slowId: 3,
       mayJoin: () => true,
       isCutOff: () => false,
+      isFull: () => false,
       rackOf: () => null,
       leaderRack: null,
     }
@@ -126,6 +127,7 @@ test.each([
     slowId: 3,
     mayJoin: () => true,
     isCutOff: () => false,
+    isFull: () => false,
     rackOf,
     leaderRack: rackOf(1),
   }

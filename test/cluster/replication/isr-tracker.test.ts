@@ -32,6 +32,10 @@ class Play implements IsrContext, LeaderLog {
     return !this.barred.has(replica)
   }
 
+  isFull(): boolean {
+    return false
+  }
+
   isCutOff(replica: number): boolean {
     return this.cutOff.has(replica)
   }

@@ -100,7 +100,6 @@ export class TwoShards {
             cleanLog: unused,
             onApplied: ignore,
             onVacated: ignore,
-            onTimeTrusted: ignore,
             onDisk: ignore,
             onDirectoryLost: ignore,
             // These shards never restart, so nothing has to be stored.
@@ -129,7 +128,6 @@ export class TwoShards {
         recoveryPoints: [],
         lossMs: -1,
         untornTopics: [],
-        trustedTimeMs: null,
         directory: this.directory,
         directories: { ids: [directoryOf(this.#nodeId)], shards: SHARDS, isNeeded: true, isLost: false },
         logStarts: [],

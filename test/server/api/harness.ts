@@ -2,7 +2,7 @@
 
 import { NO_DAMAGE } from '../../../src/base/model/damage.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
-import { NO_LINKS } from '../../../src/base/model/links.ts'
+import { NO_LINKS } from '../../../src/base/model/health/links.ts'
 import { randomUuid } from '../../../src/base/model/uuid.ts'
 import type { MetadataRecord } from '../../../src/base/wire/generated/metadata-records.ts'
 import { Reader } from '../../../src/base/wire/reader.ts'
@@ -201,6 +201,7 @@ export async function controlContext(
     features: [],
     queueNotices: async () => [],
     links: async () => NO_LINKS,
+    clockJumpMs: () => 0,
     logLevel: { current: 'info', set() {} },
     warn() {},
     serveForwarded: async () => ErrorCode.UnsupportedVersion,

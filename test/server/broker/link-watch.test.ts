@@ -73,3 +73,28 @@ test('a broker that is fenced or restarts takes its failures with it', async () 
   play.targets = [{ id: 2, epoch: 8, address: 'node-2:9092' }]
   expect([await play.after(0), play.warnings]).toEqual(['doubted', []])
 })
+
+test('a link with three short outages is broken until it has been calm for 30 s, and again at its next one', async () => {
+  const play = new Play()
+  await play.after(0)
+  const afterOutage = async () => {
+    await play.after(6000)
+    play.watch.onFetchFailure(0, 2, 'ETIMEDOUT')
+    play.watch.onFetchFailure(0, 2, null)
+    return play.after(2000)
+  }
+  expect([await afterOutage(), await afterOutage(), await afterOutage()]).toEqual(['reached', 'reached', 'broken'])
+  expect(play.watch.failing[0]!.error).toBe('it fails again and again, last with: ETIMEDOUT')
+  expect([await play.after(27_000), await play.after(1000)]).toEqual(['broken', 'reached'])
+  expect(await afterOutage()).toBe('broken')
+})
+
+test('outages that are minutes apart are no flapping', async () => {
+  const play = new Play()
+  await play.after(0)
+  for (let outage = 0; outage < 5; outage++) {
+    play.watch.onFetchFailure(0, 2, 'ECONNRESET')
+    play.watch.onFetchFailure(0, 2, null)
+    expect(await play.after(61_000)).toBe('reached')
+  }
+})

@@ -36,6 +36,7 @@ function straysOn(disk: FakeDisk, image: MetadataImage, sleep = async (_ms: numb
   const clock = { nowMs: () => 0, wallMs: () => wallMs, sleep }
   const strays = new Strays({
     env: { ...fakeEnv(disk, 1), clock },
+    time: { stampMs: clock.wallMs, expiryMs: clock.wallMs },
     directories: directories as DataDirectories,
     image,
     deletedTopics: new Set([DELETED]),

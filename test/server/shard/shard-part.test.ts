@@ -28,7 +28,7 @@ function rested() {
   const set = () => list.set([first, resting, last], [resting, undefined])
   /** Makes the calls of a tick. Returns who has run, the next deadline, and whether a tick must follow at once. */
   const tick = (nowMs: number) => {
-    list.run(nowMs, 0)
+    list.run(nowMs)
     return [ran.splice(0).join(' '), list.nextDeadlineMs(), list.hasMore]
   }
   set()
@@ -95,6 +95,6 @@ test('a part with more work does not rest, and more work of another part does no
 
 test('a part rests only once its deadline is known', () => {
   const { list, tick } = rested()
-  list.run(50, 0)
+  list.run(50)
   expect(tick(51)[0]).toBe(`${ALL} ${ALL}`)
 })

@@ -256,7 +256,7 @@ export class Node {
 
   tick(action: () => void): void {
     const { nowMs } = this.#host
-    this.#produces.beginTick(nowMs, this.#clock.wallMs())
+    this.#produces.beginTick(nowMs, this.#clock.wallMs(), this.#clock.wallMs())
     action()
     this.#produces.run()
     this.coordinators.run(nowMs)

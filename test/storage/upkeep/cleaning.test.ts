@@ -31,7 +31,7 @@ test.each([
   })
   const options = {
     logs: () => new Set([log]),
-    guard: { now: () => 1 },
+    time: { expiryMs: () => 1, doubtMs: () => 0 },
     isEnabled: true,
     backoffMs: 0,
     drainer: { drainTo: () => (isDraining ? draining : Promise.resolve()) },
@@ -43,7 +43,7 @@ test.each([
   }
   const cleaning = new Cleaning(options as unknown as CleaningOptions)
   cleaning.open(0)
-  cleaning.run(1, 1)
+  cleaning.run(1)
   await Promise.resolve()
   expect(checkpoints).toBe(isDraining ? 0 : 1)
   const left = cleaning.leave(log)
@@ -61,7 +61,7 @@ test('a log whose passes fail is checked for damage once, and marked uncleanable
   const suspect = vi.fn()
   const options = {
     logs: () => new Set([log]),
-    guard: { now: () => 1 },
+    time: { expiryMs: () => 1, doubtMs: () => 0 },
     isEnabled: true,
     backoffMs: 0,
     drainer: { drainTo: done },
@@ -78,9 +78,9 @@ test('a log whose passes fail is checked for damage once, and marked uncleanable
   cleaning.open(0)
   const history: number[][] = []
   for (const nowMs of [1, 2, 30_001, 90_001, 210_001, 3_000_000]) {
-    cleaning.run(nowMs, 1)
+    cleaning.run(nowMs)
     await setImmediate()
-    cleaning.run(nowMs, 1)
+    cleaning.run(nowMs)
     history.push([clean.mock.calls.length, cleaning.state(0).logsSetAside])
   }
   expect(history).toEqual([
@@ -95,10 +95,15 @@ test('a log whose passes fail is checked for damage once, and marked uncleanable
 })
 
 test('the time since the last scan grows while the shard does not tick', () => {
-  const options = { logs: () => new Set(), guard: { now: () => 1 }, isEnabled: true, backoffMs: 10 }
+  const options = {
+    logs: () => new Set(),
+    time: { expiryMs: () => 1, doubtMs: () => 0 },
+    isEnabled: true,
+    backoffMs: 10,
+  }
   const cleaning = new Cleaning(options as unknown as CleaningOptions)
   cleaning.open(1000)
   expect(cleaning.state(1005).idleMs).toBe(5)
-  cleaning.run(1010, 1)
+  cleaning.run(1010)
   expect(cleaning.state(31_010).idleMs).toBe(30_000)
 })

@@ -340,6 +340,12 @@ export const CAPABILITIES = {
     holder: 'the broker that is asked',
     instead: "`AlterConfigs` is enough to change a listener's truststore, or to end a drain",
   },
+  verdicts: {
+    since: '0.6.0',
+    isInKafka: false,
+    holder: 'every node',
+    instead: 'Such a node goes by its own clock. A broker with a full disk is fenced, with all its disks',
+  },
 } as const satisfies Record<string, CapabilityRow>
 
 export type Capability = keyof typeof CAPABILITIES

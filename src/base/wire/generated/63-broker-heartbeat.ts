@@ -7,6 +7,7 @@
 // The size and rates of a report are the means of its unlisted partitions.
 // A request has one claim of the lease, and the response has one element for it.
 // After a response with hasLoad, isLoadRepeated stands in for a report that has not changed.
+// A request has one element of health. The response's majorityMs is -1 while no majority agrees on the time.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'
@@ -38,6 +39,7 @@ export interface BrokerHeartbeatRequest {
   isLoadRepeated?: boolean
   unreachedBrokers?: number[]
   lateFollowers?: number[]
+  health?: NodeHealth[]
 }
 
 export function readBrokerHeartbeatRequest(reader: Reader, version: number): BrokerHeartbeatRequest {
@@ -77,6 +79,8 @@ export function readBrokerHeartbeatRequest(reader: Reader, version: number): Bro
       into.unreachedBrokers = reader.readInt32s(reader.readArrayCount(true, 4, 16))
     } else if (tag === 10005) {
       into.lateFollowers = reader.readInt32s(reader.readArrayCount(true, 4, 16))
+    } else if (tag === 10006) {
+      into.health = readItems(reader, version, reader.readArrayCount(true, 10, 104), readNodeHealth)
     } else reader.position = tagEnd
     reader.endTag(tagEnd)
   }
@@ -143,6 +147,13 @@ export function writeBrokerHeartbeatRequest(writer: Writer, version: number, val
     const mark = writer.beginTag(10005)
     writer.writeArrayCount(value.lateFollowers.length, true)
     writer.writeInt32s(value.lateFollowers)
+    writer.endTag(mark)
+    tags++
+  }
+  if (value.health !== undefined) {
+    const mark = writer.beginTag(10006)
+    writer.writeArrayCount(value.health.length, true)
+    for (const item of value.health) writeNodeHealth(writer, version, item)
     writer.endTag(mark)
     tags++
   }
@@ -396,6 +407,32 @@ function writeLeaseClaim(writer: Writer, _version: number, value: LeaseClaim): v
   writer.writeUnsignedVarint(0)
 }
 
+export interface NodeHealth {
+  wallMs: number
+  fullLogDirs: string[]
+}
+
+function readNodeHealth(reader: Reader, _version: number): NodeHealth {
+  const into: NodeHealth = {
+    wallMs: 0,
+    fullLogDirs: [],
+  }
+  const { view } = reader
+  const at = reader.take(8)
+  into.wallMs = getInt64(view, at)
+  into.fullLogDirs = reader.readUuids(reader.readArrayCount(true, 16, 16))
+  reader.skipTaggedFields()
+  return into
+}
+
+function writeNodeHealth(writer: Writer, _version: number, value: NodeHealth): void {
+  const at = writer.reserve(8)
+  setInt64(writer.view, at, value.wallMs)
+  writer.writeArrayCount(value.fullLogDirs.length, true)
+  writer.writeUuids(value.fullLogDirs)
+  writer.writeUnsignedVarint(0)
+}
+
 export interface BrokerHeartbeatResponse {
   throttleTimeMs: number
   errorCode: number
@@ -406,6 +443,7 @@ export interface BrokerHeartbeatResponse {
   hasLoad?: boolean
   brokenLinks?: BrokenLink[]
   waitingLeaders?: number[]
+  majorityMs?: number
 }
 
 export function readBrokerHeartbeatResponse(reader: Reader, version: number): BrokerHeartbeatResponse {
@@ -434,6 +472,9 @@ export function readBrokerHeartbeatResponse(reader: Reader, version: number): Br
       into.brokenLinks = readItems(reader, version, reader.readArrayCount(true, 9, 56), readBrokenLink)
     } else if (tag === 10003) {
       into.waitingLeaders = reader.readInt32s(reader.readArrayCount(true, 4, 16))
+    } else if (tag === 10004) {
+      const at = reader.take(8)
+      into.majorityMs = getInt64(view, at)
     } else reader.position = tagEnd
     reader.endTag(tagEnd)
   }
@@ -478,6 +519,13 @@ export function writeBrokerHeartbeatResponse(
     const mark = writer.beginTag(10003)
     writer.writeArrayCount(value.waitingLeaders.length, true)
     writer.writeInt32s(value.waitingLeaders)
+    writer.endTag(mark)
+    tags++
+  }
+  if (value.majorityMs !== undefined) {
+    const mark = writer.beginTag(10004)
+    const at = writer.reserve(8)
+    setInt64(writer.view, at, value.majorityMs)
     writer.endTag(mark)
     tags++
   }

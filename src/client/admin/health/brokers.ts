@@ -6,8 +6,14 @@ import { OPEN_LISTENERS } from '../../../base/config/describe.ts'
 import { formatAddress } from '../../../base/config/listeners.ts'
 import type { DamageReport } from '../../../base/model/damage.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
-import type { LinkReport } from '../../../base/model/links.ts'
-import { DESCRIBE_DAMAGE, DESCRIBE_LINKS, DESCRIBE_RELOCATIONS } from '../../../base/model/private-calls.ts'
+import type { LinkReport } from '../../../base/model/health/links.ts'
+import type { VerdictReport } from '../../../base/model/health/verdicts.ts'
+import {
+  DESCRIBE_DAMAGE,
+  DESCRIBE_LINKS,
+  DESCRIBE_RELOCATIONS,
+  DESCRIBE_VERDICTS,
+} from '../../../base/model/private-calls.ts'
 import { type BrokerTier, describeLogDirsApi } from '../../../base/wire/generated/35-describe-log-dirs.ts'
 import type { DescribeClusterResponse } from '../../../base/wire/generated/60-describe-cluster.ts'
 import { type Client, throwIfError } from '../../client.ts'
@@ -39,6 +45,7 @@ interface BrokerFacts {
   readonly damage?: DamageReport | undefined
   /** A broker without `brokenLinks` reports none. */
   readonly links?: LinkReport | undefined
+  readonly verdicts?: VerdictReport | undefined
   /** Each names partition directories that the broker has found, and does not serve. */
   readonly unservedFiles?: readonly string[] | undefined
   /** It is missing without tiered topics. */
@@ -61,13 +68,14 @@ export function surveyBrokers(cluster: Cluster, { brokers }: DescribeClusterResp
 }
 
 async function factsOf(broker: Client, node: number): Promise<BrokerFacts> {
-  const [directories, results, elr, damage, links, relocations] = await Promise.all([
+  const [directories, results, elr, damage, links, relocations, verdicts] = await Promise.all([
     broker.request(describeLogDirsApi, { topics: [], onlyLoad: false }),
     configsOf(broker, [{ broker: `${node}` }], [ROLES, AUTHORIZER, OPEN_LISTENERS]),
     isElrOn(broker),
     callBroker(broker, DESCRIBE_DAMAGE, { isComplete: false }),
     callBroker(broker, DESCRIBE_LINKS, {}),
     callBroker(broker, DESCRIBE_RELOCATIONS, {}),
+    callBroker(broker, DESCRIBE_VERDICTS, {}),
   ])
   throwIfError(directories.errorCode)
   // Another node that has taken over this one's address rejects the id.
@@ -85,6 +93,7 @@ async function factsOf(broker: Client, node: number): Promise<BrokerFacts> {
     isElrOn: elr,
     damage,
     links,
+    verdicts,
     unservedFiles: relocations?.warnings,
     hasMirrors: directories.hasMirrors,
     metadataNotices: directories.metadataNotices,

@@ -8,6 +8,7 @@ import { nameOf } from '../../partitions.ts'
 import type { Unknown } from '../../routing/brokers.ts'
 import { type HiddenCount, hiddenInWords } from '../hidden.ts'
 import type { SurveyedBroker } from './brokers.ts'
+import { clockProblems, verdictsAmong } from './clocks.ts'
 import { type Controllers, heardIdsOf } from './controllers.ts'
 import { judgeDamage } from './damage.ts'
 import { ELR_ADVICE } from './elr-advice.ts'
@@ -52,10 +53,12 @@ export function judge(survey: Survey): Status {
   const { findings = [] } = survey
   const { damaged, problems: damageProblems } = judgeDamage(brokers)
   const brokenLinks = brokenLinksOf(brokers, heardIdsOf(controllers))
+  const verdicts = verdictsAmong(brokers)
   const problems = [
     ...(excuse === null ? [] : [excuse]),
     ...('unknown' in controllers && !isExcused(controllers) ? [noControllerProblem(controllers)] : []),
     ...judged.flatMap(({ problem }) => problem ?? []),
+    ...clockProblems(verdicts, brokers),
     ...linkProblems(brokenLinks),
     ...brokers.flatMap((broker) => strandedProblem(broker) ?? []),
     ...(known?.addressProblems ?? []),
@@ -93,6 +96,7 @@ export function judge(survey: Survey): Status {
     ...(known?.balance && { balance: known.balance }),
     ...(damaged.length > 0 && { damaged }),
     ...(brokenLinks.length > 0 && { brokenLinks }),
+    ...(verdicts.length > 0 && { verdicts }),
     ...Object.assign({}, ...findings.map(({ members }) => members)),
   }
 }

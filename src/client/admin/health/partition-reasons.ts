@@ -70,6 +70,7 @@ function faultOf(
   const state = topics.find(({ name }) => name === topic)?.partitions.find((each) => each.partitionIndex === partition)
   if (state?.offlineReplicas.includes(id) && facts.failedDirectories.length > 0)
     return `${id} has lost its log directory`
+  if (facts.fullDirectories.length > 0) return `${id} has a full disk`
   if (facts.links?.failing.some(({ to, role }) => to === leader && role === 'broker'))
     return `${id} cannot reach ${leader}`
   return null

@@ -2,7 +2,8 @@
 // is compiled without Node.
 
 import type { DamagedReplica } from '../../../base/model/damage.ts'
-import type { FailingLink } from '../../../base/model/links.ts'
+import type { FailingLink } from '../../../base/model/health/links.ts'
+import type { NodeVerdict } from '../../../base/model/health/verdicts.ts'
 
 export interface BrokenLink extends FailingLink {
   readonly from: number
@@ -52,6 +53,8 @@ export interface Status {
   readonly damaged?: readonly ReplicaDamage[]
   /** It is missing unless a link between nodes keeps failing. */
   readonly brokenLinks?: readonly BrokenLink[]
+  /** It is missing unless the controller has found fault with a node. */
+  readonly verdicts?: readonly NodeVerdict[]
 }
 
 export interface Balance {

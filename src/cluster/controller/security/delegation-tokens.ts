@@ -70,9 +70,11 @@ export function logOut({ image }: ControllerState, principals: ReadonlySet<strin
 }
 
 export function removeExpiredTokens(
-  { image }: ControllerState,
-  { wallMs }: CommandOf<'remove-expired-tokens'>,
+  { image, judge }: ControllerState,
+  command: CommandOf<'remove-expired-tokens'>,
+  nowMs: number,
 ): Outcome<ResultOf<'remove-expired-tokens'>> {
+  const wallMs = Math.min(command.wallMs, judge.majorityMs(nowMs) ?? command.wallMs)
   const expired = [...image.security.tokens.values()].filter((token) => hasExpired(token, wallMs))
   const removed = expired.slice(0, REMOVALS_PER_SWEEP_MAX)
   return { records: removed.map(removalOf), result: removed }

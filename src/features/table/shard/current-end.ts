@@ -33,9 +33,10 @@ export function currentEnds({ core, reading, options }: FeatureHost): RequestPol
 }
 
 /** Under the same terms a leader acknowledges acks=1 by itself: see server/shard/produce/acknowledgements.ts. */
-function isSureToLead({ partition, damage }: PartitionLog, { lease, clock }: ShardCore): boolean {
+function isSureToLead({ partition, damage }: PartitionLog, { lease, time }: ShardCore): boolean {
   if (!partition.isLeader) return false
   if (partition.isr === null) return true
   lease.markUsed()
-  return clock.wallMs() <= lease.trustedUntilWallMs && lease.isHeld && !partition.isLeaving && damage === null
+  const isPaused = time.ownClock.wallMs() > lease.trustedUntilWallMs
+  return !isPaused && lease.isHeld && !partition.isLeaving && damage === null
 }

@@ -65,7 +65,16 @@ export class NodeTier implements FeatureService {
         onFatal(error)
       },
     })
-    const options = { env, settings, directory, image, log, relay: this.#relay, describeTravelling }
+    const options = {
+      env,
+      time: this.#host.time,
+      settings,
+      directory,
+      image,
+      log,
+      relay: this.#relay,
+      describeTravelling,
+    }
     this.#duties = new StoreDuties(options)
     this.#deletions = new TierDeletions(options)
     return this.#deletions.open(deletedTopics)

@@ -8,6 +8,7 @@ import { isTrue } from '../../../base/config/config-value.ts'
 import type { Settings } from '../../../base/config/settings.ts'
 import type { Env } from '../../../base/lib/env.ts'
 import { readSpareFile, replaceSmallFile } from '../../../base/lib/files.ts'
+import type { NodeTime } from '../../../base/lib/node-time.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import type { AnyMetadataRecord } from '../../../base/wire/metadata-record.ts'
 import { RESOURCE_TOPIC } from '../../../cluster/metadata/configs.ts'
@@ -29,6 +30,7 @@ interface Known {
 
 export interface TierDeletionsOptions {
   readonly env: Env
+  readonly time: NodeTime
   readonly settings: Settings
   readonly directory: string
   readonly image: MetadataImage
@@ -90,7 +92,7 @@ export class TierDeletions {
   }
 
   #update(changed: readonly string[], deleted: ReadonlySet<string>): void {
-    const { image, env, describeTravelling } = this.#options
+    const { image, time, describeTravelling } = this.#options
     const tiered = changed.flatMap(
       (name) => (isTrue(image.configs.ofTopic(name), TIERED) && image.topics.byName(name)?.topicId) || [],
     )
@@ -99,7 +101,7 @@ export class TierDeletions {
     )
     for (const id of tiered)
       this.#known.set(id, { topic: describeTopic(image, id, describeTravelling), deletedAtMs: null })
-    for (const id of gone) this.#known.set(id, { ...this.#known.get(id)!, deletedAtMs: Math.floor(env.clock.wallMs()) })
+    for (const id of gone) this.#known.set(id, { ...this.#known.get(id)!, deletedAtMs: Math.floor(time.stampMs()) })
     if (tiered.length + gone.length > 0) this.#store()
     this.#schedule(0)
   }
@@ -123,11 +125,11 @@ export class TierDeletions {
 
   /** The duty ends with a pass that finds nothing, since an upload may have been in flight during the one before. */
   async #pass(): Promise<void> {
-    const { env, settings, relay } = this.#options
+    const { time, settings, relay } = this.#options
     let problem: string | null = null
     for (const [id, { topic, deletedAtMs }] of this.#known) {
       if (deletedAtMs === null) continue
-      const isDue = env.clock.wallMs() - deletedAtMs >= settings['millrace.tier.delete.delay.ms']
+      const isDue = time.expiryMs() - deletedAtMs >= settings['millrace.tier.delete.delay.ms']
       if (!isDue && this.#marked.has(id)) continue
       const folder = topic.configs[TIER_FOLDER]?.trim() || defaultFolder(topic.name, id)
       try {

@@ -198,13 +198,14 @@ export function dueCompaction(
   { runs, cleanOffset }: Manifest,
   timeMs: number,
   areAllInSync: boolean,
+  doubtMs = 0,
 ): Compaction | null {
   const { config } = log
   const keyDrop = keyDropOf(log)
   const { minCompactionLagMs, maxCompactionLagMs, minCleanableDirtyRatio } = config
   if (!config.cleanupPolicy.compact || config.tiering.isPaused) return null
 
-  const deleteRetentionMs = config.keepsTombstones ? null : config.deleteRetentionMs
+  const deleteRetentionMs = config.keepsTombstones ? null : config.deleteRetentionMs + doubtMs
   const job = { timeMs, deleteRetentionMs, groupBytes: config.segmentBytes }
   // The drop on the disk has waited until all those records were uploaded.
   if (keyDrop?.isDoneOnDisk && !keyDrop.isDoneInTier) {

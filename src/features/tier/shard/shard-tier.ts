@@ -28,7 +28,8 @@ export function assembleTier(host: FeatureHost, relayToTierThread: RelayToTier |
     manager,
     starts,
     areAllInSync,
-    trustedMs: () => upkeep.trustedMs(),
+    trustedMs: () => core.time.expiryMs(),
+    doubtMs: () => core.time.doubtMs(),
     inspect: (log: PartitionLog, segment: Segment) => upkeep.inspector.inspect(log, segment),
   }
   const calls = new TierCalls(relayToTierThread, clock, wakeAgain)

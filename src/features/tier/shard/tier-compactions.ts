@@ -23,6 +23,8 @@ export interface TierCompactionsOptions {
   cleanerSettings: () => CleanerSettings
   /** Returns the wall-clock time, but does not follow a jump of the clock. */
   trustedMs: () => number
+  /** See `NodeTime`. */
+  doubtMs: () => number
   /** Returns whether all replicas of the partition are in its ISR. */
   areAllInSync: (log: PartitionLog) => boolean
 }
@@ -77,14 +79,14 @@ export class TierCompactions {
   }
 
   #plan(): Compaction | null {
-    const { cleanerSettings, trustedMs, areAllInSync } = this.#options
+    const { cleanerSettings, trustedMs, doubtMs, areAllInSync } = this.#options
     const { manifest } = this.#view
     assert(manifest !== null, 'a leader adopts a manifest before it plans a compaction')
 
     // Another pass would download the same runs, and end at the same batch.
     if (this.advice !== null) return null
 
-    const compaction = dueCompaction(this.#log, manifest, trustedMs(), areAllInSync(this.#log))
+    const compaction = dueCompaction(this.#log, manifest, trustedMs(), areAllInSync(this.#log), doubtMs())
     return compaction !== null && cleanerSettings().isEnabled ? compaction : null
   }
 

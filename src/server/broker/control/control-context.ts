@@ -35,7 +35,10 @@ interface ShardQueries extends Pick<ControlContext, 'activeProducers' | 'damage'
 }
 
 export interface ControlContextOptions
-  extends Pick<ControlContext, 'load' | 'queueNotices' | 'balancer' | 'links' | 'logLevel' | 'relocations'> {
+  extends Pick<
+    ControlContext,
+    'load' | 'queueNotices' | 'balancer' | 'links' | 'clockJumpMs' | 'logLevel' | 'relocations'
+  > {
   readonly env: Env
   readonly settings: Settings
   readonly plane: ControlPlane
@@ -97,6 +100,7 @@ export function controlContext(options: ControlContextOptions): SharedContext {
     isCordoned: (path) => isCordoned(dynamicSetting(plane.image.configs, settings, CORDONED), path),
     validateCordoned: (text) => validateCordoned(text, settings, plane.image.features.get('metadata.version')),
     links: options.links,
+    clockJumpMs: options.clockJumpMs,
     logLevel: options.logLevel,
     load: options.load,
     relocations: options.relocations,

@@ -6,6 +6,7 @@
 //        shard has its first checkpoint, so that no journal holds any.
 
 import type { Env } from '../../../base/lib/env.ts'
+import type { NodeTime } from '../../../base/lib/node-time.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
@@ -35,6 +36,7 @@ const ADVICE =
 
 export interface StraysOptions {
   readonly env: Env
+  readonly time: Pick<NodeTime, 'stampMs' | 'expiryMs'>
   readonly directories: DataDirectories
   readonly image: MetadataImage
   /** The topics whose deletion the metadata records. */
@@ -91,7 +93,7 @@ export class Strays {
 
   /** Logs the strays that are kept, and schedules their removal after a day. */
   async keep(): Promise<void> {
-    const { env, directories, deletedTopics, log } = this.#options
+    const { env, time, directories, deletedTopics, log } = this.#options
     let hasStrays = false
     await directories.each(async ({ path: directory }) => {
       const kept: StrayDirectory[] = []
@@ -99,7 +101,7 @@ export class Strays {
         if (stray.sinceMs !== null) kept.push(stray)
         else if (deletedTopics.has(stray.topicId)) await removeDirectory(env.disk, stray.path, stray.topicId)
         else {
-          kept.push(await markComplete(env.disk, stray, env.clock.wallMs(), (count) => env.random.bytes(count)))
+          kept.push(await markComplete(env.disk, stray, time.stampMs(), (count) => env.random.bytes(count)))
           this.#foundInThisRun.add(kept.at(-1)!.path)
         }
       }
@@ -110,7 +112,7 @@ export class Strays {
       let bytes = 0
       for (const stray of kept) bytes += await bytesIn(env.disk, stray)
       const lastMs = Math.max(...kept.slice(-NAMED_MAX).map(({ sinceMs }) => sinceMs! + STRAYS_KEPT_MS))
-      const until = new Date(Math.max(lastMs, env.clock.wallMs() + CHECK_INTERVAL_MS)).toISOString()
+      const until = new Date(Math.max(lastMs, time.expiryMs() + CHECK_INTERVAL_MS)).toISOString()
       const names = kept.slice(0, NAMED_MAX).map(({ path }) => path.slice(directory.length + 1))
       log.warn({ directory, partitions: kept.length, bytes, until, names }, ADVICE)
     })
@@ -122,7 +124,7 @@ export class Strays {
   }
 
   async #removeInTime(): Promise<void> {
-    const { env, directories, log } = this.#options
+    const { env, time, directories, log } = this.#options
     for (let left = 1, sleptMs = 0; left > 0; ) {
       await env.clock.sleep(CHECK_INTERVAL_MS)
       if (this.#isClosed) return
@@ -132,7 +134,7 @@ export class Strays {
         for (const stray of await listStrays(env.disk, directory)) {
           const { path, topicId, sinceMs } = stray
           const isYoung = this.#foundInThisRun.has(path) && sleptMs < STRAYS_KEPT_MS
-          const isDue = !isYoung && sinceMs !== null && sinceMs + STRAYS_KEPT_MS <= env.clock.wallMs()
+          const isDue = !isYoung && sinceMs !== null && sinceMs + STRAYS_KEPT_MS <= time.expiryMs()
           if (!isDue || (await this.#isNeeded(stray))) left++
           else {
             await removeDirectory(env.disk, path, topicId)

@@ -386,7 +386,7 @@ export class BrokerMetrics {
       ),
       gauge(
         'retention_held',
-        '1 if the wall clock has jumped, so that time-based retention follows the elapsed time instead, else 0.',
+        '1 if the wall clock has jumped or is wrong, so that time-based retention does not follow it, else 0.',
         up.map(({ shard, state }) => ({ labels: { shard }, value: state.isRetentionHeld ? 1 : 0 })),
       ),
       gauge(

@@ -1,5 +1,5 @@
 // The metric of this broker's broken links. Thread: control.
-import type { FailingLink } from '../../../base/model/links.ts'
+import type { FailingLink } from '../../../base/model/health/links.ts'
 import { type Family, gauge } from '../../../base/observe/prometheus.ts'
 
 export function linkMetrics(nodeId: number, links: readonly FailingLink[]): Family {

@@ -18,6 +18,7 @@ import { cannotListen } from '../listeners.ts'
 import type { NodeSecurity } from '../security/node-security.ts'
 import type { Service, ServingNode } from '../service.ts'
 import { BrokerMetrics } from './broker-metrics.ts'
+import { clockMetrics } from './clock-metrics.ts'
 import { consoleNode, consoleRoutes } from './console-node.ts'
 import { ConsoleThread } from './console-thread.ts'
 import { httpsOptions } from './http-users.ts'
@@ -93,7 +94,10 @@ function metricsOf(
   const { histograms, errors } = shared
   const { configs } = plane.image
   const defaults = serverPropertyOf(configs, settings['node.id'], (name) => settings.given[name])
-  const links = () => linkMetrics(settings['node.id'], node.failingLinks())
+  const faults = () => [
+    linkMetrics(settings['node.id'], node.failingLinks()),
+    clockMetrics(settings['node.id'], plane.image),
+  ]
   return new BrokerMetrics({
     image: plane.image,
     shards,
@@ -106,7 +110,7 @@ function metricsOf(
     minIsrOf: (topic) => topicSettings(configs.ofTopic(topic), defaults).minInSyncReplicas,
     failure,
     ...(settings.cluster !== null && {
-      quorum: () => quorumMetrics(plane, settings['process.roles'].includes('controller'), node.balancer, links()),
+      quorum: () => quorumMetrics(plane, settings['process.roles'].includes('controller'), node.balancer, faults()),
     }),
     security: () =>
       securityMetrics({ counters, expiries: certificates.expiries(), openListeners: settings.security.openListeners }),

@@ -20,7 +20,7 @@ export function quorumMetrics(
   plane: ControlPlane,
   isController: boolean,
   balancer: BalanceDriver | null,
-  links: Family,
+  faults: readonly Family[],
 ): QuorumMetrics {
   const { quorum, image, isActive, electionCount, uncleanElections } = plane
   const description = quorum.describe()
@@ -78,7 +78,7 @@ export function quorumMetrics(
       brokers.filter((each) => each.fenced).length,
       isLeaderHeard,
     ),
-    links,
+    ...faults,
     ...balanceMetrics(balancer),
   ]
   return { isLeaderHeard, families }

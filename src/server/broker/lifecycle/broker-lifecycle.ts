@@ -2,8 +2,8 @@
 //
 //   register → catch up with the metadata → recover the logs → request unfencing → serve → request shutdown → stop
 //
-// A broker whose disk is full asks to be fenced, if other brokers can lead all of its partitions, so that their
-// producers go on at once. It asks to be unfenced when there is space again.
+// Where the controller does not judge log directories, a broker whose disk is full asks to be fenced, so that its
+// producers go on elsewhere. It asks to be unfenced when there is space again.
 //
 // Invariants: one request is in flight at a time, and the driver makes sure that it completes. Each heartbeat carries
 //             the broker epoch of this process's latest registration. The broker asks to be unfenced only after
@@ -119,7 +119,7 @@ export class BrokerLifecycle {
   #isStopping = false
   #isDiskFull = false
   #hasStartedFenced = false
-  readonly #areOthersInSync: () => boolean
+  readonly #fencesForDisk: () => boolean
   /** The last heartbeat asked for fencing because the disk is full. */
   #wantsFenceForDisk = false
   #hasEnded = false
@@ -135,10 +135,10 @@ export class BrokerLifecycle {
   #respondedAtMs: number
   #stopRequestedAtMs = Number.NEGATIVE_INFINITY
 
-  /** `areOthersInSync` says whether every partition would still have a leader without this broker. */
-  constructor(times: LifecycleTimes, nowMs: number, areOthersInSync: () => boolean = () => false) {
+  /** `fencesForDisk` says whether fencing is the way to deal with a full disk now. */
+  constructor(times: LifecycleTimes, nowMs: number, fencesForDisk: () => boolean = () => false) {
     this.#times = times
-    this.#areOthersInSync = areOthersInSync
+    this.#fencesForDisk = fencesForDisk
     this.#registrationDeadlineMs = nowMs + times.registrationMs
     this.#sendAtMs = nowMs
     this.#respondedAtMs = nowMs
@@ -311,7 +311,7 @@ export class BrokerLifecycle {
 
   #heartbeat(): Heartbeat {
     this.#reportedLogDirs = this.#offlineLogDirs.size
-    this.#wantsFenceForDisk = this.#isDiskFull && this.#areOthersInSync()
+    this.#wantsFenceForDisk = this.#isDiskFull && this.#fencesForDisk()
     return {
       brokerEpoch: this.#brokerEpoch,
       currentMetadataOffset: this.#appliedOffset,

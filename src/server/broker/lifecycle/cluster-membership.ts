@@ -1,6 +1,7 @@
 // The membership of a broker in a cluster. It owns everything that sends requests to the active controller.
 //
 // Owner: the control thread.
+
 import { formatEndpoint, isLoopback } from '../../../base/config/listeners.ts'
 import type { Settings } from '../../../base/config/settings.ts'
 import type { Env } from '../../../base/lib/env.ts'
@@ -10,6 +11,7 @@ import { NO_EPOCH } from '../../../base/model/ids.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import { balanceSettings } from '../../../cluster/metadata/balance-state.ts'
+import { judgesDirectories } from '../../../cluster/metadata/health/verdicts.ts'
 import type { MetadataImage } from '../../../cluster/metadata/image.ts'
 import type { QuorumLeader } from '../../../cluster/raft/quorum-options.ts'
 import { requireNoPartitions } from '../../../cluster/raft/store/metadata-location.ts'
@@ -23,14 +25,15 @@ import type { DataDirectories } from '../directories/data-directories.ts'
 import { internalTopics } from '../internal-topics.ts'
 import type { NodeConnector } from '../node-connector.ts'
 import type { Registration } from '../registration.ts'
+import type { BrokerShards } from '../threads/broker-shards.ts'
 import { AlterPartitionManager, type IsrRequester } from './alter-partition-manager.ts'
 import { setClusterMinIsr } from './cluster-min-isr.ts'
 import { DamageMarks } from './damage-marks.ts'
-import { LeaseDriver, type LeaseDriverOptions } from './lease-driver.ts'
-import { LifecycleDriver } from './lifecycle-driver.ts'
+import { LeaseDriver } from './lease-driver.ts'
+import { LifecycleDriver, type LifecycleDriverOptions } from './lifecycle-driver.ts'
 import { LoadReporter, type LoadReporterOptions } from './load-reporter.ts'
 import type { Membership } from './membership.ts'
-import { type LinkedShards, NodeLinks } from './node-links.ts'
+import { NodeLinks } from './node-links.ts'
 import { areOthersInSync } from './others-in-sync.ts'
 import { type Assignment, ReplicaPlacement } from './replica-placement.ts'
 import { returnLeadershipsAfterRepairs } from './returning-leaders.ts'
@@ -44,12 +47,14 @@ export interface ClusterMembershipOptions {
   readonly connect: NodeConnector['connect']
   /** The registration, which is complete once the listeners are bound. */
   readonly registration: () => Registration
-  readonly ledTraffic: LoadReporterOptions['ledTraffic']
   readonly trafficBytes: LoadReporterOptions['trafficBytes']
   readonly missingSources: LoadReporterOptions['missingSources']
   readonly relieveDisks: LoadReporterOptions['relieveDisks']
-  readonly shards: LinkedShards
-  readonly isAllReplicated: LeaseDriverOptions['isAllReplicated']
+  readonly shards: Pick<
+    BrokerShards,
+    'fullShards' | 'ledTraffic' | 'isAllReplicated' | 'probe' | 'onBrokenLinks' | 'strandedPartitions'
+  >
+  readonly onClusterTime: LifecycleDriverOptions['onClusterTime']
   readonly leaseMemory: LeaseMemory
   readonly log: Log
   /** Called if the cluster does not accept this broker. */
@@ -97,7 +102,7 @@ export class ClusterMembership implements Membership {
 
   async join(plane: Pick<ControlPlane, 'image' | 'current' | 'quorum'>, directories: DataDirectories): Promise<void> {
     const { image } = plane
-    const { env, settings, connect, log, onFatal } = this.#options
+    const { env, settings, connect, shards, log, onFatal } = this.#options
     this.#image = image
     const registration = this.#options.registration()
     // A node that rejects the metadata leaves no registration in it.
@@ -105,16 +110,30 @@ export class ClusterMembership implements Membership {
     const controller = this.#controller
     const sendHeartbeat = () => this.#lifecycle?.onNews()
     const voters = () => plane.quorum.describe().voters
-    const links = new NodeLinks({ ...this.#options, clock: env.clock, image, voters, sendHeartbeat })
+    const links = new NodeLinks({
+      ...this.#options,
+      clock: env.clock,
+      image,
+      voters,
+      sendHeartbeat,
+      clusterId: directories.metadata.clusterId,
+    })
     this.links = links
-    this.#reporter = new LoadReporter({ ...this.#options, clock: env.clock, image, directories, peers: links.brokers })
+    this.#reporter = new LoadReporter({
+      ...this.#options,
+      clock: env.clock,
+      image,
+      directories,
+      peers: links.brokers,
+      ledTraffic: () => shards.ledTraffic(),
+    })
     this.#lease = new LeaseDriver({
       clock: env.clock,
       memory: this.#options.leaseMemory,
       log,
       sessionMs: settings['broker.session.timeout.ms'],
       routesAroundSlowBrokers: () => balanceSettings(image, settings).mode === 'auto',
-      isAllReplicated: this.#options.isAllReplicated,
+      isAllReplicated: () => shards.isAllReplicated(),
       sendHeartbeat,
       onExpired: () => this.#channel.reconnect(),
     })
@@ -127,7 +146,13 @@ export class ClusterMembership implements Membership {
       connect,
       settings,
       registration: ready,
-      areOthersInSync: () => areOthersInSync(image, registration.brokerId),
+      fencesForDisk: () => !judgesDirectories(image) && areOthersInSync(image, registration.brokerId),
+      fullLogDirs: () => [
+        ...new Set(
+          Array.from(shards.fullShards).flatMap((index) => directories.ofShard(index).identity?.directoryId ?? []),
+        ),
+      ],
+      onClusterTime: this.#options.onClusterTime,
       log,
       onFatal: ({ message }) => onFatal(new Error(plane.quorum.explain(message))),
     })

@@ -4,8 +4,10 @@
 
 import type { Settings } from '../../../base/config/settings.ts'
 import type { Clock } from '../../../base/lib/env.ts'
+import { CLOCKS_APART_MS_MAX } from '../../../base/lib/node-time.ts'
 import { clearTimeout, setTimeout, TIMER_MS_MAX } from '../../../base/lib/timers.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { NO_MAJORITY } from '../../../base/model/health/verdicts.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import { brokerRegistrationApi } from '../../../base/wire/generated/62-broker-registration.ts'
@@ -25,6 +27,9 @@ import type { LeaseDriver } from './lease-driver.ts'
 import type { LoadReporter } from './load-reporter.ts'
 import type { NodeLinks } from './node-links.ts'
 
+/** The time in a response that is older, as after a pause of the process, is no longer the cluster's. */
+const RESPONSE_AGE_MS_MAX = CLOCKS_APART_MS_MAX / 6
+
 export interface LifecycleDriverOptions {
   readonly clock: Clock
   readonly controller: ActiveController
@@ -32,8 +37,11 @@ export interface LifecycleDriverOptions {
   readonly settings: Settings
   /** Resolves when the broker may register. The registration timeout already runs before that. */
   readonly registration: Promise<Registration>
-  /** Whether every partition would still have a leader without this broker. */
-  readonly areOthersInSync: () => boolean
+  /** See `BrokerLifecycle`. */
+  readonly fencesForDisk: () => boolean
+  readonly fullLogDirs: () => Uuid[]
+  /** See `TimeKeeper`. */
+  readonly onClusterTime: (clusterMs: number | null) => void
   readonly reporter: Pick<LoadReporter, 'slowBroker' | 'cordonedLogDirs' | 'loads'>
   readonly lease: Pick<LeaseDriver, 'claim' | 'onResponse' | 'onHeartbeatFailed'>
   readonly links: Pick<NodeLinks, 'survey' | 'onHeartbeatEnded'>
@@ -73,7 +81,7 @@ export class LifecycleDriver {
       registrationMs: settings['initial.broker.registration.timeout.ms'],
       directoryFailureMs: settings['log.dir.failure.timeout.ms'],
     }
-    this.#lifecycle = new BrokerLifecycle(times, clock.nowMs(), options.areOthersInSync)
+    this.#lifecycle = new BrokerLifecycle(times, clock.nowMs(), options.fencesForDisk)
     controller.onChange(() => this.onNews())
   }
 
@@ -186,7 +194,7 @@ export class LifecycleDriver {
 
   async #heartbeat(heartbeat: Heartbeat): Promise<LifecycleEvent> {
     const brokerId = this.#options.settings['node.id']
-    const { reporter, lease, links } = this.#options
+    const { clock, reporter, lease, links, fullLogDirs, onClusterTime } = this.#options
     const { offlineLogDirs, isReady, wantShutDown, currentMetadataOffset } = heartbeat
     const claim = lease.claim()
     const ofLinks = isReady && !wantShutDown ? links.survey() : {}
@@ -194,6 +202,7 @@ export class LifecycleDriver {
     const isLoadRepeated = loads.length > 0 && loads[0] === this.#confirmedReport
     // A request that fails may have arrived all the same.
     this.#confirmedReport = undefined
+    const sentMs = clock.nowMs()
     const response = await this.#channel.request(brokerHeartbeatApi, {
       ...heartbeat,
       brokerId,
@@ -202,10 +211,13 @@ export class LifecycleDriver {
       slowBroker: reporter.slowBroker,
       ...(isLoadRepeated ? { isLoadRepeated } : { loads }),
       leaseClaims: [claim],
+      health: [{ wallMs: Math.floor(clock.wallMs()), fullLogDirs: fullLogDirs() }],
       ...ofLinks,
     })
 
-    const { errorCode, isFenced, shouldShutDown, leaseResponses, hasLoad } = response
+    const { errorCode, isFenced, shouldShutDown, leaseResponses, hasLoad, majorityMs = null } = response
+    const isTimely = clock.nowMs() - sentMs <= RESPONSE_AGE_MS_MAX
+    if (errorCode === ErrorCode.None && isTimely && majorityMs !== NO_MAJORITY) onClusterTime(majorityMs)
     if (hasLoad) this.#confirmedReport = loads[0]
     if (errorCode === ErrorCode.None) lease.onResponse(claim, leaseResponses?.[0])
     else lease.onHeartbeatFailed()

@@ -1,9 +1,11 @@
 // Follows the links from this broker to a set of nodes, and logs those that break and those that recover.
 //
 // Owner: the control thread. A link is probed when its node is new, when it is suspected, and from any failure on
-// until a probe succeeds. Otherwise it is probed only so often that no result is trusted for ever.
+// until it counts as working. Otherwise it is probed only so often that no result is trusted for ever.
+//
+// A link is broken if one outage lasts, or if it flaps. One success ends an outage, but it does not end the flapping.
 import type { Clock } from '../../../base/lib/env.ts'
-import type { FailingLink } from '../../../base/model/links.ts'
+import type { FailingLink } from '../../../base/model/health/links.ts'
 import type { Log } from '../../../base/observe/log.ts'
 
 /**
@@ -15,6 +17,13 @@ const PROBE_INTERVAL_MS = 60_000
 const SUSPECTED_INTERVAL_MS = 5000
 /** Between healthy nodes, a probe takes less than this. */
 export const LATE_MS = 500
+/** A link flaps from this many outages within that time on. A restart of either end causes one, and is forgotten. */
+const FLAPPING_OUTAGES = 3
+const FLAPPING_WINDOW_MS = 120_000
+/**
+ * A link that has flapped works again when it has had no failure for this long. All three were chosen, not measured.
+ */
+const CALM_MS = 30_000
 const PROBE = -1
 
 export interface LinkTarget {
@@ -40,10 +49,15 @@ export interface LinkWatchOptions {
 
 interface Failure {
   readonly sinceMs: number
-  /** These are the indexes of the shards whose fetches fail, and PROBE until a probe has succeeded. */
+  lastMs: number
+  /**
+   * These are the indexes of the shards whose fetches fail, and PROBE until a probe has succeeded. There is none
+   * between two outages of a link that flaps.
+   */
   readonly witnesses: Set<number>
   error: string
   isBroken: boolean
+  isFlapping: boolean
 }
 
 interface Link extends LinkTarget {
@@ -51,6 +65,8 @@ interface Link extends LinkTarget {
   isBeingProbed: boolean
   probedMs: number
   failure: Failure | null
+  /** The times at which the last few outages began. */
+  outagesMs: readonly number[]
 }
 
 export class LinkWatch {
@@ -81,7 +97,8 @@ export class LinkWatch {
     const { clock, role } = this.#options
     return [...this.#links.values()].flatMap(({ id: to, address, failure }) => {
       if (!failure?.isBroken) return []
-      return { to, role, address, error: failure.error, failingMs: Math.round(clock.nowMs() - failure.sinceMs) }
+      const error = failure.isFlapping ? `it fails again and again, last with: ${failure.error}` : failure.error
+      return { to, role, address, error, failingMs: Math.round(clock.nowMs() - failure.sinceMs) }
     })
   }
 
@@ -99,7 +116,8 @@ export class LinkWatch {
       const isSame = last?.epoch === target.epoch && last.address === target.address
       const link = isSame ? last : newLink(target)
       this.#links.set(target.id, link)
-      const isDue = link.failure?.witnesses.has(PROBE) || clock.nowMs() - link.probedMs >= ageMsMax
+      const isWatched = link.failure?.isFlapping || link.failure?.witnesses.has(PROBE)
+      const isDue = isWatched || clock.nowMs() - link.probedMs >= ageMsMax
       if (isDue && !link.isBeingProbed) probes.push(this.#probe(link))
     }
     return Promise.all(probes)
@@ -136,24 +154,34 @@ export class LinkWatch {
 
   #accuse(link: Link, witnesses: readonly number[], error: string): void {
     const { clock, log, nodeId, role, targets, brokenMs, onChange } = this.#options
-    link.failure ??= { sinceMs: clock.nowMs(), witnesses: new Set(), error, isBroken: false }
+    const nowMs = clock.nowMs()
+    link.failure ??= { sinceMs: nowMs, lastMs: nowMs, witnesses: new Set(), error, isBroken: false, isFlapping: false }
     const { failure, id, epoch, address } = link
+    if (failure.witnesses.size === 0) {
+      const recent = [...link.outagesMs, nowMs].filter((ms) => nowMs - ms <= FLAPPING_WINDOW_MS)
+      link.outagesMs = recent.slice(-FLAPPING_OUTAGES)
+      failure.isFlapping ||= recent.length >= FLAPPING_OUTAGES
+    }
+    failure.lastMs = nowMs
     failure.error = error
     for (const witness of witnesses) failure.witnesses.add(witness)
-    if (failure.isBroken || clock.nowMs() - failure.sinceMs < brokenMs()) return
+    if (failure.isBroken || (!failure.isFlapping && nowMs - failure.sinceMs < brokenMs())) return
     // The node may have been fenced since the last run.
     if (!targets().some((each) => each.id === id && each.epoch === epoch)) return
 
     failure.isBroken = true
-    log.warn({ from: nodeId, to: id, address, error }, `a link is broken: node ${nodeId} cannot reach ${role} ${id}`)
+    const { isFlapping } = failure
+    const fields = { from: nodeId, to: id, address, error, ...(isFlapping && { isFlapping }) }
+    log.warn(fields, `a link is broken: node ${nodeId} cannot reach ${role} ${id}`)
     onChange()
   }
 
   #acquit(link: Link, witness: number): void {
-    const { log, nodeId, role, onChange } = this.#options
+    const { clock, log, nodeId, role, onChange } = this.#options
     const { failure, id, address } = link
     failure?.witnesses.delete(witness)
     if (failure === null || failure.witnesses.size > 0) return
+    if (failure.isFlapping && clock.nowMs() - failure.lastMs < CALM_MS) return
 
     link.failure = null
     if (!failure.isBroken) return
@@ -167,5 +195,12 @@ export class LinkWatch {
 }
 
 function newLink(target: LinkTarget): Link {
-  return { ...target, isReached: false, isBeingProbed: false, probedMs: Number.NEGATIVE_INFINITY, failure: null }
+  return {
+    ...target,
+    isReached: false,
+    isBeingProbed: false,
+    probedMs: Number.NEGATIVE_INFINITY,
+    failure: null,
+    outagesMs: [],
+  }
 }

@@ -6,7 +6,7 @@ import { formatAddress } from '../../../base/config/listeners.ts'
 import type { Settings } from '../../../base/config/settings.ts'
 import type { Clock } from '../../../base/lib/env.ts'
 import { isSameValue } from '../../../base/lib/same-value.ts'
-import type { FailingLink, LinkReport, StrandedPartition } from '../../../base/model/links.ts'
+import type { FailingLink, LinkReport, StrandedPartition } from '../../../base/model/health/links.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import type {
   BrokenLink,
@@ -33,7 +33,7 @@ const STRANDED_MAX = 100
 
 export interface LinkedShards {
   /** Resolves to why that broker is not reached, or to null. */
-  probe(brokerId: number): Promise<string | null>
+  probe(brokerId: number, clusterId: string): Promise<string | null>
   onBrokenLinks(links: readonly BrokenLink[]): void
   strandedPartitions(): Promise<StrandedPartition[]>
 }
@@ -43,6 +43,7 @@ export interface NodeLinksOptions {
   readonly log: Log
   readonly settings: Settings
   readonly image: MetadataImage
+  readonly clusterId: string
   readonly shards: LinkedShards
   readonly voters: () => readonly Pick<Voter, 'id' | 'endpoints'>[]
   readonly connect: NodeConnector['connect']
@@ -69,7 +70,7 @@ export class NodeLinks {
       role: 'broker',
       brokenMs: () => BROKEN_MS,
       targets: () => this.#peers(),
-      probe: shards.probe,
+      probe: (id) => shards.probe(id, options.clusterId),
     })
     this.#controllers = new LinkWatch({
       ...common,

@@ -11,7 +11,7 @@ import {
   type LossAcceptance,
   type LossRefusal,
 } from '../../../base/model/damage.ts'
-import type { StrandedPartition } from '../../../base/model/links.ts'
+import type { StrandedPartition } from '../../../base/model/health/links.ts'
 import type { Native } from '../../../base/native/contract.ts'
 import { warnOfDamagedFile } from '../../../base/observe/damaged-file.ts'
 import type { BrokenLink } from '../../../base/wire/generated/63-broker-heartbeat.ts'
@@ -23,7 +23,6 @@ import { holdEvidence, releaseEvidence } from '../../../storage/shard-storage/re
 import type { RecoveryReport } from '../../../storage/shard-storage/recovery/shard-recovery.ts'
 import { candidatesOf } from '../../../storage/shard-storage/recovery/survey.ts'
 import type { UnknownPartition } from '../../../storage/shard-storage/unknown-partition.ts'
-import { TrustedTime } from '../../../storage/upkeep/trusted-time.ts'
 import type { ConnectionList } from '../../api/connection-list.ts'
 import type { ActiveProducer, LogSize, PartitionName } from '../../api/define-api.ts'
 import type { RequestFaults } from '../../net/requests.ts'
@@ -255,9 +254,8 @@ export class BrokerShards {
   }
 
   async #startThreads(run: RunStart): Promise<ShardSet> {
-    const { env, where, engine, onApplied, onDisk, onShardBegun } = this.#options
-    const { plane, directories, security, logLevel } = run
-    const trustedTime = await TrustedTime.open(env.disk, directories.firstPath)
+    const { where, engine, onApplied, onDisk, onShardBegun } = this.#options
+    const { plane, security, logLevel } = run
     const applied = new AppliedMetadata((offset) => {
       this.#feed!.onApplied(offset)
       onApplied(offset)
@@ -269,7 +267,7 @@ export class BrokerShards {
     }
     const onVacated = () => scaling.onVacated()
     const parts = { ...this.#options, ...run, applied }
-    const launcher = new ShardLauncher({ ...parts, isInline: where === 'here', trustedTime, onShardDisk, onVacated })
+    const launcher = new ShardLauncher({ ...parts, isInline: where === 'here', onShardDisk, onVacated })
     const running = new RunningShards({
       ...parts,
       launcher,

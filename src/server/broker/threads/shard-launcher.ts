@@ -11,7 +11,6 @@ import type { IsrChange } from '../../../cluster/replication/isr-tracker.ts'
 import { CleanerPool } from '../../../storage/cleaner/cleaner-pool.ts'
 import type { PartitionOffset } from '../../../storage/shard-storage/disk/offset-checkpoint.ts'
 import type { DisplacedPartition } from '../../../storage/shard-storage/relocation/whereabouts.ts'
-import type { TrustedTime } from '../../../storage/upkeep/trusted-time.ts'
 import { brokerApis } from '../../api/table.ts'
 import type { AreRegistered } from '../../shard/produce/schema-validation.ts'
 import type { SharedMemory } from '../../shard/shared-memory.ts'
@@ -61,7 +60,6 @@ export interface RunParts {
 export interface ShardLauncherOptions extends ShardsHost, RunParts {
   /** The one shard runs on the control thread. */
   readonly isInline: boolean
-  readonly trustedTime: TrustedTime
   readonly applied: AppliedMetadata
   readonly onShardDisk: (shardIndex: number, isFull: boolean) => void
   readonly onVacated: () => void
@@ -102,9 +100,8 @@ export class ShardLauncher {
   }
 
   /** Follows the end of all shards. */
-  async close(): Promise<void> {
-    await this.#cleaners.close()
-    await this.#options.trustedTime.settle()
+  close(): Promise<void> {
+    return this.#cleaners.close()
   }
 
   #start(thread: ShardThread, data: ShardData): ShardHandle {
@@ -118,7 +115,7 @@ export class ShardLauncher {
   }
 
   #dataOf(shardIndex: number, sharing: number): ShardData {
-    const { settings, listenerNames, shared, directories, security, runEpoch, lossMs, trustedTime } = this.#options
+    const { settings, listenerNames, shared, directories, security, runEpoch, lossMs } = this.#options
     const { nodeId, clusterId } = directories.metadata
     return {
       shardIndex,
@@ -136,7 +133,6 @@ export class ShardLauncher {
       recoveryPoints: [],
       lossMs,
       untornTopics: [],
-      trustedTimeMs: trustedTime.lastMs,
       directory: directories.ofShard(shardIndex).path,
       directories: directories.describeFor(shardIndex, sharing),
       logStarts: [],
@@ -146,7 +142,7 @@ export class ShardLauncher {
 
   #controlOf(shardIndex: number, shard: () => ShardHandle): ControlApi {
     const options = this.#options
-    const { plane, directories, requests, security, applied, trustedTime, onFatal } = options
+    const { plane, directories, requests, security, applied, onFatal } = options
     const directory = directories.ofShard(shardIndex)
     const onDirectoryLost = (error: Error) => directories.lose(directory, error)
     /** A response waits until every shard has the metadata that its request has changed. */
@@ -176,7 +172,6 @@ export class ShardLauncher {
       onFetchFailure: (leaderId, error) => options.onFetchFailure(shardIndex, leaderId, error),
       markDamaged: options.markDamaged,
       onDisk: (isFull) => options.onShardDisk(shardIndex, isFull),
-      onTimeTrusted: (wallMs) => trustedTime.store(wallMs).catch(onFatal),
       onDirectoryLost,
       onFatal: (error, disk) => {
         if (disk === null) return onFatal(error)

@@ -9,7 +9,7 @@ import type { MessagePort } from 'node:worker_threads'
 import type { Settings } from '../../../base/config/settings.ts'
 import type { DiskError } from '../../../base/lib/env.ts'
 import type { DamageMark, DamageReport, LossAcceptance, LossRefusal } from '../../../base/model/damage.ts'
-import type { StrandedPartition } from '../../../base/model/links.ts'
+import type { StrandedPartition } from '../../../base/model/health/links.ts'
 import type { LogLevel } from '../../../base/observe/log.ts'
 import type { JwtVerdict } from '../../../base/sasl/server/exchange.ts'
 import type { BrokenLink } from '../../../base/wire/generated/63-broker-heartbeat.ts'
@@ -63,8 +63,6 @@ export interface ShardData {
   recoveryPoints: readonly PartitionOffset[]
   lossMs: number
   untornTopics: readonly string[]
-  /** The last wall clock time that an earlier run trusted, or null. */
-  trustedTimeMs: number | null
 }
 
 /** The methods of a shard that the control thread calls. */
@@ -181,8 +179,6 @@ export interface ControlApi extends ControlThreadRequests {
   onApplied(offset: number): void
   /** The first shard says that `ShardScaler.freeVacated` has work to do. */
   onVacated(): void
-  /** The shard trusts the wall clock at this time. */
-  onTimeTrusted(wallMs: number): void
   /** The shard's log directory has run out of space for records, or has space again. */
   onDisk(isFull: boolean): void
   /**

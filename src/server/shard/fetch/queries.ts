@@ -4,6 +4,7 @@
 // Owner: the shard.
 
 import type { Clock } from '../../../base/lib/env.ts'
+import type { NodeTime } from '../../../base/lib/node-time.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import {
   ARRIVED_PARTLY,
@@ -49,6 +50,7 @@ export interface QueriesOptions {
   sync: (log: PartitionLog) => Promise<void>
   /** See `LastRun`. */
   lossMs: number
+  time: NodeTime
   clock: Clock
   onReadFailure: (error: Error) => void
 }
@@ -60,7 +62,8 @@ export class Queries {
   readonly #lostAtMs: number
 
   constructor(options: QueriesOptions) {
-    const { lossMs, clock } = options
+    const { lossMs } = options
+    const clock = options.time.ownClock
     this.#options = options
     this.#startedMs = clock.nowMs()
     this.#lostAtMs = lossMs < 0 ? Number.NEGATIVE_INFINITY : clock.nowMs() - Math.max(0, clock.wallMs() - lossMs)

@@ -139,8 +139,9 @@ export class Produces implements ProduceContext {
     this.#decompressions.close()
   }
 
-  beginTick(nowMs: number, wallMs: number): void {
-    this.#appends.wallMs = wallMs
+  /** The lease goes by the machine's own clock, which shows that the process was paused. */
+  beginTick(nowMs: number, wallMs: number, stampMs: number): void {
+    this.#appends.wallMs = stampMs
     this.#appends.timeouts.nowMs = nowMs
     this.acknowledgements.nowMs = nowMs
     this.acknowledgements.wallMs = wallMs

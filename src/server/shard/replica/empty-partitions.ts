@@ -8,6 +8,7 @@
 
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { PartitionMap } from '../../../base/model/partition-map.ts'
+import { verdictsOf } from '../../../cluster/metadata/health/verdicts.ts'
 import type { ImageListener } from '../../../cluster/metadata/listener.ts'
 import { isSameList, type PartitionImage, type TopicImage } from '../../../cluster/metadata/topics.ts'
 import { type IsrChangeResponse, IsrTracker, verdictOf } from '../../../cluster/replication/isr-tracker.ts'
@@ -165,6 +166,7 @@ export class EmptyPartitions implements ImageListener {
   #propose(route: PartitionRoute, { replicaId, replicaEpoch }: PartitionFetch): IsrTracker | null {
     const { nodeId, isrChanges, settingsOf } = this.#options
     if (!isrChanges.mayJoin(replicaId, replicaEpoch)) return null
+    if (verdictsOf(this.#options.image).isFull(stateOf(route), replicaId)) return null
 
     const { name, topicId } = route.topic.image
     const state = stateOf(route)

@@ -3,7 +3,7 @@
 //
 // Owner: the shard. It has no timer while no link to this broker is broken. A partition without a log is looked at when
 // its log is opened, which is before its first record.
-import type { StrandedPartition } from '../../../base/model/links.ts'
+import type { StrandedPartition } from '../../../base/model/health/links.ts'
 import type { BrokenLink } from '../../../base/wire/generated/63-broker-heartbeat.ts'
 import { avoidanceOf } from '../../../cluster/metadata/balance-state.ts'
 import type { BrokenLinks } from '../../../cluster/replication/broken-links.ts'

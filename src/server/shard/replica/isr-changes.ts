@@ -8,12 +8,15 @@ import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { NO_BROKER } from '../../../base/model/ids.ts'
 import { COUNTER } from '../../../base/observe/counters.ts'
 import { slowBrokerOf } from '../../../cluster/metadata/balance-state.ts'
+import { verdictsOf } from '../../../cluster/metadata/health/verdicts.ts'
+import { partitionOf } from '../../../cluster/metadata/topics.ts'
 import type { Handover } from '../../../cluster/replication/handover.ts'
 import {
   type IsrChange,
   type IsrChangeResponse,
   type IsrContext,
   type IsrTracker,
+  type LeaderLog,
   verdictOf,
   withIsr,
 } from '../../../cluster/replication/isr-tracker.ts'
@@ -157,6 +160,12 @@ export class IsrChanges implements IsrContext {
     const broker = this.#options.image.brokers.get(replica)
     if (broker === undefined || broker.fenced || broker.inControlledShutdown) return false
     return brokerEpoch < 0 || brokerEpoch === broker.epoch
+  }
+
+  isFull(replica: number, { identity }: Pick<LeaderLog, 'identity'>): boolean {
+    const { image } = this.#options
+    const state = identity && partitionOf(image.topics.byId(identity.topicId), identity.partition)
+    return state !== undefined && verdictsOf(image).isFull(state, replica)
   }
 
   rackOf(replica: number): string | null {

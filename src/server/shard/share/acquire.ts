@@ -27,7 +27,7 @@ const SMALL_BYTES = 2048
 const WALKED_SHARE = 1 / 16
 
 export interface AcquirerOptions
-  extends Pick<ShardCore, 'shardIndex' | 'clock' | 'random' | 'arena' | 'crc32c' | 'tables' | 'counters'> {
+  extends Pick<ShardCore, 'shardIndex' | 'clock' | 'time' | 'random' | 'arena' | 'crc32c' | 'tables' | 'counters'> {
   /** The memory for thinned batches. */
   pieces: Pieces
 }
@@ -113,10 +113,10 @@ export class Acquirer {
 
   /** The wall clock is read first, so that a pause between the two readings makes a record late and never early. */
   #factsOf({ handle, cursor, settings }: AcquireSource) {
-    const { clock, random } = this.#options
+    const { clock, time, random } = this.#options
     const batch = this.#plain.of(handle, cursor.bytes())
     this.#keySeed ??= random.uint32()
-    const wallMs = clock.wallMs()
+    const wallMs = time.agreedMs()
     return recordFactsOf(batch, settings, clock.nowMs(), wallMs, this.#keySeed)
   }
 

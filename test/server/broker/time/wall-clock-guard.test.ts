@@ -1,6 +1,8 @@
 // Which wall clocks are trusted: histories of both clocks, and the time that retention gets.
+
 import { describe, expect, test } from 'vitest'
-import { WallClockGuard } from '../../../src/storage/upkeep/wall-clock-guard.ts'
+import { createTimeMemory, NodeTime } from '../../../../src/base/lib/node-time.ts'
+import { WallClockGuard } from '../../../../src/server/broker/time/wall-clock-guard.ts'
 
 const MINUTE = 60_000
 const HOUR = 60 * MINUTE
@@ -11,24 +13,41 @@ const T = 1_700_000_000_000
 
 /** A machine that reads the guard every five minutes by default. */
 class Machine {
-  readonly guard: WallClockGuard
-  /** The jumps that the guard has reported. */
-  readonly jumps: number[] = []
+  readonly time: NodeTime
   nowMs = 17
   /** How far the clock is off. */
   offMs = 0
+  #guard: WallClockGuard
 
   constructor(lastTrustedMs: number | null = null, jumpMaxMs = HOUR) {
-    this.guard = new WallClockGuard(jumpMaxMs, lastTrustedMs, (jumpMs) => this.jumps.push(jumpMs))
+    const clock = { nowMs: () => this.nowMs, wallMs: () => this.trueMs + this.offMs, sleep: async () => {} }
+    const lastRun = lastTrustedMs === null ? null : { trustedMs: lastTrustedMs, steadyMs: null }
+    this.time = new NodeTime(clock, createTimeMemory(), jumpMaxMs)
+    this.#guard = new WallClockGuard(jumpMaxMs, lastRun, this.nowMs)
   }
 
   get trueMs(): number {
     return T + this.nowMs
   }
 
+  get isDoubted(): boolean {
+    return this.#guard.jumpMs !== 0
+  }
+
   /** How far retention's time is ahead of the true time. */
   lead(): number {
-    return this.guard.now(this.nowMs, this.trueMs + this.offMs) - this.trueMs
+    this.#guard.read(this.nowMs, this.time.agreedMs())
+    this.time.setTrusted(this.#guard.distanceMs)
+    return this.time.expiryMs() - this.trueMs
+  }
+
+  /** Returns how far the times of expiry and of stamps are ahead, before the guard has seen the clock again. */
+  leads(): number[] {
+    return [this.time.expiryMs() - this.trueMs, this.time.stampMs() - this.trueMs]
+  }
+
+  restart(): void {
+    this.#guard = new WallClockGuard(HOUR, this.#guard.trustAt(this.nowMs), this.nowMs)
   }
 
   /** Lets `ms` pass, and returns the largest lead seen meanwhile. */
@@ -47,7 +66,7 @@ describe('while it runs', () => {
     const machine = new Machine()
     for (const offMs of [0, 59 * MINUTE, -59 * MINUTE, 59 * MINUTE, 0]) {
       machine.offMs = offMs
-      expect([machine.lead(), machine.guard.isDoubted]).toEqual([offMs, false])
+      expect([machine.lead(), machine.isDoubted]).toEqual([offMs, false])
       machine.pass(HOUR)
     }
   })
@@ -59,11 +78,11 @@ describe('while it runs', () => {
       machine.lead()
       machine.offMs = jump
       expect(machine.lead()).toBe(0)
-      expect([machine.guard.isDoubted, machine.jumps]).toEqual([true, [jump]])
+      expect(machine.isDoubted).toBe(true)
       // Time passes, and records age with it.
       expect(machine.pass(50 * MINUTE)).toBe(0)
       machine.offMs = 0
-      expect([machine.lead(), machine.guard.isDoubted, machine.jumps]).toEqual([0, false, [jump, 0]])
+      expect([machine.lead(), machine.isDoubted]).toEqual([0, false])
     },
   )
 
@@ -78,9 +97,9 @@ describe('while it runs', () => {
     machine.offMs = jump
     machine.lead()
     expect(machine.pass(heldMs - 1)).toBeLessThanOrEqual(0)
-    expect(machine.guard.isDoubted).toBe(true)
+    expect(machine.isDoubted).toBe(true)
     expect(machine.pass(1)).toBe(jump)
-    expect(machine.guard.isDoubted).toBe(false)
+    expect(machine.isDoubted).toBe(false)
     expect(machine.pass(DAY)).toBe(jump)
   })
 
@@ -107,7 +126,7 @@ describe('while it runs', () => {
     for (let day = 0; day < 1000; day++) {
       machine.offMs += 0.0002 * DAY
       machine.pass(DAY, HOUR)
-      expect(machine.guard.isDoubted).toBe(false)
+      expect(machine.isDoubted).toBe(false)
     }
     expect(machine.offMs).toBeGreaterThan(4 * HOUR)
   })
@@ -119,16 +138,16 @@ describe('while it runs', () => {
       machine.offMs -= 5 * MINUTE
       expect(machine.pass(5 * MINUTE)).toBe(machine.offMs)
     }
-    expect(machine.guard.isDoubted).toBe(true)
+    expect(machine.isDoubted).toBe(true)
     machine.offMs = 0
-    expect([machine.lead(), machine.guard.isDoubted]).toEqual([0, false])
+    expect([machine.lead(), machine.isDoubted]).toEqual([0, false])
   })
 
   test('the largest limit for jumps makes every clock trusted', () => {
     const machine = new Machine(null, Number(2n ** 63n - 1n))
     machine.lead()
     machine.offMs = 10 * YEAR
-    expect([machine.lead(), machine.guard.isDoubted]).toEqual([10 * YEAR, false])
+    expect([machine.lead(), machine.isDoubted]).toEqual([10 * YEAR, false])
   })
 })
 
@@ -138,7 +157,7 @@ describe('at startup', () => {
     (offMs) => {
       const machine = new Machine(T)
       machine.offMs = offMs - 17
-      expect([machine.lead(), machine.guard.isDoubted]).toEqual([offMs - 17, false])
+      expect([machine.lead(), machine.isDoubted]).toEqual([offMs - 17, false])
       expect(machine.pass(DAY)).toBe(offMs - 17)
       // From then on it must keep pace with the monotonic clock.
       machine.offMs += 2 * HOUR
@@ -165,8 +184,67 @@ describe('at startup', () => {
     machine.offMs = -T
     expect(machine.lead()).toBe(-T)
     expect(machine.pass(HOUR)).toBe(-T)
-    expect(machine.guard.isDoubted).toBe(true)
+    expect(machine.isDoubted).toBe(true)
     machine.offMs = 0
-    expect([machine.lead(), machine.guard.isDoubted]).toEqual([0, false])
+    expect([machine.lead(), machine.isDoubted]).toEqual([0, false])
+  })
+})
+
+describe('across restarts', () => {
+  test('a doubt goes on, and ends after a day of running', () => {
+    const machine = new Machine()
+    machine.lead()
+    machine.offMs = 30 * DAY
+    for (let hour = 0; hour < 23; hour++) {
+      expect([machine.lead(), machine.pass(HOUR)]).toEqual([0, 0])
+      machine.restart()
+    }
+    machine.lead()
+    expect(machine.pass(HOUR)).toBe(30 * DAY)
+  })
+
+  test('a clock that was set right meanwhile is trusted', () => {
+    const machine = new Machine()
+    machine.lead()
+    machine.offMs = 30 * DAY
+    machine.lead()
+    machine.restart()
+    machine.offMs = 0
+    expect([machine.lead(), machine.isDoubted]).toEqual([0, false])
+  })
+})
+
+describe('stamps and expiry', () => {
+  test.each([
+    [30 * DAY, [0, 30 * DAY]],
+    [-30 * DAY, [-30 * DAY, 0]],
+  ])('alone, a jump of %i ms makes expiry no later and stamps no earlier', (offMs, leads) => {
+    const machine = new Machine()
+    machine.lead()
+    machine.offMs = offMs
+    expect([machine.leads(), machine.time.doubtMs()]).toEqual([leads, 30 * DAY])
+  })
+
+  test.each([30 * DAY, -30 * DAY, 2 * MINUTE])('in a cluster, a clock that is %i ms off is never used', (offMs) => {
+    const machine = new Machine()
+    machine.time.setMajority(T)
+    machine.lead()
+    machine.offMs = offMs
+    expect(machine.leads()).toEqual([0, 0])
+    expect([machine.pass(10 * DAY), machine.leads(), machine.time.isCorrected]).toEqual([0, [0, 0], true])
+  })
+
+  test('a majority that jumps is doubted like one clock', () => {
+    const machine = new Machine()
+    machine.lead()
+    machine.time.setMajority(T + 30 * DAY)
+    expect([machine.lead(), machine.isDoubted]).toEqual([0, true])
+  })
+
+  test('a wrong clock that an earlier run has trusted expires nothing once a majority is known', () => {
+    const machine = new Machine(T + 30 * DAY)
+    machine.offMs = 30 * DAY
+    machine.time.setMajority(T)
+    expect(machine.lead()).toBe(0)
   })
 })

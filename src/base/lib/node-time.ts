@@ -1,0 +1,83 @@
+// The time by which a node stamps what it stores, and by which it expires that. Deleted records do not come back, so a
+// wrong clock must neither expire anything, nor give stamps that the right clock would expire. Two checks see to that:
+//
+//   1. A wall clock that is far from that of the cluster's majority is replaced by that one.
+//   2. If the result is far from the trusted time, stamps take the later of the two, and expiry takes the earlier.
+//
+// Thread: any. The control thread keeps both times in shared memory: see server/broker/time/README.md. Every reading is
+// checked, so no thread goes by a jump even once.
+
+import type { Clock } from './env.ts'
+
+/** Two nodes' clocks agree if they differ by no more than this. A heartbeat takes a few seconds at most. */
+export const CLOCKS_APART_MS_MAX = 60_000
+
+/** Each is a time less the monotonic one, which all threads share. It is NaN while unknown, which passes each check. */
+const MAJORITY = 0
+const TRUSTED = 1
+
+export function createTimeMemory(): SharedArrayBuffer {
+  const memory = new SharedArrayBuffer(2 * Float64Array.BYTES_PER_ELEMENT)
+  new Float64Array(memory).fill(Number.NaN)
+  return memory
+}
+
+export class NodeTime {
+  /** This is the machine's clock. The other one's wall time is `stampMs`. */
+  readonly ownClock: Clock
+  readonly stampingClock: Clock
+  readonly #distances: Float64Array
+  readonly #jumpMsMax: number
+
+  /** A clock may leave the trusted time by `jumpMsMax`. */
+  constructor(clock: Clock, memory: SharedArrayBuffer, jumpMsMax: number) {
+    this.ownClock = clock
+    this.stampingClock = { nowMs: () => clock.nowMs(), sleep: (ms) => clock.sleep(ms), wallMs: () => this.stampMs() }
+    this.#distances = new Float64Array(memory)
+    this.#jumpMsMax = jumpMsMax
+  }
+
+  /** Whether stamps or expiry leave the machine's clock now. */
+  get isCorrected(): boolean {
+    const nowMs = this.ownClock.nowMs()
+    const wallMs = this.ownClock.wallMs()
+    return this.agreedMs(nowMs, wallMs) !== wallMs || this.#jumpMs(nowMs, wallMs) !== 0
+  }
+
+  /** The majority's time is the monotonic one plus this. NaN forgets it. */
+  setMajority(distanceMs: number): void {
+    this.#distances[MAJORITY] = distanceMs
+  }
+
+  setTrusted(distanceMs: number): void {
+    this.#distances[TRUSTED] = distanceMs
+  }
+
+  /** Returns the result of the first check. */
+  agreedMs(nowMs = this.ownClock.nowMs(), wallMs = this.ownClock.wallMs()): number {
+    const majorityMs = nowMs + this.#distances[MAJORITY]!
+    return Math.abs(wallMs - majorityMs) > CLOCKS_APART_MS_MAX ? Math.round(majorityMs) : wallMs
+  }
+
+  stampMs(nowMs = this.ownClock.nowMs(), wallMs = this.ownClock.wallMs()): number {
+    const agreedMs = this.agreedMs(nowMs, wallMs)
+    return agreedMs - Math.min(0, this.#jumpMs(nowMs, agreedMs))
+  }
+
+  expiryMs(): number {
+    const nowMs = this.ownClock.nowMs()
+    const agreedMs = this.agreedMs(nowMs)
+    return agreedMs - Math.max(0, this.#jumpMs(nowMs, agreedMs))
+  }
+
+  /** Returns by how much `stampMs` is ahead of `expiryMs`. */
+  doubtMs(): number {
+    const nowMs = this.ownClock.nowMs()
+    return Math.abs(this.#jumpMs(nowMs, this.agreedMs(nowMs)))
+  }
+
+  #jumpMs(nowMs: number, agreedMs: number): number {
+    const jumpMs = agreedMs - nowMs - this.#distances[TRUSTED]!
+    return Math.abs(jumpMs) > this.#jumpMsMax ? Math.round(jumpMs) : 0
+  }
+}

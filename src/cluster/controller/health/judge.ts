@@ -1,0 +1,104 @@
+// Judges what the nodes report of their clocks, their log directories and their links. Pure. README.md has the rules.
+//
+// Owner: the `Controller`. The verdicts are in the metadata, but the readings of the clocks begin anew with each one.
+import { CLOCKS_APART_MS_MAX } from '../../../base/lib/node-time.ts'
+import { peerOfRegistration } from '../../../base/model/capabilities/peer.ts'
+import type { ClockVerdict, Verdict } from '../../../base/model/health/verdicts.ts'
+import type { BrokerHeartbeatRequest } from '../../../base/wire/generated/63-broker-heartbeat.ts'
+import { verdictsOf } from '../../metadata/health/verdicts.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
+
+/**
+ * A clock is wrong once it has been far for this long, which is more than two heartbeats. One heartbeat may have been
+ * delayed, and clocks that are all set at once differ until each has been reported.
+ */
+const EVIDENCE_MS = 5000
+/** A node that has sent no heartbeat for this long is no witness. */
+const READING_MS_MAX = 30_000
+
+export type Report = Pick<BrokerHeartbeatRequest, 'brokerId' | 'health' | 'unreachedBrokers'>
+
+interface Reading {
+  readonly atMs: number
+  /** This is the node's wall time less the controller's monotonic time. */
+  readonly distanceMs: number
+}
+
+export class Judge {
+  readonly #image: MetadataImage
+  readonly #ownId: number
+  readonly #readings = new Map<number, Reading>()
+  readonly #farSinceMs = new Map<number, number>()
+
+  constructor(image: MetadataImage, ownId: number) {
+    this.#image = image
+    this.#ownId = ownId
+  }
+
+  noteClock(nodeId: number, wallMs: number, nowMs: number): void {
+    this.#readings.set(nodeId, { atMs: nowMs, distanceMs: wallMs - nowMs })
+  }
+
+  /** Returns null unless more than half of the live nodes agree. One node is enough only if there is no other. */
+  majorityMs(nowMs: number): number | null {
+    const distances: number[] = []
+    let knownCount = 0
+    let liveCount = 0
+    for (const id of this.#nodeIds()) {
+      const reading = this.#readings.get(id)
+      const isFresh = reading !== undefined && nowMs - reading.atMs <= READING_MS_MAX
+      if (isFresh) distances.push(reading.distanceMs)
+      if (isFresh || this.#image.brokers.isAlive(id)) liveCount++
+      knownCount++
+    }
+    const median = distances.sort((a, b) => a - b)[distances.length >> 1]!
+    const agreeingCount = distances.filter((each) => Math.abs(each - median) <= CLOCKS_APART_MS_MAX).length
+    return 2 * agreeingCount > liveCount && agreeingCount >= Math.min(2, knownCount) ? Math.round(nowMs + median) : null
+  }
+
+  /** Returns null for a healthy node. Its clock must have been noted, if the report has it. */
+  verdictOn(
+    { brokerId, health, unreachedBrokers = [] }: Report,
+    majorityMs: number | null,
+    nowMs: number,
+  ): Verdict | null {
+    const { brokers } = this.#image
+    const clock = health && this.#clockVerdictOn(brokerId, majorityMs, nowMs)
+    const full = brokers.get(brokerId)?.logDirs.filter((id) => health?.[0]?.fullLogDirs.includes(id)) ?? []
+    const unreached = [...new Set(unreachedBrokers)].filter((id) => brokers.isAlive(id)).sort((a, b) => a - b)
+    const verdict = {
+      ...(clock && { clock }),
+      ...(full.length > 0 && { fullDirectories: full }),
+      ...(unreached.length > 0 && { unreachedBrokers: unreached }),
+    }
+    return Object.keys(verdict).length > 0 ? verdict : null
+  }
+
+  /** A verdict stands until the clock is seen to be right, also across restarts of its node and of the controller. */
+  #clockVerdictOn(nodeId: number, majorityMs: number | null, nowMs: number): ClockVerdict | undefined {
+    const standing = verdictsOf(this.#image).byNode.get(nodeId)?.clock
+    const reading = this.#readings.get(nodeId)
+    const isDisputed = majorityMs === null
+    const referenceMs = isDisputed ? this.#readings.get(this.#ownId)?.distanceMs : majorityMs - nowMs
+    if (reading === undefined || referenceMs === undefined) return standing
+    if (isDisputed && standing?.isDisputed === false) return standing
+
+    const offsetMs = Math.round(reading.distanceMs - referenceMs)
+    if (Math.abs(offsetMs) <= CLOCKS_APART_MS_MAX) {
+      this.#farSinceMs.delete(nodeId)
+      return undefined
+    }
+    const sinceMs = this.#farSinceMs.get(nodeId) ?? nowMs
+    this.#farSinceMs.set(nodeId, sinceMs)
+    const isSame = standing?.isDisputed === isDisputed && Math.abs(offsetMs - standing.offsetMs) <= CLOCKS_APART_MS_MAX
+    return isSame || nowMs - sinceMs < EVIDENCE_MS ? standing : { offsetMs, isDisputed }
+  }
+
+  /** Returns the nodes that can report their clocks. */
+  #nodeIds(): Set<number> {
+    const ids = new Set([this.#ownId])
+    for (const { id, features } of this.#image.brokers.all())
+      if (peerOfRegistration(features).supports('verdicts')) ids.add(id)
+    return ids
+  }
+}

@@ -1,0 +1,91 @@
+// Decides which time a broker trusts, tells its threads, and keeps that for the next start. README.md has the rules.
+//
+// Owner: the control thread.
+import type { Settings } from '../../../base/config/settings.ts'
+import type { Disk } from '../../../base/lib/env.ts'
+import type { NodeTime } from '../../../base/lib/node-time.ts'
+import { clearInterval, setInterval } from '../../../base/lib/timers.ts'
+import type { Log } from '../../../base/observe/log.ts'
+import { TrustedTime } from './trusted-time.ts'
+import { WallClockGuard } from './wall-clock-guard.ts'
+
+/** A node that is killed sooner after a jump takes the jump for its downtime. */
+const LOOK_MS_MAX = 30_000
+const LOOK_MS_MIN = 100
+
+export class TimeKeeper {
+  readonly #time: NodeTime
+  readonly #log: Log
+  readonly #guard: WallClockGuard
+  readonly #file: TrustedTime
+  readonly #timer: NodeJS.Timeout
+  /** Without a controller that compares clocks, the guard judges the node's own. */
+  #source: 'own clock' | 'majority' | 'none yet'
+  #wasWrong = false
+  #isClosed = false
+  #storing: Promise<void> = Promise.resolve()
+
+  static async open(disk: Disk, directory: string, time: NodeTime, settings: Settings, log: Log): Promise<TimeKeeper> {
+    return new TimeKeeper(await TrustedTime.open(disk, directory), time, settings, log)
+  }
+
+  private constructor(file: TrustedTime, time: NodeTime, settings: Settings, log: Log) {
+    this.#time = time
+    this.#log = log
+    this.#file = file
+    this.#guard = new WallClockGuard(settings['millrace.retention.clock.jump.max.ms'], file.last, time.ownClock.nowMs())
+    this.#source = settings.cluster === null ? 'own clock' : 'none yet'
+    time.setTrusted(this.#guard.distanceMs)
+    this.#read()
+    const everyMs = Math.min(LOOK_MS_MAX, Math.max(LOOK_MS_MIN, settings['log.retention.check.interval.ms']))
+    this.#timer = setInterval(() => this.look(), everyMs).unref()
+  }
+
+  /** Judges the clock, and stores the result. Returns `WallClockGuard.jumpMs`. */
+  look(): number {
+    this.#read()
+    const trust = this.#guard.trustAt(this.#time.ownClock.nowMs())
+    const onFailure = (error: Error) => this.#log.error({ err: error }, 'the next start may not notice a wrong clock')
+    if (trust !== null && !this.#isClosed) this.#storing = this.#file.store(trust).catch(onFailure)
+    return this.#guard.jumpMs
+  }
+
+  /** The controller has said what time the majority has. Null means that it compares no clocks. */
+  onClusterTime(clusterMs: number | null): void {
+    const time = this.#time
+    this.#source = clusterMs === null ? 'own clock' : 'majority'
+    time.setMajority((clusterMs ?? Number.NaN) - time.ownClock.nowMs())
+    this.#read()
+  }
+
+  /** Resolves when no write is in flight. The next start knows of a jump that has just happened. */
+  close(): Promise<void> {
+    clearInterval(this.#timer)
+    if (this.#time.isCorrected) this.look()
+    this.#isClosed = true
+    return this.#storing
+  }
+
+  #read(): void {
+    if (this.#source === 'none yet') return
+    const time = this.#time
+    const log = this.#log
+    const guard = this.#guard
+    const nowMs = time.ownClock.nowMs()
+    const wallMs = time.ownClock.wallMs()
+    const agreedMs = time.agreedMs(nowMs, wallMs)
+    const wasDoubted = guard.jumpMs !== 0
+    guard.read(nowMs, agreedMs)
+    time.setTrusted(guard.distanceMs)
+
+    const offsetMs = wallMs - agreedMs
+    if (offsetMs !== 0 && !this.#wasWrong)
+      log.warn({ offsetMs }, "the clock is far from the other nodes': retention and timestamps go by theirs")
+    if (offsetMs === 0 && this.#wasWrong) log.info("the clock agrees with the other nodes' again")
+    this.#wasWrong = offsetMs !== 0
+    const jumpMs = Math.round(guard.jumpMs)
+    if (jumpMs !== 0 && !wasDoubted)
+      log.warn({ jumpMs }, 'the clock has jumped: retention goes by the time that passes')
+    if (jumpMs === 0 && wasDoubted) log.info('the clock is trusted again: retention goes by it')
+  }
+}
