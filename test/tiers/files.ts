@@ -65,6 +65,7 @@ export const SLOW_FILES = [
   'outage/rejected-nodes.test.ts',
   'server/broker/runtime-limits.test.ts',
   'features/mirror/cluster.test.ts',
+  'features/mirror/differences.test.ts',
   'features/mirror/groups.test.ts',
   'features/mirror/lifetime.test.ts',
   'features/mirror/producer-ids.test.ts',
