@@ -6,5 +6,10 @@ import { isLinux } from './platform.ts'
  * belong to one thread.
  */
 export function lowerThreadPriority(): void {
-  if (isLinux) setPriority(Math.min(19, getPriority() + 10))
+  if (!isLinux) return
+  try {
+    setPriority(Math.min(19, getPriority() + 10))
+  } catch {
+    // A system call filter may refuse this, and the thread does its work at any priority.
+  }
 }
