@@ -110,6 +110,23 @@ export class TestNetwork {
     ])
   }
 
+  /** Drops that share of the packets that the host receives from the others. `heal` ends it. */
+  lose(id: number, others: readonly number[], percent: number): void {
+    const addresses = others.map(this.hostOf).join(', ')
+    this.#nft(id, [
+      'add table ip faults',
+      'add chain ip faults received { type filter hook input priority 0; }',
+      `add rule ip faults received ip saddr { ${addresses} } numgen random mod 100 < ${percent} drop`,
+    ])
+  }
+
+  /** Lets the host send only so many bits a second, which queue for up to a second. Null ends that. */
+  narrow(id: number, bitsPerSecond: number | null): void {
+    const queue = bitsPerSecond === null ? 'pfifo' : `tbf rate ${bitsPerSecond}bit burst 16k latency 1s`
+    const [command, ...prefix] = this.#commandOn(id)
+    run(command!, ...prefix, ...`tc qdisc replace dev eth0 root ${queue}`.split(' '))
+  }
+
   heal(id: number): void {
     this.#nft(id, ['add table ip faults', 'delete table ip faults'])
   }

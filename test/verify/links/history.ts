@@ -1,10 +1,7 @@
 // One history: a seed cuts and heals the links of a cluster under load.
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Status } from '../../../src/client/admin/health/report.ts'
-import { millraceCommand } from '../../kit/broker-process.ts'
 import { type Cluster, startCluster } from '../../kit/cluster.ts'
 import { seededFractions } from '../../kit/random.ts'
-import { run } from '../../kit/run.ts'
 import { until } from '../../kit/until.ts'
 import { Choices } from '../lib/choices.ts'
 import { createTopic, recordsOf, rotations, untilInSync } from '../lib/cluster-admin.ts'
@@ -13,6 +10,7 @@ import { HUB_HOST, type TestNetwork } from '../lib/test-network.ts'
 import type { Report } from '../lib/verify.ts'
 import { applyCuts, breaks, type Cut, chooseCuts, textOf } from './cuts.ts'
 import { Load, TOPICS } from './load.ts'
+import { statusOf } from './status.ts'
 
 const PHASES = 3
 const STALL_MS = 30_000
@@ -78,7 +76,7 @@ class History {
     const recoveryMs = Math.round(performance.now() - healedMs)
     this.#report.check(recoveryMs <= RECOVERY_MS, `all partitions take records ${recoveryMs} ms after the last cut`)
     await this.#load.stop()
-    await until(async () => (await this.#status())?.isWell === true, 90_000, 'status says that all is well')
+    await until(async () => (await statusOf(this.#cluster))?.isWell === true, 90_000, 'status says that all is well')
   }
 
   async judge(): Promise<void> {
@@ -139,7 +137,7 @@ class History {
   }
 
   async #judgeStatus(stalled: readonly string[]): Promise<void> {
-    const status = await this.#status()
+    const status = await statusOf(this.#cluster)
     const silent = status?.nodes.filter(({ state }) => state === 'unreachable' || state === 'fenced') ?? []
     const isCut = (from: number, to: number, role: string) => this.#cuts.some((cut) => breaks(cut, from, to, role))
     const links = status?.brokenLinks ?? []
@@ -151,13 +149,5 @@ class History {
     const isRight = (links.length > 0 || namesClients) && links.every(({ from, to, role }) => isCut(from, to, role))
     this.#verdictCount++
     if (status?.isWell !== false || !isRight) this.#wrongVerdicts.push(`${stalled}: ${status?.problems.join(' | ')}`)
-  }
-
-  /** Resolves to null if the exit code does not go with the output. */
-  async #status(): Promise<Status | null> {
-    const bootstrap = this.#cluster.ids.map(this.#cluster.addressOf).join()
-    const { code, stdout } = await run(millraceCommand(['status', '--json', '-b', bootstrap]))
-    const status: Status | null = stdout === '' ? null : JSON.parse(stdout)
-    return code === (status?.isWell ? 0 : 1) ? status : null
   }
 }
