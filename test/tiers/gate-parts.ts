@@ -14,7 +14,7 @@ const PROMISES = {
   'exactly-once': 'exactly-once --small --clients apache-kafka --nodes 3 --seed 1 --restless',
   'power-loss': 'power-loss --small --seed 1',
   kill: 'kill --small --seed 1 --restless',
-  'share-groups': 'share-groups --small --only kills --restless',
+  'share-groups': 'share-groups --small --only order --restless',
   'user-requests': 'user-requests --seeds 4 --seed 1',
   'sync-order': 'sync-order --small',
 }

@@ -86,6 +86,7 @@ export function createShardCore(
     /** The counters of all threads together. */
     totals: new TotalCounters(shared.counters),
     histograms: new Histograms(shared.histograms, shardIndex),
+    keySeed: new Uint32Array(shared.keySeed),
     tick: new TickClock(),
     helperThreads: helperThreadsOf(shared, shardIndex),
     lease: new LeaseMemory(shared.lease),

@@ -40,6 +40,8 @@ export interface SharedMemory {
   budgets: SharedArrayBuffer
   /** Whether the shards may acknowledge records on their own (produce/lease-memory.ts). */
   lease: SharedArrayBuffer
+  /** Its one word seeds the hashes of queues' keys, which go from shard to shard. It is 0 until its first use. */
+  keySeed: SharedArrayBuffer
   /** See `NodeTime`. */
   time: SharedArrayBuffer
   /** The kernel's ids of the threads that compute for each shard: see `helperThreadsOf`. */
@@ -75,6 +77,7 @@ export function createSharedMemory(
     addresses: new SharedArrayBuffer(LIMITS.addressesMax * 4),
     budgets: createBudgetsMemory(),
     lease: createLeaseMemory(),
+    keySeed: new SharedArrayBuffer(Uint32Array.BYTES_PER_ELEMENT),
     time: createTimeMemory(),
     helperThreads: new SharedArrayBuffer(shards * HELPERS * 4),
     doorbells: new SharedArrayBuffer(threads * 4),

@@ -27,7 +27,10 @@ const SMALL_BYTES = 2048
 const WALKED_SHARE = 1 / 16
 
 export interface AcquirerOptions
-  extends Pick<ShardCore, 'shardIndex' | 'clock' | 'time' | 'random' | 'arena' | 'crc32c' | 'tables' | 'counters'> {
+  extends Pick<
+    ShardCore,
+    'shardIndex' | 'clock' | 'time' | 'random' | 'keySeed' | 'arena' | 'crc32c' | 'tables' | 'counters'
+  > {
   /** The memory for thinned batches. */
   pieces: Pieces
 }
@@ -113,9 +116,9 @@ export class Acquirer {
 
   /** The wall clock is read first, so that a pause between the two readings makes a record late and never early. */
   #factsOf({ handle, cursor, settings }: AcquireSource) {
-    const { clock, time, random } = this.#options
+    const { clock, time, random, keySeed } = this.#options
     const batch = this.#plain.of(handle, cursor.bytes())
-    this.#keySeed ??= random.uint32()
+    this.#keySeed ??= Atomics.compareExchange(keySeed, 0, 0, random.uint32() || 1) || Atomics.load(keySeed, 0)
     const wallMs = time.agreedMs()
     return recordFactsOf(batch, settings, clock.nowMs(), wallMs, this.#keySeed)
   }
