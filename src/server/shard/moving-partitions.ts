@@ -8,8 +8,6 @@
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import type { PartitionRoute } from '../../storage/shard-storage/routes.ts'
 
-/** How long a move waits for the appends in flight. After that a partition stays where it is. */
-const QUIET_MS_MAX = 200
 /** A coordinator has this long to load on its new shard. After that its clients are told to wait. */
 const SETTLING_MS = 2000
 
@@ -52,10 +50,10 @@ export class MovingPartitions {
   }
 
   /**
-   * Resolves when this shard has no append in flight to the partitions, or after a timeout to those that still have
-   * one. `arrive` must follow.
+   * Resolves when this shard has no append in flight to the partitions, or after `waitMsMax` to those that still
+   * have one. `arrive` must follow.
    */
-  hold(routes: readonly PartitionRoute[]): Promise<ReadonlySet<PartitionRoute>> {
+  hold(routes: readonly PartitionRoute[], waitMsMax: number): Promise<ReadonlySet<PartitionRoute>> {
     let resolveMoved = (): void => undefined
     const moved = new Promise<void>((resolve) => {
       resolveMoved = resolve
@@ -63,7 +61,7 @@ export class MovingPartitions {
     for (const route of routes) route.moved = moved
     if (routes.length > 0) this.moveCount++
     return new Promise((onQuiet) => {
-      this.#moving = { routes, kept: [], resolveMoved, busy: routes, onQuiet, quietByMs: this.#nowMs() + QUIET_MS_MAX }
+      this.#moving = { routes, kept: [], resolveMoved, busy: routes, onQuiet, quietByMs: this.#nowMs() + waitMsMax }
       this.#wake()
     })
   }

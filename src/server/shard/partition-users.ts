@@ -7,8 +7,11 @@ import type { PartitionRoute } from '../../storage/shard-storage/routes.ts'
 import type { MovingPartitions } from './moving-partitions.ts'
 import type { ShardParts } from './shard-parts.ts'
 
-/** How long a move waits for markers, and for the writes of queues. */
-const IDLE_WAIT_MS_MAX = 200
+/**
+ * A move waits this long for the writes in flight, unless it knows that they need longer. After that a partition stays
+ * where it is.
+ */
+export const BRIEF_WAIT_MS = 200
 const POLL_MS = 2
 /** Moves are seconds apart, so a second measurement is nearly always whole. */
 const MEASUREMENTS_MAX = 3
@@ -23,9 +26,9 @@ export class PartitionUsers {
   }
 
   /** Stops the appends and the coordinators. Resolves to the partitions that still have an append in flight. */
-  hold(routes: readonly PartitionRoute[]): Promise<ReadonlySet<PartitionRoute>> {
+  hold(routes: readonly PartitionRoute[], waitMsMax = BRIEF_WAIT_MS): Promise<ReadonlySet<PartitionRoute>> {
     const { coordination, replication, shareGroups } = this.#shard
-    const busy = this.#moving.hold(routes)
+    const busy = this.#moving.hold(routes, waitMsMax)
     for (const route of routes) {
       replication?.followers?.onMoving(route)
       coordination.coordinators.partitionChanged(route.topic.image, route.partition)
@@ -34,12 +37,12 @@ export class PartitionUsers {
     return busy
   }
 
-  /** Resolves to the partitions whose logs nothing changes any more. */
-  async whenIdle(routes: readonly PartitionRoute[]): Promise<ReadonlySet<PartitionRoute>> {
+  /** Waits for markers and the writes of queues. Resolves to the partitions whose logs nothing changes any more. */
+  async whenIdle(routes: readonly PartitionRoute[], waitMsMax = BRIEF_WAIT_MS): Promise<ReadonlySet<PartitionRoute>> {
     const { core, replication, features } = this.#shard
     await Promise.all(routes.map(({ log }) => log && features.whenIdle(log)))
     const isIdle = (route: PartitionRoute) => this.#isIdle(route)
-    for (let waitedMs = 0; !routes.every(isIdle) && waitedMs < IDLE_WAIT_MS_MAX; waitedMs += POLL_MS)
+    for (let waitedMs = 0; !routes.every(isIdle) && waitedMs < waitMsMax; waitedMs += POLL_MS)
       await core.clock.sleep(POLL_MS)
     return new Set(replication?.followers?.isChanging === true ? [] : routes.filter(isIdle))
   }

@@ -14,6 +14,7 @@ import {
   type RelocationNotes,
 } from '../../../storage/shard-storage/relocation/notes.ts'
 import { type Homes, isOfTopic, type Root } from '../../../storage/shard-storage/relocation/whereabouts.ts'
+import { BRIEF_WAIT_MS } from '../../shard/partition-users.ts'
 import { isObstacle, type Obstacle, type RelocatingShard } from '../../shard/relocation/relocating-shard.ts'
 
 // The numbers below were chosen, not measured.
@@ -27,6 +28,8 @@ const BACKOFF_MS_MIN = 50
 const BACKOFF_MS_MAX = 5000
 /** By then a follower that has stopped has long left the ISR. */
 const WAIT_MS_MAX = 600_000
+/** The shards get no metadata while a switch waits for the records in flight, so it never waits longer. */
+const HOLD_MS_MAX = 10_000
 const POLL_MS = 10
 const SLEEP_MS_MAX = 100
 
@@ -57,6 +60,7 @@ export interface Order extends NamedPartition {
 }
 
 const CANCELLED: Obstacle = { reason: 'it was cancelled', isFinal: true }
+const UNCOMMITTED: Obstacle = { reason: 'its newest records have to reach all in-sync replicas', isFinal: false }
 
 /** Resolves to null when the partition is in that directory and the metadata says so, or else to why it has stayed. */
 export async function relocate(options: RelocateOptions, order: Order): Promise<string | null> {
@@ -77,6 +81,8 @@ class Relocation {
   readonly #root: string
   readonly #futurePath: string
   #note: RelocationNote
+  /** The time that has gone into waiting, as opposed to copying. */
+  #waitedMs = 0
 
   constructor(options: RelocateOptions, order: Order, source: number, target: number) {
     const { roots, shards } = options
@@ -108,22 +114,45 @@ class Relocation {
 
   /** Repeats an attempt until it succeeds, or cannot. */
   async #retry(attempt: () => Promise<Obstacle | null>): Promise<Obstacle | null> {
-    for (let waitedMs = 0, backoffMs = BACKOFF_MS_MIN; ; backoffMs = Math.min(2 * backoffMs, BACKOFF_MS_MAX)) {
+    for (let backoffMs = BACKOFF_MS_MIN; ; backoffMs = Math.min(2 * backoffMs, BACKOFF_MS_MAX)) {
       const obstacle = this.#order.isCancelled() ? CANCELLED : await attempt()
-      if (obstacle === null || obstacle.isFinal || waitedMs >= WAIT_MS_MAX) return obstacle
+      if (obstacle === null || obstacle.isFinal || this.#waitedMs >= WAIT_MS_MAX) return obstacle
       this.#order.onWaiting(obstacle.reason)
       await this.#sleep(backoffMs)
-      waitedMs += backoffMs
+      this.#waitedMs += backoffMs
     }
   }
 
   async #attempt(): Promise<Obstacle | null> {
+    const commitMs = (await this.#catchUp()) ?? (await this.#timeCommit())
+    if (typeof commitMs !== 'number') return commitMs
+    // A record that has just missed a fetch needs two round trips, and the timed one may have needed only one.
+    const holdMs = Math.min(HOLD_MS_MAX, BRIEF_WAIT_MS + 2 * commitMs)
     return (
-      (await this.#catchUp()) ??
       (await this.#source.prepareSwitch()) ??
       (await this.#catchUp()) ??
-      (await this.#options.withoutMetadata(() => this.#switch()))
+      (await this.#options.withoutMetadata(() => this.#switch(holdMs)))
     )
+  }
+
+  /**
+   * Resolves to the time in which the records that are in flight now are committed. Producers and metadata go on
+   * meanwhile, so a dead follower is waited for here, where it can leave the ISR, and not in the switch.
+   */
+  async #timeCommit(): Promise<number | Obstacle> {
+    const { clock } = this.#options
+    const startedMs = clock.nowMs()
+    let endOffset = Number.POSITIVE_INFINITY
+    for (let polledMs = 0; polledMs < HOLD_MS_MAX; polledMs += POLL_MS) {
+      const progress = this.#order.isCancelled() ? CANCELLED : await this.#source.commitProgress()
+      if (isObstacle(progress)) return progress
+      endOffset = Math.min(endOffset, progress.endOffset)
+      if (progress.committedOffset >= endOffset) return clock.nowMs() - startedMs
+      if (polledMs >= BRIEF_WAIT_MS) this.#order.onWaiting(UNCOMMITTED.reason)
+      await clock.sleep(POLL_MS)
+      this.#waitedMs += POLL_MS
+    }
+    return UNCOMMITTED
   }
 
   async #catchUp(): Promise<Obstacle | null> {
@@ -177,10 +206,12 @@ class Relocation {
     }
   }
 
-  async #switch(): Promise<Obstacle | null> {
+  async #switch(holdMs: number): Promise<Obstacle | null> {
     const shards = this.#options.shards()
     const { topicId, partition } = this.#order
-    const held = await Promise.all(Array.from(shards.values(), (shard) => shard.beginSwitch(topicId, partition)))
+    const held = await Promise.all(
+      Array.from(shards.values(), (shard) => shard.beginSwitch(topicId, partition, holdMs)),
+    )
     const obstacle = held.includes(false)
       ? { reason: 'its followers have to catch up, or its topic has to finish growing', isFinal: false }
       : await this.#handOver()

@@ -17,6 +17,12 @@ export interface HandedLog extends NamedPartition {
   readonly log: MovedLog
 }
 
+export interface CommitProgress {
+  readonly endOffset: number
+  /** A switch would have to wait for the records from here on. */
+  readonly committedOffset: number
+}
+
 /** No step rejects, unless the broker cannot go on. */
 export interface RelocatingShard {
   /** Any shard. Resolves to the source, and to the target in that directory; to null without a replica online. */
@@ -25,14 +31,18 @@ export interface RelocatingShard {
   // The copy, on the source. `endCopy` follows in any case.
   beginCopy(partition: NamedPartition, path: string): Promise<Obstacle | null>
   copySome(bytesMax: number): Promise<CopyProgress | Obstacle>
+  commitProgress(): Promise<CommitProgress | Obstacle>
   /** Does beforehand what would make the switch slow, and checks that it may begin. */
   prepareSwitch(): Promise<Obstacle | null>
   /** Resolves to whether nothing is left to remove of a log that was released. It may be called again. */
   endCopy(): Promise<boolean>
 
   // The switch, in this order. No metadata is applied meanwhile.
-  /** Every shard stops its appends. Resolves to false if some are still in flight. `endSwitch` follows in any case. */
-  beginSwitch(topicId: Uuid, partition: number): Promise<boolean>
+  /**
+   * Every shard stops its appends. Resolves to false if some are still in flight after `waitMsMax`. `endSwitch` follows
+   * in any case.
+   */
+  beginSwitch(topicId: Uuid, partition: number, waitMsMax: number): Promise<boolean>
   /** The source drains the log, and completes the copy. */
   freezeLog(): Promise<MovedLog | Obstacle>
   /** The target gives the copy its final name, opens it, and makes its row durable. It appends nothing yet. */

@@ -19,7 +19,7 @@ import type { LocalLogs } from '../local-logs.ts'
 import type { PartitionUsers } from '../partition-users.ts'
 import type { ShardCore } from '../shard-core.ts'
 import type { ShardOptions } from '../shard-options.ts'
-import type { HandedLog, Obstacle, RelocatingShard } from './relocating-shard.ts'
+import type { CommitProgress, HandedLog, Obstacle, RelocatingShard } from './relocating-shard.ts'
 
 const GONE: Obstacle = { reason: 'the replica is offline, or no longer on this broker', isFinal: true }
 const LOST: Obstacle = { reason: 'a log directory has failed', isFinal: true }
@@ -51,6 +51,7 @@ interface Switching {
   readonly route: PartitionRoute
   /** The shard that had it at the beginning. */
   readonly owner: number
+  readonly waitMsMax: number
   adopted: PartitionLog | null
 }
 
@@ -97,6 +98,13 @@ export class ShardRelocation implements RelocatingShard {
     return this.#onSource(({ copy }) => this.#copying(() => copy.step(bytesMax)))
   }
 
+  commitProgress(): Promise<CommitProgress | Obstacle> {
+    return this.#onSource(async ({ log: { partition, endOffset, highWatermark } }) => ({
+      endOffset,
+      committedOffset: partition.isLeader ? highWatermark : endOffset,
+    }))
+  }
+
   prepareSwitch(): Promise<Obstacle | null> {
     const { storage, moves } = this.#options.logs
     return this.#onSource(async ({ route, log }) => {
@@ -118,13 +126,13 @@ export class ShardRelocation implements RelocatingShard {
 
   // --- the switch ----------------------------------------------------------------------------------------------------
 
-  async beginSwitch(topicId: Uuid, partition: number): Promise<boolean> {
+  async beginSwitch(topicId: Uuid, partition: number, waitMsMax: number): Promise<boolean> {
     assert(this.#switching === null, 'one partition is switched at a time')
     const route = this.#routeOf({ topicId, partition })
     if (route === undefined) return false
-    this.#switching = { route, owner: route.shard, adopted: null }
+    this.#switching = { route, owner: route.shard, waitMsMax, adopted: null }
     const { features, users } = this.#options
-    return !features.pins(route) && (await users.hold([route])).size === 0
+    return !features.pins(route) && (await users.hold([route], waitMsMax)).size === 0
   }
 
   freezeLog(): Promise<MovedLog | Obstacle> {
@@ -132,7 +140,8 @@ export class ShardRelocation implements RelocatingShard {
     const { moves, storage } = logs
     return this.#onSource(async (source) => {
       const { route, log, copy } = source
-      if ((await users.whenIdle([route])).size === 0 || storage.fileChanges.isBusy(log)) return BUSY
+      const idle = await users.whenIdle([route], this.#switching!.waitMsMax)
+      if (idle.size === 0 || storage.fileChanges.isBusy(log)) return BUSY
       if (log.damage !== null) return DAMAGED
       if (!moves.matchesMetadata(route, log) || !moves.isCommitted(log)) return UNSETTLED
       log.beginMove()

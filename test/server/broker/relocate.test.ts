@@ -1,0 +1,68 @@
+// A leader is relocated while it takes records. The test plays its shards, and followers of some speed.
+import { expect, test } from 'vitest'
+import { type RelocateOptions, relocate } from '../../../src/server/broker/relocation/relocate.ts'
+import { uuid } from '../../cluster/metadata/records.ts'
+import { FakeDisk } from '../../cluster/raft/fake-disk.ts'
+
+/** A record is appended each millisecond, and committed `commitMs` later, but none before `stalledUntilMs`. */
+async function relocated({ commitMs = 0, stalledUntilMs = 0 }) {
+  let nowMs = 0
+  const pausesMs: number[] = []
+  const nothing = async () => null
+  const shard = {
+    shardsFor: async () => ({ source: 0, target: 1 }),
+    beginCopy: nothing,
+    copySome: async () => ({ lagBytes: 0, isCaughtUp: true }),
+    commitProgress: async () => ({ endOffset: nowMs, committedOffset: nowMs < stalledUntilMs ? -1 : nowMs - commitMs }),
+    prepareSwitch: nothing,
+    beginSwitch: async () => true,
+    freezeLog: async () => ({}),
+    adoptCopy: nothing,
+    releaseLog: nothing,
+    endSwitch: nothing,
+    endCopy: async () => true,
+  }
+  const beginSwitch = async (_topicId: string, _partition: number, waitMsMax = 200) => {
+    const neededMs = Math.max(commitMs, stalledUntilMs - nowMs)
+    pausesMs.push(Math.min(neededMs, waitMsMax))
+    return neededMs <= waitMsMax
+  }
+  const options = {
+    clock: { nowMs: () => nowMs, sleep: async (ms: number) => (nowMs += ms) },
+    disk: new FakeDisk(),
+    roots: [...'ab'].map((path) => ({ path, id: path })),
+    isOnline: () => true,
+    shards: () => new Map([{ ...shard, beginSwitch }, shard].entries()),
+    notes: { replace: nothing },
+    homes: { place: nothing },
+    spareBytes: 0,
+    withoutMetadata: (task: () => Promise<unknown>) => task(),
+  }
+  await options.disk.makeDirectory('b')
+  const reason = await relocate(options as unknown as RelocateOptions, {
+    topic: 't',
+    topicId: uuid(1),
+    partition: 0,
+    to: 1,
+    bytesPerSecond: () => Number.POSITIVE_INFINITY,
+    isCancelled: () => false,
+    onProgress: nothing,
+    onWaiting: nothing,
+  })
+  return { reason, pausesMs }
+}
+
+test.each([5, 600, 8000])('with commits of %i ms, producers pause once, for one commit', async (commitMs) => {
+  expect(await relocated({ commitMs })).toEqual({ reason: null, pausesMs: [commitMs] })
+})
+
+test('nothing is paused until a dead follower has left the ISR', async () => {
+  expect(await relocated({ commitMs: 5, stalledUntilMs: 30_000 })).toEqual({ reason: null, pausesMs: [5] })
+})
+
+test('a move whose records are never committed ends, and says why', async () => {
+  expect(await relocated({ stalledUntilMs: Number.POSITIVE_INFINITY })).toEqual({
+    reason: 'its newest records have to reach all in-sync replicas',
+    pausesMs: [],
+  })
+})
