@@ -66,7 +66,7 @@ test('the finished copy of a log has all its files after a power cut, with the r
   const path = 'data/t-0.copy-future'
   await disk.makeDirectory(path)
   await disk.syncDirectory('data')
-  const copy = new LogCopy({ disk, evictFile: disk.evictFile, log, path })
+  const copy = new LogCopy({ disk, evictFile: disk.evictFile, log, path, onUnreadable: expect.unreachable })
 
   await world.sent('early', -1)
   await node.settle(storage.drainer.drainTo(log, 1))
@@ -85,4 +85,29 @@ test('the finished copy of a log has all its files after a power cut, with the r
   // With this chance, nothing survives that was not fsynced.
   const survivor = disk.afterPowerCut(() => 1)
   expect(filesOf(survivor, path)).toEqual(filesOf(disk, 'data/t-0'))
+})
+
+test('a copy does without the unreadable files that can be made anew, but not without a segment', async () => {
+  const world = await new World({}).start()
+  const { node, log } = world
+  const { disk } = node
+  const path = 'data/t-0.copy-future'
+  await disk.makeDirectory(path)
+  await world.sent('sealed', -1, { producerId: 7, producerEpoch: 0, baseSequence: 0 })
+  log.roll()
+  await world.sent('active', -1)
+  log.beginMove()
+  await node.settle(node.shards[0]!.logs.moves.quiesce(log))
+  const unread: string[] = []
+  const copy = new LogCopy({ disk, evictFile: disk.evictFile, log, path, onUnreadable: (file) => unread.push(file) })
+
+  disk.denial = (file) => (file.startsWith('data/t-0/') ? 'EIO' : null)
+  await expect(copy.finish()).rejects.toThrow('00.log: EIO')
+  disk.denial = (file) => (file.startsWith('data/t-0/') && !file.endsWith('.log') ? 'EIO' : null)
+  await copy.finish()
+  disk.denial = null
+  expect(unread).toContain('data/t-0/00000000000000000001.snapshot')
+  const copied = (await disk.list(path)).sort()
+  expect(copied).toEqual(['00000000000000000000.log', '00000000000000000001.log', 'partition.metadata'])
+  expect(disk.bytesOf(`${path}/partition.metadata`)).toEqual(disk.bytesOf('data/t-0/partition.metadata'))
 })

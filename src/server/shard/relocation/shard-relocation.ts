@@ -8,10 +8,11 @@ import { assert } from '../../../base/lib/assert.ts'
 import { type Disk, DiskError } from '../../../base/lib/env.ts'
 import { dirname } from '../../../base/lib/paths.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
+import { warnOfDamagedFile } from '../../../base/observe/damaged-file.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import { clearOtherTopic } from '../../../storage/shard-storage/disk/log-directories.ts'
 import type { MovedLog } from '../../../storage/shard-storage/log-moves.ts'
-import { type CopyProgress, LogCopy } from '../../../storage/shard-storage/relocation/log-copy.ts'
+import { type CopyProgress, isUnreadableIn, LogCopy } from '../../../storage/shard-storage/relocation/log-copy.ts'
 import type { NamedPartition } from '../../../storage/shard-storage/relocation/notes.ts'
 import type { PartitionRoute } from '../../../storage/shard-storage/routes.ts'
 import type { JoinedFeatures } from '../joined-features.ts'
@@ -23,11 +24,16 @@ import type { CommitProgress, HandedLog, Obstacle, RelocatingShard } from './rel
 
 const GONE: Obstacle = { reason: 'the replica is offline, or no longer on this broker', isFinal: true }
 const LOST: Obstacle = { reason: 'a log directory has failed', isFinal: true }
-const DAMAGED: Obstacle = { reason: 'the replica is damaged, and can move after its repair', isFinal: true }
+const SUSPECTED: Obstacle = { reason: 'a file of the replica could not be read, and is being checked', isFinal: false }
+const DAMAGED: Obstacle = { reason: 'the replica is damaged, and can move after its repair', isFinal: false }
+const BEYOND_REPAIR: Obstacle = {
+  reason: 'the replica is damaged, and no other has its missing records: see millrace status',
+  isFinal: true,
+}
 const BUSY: Obstacle = { reason: 'other work on its files has to end', isFinal: false }
 const UNSETTLED: Obstacle = { reason: 'its leader or its in-sync replicas are changing, or lag', isFinal: false }
 
-export interface ShardRelocationOptions extends Pick<ShardCore, 'shardIndex' | 'routes' | 'native' | 'disk'> {
+export interface ShardRelocationOptions extends Pick<ShardCore, 'shardIndex' | 'routes' | 'native' | 'disk' | 'log'> {
   /** Its writes fail on a full disk, and its failures leave this shard's directory online. */
   readonly copyDisk: Disk
   readonly logs: LocalLogs
@@ -44,6 +50,9 @@ interface Source {
   /** Ends the turn among the changes of the log's files. It is null unless the log is frozen. */
   endTurn: (() => void) | null
   isReleased: boolean
+  isSuspected: boolean
+  /** The file whose read has failed last, if the inspector has found no damage after that. */
+  acquittedPath: string | null
 }
 
 /** The partition between `beginSwitch` and `endSwitch`. */
@@ -73,14 +82,15 @@ export class ShardRelocation implements RelocatingShard {
   // --- the copy ------------------------------------------------------------------------------------------------------
 
   async beginCopy(partition: NamedPartition, path: string): Promise<Obstacle | null> {
-    const { shardIndex, routes, native, copyDisk: disk, logs } = this.#options
+    const { shardIndex, routes, native, copyDisk: disk, logs, log: lines } = this.#options
     const route = this.#routeOf(partition)
     if (route?.placement !== 'here' || route.shard !== shardIndex) return GONE
     // A replica that has just come to this broker waits for its directory.
     const log = routes.logOf(route)
     if (log === null) return BUSY
-    const copy = new LogCopy({ disk, evictFile: native.evictFile, log, path })
-    this.#source = { route, log, copy, endTurn: null, isReleased: false }
+    const onUnreadable = (file: string) => warnOfDamagedFile(lines, file)
+    const copy = new LogCopy({ disk, evictFile: native.evictFile, log, path, onUnreadable })
+    this.#source = { route, log, copy, endTurn: null, isReleased: false, isSuspected: false, acquittedPath: null }
     return this.#onSource(async () => {
       // A compaction would replace what is copied, again and again.
       await logs.upkeep.pauseCleaning(log)
@@ -292,20 +302,39 @@ export class ShardRelocation implements RelocatingShard {
     const { directory } = this.#options.logs
     const source = this.#source!
     if (source.log.isClosed) return this.#isLost ? LOST : GONE
-    if (source.log.damage !== null) return DAMAGED
+    if (source.log.damage !== null) return source.log.damage.isLost ? BEYOND_REPAIR : DAMAGED
+    if (source.isSuspected) return SUSPECTED
     const result = await directory.use(() => directory.unlessLost<Result | Obstacle>(step(source), LOST))
     if (result === undefined) return LOST
     return source.log.isClosed ? (this.#isLost ? LOST : GONE) : result
   }
 
-  /** An error of the copy ends the relocation, and nothing else. */
+  /** An error of the new directory ends the relocation, and nothing else. One of the log's files may be damage. */
   async #copying<Result>(work: () => Promise<Result>): Promise<Result | Obstacle> {
+    const source = this.#source!
     try {
       return await work()
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
-      return { reason: error.message, isFinal: true }
+      const { path, message } = error
+      if (!isUnreadableIn(source.log, error)) return { reason: message, isFinal: true }
+      if (path === source.acquittedPath)
+        return { reason: `${message}, although a check has found no damaged records`, isFinal: true }
+      // It is not awaited, because it may take long, and producers may be waiting for this step.
+      void this.#inspect(source, path)
+      return SUSPECTED
     }
+  }
+
+  /** Damage that the inspector confirms is reported and repaired like any other. */
+  async #inspect(source: Source, path: string): Promise<void> {
+    const { inspector } = this.#options.logs.upkeep
+    const { log } = source
+    const segment = log.segments.find((each) => each.path === path)
+    source.isSuspected = true
+    await (segment === undefined ? inspector.inspectLog(log) : inspector.inspect(log, segment))
+    source.isSuspected = false
+    source.acquittedPath = log.damage === null ? path : null
   }
 
   async #storeCleanOffsets(logs: readonly HandedLog[]): Promise<void> {

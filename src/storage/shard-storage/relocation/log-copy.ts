@@ -7,14 +7,19 @@
 // Owner: the log's shard. One step is in flight at a time. Whatever a step has written is fsynced when it resolves.
 import { assert } from '../../../base/lib/assert.ts'
 import { type Disk, DiskError } from '../../../base/lib/env.ts'
+import { replaceSmallFile } from '../../../base/lib/files.ts'
+import { isUnreadable } from '../../../base/lib/unreadable.ts'
 import type { PartitionLog } from '../../log/partition-log.ts'
 import { indexTurns } from '../../log/segment/index-turns.ts'
 import { type Segment, segmentPath } from '../../log/segment/segment.ts'
+import { METADATA_FILE, metadataFileOf } from '../disk/renamed-directories.ts'
 
 const BUFFER_BYTES = 1 << 20
 /** Each file costs an fsync, so this keeps a step short however small the files are. */
 const FILES_PER_STEP_MAX = 64
 const OF_SEGMENT = /^(\d{20})\.(\w+)$/
+/** A log makes these files anew if they are missing, so a copy can do without one that cannot be read. */
+const SPARE_FILE = /^(\d{20}\.(index|timeindex|txnindex|txnsum|snapshot|checksums)|leader-epoch-checkpoint)$/
 
 export interface CopyProgress {
   /** This step has copied so many bytes. */
@@ -42,6 +47,8 @@ export interface LogCopyOptions {
   readonly log: PartitionLog
   /** The copy's directory, which exists and is empty. */
   readonly path: string
+  /** Called for a file that cannot be read, and that the copy does not need. */
+  readonly onUnreadable: (path: string) => void
 }
 
 export class LogCopy {
@@ -135,8 +142,6 @@ export class LogCopy {
     const { finalKinds } = this.#segments.get(segment)!
     if (finalKinds.has(kind) || !hasFinalFiles(this.#options.log, segment)) return
     const copy = async () => {
-      // The damage that has removed an index meanwhile is no reason to give up.
-      if (!(await this.#options.disk.exists(`${segment.identity.directory}/${name}`))) return
       await this.#copyWhole(name)
       finalKinds.add(kind)
     }
@@ -149,13 +154,23 @@ export class LogCopy {
     try {
       await copy()
     } catch (error) {
-      const isOfSource = error instanceof DiskError && error.path.startsWith(`${log.identity.directory}/`)
-      if (!isOfSource || log.segments.includes(segment)) throw error
+      if (!isUnreadableIn(log, error) || log.segments.includes(segment)) throw error
     }
   }
 
-  #copyWhole(name: string): Promise<void> {
-    return this.#copyRange(name, 0, null)
+  async #copyWhole(name: string): Promise<void> {
+    const { disk, log, path, onUnreadable } = this.#options
+    try {
+      await this.#copyRange(name, 0, null)
+    } catch (error) {
+      if (!isUnreadableIn(log, error)) throw error
+      // A start tells by this file whose directory it is, so the copy cannot wait for it to be made anew.
+      if (name === METADATA_FILE) await replaceSmallFile(disk, `${path}/${name}`, metadataFileOf(log.identity.topicId))
+      else if (SPARE_FILE.test(name)) await disk.remove(`${path}/${name}`)
+      else throw error
+      // The log itself may have removed the file since it was listed.
+      if (error.code !== 'ENOENT') onUnreadable(error.path)
+    }
   }
 
   /** Copies up to `end`, or with null to the end of the file. The copy ends there too. */
@@ -200,6 +215,11 @@ export class LogCopy {
     }
     return progress
   }
+}
+
+/** Whether the error is about the log's own files, and neither about the copy nor about a lack of resources. */
+export function isUnreadableIn({ identity }: PartitionLog, error: unknown): error is DiskError {
+  return isUnreadable(error) && `${error.path}/`.startsWith(`${identity.directory}/`)
 }
 
 /** Whether the indexes, the snapshot and the checksums of a segment are written, and will not change. */
