@@ -206,7 +206,7 @@ test('a queue moves while a member holds a record, and delivers only that one ag
   session.client.close()
 })
 
-test('a start undoes the move that a kill has interrupted, and serves what an operator has moved or copied', async () => {
+test('a start removes the copy that a kill has interrupted, and serves what an operator has moved or copied', async () => {
   const moved = await filled('moved', SECOND)
   const copied = await filled('copied', FIRST)
   await beginSlowMove('copied', SECOND)
@@ -226,6 +226,8 @@ test('a start undoes the move that a kill has interrupted, and serves what an op
   expect(ofThird).toContain('moved-0: moved: the next start serves it from here: a check of second verifies it')
   expect(ofThird).toContain('copied-0: stray: copied-0 is served from first/copied-0')
   await start()
+  expect(await millrace('disk cancel')).toBe('0 1 moves are cancelled\n')
+  await whenMovesEnd(admin)
   await throttleMoves(admin, 1, null)
   expect(await readAll(client, 'moved', 0)).toEqual([...moved, 'last'])
   expect(await placeOf(admin, 'moved')).toEqual({ current: THIRD })
@@ -244,14 +246,33 @@ test('a directory that fails during the switch leaves the partition where it was
   faults.disarm()
   expect((await produce(client, 'stays', 0, batchOf(['more']))).errorCode).toBe(None)
   expect(await requestMove(admin, 'stays', SECOND)).toBe(ErrorCode.KafkaStorageError)
-  // A shutdown ends a move, and needs no start to tidy up after it.
+  // A shutdown removes the copy, and needs no start to tidy up after it.
   await beginSlowMove('stays', THIRD)
   await end('stop')
   expect((await entriesOf('stays')).filter((path) => path.startsWith(THIRD))).toEqual([])
   await start()
   await throttleMoves(admin, 1, null)
+  await whenMovesEnd(admin)
   expect(await readAll(client, 'stays', 0)).toEqual([...values, 'more'])
-  expect(await entriesOf('stays')).toEqual([join(FIRST, 'stays-0')])
+  expect(await entriesOf('stays')).toEqual([join(THIRD, 'stays-0')])
+})
+
+test.each(['stop', 'kill'] as const)('a start after a %s resumes all moves but the cancelled ones', async (how) => {
+  const topics = ['dropped', 'running', 'queued', 'withdrawn'].map((name) => `${name}.${how}`)
+  const [dropped, running, queued, withdrawn] = topics as [string, string, string, string]
+  const values: string[][] = []
+  for (const topic of topics) values.push(await filled(topic, FIRST))
+  await beginSlowMove(dropped, SECOND)
+  for (const topic of [running, queued, withdrawn]) await requestMove(admin, topic, SECOND)
+  for (const topic of [withdrawn, dropped]) await requestMove(admin, topic, FIRST)
+  await end(how)
+  await start()
+  await throttleMoves(admin, 1, null)
+  expect(await whenMovesEnd(admin)).toMatchObject({ failures: [] })
+  const places = await Promise.all(topics.map(async (topic) => (await placeOf(admin, topic)).current))
+  expect(places).toEqual([FIRST, SECOND, SECOND, FIRST])
+  expect(await readAll(client, running, 0)).toEqual(values[1])
+  await until(async () => !(await readdir(FIRST)).includes('millrace.relocation-queue'))
 })
 
 test('a directory that fails while a partition leaves it stops neither the broker nor later moves', async () => {

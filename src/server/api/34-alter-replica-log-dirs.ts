@@ -1,5 +1,5 @@
 // AlterReplicaLogDirs (key 34), versions 1-2: moves replicas to other log directories of this broker (KIP-113). Runs on
-// the control thread. The response says only that a move has begun, and DescribeLogDirs shows how far it is.
+// the control thread. The response says only that a move is queued durably. DescribeLogDirs shows how far it is.
 import { Operation } from '../../base/model/acl.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import {
@@ -10,8 +10,11 @@ import { defineControlApi, type PartitionName } from './define-api.ts'
 
 export const alterReplicaLogDirs = defineControlApi(
   alterReplicaLogDirsCodec,
-  (request, { relocations }) =>
-    responseTo(request, (partition, path) => relocations?.request(partition, path) ?? ErrorCode.LogDirNotFound),
+  async (request, { relocations }) => {
+    const response = responseTo(request, (name, path) => relocations?.request(name, path) ?? ErrorCode.LogDirNotFound)
+    await relocations?.whenStored()
+    return response
+  },
   { clusterOperation: Operation.Alter, errorResponse: ({ code }, request) => responseTo(request, () => code) },
 )
 

@@ -185,6 +185,7 @@ export interface ControlContext extends RequestContext {
   readonly relocations?:
     | {
         request(partition: PartitionName, path: string): ErrorCode
+        whenStored(): Promise<void>
         futures(): readonly RelocationState[]
         report(): RelocationReport
       }

@@ -9,7 +9,7 @@ import { LOG_DIRS_RATE } from '../../../base/config/replication-rates.ts'
 import type { Settings } from '../../../base/config/settings.ts'
 import type { Crc32c } from '../../../base/lib/crc32c.ts'
 import type { Env } from '../../../base/lib/env.ts'
-import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
 import type { RelocationReport, RelocationState } from '../../../base/model/private-calls.ts'
 import type { Uuid } from '../../../base/model/uuid.ts'
 import type { Log } from '../../../base/observe/log.ts'
@@ -35,6 +35,7 @@ import { handOverDisplaced, syncDisplaced } from './displaced-partitions.ts'
 import { homesIn } from './homes.ts'
 import { type Order, relocate } from './relocate.ts'
 import { RelocationQueue } from './relocation-queue.ts'
+import { StoredQueue, type StoredWish } from './stored-queue.ts'
 
 /** So many replicas that are not here yet can have a directory waiting for them. */
 const AWAITED_MAX = 10_000
@@ -60,6 +61,9 @@ export class NodeRelocations {
   readonly #options: NodeRelocationsOptions
   readonly #search: WhereaboutsOptions
   readonly #queue: RelocationQueue
+  readonly #stored: StoredQueue
+  /** The wishes that the last run has left, from `settle` until `open`. */
+  #interrupted: readonly StoredWish[] = []
   /** The directories of replicas that this broker does not have yet, by topic name and partition. */
   readonly #awaited = new Map<string, number>()
   #notes: RelocationNotes | null = null
@@ -78,12 +82,14 @@ export class NodeRelocations {
       each: (action) => directories.each((_, number) => action(roots[number]!, number)),
       homes: { ...homesIn(image, directories), place },
     }
+    this.#stored = new StoredQueue(env.disk, directories.firstPath)
     this.#queue = new RelocationQueue({
       ...options,
       paths: roots.map(({ path }) => path),
       relocate: (order) => this.#relocate(order),
       bytesPerSecond: (isUnasked) => this.#bytesPerSecond(isUnasked),
       mayBalance: () => this.#mayBalance,
+      onChanged: () => this.#store(),
     })
   }
 
@@ -94,9 +100,8 @@ export class NodeRelocations {
     const { env, directories, log } = this.#options
     this.#notes = await RelocationNotes.read(env.disk, directories.firstPath)
     for (const { topic, partition } of await settleRelocations(this.#search, this.#notes))
-      log.warn(
-        `${topic}-${partition} was moving to another log directory when the node ended. It has stayed where it was`,
-      )
+      log.info(`${topic}-${partition} was moving to another log directory when the node ended, and its copy is removed`)
+    this.#interrupted = await this.#stored.read(log)
   }
 
   /** Looks for the partitions whose files are outside their home. */
@@ -126,12 +131,34 @@ export class NodeRelocations {
 
   open(): void {
     this.#isOpen = true
+    for (const wish of this.#interrupted) this.#resume(wish)
+    this.#interrupted = []
+    this.#store()
+  }
+
+  #resume(wish: StoredWish): void {
+    const { topic, topicId, partition } = wish
+    // The topic was deleted, or the replica was reassigned.
+    if (this.#search.homes.homeOf(topicId, partition) === null) return
+    const root = this.#search.roots.find(({ id }) => id === wish.to)
+    const error = root === undefined ? ErrorCode.LogDirNotFound : this.request(wish, root.path)
+    if (error === ErrorCode.None) return
+    const cause = 'a log directory is offline, cordoned or not in log.dirs'
+    this.#options.log.warn({ error: errorName(error) }, `the move of ${topic}-${partition} is given up: ${cause}`)
+  }
+
+  #store(): void {
+    const { roots } = this.#search
+    const wishes = () =>
+      this.#queue.asked.map(({ topic, topicId, partition, to }) => ({ topic, topicId, partition, to: roots[to]!.id }))
+    this.#stored.store(wishes).catch(this.#options.onFatal)
   }
 
   async close(): Promise<void> {
     if (!this.#isOpen) return
     this.#isOpen = false
-    await Promise.race([this.#queue.close(), this.#options.env.clock.sleep(CLOSE_MS_MAX)])
+    const closed = this.#queue.close().then(() => this.whenStored().catch(this.#options.onFatal))
+    await Promise.race([closed, this.#options.env.clock.sleep(CLOSE_MS_MAX)])
   }
 
   // --- requests ------------------------------------------------------------------------------------------------------
@@ -153,6 +180,11 @@ export class NodeRelocations {
     if (from !== to && !this.#isOpen) return ErrorCode.ReplicaNotAvailable
     this.#queue.add({ topic: name, topicId: topic!.topicId, partition, to, isUnasked: false }, from === to)
     return ErrorCode.None
+  }
+
+  /** Resolves when a restart would keep what the requests so far have begun or cancelled. */
+  whenStored(): Promise<void> {
+    return this.#stored.whenStored()
   }
 
   /** Returns the future replicas. A relocation has none once the metadata has its new directory. */

@@ -1,4 +1,4 @@
-// Keeps the relocations that were asked for, and carries them out one after the other. The queue is only in memory.
+// Keeps the relocations that were asked for, and carries them out one after the other.
 //
 // Owner: the control thread.
 // Invariant: a replica has at most one relocation that is not cancelled, so the last request for it wins.
@@ -29,6 +29,8 @@ export interface RelocationQueueOptions {
   readonly bytesPerSecond: (isUnasked: boolean) => number
   /** Whether the balancer may begin a move now. */
   readonly mayBalance: () => boolean
+  /** Called when `asked` may have changed. */
+  readonly onChanged: () => void
   readonly log: Log
   readonly onFatal: (error: Error) => void
 }
@@ -51,6 +53,12 @@ export class RelocationQueue {
     return [...(this.#running === null ? [] : [this.#running]), ...this.#queued.values()]
   }
 
+  /** The wishes that a start must resume, in their order. The balancer plans its own anew. */
+  get asked(): Wish[] {
+    const running = this.#running === null || this.#running.isCancelled ? [] : [this.#running]
+    return [...running, ...this.#queued.values()].filter(({ isUnasked }) => !isUnasked)
+  }
+
   get failures(): (FailedRelocation & NamedPartition)[] {
     return [...this.#failures.values()]
   }
@@ -61,6 +69,11 @@ export class RelocationQueue {
 
   /** With `isThere` the metadata has the replica in that directory, so the wish only cancels an earlier one. */
   add(wish: Wish, isThere: boolean): void {
+    this.#enter(wish, isThere)
+    this.#options.onChanged()
+  }
+
+  #enter(wish: Wish, isThere: boolean): void {
     const key = keyOf(wish)
     const running = this.#running !== null && keyOf(this.#running) === key ? this.#running : null
     this.#failures.delete(key)
@@ -71,19 +84,17 @@ export class RelocationQueue {
     }
     // It may be past its switch. The new wish then brings the replica back.
     if (running !== null) running.isCancelled = true
-    if (this.#isClosed || (isThere && running === null)) return
+    if (isThere && running === null) return
     const entry: Entry = { ...wish, state: 'queued', reason: null, copiedBytes: 0, offsetLag: -1, isCancelled: false }
     this.#queued.set(key, entry)
-    this.#working ??= this.#work().catch(this.#options.onFatal)
+    if (!this.#isClosed) this.#working ??= this.#work().catch(this.#options.onFatal)
   }
 
-  /** Cancels all. Resolves when the one in progress has ended, which may need the controller. */
+  /** Stops, but forgets no wish. Resolves when the one in progress is undone or done, which may need the controller. */
   async close(): Promise<void> {
-    const count = this.all.length
-    if (count > 0) this.#options.log.warn({ replicas: count }, 'the shutdown ends moves between log directories')
+    const replicas = this.asked.length
+    if (replicas > 0) this.#options.log.info({ replicas }, 'the next start resumes moves between log directories')
     this.#isClosed = true
-    this.#queued.clear()
-    if (this.#running !== null) this.#running.isCancelled = true
     await this.#working
   }
 
@@ -91,11 +102,16 @@ export class RelocationQueue {
     // The shards get a batch of metadata only after its listeners have run, one of which may be the caller.
     await Promise.resolve()
     for (const [key, entry] of this.#queued) {
+      if (this.#isClosed) break
       this.#queued.delete(key)
       if (entry.isUnasked && !this.#options.mayBalance()) continue
       this.#running = entry
-      this.#onEnded(entry, await this.#options.relocate(this.#orderOf(entry)))
+      const reason = await this.#options.relocate(this.#orderOf(entry))
+      // One that the shutdown has interrupted stays the first of the queue.
+      if (this.#isClosed && reason !== null) break
+      this.#onEnded(entry, reason)
       this.#running = null
+      this.#options.onChanged()
     }
     this.#working = null
   }
@@ -109,7 +125,7 @@ export class RelocationQueue {
       partition,
       to,
       bytesPerSecond: () => this.#options.bytesPerSecond(entry.isUnasked),
-      isCancelled: () => entry.isCancelled,
+      isCancelled: () => entry.isCancelled || this.#isClosed,
       onProgress: ({ copiedBytes, offsetLag }) => Object.assign(entry, { copiedBytes, offsetLag }),
       onWaiting: (reason) => Object.assign(entry, { reason, state: reason === null ? 'copying' : 'waiting' }),
     }
