@@ -343,9 +343,10 @@ export class Cleaning {
       const job = cleaningJob(found, timeMs, keepsTombstones, hold, this.#options.time.doubtMs())
       report = await clean(job, { swapIn, signal })
     } catch (error) {
-      // Retention may have deleted the segments that the pass was about to read.
+      // Retention may have deleted the segments that the pass was about to read. A truncation may have cut those in
+      // which it looks for markers. That always takes the last segment, which no pass replaces.
       const isLeft = log.isClosed || signal.aborted || log.localStartOffset > localStartOffset
-      if (!isLeft) this.#onPassFailed(log, name, error as Error)
+      if (!isLeft && !segments.at(-1)!.isGone) this.#onPassFailed(log, name, error as Error)
       return
     }
     if (report === null || log.isClosed) return

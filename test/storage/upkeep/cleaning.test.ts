@@ -1,6 +1,7 @@
 // Compaction passes that do not succeed: the log is deleted meanwhile, or the pass fails. And the cleaner's state.
 import { setImmediate } from 'node:timers/promises'
 import { expect, test, vi } from 'vitest'
+import { Segment } from '../../../src/storage/log/segment/segment.ts'
 import { Cleaning, type CleaningOptions } from '../../../src/storage/upkeep/cleaning.ts'
 import { logOf } from '../log/segmented-log.ts'
 
@@ -92,6 +93,41 @@ test('a log whose passes fail is checked for damage once, and marked uncleanable
     [4, 1],
   ])
   expect(suspect.mock.calls).toEqual([[log]])
+})
+
+test('a pass whose segments are truncated under it ends quietly', async () => {
+  const log = dirtyLog()
+  log.checkpoint.onRowTaken(1, log.endOffset, false)
+  log.checkpoint.onRowDurable(false)
+  const done = async () => undefined
+  const complaints: string[] = []
+  const clean = vi.fn(async () => {
+    const { identity, baseOffset } = log.active
+    vi.spyOn(log, 'drainedOffset', 'get').mockImplementation(() => log.endOffset)
+    log.truncateTo(baseOffset, new Segment(identity, baseOffset, 0), null)
+    throw new Error('no batch at 3001')
+  })
+  const options = {
+    logs: () => new Set([log]),
+    guard: { now: () => 1 },
+    isEnabled: true,
+    backoffMs: 0,
+    drainer: { drainTo: done },
+    checkpoint: done,
+    retentionHolds: { refreshOffsets: done },
+    clean,
+    suspect: () => complaints.push('suspected'),
+    areAllInSync: () => true,
+    log: { error: (_: object, line: string) => complaints.push(line) },
+    wake: done,
+    onFailure: (error: Error) => complaints.push(error.message),
+  }
+  const cleaning = new Cleaning(options as unknown as CleaningOptions)
+  cleaning.open(0)
+  cleaning.run(1, 1)
+  await setImmediate()
+  await expect(clean.mock.results[0]!.value).rejects.toThrow('no batch at 3001')
+  expect(complaints).toEqual([])
 })
 
 test('the time since the last scan grows while the shard does not tick', () => {
