@@ -5,6 +5,7 @@ import { DURABLE, REPLICA_SYNCED } from '../../../src/base/model/offset-marks.ts
 import { loadNative } from '../../../src/base/native/load.ts'
 import { setBatchBaseOffset, setBatchLeaderEpoch, TRANSACTIONAL } from '../../../src/base/wire/record-batch.ts'
 import { RecordBatchBuilder } from '../../../src/base/wire/record-batch-builder.ts'
+import { PartitionResponses } from '../../../src/server/shard/replica/partition-responses.ts'
 import { markerBatch } from '../../../src/storage/log/producers/transaction-marker.ts'
 import { batchOf, recordsIn } from '../../kit/batches.ts'
 import { fetch, offsetAt, produce } from '../../kit/client.ts'
@@ -152,6 +153,24 @@ describe('a follower adapts its log to the leader', () => {
     third.respond(SESSION, topicId, { records: leadersBatch(['c'], 1), highWatermark: 2 })
     ;(await nextOf(topicId)).respond(SESSION)
     expect(await lead(partition)).toEqual([2, ['a', 'c']])
+  })
+
+  test.each([
+    ['orders', false, ['warn', 2]],
+    ['__consumer_offsets', true, ['info', 0]],
+  ])('counts the uncommitted end of %s as lost only if it can have acks=1', (name, isInternal, told) => {
+    const seen: unknown[] = []
+    const options = {
+      log: { info: () => seen.unshift('info'), warn: () => seen.unshift('warn') },
+      counters: { add: (_: number, count: number) => seen.push(count) },
+      changes: { truncate: () => undefined },
+    }
+    const partitions = { resume: () => undefined, suspendDuring: () => undefined }
+    const log = { endOffset: 5, highWatermark: 3, partition: { leaderEpoch: 1, formerAcknowledgedEnd: 5 } }
+    const partition = { log, requestedEpoch: 1, route: { topic: { isInternal, image: { name } } } }
+    const responses = new PartitionResponses(options as never, partitions as never, () => undefined)
+    responses.applyLeaderRange(partition as never, 0, 3)
+    expect(seen).toEqual(told)
   })
 
   test('leads only after the truncation, if it is elected meanwhile', async () => {

@@ -263,7 +263,9 @@ export class PartitionResponses {
     partition.leaderStartOffset = Math.min(partition.leaderStartOffset, offset)
     const { endOffset, highWatermark } = log
     const { leaderId: leader, counters, log: lines } = this.#options
-    const acknowledgedEnd = Math.max(highWatermark, Math.min(endOffset, log.partition.formerAcknowledgedEnd))
+    // Only coordinators write to an internal topic, and always with acks=all.
+    const formerEnd = partition.route.topic.isInternal ? 0 : log.partition.formerAcknowledgedEnd
+    const acknowledgedEnd = Math.max(highWatermark, Math.min(endOffset, formerEnd))
     const droppedCount = Math.max(0, acknowledgedEnd - offset)
     counters.add(COUNTER.droppedRecords, droppedCount)
     const fields = { ...nameOf(partition), leader, offset, endOffset, highWatermark, droppedCount }
