@@ -6,6 +6,7 @@ import { Operation, ResourceType } from '../../base/model/acl.ts'
 import { ErrorCode, errorName } from '../../base/model/error-codes.ts'
 import { DURABLE, LOG_END_TIMESTAMP } from '../../base/model/offset-marks.ts'
 import { DEBUGGING_REPLICA_ID, UP_TO_HIGH_WATERMARK } from '../../base/model/protocol-values.ts'
+import type { MetadataResponseTopic } from '../../base/wire/generated/03-metadata.ts'
 import { type WritableTxnMarker, writeTxnMarkersApi } from '../../base/wire/generated/27-write-txn-markers.ts'
 import { describeProducersApi, type ProducerState } from '../../base/wire/generated/61-describe-producers.ts'
 import { deleteRecords } from '../apis.ts'
@@ -18,6 +19,7 @@ import { addressesIn, leadersIn, metadataOf, soleAddressOf } from '../routing/me
 import type { NodeLink } from '../routing/node-link.ts'
 import { errorLines } from './errors.ts'
 import { deniedAmong } from './own-rights.ts'
+import type { LeaderViews } from './steady-leaders.ts'
 
 const TIMEOUT_MS = 30_000
 
@@ -64,9 +66,28 @@ export class Cluster extends Brokers {
     return offline === 0 ? lines : [...lines, `${offline} partitions of ${topic} have no leader`]
   }
 
-  /** Resolves to the leader epoch of each partition of the internal topic, if the user may describe that. */
+  /** Asks every broker for the leaders of the topics that the user may describe. */
+  async leaderViews(topics: readonly string[]): Promise<LeaderViews> {
+    const denied = await deniedAmong(this.client, Operation.Describe, ResourceType.Topic, topics)
+    const allowed = topics.filter((topic) => !denied.has(topic))
+    const views = new Map<number, readonly MetadataResponseTopic[]>()
+    await this.eachBroker(async (broker, nodeId) => {
+      views.set(nodeId, (await metadataOf(broker, allowed)).topics)
+    })
+    return views
+  }
+
+  /**
+   * Resolves to the leader epoch of each partition of the internal topic, if the user may describe that. It is the
+   * highest that any broker knows, because one broker's metadata may lag.
+   */
   async leaderEpochsOf(topic: string): Promise<ReadonlyMap<number, number>> {
-    return new Map((await this.#internalPartitionsOf(topic))?.map((each) => [each.partitionIndex, each.leaderEpoch]))
+    const epochs = new Map<number, number>()
+    for (const { partitions } of [...(await this.leaderViews([topic])).values()].flat()) {
+      for (const { partitionIndex, leaderEpoch } of partitions)
+        epochs.set(partitionIndex, Math.max(leaderEpoch, epochs.get(partitionIndex) ?? leaderEpoch))
+    }
+    return epochs
   }
 
   /** Resolves to null if the user may not describe the topic, which no tenant needs to. */

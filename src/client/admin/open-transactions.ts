@@ -14,6 +14,7 @@ import { RefusedError, throwIfError } from '../client.ts'
 import { nameOf, type TopicPartition } from '../partitions.ts'
 import type { Cluster, FoundProducers } from './cluster.ts'
 import { errorLines } from './errors.ts'
+import { areLeadersSteady } from './steady-leaders.ts'
 
 export interface OpenTransaction extends TopicPartition {
   readonly startOffset: number
@@ -24,14 +25,28 @@ export interface OpenTransaction extends TopicPartition {
   readonly owner: TransactionState | null
 }
 
+interface Survey {
+  readonly open: readonly OpenTransaction[]
+  readonly errors: readonly string[]
+}
+
 /**
  * Lists the partitions' open transactions by offset, and the partitions that failed. Throws a `RefusedError` if a
- * coordinator is missing.
+ * coordinator is missing, or if a transaction seems to hang while a leader is changing.
  */
-export async function openTransactionsIn(
-  cluster: Cluster,
-  partitions: readonly TopicPartition[],
-): Promise<{ readonly open: readonly OpenTransaction[]; readonly errors: readonly string[] }> {
+export async function openTransactionsIn(cluster: Cluster, partitions: readonly TopicPartition[]): Promise<Survey> {
+  const first = await survey(cluster, partitions)
+  if (first.open.every(({ owner }) => owner !== null)) return first
+
+  const topics = [...new Set([TRANSACTIONS_TOPIC, ...first.open.map(({ topic }) => topic)])]
+  const before = await cluster.leaderViews(topics)
+  const second = await survey(cluster, partitions)
+  const suspects = second.open.filter(({ owner }) => owner === null)
+  if (suspects.length === 0 || areLeadersSteady(before, await cluster.leaderViews(topics), suspects)) return second
+  throw new RefusedError(ErrorCode.CoordinatorNotAvailable, 'a leader or a coordinator is changing: try again')
+}
+
+async function survey(cluster: Cluster, partitions: readonly TopicPartition[]): Promise<Survey> {
   const found = await cluster.producers(partitions)
   const unowned = openIn(found)
   const owners = await ownersOf(cluster, new Set(unowned.map(({ producer }) => producer.producerId)))
@@ -131,6 +146,7 @@ export function fencingEpochOf(
 ): string | null {
   if (!transactionState.startsWith('Prepare')) return null
   if (producer.producerEpoch > producerEpoch) return `producer epoch ${producer.producerEpoch}`
-  const coordinatorEpoch = epochs.get(coordinatorPartition(transactionalId, epochs.size)) ?? -1
+  // An epoch that is unknown, as to a user who may not describe the topic, shows no fencing.
+  const coordinatorEpoch = epochs.get(coordinatorPartition(transactionalId, epochs.size)) ?? Number.POSITIVE_INFINITY
   return producer.coordinatorEpoch > coordinatorEpoch ? `coordinator epoch ${producer.coordinatorEpoch}` : null
 }

@@ -1,9 +1,11 @@
 // Partitions with open transactions that the coordinators do or do not know.
 import { expect, test } from 'vitest'
 import type { Log } from '../../../src/base/observe/log.ts'
+import { metadataApi } from '../../../src/base/wire/generated/03-metadata.ts'
 import type { TransactionState } from '../../../src/base/wire/generated/65-describe-transactions.ts'
 import type { MetadataImage } from '../../../src/cluster/metadata/image.ts'
 import { HangingTransactions } from '../../../src/server/shard/transactions/hanging-transactions.ts'
+import { TransactionOwners } from '../../../src/server/shard/transactions/transaction-owners.ts'
 import type { PartitionLog } from '../../../src/storage/log/partition-log.ts'
 import type { TransactionalProducer } from '../../../src/storage/log/producers/transactions.ts'
 
@@ -98,4 +100,35 @@ test('a shard sets a deadline only while a transaction is open', async () => {
   open.shift()
   await after(10)
   expect(held.nextDeadlineMs()).toBe(Number.POSITIVE_INFINITY)
+})
+
+const ON_ONE = { leaderId: 1, leaderEpoch: 4 }
+const ON_TWO = { leaderId: 2, leaderEpoch: 5 }
+
+// By its own metadata, broker 1 leads the partition, and broker 2 coordinates. Broker 2 gives its view twice.
+test.each([
+  ['is evidence if all agree on the leaders', [ON_TWO, ON_TWO], ON_ONE, []],
+  ['is none while the coordinator does not know of its election', [ON_ONE, ON_ONE], ON_ONE, null],
+  ['is none if the coordinator has learnt of it only since', [ON_ONE, ON_TWO], ON_ONE, null],
+  ['is none if the partition has another leader by now', [ON_TWO, ON_TWO], ON_TWO, null],
+])('that no broker lists a transaction %s', async (_, coordinators, leader, owners) => {
+  const views = coordinators.map((coordinator) => [
+    { name: '__transaction_state', partitions: [{ partitionIndex: 0, ...coordinator }] },
+    { name: 'orders', partitions: [{ partitionIndex: 0, ...leader }] },
+  ])
+  const partitionsOf = (name: string) => [
+    name === 'orders' ? { leader: 1, leaderEpoch: 4 } : { leader: 2, leaderEpoch: 5 },
+  ]
+  const image = {
+    topics: {
+      partitionCountOf: () => 1,
+      internalPartitions: partitionsOf,
+      byName: (name: string) => ({ partitions: partitionsOf(name) }),
+    },
+    brokers: { all: () => [{ id: 1 }, { id: 2 }], isAlive: () => true },
+  }
+  const send = async (_broker: number, { key }: { key: number }) =>
+    key === metadataApi.key ? { topics: views.shift() } : { errorCode: 0, transactionStates: [] }
+  const lookup = new TransactionOwners({ nodeId: 1, image, brokerRequests: { send } } as never)
+  expect(await lookup.of([{ topic: 'orders', partition: 0, producerId: 7 }])).toEqual(owners)
 })

@@ -40,7 +40,8 @@ export async function surveyTransactions(
       cluster,
       led.filter(({ topic }) => !unread.has(topic)),
     )
-    const epochs = open.length === 0 ? new Map() : await cluster.leaderEpochsOf(TRANSACTIONS_TOPIC)
+    const isAnyEnding = open.some(({ owner }) => owner?.transactionState.startsWith('Prepare'))
+    const epochs = isAnyEnding ? await cluster.leaderEpochsOf(TRANSACTIONS_TOPIC) : new Map()
     const stuck = open
       .filter((each) => each.owner === null || fencingEpochOf(each, each.owner, epochs) !== null)
       .map(({ topic, partition, startOffset, owner }) => ({

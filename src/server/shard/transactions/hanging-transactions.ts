@@ -14,7 +14,7 @@ import type { ImageView } from '../../../cluster/metadata/image.ts'
 import { partitionOf } from '../../../cluster/metadata/topics.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import { isHiddenProducer } from '../../../storage/log/policy-answers.ts'
-import type { TransactionOwners } from './transaction-owners.ts'
+import { isOwnerOf, type SoughtTransaction, type TransactionOwners } from './transaction-owners.ts'
 
 /** A shard with many logs scans less often, so that scanning takes a constant share of its time. */
 const SCAN_MS_MIN = 1000
@@ -44,15 +44,14 @@ export interface HeldPartition {
   readonly transactionalId: string | null
   /**
    * The state at the coordinator. It is Hanging if no coordinator knows the transaction, and Unknown if some did not
-   * respond.
+   * respond or a leader is changing.
    */
   readonly state: string
   readonly ms: number
 }
 
-interface OpenTransaction {
+interface OpenTransaction extends SoughtTransaction {
   readonly log: PartitionLog
-  readonly producerId: number
   readonly producerEpoch: number
   readonly startOffset: number
   readonly sinceMs: number
@@ -122,11 +121,13 @@ export class HangingTransactions {
     if (oldest === undefined || log.config.isCopy) return null
     if (isHiddenProducer(log, oldest.producerId)) return null
     const { nodeId, image } = this.#options
-    const { topicId, partition } = log.identity
+    const { topic, topicId, partition } = log.identity
     if (partitionOf(image.topics.byId(topicId), partition)?.leader !== nodeId) return null
     const { producerId, epoch: producerEpoch, firstOffset: startOffset } = oldest
     return {
       log,
+      topic,
+      partition,
       producerId,
       producerEpoch,
       startOffset,
@@ -138,19 +139,14 @@ export class HangingTransactions {
 
   async #findOwners(transactions: readonly OpenTransaction[]): Promise<void> {
     const { owners, log } = this.#options
-    const found = await owners.of([...new Set(transactions.map(({ producerId }) => producerId))])
+    const found = await owners.of(transactions)
     for (const open of transactions) {
-      const { topic, partition } = open.log.identity
-      const owner = found?.find(
-        ({ producerId, topics }) =>
-          producerId === open.producerId &&
-          topics.some((each) => each.topic === topic && each.partitions.includes(partition)),
-      )
+      const owner = found?.find((each) => isOwnerOf(open, each))
       const wasHanging = open.owner === null
       // A transaction that has ended meanwhile is unknown to the coordinators too.
       open.owner = found === null || !this.#isStillOpen(open) ? undefined : (owner ?? null)
       if (open.owner !== null || wasHanging) continue
-      const { producerId, producerEpoch, startOffset } = open
+      const { topic, partition, producerId, producerEpoch, startOffset } = open
       const command = `millrace transaction abort --topic ${topic}:${partition} --start-offset ${startOffset}`
       log.warn(
         { partition: `${topic}-${partition}`, producerId, producerEpoch, startOffset },
@@ -159,9 +155,10 @@ export class HangingTransactions {
     }
   }
 
+  /** Only the leader can tell, since any other replica may lack the marker. */
   #isStillOpen(open: OpenTransaction): boolean {
-    const [oldest] = open.log.transactions?.open ?? []
-    return oldest?.producerId === open.producerId && oldest.firstOffset === open.startOffset
+    const oldest = open.log.isClosed ? null : this.#oldestOf(open.log, open.sinceMs)
+    return oldest !== null && isSame(oldest, open)
   }
 }
 
