@@ -109,7 +109,7 @@ test('a pass whose segments are truncated under it ends quietly', async () => {
   })
   const options = {
     logs: () => new Set([log]),
-    guard: { now: () => 1 },
+    time: { expiryMs: () => 1, doubtMs: () => 0 },
     isEnabled: true,
     backoffMs: 0,
     drainer: { drainTo: done },
@@ -124,7 +124,7 @@ test('a pass whose segments are truncated under it ends quietly', async () => {
   }
   const cleaning = new Cleaning(options as unknown as CleaningOptions)
   cleaning.open(0)
-  cleaning.run(1, 1)
+  cleaning.run(1)
   await setImmediate()
   await expect(clean.mock.results[0]!.value).rejects.toThrow('no batch at 3001')
   expect(complaints).toEqual([])
