@@ -101,9 +101,6 @@ async function runStart(file: string | undefined, { override = [] }: { override?
   // To save memory, V8 runs full collections on threads that make little garbage. Records wait for each of them. The
   // flag counts for threads that start after it is set.
   setFlagsFromString('--no-memory-reducer')
-  // Each shard compiles its own code, and gets only a part of the load to warm it. Node.js 20 has no quick optimizer,
-  // so the slow one begins after a fifth of the usual work. bench/spread.ts shows the effect.
-  if (process.versions.node.startsWith('20.')) setFlagsFromString('--interrupt-budget=12000')
   // These are loaded lazily, because the other commands do not need them.
   const [{ startWorkers }, { createLog }, { start }] = await Promise.all([
     import('../../server/broker/threads/shard-handle.ts'),

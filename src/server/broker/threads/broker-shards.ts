@@ -39,7 +39,9 @@ import { RunningShards } from './running-shards.ts'
 import { callingThread, type ShardHandle, type ShardThread, workerThread } from './shard-handle.ts'
 import { type RunParts, ShardLauncher, type ShardsHost } from './shard-launcher.ts'
 
-/** Where the shards run: in workers that are already started, in new workers, or as one shard on the calling thread. */
+/**
+ * Where the shards run: in workers that the command has started, in new workers, or as one shard on the calling thread.
+ */
 export type ShardsPlace = readonly ShardThread[] | 'workers' | 'here'
 
 export interface BrokerShardsOptions extends ShardsHost {
@@ -267,7 +269,13 @@ export class BrokerShards {
     }
     const onVacated = () => scaling.onVacated()
     const parts = { ...this.#options, ...run, applied }
-    const launcher = new ShardLauncher({ ...parts, isInline: where === 'here', onShardDisk, onVacated })
+    const launcher = new ShardLauncher({
+      ...parts,
+      isInline: where === 'here',
+      ownsProcess: typeof where !== 'string',
+      onShardDisk,
+      onVacated,
+    })
     const running = new RunningShards({
       ...parts,
       launcher,
