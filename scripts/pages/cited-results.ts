@@ -17,9 +17,12 @@ export const TRANSACTIONS = new ResultPage('row-26-transactions-kafka-default')
 export const TABLES = new ResultPage('tables')
 export const IDLE_CLUSTERS = new ResultPage('scale-idle')
 export const MANY_PARTITIONS = new ResultPage('scale-partitions')
+export const CORES = new ResultPage('cores')
+export const SPREAD = new ResultPage('spread')
 
-/** Only these pages of bench/results are committed. All are of one build, which the manual names. */
-export const CITED_RESULTS = [
+/** The pages of each of these two lists are of one build, which the manual names. */
+export const SCALING_RESULTS = [CORES, SPREAD]
+export const MAIN_RESULTS = [
   DEFAULTS,
   BOTH_FSYNC,
   BOTH_CACHE,
@@ -37,6 +40,9 @@ export const CITED_RESULTS = [
   IDLE_CLUSTERS,
   MANY_PARTITIONS,
 ]
+
+/** Only these pages of bench/results are committed. */
+export const CITED_RESULTS = [...MAIN_RESULTS, ...SCALING_RESULTS]
 
 /** These are the titles of measures in the results. */
 export const THROUGHPUT = 'throughput, MB/s'

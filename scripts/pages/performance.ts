@@ -3,9 +3,9 @@ import {
   BARE,
   BOTH_CACHE,
   BOTH_FSYNC,
-  CITED_RESULTS,
   COMPACTION,
   CONSUMERS,
+  CORES,
   CPU_PER_GB,
   DEFAULTS,
   DEVICE_WRITES,
@@ -13,10 +13,13 @@ import {
   IDLE,
   IDLE_CLUSTERS,
   KILL,
+  MAIN_RESULTS,
   MANY_PARTITIONS,
   NODE_CLIENTS,
   REPLICATED,
+  SCALING_RESULTS,
   SHARDS,
+  SPREAD,
   TABLES,
   THROUGHPUT,
   TRANSACTIONS,
@@ -110,6 +113,10 @@ export function performanceTables(): Record<string, string> {
     engine: engineTable(),
     'table puts': tablePutsTable(),
     'table loading': tableLoadingTable(),
+    'scaling machine': table(['Build', 'Machine'], [originOf(SCALING_RESULTS)]),
+    cores: coresTable(),
+    'busy starts': busyStartsTable(),
+    spread: spreadTable(),
     shards: shardsTable(),
     'large host': largeHostTable({ java: LOADS.java.title, wide: LOADS.wide.title }),
     'idle clusters': idleClustersTable(),
@@ -132,12 +139,56 @@ export function readmeTables(): Record<string, string> {
 }
 
 function machineTable(): string {
-  const factOf = (key: string) => commonFact(CITED_RESULTS, key)
   const kafka = /Apache Kafka [\d.]+/.exec(DEFAULTS.fact('Apache Kafka'))![0]
-  const machine = `${factOf('cpu')}, ${factOf('memoryGb')} GB of memory, ${factOf('kernel')}`
+  const [build, machine] = originOf(MAIN_RESULTS)
+  return table(['Build', 'Peer', 'Machine'], [[build, kafka, machine]])
+}
+
+function originOf(pages: readonly ResultPage[]): [build: string, machine: string] {
+  const factOf = (key: string) => commonFact(pages, key)
   const commit = factOf('commit')
   if (!/^[\da-f]+$/.test(commit)) throw new Error(`the results are of ${commit}: commit, and measure again`)
-  return table(['Build', 'Peer', 'Machine'], [[`\`${commit}\` on Node ${factOf('node')}`, kafka, machine]])
+  return [
+    `\`${commit}\` on Node ${factOf('node')}`,
+    `${factOf('cpu')}, ${factOf('memoryGb')} GB of memory, ${factOf('kernel')}`,
+  ]
+}
+
+function coresTable(): string {
+  const hosts: Titles = Object.fromEntries([2, 16, 64].map((cores) => [`${cores} cores`, `${cores}`]))
+  const columns: Titles = {
+    'Memory, MB': 'resident, MB',
+    'Disk, MB': 'disk, MB',
+    'First start, CPU-s': 'first start, CPU-s',
+    'Second start, CPU-s': 'second start, CPU-s',
+  }
+  return excerpt(CORES, 'Node reports', hosts, columns)
+}
+
+function busyStartsTable(): string {
+  const nodes: Titles = Object.fromEntries([8, 16, 32].map((count) => [`${count} shards`, `${count} shards`]))
+  const columns: Titles = {
+    'After a stop, CPU-s': 'after a stop, CPU-s',
+    'After a kill, CPU-s': 'after a kill, CPU-s',
+    'After a kill, MB read': 'after a kill, MB read',
+  }
+  return excerpt(CORES, 'A start with', nodes, columns)
+}
+
+function spreadTable(): string {
+  const loads: Titles = {
+    'One record of 200 B in each request': '`single`',
+    '16 KB batches, a partition for each connection': '`own`',
+    '32 batches of 2 KB in each request': '`keyed`',
+    'Batches with gzip': '`gzip`',
+    'A queue': '`queue`',
+    'Three nodes with four shards each': '`cluster`',
+  }
+  const columns: Titles = {
+    'Rate that the busiest thread allows': 'speed-up that the busiest thread allows',
+    'CPU for a record': 'CPU, × one shard',
+  }
+  return excerpt(SPREAD, 'Eight shards, as a multiple of one', loads, columns)
 }
 
 function comparison(page: ResultPage, variants: readonly (keyof typeof LOADS)[], peer = 'Apache Kafka'): string {
