@@ -7,6 +7,7 @@ import { loadSettings, type Settings } from '../../src/base/config/settings.ts'
 import type { Clock } from '../../src/base/lib/env.ts'
 import { Limited } from '../../src/base/lib/limited.ts'
 import { NodeTime } from '../../src/base/lib/node-time.ts'
+import { HOUR_MS } from '../../src/base/lib/units.ts'
 import { Arena, ArenaView } from '../../src/base/memory/arena.ts'
 import type { DamageMark } from '../../src/base/model/damage.ts'
 import type { Native } from '../../src/base/native/contract.ts'
@@ -445,7 +446,7 @@ export class SmallNode {
     fence = async (_marks: readonly DamageMark[]) => {},
   } = {}): Promise<void> {
     // As on a single node, the clock of the start is trusted until it jumps.
-    new NodeTime(this.clock, this.#shared.time, 0).setTrusted(this.wallAheadMs)
+    new NodeTime(this.clock, this.#shared.time).setTrusted(this.wallAheadMs, HOUR_MS)
     const survey = (_path: string, number: number) =>
       surveyLastRun(this.scaler.runningIn(number), (index) => this.shards[index]!.logs)
     const surveys = await this.settle(Promise.all(this.#paths.map(survey)))

@@ -254,7 +254,12 @@ export const EXTENSIONS: readonly Extension[] = [
   {
     capability: 'verdicts',
     reason: 'Clocks are compared at each heartbeat, and a call of their own would double the requests of an idle node.',
-    tags: ['BrokerHeartbeatRequest.health', 'BrokerHeartbeatResponse.majorityMs'],
+    tags: [
+      'BrokerHeartbeatRequest.health',
+      'BrokerHeartbeatRequest.health.trustedMs',
+      'BrokerHeartbeatResponse.majorityMs',
+      'BrokerHeartbeatResponse.trustedMs',
+    ],
   },
   {
     capability: null,

@@ -15,9 +15,11 @@ export const CLOCKS_APART_MS_MAX = 60_000
 /** Each is a time less the monotonic one, which all threads share. It is NaN while unknown, which passes each check. */
 const MAJORITY = 0
 const TRUSTED = 1
+/** A clock may leave the trusted time by this much. */
+const TOLERANCE = 2
 
 export function createTimeMemory(): SharedArrayBuffer {
-  const memory = new SharedArrayBuffer(2 * Float64Array.BYTES_PER_ELEMENT)
+  const memory = new SharedArrayBuffer(3 * Float64Array.BYTES_PER_ELEMENT)
   new Float64Array(memory).fill(Number.NaN)
   return memory
 }
@@ -27,14 +29,11 @@ export class NodeTime {
   readonly ownClock: Clock
   readonly stampingClock: Clock
   readonly #distances: Float64Array
-  readonly #jumpMsMax: number
 
-  /** A clock may leave the trusted time by `jumpMsMax`. */
-  constructor(clock: Clock, memory: SharedArrayBuffer, jumpMsMax: number) {
+  constructor(clock: Clock, memory: SharedArrayBuffer) {
     this.ownClock = clock
     this.stampingClock = { nowMs: () => clock.nowMs(), sleep: (ms) => clock.sleep(ms), wallMs: () => this.stampMs() }
     this.#distances = new Float64Array(memory)
-    this.#jumpMsMax = jumpMsMax
   }
 
   /** Whether stamps or expiry leave the machine's clock now. */
@@ -49,8 +48,9 @@ export class NodeTime {
     this.#distances[MAJORITY] = distanceMs
   }
 
-  setTrusted(distanceMs: number): void {
+  setTrusted(distanceMs: number, toleranceMs: number): void {
     this.#distances[TRUSTED] = distanceMs
+    this.#distances[TOLERANCE] = toleranceMs
   }
 
   /** Returns the result of the first check. */
@@ -78,6 +78,6 @@ export class NodeTime {
 
   #jumpMs(nowMs: number, agreedMs: number): number {
     const jumpMs = agreedMs - nowMs - this.#distances[TRUSTED]!
-    return Math.abs(jumpMs) > this.#jumpMsMax ? Math.round(jumpMs) : 0
+    return Math.abs(jumpMs) > this.#distances[TOLERANCE]! ? Math.round(jumpMs) : 0
   }
 }

@@ -26,6 +26,7 @@ import type {
 } from '../../base/wire/generated/metadata-records.ts'
 import type { AnyMetadataRecord } from '../../base/wire/metadata-record.ts'
 import type { Goal, MoveNote, NotedPartition } from '../metadata/move-notes.ts'
+import type { ClusterTime } from './health/judge.ts'
 
 /** A move of the balancer. A `leader` move sets the order of the replicas, and holds a preferred election. */
 export interface PlannedMove {
@@ -162,7 +163,7 @@ export interface Commands {
       readonly leaseResponses?: LeaseResponse[]
       readonly brokenLinks?: BrokenLink[]
       readonly waitingLeaders?: number[]
-      readonly majorityMs?: number
+      readonly time?: ClusterTime
     }>
   }
   /** The broker's host has refused a connection, so the process is gone. Another incarnation may register at once. */

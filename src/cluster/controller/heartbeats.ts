@@ -49,7 +49,7 @@ export function heartbeat(state: ControllerState, request: Heartbeat, nowMs: num
     // Only a broker that some other cannot reach has a use for them.
     ...(brokenLinks.some(({ to }) => to === brokerId) && { brokenLinks }),
     ...(waitingLeaders.length > 0 && { waitingLeaders }),
-    ...(request.health && { majorityMs: hearing.majorityMs ?? NO_MAJORITY }),
+    ...(request.health && { time: hearing.time ?? { majorityMs: NO_MAJORITY } }),
   }
   function* changes(): Changes {
     if (lease !== null && lease.records.length > 0) yield lease.records

@@ -16,7 +16,7 @@ export const brokerHeartbeat = defineControlApi(
     const result = await context.submit('heartbeat', { ...request, controllerWallMs: context.wallMs() })
     if (result.error !== null) return errorResponse(result.error)
     const hasLoad = context.balancer()?.onHeartbeat(request)
-    const { isCaughtUp, isFenced, shouldShutDown, leaseResponses, brokenLinks, waitingLeaders, majorityMs } = result
+    const { isCaughtUp, isFenced, shouldShutDown, leaseResponses, brokenLinks, waitingLeaders, time } = result
     return {
       errorCode: ErrorCode.None,
       isCaughtUp,
@@ -25,7 +25,7 @@ export const brokerHeartbeat = defineControlApi(
       ...(leaseResponses && { leaseResponses: leaseResponses.map((each) => shortened(each, context)) }),
       ...(brokenLinks && { brokenLinks }),
       ...(waitingLeaders && { waitingLeaders }),
-      ...(majorityMs !== undefined && { majorityMs }),
+      ...time,
       ...(hasLoad && { hasLoad }),
     }
   },

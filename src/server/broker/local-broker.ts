@@ -132,7 +132,7 @@ export class LocalBroker implements EngineBroker {
     this.#files = new DirectoryFiles(directories > 1 ? settings['log.dirs'] : [], this.#native)
     const env = realEnvInTurns(turns, this.#files.callsFor)
     this.#env = { ...env, disk: new PatientDisk(env) }
-    this.#time = new NodeTime(env.clock, this.shared.time, settings['millrace.retention.clock.jump.max.ms'])
+    this.#time = new NodeTime(env.clock, this.shared.time)
     this.#counters = Array.from({ length: shards + 1 }, (_, thread) => new Counters(this.shared.counters, thread))
     this.failed = new Promise((resolve) => {
       this.#fail = (error) => {
@@ -211,7 +211,7 @@ export class LocalBroker implements EngineBroker {
             missingSources: () => this.#services.features.flatMap((service) => service.missingSources?.() ?? []),
             relieveDisks: (measured) => this.#relocations!.relieve(measured),
             shards: this.#shards,
-            onClusterTime: (clusterMs) => this.#timeKeeper!.onClusterTime(clusterMs),
+            timeKeeper: () => this.#timeKeeper!,
             leaseMemory: new LeaseMemory(this.shared.lease),
             log,
             onFatal: this.#fail,

@@ -47,7 +47,7 @@ export function createShardCore(
   { openLog, onMessage, local, ...hooks }: CoreHooks,
 ) {
   const { shardIndex, nodeId, shared, settings, native, log, links, arena, arenas, hasFollowers = false } = options
-  const time = new NodeTime(options.env.clock, shared.time, settings['millrace.retention.clock.jump.max.ms'])
+  const time = new NodeTime(options.env.clock, shared.time)
   const clock = time.stampingClock
   const routes = new Routes(shared.shards, openLog, options.directories?.ids, nodeId, settings.cluster === null)
   const holds = new DescriptorHolds(shared.descriptorHolds)

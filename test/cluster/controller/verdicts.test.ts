@@ -23,10 +23,12 @@ const secondOf = (id: number) => uuid(6000 + id)
 class Day extends ClusterPlay {
   readonly ids: number[]
   readonly offsetsMs = new Map<number, number>()
+  /** These brokers know how much time has passed. */
+  readonly witnesses = new Set<number>()
   readonly full = new Map<number, string[]>()
   readonly unreached = new Map<number, number[]>()
   readonly leased = new Set<number>()
-  readonly responses = new Map<number, { majorityMs?: number; leaseResponses?: { isRecalled: boolean }[] }>()
+  readonly responses = new Map<number, { time?: { majorityMs: number }; leaseResponses?: { isRecalled: boolean }[] }>()
   #sequence = 0
 
   constructor(ids = [1, 2, 3], { nodeId = 1, earlierId = -1 } = {}) {
@@ -64,7 +66,13 @@ class Day extends ClusterPlay {
     const { result } = this.do('heartbeat', {
       ...this.heartbeatOf(id),
       controllerWallMs: wallMsOf(this.controller.settings.cluster!.nodeId),
-      health: [{ wallMs: wallMsOf(id), fullLogDirs: this.full.get(id) ?? [] }],
+      health: [
+        {
+          wallMs: wallMsOf(id),
+          fullLogDirs: this.full.get(id) ?? [],
+          ...(this.witnesses.has(id) && { trustedMs: T + this.nowMs }),
+        },
+      ],
       unreachedBrokers: this.unreached.get(id) ?? [],
       leaseClaims: [{ sequence: ++this.#sequence, isHeld: this.leased.has(id), isWanted: false }],
     })
@@ -89,7 +97,7 @@ test('a healthy cluster writes nothing, and hears the time', () => {
   const { offset } = day.committed
   day.offsetsMs.set(2, 59_000).set(3, -1000)
   day.rounds(10)
-  expect([day.committed.offset, day.responses.get(2)!.majorityMs]).toEqual([offset, T + day.nowMs])
+  expect([day.committed.offset, day.responses.get(2)!.time!.majorityMs]).toEqual([offset, T + day.nowMs])
 })
 
 describe('clocks', () => {
@@ -99,7 +107,7 @@ describe('clocks', () => {
       const day = new Day()
       day.offsetsMs.set(1, offsetMs)
       day.rounds(1)
-      expect([day.responses.get(1)!.majorityMs, day.verdicts]).toEqual([T + day.nowMs, {}])
+      expect([day.responses.get(1)!.time!.majorityMs, day.verdicts]).toEqual([T + day.nowMs, {}])
       day.rounds(3)
       expect([day.verdicts, day.leaders]).toEqual([{ 1: { clock: { offsetMs, isDisputed: false } } }, [2, 2, 2]])
       day.do('elect-leaders', { election: 'preferred', partitions: null })
@@ -119,7 +127,7 @@ describe('clocks', () => {
     const { verdicts } = day
     day.failOver()
     day.rounds(30, [1])
-    expect([day.verdicts, day.responses.get(1)!.majorityMs]).toEqual([verdicts, NO_MAJORITY])
+    expect([day.verdicts, day.responses.get(1)!.time!.majorityMs]).toEqual([verdicts, NO_MAJORITY])
   })
 
   test('clocks that are all set at once are not blamed', () => {
@@ -133,6 +141,24 @@ describe('clocks', () => {
     expect(day.committed.offset).toBe(offset)
   })
 
+  test('a broker that starts after all clocks have jumped hears the time that has passed, also from a new controller', () => {
+    const day = new Day()
+    for (const id of day.ids) day.offsetsMs.set(id, MONTH_MS)
+    day.witnesses.add(1)
+    day.failOver()
+    day.rounds(1, [2, 3])
+    expect(day.responses.get(3)!.time).toEqual({ majorityMs: NO_MAJORITY })
+    day.rounds(1)
+    expect(day.responses.get(3)!.time).toEqual({ majorityMs: T + day.nowMs + MONTH_MS, trustedMs: T + day.nowMs })
+  })
+
+  test('brokers that all start anew wait only briefly for one that stays down', () => {
+    const day = new Day()
+    day.failOver()
+    day.rounds(4, [1, 2])
+    expect(day.responses.get(2)!.time).toEqual({ majorityMs: T + day.nowMs })
+  })
+
   test('of two nodes that disagree neither is believed, and neither hands over', () => {
     const day = new Day([1, 2])
     day.offsetsMs.set(1, MONTH_MS)
@@ -141,15 +167,15 @@ describe('clocks', () => {
       { 2: { clock: { offsetMs: -MONTH_MS, isDisputed: true } } },
       [1, 1, 1],
     ])
-    expect(day.ids.map((id) => day.responses.get(id)!.majorityMs)).toEqual([NO_MAJORITY, NO_MAJORITY])
+    expect(day.ids.map((id) => day.responses.get(id)!.time!.majorityMs)).toEqual([NO_MAJORITY, NO_MAJORITY])
   })
 
   test('dead brokers are no voters, but one node alone is no majority', () => {
     const day = new Day([1, 2, 3, 4, 5])
     day.rounds(20, [1, 2])
-    expect(day.responses.get(1)!.majorityMs).toBe(T + day.nowMs)
+    expect(day.responses.get(1)!.time!.majorityMs).toBe(T + day.nowMs)
     day.rounds(20, [1])
-    expect(day.responses.get(1)!.majorityMs).toBe(NO_MAJORITY)
+    expect(day.responses.get(1)!.time!.majorityMs).toBe(NO_MAJORITY)
   })
 
   test('an active controller that is no broker is judged too', () => {

@@ -8,6 +8,7 @@
 // A request has one claim of the lease, and the response has one element for it.
 // After a response with hasLoad, isLoadRepeated stands in for a report that has not changed.
 // A request has one element of health. The response's majorityMs is -1 while no majority agrees on the time.
+// A trustedMs is the time by a clock that never jumped. A node that has just started knows none.
 
 import { ZERO_UUID } from '../../model/uuid.ts'
 import { getInt64, setInt64 } from '../../lib/int64.ts'
@@ -80,7 +81,7 @@ export function readBrokerHeartbeatRequest(reader: Reader, version: number): Bro
     } else if (tag === 10005) {
       into.lateFollowers = reader.readInt32s(reader.readArrayCount(true, 4, 16))
     } else if (tag === 10006) {
-      into.health = readItems(reader, version, reader.readArrayCount(true, 10, 104), readNodeHealth)
+      into.health = readItems(reader, version, reader.readArrayCount(true, 10, 128), readNodeHealth)
     } else reader.position = tagEnd
     reader.endTag(tagEnd)
   }
@@ -410,6 +411,7 @@ function writeLeaseClaim(writer: Writer, _version: number, value: LeaseClaim): v
 export interface NodeHealth {
   wallMs: number
   fullLogDirs: string[]
+  trustedMs?: number
 }
 
 function readNodeHealth(reader: Reader, _version: number): NodeHealth {
@@ -421,7 +423,15 @@ function readNodeHealth(reader: Reader, _version: number): NodeHealth {
   const at = reader.take(8)
   into.wallMs = getInt64(view, at)
   into.fullLogDirs = reader.readUuids(reader.readArrayCount(true, 16, 16))
-  reader.skipTaggedFields()
+  for (let tags = reader.readTagCount(); tags > 0; tags--) {
+    const tag = reader.readUnsignedVarint()
+    const tagEnd = reader.readTagEnd()
+    if (tag === 10000) {
+      const at = reader.take(8)
+      into.trustedMs = getInt64(view, at)
+    } else reader.position = tagEnd
+    reader.endTag(tagEnd)
+  }
   return into
 }
 
@@ -430,7 +440,16 @@ function writeNodeHealth(writer: Writer, _version: number, value: NodeHealth): v
   setInt64(writer.view, at, value.wallMs)
   writer.writeArrayCount(value.fullLogDirs.length, true)
   writer.writeUuids(value.fullLogDirs)
-  writer.writeUnsignedVarint(0)
+  const tagsMark = writer.beginTags()
+  let tags = 0
+  if (value.trustedMs !== undefined) {
+    const mark = writer.beginTag(10000)
+    const at = writer.reserve(8)
+    setInt64(writer.view, at, value.trustedMs)
+    writer.endTag(mark)
+    tags++
+  }
+  writer.endTags(tagsMark, tags)
 }
 
 export interface BrokerHeartbeatResponse {
@@ -444,6 +463,7 @@ export interface BrokerHeartbeatResponse {
   brokenLinks?: BrokenLink[]
   waitingLeaders?: number[]
   majorityMs?: number
+  trustedMs?: number
 }
 
 export function readBrokerHeartbeatResponse(reader: Reader, version: number): BrokerHeartbeatResponse {
@@ -475,6 +495,9 @@ export function readBrokerHeartbeatResponse(reader: Reader, version: number): Br
     } else if (tag === 10004) {
       const at = reader.take(8)
       into.majorityMs = getInt64(view, at)
+    } else if (tag === 10005) {
+      const at = reader.take(8)
+      into.trustedMs = getInt64(view, at)
     } else reader.position = tagEnd
     reader.endTag(tagEnd)
   }
@@ -526,6 +549,13 @@ export function writeBrokerHeartbeatResponse(
     const mark = writer.beginTag(10004)
     const at = writer.reserve(8)
     setInt64(writer.view, at, value.majorityMs)
+    writer.endTag(mark)
+    tags++
+  }
+  if (value.trustedMs !== undefined) {
+    const mark = writer.beginTag(10005)
+    const at = writer.reserve(8)
+    setInt64(writer.view, at, value.trustedMs)
     writer.endTag(mark)
     tags++
   }

@@ -1,12 +1,13 @@
 // The part of a heartbeat that concerns the nodes' health: it is judged, and the verdicts are stored. Pure.
+
 import type { MetadataRecord } from '../../../base/wire/generated/metadata-records.ts'
 import { VERDICT, verdictsOf } from '../../metadata/health/verdicts.ts'
 import type { CommandOf } from '../commands.ts'
 import type { ControllerState } from '../state.ts'
+import type { ClusterTime } from './judge.ts'
 
 export interface Hearing {
-  /** It is null while no majority agrees on the time. */
-  readonly majorityMs: number | null
+  readonly time: ClusterTime | null
   readonly records: readonly MetadataRecord[]
 }
 
@@ -15,7 +16,7 @@ export function hear(state: ControllerState, request: CommandOf<'heartbeat'>, no
   const { brokerId, health, controllerWallMs } = request
   const ownId = settings.cluster?.nodeId
   if (ownId !== undefined && controllerWallMs !== undefined) judge.noteClock(ownId, controllerWallMs, nowMs)
-  if (health?.[0] !== undefined) judge.noteClock(brokerId, health[0].wallMs, nowMs)
+  if (health?.[0] !== undefined) judge.noteReport(brokerId, health[0], nowMs)
 
   const majorityMs = judge.majorityMs(nowMs)
   const records = VERDICT.changes(image, { nodeId: brokerId }, judge.verdictOn(request, majorityMs, nowMs))
@@ -25,5 +26,5 @@ export function hear(state: ControllerState, request: CommandOf<'heartbeat'>, no
     const verdict = nodeId === ownId ? judge.verdictOn({ brokerId: nodeId, health: [] }, majorityMs, nowMs) : null
     records.push(...VERDICT.changes(image, { nodeId }, verdict))
   }
-  return { majorityMs, records }
+  return { time: judge.timeToTell(majorityMs, nowMs), records }
 }

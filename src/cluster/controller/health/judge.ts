@@ -4,7 +4,7 @@
 import { CLOCKS_APART_MS_MAX } from '../../../base/lib/node-time.ts'
 import { peerOfRegistration } from '../../../base/model/capabilities/peer.ts'
 import type { ClockVerdict, Verdict } from '../../../base/model/health/verdicts.ts'
-import type { BrokerHeartbeatRequest } from '../../../base/wire/generated/63-broker-heartbeat.ts'
+import type { BrokerHeartbeatRequest, NodeHealth } from '../../../base/wire/generated/63-broker-heartbeat.ts'
 import { verdictsOf } from '../../metadata/health/verdicts.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 
@@ -18,6 +18,12 @@ const READING_MS_MAX = 30_000
 
 export type Report = Pick<BrokerHeartbeatRequest, 'brokerId' | 'health' | 'unreachedBrokers'>
 
+export interface ClusterTime {
+  readonly majorityMs: number
+  /** It is absent if every broker has just started, so that none knows how much time has passed. */
+  readonly trustedMs?: number
+}
+
 interface Reading {
   readonly atMs: number
   /** This is the node's wall time less the controller's monotonic time. */
@@ -28,6 +34,9 @@ export class Judge {
   readonly #image: MetadataImage
   readonly #ownId: number
   readonly #readings = new Map<number, Reading>()
+  /** These are the times that the brokers trust. The distance is NaN for one that has just started. */
+  readonly #trusts = new Map<number, Reading>()
+  #firstReportMs = Number.POSITIVE_INFINITY
   readonly #farSinceMs = new Map<number, number>()
 
   constructor(image: MetadataImage, ownId: number) {
@@ -37,6 +46,26 @@ export class Judge {
 
   noteClock(nodeId: number, wallMs: number, nowMs: number): void {
     this.#readings.set(nodeId, { atMs: nowMs, distanceMs: wallMs - nowMs })
+  }
+
+  noteReport(brokerId: number, { wallMs, trustedMs = Number.NaN }: NodeHealth, nowMs: number): void {
+    this.noteClock(brokerId, wallMs, nowMs)
+    this.#trusts.set(brokerId, { atMs: nowMs, distanceMs: trustedMs - nowMs })
+    this.#firstReportMs = Math.min(this.#firstReportMs, nowMs)
+  }
+
+  /** Returns null without a majority, and while a broker that has seen its clock jump may not have been heard. */
+  timeToTell(majorityMs: number | null, nowMs: number): ClusterTime | null {
+    if (majorityMs === null) return null
+    const doubtOf = (trustedMs: number) => Math.abs(trustedMs - majorityMs)
+    const trusted = [...this.#trusts.values()]
+      .filter(({ atMs, distanceMs }) => nowMs - atMs <= READING_MS_MAX && !Number.isNaN(distanceMs))
+      .map(({ distanceMs }) => Math.round(nowMs + distanceMs))
+      .sort((a, b) => doubtOf(a) - doubtOf(b))
+    // Of two in the middle, this is the one that doubts more.
+    if (trusted.length > 0) return { majorityMs, trustedMs: trusted[trusted.length >> 1]! }
+    const areAllHeard = [...this.#image.brokers.all()].every(({ id }) => this.#trusts.has(id))
+    return areAllHeard || nowMs - this.#firstReportMs >= EVIDENCE_MS ? { majorityMs } : null
   }
 
   /** Returns null unless more than half of the live nodes agree. One node is enough only if there is no other. */

@@ -54,7 +54,7 @@ export interface ClusterMembershipOptions {
     BrokerShards,
     'fullShards' | 'ledTraffic' | 'isAllReplicated' | 'probe' | 'onBrokenLinks' | 'strandedPartitions'
   >
-  readonly onClusterTime: LifecycleDriverOptions['onClusterTime']
+  readonly timeKeeper: LifecycleDriverOptions['timeKeeper']
   readonly leaseMemory: LeaseMemory
   readonly log: Log
   /** Called if the cluster does not accept this broker. */
@@ -152,7 +152,7 @@ export class ClusterMembership implements Membership {
           Array.from(shards.fullShards).flatMap((index) => directories.ofShard(index).identity?.directoryId ?? []),
         ),
       ],
-      onClusterTime: this.#options.onClusterTime,
+      timeKeeper: this.#options.timeKeeper,
       log,
       onFatal: ({ message }) => onFatal(new Error(plane.quorum.explain(message))),
     })

@@ -16,6 +16,7 @@ import type { ActiveController } from '../active-controller.ts'
 import { ControllerChannel } from '../control/controller-channel.ts'
 import type { NodeConnector } from '../node-connector.ts'
 import type { Registration } from '../registration.ts'
+import type { TimeKeeper } from '../time/time-keeper.ts'
 import {
   BrokerLifecycle,
   explainError,
@@ -40,8 +41,7 @@ export interface LifecycleDriverOptions {
   /** See `BrokerLifecycle`. */
   readonly fencesForDisk: () => boolean
   readonly fullLogDirs: () => Uuid[]
-  /** See `TimeKeeper`. */
-  readonly onClusterTime: (clusterMs: number | null) => void
+  readonly timeKeeper: () => TimeKeeper
   readonly reporter: Pick<LoadReporter, 'slowBroker' | 'cordonedLogDirs' | 'loads'>
   readonly lease: Pick<LeaseDriver, 'claim' | 'onResponse' | 'onHeartbeatFailed'>
   readonly links: Pick<NodeLinks, 'survey' | 'onHeartbeatEnded'>
@@ -194,7 +194,9 @@ export class LifecycleDriver {
 
   async #heartbeat(heartbeat: Heartbeat): Promise<LifecycleEvent> {
     const brokerId = this.#options.settings['node.id']
-    const { clock, reporter, lease, links, fullLogDirs, onClusterTime } = this.#options
+    const { clock, reporter, lease, links, fullLogDirs } = this.#options
+    const timeKeeper = this.#options.timeKeeper()
+    const { witnessedMs } = timeKeeper
     const { offlineLogDirs, isReady, wantShutDown, currentMetadataOffset } = heartbeat
     const claim = lease.claim()
     const ofLinks = isReady && !wantShutDown ? links.survey() : {}
@@ -211,13 +213,28 @@ export class LifecycleDriver {
       slowBroker: reporter.slowBroker,
       ...(isLoadRepeated ? { isLoadRepeated } : { loads }),
       leaseClaims: [claim],
-      health: [{ wallMs: Math.floor(clock.wallMs()), fullLogDirs: fullLogDirs() }],
+      health: [
+        {
+          wallMs: Math.floor(clock.wallMs()),
+          fullLogDirs: fullLogDirs(),
+          ...(witnessedMs !== null && { trustedMs: witnessedMs }),
+        },
+      ],
       ...ofLinks,
     })
 
-    const { errorCode, isFenced, shouldShutDown, leaseResponses, hasLoad, majorityMs = null } = response
+    const {
+      errorCode,
+      isFenced,
+      shouldShutDown,
+      leaseResponses,
+      hasLoad,
+      majorityMs = null,
+      trustedMs = null,
+    } = response
     const isTimely = clock.nowMs() - sentMs <= RESPONSE_AGE_MS_MAX
-    if (errorCode === ErrorCode.None && isTimely && majorityMs !== NO_MAJORITY) onClusterTime(majorityMs)
+    if (errorCode === ErrorCode.None && isTimely && majorityMs !== NO_MAJORITY)
+      timeKeeper.onClusterTime(majorityMs, trustedMs)
     if (hasLoad) this.#confirmedReport = loads[0]
     if (errorCode === ErrorCode.None) lease.onResponse(claim, leaseResponses?.[0])
     else lease.onHeartbeatFailed()

@@ -10,15 +10,16 @@ import { TrustedTime } from './trusted-time.ts'
 import { WallClockGuard } from './wall-clock-guard.ts'
 
 /** A node that is killed sooner after a jump takes the jump for its downtime. */
-const LOOK_MS_MAX = 30_000
+const LOOK_MS_MAX = 2000
 const LOOK_MS_MIN = 100
 
 export class TimeKeeper {
   readonly #time: NodeTime
   readonly #log: Log
-  readonly #guard: WallClockGuard
+  readonly #jumpMsMax: number
   readonly #file: TrustedTime
   readonly #timer: NodeJS.Timeout
+  #guard: WallClockGuard
   /** Without a controller that compares clocks, the guard judges the node's own. */
   #source: 'own clock' | 'majority' | 'none yet'
   #wasWrong = false
@@ -33,9 +34,12 @@ export class TimeKeeper {
     this.#time = time
     this.#log = log
     this.#file = file
-    this.#guard = new WallClockGuard(settings['millrace.retention.clock.jump.max.ms'], file.last, time.ownClock.nowMs())
+    this.#jumpMsMax = settings['millrace.retention.clock.jump.max.ms']
+    const nowMs = time.ownClock.nowMs()
+    this.#guard = new WallClockGuard(this.#jumpMsMax, file.last, nowMs)
     this.#source = settings.cluster === null ? 'own clock' : 'none yet'
-    time.setTrusted(this.#guard.distanceMs)
+    // Until the clock has been checked, nothing expires that had not when the last run ended.
+    time.setTrusted((file.last?.trustedMs ?? 0) - nowMs, 0)
     this.#read()
     const everyMs = Math.min(LOOK_MS_MAX, Math.max(LOOK_MS_MIN, settings['log.retention.check.interval.ms']))
     this.#timer = setInterval(() => this.look(), everyMs).unref()
@@ -50,11 +54,23 @@ export class TimeKeeper {
     return this.#guard.jumpMs
   }
 
-  /** The controller has said what time the majority has. Null means that it compares no clocks. */
-  onClusterTime(clusterMs: number | null): void {
+  /** It is null while the node cannot tell a jump from its downtime. */
+  get witnessedMs(): number | null {
+    const trust = this.#guard.trustAt(this.#time.ownClock.nowMs())
+    return trust === null || (this.#source === 'none yet' && trust.steadyMs === null) ? null : trust.trustedMs
+  }
+
+  /**
+   * The controller has said what time the majority has, or null if it compares no clocks. A node that has just started
+   * goes on from the time that the others trust, since they know how much has passed.
+   */
+  onClusterTime(majorityMs: number | null, trustedMs: number | null): void {
     const time = this.#time
-    this.#source = clusterMs === null ? 'own clock' : 'majority'
-    time.setMajority((clusterMs ?? Number.NaN) - time.ownClock.nowMs())
+    const nowMs = time.ownClock.nowMs()
+    if (this.#source === 'none yet' && trustedMs !== null)
+      this.#guard = new WallClockGuard(this.#jumpMsMax, { trustedMs, steadyMs: this.#file.last?.steadyMs ?? 0 }, nowMs)
+    this.#source = majorityMs === null ? 'own clock' : 'majority'
+    time.setMajority((majorityMs ?? Number.NaN) - nowMs)
     this.#read()
   }
 
@@ -76,7 +92,7 @@ export class TimeKeeper {
     const agreedMs = time.agreedMs(nowMs, wallMs)
     const wasDoubted = guard.jumpMs !== 0
     guard.read(nowMs, agreedMs)
-    time.setTrusted(guard.distanceMs)
+    time.setTrusted(guard.distanceMs, this.#jumpMsMax)
 
     const offsetMs = wallMs - agreedMs
     if (offsetMs !== 0 && !this.#wasWrong)

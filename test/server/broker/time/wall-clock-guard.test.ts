@@ -17,12 +17,14 @@ class Machine {
   nowMs = 17
   /** How far the clock is off. */
   offMs = 0
+  readonly #jumpMaxMs: number
   #guard: WallClockGuard
 
   constructor(lastTrustedMs: number | null = null, jumpMaxMs = HOUR) {
     const clock = { nowMs: () => this.nowMs, wallMs: () => this.trueMs + this.offMs, sleep: async () => {} }
     const lastRun = lastTrustedMs === null ? null : { trustedMs: lastTrustedMs, steadyMs: null }
-    this.time = new NodeTime(clock, createTimeMemory(), jumpMaxMs)
+    this.time = new NodeTime(clock, createTimeMemory())
+    this.#jumpMaxMs = jumpMaxMs
     this.#guard = new WallClockGuard(jumpMaxMs, lastRun, this.nowMs)
   }
 
@@ -37,7 +39,7 @@ class Machine {
   /** How far retention's time is ahead of the true time. */
   lead(): number {
     this.#guard.read(this.nowMs, this.time.agreedMs())
-    this.time.setTrusted(this.#guard.distanceMs)
+    this.time.setTrusted(this.#guard.distanceMs, this.#jumpMaxMs)
     return this.time.expiryMs() - this.trueMs
   }
 
