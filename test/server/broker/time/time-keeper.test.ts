@@ -1,0 +1,53 @@
+// A node of a cluster starts, and hears the controller's time or does not.
+import { expect, onTestFinished, test } from 'vitest'
+import { createTimeMemory, NodeTime } from '../../../../src/base/lib/node-time.ts'
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../../src/base/lib/units.ts'
+import { TimeKeeper } from '../../../../src/server/broker/time/time-keeper.ts'
+import { FakeDisk } from '../../../cluster/raft/fake-disk.ts'
+
+/** An arbitrary wall-clock time. */
+const T = 1_700_000_000_000
+const SETTINGS = {
+  cluster: {},
+  'millrace.retention.clock.jump.max.ms': HOUR_MS,
+  'log.retention.check.interval.ms': MINUTE_MS,
+}
+const LOG = { info() {}, warn() {}, error() {} }
+
+async function start(disk: FakeDisk, wallMs: number) {
+  const time = new NodeTime({ nowMs: () => 17, wallMs: () => wallMs, sleep: async () => {} }, createTimeMemory())
+  const keeper = await TimeKeeper.open(disk, '', time, SETTINGS as never, LOG as never)
+  onTestFinished(() => keeper.close())
+  return { time, keeper }
+}
+
+async function diskOfRunThatEndedAt(wallMs: number): Promise<FakeDisk> {
+  const disk = new FakeDisk()
+  const { keeper } = await start(disk, wallMs)
+  keeper.onClusterTime(wallMs, null)
+  keeper.look()
+  await keeper.close()
+  return disk
+}
+
+test.each([
+  ['that was down', () => diskOfRunThatEndedAt(T - MINUTE_MS)],
+  ['with a new disk', async () => new FakeDisk()],
+])('a node %s shares the doubt of a cluster whose clocks have all jumped', async (_, diskOf) => {
+  const { time, keeper } = await start(await diskOf(), T + 30 * DAY_MS)
+  expect(keeper.witnessedMs).toBeNull()
+  keeper.onClusterTime(T + 30 * DAY_MS, T)
+  expect([time.expiryMs(), time.stampMs(), keeper.witnessedMs]).toEqual([T, T + 30 * DAY_MS, T])
+})
+
+test('a node that was down for years takes that from the others', async () => {
+  const { time, keeper } = await start(await diskOfRunThatEndedAt(T - 800 * DAY_MS), T)
+  keeper.onClusterTime(T, T)
+  expect([time.expiryMs(), time.isCorrected]).toEqual([T, false])
+})
+
+test('until a majority has agreed, nothing expires by a clock that is even a little ahead', async () => {
+  const restarted = await start(await diskOfRunThatEndedAt(T), T + 5 * MINUTE_MS)
+  const fresh = await start(new FakeDisk(), T)
+  expect([restarted.time.expiryMs(), fresh.time.expiryMs(), fresh.time.stampMs()]).toEqual([T, 0, T])
+})
