@@ -59,6 +59,19 @@ test('the limits span the partitions of both shards, which take turns', async ()
   expect(recordsOf(await a.fetch([], { maxRecords: 47, isExact: true })).length).toBe(47)
 })
 
+test('partitions with a backlog take turns, although a request with acknowledgements follows each fetch', async () => {
+  const { member, partitions, produce } = await newQueue(broker, { partitions: 2 })
+  for (const { partition } of partitions) await produce(20, partition)
+  const a = await member('a')
+  const served: number[] = []
+  for (let i = 0; i < 12; i++) {
+    const fetched = await a.fetch(partitions, { ...WAIT, maxRecords: 1, isExact: true })
+    served.push(recordsOf(fetched)[0]!.partition)
+    await a.acknowledge(allOf(fetched, Accept))
+  }
+  expect(served.slice(-4).sort()).toEqual([0, 0, 1, 1])
+})
+
 test('a fetch waits for minBytes', async () => {
   const { member, first, produce } = await newQueue(broker)
   await produce(1)

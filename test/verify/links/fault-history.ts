@@ -93,9 +93,9 @@ class FaultHistory {
   async untilWell(): Promise<void> {
     const sinceMs = performance.now()
     const stalled = () => this.#progress.flatMap(([name, atMs]) => (atMs > sinceMs ? [] : name))
-    await until(() => stalled().length === 0, 2 * STALL_MS).catch(() => undefined)
+    await until(() => stalled().length === 0, STALL_MS).catch(() => undefined)
     const ms = Math.round(performance.now() - sinceMs)
-    this.#report.check(ms <= STALL_MS, `without a fault all goes on after ${ms} ms${listed(stalled())}`)
+    this.#report.check(stalled().length === 0, `without a fault all goes on after ${ms} ms${listed(stalled())}`)
     await until(async () => (await statusOf(this.#cluster))?.isWell === true, 90_000, 'status says that all is well')
   }
 

@@ -134,7 +134,8 @@ export class ShareFetchCall extends ShareCall {
     const error = this.memberError() || (isValid ? ErrorCode.None : ErrorCode.InvalidRequest)
     if (error !== ErrorCode.None) return error
     const added = named.map(({ topicId, partition }) => ({ topicId, partition }))
-    const change = { groupId: member.groupId, memberId: member.memberId, epoch, added, forgotten: this.#forgotten }
+    const { groupId, memberId } = member
+    const change = { groupId, memberId, epoch, added, forgotten: this.#forgotten, takesTurn: !isFull(this.#room) }
     const step =
       epoch === OPENING_EPOCH ? sessions.open(change, connection, this.caller!.principal) : sessions.step(change)
     const session = 'then' in step ? await step : step
@@ -157,10 +158,8 @@ export class ShareFetchCall extends ShareCall {
     return quotas.charge(this.caller!, QuotaKey.Fetch, 0) <= 0
   }
 
-  /** Each request begins with another partition, so that a full one does not starve the rest. */
   #route(partitions: readonly PartitionId[]): void {
-    for (let i = 0; i < partitions.length; i++) {
-      const partition = partitions[(i + this.epoch) % partitions.length]!
+    for (const partition of partitions) {
       const route = this.routeOf(partition, Operation.Read)
       if (typeof route !== 'number') this.#routes.set(route.handle, route)
       else this.rowOf(partition).error = route

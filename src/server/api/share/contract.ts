@@ -76,6 +76,8 @@ export interface SessionStep extends Member {
   readonly epoch: number
   readonly added: readonly PartitionId[]
   readonly forgotten: readonly PartitionId[]
+  /** The request wants records, so the next one begins with another partition. A full one would starve the rest. */
+  readonly takesTurn?: boolean
 }
 
 export interface SteppedSession {

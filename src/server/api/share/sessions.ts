@@ -129,10 +129,17 @@ export class ShareSessions {
     for (const added of step.added) partitions.set(keyOf(added), added)
     for (const forgotten of step.forgotten) partitions.delete(keyOf(forgotten))
     this.#countPartitions(holding, partitions.size - countBefore)
-    if (fits(this.#partitionCount, holding.partitionCount, PARTITIONS_MAX))
-      return { error: ErrorCode.None, partitions: [...partitions.values()] }
-    this.#close(session)
-    return failed(ErrorCode.ShareSessionLimitReached)
+    if (!fits(this.#partitionCount, holding.partitionCount, PARTITIONS_MAX)) {
+      this.#close(session)
+      return failed(ErrorCode.ShareSessionLimitReached)
+    }
+    const inTurn = [...partitions.values()]
+    const [first] = inTurn
+    if (step.takesTurn && first !== undefined) {
+      partitions.delete(keyOf(first))
+      partitions.set(keyOf(first), first)
+    }
+    return { error: ErrorCode.None, partitions: inTurn }
   }
 
   /** The connection has brought the session from another shard. One that the member has opened since prevails. */
