@@ -40,6 +40,8 @@ async function survey(client: Client, cluster: Cluster, readTopics: ReadTopics, 
     surveyTransactions(client, cluster, topics),
   ])
   const hasTimedOut = [controllers, ...brokers.map(({ facts }) => facts)].some(isTimeout)
+  // The controller is reached through that broker, whose own end is no evidence against the quorum.
+  if ('unknown' in controllers && !hasTimedOut) await describeBrokers(client)
   const excuse = hasTimedOut ? delay.excuse(cluster.timeoutMs) : null
   const reassignments = 'unknown' in controllers ? [] : controllers.reassignments
   const lacking = await surveyPartitions(client, cluster, topics, reassignments, brokers)

@@ -170,7 +170,7 @@ function fetchFaults(replica: Replica | undefined, { leader }: Quorum): Fault[] 
     return [
       [
         'silent',
-        `has never fetched metadata from the active controller, node ${leader}: it is down or cut off, or has not joined`,
+        `has never fetched metadata from node ${leader} since that became the active controller: it is down or cut off, or has not joined`,
       ],
     ]
   }
