@@ -1,10 +1,12 @@
 // What the controller makes of the clocks, the log directories and the links that heartbeats report.
+
 import { describe, expect, test } from 'vitest'
+import { HOUR_MS } from '../../../src/base/lib/units.ts'
 import { GENERATION } from '../../../src/base/model/capabilities/peer.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import { NO_MAJORITY } from '../../../src/base/model/health/verdicts.ts'
 import { DirectoryChoice } from '../../../src/cluster/controller/directory-choice.ts'
-import { verdictsOf } from '../../../src/cluster/metadata/health/verdicts.ts'
+import { currentVerdicts, verdictsOf } from '../../../src/cluster/metadata/health/verdicts.ts'
 import { partitionRecord, topicRecord, uuid } from '../metadata/records.ts'
 import { ClusterPlay } from './cluster-play.ts'
 
@@ -172,10 +174,34 @@ describe('clocks', () => {
 
   test('dead brokers are no voters, but one node alone is no majority', () => {
     const day = new Day([1, 2, 3, 4, 5])
+    day.witnesses.add(1)
     day.rounds(20, [1, 2])
     expect(day.responses.get(1)!.time!.majorityMs).toBe(T + day.nowMs)
     day.rounds(20, [1])
     expect(day.responses.get(1)!.time!.majorityMs).toBe(NO_MAJORITY)
+  })
+
+  test('a minority that starts first after an outage is no majority, and one that was named never becomes one', () => {
+    const day = new Day([1, 2, 3, 4, 5])
+    day.failOver()
+    day.rounds(20, [1, 2])
+    expect(day.responses.get(1)!.time!.majorityMs).toBe(NO_MAJORITY)
+    day.rounds(HOUR_MS / HEARTBEAT_MS, [1, 2])
+    expect(day.responses.get(1)!.time!.majorityMs).toBe(T + day.nowMs)
+
+    day.offsetsMs.set(1, MONTH_MS).set(2, MONTH_MS)
+    day.rounds(5)
+    const { verdicts } = day
+    day.rounds(40, [1, 2])
+    expect([Object.keys(verdicts), day.verdicts]).toEqual([['1', '2'], verdicts])
+    expect(day.responses.get(1)!.time!.majorityMs).toBe(NO_MAJORITY)
+  })
+
+  test('a verdict is not shown while a controller of an earlier release is active, which would never end it', () => {
+    const day = new Day([1, 2, 3, 4], { earlierId: 4 })
+    day.offsetsMs.set(2, MONTH_MS)
+    day.rounds(4, [1, 2, 3])
+    expect([-1, 4].map((activeId) => currentVerdicts(day.committed, activeId).size)).toEqual([1, 0])
   })
 
   test('an active controller that is no broker is judged too', () => {

@@ -1,7 +1,9 @@
 // Judges what the nodes report of their clocks, their log directories and their links. Pure. README.md has the rules.
 //
 // Owner: the `Controller`. The verdicts are in the metadata, but the readings of the clocks begin anew with each one.
+
 import { CLOCKS_APART_MS_MAX } from '../../../base/lib/node-time.ts'
+import { HOUR_MS } from '../../../base/lib/units.ts'
 import { peerOfRegistration } from '../../../base/model/capabilities/peer.ts'
 import type { ClockVerdict, Verdict } from '../../../base/model/health/verdicts.ts'
 import type { BrokerHeartbeatRequest, NodeHealth } from '../../../base/wire/generated/63-broker-heartbeat.ts'
@@ -15,6 +17,8 @@ import type { MetadataImage } from '../../metadata/image.ts'
 const EVIDENCE_MS = 5000
 /** A node that has sent no heartbeat for this long is no witness. */
 const READING_MS_MAX = 30_000
+/** After an outage of all, the brokers that are still down keep their votes this long. Retention can wait an hour. */
+const RETURN_MS = HOUR_MS
 
 export type Report = Pick<BrokerHeartbeatRequest, 'brokerId' | 'health' | 'unreachedBrokers'>
 
@@ -58,31 +62,33 @@ export class Judge {
   timeToTell(majorityMs: number | null, nowMs: number): ClusterTime | null {
     if (majorityMs === null) return null
     const doubtOf = (trustedMs: number) => Math.abs(trustedMs - majorityMs)
-    const trusted = [...this.#trusts.values()]
-      .filter(({ atMs, distanceMs }) => nowMs - atMs <= READING_MS_MAX && !Number.isNaN(distanceMs))
-      .map(({ distanceMs }) => Math.round(nowMs + distanceMs))
-      .sort((a, b) => doubtOf(a) - doubtOf(b))
+    const trusted = this.#trustedTimes(nowMs).sort((a, b) => doubtOf(a) - doubtOf(b))
     // Of two in the middle, this is the one that doubts more.
     if (trusted.length > 0) return { majorityMs, trustedMs: trusted[trusted.length >> 1]! }
     const areAllHeard = [...this.#image.brokers.all()].every(({ id }) => this.#trusts.has(id))
     return areAllHeard || nowMs - this.#firstReportMs >= EVIDENCE_MS ? { majorityMs } : null
   }
 
-  /** Returns null unless more than half of the live nodes agree. One node is enough only if there is no other. */
+  /**
+   * Returns null unless more than half of the live nodes agree. One node is enough only if there is no other. Nodes
+   * whose clocks are known to be wrong cannot acquit each other.
+   */
   majorityMs(nowMs: number): number | null {
-    const distances: number[] = []
-    let knownCount = 0
-    let liveCount = 0
-    for (const id of this.#nodeIds()) {
-      const reading = this.#readings.get(id)
-      const isFresh = reading !== undefined && nowMs - reading.atMs <= READING_MS_MAX
-      if (isFresh) distances.push(reading.distanceMs)
-      if (isFresh || this.#image.brokers.isAlive(id)) liveCount++
-      knownCount++
-    }
-    const median = distances.sort((a, b) => a - b)[distances.length >> 1]!
-    const agreeingCount = distances.filter((each) => Math.abs(each - median) <= CLOCKS_APART_MS_MAX).length
-    return 2 * agreeingCount > liveCount && agreeingCount >= Math.min(2, knownCount) ? Math.round(nowMs + median) : null
+    const nodeIds = [...this.#nodeIds()]
+    const distanceOf = (id: number) => this.#readings.get(id)!.distanceMs
+    const heard = nodeIds.filter((id) => isFresh(this.#readings.get(id), nowMs))
+    const median = heard.map(distanceOf).sort((a, b) => a - b)[heard.length >> 1]!
+    const agreeing = heard.filter((id) => Math.abs(distanceOf(id) - median) <= CLOCKS_APART_MS_MAX)
+    const isReturning = nowMs - this.#firstReportMs < RETURN_MS && this.#trustedTimes(nowMs).length === 0
+    const voters = nodeIds.filter(
+      (id) => isReturning || isFresh(this.#readings.get(id), nowMs) || this.#image.brokers.isAlive(id),
+    )
+    const verdicts = verdictsOf(this.#image)
+    const isMajority =
+      2 * agreeing.length > voters.length &&
+      agreeing.length >= Math.min(2, nodeIds.length) &&
+      (nodeIds.length === 1 || agreeing.some((id) => !verdicts.hasWrongClock(id)))
+    return isMajority ? Math.round(nowMs + median) : null
   }
 
   /** Returns null for a healthy node. Its clock must have been noted, if the report has it. */
@@ -123,6 +129,12 @@ export class Judge {
     return isSame || nowMs - sinceMs < EVIDENCE_MS ? standing : { offsetMs, isDisputed }
   }
 
+  #trustedTimes(nowMs: number): number[] {
+    return [...this.#trusts.values()]
+      .filter((trust) => isFresh(trust, nowMs) && !Number.isNaN(trust.distanceMs))
+      .map(({ distanceMs }) => Math.round(nowMs + distanceMs))
+  }
+
   /** Returns the nodes that can report their clocks. */
   #nodeIds(): Set<number> {
     const ids = new Set([this.#ownId])
@@ -130,4 +142,8 @@ export class Judge {
       if (peerOfRegistration(features).supports('verdicts')) ids.add(id)
     return ids
   }
+}
+
+function isFresh(reading: Reading | undefined, nowMs: number): boolean {
+  return reading !== undefined && nowMs - reading.atMs <= READING_MS_MAX
 }

@@ -94,3 +94,11 @@ export function verdictsOf(image: ImageView): Verdicts {
 export function judgesDirectories(image: ImageView): boolean {
   return nodesLacking('verdicts', image, image.controllers.keys()).length === 0
 }
+
+/**
+ * An active controller without the capability ends no verdict, so none that it has inherited says anything of today.
+ */
+export function currentVerdicts(image: ImageView, activeId: number): ReadonlyMap<number, Verdict> {
+  const isInherited = activeId >= 0 && nodesLacking('verdicts', image, [activeId]).some(({ id }) => id === activeId)
+  return isInherited ? new Map() : verdictsOf(image).byNode
+}
