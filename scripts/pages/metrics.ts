@@ -98,7 +98,7 @@ function stagedFamilies(): Promise<Family[]> {
   }
   const faults = [
     linkMetrics(1, [{ to: 2, role: 'broker', address: '', error: '', failingMs: 0 }]),
-    clockMetrics(1, new MetadataImage()),
+    clockMetrics(1, new MetadataImage(), -1),
   ]
   const { metrics, histograms, errors } = stage({
     shards: [shard],

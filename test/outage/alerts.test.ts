@@ -49,7 +49,7 @@ function quorumOf(image: MetadataImage, described: object, uncleanCount = 0) {
         lastReport,
         begunCounts: new Map(),
       } as unknown as BalanceDriver,
-      [linkMetrics(1, isFaulty ? [link] : []), clockMetrics(1, image)],
+      [linkMetrics(1, isFaulty ? [link] : []), clockMetrics(1, image, -1)],
     )
 }
 

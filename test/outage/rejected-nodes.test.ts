@@ -62,7 +62,7 @@ test('a broker of another cluster, and one with the id of a running broker, exit
   expect(stranger).toContain(
     `belongs to another cluster, and this node is formatted with the cluster id ${OTHER_CLUSTER}`,
   )
-  expect(twin).toContain('another running broker has this node.id (DUPLICATE_BROKER_REGISTRATION)')
+  expect(twin).toMatch(/another running broker has this node.id.*\(DUPLICATE_BROKER_REGISTRATION\)/)
 })
 
 test('status and doctor advise eligible leader replicas until they are on, with unchanged exit codes', async () => {

@@ -67,8 +67,10 @@ function* relieveDisk(plan: Plan, source: Broker, disk: Disk): Steps {
     if (target !== null) plan.reassign(partition, partition.replacing(source, target), 'disk', reason)
   }
 
+  let holdsReplicas = false
   const largestFirst = yield* plan.heaviestFirst((partition) => {
     const isOnDisk = partition.replicas.includes(source) && partition.diskOn(source) === disk
+    holdsReplicas ||= isOnDisk
     const canMove = isOnDisk && !partition.isExcluded && partition.state.leader >= 0
     // `heaviestFirst` leaves out weights below 1, so this division drops the replicas below `REPLICA_SHARE_MIN`.
     return canMove ? partition.sizeBytes / (REPLICA_SHARE_MIN * disk.totalBytes) : 0
@@ -85,7 +87,7 @@ function* relieveDisk(plan: Plan, source: Broker, disk: Disk): Steps {
   yield* plan.forEachPartition(moveIfNeeded, largestFirst.toReversed())
 
   // A single broker has nowhere to move replicas to, so its full disk is no obstacle of the balancer.
-  if (bytesAbove(diskShare) > 0 && plan.brokers.length > 1) {
+  if (holdsReplicas && bytesAbove(diskShare) > 0 && plan.brokers.length > 1) {
     plan.addObstacle(`${reason}, and too little of it can move to other brokers`)
   }
 }

@@ -14,7 +14,6 @@ import {
   NO_RELOCATIONS,
   SEES_ALL_TRANSACTIONS,
 } from '../../base/model/private-calls.ts'
-import { verdictsOf } from '../../cluster/metadata/health/verdicts.ts'
 import type { HandledByBroker } from './api-feature.ts'
 import { checkSeals } from './dead-letter-rights.ts'
 import type { ControlContext } from './define-api.ts'
@@ -22,6 +21,7 @@ import { describeHidden, seesAllTransactions } from './hidden-resources.ts'
 import { isLike, serveJsonCall } from './json-shapes.ts'
 import { describeRights } from './own-rights.ts'
 import { clusterDenied, isClusterAllowed } from './permissions.ts'
+import { describeVerdicts } from './verdicts.ts'
 
 export function atBroker<Argument, Result>(
   call: BrokerCall<Argument, Result>,
@@ -37,10 +37,7 @@ const OWN_CALLS = [
   atBroker(DESCRIBE_HIDDEN, async (_, context) => describeHidden(context)),
   atBroker(SEES_ALL_TRANSACTIONS, async (_, context) => seesAllTransactions(context)),
   atBroker(DESCRIBE_LINKS, (_, context) => context.links()),
-  atBroker(DESCRIBE_VERDICTS, async (_, { image, clockJumpMs }) => ({
-    verdicts: Array.from(verdictsOf(image).byNode, ([node, verdict]) => ({ node, ...verdict })),
-    jumpMs: Math.round(clockJumpMs()),
-  })),
+  atBroker(DESCRIBE_VERDICTS, (_, context) => describeVerdicts(context)),
   atBroker(
     DESCRIBE_RELOCATIONS,
     async (_, { relocations, nodeId }) => relocations?.report() ?? { ...NO_RELOCATIONS, nodeId },

@@ -264,6 +264,7 @@ export class FrameLoop {
       isRetentionHeld: reports?.isRetentionHeld ?? false,
       heldForGroups: reports?.heldForGroups ?? { bytes: 0, usedShareMax: 0 },
       isDiskFull: reports?.isDiskFull ?? false,
+      hasLogs: reports?.hasLogs ?? false,
       cleaning: reports?.cleaning ?? { dirtyBytes: 0, dirtyRatioMax: 0, idleMs: 0, logsSetAside: 0 },
       damage: reports?.damage() ?? NO_DAMAGE,
       queueNotices: reports?.queueNotices ?? [],

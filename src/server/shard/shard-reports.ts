@@ -75,6 +75,11 @@ export class ShardReports {
     return this.#options.logs.storage.isFull
   }
 
+  get hasLogs(): boolean {
+    for (const { isClosed } of this.#options.logs.manager.logs) if (!isClosed) return true
+    return false
+  }
+
   /** Whether the in-sync followers have every record that this shard has acknowledged. */
   isAllReplicated(): boolean {
     for (const { isClosed, partition } of this.#options.logs.manager.logs)

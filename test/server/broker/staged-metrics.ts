@@ -25,6 +25,7 @@ export const STATE = {
   isRetentionHeld: true,
   heldForGroups: { bytes: 900, usedShareMax: 0.75 },
   isDiskFull: false,
+  hasLogs: true,
   heldPartitions: [
     {
       topic: 'orders',

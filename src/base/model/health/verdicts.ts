@@ -29,4 +29,6 @@ export interface VerdictReport {
   readonly verdicts: readonly NodeVerdict[]
   /** The broker doubts its time, which has jumped this far ahead. It is 0 otherwise. */
   readonly jumpMs: number
+  /** These paths are of full log directories that harm nobody: they hold no replica, and another one has room. */
+  readonly vacatedDirectories: readonly string[]
 }

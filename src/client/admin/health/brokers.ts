@@ -83,11 +83,12 @@ async function factsOf(broker: Client, node: number): Promise<BrokerFacts> {
   throwIfError(errorCode, errorMessage)
   const pathsOf = (found: typeof directories.results) => found.map(({ logDir }) => logDir)
   const itemsOf = (key: string) => listOf(configs.find(({ name }) => name === key)?.value ?? '')
+  const fullPaths = pathsOf(directories.results.filter(({ usableBytes }) => usableBytes === 0))
   return {
     isController: itemsOf(ROLES).includes('controller'),
     hasAuthorizer: itemsOf(AUTHORIZER).length > 0,
     openListeners: itemsOf(OPEN_LISTENERS),
-    fullDirectories: pathsOf(directories.results.filter(({ usableBytes }) => usableBytes === 0)),
+    fullDirectories: fullPaths.filter((path) => !verdicts?.vacatedDirectories.includes(path)),
     failedDirectories: pathsOf(directories.results.filter((each) => each.errorCode !== ErrorCode.None)),
     queueNotices: directories.queueNotices,
     isElrOn: elr,

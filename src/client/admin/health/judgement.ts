@@ -73,6 +73,7 @@ export function judge(survey: Survey): Status {
   const advice = [
     ...metadataAdvice(brokers),
     ...unservedFileAdvice(brokers),
+    ...brokers.flatMap(vacatedDiskAdvice),
     ...(known?.balance ? balanceAdvice(known.balance, brokers) : []),
     ...queueAdvice(brokers),
     ...openListenerAdvice(brokers),
@@ -99,6 +100,11 @@ export function judge(survey: Survey): Status {
     ...(verdicts.length > 0 && { verdicts }),
     ...Object.assign({}, ...findings.map(({ members }) => members)),
   }
+}
+
+function vacatedDiskAdvice({ node, facts }: SurveyedBroker): string[] {
+  const paths = 'unknown' in facts ? [] : (facts.verdicts?.vacatedDirectories ?? [])
+  return paths.map((path) => `the disk of ${path} on node ${node} is full, but holds no replica, and gets none`)
 }
 
 function noControllerProblem({ unknown }: Unknown): string {

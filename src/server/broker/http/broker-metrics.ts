@@ -238,7 +238,9 @@ export class BrokerMetrics {
       ...this.#options.logDirectories.map(directoryProblem),
     ])
     const stuck = states.flatMap((state, shard) => (state === null ? [shard] : []))
-    const full = states.flatMap((state, shard) => (state?.isDiskFull ? [shard] : []))
+    // A full directory without replicas harms nobody while another one takes the new ones.
+    const hasRoom = states.some((state) => state?.isDiskFull === false)
+    const full = states.flatMap((state, shard) => (state?.isDiskFull && (state.hasLogs || !hasRoom) ? [shard] : []))
     return [
       ...stuck.map((shard) => `shard ${shard} did not respond in ${this.#options.stateTimeoutMs} ms`),
       ...directories.filter((problem) => problem !== null),

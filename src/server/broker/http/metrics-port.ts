@@ -96,7 +96,7 @@ function metricsOf(
   const defaults = serverPropertyOf(configs, settings['node.id'], (name) => settings.given[name])
   const faults = () => [
     linkMetrics(settings['node.id'], node.failingLinks()),
-    clockMetrics(settings['node.id'], plane.image),
+    clockMetrics(settings['node.id'], plane.image, plane.quorum.describe().leaderId),
   ]
   return new BrokerMetrics({
     image: plane.image,

@@ -88,7 +88,8 @@ const STOP_RETRY_MS = 2000
 
 /** A BrokerRegistration response has an error code and no message, so the explanations are here. */
 const EXPLANATIONS: Partial<Record<ErrorCode, string>> = {
-  [ErrorCode.DuplicateBrokerRegistration]: 'another running broker has this node.id',
+  [ErrorCode.DuplicateBrokerRegistration]:
+    'another running broker has this node.id, or the session of a killed one has yet to expire',
   [ErrorCode.InconsistentClusterId]: 'the log directories belong to another cluster than the controllers',
   [ErrorCode.UnsupportedVersion]: 'the cluster has a feature level that this version of millrace does not support',
   [ErrorCode.InvalidRegistration]:

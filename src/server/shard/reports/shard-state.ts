@@ -18,6 +18,7 @@ export interface ShardState {
   heldForGroups: HeldState
   /** Produce requests are rejected for lack of disk space. */
   isDiskFull: boolean
+  hasLogs: boolean
   cleaning: CleaningState
   damage: DamageReport
   /** A long list is truncated. */
