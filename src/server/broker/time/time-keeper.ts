@@ -7,7 +7,7 @@ import type { NodeTime } from '../../../base/lib/node-time.ts'
 import { clearInterval, setInterval } from '../../../base/lib/timers.ts'
 import type { Log } from '../../../base/observe/log.ts'
 import { TrustedTime } from './trusted-time.ts'
-import { WallClockGuard } from './wall-clock-guard.ts'
+import { type Trust, WallClockGuard } from './wall-clock-guard.ts'
 
 /** A node that is killed sooner after a jump takes the jump for its downtime. */
 const LOOK_MS_MAX = 2000
@@ -49,8 +49,7 @@ export class TimeKeeper {
   look(): number {
     this.#read()
     const trust = this.#guard.trustAt(this.#time.ownClock.nowMs())
-    const onFailure = (error: Error) => this.#log.error({ err: error }, 'the next start may not notice a wrong clock')
-    if (trust !== null && !this.#isClosed) this.#storing = this.#file.store(trust).catch(onFailure)
+    if (trust !== null && !this.#isClosed) this.#store(trust)
     return this.#guard.jumpMs
   }
 
@@ -80,6 +79,16 @@ export class TimeKeeper {
     if (this.#time.isCorrected) this.look()
     this.#isClosed = true
     return this.#storing
+  }
+
+  /**
+   * A clock that the majority has overruled is stored as doubted. The next start may meet a controller that compares no
+   * clocks, and must not take the clock's error for its downtime.
+   */
+  #store({ trustedMs, steadyMs }: Trust): void {
+    this.#storing = this.#file
+      .store({ trustedMs, steadyMs: this.#wasWrong ? (steadyMs ?? 0) : steadyMs })
+      .catch((error: Error) => this.#log.error({ err: error }, 'the next start may not notice a wrong clock'))
   }
 
   #read(): void {

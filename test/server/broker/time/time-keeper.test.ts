@@ -51,3 +51,13 @@ test('until a majority has agreed, nothing expires by a clock that is even a lit
   const fresh = await start(new FakeDisk(), T)
   expect([restarted.time.expiryMs(), fresh.time.expiryMs(), fresh.time.stampMs()]).toEqual([T, 0, T])
 })
+
+test('a clock that the majority has overruled stays doubted under a controller that compares no clocks', async () => {
+  const disk = new FakeDisk()
+  const before = await start(disk, T + 30 * DAY_MS)
+  before.keeper.onClusterTime(T, T)
+  await before.keeper.close()
+  const { time, keeper } = await start(disk, T + 30 * DAY_MS)
+  keeper.onClusterTime(null, null)
+  expect(time.expiryMs()).toBe(T)
+})
