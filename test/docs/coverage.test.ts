@@ -5,6 +5,7 @@ import { expect, test } from 'vitest'
 import { BROKER_STATE } from '../../src/base/config/balance-definitions.ts'
 import { DEFINITIONS } from '../../src/base/config/definitions.ts'
 import { isSetterConfig } from '../../src/base/config/groups/dead-letter-topics.ts'
+import { GROUP_CONFIGS } from '../../src/base/config/groups/group-configs.ts'
 import { topicConfigs } from '../../src/base/config/topic-configs.ts'
 import { GENERATION } from '../../src/base/model/capabilities/peer.ts'
 import { leafCommands } from './commands.ts'
@@ -68,6 +69,7 @@ test('npm scripts, settings and metrics in the prose exist', () => {
       return (
         !DEFINITIONS.has(setting) &&
         !topicConfigs.has(setting) &&
+        !GROUP_CONFIGS.has(setting as never) &&
         !isSetterConfig(setting) &&
         ![...hiddenPrefixes, BROKER_STATE, GENERATION.name].includes(setting) &&
         !stateFiles.some((text) => text.includes(`'${setting}'`))

@@ -272,6 +272,11 @@ export const EXTENSIONS: readonly Extension[] = [
     tags: ['StreamsGroupHeartbeatResponse.missingTopics'],
   },
   {
+    capability: 'jobWaits',
+    reason: 'A release and its time must be stored in one write.',
+    tags: ['ShareAcknowledgeRequest.topics.partitions.acknowledgementBatches.delayMs'],
+  },
+  {
     capability: null,
     reason: 'They are stored in records that Apache Kafka must be able to load.',
     tags: [

@@ -8,6 +8,7 @@
 // checked, so no thread goes by a jump even once.
 
 import type { Clock } from './env.ts'
+import { SKIPPED_TIME_BYTES, SkippedTime } from './skipped-time.ts'
 
 /** Two nodes' clocks agree if they differ by no more than this. A heartbeat takes a few seconds at most. */
 export const CLOCKS_APART_MS_MAX = 60_000
@@ -17,10 +18,12 @@ const MAJORITY = 0
 const TRUSTED = 1
 /** A clock may leave the trusted time by this much. */
 const TOLERANCE = 2
+const DISTANCES = 3
+const DISTANCES_BYTES = DISTANCES * Float64Array.BYTES_PER_ELEMENT
 
 export function createTimeMemory(): SharedArrayBuffer {
-  const memory = new SharedArrayBuffer(3 * Float64Array.BYTES_PER_ELEMENT)
-  new Float64Array(memory).fill(Number.NaN)
+  const memory = new SharedArrayBuffer(DISTANCES_BYTES + SKIPPED_TIME_BYTES)
+  new Float64Array(memory, 0, DISTANCES).fill(Number.NaN)
   return memory
 }
 
@@ -28,12 +31,14 @@ export class NodeTime {
   /** This is the machine's clock. The other one's wall time is `stampMs`. */
   readonly ownClock: Clock
   readonly stampingClock: Clock
+  readonly skipped: SkippedTime
   readonly #distances: Float64Array
 
   constructor(clock: Clock, memory: SharedArrayBuffer) {
     this.ownClock = clock
     this.stampingClock = { nowMs: () => clock.nowMs(), sleep: (ms) => clock.sleep(ms), wallMs: () => this.stampMs() }
-    this.#distances = new Float64Array(memory)
+    this.skipped = new SkippedTime(memory, DISTANCES_BYTES)
+    this.#distances = new Float64Array(memory, 0, DISTANCES)
   }
 
   /** Whether stamps or expiry leave the machine's clock now. */

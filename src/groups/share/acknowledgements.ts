@@ -1,5 +1,5 @@
 // Validates a member's acknowledgements of one partition. Pure.
-import { AcknowledgeType } from '../../base/model/acknowledge-type.ts'
+import { AcknowledgeType, DELAY_MS_MAX } from '../../base/model/acknowledge-type.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { AcknowledgementBatch } from './contract.ts'
 import type { Records } from './records.ts'
@@ -27,7 +27,8 @@ export function errorOfAcknowledgements(
 
 function areWellFormed(batches: readonly AcknowledgementBatch[]): boolean {
   let before = -1
-  for (const { firstOffset, lastOffset, acknowledgeTypes: types } of batches) {
+  for (const { firstOffset, lastOffset, acknowledgeTypes: types, delayMs = 0 } of batches) {
+    if (delayMs < 0 || delayMs > DELAY_MS_MAX) return false
     const hasTypes = types.length === 1 || types.length === lastOffset - firstOffset + 1
     const areKnown = types.every((type) => type >= AcknowledgeType.Gap && type <= AcknowledgeType.Renew)
     if (firstOffset <= before || lastOffset < firstOffset || !hasTypes || !areKnown) return false

@@ -18,6 +18,13 @@ export const UNKNOWN = -1
 /** The retry time of a rejected record whose dead letter is not written yet. */
 export const REJECTED = Number.MAX_SAFE_INTEGER
 
+/**
+ * This is added to a retry time that a member has chosen. No config shortens such a wait, and at the same delivery
+ * count it wins the merge against a group's backoff, which can only have come before it. A leader without `jobWaits`
+ * takes it for the group's backoff.
+ */
+export const CHOSEN = 2 ** 52
+
 export interface OffsetRange {
   readonly firstOffset: number
   readonly lastOffset: number
@@ -29,15 +36,17 @@ export interface AcquiredRecords extends OffsetRange {
 
 export interface StateBatch extends AcquiredRecords {
   readonly deliveryState: number
-  /** The wall time at which the backoff of an available record ends, or 0, or `REJECTED`. */
+  /** The wall time at which the wait of an available record ends, perhaps plus `CHOSEN`. Or it is 0, or `REJECTED`. */
   readonly retryAtMs: number
 }
 
 export interface AcknowledgementBatch extends OffsetRange {
   /** It has one type for the whole range, or one for each offset. */
   readonly acknowledgeTypes: readonly number[]
-  /** The member has not tried these records, so their release does not count as a delivery. */
+  /** The release of these records does not count as a delivery. */
   readonly isUnattempted?: boolean
+  /** Those of them that are released wait this long. After a release that counts, the group's backoff comes on top. */
+  readonly delayMs?: number
   /** The error with which the member's handler has failed for the first of these records. */
   readonly failure?: string | null
 }
@@ -102,4 +111,6 @@ export const NOTICE_CAUSES = [
   'short_retention',
   'lost',
   'overtaken',
+  'bare_letters',
+  'short_lived_letters',
 ] as const

@@ -4,7 +4,9 @@
 // so a stored state of any width costs only its ranges, and keys and delays are read anew.
 
 import { backoffMsAfter } from '../../base/lib/backoff.ts'
+import { DELAY_MS_MAX } from '../../base/model/acknowledge-type.ts'
 import {
+  CHOSEN,
   type DeadLetter,
   DeliveryState,
   isSettled,
@@ -37,7 +39,7 @@ export interface RecordsCopy {
   readonly ahead: readonly StateBatch[]
   readonly skipped: readonly OffsetRange[]
   readonly isExtended: boolean
-  readonly counts: Pick<Records, 'deliveredCount' | 'lostCount' | 'hasMemberBackoff' | 'longestDelayMs'>
+  readonly counts: Pick<Records, 'deliveredCount' | 'lostCount' | 'hasMemberBackoff' | 'longestDelayMs' | 'skippedMs'>
 }
 
 export class Records {
@@ -51,15 +53,19 @@ export class Records {
   deliveredCount = 0
   /** The number of offsets that have left the log before they were settled. */
   lostCount = 0
-  /** A member has renewed the lock of a record that it will release, so it waits out backoffs of its own. */
+  /** Members make records wait: by a release with a delay, or without `jobWaits` by renewing their locks. */
   hasMemberBackoff = false
-  /** This is the longest delay that any record had left when it entered the window. */
+  /** This is the longest delay that any record had left when it entered the window, or was released with. */
   longestDelayMs = 0
+  /** The waits allow for this much time that a test has skipped. */
+  skippedMs = 0
   /** The stored ranges from the window's end on. */
   readonly ahead: StateBatches
   readonly #keys: KeyOrder
   /** The offsets that were settled without a write, since the last one. */
   readonly #skipped: { firstOffset: number; lastOffset: number }[] = []
+  /** By offset, the time that a test has skipped during a record's delivery. It comes off the record's next wait. */
+  readonly #headStartsMs = new Map<number, number>()
 
   constructor(
     { startOffset, batches, isExtended }: LoadedState,
@@ -71,6 +77,7 @@ export class Records {
     this.settings = settings
     this.#keys = new KeyOrder(this.window)
     this.ahead = batches
+    this.hasMemberBackoff = batches.timedCount > 0
     this.skipTo(startOffset)
   }
 
@@ -82,8 +89,8 @@ export class Records {
   }
 
   copy(): RecordsCopy {
-    const { window, ahead, isExtended, deliveredCount, lostCount, hasMemberBackoff, longestDelayMs } = this
-    const counts = { deliveredCount, lostCount, hasMemberBackoff, longestDelayMs }
+    const { window, ahead, isExtended, deliveredCount, lostCount, hasMemberBackoff, longestDelayMs, skippedMs } = this
+    const counts = { deliveredCount, lostCount, hasMemberBackoff, longestDelayMs, skippedMs }
     return { window: window.copy(), ahead: ahead.all(), skipped: this.#skipped, isExtended, counts }
   }
 
@@ -105,11 +112,11 @@ export class Records {
     const { window, settings } = this
     const offset = window.end
     const { first } = this.ahead
-    const stored = first?.firstOffset === offset && first.deliveryCount > 0 ? first : undefined
+    const stored = first?.firstOffset === offset && (first.deliveryCount > 0 || first.retryAtMs > 0) ? first : undefined
     const slot = window.enter(stored?.deliveryCount ?? 0)
     if (first !== undefined) this.skipTo(window.end)
-    if (stored !== undefined) this.deliveredCount++
-    else if (facts === null) return slot
+    if (stored === undefined && facts === null) return slot
+    if (window.deliveryCounts[slot]! > 0) this.deliveredCount++
     // Apache Kafka stores no cause, so the delivery count tells it.
     const isRejected =
       stored?.retryAtMs === REJECTED || (stored?.deliveryState === DeliveryState.Archiving && !this.isExhausted(slot))
@@ -118,8 +125,9 @@ export class Records {
       return slot
     }
     const key = facts !== null && settings.isOrderedByKey ? facts.keyOf(offset) : Number.NaN
-    window.timesMs[slot] = stored === undefined ? facts!.dueMsOf(offset) : this.#backoffEndMs(slot, stored.retryAtMs)
-    if (stored === undefined) this.longestDelayMs = Math.max(this.longestDelayMs, window.timesMs[slot]! - this.nowMs)
+    window.timesMs[slot] = stored === undefined ? facts!.dueMsOf(offset) : this.#waitEndMs(stored)
+    if (stored === undefined || stored.retryAtMs > CHOSEN)
+      this.longestDelayMs = Math.max(this.longestDelayMs, window.timesMs[slot]! - this.nowMs)
     if (!Number.isNaN(key) && this.#keys.add(slot, key)) window.set(slot, State.Blocked)
     else this.#free(slot)
     return slot
@@ -163,11 +171,34 @@ export class Records {
     return backoffMsAfter(deliveryCount - 1, retryBackoffMs, retryBackoffMsMax)
   }
 
-  /** A delivered record comes back. */
-  giveBack(slot: number): void {
-    this.window.timesMs[slot] = this.#backoffEndMs(slot, 0)
+  /** A delivered record comes back. It waits for its member's delay, and then for the group's backoff. */
+  giveBack(slot: number, delayMs: number): void {
     if (this.isExhausted(slot)) this.bury(slot, false)
-    else this.#free(slot)
+    else this.#wait(slot, delayMs, this.backoffMsOf(this.window.deliveryCounts[slot]!))
+  }
+
+  /** A record comes back as if it had not been delivered. */
+  undoDelivery(slot: number, delayMs: number): void {
+    if (--this.window.deliveryCounts[slot]! === 0) this.deliveredCount--
+    this.#wait(slot, delayMs, 0)
+  }
+
+  /**
+   * Shortens every wait by the time that a test has skipped since the last call. A test cannot tell when the release of
+   * a record that its handler has ended arrives here, so a record in flight counts as waiting already.
+   */
+  skipUpTo(skippedMs: number): void {
+    const { window } = this
+    const byMs = skippedMs - this.skippedMs
+    this.skippedMs = skippedMs
+    for (const state of [State.Waiting, State.Blocked])
+      window.forEachIn(state, (slot) => window.setTime(slot, Math.max(0, window.timesMs[slot]! - byMs)))
+    for (const state of [State.Acquired, State.Returning]) {
+      window.forEachIn(state, (slot) => {
+        const offset = window.offsets[slot]!
+        this.#headStartsMs.set(offset, (this.#headStartsMs.get(offset) ?? 0) + byMs)
+      })
+    }
   }
 
   /**
@@ -194,6 +225,7 @@ export class Records {
   /** No earlier record of its key may block the record. */
   settle(slot: number): void {
     this.#freeKey(slot)
+    this.#takeHeadStartMs(slot)
     if (this.window.deliveryCounts[slot]! > 0) this.deliveredCount--
     this.window.set(slot, State.Settled)
   }
@@ -201,6 +233,20 @@ export class Records {
   #freeKey(slot: number): void {
     const successor = this.#keys.remove(slot)
     if (successor !== NO_SLOT) this.#free(successor)
+  }
+
+  #takeHeadStartMs(slot: number): number {
+    if (this.#headStartsMs.size === 0) return 0
+    const offset = this.window.offsets[slot]!
+    const headStartMs = this.#headStartsMs.get(offset) ?? 0
+    this.#headStartsMs.delete(offset)
+    return headStartMs
+  }
+
+  #wait(slot: number, delayMs: number, backoffMs: number): void {
+    this.longestDelayMs = Math.max(this.longestDelayMs, delayMs)
+    this.window.timesMs[slot] = this.nowMs + delayMs + backoffMs - this.#takeHeadStartMs(slot)
+    this.#free(slot)
   }
 
   #free(slot: number): void {
@@ -212,9 +258,10 @@ export class Records {
     }
   }
 
-  /** A stored time is by another leader's clock, so it can only shorten the wait. */
-  #backoffEndMs(slot: number, retryAtMs: number): number {
-    const backoffMs = this.backoffMsOf(this.window.deliveryCounts[slot]!)
+  /** The group's backoff follows its present configs, so its stored end can only shorten it. */
+  #waitEndMs({ deliveryCount, retryAtMs }: StateBatch): number {
+    if (retryAtMs > CHOSEN) return this.nowMs + Math.min(DELAY_MS_MAX, retryAtMs - CHOSEN - this.wallMs)
+    const backoffMs = this.backoffMsOf(deliveryCount)
     return this.nowMs + (retryAtMs > 0 ? Math.min(backoffMs, retryAtMs - this.wallMs) : backoffMs)
   }
 }

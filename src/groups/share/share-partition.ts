@@ -135,12 +135,13 @@ export class SharePartition {
     return listOpen(this.#records, kind, from, logEnd)
   }
 
-  /** Ends the locks and the waits that are due. */
-  begin(nowMs: number, wallMs: number, settings: ShareSettings): void {
+  /** Ends the locks and the waits that are due. `skippedMs` is all the time that a test has skipped so far. */
+  begin(nowMs: number, wallMs: number, settings: ShareSettings, skippedMs = 0): void {
     const records = this.#records
     records.nowMs = nowMs
-    records.wallMs = wallMs
+    records.wallMs = wallMs + skippedMs
     records.settings = settings
+    if (skippedMs !== records.skippedMs) records.skipUpTo(skippedMs)
     records.trim()
     if (nowMs < this.deadlineMs) return
     if (nowMs >= this.#writes.pauseEndMs) this.#writes.pauseEndMs = Number.POSITIVE_INFINITY
@@ -168,16 +169,19 @@ export class SharePartition {
       return
     }
     let hasChanged = false
-    for (const { firstOffset, lastOffset, acknowledgeTypes: types, isUnattempted, failure } of batches) {
+    for (const { firstOffset, lastOffset, acknowledgeTypes: types, isUnattempted, failure, delayMs = 0 } of batches) {
       if (typeof failure === 'string' && types[0] === AcknowledgeType.Renew) this.#records.hasMemberBackoff = true
       for (let offset = Math.max(firstOffset, window.start); offset <= lastOffset; offset++) {
         const slot = window.slotFrom(offset)
         const type = types[types.length === 1 ? 0 : offset - firstOffset]!
+        const isUncounted = type === AcknowledgeType.Release && isUnattempted === true
         if (type === AcknowledgeType.Renew) window.setTime(slot, nowMs + settings.lockMs)
-        else if (type === AcknowledgeType.Release && isUnattempted) this.#undoDelivery(slot)
+        // An acquisition is not stored, so undoing one needs no write.
+        else if (isUncounted && delayMs === 0) this.#records.undoDelivery(slot, 0)
         else {
           hasChanged = true
-          this.#change(slot, this.#outcomeOf(type, window.deliveryCounts[slot]!))
+          const outcome = isUncounted ? 'postponed' : this.#outcomeOf(type, window.deliveryCounts[slot]!)
+          this.#change(slot, outcome, type === AcknowledgeType.Release ? delayMs : 0)
         }
       }
     }
@@ -252,12 +256,13 @@ export class SharePartition {
     const { window } = records
     const hasFailed = error !== ErrorCode.None
     const { ranges, waiting } = this.#writes.finish(!hasFailed)
-    for (const { firstOffset, lastOffset, kind } of ranges) {
+    for (const { firstOffset, lastOffset, kind, delayMs } of ranges) {
       for (let offset = Math.max(firstOffset, window.start); offset <= lastOffset; offset++) {
         const slot = window.slotFrom(offset)
         if (hasFailed && window.holders[slot] !== NOBODY) this.#restore(slot)
         else if (hasFailed && (kind !== 'released' || records.isExhausted(slot))) this.#change(slot, kind)
-        else if (kind === 'released') records.giveBack(slot)
+        else if (kind === 'released') records.giveBack(slot, delayMs)
+        else if (kind === 'postponed') records.undoDelivery(slot, delayMs)
         else if (kind === 'rejected') records.bury(slot, true)
         else records.settle(slot)
       }
@@ -274,19 +279,10 @@ export class SharePartition {
     return type === AcknowledgeType.Reject && hasDeadLetters ? 'rejected' : 'archived'
   }
 
-  #change(slot: number, outcome: Outcome): void {
+  #change(slot: number, outcome: Outcome, delayMs = 0): void {
     const { window } = this.#records
     window.set(slot, STORED[outcome] === DeliveryState.Available ? State.Returning : State.Settling)
-    this.#writes.add(window.offsets[slot]!, window.deliveryCounts[slot]!, outcome)
-  }
-
-  /** An acquisition is not stored, so this needs no write. */
-  #undoDelivery(slot: number): void {
-    const records = this.#records
-    const { window } = records
-    window.holders[slot] = NOBODY
-    if (--window.deliveryCounts[slot]! === 0) records.deliveredCount--
-    window.set(slot, State.Available)
+    this.#writes.add(window.offsets[slot]!, window.deliveryCounts[slot]!, outcome, delayMs)
   }
 
   #takeAway(slot: number): void {

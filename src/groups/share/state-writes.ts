@@ -3,6 +3,7 @@
 // Invariants: one write is in flight, and later changes are merged behind it. A write that has failed may be stored all
 //             the same, and has then dropped the ranges before its start offset. So no later write has a lower one.
 import {
+  CHOSEN,
   DeliveryState,
   isSettled,
   type OffsetRange,
@@ -12,17 +13,24 @@ import {
   UNCHANGED,
   UNKNOWN,
 } from './contract.ts'
-import { addToRanges, type Range } from './ranges.ts'
+import { isContinuedBy, type Range } from './ranges.ts'
 import type { Records } from './records.ts'
 import { State } from './window.ts'
 
-/** A rejected record with a dead-letter topic is stored as available, or as archiving, until that topic has it. */
-export type Outcome = 'accepted' | 'archived' | 'released' | 'rejected'
+/**
+ * A rejected record with a dead-letter topic is stored as available, or as archiving, until that topic has it. A
+ * postponed one is released with a delay, and its delivery does not count.
+ */
+export type Outcome = 'accepted' | 'archived' | 'released' | 'postponed' | 'rejected'
+
+/** `delayMs` is the wait that the member has chosen for these records, or 0. */
+type Change = Range<Outcome> & { readonly delayMs: number }
 
 export const STORED: Readonly<Record<Outcome, number>> = {
   accepted: DeliveryState.Acknowledged,
   archived: DeliveryState.Archived,
   released: DeliveryState.Available,
+  postponed: DeliveryState.Available,
   rejected: DeliveryState.Available,
 }
 
@@ -36,7 +44,7 @@ const EXACT_OFFSETS_MAX = 4000
 const SETTLED = { deliveryCount: 0x7fff, deliveryState: DeliveryState.Archived, retryAtMs: 0 }
 
 export interface Changes {
-  readonly ranges: Range<Outcome>[]
+  readonly ranges: Change[]
   readonly waiting: ((error: number) => void)[]
 }
 
@@ -72,8 +80,10 @@ export class StateWrites {
     return this.#inFlight === null && this.#next.ranges.length === 0
   }
 
-  add(offset: number, deliveryCount: number, outcome: Outcome): void {
-    addToRanges(this.#next.ranges, offset, deliveryCount, outcome)
+  add(offset: number, deliveryCount: number, kind: Outcome, delayMs: number): void {
+    const last = this.#next.ranges.at(-1)
+    if (last?.delayMs === delayMs && isContinuedBy(last, offset, deliveryCount, kind)) last.lastOffset = offset
+    else this.#next.ranges.push({ firstOffset: offset, lastOffset: offset, deliveryCount, kind, delayMs })
   }
 
   /** `done` gets the error of the write that has the changes so far. */
@@ -114,7 +124,8 @@ export class StateWrites {
   }
 
   #batchesFrom(start: number): StateBatch[] {
-    const isWide = this.#records.window.end - start > EXACT_OFFSETS_MAX
+    const { window, isExtended } = this.#records
+    const isWide = window.end - start > EXACT_OFFSETS_MAX
     const skipped = this.#records.takeSkipped()
     const batches: StateBatch[] = []
     const add = ({ firstOffset, lastOffset }: OffsetRange, state: Omit<StateBatch, keyof OffsetRange>) => {
@@ -123,10 +134,10 @@ export class StateWrites {
     for (const range of this.#next.ranges) {
       const deliveryState = this.#stateOf(range)
       const isMerged = isWide && isSettled(deliveryState)
-      add(
-        range,
-        isMerged ? SETTLED : { deliveryCount: range.deliveryCount, deliveryState, retryAtMs: this.#retryAtMs(range) },
-      )
+      const deliveryCount = range.deliveryCount - (range.kind === 'postponed' ? 1 : 0)
+      // Without its retry time, a record that was never delivered needs no range.
+      if (deliveryCount === 0 && range.kind === 'postponed' && !isExtended) continue
+      add(range, isMerged ? SETTLED : { deliveryCount, deliveryState, retryAtMs: this.#retryAtMs(range) })
     }
     if (isWide) for (const range of skipped) add(range, SETTLED)
     return batches.sort((a, b) => a.firstOffset - b.firstOffset)
@@ -141,9 +152,10 @@ export class StateWrites {
     return kind === 'rejected' || isExhausted ? DeliveryState.Archiving : STORED[kind]
   }
 
-  #retryAtMs({ kind, deliveryCount }: Range<Outcome>): number {
+  #retryAtMs({ kind, deliveryCount, delayMs }: Change): number {
     if (kind === 'rejected') return REJECTED
-    const backoffMs = kind === 'released' ? this.#records.backoffMsOf(deliveryCount) : 0
-    return backoffMs === 0 ? 0 : Math.ceil(this.#records.wallMs) + backoffMs
+    if (STORED[kind] !== DeliveryState.Available) return 0
+    const waitMs = delayMs + (kind === 'released' ? this.#records.backoffMsOf(deliveryCount) : 0)
+    return waitMs === 0 ? 0 : Math.ceil(this.#records.wallMs) + waitMs + (delayMs > 0 ? CHOSEN : 0)
   }
 }

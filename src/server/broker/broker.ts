@@ -6,7 +6,7 @@ import type { CallingThread } from './calling-thread.ts'
 import { startController } from './controller-node.ts'
 import type { EngineBroker } from './engine-broker.ts'
 import { LocalBroker, type WantedTopic } from './local-broker.ts'
-import type { RunningNode } from './running-node.ts'
+import type { LoneBroker, RunningNode } from './running-node.ts'
 import type { ShardsPlace } from './threads/broker-shards.ts'
 
 /** With `where` = `here` the broker has one shard, whatever the settings say. Only such a broker takes `faults`. */
@@ -26,7 +26,7 @@ export function startLoneBroker(
   log: Log,
   where: ShardsPlace,
   topics: readonly WantedTopic[],
-): Promise<RunningNode> {
+): Promise<LoneBroker> {
   return start(new LocalBroker(settings, log, where, null), topics)
 }
 

@@ -9,11 +9,12 @@ import { loadSettings, requireLoneNode } from '../../base/config/settings.ts'
 import { asyncDispose } from '../../base/lib/async-dispose.ts'
 import { notePlatform } from '../../base/native/load.ts'
 import { createLog } from '../../base/observe/log.ts'
+import { advanceClock } from './advance-clock.ts'
 import { startLoneBroker } from './broker.ts'
 import { ScratchDirectory } from './directories/scratch-directory.ts'
 import { type GivenSettings, memorySettings, withEmbeddedDefaults } from './embedded-settings.ts'
 import { checkTopics, type GivenTopic, newTopics } from './given-topics.ts'
-import type { RunningNode } from './running-node.ts'
+import type { LoneBroker } from './running-node.ts'
 
 /**
  * The options of `Broker.start`. Anything that is not set has the default of a standalone broker, except as noted here.
@@ -75,14 +76,16 @@ export class Broker {
    * `close`.
    */
   readonly failed: Promise<Error>
-  readonly #running: RunningNode
+  readonly #running: LoneBroker
+  readonly #isInMemory: boolean
   readonly #removeDirectory: () => Promise<void>
   #hasFailed = false
   #closed: Promise<void> | null = null
 
-  private constructor(running: RunningNode, removeDirectory: () => Promise<void>) {
+  private constructor(running: LoneBroker, isInMemory: boolean, removeDirectory: () => Promise<void>) {
     const [listener] = running.listeners
     this.#running = running
+    this.#isInMemory = isInMemory
     this.#removeDirectory = removeDirectory
     this.port = listener!.port
     this.bootstrap = formatAddress(listener!)
@@ -113,11 +116,19 @@ export class Broker {
         newTopics(topics),
       )
       if (memory) running.unref()
-      return new Broker(running, removeDirectory)
+      return new Broker(running, memory, removeDirectory)
     } catch (error) {
       await removeDirectory()
       throw error
     }
+  }
+
+  /**
+   * Moves the clock of queues forward, in a test: each delay and backoff that has begun ends this much sooner. Locks,
+   * sessions and retention keep the real time. It needs the option `memory`.
+   */
+  advanceClock(ms: number): Promise<void> {
+    return advanceClock(this.#running.shared, this.#isInMemory, ms)
   }
 
   /**

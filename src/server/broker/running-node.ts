@@ -1,5 +1,7 @@
 // A running node as its owner sees it: a broker (local-broker.ts), or only a controller (controller-node.ts).
+
 import type { CounterSnapshot } from '../../base/observe/counters.ts'
+import type { SharedMemory } from '../shard/shared-memory.ts'
 import type { BoundListener } from './listeners.ts'
 
 export interface RunningNode {
@@ -27,4 +29,9 @@ export interface RunningNode {
    * the logs.
    */
   abandon(): Promise<void>
+}
+
+/** A broker that is its own cluster, in the caller's process. */
+export interface LoneBroker extends RunningNode {
+  readonly shared: SharedMemory
 }

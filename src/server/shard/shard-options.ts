@@ -1,5 +1,6 @@
 // The options that a shard is started with. server/broker/threads/shard-thread.ts assembles them.
 
+import type { TopicLimits } from '../../base/config/groups/dead-letter-topics.ts'
 import type { Arena, ArenaView } from '../../base/memory/arena.ts'
 import type { ConnectionUse } from '../../base/model/connection-use.ts'
 import type { DamageMark } from '../../base/model/damage.ts'
@@ -88,7 +89,7 @@ export interface ShardOptions extends CoreOptions, Omit<UpkeepSetup, 'native'> {
   /** Resolves once the topic is in the image, or could not be created. Never rejects. If omitted, none is created. */
   createInternalTopic?: (name: string) => Promise<unknown>
   /** Creates a topic that takes dead letters, and resolves to the error. If omitted, none is created. */
-  createDeadLetterTopic?: (name: string) => Promise<number>
+  createDeadLetterTopic?: (name: string, source: TopicLimits) => Promise<number>
   /** Has the controller make the secret for the seals of dead letters. If omitted, none is sealed. */
   ensureSecret?: () => Promise<void>
   /** Asks the node's schema registry. If omitted, topics with schema validation reject every batch. */

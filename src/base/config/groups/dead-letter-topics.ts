@@ -1,4 +1,5 @@
 // The rules for the topic that gets a share group's dead letters, and for who may direct them there. Pure.
+import { DAY_MS, KIB } from '../../lib/units.ts'
 import type { Caller } from '../../model/caller.ts'
 import { listOf } from '../config-value.ts'
 
@@ -20,6 +21,43 @@ export const SETTER_CONFIGS: ReadonlyMap<string, string> = new Map(
 )
 
 type Configs = ReadonlyMap<string, string | null> | undefined
+
+/**
+ * This is Kafka's default retention. A letter is found later than its record, so a new topic keeps it at least so long.
+ */
+const LETTER_RETENTION_MS_MIN = 7 * DAY_MS
+/** A letter's own headers take less, with the longest names and the longest error. */
+export const LETTER_HEADERS_BYTES = 4 * KIB
+
+/** These limits of a topic matter to dead letters. */
+export interface TopicLimits {
+  /** It is Infinity if records do not expire. */
+  readonly retentionMs: number
+  readonly maxMessageBytes: number
+}
+
+/** Returns the configs with which a new topic takes the largest records of its sources, and keeps them as long. */
+export function letterTopicConfigs(sources: readonly TopicLimits[]): { name: string; value: string }[] {
+  if (sources.length === 0) return []
+  const retentionMs = Math.max(LETTER_RETENTION_MS_MIN, ...sources.map((each) => each.retentionMs))
+  const bytesMax = LETTER_HEADERS_BYTES + Math.max(...sources.map((each) => each.maxMessageBytes))
+  return [
+    { name: 'retention.ms', value: `${Number.isFinite(retentionMs) ? retentionMs : -1}` },
+    { name: 'max.message.bytes', value: `${Math.min(bytesMax, 2 ** 31 - 1)}` },
+  ]
+}
+
+/** Returns a notice if the letters expire sooner than the records of their source, and otherwise null. */
+export function shortLifeOf(
+  name: string,
+  letters: TopicLimits,
+  sourceName: string,
+  source: TopicLimits,
+): string | null {
+  if (letters.retentionMs >= source.retentionMs) return null
+  const sourceLife = Number.isFinite(source.retentionMs) ? `${source.retentionMs} ms` : 'ever'
+  return `${name} keeps dead letters for ${letters.retentionMs} ms, and ${sourceName} keeps their records for ${sourceLife}: raise its retention.ms`
+}
 
 export function isSetterConfig(name: string): boolean {
   return [...SETTER_CONFIGS.values()].includes(name)

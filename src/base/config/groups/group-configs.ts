@@ -1,5 +1,6 @@
 // The configs of a group. Most override a setting of the broker. They need no group, and outlive it. Pure.
 
+import { ATTEMPTS_LIMIT, ATTEMPTS_MAX } from '../../model/acknowledge-type.ts'
 import { type KeyFacts, parseValue, type Value, type ValueOf } from '../values.ts'
 import { DEAD_LETTERS_PREFIX } from './dead-letter-topics.ts'
 import { offsetResetOf } from './offset-reset.ts'
@@ -79,6 +80,14 @@ const DEFINITIONS = {
     type: 'BOOLEAN',
     default: 'true',
     documentation: 'Whether the members of a share group may renew their locks.',
+  },
+  [ATTEMPTS_LIMIT]: {
+    type: 'INT',
+    default: '0',
+    min: 0,
+    max: ATTEMPTS_MAX,
+    documentation:
+      'Unless it is 0, it takes the place of `share.delivery.count.limit`, whatever bounds the brokers set.',
   },
   'millrace.share.ordering': own('millrace.share.ordering'),
   'millrace.share.delay.max.ms': own('millrace.share.delay.max.ms'),

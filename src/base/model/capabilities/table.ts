@@ -346,6 +346,20 @@ export const CAPABILITIES = {
     holder: 'every node',
     instead: 'Such a node goes by its own clock. A broker with a full disk is fenced, with all its disks',
   },
+  jobWaits: {
+    since: '0.6.0',
+    isInKafka: false,
+    holder: "the partition's leader",
+    instead:
+      'A job waits in its worker, with its lock. The wait ends with that worker, or with a move to such a leader',
+  },
+  manyAttempts: {
+    since: '0.6.0',
+    isInKafka: false,
+    holder: 'every broker',
+    refused:
+      "`millrace.share.attempts.max`, and so a worker's `maxAttempts` above `group.share.max.delivery.count.limit`",
+  },
 } as const satisfies Record<string, CapabilityRow>
 
 export type Capability = keyof typeof CAPABILITIES

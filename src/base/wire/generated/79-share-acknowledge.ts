@@ -4,7 +4,7 @@
 // The tags from 10000 on are millrace's own. With `onlyCounts` it needs no session, and describes the group's records
 // on the partitions that this broker leads. A count of -1 is unknown. `notices` has a line for each.
 // With `isUnattempted` a release does not count as a delivery, because the member has not tried the records.
-// `failure` says why the member's handler has failed for them.
+// `failure` says why the member's handler has failed for them. With `delayMs`, released records wait that long.
 //
 // With `listsFrom` beside `onlyCounts`, `openRecords` has the next unsettled ranges of the kind `listed`: see
 // base/model/open-records.ts. `isListed` is false while the state is being loaded.
@@ -174,7 +174,7 @@ export class AcknowledgePartition implements Row {
 
 function readAcknowledgePartition(reader: Reader, version: number, into: AcknowledgePartition): void {
   into.partitionIndex = reader.readInt32()
-  for (let count = reader.readArrayCount(true, 18, 144); count > 0; count--) {
+  for (let count = reader.readArrayCount(true, 18, 168); count > 0; count--) {
     readAcknowledgementBatch(reader, version, into.acknowledgementBatches.add())
   }
   reader.skipTaggedFields()
@@ -195,6 +195,7 @@ export class AcknowledgementBatch implements Row {
   acknowledgeTypes: number[] = []
   isUnattempted = false
   failure: string | null = null
+  delayMs = 0
 
   reset(): void {
     this.firstOffset = 0
@@ -202,6 +203,7 @@ export class AcknowledgementBatch implements Row {
     if (this.acknowledgeTypes.length > 0) this.acknowledgeTypes = []
     this.isUnattempted = false
     this.failure = null
+    this.delayMs = 0
   }
 }
 
@@ -218,6 +220,9 @@ function readAcknowledgementBatch(reader: Reader, _version: number, into: Acknow
       into.isUnattempted = reader.readBool()
     } else if (tag === 10001) {
       into.failure = reader.readNullableString(true)
+    } else if (tag === 10002) {
+      const at = reader.take(8)
+      into.delayMs = view.getInt32(at) * TWO_32 + view.getUint32(at + 4)
     } else reader.position = tagEnd
     reader.endTag(tagEnd)
   }
@@ -242,6 +247,14 @@ function writeAcknowledgementBatch(writer: Writer, _version: number, value: Ackn
   if (value.failure !== null) {
     const mark = writer.beginTag(10001)
     writer.writeNullableString(value.failure, true)
+    writer.endTag(mark)
+    tags++
+  }
+  if (value.delayMs !== 0) {
+    const mark = writer.beginTag(10002)
+    const at = writer.reserve(8)
+    writer.view.setInt32(at, Math.min(Math.floor(value.delayMs / TWO_32), 0x7fffffff))
+    writer.view.setUint32(at + 4, value.delayMs)
     writer.endTag(mark)
     tags++
   }

@@ -10,6 +10,8 @@ import {
 } from '../../../base/config/groups/dead-letter-topics.ts'
 import { GROUP_CONFIGS, validateGroupConfig, validateGroupConfigs } from '../../../base/config/groups/group-configs.ts'
 import { SUBSCRIPTION_CONFIGS, subscriptionOf } from '../../../base/config/metric-subscriptions.ts'
+import { ATTEMPTS_LIMIT } from '../../../base/model/acknowledge-type.ts'
+import { nodesLacking } from '../../../base/model/capabilities/cluster.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import type { ConfigRecord } from '../../../base/wire/generated/metadata-records.ts'
 import { RESOURCE_CLIENT_METRICS, RESOURCE_GROUP, type ResourceConfigs } from '../../metadata/configs.ts'
@@ -32,13 +34,19 @@ export function alterGroupConfigs(state: ControllerState, command: CommandOf<'al
     const problems = changed.map(({ name, value }) =>
       value === null || isSetterConfig(name)
         ? null
-        : (validateGroupConfig(name, value, settingOf) ??
-          (name === DEAD_LETTERS_TOPIC ? validateTarget(state, value.trim()) : null)),
+        : (validateGroupConfig(name, value, settingOf) ?? validateInCluster(state, name, value.trim())),
     )
     const message = problems.find((each) => each !== null) ?? validateGroupConfigs(after, settingOf)
     return message === null ? null : { code: ErrorCode.InvalidConfig, message }
   }
   return alterAll(state, command.groups, command, { type: RESOURCE_GROUP, definitions: GROUP_CONFIGS, validate })
+}
+
+function validateInCluster(state: ControllerState, name: string, value: string): string | null {
+  if (name === DEAD_LETTERS_TOPIC) return validateTarget(state, value)
+  if (name !== ATTEMPTS_LIMIT || Number(value) === 0) return null
+  const [node] = nodesLacking('manyAttempts', state.image, [])
+  return node === undefined ? null : `Broker ${node.id} would ignore ${name}, because it runs ${node.software}`
 }
 
 /** A dead-letter topic may be created after the config that names it. */

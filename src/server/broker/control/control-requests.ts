@@ -3,7 +3,11 @@
 //
 // Owner: the control thread. It never sees a record batch.
 
-import { DEAD_LETTERS_ENABLE } from '../../../base/config/groups/dead-letter-topics.ts'
+import {
+  DEAD_LETTERS_ENABLE,
+  letterTopicConfigs,
+  type TopicLimits,
+} from '../../../base/config/groups/dead-letter-topics.ts'
 import { LIMITS } from '../../../base/config/limits.ts'
 import type { Clock } from '../../../base/lib/env.ts'
 import { changeItem } from '../../../base/model/audited-change.ts'
@@ -121,17 +125,17 @@ export class ControlRequests {
     return errors
   }
 
-  /** The broker creates it in its own name, with the defaults of new topics. Resolves to the error. Never rejects. */
-  createDeadLetterTopic(name: string): Promise<number> {
-    return this.#createDeadLetterTopic(name).catch((error) => {
+  /** The broker creates it in its own name, for the records of `source`. Resolves to the error. Never rejects. */
+  createDeadLetterTopic(name: string, source: TopicLimits): Promise<number> {
+    return this.#createDeadLetterTopic(name, source).catch((error) => {
       this.#options.log.write('error', () => ({ err: error }), 'a dead-letter topic could not be created')
       return ErrorCode.NotController
     })
   }
 
-  async #createDeadLetterTopic(name: string): Promise<number> {
+  async #createDeadLetterTopic(name: string, source: TopicLimits): Promise<number> {
     const { shared, forwarding } = this.#options
-    const configs = [{ name: DEAD_LETTERS_ENABLE, value: 'true' }]
+    const configs = [{ name: DEAD_LETTERS_ENABLE, value: 'true' }, ...letterTopicConfigs([source])]
     if (forwarding !== null) return forwarding.createOwnTopic(name, configs)
     const internalTopics = new Map([[name, { partitionCount: -1, replicationFactor: -1, configs }]])
     return (await autoCreateTopics({ ...shared, internalTopics }, [name])).get(name) ?? ErrorCode.None

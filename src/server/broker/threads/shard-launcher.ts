@@ -160,7 +160,7 @@ export class ShardLauncher {
       createTopics: (names, caller) => whenApplied(requests.createTopics(names, caller)),
       takeProducerId: () => requests.takeProducerId(),
       confirmMetadata: () => whenApplied(requests.confirmMetadata()),
-      createDeadLetterTopic: (name) => whenApplied(requests.createDeadLetterTopic(name)),
+      createDeadLetterTopic: (name, source) => whenApplied(requests.createDeadLetterTopic(name, source)),
       ensureSecret: () => whenApplied(requests.ensureSecret()),
       areRegistered: options.areRegistered,
       callFeature: serveFeatures(options.callsOf),

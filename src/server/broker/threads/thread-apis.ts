@@ -6,6 +6,7 @@
 // unless its comment says "Rejects".
 
 import type { MessagePort } from 'node:worker_threads'
+import type { TopicLimits } from '../../../base/config/groups/dead-letter-topics.ts'
 import type { Settings } from '../../../base/config/settings.ts'
 import type { DiskError } from '../../../base/lib/env.ts'
 import type { DamageMark, DamageReport, LossAcceptance, LossRefusal } from '../../../base/model/damage.ts'
@@ -153,7 +154,7 @@ export interface ShardApi {
 export interface ControlApi extends ControlThreadRequests {
   /** Resolves to -1 if no producer id is available now. */
   takeProducerId(): Promise<number>
-  createDeadLetterTopic(name: string): Promise<number>
+  createDeadLetterTopic(name: string, source: TopicLimits): Promise<number>
   ensureSecret(): Promise<void>
   /** Only the shards of a node with a schema registry call it. */
   areRegistered: AreRegistered

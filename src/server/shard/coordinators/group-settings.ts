@@ -75,7 +75,7 @@ export function shareSettingsOf(settings: Settings, image: ImageView): (groupId:
     const copiesRecords = configOf('errors.deadletterqueue.copy.record.enable')
     return {
       lockMs: configOf('share.record.lock.duration.ms'),
-      deliveryCountLimit: configOf('share.delivery.count.limit'),
+      deliveryCountLimit: configOf('millrace.share.attempts.max') || configOf('share.delivery.count.limit'),
       recordLocksMax: configOf('share.partition.max.record.locks'),
       openRecordsMax: settings['millrace.share.partition.open.records.max'],
       retryBackoffMs: configOf('millrace.share.retry.backoff.ms'),

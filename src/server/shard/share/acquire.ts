@@ -120,7 +120,7 @@ export class Acquirer {
     const batch = this.#plain.of(handle, cursor.bytes())
     this.#keySeed ??= Atomics.compareExchange(keySeed, 0, 0, random.uint32() || 1) || Atomics.load(keySeed, 0)
     const wallMs = time.agreedMs()
-    return recordFactsOf(batch, settings, clock.nowMs(), wallMs, this.#keySeed)
+    return recordFactsOf(batch, settings, clock.nowMs(), wallMs, this.#keySeed, time.skipped)
   }
 
   #keptOf({ handle, cursor }: AcquireSource): Set<number> | null {

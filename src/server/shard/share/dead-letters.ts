@@ -8,6 +8,8 @@ import {
   DEAD_LETTERS_ENABLE,
   DEAD_LETTERS_PREFIX,
   settersOf,
+  shortLifeOf,
+  type TopicLimits,
   takesDeadLetters,
 } from '../../../base/config/groups/dead-letter-topics.ts'
 import type { TopicSettings } from '../../../base/config/topic-configs.ts'
@@ -16,15 +18,13 @@ import type { Clock } from '../../../base/lib/env.ts'
 import type { Caller } from '../../../base/model/caller.ts'
 import { ErrorCode, errorName } from '../../../base/model/error-codes.ts'
 import { QuotaKey } from '../../../base/model/quota.ts'
-import { LimitedLog } from '../../../base/observe/limited-log.ts'
-import type { Log } from '../../../base/observe/log.ts'
 import { RESOURCE_GROUP } from '../../../cluster/metadata/configs.ts'
 import { decoyKeyOf } from '../../../cluster/metadata/decoy-key.ts'
 import type { ImageView } from '../../../cluster/metadata/image.ts'
 import { dynamicSetting } from '../../../cluster/metadata/topic-defaults.ts'
 import { noQuotas, type Quotas } from '../../../cluster/quota/quotas.ts'
 import { type Authorizer, allowAll } from '../../../cluster/security/authorizer.ts'
-import type { DeadLetter, OffsetRange } from '../../../groups/share/contract.ts'
+import type { DeadLetter, OffsetRange, QueueNotice } from '../../../groups/share/contract.ts'
 import type { Routes } from '../../../storage/shard-storage/routes.ts'
 import { missingRight } from '../../api/dead-letter-rights.ts'
 import type { InternalProducer } from '../produce/internal-producer.ts'
@@ -51,6 +51,8 @@ export interface DeadLetterSource extends Origin {
   isDropped(): boolean
   /** It is called after each failed attempt, once the failures have lasted. */
   onStuck(topic: string, problem: string): void
+  /** A letter is written, but without its copy, or to a topic that will not keep it long enough. */
+  onFlaw(cause: QueueNotice['cause'], text: string): void
   /** It is called outside a tick. */
   onAppended(ranges: readonly OffsetRange[]): void
 }
@@ -60,7 +62,6 @@ export interface DeadLettersOptions {
     'node.id': number
     [DEAD_LETTERS_PREFIX]: string
     [AUTO_CREATE]: boolean
-    'millrace.log.client.lines.max': number
   }>
   image: {
     readonly epoch: number
@@ -70,26 +71,22 @@ export interface DeadLettersOptions {
   authorizer: Authorizer | undefined
   quotas: Pick<Quotas, 'charge' | 'burstOf'> | undefined
   routes: Pick<Routes, 'topicByName'>
-  settingsOf: (topic: string) => Pick<TopicSettings, 'maxMessageBytes'>
+  settingsOf: (topic: string) => Pick<TopicSettings, 'maxMessageBytes' | 'retentionMs' | 'cleanupPolicy'>
   producer: Pick<InternalProducer, 'produce'>
   /** Creates the topic with `errors.deadletterqueue.group.enable`, and resolves to the error. */
-  createDeadLetterTopic: ((name: string) => Promise<number>) | undefined
+  createDeadLetterTopic: ((name: string, source: TopicLimits) => Promise<number>) | undefined
   /** It is missing without an authorizer, where a seal would prove nothing that matters. */
   ensureSecret: (() => Promise<void>) | undefined
   clock: Clock
-  log: Log
 }
 
 export class DeadLetters {
   readonly #options: DeadLettersOptions
-  readonly #log: LimitedLog
   readonly #queues = new Map<DeadLetterSource, DeadLetter[]>()
   #secretRequest: { readonly done: Promise<void>; readonly untilMs: number; readonly epoch: number } | null = null
 
   constructor(options: DeadLettersOptions) {
-    const { settings, log, clock } = options
     this.#options = options
-    this.#log = new LimitedLog(log, settings['millrace.log.client.lines.max'], () => clock.nowMs())
   }
 
   append(source: DeadLetterSource, letters: readonly DeadLetter[]): void {
@@ -140,7 +137,7 @@ export class DeadLetters {
       const missing = missingRight({ authorizer, caller }, source.topic, topic, copiesRecords)
       if (missing !== null) return missing
     }
-    if (routes.topicByName(topic) === undefined) return this.#create(topic)
+    if (routes.topicByName(topic) === undefined) return this.#create(topic, source.topic)
     if (!takesDeadLetters(image.configs.ofTopic(topic))) return `the topic does not have ${DEAD_LETTERS_ENABLE}=true`
     const payer = source.payer()
     if (payer !== undefined && quotas.charge(payer, QuotaKey.Produce, 0) > 0)
@@ -163,16 +160,17 @@ export class DeadLetters {
     // An attempt that fails is free, or a dead-letter topic that is down would slow the user's producers.
     if (payer !== undefined) quotas.charge(payer, QuotaKey.Produce, bytes)
     if (oversizedOffset !== null) {
-      const message = `the dead letter of offset ${oversizedOffset} has no copy of its record, which exceeds the max.message.bytes of its topic`
-      const fields = () => ({
-        group: source.groupId,
-        topic: source.topic,
-        partition: source.partition,
-        deadLetterTopic: topic,
-      })
-      this.#log.writeSeldom('oversized dead letter', 'warn', fields, message)
+      const text = `the dead letter of offset ${oversizedOffset} has no copy of its record, which exceeds the max.message.bytes of ${topic}`
+      source.onFlaw('bare_letters', text)
     }
+    const shortLife = shortLifeOf(topic, this.#limitsOf(topic), source.topic, this.#limitsOf(source.topic))
+    if (shortLife !== null) source.onFlaw('short_lived_letters', shortLife)
     return records.length
+  }
+
+  #limitsOf(topic: string): TopicLimits {
+    const { maxMessageBytes, retentionMs, cleanupPolicy } = this.#options.settingsOf(topic)
+    return { maxMessageBytes, retentionMs: cleanupPolicy.delete ? retentionMs : Number.POSITIVE_INFINITY }
   }
 
   /** A letter does not wait for a secret that no controller makes: a redrive then reads its original. */
@@ -189,11 +187,11 @@ export class DeadLetters {
   }
 
   /** Resolves to what keeps the present attempt from succeeding. */
-  async #create(topic: string): Promise<string> {
+  async #create(topic: string, sourceTopic: string): Promise<string> {
     const { settings, image, createDeadLetterTopic } = this.#options
     if (!dynamicSetting(image.configs, settings, AUTO_CREATE) || createDeadLetterTopic === undefined)
       return `the topic does not exist, and ${AUTO_CREATE} is false`
-    const error = await createDeadLetterTopic(topic)
+    const error = await createDeadLetterTopic(topic, this.#limitsOf(sourceTopic))
     return error === ErrorCode.None
       ? 'the topic is being created'
       : `the topic could not be created: ${errorName(error)}`

@@ -9,6 +9,7 @@
 
 import type { Timed } from '../../../base/lib/deadlines.ts'
 import type { Clock } from '../../../base/lib/env.ts'
+import type { NodeTime } from '../../../base/lib/node-time.ts'
 import { AcknowledgeType } from '../../../base/model/acknowledge-type.ts'
 import type { Caller } from '../../../base/model/caller.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
@@ -54,6 +55,7 @@ export interface Waiting {
 export interface DriverOptions extends BatchCursorOptions, StateStoreOptions {
   barrierOf: BarrierOf
   clock: Clock
+  time: NodeTime
   counters: Counters
   acquirer: Acquirer
   deadLetters: DeadLetters
@@ -197,7 +199,7 @@ export class PartitionDriver extends LogWatcher implements Timed, AcquireSource 
 
   /** Brings the driver up to the present. Returns false if it has ended. */
   begin(): boolean {
-    const { clock, settingsOf, counters } = this.#options
+    const { clock, time, settingsOf, counters } = this.#options
     const error = this.error || this.#log.partition.checkLeaderEpoch(this.#leaderEpoch)
     if (error !== ErrorCode.None) {
       this.end(error === ErrorCode.FencedLeaderEpoch ? ErrorCode.NotLeaderOrFollower : error)
@@ -209,7 +211,7 @@ export class PartitionDriver extends LogWatcher implements Timed, AcquireSource 
     if (machine === null) return true
     const { acquiredCount } = machine
     const settings = this.#isCrowdedOut ? { ...this.settings, openRecordsMax: WIDE_RECORDS } : this.settings
-    machine.begin(this.#nowMs, clock.wallMs(), settings)
+    machine.begin(this.#nowMs, clock.wallMs(), settings, time.skipped.totalMs)
     counters.add(COUNTER.shareLockTimeouts, acquiredCount - machine.acquiredCount)
     machine.onLogStart(this.#log.logStartOffset)
     if (this.#log.policies.length > 0 || this.#barrier !== null) this.#checkBarrier()
@@ -430,6 +432,7 @@ export class PartitionDriver extends LogWatcher implements Timed, AcquireSource 
       payer: () => this.payer,
       isDropped: () => machine !== this.#machine,
       onStuck: (topic, problem) => this.#reports.onDeadLettersStuck(machine.doomedCount, topic, problem),
+      onFlaw: (cause, text) => this.#reports.onFlawedLetters(cause, text),
       onAppended: (ranges) => {
         if (!this.begin()) return
         for (const range of ranges) {

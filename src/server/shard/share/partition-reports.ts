@@ -3,7 +3,7 @@
 import type { TopicSettings } from '../../../base/config/topic-configs.ts'
 import { softwareWithout } from '../../../base/model/capabilities/table.ts'
 import { ACKNOWLEDGE_TYPES, COUNTER, type Counters } from '../../../base/observe/counters.ts'
-import type { AcknowledgementBatch } from '../../../groups/share/contract.ts'
+import type { AcknowledgementBatch, QueueNotice } from '../../../groups/share/contract.ts'
 import type { AcquiredPart } from '../../api/share/contract.ts'
 import type { Notices, Subject } from './notices.ts'
 
@@ -71,6 +71,10 @@ export class PartitionReports {
   onDeadLettersStuck(count: number, topic: string, problem: string): void {
     const text = `${count} dead letters cannot be written to ${topic}: ${problem}`
     this.#notices.raise(this.#subject, 'dead_letters', text, UNTIL_CLEARED)
+  }
+
+  onFlawedLetters(cause: QueueNotice['cause'], text: string): void {
+    this.#notices.raise(this.#subject, cause, text, LOST_MS)
   }
 
   onLost(count: number): void {

@@ -2,6 +2,7 @@
 // `millrace-deliver-at`.
 //
 // Owner: the shard. A record that cannot be read has no key and no delay, since no worker can read it either.
+import type { SkippedTime } from '../../../base/lib/skipped-time.ts'
 import { viewOf } from '../../../base/lib/view-of.ts'
 import { DELIVER_AT_HEADER } from '../../../base/model/acknowledge-type.ts'
 import {
@@ -29,6 +30,7 @@ export function recordFactsOf(
   nowMs: number,
   wallMs: number,
   keySeed = 0,
+  skipped: Pick<SkippedTime, 'sinceMs'> | null = null,
 ): RecordFacts {
   // Most groups have no delayed record, and a search for the header's name is far cheaper than a walk over the records.
   if (!isOrderedByKey && !Buffer.from(batch.buffer, batch.byteOffset, batch.length).includes(DELIVER_AT))
@@ -46,7 +48,8 @@ export function recordFactsOf(
     const timeMs = baseTimeMs + (isAppendTime ? 0 : record.timestampDelta)
     // A record cannot lengthen its delay by claiming no time, or a future one.
     const latestMs = (timeMs === NO_TIMESTAMP ? wallMs : Math.min(timeMs, wallMs)) + delayMsMax
-    const waitMs = delayMsMax === 0 ? 0 : Math.min(deliverAtOf(record, bytes), latestMs) - wallMs
+    let waitMs = delayMsMax === 0 ? 0 : Math.min(deliverAtOf(record, bytes), latestMs) - wallMs
+    if (waitMs > 0 && skipped !== null) waitMs -= skipped.sinceMs(timeMs)
     if (waitMs > 0 || !Number.isNaN(key)) facts.add(offset, key, waitMs > 0 ? nowMs + waitMs : 0)
   })
   return facts

@@ -1,7 +1,6 @@
 import { expect, test, vi } from 'vitest'
 import { ErrorCode } from '../../../../src/base/model/error-codes.ts'
 import { crc32c } from '../../../../src/base/native/stand-in/crc32c.ts'
-import type { Log } from '../../../../src/base/observe/log.ts'
 import { RecordBatchBuilder, type RecordToAppend } from '../../../../src/base/wire/record-batch-builder.ts'
 import { type DeadLetterSource, DeadLetters } from '../../../../src/server/shard/share/dead-letters.ts'
 import type { TopicRoute } from '../../../../src/storage/shard-storage/routes.ts'
@@ -49,6 +48,7 @@ function setUp(changes: object = {}) {
     readBatch: async (offset) => (offset < 10 || offset > 19 ? null : batch),
     target: () => (state.topic === null ? null : { topic: state.topic, copiesRecords: state.copiesRecords }),
     onStuck: (_, problem) => seen.warnings.push(problem),
+    onFlaw: (_, text) => seen.warnings.push(text),
     isDropped: () => state.isDropped,
     onAppended: (ranges) =>
       seen.done.push(...ranges.map(({ firstOffset, lastOffset }) => `${firstOffset}-${lastOffset}`)),
@@ -57,7 +57,6 @@ function setUp(changes: object = {}) {
     settings: {
       'errors.deadletterqueue.topic.name.prefix': 'dlq.',
       'errors.deadletterqueue.auto.create.topics.enable': state.createsTopics,
-      'millrace.log.client.lines.max': 10,
       'node.id': 1,
     },
     routes: {
@@ -76,7 +75,7 @@ function setUp(changes: object = {}) {
     authorizer: undefined,
     quotas: undefined,
     ensureSecret: state.ensureSecret,
-    settingsOf: () => state,
+    settingsOf: () => ({ ...state, retentionMs: 1000, cleanupPolicy: { compact: false, delete: true } }),
     producer: {
       async produce(_topic, partition, records) {
         if (state.error === ErrorCode.None) seen.batches.push(records)
@@ -89,10 +88,6 @@ function setUp(changes: object = {}) {
       return ErrorCode.None
     },
     clock: { nowMs: () => 0, wallMs: () => 1234, sleep: () => new Promise((resolve) => sleepers.push(resolve)) },
-    log: {
-      isLevelEnabled: () => true,
-      warn: (_: object, message: string) => seen.warnings.push(message),
-    } as unknown as Log,
   })
   const append = async (ranges: string, isRejected = true) => {
     deadLetters.append(
