@@ -39,17 +39,20 @@ async function committedOffsetsOf(cluster: Cluster, group: string) {
   })
 }
 
-/** A consumer group names the topic in its commits, and a share group in its configs. Resolves to null without one. */
-export async function deadLetterTopicOf(cluster: Cluster, group: string): Promise<string | null> {
+/**
+ * A consumer group names its topics in its commits, which may differ. A share group has one at most, in its configs.
+ */
+export async function deadLetterTopicsOf(cluster: Cluster, group: string): Promise<string[]> {
   const committed = await committedOffsetsOf(cluster, group)
   const named = committed.map(({ offset, metadata }) => notesOfMetadata(offset, metadata).deadLetterTopic)
-  if (committed.length > 0) return named.find((topic) => topic !== null) ?? null
+  if (committed.length > 0) return [...new Set(named.filter((topic) => topic !== null))].sort()
 
   const [result] = await cluster.callGroupCoordinator(group, (broker) =>
     configsOf(broker, [{ group }], [DEAD_LETTERS_TOPIC]),
   )
   throwIfError(result!.errorCode, result!.errorMessage)
-  return result!.configs[0]?.value || null
+  const topic = result!.configs[0]?.value
+  return topic ? [topic] : []
 }
 
 /** Resolves to the places by partition name. */

@@ -114,7 +114,7 @@ export function addGroupCommands(parent: Command, terminal: Terminal): void {
     })
   changing(group.command('redrive').description("Return a group's dead letters to their topics and partitions."))
     .argument('<group>')
-    .option('--from <topic>', "the dead-letter topic (default: the one in the group's configs or commits)")
+    .option('--from <topic>', "the dead-letter topic (default: those in the group's configs or commits)")
     .option('--skip-lost', 'pass over dead letters that cannot be returned')
     .option('--trust-copies', 'return the copies in the letters, whoever has written them')
     .action((groupId: string, options: RedriveOptions) =>

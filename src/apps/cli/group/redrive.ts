@@ -8,7 +8,7 @@ import { releaseWith } from '../../../base/model/capabilities/table.ts'
 import { EARLIEST, LATEST } from '../../../base/model/offset-marks.ts'
 import { type Cluster, chosenPartitions } from '../../../client/admin/cluster.ts'
 import {
-  deadLetterTopicOf,
+  deadLetterTopicsOf,
   keeperOf,
   keepRedrivePlace,
   letterSourcesOf,
@@ -73,10 +73,12 @@ export class Redrive {
     for (const { topic, partition } of await letterSourcesOf(cluster, group))
       this.#sources.set(nameOf({ topic, partition }), { topic, partition, records: 0 })
     if (this.#sources.size === 0) throw new InputError(`${group} is not a group that has read a topic`)
-    const from = this.#options.from ?? (await this.#configuredTopic())
+    const topics = this.#options.from === undefined ? await this.#configuredTopics() : [this.#options.from]
     this.#isOpen = !(await hasAuthorizer(cluster.client))
     try {
-      for (const stretch of await this.#stretchesOf(from)) await this.#returnAll(stretch)
+      const stretches: Stretch[] = []
+      for (const topic of topics) stretches.push(...(await this.#stretchesOf(topic)))
+      for (const stretch of stretches) await this.#returnAll(stretch)
     } finally {
       this.#router.close()
     }
@@ -84,18 +86,18 @@ export class Redrive {
     const lines = returned.map((each) => `returned ${each.records} records to ${nameOf(each)}`)
     if (this.#skipped > 0) lines.push(`skipped ${this.#skipped} dead letters`)
     return {
-      json: { group, from, returned, skipped: this.#skipped },
+      json: { group, from: topics.join(), returned, skipped: this.#skipped },
       text: lines.join('\n') || 'returned no records',
       errors: this.#errors,
     }
   }
 
-  async #configuredTopic(): Promise<string> {
+  async #configuredTopics(): Promise<string[]> {
     const group = this.#group
-    const topic = await deadLetterTopicOf(this.#cluster, group)
-    if (!topic)
+    const topics = await deadLetterTopicsOf(this.#cluster, group)
+    if (topics.length === 0)
       throw new InputError(`${group} has no ${DEAD_LETTERS_TOPIC} or deadLetterTopic: name the topic with --from`)
-    return topic
+    return topics
   }
 
   /** The ends are those of this moment, so a record that fails again does not go round. */

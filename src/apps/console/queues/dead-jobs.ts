@@ -6,7 +6,7 @@ import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { EARLIEST, LATEST } from '../../../base/model/offset-marks.ts'
 import { FAILURE_CHARACTERS_MAX } from '../../../base/model/open-records.ts'
 import {
-  deadLetterTopicOf,
+  deadLetterTopicsOf,
   keeperOf,
   keepRedrivePlace,
   letterSourcesOf,
@@ -31,8 +31,8 @@ const NO_TOPIC = `The group has no dead-letter topic in its configs or in its la
 
 export async function deadJobsOf(link: Link, group: string, page: JobPage): Promise<Jobs> {
   const { cluster, registry } = link
-  const topic = await deadLetterTopicOf(cluster, group)
-  if (topic === null) return { jobs: [], next: null, problems: [NO_TOPIC] }
+  const [topic, ...others] = await deadLetterTopicsOf(cluster, group)
+  if (topic === undefined) return { jobs: [], next: null, problems: [NO_TOPIC] }
   const leaders = await Leaders.of(link, topic)
   const partitions = leaders.partitions.map((partition) => ({ topic, partition }))
   const places = await redrivePlacesOf(cluster, group)
@@ -57,7 +57,7 @@ export async function deadJobsOf(link: Link, group: string, page: JobPage): Prom
     return record === null || typeof record === 'string' ? null : { topic: source.topic, record }
   }
 
-  return page.fill(stretches, async ({ partition, offset, end, returned, errorCode }) => {
+  const jobs = await page.fill(stretches, async ({ partition, offset, end, returned, errorCode }) => {
     throwIfError(errorCode)
     const reader = new PartitionReader({ ...leaders.require(partition), registry }, null)
     const uncopied = new Map<number, StoredRecord>()
@@ -74,6 +74,8 @@ export async function deadJobsOf(link: Link, group: string, page: JobPage): Prom
     for (const [row, letter] of uncopied) page.setOriginal(row, page.isOverdue ? null : await originalOf(letter))
     return next < end ? next : null
   })
+  const unlisted = others.map((other) => `The group has further dead letters in ${other}. A redrive returns those too.`)
+  return { ...jobs, problems: [...jobs.problems, ...unlisted] }
 }
 
 /**
@@ -90,8 +92,8 @@ export async function retryJob(given: Link, body: Body): Promise<{ value: Writte
   const partition = body.count('partition')
   const offset = body.count('offset')
   if (partition === null || offset === null) throw new BadRequest('partition or offset is missing')
-  const topic = await deadLetterTopicOf(cluster, group)
-  if (topic === null) throw new BadRequest(NO_TOPIC)
+  const [topic] = await deadLetterTopicsOf(cluster, group)
+  if (topic === undefined) throw new BadRequest(NO_TOPIC)
   const letter = (await readChosen(link, topic, `${partition}:${offset}`)).records[0]!
 
   const origin = (await letterSourcesOf(cluster, group)).find((each) => nameOf(each) === originOf(letter))
