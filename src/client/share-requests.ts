@@ -31,6 +31,7 @@ export interface AcknowledgedRange extends OffsetRange {
   readonly acknowledgeTypes: readonly number[]
   readonly isUnattempted?: boolean
   readonly failure?: string | null
+  readonly delayMs?: number
 }
 
 export interface SharePartitionRequest {

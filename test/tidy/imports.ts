@@ -41,7 +41,7 @@ const FEATURE_PARTS: Readonly<Record<string, string>> = {
 /** From the bottom up. A subfolder may import those before it; the files of the folder itself may import any. */
 const SUBFOLDERS: Readonly<Record<string, readonly string[]>> = {
   log: ['producers', 'segment', 'read'],
-  client: ['log', 'routing', 'fetch', 'admin', 'producer', 'consumer', 'share'],
+  client: ['log', 'routing', 'fetch', 'admin', 'producer', 'handling', 'consumer', 'share'],
   raft: ['machine', 'messages', 'store'],
   coordinator: ['groups', 'transactions', 'share'],
   registry: ['format', 'avro', 'protobuf', 'json-schema', 'state', 'rest'],

@@ -34,6 +34,7 @@ import { watchUntilClosed } from '../../client/producer/exit-notice.ts'
 import { TopicTargets } from '../../client/producer/topic-targets.ts'
 import { PLAINTEXT } from '../../client/security.ts'
 import { type MetadataBatch, MetadataImage } from '../../cluster/metadata/image.ts'
+import { advanceClock } from '../../server/broker/advance-clock.ts'
 import { startForEngine } from '../../server/broker/broker.ts'
 import type { CallingThread } from '../../server/broker/calling-thread.ts'
 import { ScratchDirectory } from '../../server/broker/directories/scratch-directory.ts'
@@ -52,10 +53,11 @@ import type { Handler } from '../node-api/member-options.ts'
 import { addFeatureCalls, checkTopic, chosenPartsOf, type RemoteLog } from '../node-api/remote-log.ts'
 import { Schemas } from '../node-api/schemas.ts'
 import type { TopicParts } from '../node-api/topic.ts'
+import { checkConfigNames } from '../node-api/topic-options.ts'
 import type { Transaction, TransactionOptions } from '../node-api/transaction.ts'
 import type { Decoded, JsonOptions, TopicArguments } from '../node-api/values.ts'
 import type { Job } from '../node-api/work/job.ts'
-import type { WorkOptions } from '../node-api/work/working.ts'
+import type { WorkOptions } from '../node-api/work/work-options.ts'
 import { Appends } from './appends.ts'
 import { CallerChannels } from './caller-channels.ts'
 import { engineAdmin } from './engine-admin.ts'
@@ -202,6 +204,7 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
     this.#noteReplicas(name, options.replicas)
     const chosen = await chosenPartsOf(this.#schemas, name, options)
     if (this.#routes.topicByName(name) === undefined) await this.#create(name, options)
+    else checkConfigNames(name, options.config ?? {}, [...topicConfigs.keys()], this.#setup.onNotice)
     const route = this.#routes.topicByName(name)
     if (route === undefined) throw new TopicNotFoundError(`${name} was deleted`)
     const { partitions = route.partitions.length, durability } = options
@@ -307,6 +310,15 @@ export class Engine extends EventEmitter<EngineEvents> implements Log {
       if (reason) throw new LogReadError(`${replica.topic}-${replica.partition} stays damaged: ${reason}`)
     }
     return lost.map(({ topic, partition, holes }) => ({ topic, partition, holes }))
+  }
+
+  /**
+   * Moves the clock of queues forward, in a test: each delay and backoff that has begun ends this much sooner. Locks,
+   * sessions and retention keep the real time. It needs the option `memory`.
+   */
+  async advanceClock(ms: number): Promise<void> {
+    this.#check()
+    await advanceClock(this.#broker.shared, this.#setup.memory, ms)
   }
 
   /** Returns the counters of the records that were appended or sent. */

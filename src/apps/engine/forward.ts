@@ -65,6 +65,7 @@ export function forward(
   const consumer: Consumer = local.consumeBatches({ ...limits, group, topics: [topic], onError }, (batch) =>
     copy(batch, own ?? (remote as Log), to, giveUp),
   )
+  consumer.mayAbort = true
   passLostRanges(consumer, connect)
   groupsInUse.set(local, groups.add(group))
   consumer.onEnd = () => {

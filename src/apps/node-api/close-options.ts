@@ -11,8 +11,13 @@ export interface CloseOptions {
   readonly timeoutMs?: number | undefined
 }
 
-/** @internal A listener such as `process.on('SIGTERM', close)` passes other arguments than options. */
+const EXIT_CODE_MAX = 255
+
+/** @internal A listener such as `process.on('SIGTERM', close)` passes other arguments: a signal, or an exit code. */
 export function closeTimeoutOf(options: CloseOptions | undefined): number | undefined {
+  const given: unknown = options
+  if (typeof given === 'number' && given > EXIT_CODE_MAX)
+    throw new TypeError(`close takes an object, as in close({ timeoutMs: ${given} })`)
   if (typeof options !== 'object' || options === null) return undefined
   const isPlain = Object.getPrototypeOf(options) === Object.prototype
   checkOptions('close', isPlain ? options : {}, { timeoutMs: null }, options.timeoutMs === undefined)

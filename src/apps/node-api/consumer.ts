@@ -66,6 +66,8 @@ export interface ConsumerContext extends TracedServer {
 export interface Driver {
   readonly handledCount: number
   readonly runningCount: number
+  /** This says what its stop has left undone, although it has ended well. */
+  readonly undone?: Error | null
   run(givingUp: AbortSignal): Promise<void>
   setPaused(isPaused: boolean): void
   stop(): void
@@ -108,8 +110,10 @@ export class Consumer extends EventEmitter<ConsumerEvents> {
   readonly closed: Promise<void>
   /** @internal It is called before `closed` settles, and leaves its rejection unhandled. */
   onEnd: (() => void) | null = null
-  /** @internal The number of handlers that were still running at the time limit of a call of `close`. */
+  /** @internal The number of handlers that were still running at the time limit of `close`. */
   abortedCount = 0
+  /** @internal Its handlers are the library's own, and to abort them is part of a clean stop. */
+  mayAbort = false
   /** @internal */
   readonly reports: Reports
   readonly #settings: MemberSettings
@@ -234,17 +238,17 @@ export class Consumer extends EventEmitter<ConsumerEvents> {
 
   /**
    * Tells the running handlers to stop and waits for them, commits or acknowledges their records, and leaves the group.
-   * It settles as `closed` does. With a time limit it also rejects if handlers had to be aborted.
+   * It rejects as `closed` does, and also if handlers had to be aborted, or if jobs are not acknowledged.
    */
   close(options?: CloseOptions): Promise<void> {
     const timeoutMs = closeTimeoutOf(options)
-    if (!this.#closing.signal.aborted) this.#giveUpAfter(this.#settings.closeTimeoutMs ?? CLOSE_TIMEOUT_MS)
-    this.#closing.abort()
-    if (timeoutMs === undefined) return this.closed
-
-    this.limitClosing(timeoutMs)
-    const timer = setTimeout(() => this.cutOff(), timeoutMs)
-    return this.closed.finally(() => clearTimeout(timer)).then(() => throwIfAborted(this.abortedCount))
+    let timer: NodeJS.Timeout | undefined
+    this.beginClosing()
+    if (timeoutMs !== undefined) {
+      this.limitClosing(timeoutMs)
+      timer = setTimeout(() => this.cutOff(), timeoutMs)
+    }
+    return this.closed.finally(() => clearTimeout(timer)).then(() => throwIfUndone([this]))
   }
 
   /** Closes it, at the end of a block with `await using`. */
@@ -255,7 +259,23 @@ export class Consumer extends EventEmitter<ConsumerEvents> {
   /** @internal */
   fail(error: unknown): void {
     this.#failing.abort(error)
-    void this.close()
+    this.beginClosing()
+  }
+
+  /** @internal */
+  get isClosing(): boolean {
+    return this.#closing.signal.aborted
+  }
+
+  /** @internal */
+  get undone(): Error | null {
+    return this.#driver?.undone ?? null
+  }
+
+  /** @internal */
+  beginClosing(): void {
+    if (!this.isClosing) this.#giveUpAfter(this.#settings.closeTimeoutMs ?? CLOSE_TIMEOUT_MS)
+    this.#closing.abort()
   }
 
   /** @internal A call's time limit takes the place of the default. Its last part is kept for the last commit. */
@@ -280,8 +300,8 @@ export class Consumer extends EventEmitter<ConsumerEvents> {
     clearTimeout(this.#timer)
     this.#timer = setTimeout(() => {
       const runningCount = this.#driver?.runningCount ?? 0
-      if (isCallsLimit) this.abortedCount = runningCount
-      else if (runningCount > 0)
+      if (isCallsLimit || !this.mayAbort) this.abortedCount = runningCount
+      if (!isCallsLimit && runningCount > 0)
         this.reports.notify(`close has aborted handlers after ${ms} ms, and their records come again: ${runningCount}`)
       this.#givingUp.abort()
       this.#timer = setTimeout(() => this.#overdue.abort(), LAST_COMMIT_MS)
@@ -327,9 +347,11 @@ export class Consumer extends EventEmitter<ConsumerEvents> {
 }
 
 /** @internal */
-export function throwIfAborted(abortedCount: number): void {
+export function throwIfUndone(consumers: readonly Consumer[]): void {
+  const abortedCount = consumers.reduce((sum, each) => sum + each.abortedCount, 0)
   if (abortedCount > 0)
     throw new HandlerTimeoutError(`the time limit of close has passed, and handlers were aborted: ${abortedCount}`)
+  for (const { undone } of consumers) if (undone !== null) throw undone
 }
 
 /** kafkajs takes topics here. A listener, as in `process.on('SIGUSR2', pause)`, gets other arguments. */

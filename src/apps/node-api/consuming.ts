@@ -3,7 +3,8 @@
 import { checkChoice, checkWholeNumber } from '../../base/config/options.ts'
 import { realClock } from '../../base/lib/real-env.ts'
 import type { Attempt } from '../../client/consumer/handler-failures.ts'
-import type { HandlerCall } from '../../client/handler-call.ts'
+import type { HandlerCall } from '../../client/handling/handler-call.ts'
+import { spareSignalsFor } from '../../client/handling/watched-signal.ts'
 import type { Consumer, ConsumerContext } from './consumer.ts'
 import { type ConsumedRecord, Delivered, type DeliveredRecord } from './delivered.ts'
 import type { Delivery } from './delivery.ts'
@@ -58,14 +59,12 @@ export function consume(context: ConsumerContext, options: ConsumeOptions, given
   checkChoice('order', order, ['partition', 'key'])
   const { group, decode } = settings
   const handler = given as Handler<Delivered>
-  // A signal costs more than a record, so a handler that names only its record gets its partition's.
-  const hasOwnSignal = handler.length !== 1
   const traced = (call: HandlerCall, record: Delivered, signal: AbortSignal) =>
     traceHandler(context, call, { group, records: [record], isBatch: false, run: () => handler(record, signal) })
 
   function run(attempt: Attempt<Delivered>, fetched: Delivered): unknown {
     const record = Delivered.handTo(attempt.call, fetched, attempt.task.failureCount + 1)
-    const signal = hasOwnSignal ? attempt.call.signal : attempt.partition.signal
+    const { signal } = attempt.call
     return handleChannel.hasSubscribers ? traced(attempt.call, record, signal) : handler(record, signal)
   }
 
@@ -73,7 +72,7 @@ export function consume(context: ConsumerContext, options: ConsumeOptions, given
     decode === null
       ? (attempt) => run(attempt, attempt.task.records[attempt.task.index]!)
       : async (attempt) => run(attempt, await decoded(decode, attempt, attempt.task.index))
-  return joinGroup(context, settings, options, { order, handle })
+  return joinGroup(context, settings, options, { order, handle, spareSignals: spareSignalsFor(handler) })
 }
 
 /** @internal */
@@ -101,10 +100,10 @@ export function consumeBatches(context: ConsumerContext, options: BatchOptions, 
     const { signal } = call
     const run = () => handler(batch, signal)
     await (handleChannel.hasSubscribers ? traceHandler(context, call, { group, records, isBatch: true, run }) : run())
-    if (partition.stored !== null && call.isPlain && !call.isAbandoned) partition.stored = next
+    if (partition.stored !== null && call.isPlain) partition.stored = next
     return end - task.index
   }
-  return joinGroup(context, settings, options, { order: 'batch', handle, offsets })
+  return joinGroup(context, settings, options, { order: 'batch', handle, offsets, spareSignals: null })
 }
 
 function batchOf(

@@ -4,10 +4,10 @@ import type { AssignedPartition } from '../../client/consumer/assigned-partition
 import type { GroupReading } from '../../client/consumer/group-reading.ts'
 import type { OffsetAndEpoch } from '../../client/consumer/positions.ts'
 import type { Reading } from '../../client/consumer/reading.ts'
-import type { HandlerCall } from '../../client/handler-call.ts'
+import type { HandlerCall } from '../../client/handling/handler-call.ts'
 import { UnsupportedError } from '../../client/log/errors.ts'
 import type { LogHeader, LogRecord } from '../../client/log/records.ts'
-import { type Delivery, delayMsOf } from './delivery.ts'
+import { type Delivery, laterOf } from './delivery.ts'
 
 /** A record that a group has delivered. Its key and value share the memory of what was fetched with them. */
 export interface ConsumedRecord<Value = Buffer> extends LogRecord<Value> {
@@ -76,7 +76,7 @@ export class Delivered implements DeliveredRecord {
   }
 
   get release(): Delivery['release'] {
-    return (options) => this.#call!.release(this.offset, delayMsOf(options))
+    return (options) => this.#call!.release(this.offset, laterOf(options))
   }
 
   get reject(): Delivery['reject'] {
@@ -125,7 +125,7 @@ export async function prepareCommit({ reading, assigned, call, offset }: Deliver
   const lastOffset = offset - 1
   // The handler of an earlier record has simply returned.
   if (!call.has(lastOffset) || assigned.isLost) return
-  if (call.isAbandoned) throw new Error(`${assigned.name}: the handler of offset ${lastOffset} is aborted`)
+  if (call.isVoid) throw new Error(`${assigned.name}: the handler of offset ${lastOffset} is aborted`)
   if (call.released !== null && call.released.offset <= lastOffset)
     throw new Error(`${assigned.name}: offset ${call.released.offset} is both released and consumed`)
 

@@ -7,7 +7,7 @@ import { failureOf } from './failure-text.ts'
 /** These options apply to a record or a job whose handler throws, hangs or releases it. */
 export interface FailureOptions {
   /**
-   * It is given up after this many attempts. A worker's default is its group's `share.delivery.count.limit`. A
+   * It is given up after this many attempts. A worker's default is its group's limit, usually 5. A
    * consumer's is `Infinity`, or 5 with `deadLetterTopic`.
    */
   readonly maxAttempts?: number | undefined

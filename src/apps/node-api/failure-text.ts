@@ -5,13 +5,17 @@ import { FAILURE_CHARACTERS_MAX } from '../../base/model/open-records.ts'
 /** A chain of causes may be a circle. */
 const CAUSES_MAX = 5
 
+/** @internal Returns the error, and then its causes. */
+export function causesOf(error: unknown): unknown[] {
+  const chain = [error]
+  while (chain.length <= CAUSES_MAX && Object(chain.at(-1)).cause !== undefined) chain.push(Object(chain.at(-1)).cause)
+  return chain
+}
+
 /** @internal Returns the message with those of its causes, as a dead letter and the console show it. */
 export function failureOf(error: unknown): string {
-  const messages = [messageOf(error)]
-  let each = error
-  for (let depth = 0; depth < CAUSES_MAX && Object(each).cause !== undefined; depth++) {
-    each = Object(each).cause
-    const message = messageOf(each)
+  const messages: string[] = []
+  for (const message of causesOf(error).map(messageOf)) {
     if (!messages.some((earlier) => earlier.includes(message))) messages.push(message)
   }
 

@@ -9,10 +9,12 @@ import { backoffMsAfter } from '../../base/lib/backoff.ts'
 import type { FailurePolicy } from '../../client/consumer/handler-failures.ts'
 import { RecordTooLargeError } from '../../client/log/errors.ts'
 import { BACKOFF_MS, isTransient } from '../../client/routing/retries.ts'
+import type { Topics } from '../../client/routing/topic-leaders.ts'
 import type { ConsumerContext } from './consumer.ts'
 import type { Delivered } from './delivered.ts'
 import { backoffOf, givesUpUndecodable } from './failure-options.ts'
 import { failureOf } from './failure-text.ts'
+import { LetterTopic } from './letter-topic.ts'
 import type { MemberSettings } from './member-options.ts'
 import type { Opening } from './opening.ts'
 import type { Reports } from './reports.ts'
@@ -62,7 +64,8 @@ export function failurePolicyOf(
     async giveUp(record, error, attempts, isRejected) {
       const { topic, partition, offset } = record
       const why = error === undefined ? `its handler has ${isRejected ? 'rejected' : 'released'} it` : failureOf(error)
-      if (deadLetterTopic !== undefined) await copy(deadLetterTopic, record, factsOf(record, group, why, attempts))
+      if (deadLetterTopic !== undefined)
+        await copy(deadLetterTopic, record, factsOf(record, group, why, attempts, error))
       const fate = deadLetterTopic === undefined ? 'and skipped' : `and is in ${deadLetterTopic}`
       reports.onGivenUp({ topic, partition, offset, attempts, error }, isRejected ? null : fate)
     },
@@ -73,21 +76,24 @@ export function failurePolicyOf(
  * @internal Creates the dead-letter topic, and gives a notice if letters will not be safe there. That ends no consumer,
  * because its records may never fail.
  */
-export async function prepareDeadLetters(name: string, opening: Opening, reports: Reports): Promise<void> {
+export async function prepareDeadLetters(
+  name: string,
+  topics: Topics,
+  opening: Opening,
+  reports: Reports,
+): Promise<void> {
+  const letters = await LetterTopic.of(name, topics, opening)
   try {
     // Workers may share the topic. Apache Kafka before 4.4 does not know the config that they need.
-    const forWorkers = { config: [{ name: DEAD_LETTERS_ENABLE, value: 'true' }] }
+    const forWorkers = { config: [{ name: DEAD_LETTERS_ENABLE, value: 'true' }, ...letters.configs] }
     if (name.startsWith(USUAL_DEAD_LETTERS_PREFIX))
       await opening.createIfMissing(name, forWorkers).catch(() => undefined)
-    await opening.createIfMissing(name, {})
+    await opening.createIfMissing(name, { config: letters.configs })
   } catch (error) {
     if (isTransient(error)) throw error
     return reports.notify(`the dead-letter topic ${name} is missing, and cannot be created: ${failureOf(error)}`)
   }
-
-  const configs = await opening.optionalTopicConfigs(name).catch(() => null)
-  if (configs?.get('cleanup.policy')?.includes('compact'))
-    reports.notify(`the dead-letter topic ${name} is compacted, so it keeps only the last letter of each key`)
+  await letters.check(reports)
 }
 
 /**
@@ -108,8 +114,25 @@ async function sendLetter(context: ConsumerContext, name: string, record: Delive
   return false
 }
 
-/** The headers are those of a share group's dead letters (KIP-1191), so the same tools read both. */
-function factsOf({ topic, partition, offset }: Delivered, group: string, message: string, attempts: number): Fact[] {
-  const facts = { topic, partition, offset, group, 'delivery.count': attempts, message }
+/**
+ * The headers are those of a share group's dead letters (KIP-1191), so the same tools read both. There, `failure` has
+ * the error.
+ */
+function factsOf(
+  { topic, partition, offset }: Delivered,
+  group: string,
+  message: string,
+  attempts: number,
+  error: unknown,
+): Fact[] {
+  const facts = {
+    topic,
+    partition,
+    offset,
+    group,
+    'delivery.count': attempts,
+    message,
+    ...(error !== undefined && { failure: message }),
+  }
   return Object.entries(facts).map(([name, fact]) => ({ key: DEAD_LETTER_HEADER + name, value: `${fact}` }))
 }

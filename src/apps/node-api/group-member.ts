@@ -15,6 +15,7 @@ import type { Attempt } from '../../client/consumer/handler-failures.ts'
 import type { HandlerOrder } from '../../client/consumer/partition-work.ts'
 import { ISOLATION_LEVELS, type OffsetSpec } from '../../client/consumer/positions.ts'
 import { Reading } from '../../client/consumer/reading.ts'
+import type { SpareSignals } from '../../client/handling/watched-signal.ts'
 import { UnsupportedError } from '../../client/log/errors.ts'
 import { forEachRecord } from '../../client/log/log-batch.ts'
 import { offsetsAt } from '../../client/offset-requests.ts'
@@ -82,6 +83,7 @@ export interface StoredOffsets {
 export interface Handling {
   readonly order: HandlerOrder
   readonly offsets?: StoredOffsets | undefined
+  readonly spareSignals: SpareSignals
   /** `passFinished` lets the commits pass what a batch handler has finished before its end. */
   handle(attempt: Attempt<Delivered>, passFinished: (attempt: Attempt<Delivered>) => void): unknown
 }
@@ -114,7 +116,7 @@ export function joinGroup(
 ): Consumer {
   const { from = 'beginning', isolation = 'read_committed', instanceId, sessionTimeoutMs } = options
   const { protocol = sessionTimeoutMs === undefined ? undefined : 'classic', onAssigned, onRevoked } = options
-  if (typeof from === 'string') checkChoice('from', from, ['beginning', 'end'])
+  const start = startOf(from)
   checkChoice('isolation', isolation, ['read_committed', 'read_uncommitted'])
   if (protocol !== undefined) checkChoice('protocol', protocol, ['consumer', 'classic'])
   if (instanceId === '') throw new TypeError('instanceId is empty')
@@ -124,7 +126,6 @@ export function joinGroup(
       throw new TypeError('in the consumer protocol, the group config consumer.session.timeout.ms sets the session')
   }
 
-  const start = typeof from === 'string' ? from : { timestampMs: timeOf(from) }
   const fetchSizes = fetchSizesOf(options.fetch ?? {})
   const membership = { protocol, instanceId, sessionTimeoutMs, onAssigned, onRevoked }
   const settings = { ...given, ...handling, ...membership, start, isolation, fetchSizes }
@@ -132,11 +133,18 @@ export function joinGroup(
     isShared: false,
     async start(topics, opening, reports) {
       const { router, beforeJoin } = context
-      if (given.deadLetterTopic !== undefined) await prepareDeadLetters(given.deadLetterTopic, opening, reports)
+      if (given.deadLetterTopic !== undefined) await prepareDeadLetters(given.deadLetterTopic, topics, opening, reports)
       if (beforeJoin !== undefined) await opening.retry(`group ${given.group}`, () => beforeJoin(router, given.group))
       return new GroupMember(context, settings, topics, reports)
     },
   })
+}
+
+/** @internal */
+export function startOf(from: NonNullable<GroupOptions['from']>): 'beginning' | 'end' | { timestampMs: number } {
+  if (typeof from !== 'string') return { timestampMs: timeOf(from) }
+  checkChoice('from', from, ['beginning', 'end'])
+  return from
 }
 
 function fetchSizesOf(options: FetchOptions): FetchSizes {

@@ -12,7 +12,7 @@ import type { LogTopicOptions } from './topic-options.ts'
 import type { Transaction, TransactionOptions } from './transaction.ts'
 import type { Decoded, JsonOptions, TopicArguments } from './values.ts'
 import type { Job } from './work/job.ts'
-import type { WorkOptions } from './work/working.ts'
+import type { WorkOptions } from './work/work-options.ts'
 
 /** The counters of the records that a log has sent or appended, since it was opened. */
 export interface LogStats {

@@ -1,7 +1,9 @@
 // `consume`, `consumeBatches` and `work` share these options.
+
 import { isRegExp } from 'node:util/types'
 import { checkOptions, checkWholeNumber, type OptionKinds } from '../../base/config/options.ts'
 import { TIMER_MS_MAX } from '../../base/lib/timers.ts'
+import { decodingBySchema, decodingJson } from './decoding.ts'
 import { checkFailureOptions, FAILURE_OPTIONS, type FailureOptions } from './failure-options.ts'
 import type { Schemas } from './schemas.ts'
 import { type Decode, type JsonOptions, jsonDecoderOf } from './values.ts'
@@ -30,8 +32,8 @@ export interface MemberOptions extends FailureOptions {
   /** A handler that shows no progress for this long is aborted, and has failed. The default is five minutes. */
   readonly handlerTimeoutMs?: number | undefined
   /**
-   * `close` waits this long for running handlers, and then aborts them. The default is ten seconds, or the time limit
-   * of the call of `close`.
+   * `close` waits this long for running handlers, and then aborts them and rejects. The default is ten seconds, or the
+   * time limit of the call of `close`.
    */
   readonly closeTimeoutMs?: number | undefined
   /** Decodes each value by the schema that it names. */
@@ -87,7 +89,7 @@ export function memberSettings(
 
   const decodeJson = jsonDecoderOf(options)
   if (schema) schemas.requireRegistry()
-  const decode: Decode | null = schema ? (topic, record) => schemas.decode(topic, record) : decodeJson
+  const decode = schema ? decodingBySchema(schemas) : decodeJson && decodingJson(decodeJson, handlerTimeoutMs)
   const limits = { concurrency, handlerTimeoutMs, closeTimeoutMs }
   return { group, topics: [...new Set(topics)], ...limits, maxAttempts, backoffMs, deadLetterTopic, decode, onError }
 }

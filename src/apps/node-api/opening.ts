@@ -8,8 +8,10 @@ import {
 } from '../../base/config/groups/dead-letter-topics.ts'
 import { formatAddress } from '../../base/config/listeners.ts'
 import { realClock } from '../../base/lib/real-env.ts'
+import type { Capability } from '../../base/model/capabilities/table.ts'
 import { softwareWithout } from '../../base/model/capabilities/table.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { DYNAMIC_GROUP_CONFIG } from '../../base/model/protocol-values.ts'
 import type { DescribeConfigsResult } from '../../base/wire/generated/32-describe-configs.ts'
 import { configsOf, type NamedValue, optionalConfigsOf, type Resource, setConfigs } from '../../client/admin/configs.ts'
 import { producerLeaders } from '../../client/admin/key-placement.ts'
@@ -17,6 +19,7 @@ import { createTopic, type NewTopic } from '../../client/admin/topics.ts'
 import { type Client, hasCode, throwIfError } from '../../client/client.ts'
 import type { Address } from '../../client/connection.ts'
 import { InvalidTopicError, TopicNotFoundError, UnsupportedError } from '../../client/log/errors.ts'
+import { CoordinatorConnection } from '../../client/routing/coordinator-connection.ts'
 import { metadataOf, NO_LEADER } from '../../client/routing/metadata.ts'
 import {
   Failures,
@@ -28,7 +31,7 @@ import {
   retrying,
 } from '../../client/routing/retries.ts'
 import type { Router } from '../../client/routing/router.ts'
-import { TopicLeaders } from '../../client/routing/topic-leaders.ts'
+import { TopicLeaders, type Topics } from '../../client/routing/topic-leaders.ts'
 
 const PROPAGATION_MS = 5000
 /** A sender of delayed jobs notices a new retention after this time. It was chosen, not measured. */
@@ -86,7 +89,7 @@ export class Opening {
    * Creates the topic for a share group's dead letters. Rejects if the brokers would not write to it, because Apache
    * Kafka would then drop the jobs without a word.
    */
-  async prepareShareLetters(topic: string): Promise<void> {
+  async prepareShareLetters(topic: string, config: readonly NamedValue[]): Promise<void> {
     const refuse = (why: string) => Promise.reject(new UnsupportedError(`deadLetterTopic ${topic}: ${why}`))
     const { prefix, hasDeadLetters } = await this.#atAny(topic, deadLetterRulesAt)
     if (!hasDeadLetters)
@@ -94,7 +97,7 @@ export class Opening {
     if (!topic.startsWith(prefix))
       return refuse(`the brokers write dead letters only to names that begin with ${prefix}`)
 
-    await this.createIfMissing(topic, { config: [{ name: DEAD_LETTERS_ENABLE, value: 'true' }] })
+    await this.createIfMissing(topic, { config: [{ name: DEAD_LETTERS_ENABLE, value: 'true' }, ...config] })
     const configs = await this.optionalTopicConfigs(topic)
     if (configs !== undefined && !takesDeadLetters(configs))
       return refuse(`it needs the config ${DEAD_LETTERS_ENABLE}=true`)
@@ -130,14 +133,31 @@ export class Opening {
     return retention.retentionMs
   }
 
-  /** Resolves to undefined if the broker refuses them. */
-  optionalGroupConfigs(group: string): Promise<Configs | undefined> {
-    return this.#atAny(`group ${group}`, (broker) => describeIfAllowed(broker, { group })).catch(ignoreRefusal)
+  /** Resolves to undefined if the broker refuses them. The group has set those of `setNames` itself. */
+  async groupConfigs(group: string): Promise<{ values: Configs; setNames: Set<string> } | undefined> {
+    const read = async (broker: Client) => {
+      const [result] = await optionalConfigsOf(broker, [{ group }], null)
+      if (result === undefined) return undefined
+      const set = result.configs.filter(({ configSource }) => configSource === DYNAMIC_GROUP_CONFIG)
+      return { values: configsIn(result), setNames: new Set(set.map(({ name }) => name)) }
+    }
+    return this.#atAny(`group ${group}`, read).catch(ignoreRefusal)
+  }
+
+  supports(capability: Capability): Promise<boolean> {
+    return this.#atAny('the brokers', async (broker) => broker.supports(capability))
+  }
+
+  atCoordinator<Result>(group: string, ask: (coordinator: Client, group: string) => Promise<Result>): Promise<Result> {
+    const connection = new CoordinatorConnection(group, this.#router)
+    const attempt = () => connection.request((coordinator) => ask(coordinator, group))
+    return this.retry(`group ${group}`, attempt).finally(() => connection.abandon())
   }
 
   /** Resolves when the topics' leaders have the configs, because a group's first fetch decides where it begins. */
-  async configureGroup(group: string, configs: GivenConfigs, topics: readonly TopicLeaders[]): Promise<void> {
-    const wanted = namedValues(configs)
+  async configureGroup(group: string, configs: ReadonlyMap<string, string>, subscribed: Topics): Promise<void> {
+    const topics = [...subscribed.values()]
+    const wanted = Array.from(configs, ([name, value]) => ({ name, value }))
     const hasAll = async (broker: Client) => {
       const found = await describe(broker, { group })
       return wanted.every(({ name, value }) => found.get(name) === value)

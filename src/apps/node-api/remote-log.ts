@@ -30,7 +30,7 @@ import type { TopicLeaders } from '../../client/routing/topic-leaders.ts'
 import { PLAINTEXT } from '../../client/security.ts'
 import { type Admin, CommonAdmin } from './admin/admin.ts'
 import { type CloseOptions, closeTimeoutOf } from './close-options.ts'
-import { type Consumer, type ConsumerContext, throwIfAborted } from './consumer.ts'
+import { type Consumer, type ConsumerContext, throwIfUndone } from './consumer.ts'
 import { type BatchOptions, type ConsumedBatch, type ConsumeOptions, consume, consumeBatches } from './consuming.ts'
 import type { DeliveredRecord } from './delivered.ts'
 import NODE_API_FEATURES, { type FeatureLogCalls } from './features.ts'
@@ -42,11 +42,12 @@ import { LeaderReads } from './partition-reads.ts'
 import { emitHarmlessly } from './reports.ts'
 import { Schemas } from './schemas.ts'
 import { Topic, type TopicParts } from './topic.ts'
-import type { LogTopicOptions } from './topic-options.ts'
+import { checkConfigNames, type LogTopicOptions } from './topic-options.ts'
 import { type Transaction, TransactionalProducer, type TransactionOptions } from './transaction.ts'
 import { type Decoded, type JsonOptions, jsonDecoderOf, jsonEncoderOf, type TopicArguments } from './values.ts'
 import type { Job } from './work/job.ts'
-import { type WorkOptions, work } from './work/working.ts'
+import type { WorkOptions } from './work/work-options.ts'
+import { work } from './work/working.ts'
 
 /**
  * The options of a topic in a cluster. With none of `partitions`, `replicas` and `config`, the brokers decide whether
@@ -186,6 +187,7 @@ export class RemoteLog extends EventEmitter<ConnectionEvents> implements Log {
         config: namedValues(config ?? {}),
       })
     const parts = await this.partsOf(name)
+    if (config !== undefined) await this.#checkConfigNames(name, config)
     const topic = new Topic<unknown>({ ...parts, ...chosen })
     // The topic may have got more partitions, or have been created again, since it was first opened.
     if (partitions > 0 && partitions !== topic.partitions) await this.#refresh(name)
@@ -325,6 +327,12 @@ export class RemoteLog extends EventEmitter<ConnectionEvents> implements Log {
     }
   }
 
+  async #checkConfigNames(topic: string, config: object): Promise<void> {
+    const { router } = this.#context
+    const known = router.createdTopics.has(topic) ? undefined : await this.opening.optionalTopicConfigs(topic)
+    if (known !== undefined) checkConfigNames(topic, config, [...known.keys()], router.notify)
+  }
+
   async #refresh(name: string): Promise<void> {
     await this.opening.retry(name, async () => (await this.#leaders.get(name))?.refresh())
   }
@@ -352,7 +360,8 @@ export class RemoteLog extends EventEmitter<ConnectionEvents> implements Log {
     const { accumulator } = this.#sending
     const closing = new EngineClosedError(CLOSED)
     const consumers = [...this.#context.open]
-    const ending = Promise.allSettled(consumers.map((consumer) => consumer.close()))
+    for (const consumer of consumers) consumer.beginClosing()
+    const ending = Promise.allSettled(consumers.map(({ closed }) => closed))
     const finish = async () => {
       await ending
       await Promise.all(Array.from(this.#attached, (each) => each.close()))
@@ -375,7 +384,7 @@ export class RemoteLog extends EventEmitter<ConnectionEvents> implements Log {
     if (unreported !== null) throw unreported
     if (hasTransaction) throw inDoubt(new TransactionError('the time limit of close has passed during a transaction'))
     for (const end of ends) if (end.status === 'rejected') throw end.reason
-    throwIfAborted(consumers.reduce((sum, { abortedCount }) => sum + abortedCount, 0))
+    throwIfUndone(consumers)
   }
 }
 

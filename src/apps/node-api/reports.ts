@@ -1,7 +1,8 @@
 // Tells a program what happens to its consumer: by its `onError`, by events, and otherwise by notices.
+
 import type { EventEmitter } from 'node:events'
 import { realClock } from '../../base/lib/real-env.ts'
-import { clearTimeout, setTimeout } from '../../base/lib/timers.ts'
+import { withinTime } from '../../client/handling/time-limit.ts'
 import { FencedError } from '../../client/log/errors.ts'
 import type { Notify } from '../../client/routing/retries.ts'
 import { stackOf } from './failure-text.ts'
@@ -52,6 +53,7 @@ export class Reports {
   readonly #settings: MemberSettings
   readonly #events: EventEmitter<ConsumerEvents>
   readonly #notify: Notify
+  readonly #notified = new Set<string>()
   #windowEndMs = 0
   #noticeCount = 0
   #omittedCount = 0
@@ -66,6 +68,13 @@ export class Reports {
     this.#notify(`group ${this.#settings.group}: ${message}`)
   }
 
+  /** This is for a lasting cause, which every job would meet. */
+  notifyOnce(message: string): void {
+    if (this.#notified.has(message)) return
+    this.#notified.add(message)
+    this.notify(message)
+  }
+
   /** Throws, or rejects, if the consumer is to end. `code` names what has failed, if the place has no offset. */
   onError(error: unknown, place: FailurePlace, code = 'offsets.load'): unknown {
     this.failedCount++
@@ -78,11 +87,9 @@ export class Reports {
   /** An `onError` may hang for the same cause as its handler, and must not hold up the next attempt for ever. */
   async #withinTimeout(running: unknown): Promise<void> {
     const { handlerTimeoutMs } = this.#settings
-    let timer: NodeJS.Timeout | undefined
-    const overdue = new Promise<void>((resolve) => {
-      timer = setTimeout(resolve, handlerTimeoutMs).unref()
-    }).then(() => this.notify(`onError has run for over ${handlerTimeoutMs} ms, and is no longer waited for`))
-    await Promise.race([running, overdue]).finally(() => clearTimeout(timer))
+    await withinTime(handlerTimeoutMs, running, () =>
+      this.notify(`onError has run for over ${handlerTimeoutMs} ms, and is no longer waited for`),
+    )
   }
 
   onChange(change: 'assigned' | 'revoked', partitions: PartitionName[]): void {

@@ -5,6 +5,7 @@ export { RefusedError } from '../../client/client.ts'
 export {
   AppendRefusedError,
   BufferFullError,
+  DependencyError,
   EngineClosedError,
   EngineError,
   FencedError,
@@ -66,4 +67,4 @@ export type { HandleTrace, SendTrace } from './tracing.ts'
 export type { Transaction, TransactionOptions } from './transaction.ts'
 export type { Decoded, JsonOptions, TopicArguments } from './values.ts'
 export type { Job } from './work/job.ts'
-export type { WorkOptions } from './work/working.ts'
+export type { WorkOptions } from './work/work-options.ts'

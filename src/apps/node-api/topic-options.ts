@@ -1,6 +1,9 @@
 // The options with which a program opens a topic.
 
+import { KnownNames } from '../../base/config/names.ts'
 import type { KeyHash } from '../../base/model/key-hashes.ts'
+import { InvalidTopicError } from '../../client/log/errors.ts'
+import type { Notify } from '../../client/routing/retries.ts'
 import type { SchemaChoice } from './schemas.ts'
 
 /** The options of `Log.topic`. */
@@ -18,4 +21,13 @@ export interface LogTopicOptions {
    * Sarama. The default is `murmur2`, unless the topic takes keys only by another hash.
    */
   readonly partitioner?: KeyHash | undefined
+}
+
+/** @internal The configs of a topic that exists are not set. But a name that it cannot have must not pass for that. */
+export function checkConfigNames(topic: string, config: object, known: readonly string[], notify: Notify): void {
+  for (const name of Object.keys(config).filter((each) => !known.includes(each))) {
+    const meant = new KnownNames(known).likelyMeant(name)
+    if (meant !== undefined) throw new InvalidTopicError(`${topic} has no config ${name}: did you mean ${meant}?`)
+    notify(`${topic} has no config ${name}`)
+  }
 }

@@ -159,6 +159,7 @@ export class Topic<Value = Uint8Array | string> {
     try {
       record = withHeaderList(given)
       checkNoOption(given)
+      checkNoStrayField(given)
       checkShape(record)
     } catch {
       return send(given)
@@ -191,7 +192,10 @@ export class Topic<Value = Uint8Array | string> {
    * itself never waits. Throws a `RecordTooLargeError`, a `TypeError` for an invalid record, or the error that ended
    * the log.
    */
-  append(partition: number, record: NewRecord<Value>): boolean {
+  append(partition: number, record: NewRecord<Value>): boolean
+  append(partition: number, record: NewRecord<Value>, options?: unknown): boolean {
+    // As a callback of `forEach` it gets an index.
+    if (typeof options === 'object' && options !== null) throw new TypeError('append takes no options: call send')
     const accumulator = this.#accumulator
     const target = this.#targets.at(partition)
     if (!accumulator.isWithin(accumulator.options.roomBytes)) return false
@@ -327,6 +331,7 @@ export class Topic<Value = Uint8Array | string> {
   /** @internal */
   encoded(given: NewRecord<Value>): RecordInput {
     const { encode } = this.#parts
+    checkNoStrayField(given)
     const record = withHeaderList(given)
     if (encode === null || record?.value === null || record?.value === undefined) return record as RecordInput
     return changed(record, { value: encode(record.value) }) as RecordInput
@@ -377,6 +382,15 @@ function checkNoOption(record: unknown): void {
     undefined
   )
     throw new TypeError('send takes partition, expectedOffset and delayMs in its second argument, not in the record')
+}
+
+/** A record may have fields of its own, as one that was consumed has. But these are meant to have an effect. */
+function checkNoStrayField(record: unknown): void {
+  const given = record as (SendOptions & { delay?: unknown; header?: unknown }) | null
+  if ((given?.delayMs ?? given?.delay) !== undefined)
+    throw new TypeError('a record has no delay: call send(record, { delayMs })')
+  if (given?.expectedOffset !== undefined) throw new TypeError('expectedOffset is an option, and no field of a record')
+  if (given?.header !== undefined) throw new TypeError('a record has no field header: did you mean headers?')
 }
 
 function delayed(record: RecordInput, delayMs: number): RecordInput {

@@ -2,7 +2,7 @@
 // nobody listens.
 import { type TracingChannel, tracingChannel } from 'node:diagnostics_channel'
 import type { Address } from '../../client/connection.ts'
-import type { HandlerCall } from '../../client/handler-call.ts'
+import type { HandlerCall } from '../../client/handling/handler-call.ts'
 import type { LogHeader, RecordInput, SentRecord } from '../../client/log/records.ts'
 
 /** The context of the tracing channel `millrace:send`. */

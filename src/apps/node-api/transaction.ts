@@ -180,8 +180,11 @@ class OpenTransaction implements Transaction {
       throw new TypeError('consumed takes the record or batch that consume or consumeBatches has passed to a handler')
     if (!end.isOrdered)
       throw new TypeError("consumed cannot be used with order: 'key', where earlier records may be unfinished")
-    end.assigned.isTransactional = true
-    if (end.offset > (this.offsets.get(end.assigned)?.offset ?? -1)) this.offsets.set(end.assigned, end)
+    const { assigned, call, offset } = end
+    const isCollected = !call.isAbandoned && !(call.isRunning && call.has(offset - 1))
+    assigned.isTransactional = true
+    assigned.claimedOffset = isCollected ? Number.POSITIVE_INFINITY : Math.max(assigned.claimedOffset, offset)
+    if (offset > (this.offsets.get(assigned)?.offset ?? -1)) this.offsets.set(assigned, end)
   }
 
   /** Resolves when every send is acknowledged. */

@@ -7,7 +7,7 @@ import type { LogRecord } from '../../client/log/records.ts'
 export interface JsonOptions<Value = unknown> {
   /**
    * A function also checks each parsed value, and its result is what the handler gets. If it throws, the record cannot
-   * be decoded.
+   * be decoded. The rejection of an async one says that only if it is a `SchemaError`, or a validation library's error.
    */
   readonly json: boolean | ((parsed: unknown) => Value | Promise<Value>)
 }

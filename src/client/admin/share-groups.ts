@@ -1,14 +1,17 @@
 // Reads and changes the start offsets of share groups (KIP-932), and gets the counts of their records from the
 // partitions' leaders.
+
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { OPENING_EPOCH } from '../../base/model/protocol-values.ts'
 import { type Uuid, ZERO_UUID } from '../../base/model/uuid.ts'
+import { shareGroupDescribeApi } from '../../base/wire/generated/77-share-group-describe.ts'
 import { describeShareGroupOffsetsApi } from '../../base/wire/generated/90-describe-share-group-offsets.ts'
 import { alterShareGroupOffsetsApi } from '../../base/wire/generated/91-alter-share-group-offsets.ts'
 import { deleteShareGroupOffsetsApi } from '../../base/wire/generated/92-delete-share-group-offsets.ts'
 import { type Client, throwIfError } from '../client.ts'
 import { inOrder, nameOf, type TopicChoice, type TopicPartition, topicRows } from '../partitions.ts'
 import type { PartitionResult } from '../routing/brokers.ts'
+import { mayPass } from '../routing/retries.ts'
 import { shareAcknowledge } from '../share-requests.ts'
 import type { Cluster } from './cluster.ts'
 import { errorLines, throwIfGroupError } from './errors.ts'
@@ -159,4 +162,12 @@ export async function deleteShareOffsets(
   }
   const partitions = before.flatMap(({ topic, partition }) => (deleted.has(topic) ? { topic, partition } : []))
   return { value: { group: groupId, deleted: partitions.sort(inOrder) }, errors }
+}
+
+/** Resolves to the topics that the group's members read. A group that is missing, or may not be described, has none. */
+export async function subscribedTopicsAt(coordinator: Client, groupId: string): Promise<string[]> {
+  const request = { groupIds: [groupId], includeAuthorizedOperations: false }
+  const { errorCode, members } = (await coordinator.request(shareGroupDescribeApi, request)).groups[0]!
+  if (mayPass(errorCode)) throwIfError(errorCode)
+  return [...new Set(members.flatMap(({ subscribedTopicNames }) => subscribedTopicNames))]
 }

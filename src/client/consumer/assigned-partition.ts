@@ -42,6 +42,11 @@ export class AssignedPartition<Decoded extends DecodedRecord> implements TopicPa
   committedCount = 0
   /** A transaction of the program has last committed this offset. */
   transactionOffset = NO_OFFSET
+  /**
+   * A transaction has taken on this offset, and may have failed. It is infinite once one has taken on a record after
+   * its handler's end: such a program collects records, and a handler's return does not mean that they are done.
+   */
+  claimedOffset = NO_OFFSET
   /** This is the offset that the program has stored with its results, or null if it relies on the group's offsets. */
   stored: number | null = null
   /**
@@ -115,11 +120,10 @@ export class AssignedPartition<Decoded extends DecodedRecord> implements TopicPa
 
   /** This is the resume point if the member has to commit it, and otherwise null. */
   get dueCommit(): OffsetAndEpoch | null {
-    // Where transactions commit the offsets, a commit of the member could only set them back.
-    const isLeftToTransactions = this.isTransactional && this.resumeOverride === null
-    if (isLeftToTransactions) return null
-
     const { resumePoint } = this
+    const isLeftToTransactions = this.isTransactional && this.resumeOverride === null
+    if (isLeftToTransactions && !this.#mayCommitAfterTransactions(resumePoint)) return null
+
     const isCommitted = resumePoint?.offset === this.committedOffset && this.work.finishedCount === this.committedCount
     return isCommitted ? null : resumePoint
   }
@@ -128,6 +132,15 @@ export class AssignedPartition<Decoded extends DecodedRecord> implements TopicPa
   get finishedAhead(): FinishedRange[] {
     const { resumePoint } = this
     return resumePoint === null || this.resumeOverride !== null ? [] : this.work.finishedAhead(resumePoint.offset)
+  }
+
+  /**
+   * Where transactions commit the offsets, a commit of the member could set them back. But as it leaves, none is left
+   * to commit the records that handlers have finished without one.
+   */
+  #mayCommitAfterTransactions(resumePoint: OffsetAndEpoch | null): boolean {
+    const areAllCommitted = this.isLeaving && this.isDrained && this.claimedOffset <= this.transactionOffset
+    return areAllCommitted && resumePoint !== null && resumePoint.offset > this.transactionOffset
   }
 
   lose(reason?: unknown): void {

@@ -17,11 +17,13 @@
 // - A partition is released only after its handlers have ended and its offset is committed, so that its next owner
 //   repeats nothing. The exceptions are those where no commit can succeed: the member is fenced, a classic member's
 //   generation is over, or the topic is deleted.
+
 import { realClock } from '../../base/lib/real-env.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import { type Client, hasCode, throwIfError } from '../client.ts'
 import { type FinishedRange, metadataOfNotes, notesOfMetadata } from '../commit-metadata.ts'
 import { ConnectionError } from '../connection.ts'
+import { FIXED_BACKOFF_MS } from '../handling/outcome.ts'
 import { stableOffsetsOf } from '../offset-requests.ts'
 import { nameOf } from '../partitions.ts'
 import { CoordinatorConnection } from '../routing/coordinator-connection.ts'
@@ -31,7 +33,6 @@ import type { AssignedPartition } from './assigned-partition.ts'
 import { AssignmentEvents, type AssignmentListener } from './assignment-events.ts'
 import { ClassicMember } from './classic-member.ts'
 import { ConsumerMember } from './consumer-member.ts'
-import { FIXED_BACKOFF_MS } from './handler-failures.ts'
 import type { Member, MemberPartition } from './member.ts'
 import { commitAsMember, type OffsetToCommit } from './member-commits.ts'
 import { PartitionOrigins } from './partition-origins.ts'

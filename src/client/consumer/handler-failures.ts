@@ -1,6 +1,6 @@
-// Decides what follows when a handler has not simply returned: it has thrown, hung, released or rejected a record, or
-// was told to stop. `Reading` calls it on the consumer's thread, and holds the task back until the decision is carried
-// out. Meanwhile the task takes none of the consumer's concurrency.
+// Carries out what follows when a handler has not simply returned: it has thrown, hung, released or rejected a record,
+// or was told to stop. `handling/outcome.ts` decides that. `Reading` calls this on the consumer's thread, and holds the
+// task back until it is done. Meanwhile the task takes none of the consumer's concurrency.
 //
 // An error is reported to the program first. Then the task passes the records that are finished or rejected. For the
 // record after those, one of these follows:
@@ -14,19 +14,15 @@
 //   call of its own, so that the good ones are not given up with it.
 //
 // Invariant: a task passes a rejected record only after its dead letter is stored.
+
 import { NO_EPOCH } from '../../base/model/ids.ts'
-import type { Cooling } from '../cooling.ts'
-import type { HandlerCall, Rejection, Thrown } from '../handler-call.ts'
-import { type EngineError, RegistryUnavailableError, UndecodableError } from '../log/errors.ts'
+import type { Cooling } from '../handling/cooling.ts'
+import type { HandlerCall, Rejection, Thrown } from '../handling/handler-call.ts'
+import { type Ending, FIXED_BACKOFF_MS, hintsAtOutage, outcomeOf, waitMsOf } from '../handling/outcome.ts'
+import type { EngineError } from '../log/errors.ts'
 import { pause } from '../routing/retries.ts'
 import type { AssignedPartition } from './assigned-partition.ts'
 import type { DecodedRecord, Task } from './partition-work.ts'
-
-/**
- * This wait does not grow. It comes before a restart, and before another attempt at the schema registry, at a dead
- * letter, at a hook or at loading a stored offset. It keeps those from spinning, and was chosen, not measured.
- */
-export const FIXED_BACKOFF_MS = 1000
 
 /** This says when a record that has failed is tried again, and how it is given up. */
 export interface FailurePolicy<Decoded> {
@@ -119,34 +115,34 @@ export class HandlerFailures<Decoded extends DecodedRecord> {
     const { task, partition, call } = attempt
     const { policy, report, cooling } = this.#options
     const error = thrown?.error
-    const hasFailed = thrown !== null && (call.isAbandoned || !call.isObeying(error))
-    if (hasFailed && !(await report(error, partition, task.offsetToReport))) return null
+    if (thrown !== null && call.isFailure(thrown) && !(await report(error, partition, task.offsetToReport))) return null
+    const doneOffset = thrown === null && !call.isInterrupted ? call.lastOffset : lastDecidedOf(attempt)
+    if (!(await this.#passAll(attempt, doneOffset, true))) return null
+    const record = task.records[task.index]
+    if (record === undefined || !call.has(record.offset)) return null
 
     // If the outcome of a transaction is unknown, it may have committed the record's offset. Only a restart can tell.
-    const mayBeCommitted = partition.isTransactional && (error as EngineError)?.mayBeWritten === true
-    const isStopped = call.isInterrupted && !call.isAbandoned
-    const doneOffset = thrown === null && !isStopped ? call.lastOffset : lastDecidedOf(attempt)
-    if (!(await this.#passAll(attempt, doneOffset, true))) return null
-
-    const record = task.records[task.index]
-    if (record === undefined || !call.has(record.offset) || isStopped) return null
-    // An outage of the schema registry says nothing about the record, so it does not count as an attempt.
-    if (error instanceof RegistryUnavailableError) return { waitMs: FIXED_BACKOFF_MS, needsRestart: false }
-
-    const isUndecodable = error instanceof UndecodableError
-    const isHopeless = isUndecodable && policy.givesUpUndecodable
-    const isExhausted = (isHopeless || task.failureCount + 1 >= policy.attemptsMax) && !mayBeCommitted
-    if (isExhausted && record.offset === call.lastOffset) {
+    const mayGiveUp = !partition.isTransactional || (error as EngineError)?.mayBeWritten !== true
+    const ending: Ending = {
+      ...call.endingOf(record.offset, thrown),
+      isLastAttempt: mayGiveUp && task.failureCount + 1 >= policy.attemptsMax,
+      givesUpUndecodable: policy.givesUpUndecodable,
+    }
+    const outcome = outcomeOf(ending)
+    const isDead = outcome.fate === 'dead'
+    if (isDead && record.offset === call.lastOffset) {
       call.exhaust(record.offset, error)
       await this.#passAll(attempt, record.offset, false)
       return null
     }
+    // The partition's next owner begins at once.
+    if (ending.interruption !== 'none' && partition.isStopping) return null
 
-    task.failureCount++
-    if (isExhausted) partition.isolateUntilOffset = call.lastOffset + 1
-    // A record that cannot be decoded never reaches the handler, so it is no sign of an outage behind the handler.
-    else if (hasFailed && !isUndecodable) cooling?.onFailure()
-    const waitMs = isExhausted ? 0 : (call.released?.delayMs ?? policy.backoffMsAfter(task.failureCount, error))
+    if (outcome.usesAttempt) task.failureCount++
+    if (isDead) partition.isolateUntilOffset = call.lastOffset + 1
+    if (hintsAtOutage(ending, outcome)) cooling?.onFailure()
+    const namedMs = isDead ? null : (call.released?.delayMs ?? null)
+    const waitMs = waitMsOf(outcome, namedMs, () => policy.backoffMsAfter(task.failureCount, error))
     const needsRestart = partition.isTransactional || partition.stored !== null
     return { waitMs: needsRestart ? Math.max(waitMs, FIXED_BACKOFF_MS) : waitMs, needsRestart }
   }

@@ -17,21 +17,24 @@
 //
 // Invariant: a handler that is abandoned finishes no record, and its late end changes nothing. That happens when its
 // partition is lost, and when its time limit has passed.
+
 import { Alarm } from '../../base/lib/alarm.ts'
 import { Queue } from '../../base/lib/queue.ts'
 import { realClock } from '../../base/lib/real-env.ts'
-import { clearInterval, clearTimeout, setInterval, setTimeout } from '../../base/lib/timers.ts'
-import { Cooling } from '../cooling.ts'
-import { HandlerCall, type Thrown } from '../handler-call.ts'
-import { HandlerTimeoutError } from '../log/errors.ts'
+import { clearInterval, setInterval } from '../../base/lib/timers.ts'
+import { Cooling } from '../handling/cooling.ts'
+import { HandlerCall, type Thrown } from '../handling/handler-call.ts'
+import { FIXED_BACKOFF_MS } from '../handling/outcome.ts'
+import { timeoutError, withinTime } from '../handling/time-limit.ts'
+import { TimeSlice } from '../handling/time-slice.ts'
+import type { SpareSignals } from '../handling/watched-signal.ts'
 import { BACKOFF_MS, RETRY_TIMEOUT_MS } from '../routing/retries.ts'
 import type { Router } from '../routing/router.ts'
 import type { TopicLeaders } from '../routing/topic-leaders.ts'
-import { TimeSlice } from '../time-slice.ts'
 import { unreadable } from '../unreadable.ts'
 import { AssignedPartition } from './assigned-partition.ts'
 import { FETCH_SIZES, type FetchBudget, Fetcher, type FetcherOptions, type FetchSizes } from './fetcher.ts'
-import { type Attempt, type FailurePolicy, FIXED_BACKOFF_MS, HandlerFailures } from './handler-failures.ts'
+import { type Attempt, type FailurePolicy, HandlerFailures } from './handler-failures.ts'
 import { type Origin, PartitionPosition } from './partition-position.ts'
 import type { BatchDecoder, DecodedRecord, HandlerOrder, Task } from './partition-work.ts'
 import type { ReadRange } from './positions.ts'
@@ -59,6 +62,7 @@ export interface ReadingOptions<Decoded extends DecodedRecord> extends ReadRange
   readonly onUnreadable?: FetcherOptions<Decoded>['onUnreadable']
   /** If this is given, it hears that a partition cannot go on where it was, and the program gets no notice of that. */
   readonly onJump?: ((notice: string) => void) | undefined
+  readonly spareSignals?: SpareSignals
   /** Without this, `onError` has to throw. */
   readonly failurePolicy?: FailurePolicy<Decoded>
   decoderOf(partition: AssignedPartition<Decoded>): BatchDecoder<Decoded>
@@ -278,12 +282,9 @@ export class Reading<Decoded extends DecodedRecord> {
   }
 
   /** Applies the handlers' timeout to other code of the program, which `subject` names in the error. */
-  withinTimeout<Result>(subject: string, run: () => Result | Promise<Result>): Promise<Result> {
-    let timer: NodeJS.Timeout | undefined
-    return new Promise<Result>((resolve, reject) => {
-      timer = setTimeout(() => reject(this.#timeoutError(subject)), this.options.handlerTimeoutMs).unref()
-      Promise.resolve(run()).then(resolve, reject)
-    }).finally(() => clearTimeout(timer))
+  async withinTimeout<Result>(subject: string, run: () => Result | Promise<Result>): Promise<Result> {
+    const limitMs = this.options.handlerTimeoutMs
+    return withinTime(limitMs, run(), () => Promise.reject(timeoutError(subject, limitMs)))
   }
 
   /** Tells the program of an error. Resolves to false if the reading fails for it, or has lost the partition. */
@@ -368,8 +369,8 @@ export class Reading<Decoded extends DecodedRecord> {
    * is one function on purpose, because an async helper would cost a promise for every record.
    */
   async #runTask(task: Task<Decoded>, partition: AssignedPartition<Decoded>): Promise<void> {
-    const { handle, isBulk, router } = this.options
-    const call = new HandlerCall(router.notify)
+    const { handle, isBulk, router, spareSignals = null } = this.options
+    const call = new HandlerCall(router.notify, spareSignals)
     const attempt = { task, partition, call }
     let thrown: Thrown | null = null
     this.failures.resume(task, partition)
@@ -390,7 +391,7 @@ export class Reading<Decoded extends DecodedRecord> {
         // Only an object is awaited, because it may be a promise. That spares a synchronous handler the microtask.
         if (typeof result === 'object') result = await result
         call.end()
-        if (call.isAbandoned || !call.isPlain) break
+        if (!call.isPlain) break
 
         const finishedCount = isBulk ? (result as number) : 1
         task.index += finishedCount
@@ -408,7 +409,8 @@ export class Reading<Decoded extends DecodedRecord> {
   /** Frees the attempt's place, whether its handler has ended or hangs. */
   #end(attempt: Attempt<Decoded>, thrown: Thrown | null): void {
     const { task, partition, call } = attempt
-    const isVoid = partition.isLost || (call.isAbandoned && thrown === null)
+    const isVoid = partition.isLost || call.isLost
+    call.retire()
     // The recovery is not awaited, so that other tasks can run during this one's backoff.
     if (isVoid || (thrown === null && call.isPlain)) this.#finishOrGiveBack(task, partition)
     else this.#recover(attempt, thrown).catch(this.fail)
@@ -473,13 +475,9 @@ export class Reading<Decoded extends DecodedRecord> {
     this.#fetcher.checkRequestsInFlight(nowMs)
     this.#fetcher.run()
 
-    const overdue = [...this.#attempts].filter(({ call }) => nowMs - call.renewedMs > handlerTimeoutMs)
-    for (const attempt of overdue) {
+    for (const attempt of [...this.#attempts].filter(({ call }) => call.isOverdue(nowMs, handlerTimeoutMs))) {
       const { task, partition, call } = attempt
-      const error = this.#timeoutError(`${partition.name}: the handler of offset ${task.offsetToReport}`)
-      // Code that hangs cannot be ended. So nobody waits for it, and `#runTask` ignores its end.
-      call.abandon(error)
-      this.#end(attempt, { error })
+      this.#end(attempt, call.timeOut(partition.name, task.offsetToReport, handlerTimeoutMs))
     }
 
     // A handler that keeps renewing has not failed. But the group would expel the member, with all of its partitions.
@@ -487,9 +485,5 @@ export class Reading<Decoded extends DecodedRecord> {
       attempt.call.abandon(new DOMException(`${attempt.partition.name} is revoked`, 'AbortError'))
       this.#end(attempt, null)
     }
-  }
-
-  #timeoutError(subject: string): Error {
-    return new HandlerTimeoutError(`${subject} has run for over ${this.options.handlerTimeoutMs} ms`)
   }
 }

@@ -3,11 +3,12 @@
 //
 // Invariant: while a hook is due or running, no partition begins and no leaving one is released. So `onAssigned` comes
 // before a partition's first handler, and `onRevoked` between its last handler and its last commit.
+
 import { Limited } from '../../base/lib/limited.ts'
+import { FIXED_BACKOFF_MS } from '../handling/outcome.ts'
 import type { TopicPartition } from '../partitions.ts'
 import { pause } from '../routing/retries.ts'
 import type { AssignedPartition } from './assigned-partition.ts'
-import { FIXED_BACKOFF_MS } from './handler-failures.ts'
 import type { DecodedRecord } from './partition-work.ts'
 import type { Reading } from './reading.ts'
 

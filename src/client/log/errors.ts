@@ -143,6 +143,20 @@ export class SchemaError extends EngineError {
   override readonly code = 'ERR_SCHEMA'
 }
 
+/**
+ * Something else than the record has failed, such as the registry or a database. A handler or a `json` function may
+ * throw it too. The record then waits, and uses no attempt.
+ */
+export class DependencyError extends EngineError {
+  override name = 'DependencyError'
+  override readonly code = 'ERR_DEPENDENCY'
+
+  /** @internal A program may have its class from another copy of this package. */
+  static isOne(error: unknown): boolean {
+    return error instanceof DependencyError || (error as EngineError | null)?.code === 'ERR_DEPENDENCY'
+  }
+}
+
 /** @internal The registry fails, or denies the schema. That says nothing about the value. */
 export class RegistryUnavailableError extends SchemaError {}
 

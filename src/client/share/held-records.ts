@@ -18,10 +18,14 @@ export class Lock {
   type: number = AcknowledgeType.Renew
   /** The type is sent at this time. */
   dueMs = Number.POSITIVE_INFINITY
-  /** No handler has failed for the record, so its release should not count as a delivery. */
+  /** Its release should not count as a delivery. */
   isUnattempted = false
   /** Its broker can leave a release uncounted. */
   mayBeUncounted = false
+  /** Its broker keeps the wait of a release. */
+  keepsWaits = false
+  /** This is that wait. */
+  delayMs = 0
   /** Its broker ignores delays by default, whatever the other brokers do. */
   mayIgnoreDelay = false
   /** The error of its handler. */
@@ -72,7 +76,7 @@ export class HeldRecords {
     return lock
   }
 
-  /** The session is about to close. A release that waits for its backoff goes now, as the broker would do it anyway. */
+  /** The session is about to close. A release that waits in its lock goes now, as the broker would do it anyway. */
   releaseUnsettled(): void {
     for (const lock of this.#locks.values()) {
       lock.isUnattempted ||= lock.type === AcknowledgeType.Renew
@@ -105,24 +109,26 @@ export class HeldRecords {
   loseAll(): boolean {
     const locks = [...this.#locks.values()]
     for (const lock of locks) this.lose(lock)
-    return locks.some(({ type }) => isFinal(type))
+    return locks.some((lock) => isDecisive(lock, lock.type))
   }
 }
 
-export function isFinal(type: number): boolean {
-  return type === AcknowledgeType.Accept || type === AcknowledgeType.Reject
+/** Without such an acknowledgement, a record comes again that should not, or sooner than it should. */
+export function isDecisive({ delayMs }: Lock, type: number): boolean {
+  return type === AcknowledgeType.Accept || type === AcknowledgeType.Reject || delayMs > 0
 }
 
 export function requestsOf(due: readonly Acknowledgement[]): SharePartitionRequest[] {
   return Array.from(groupBy(due, ({ lock }) => partitionKeyOf(lock)).values(), (all) => {
     const acknowledgements: (AcknowledgedRange & { lastOffset: number })[] = []
     for (const { lock, type } of all.sort((a, b) => a.lock.firstOffset - b.lock.firstOffset)) {
-      const { firstOffset, lastOffset, failure } = lock
+      const { firstOffset, lastOffset, failure, delayMs } = lock
       const isUnattempted = lock.isUnattempted && lock.mayBeUncounted
       const last = acknowledgements.at(-1)
-      const isAlike = last?.acknowledgeTypes[0] === type && last.isUnattempted === isUnattempted
+      const isAlike =
+        last?.acknowledgeTypes[0] === type && last.isUnattempted === isUnattempted && last.delayMs === delayMs
       if (isAlike && failure === null && last.lastOffset === firstOffset - 1) last.lastOffset = lastOffset
-      else acknowledgements.push({ firstOffset, lastOffset, acknowledgeTypes: [type], isUnattempted, failure })
+      else acknowledgements.push({ firstOffset, lastOffset, acknowledgeTypes: [type], isUnattempted, failure, delayMs })
     }
     return { topicId: all[0]!.lock.topicId, partition: all[0]!.lock.partition, acknowledgements }
   })

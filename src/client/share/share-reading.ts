@@ -98,6 +98,10 @@ export class ShareReading {
     return this.isAssigned && fetched.length === this.#assigned.size
   }
 
+  get holdsRecords(): boolean {
+    return [...this.#leaders].some(({ session }) => session.holdsRecords)
+  }
+
   wake(): void {
     this.#activeMs = realClock.nowMs()
     this.#ring()

@@ -17,7 +17,7 @@ import {
   shareFetch,
 } from '../share-requests.ts'
 import { unreadable } from '../unreadable.ts'
-import { HeldRecords, isFinal, Lock, partitionKeyOf, requestsOf } from './held-records.ts'
+import { HeldRecords, isDecisive, Lock, partitionKeyOf, requestsOf } from './held-records.ts'
 import type { ShareMember } from './share-member.ts'
 
 const OPENING = 0
@@ -49,6 +49,8 @@ export class ShareSession {
   /** The broker supports `workerExtensions`. It is null until the broker has responded to a fetch. */
   #isExtended: boolean | null = null
   #mayIgnoreDelays = false
+  #keepsWaits = false
+  #isAcknowledging = false
   #hasReportedStart = false
 
   constructor(
@@ -68,6 +70,11 @@ export class ShareSession {
     return this.#isExtended === false
   }
 
+  /** It has records whose acknowledgements the broker has not confirmed. */
+  get holdsRecords(): boolean {
+    return this.held.count > 0 || this.#isAcknowledging
+  }
+
   fetch(partitions: readonly SharePartitionRequest[], options: ShareFetchOptions): Promise<readonly ShareFetched[]> {
     const wanted = new Set(partitions.map(partitionKeyOf))
     const forgotten =
@@ -77,6 +84,7 @@ export class ShareSession {
       const response = await leader.request(shareFetch, { ...this.#member, ...options, epoch, partitions, forgotten })
       this.#isExtended = leader.supports('workerExtensions')
       this.#mayIgnoreDelays = !leader.supports('defaultDelays')
+      this.#keepsWaits = leader.supports('jobWaits')
       if (!this.#isExtended) this.#noteIgnoredStart(partitions)
       if (response.lockMs > 0) this.#learnLock(response.lockMs, leader)
       return response
@@ -93,6 +101,7 @@ export class ShareSession {
         const lock = this.held.add(new Lock(fetched, offset, nowMs))
         lock.mayBeUncounted = this.#isExtended === true
         lock.mayIgnoreDelay = this.#mayIgnoreDelays
+        lock.keepsWaits = this.#keepsWaits
         const record = records[acquired.length]
         if (record?.offset === offset) acquired.push({ record, lock })
         else {
@@ -111,9 +120,13 @@ export class ShareSession {
     if (due.length === 0) return
     const isRenewAck = due.some(({ type }) => type === AcknowledgeType.Renew)
     const request = { ...this.#member, isRenewAck, partitions: requestsOf(due) }
-    const hasFinal = due.some(({ type }) => isFinal(type))
+    const hasFinal = due.some(({ lock, type }) => isDecisive(lock, type))
     const sending = this.#send((leader, epoch) => leader.request(shareAcknowledge, { ...request, epoch }), hasFinal)
-    for (const result of await this.#router.urgently(sending)) {
+    this.#isAcknowledging = true
+    const results = await this.#router.urgently(sending).finally(() => {
+      this.#isAcknowledging = false
+    })
+    for (const result of results) {
       if (result.errorCode === ErrorCode.None) continue
       for (const { lock } of due) if (partitionKeyOf(lock) === partitionKeyOf(result)) this.held.lose(lock)
       this.#onUnacknowledged(new RefusedError(result.errorCode, null))

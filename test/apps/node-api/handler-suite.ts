@@ -4,7 +4,7 @@ import { setTimeout as work } from 'node:timers/promises'
 import { describe, test } from 'vitest'
 import type { ConsumedBatch, DeliveredRecord, GivenUp, Handler, Log, MemberOptions } from '../../../src/index.ts'
 import { until } from '../../kit/until.ts'
-import { EARLIEST, fill, gate, headersOf, upTo, valuesIn } from './package.ts'
+import { DependencyError, fill, gate, headersOf, upTo, valuesIn } from './package.ts'
 
 type Item = DeliveredRecord | ConsumedBatch
 const KINDS = ['consume', 'consumeBatches', 'work'] as const
@@ -24,7 +24,7 @@ export function testHandlers(logOf: () => Log, { isKafka = false } = {}): void {
     /** Each batch has one record. */
     function join(kind: (typeof KINDS)[number], more: Partial<MemberOptions>, handler: Handler<Item>) {
       const options = { ...member, backoffMs: 0, ...more }
-      if (kind === 'work') return log.work({ ...options, config: EARLIEST }, handler)
+      if (kind === 'work') return log.work({ ...options, from: 'beginning' }, handler)
       if (kind === 'consume') return log.consume(options, handler)
       return log.consumeBatches({ ...options, maxRecords: 1 }, handler)
     }
@@ -123,6 +123,45 @@ export function testHandlers(logOf: () => Log, { isKafka = false } = {}): void {
       const next = join(kind, {}, ({ deliveryCount }) => counts.push(deliveryCount))
       await expect.poll(() => counts).toEqual([isKafka && kind === 'work' ? 2 : 1])
       await next.close()
+    })
+
+    test('is put off, or meets an outage, and uses no attempt', async ({ expect }) => {
+      const { join } = await fresh(1)
+      const counts: number[] = []
+      const consumer = join(kind, { maxAttempts: 1 }, ({ deliveryCount, release }) => {
+        if (counts.push(deliveryCount) < 7) release({ delayMs: counts.length - 1, usesAttempt: false })
+        else if (counts.length === 7) throw new DependencyError('the database is away')
+      })
+      await expect.poll(() => counts).toEqual(Array(8).fill(1))
+      await consumer.close()
+      expect(consumer.stats()).toMatchObject({ failed: 1, givenUp: 0 })
+    })
+
+    test.for(['throws', 'releases', 'rejects'])('that %s for a stop uses no attempt', async (how, { expect }) => {
+      const { join } = await fresh(1)
+      const consumer = join(kind, { maxAttempts: 1, closeTimeoutMs: 600_000 }, async (item) => {
+        await once(item.stopping, 'abort')
+        if (how === 'throws') throw new Error('the request was cancelled')
+        return how === 'releases' ? item.release() : item.reject()
+      })
+      await until(() => consumer.stats().running === 1)
+      await consumer.close()
+
+      const counts: number[] = []
+      const next = join(kind, {}, ({ deliveryCount }) => counts.push(deliveryCount))
+      await expect.poll(() => counts).toEqual([isKafka && kind === 'work' ? 2 : 1])
+      await next.close()
+    })
+
+    test('behind a wrapper has its signal aborted at its time limit', async ({ expect }) => {
+      const { join } = await fresh(3)
+      const signals: AbortSignal[] = []
+      const inner = (item: Item, signal: AbortSignal) =>
+        offsetOf(item) === 1 && signals.push(signal) === 1 && once(signal, 'abort')
+      const consumer = join(kind, { handlerTimeoutMs: 500 }, (item, ...rest) => inner(item, ...rest))
+      await until(() => consumer.stats().handled === 3)
+      await consumer.close()
+      expect(signals.map(({ aborted }) => aborted)).toEqual([true, false])
     })
 
     test('that has only its signal ends its work during a close, and that counts', async ({ expect }) => {
@@ -225,6 +264,43 @@ export function testHandlers(logOf: () => Log, { isKafka = false } = {}): void {
       await expect.poll(() => froms).toEqual([3])
       await next.close()
     })
+
+    const cancellable = (signal: AbortSignal) => work(600_000, null, { signal })
+    const LOOPS: Record<string, (record: DeliveredRecord, signal: AbortSignal) => Promise<unknown>> = {
+      'rejects what its signal cancels': (record, signal) => cancellable(signal).catch(record.reject),
+      'ignores what its signal cancels': (_, signal) => cancellable(signal).catch(() => {}),
+      'rejects what stopping cancels': (record) => cancellable(record.stopping).catch(record.reject),
+    }
+    test.for(Object.keys(LOOPS))('that %s passes no such record at a close', async (loop, { expect }) => {
+      const { log, member } = await fresh(10)
+      const consumer = log.consumeBatches(member, async (batch, signal) => {
+        for (const record of batch.records) {
+          if (record.offset >= 3) await LOOPS[loop]!(record, signal)
+          batch.finish(record)
+        }
+      })
+      await until(() => consumer.stats().handled === 3)
+      await consumer.close()
+      expect((await log.admin.describeGroup(member.group)).offsets).toMatchObject([{ offset: 3 }])
+    })
+
+    test.for([
+      ['polls its signal', 4],
+      ['never looks at its signal', 10],
+    ] as const)('that %s has all its work committed at a close', async ([how, offset], { expect }) => {
+      const { log, member } = await fresh(10)
+      const closing = gate()
+      const consumer = log.consumeBatches(member, async (batch, signal) => {
+        for (const record of batch.records) {
+          if (how === 'polls its signal' && signal.aborted) return
+          if (record.offset === 3) await closing.opened
+          batch.finish(record)
+        }
+      })
+      await until(() => consumer.stats().handled === 3)
+      await Promise.all([consumer.close(), closing.open()])
+      expect((await log.admin.describeGroup(member.group)).offsets).toMatchObject([{ offset }])
+    })
   })
 
   describe.concurrent('a consumer', () => {
@@ -248,6 +324,25 @@ export function testHandlers(logOf: () => Log, { isKafka = false } = {}): void {
       await expect.poll(() => valuesIn(output)).toHaveLength(1)
       await consumer.close()
     })
+
+    test.for([
+      ['filters', 4],
+      ['collects', 1],
+    ] as const)(
+      'that %s records for its transactions commits what is done at a close',
+      async ([how, offset], { expect }) => {
+        const { log, name, topic, member } = await fresh(1)
+        const records: DeliveredRecord[] = []
+        const commit = () => log.transaction(name, (tx) => tx.consumed(records[0]!))
+        const consumer = log.consume(member, (record) => records.push(record) === 1 && how === 'filters' && commit())
+        await until(() => consumer.stats().handled === 1)
+        if (how === 'collects') await commit()
+        await fill(topic, 3)
+        await until(() => consumer.stats().handled === 4)
+        await consumer.close()
+        expect((await log.admin.describeGroup(name)).offsets).toMatchObject([{ offset }])
+      },
+    )
 
     test('with order by key passes no record when several handlers seek back to their own', async ({ expect }) => {
       const { log, member, first } = await fresh(8)

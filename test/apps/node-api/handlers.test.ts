@@ -114,7 +114,8 @@ test('a close that aborts a handler after the default time says so', async () =>
   const { member } = await fresh('aborted', 1)
   const consumer = log.consume({ ...member, closeTimeoutMs: 1 }, () => gate().opened)
   await until(() => consumer.stats().running === 1)
-  await consumer.close()
+  await expect(consumer.close()).rejects.toThrow('handlers were aborted: 1')
+  await consumer.closed
   expect(notices).toContainEqual(expect.stringContaining('group aborted: close has aborted handlers'))
 })
 

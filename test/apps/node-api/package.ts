@@ -3,7 +3,7 @@ import type { Topic } from '../../../src/index.ts'
 
 const built = (name: string) => import(new URL(`../../../dist/esm/${name}.js`, import.meta.url).href)
 export const { Broker, Cluster, Engine } = (await built('index')) as typeof import('../../../src/index.ts')
-export const { connect, Client, apis, headersOf } = (await built(
+export const { connect, Client, apis, headersOf, DependencyError } = (await built(
   'client',
 )) as typeof import('../../../src/apps/node-api/index.ts')
 

@@ -205,7 +205,7 @@ export function testLog(logOf: () => Log, { isKafka = false } = {}): void {
       })
       await until(() => consumer.stats().handled === 34)
       expect(await consumer.lag()).toMatchObject([{ offset: 19 }])
-      await consumer.close()
+      await expect(consumer.close()).rejects.toThrow('handlers were aborted: 1')
       expect(signals.flatMap(({ aborted }, offset) => (aborted ? offset : []))).toEqual([19])
 
       await fill(topic, 1)
@@ -390,7 +390,7 @@ export function testLog(logOf: () => Log, { isKafka = false } = {}): void {
         return late
       })
       await until(() => late !== undefined)
-      await consumer.close()
+      await expect(consumer.close()).rejects.toThrow('handlers were aborted: 1')
       lost.open()
       await expect(late).rejects.toThrow('no longer has')
       expect(await resumesAt(log, member)).toBe(0)

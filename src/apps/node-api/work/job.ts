@@ -1,16 +1,21 @@
 // A share group's record as a worker's handler gets it.
 
-import type { HandlerCall } from '../../../client/handler-call.ts'
+import type { HandlerCall } from '../../../client/handling/handler-call.ts'
 import type { LogRecord } from '../../../client/log/records.ts'
 import type { Acquired } from '../../../client/share/share-session.ts'
 import type { DeliveredRecord } from '../delivered.ts'
-import { delayMsOf } from '../delivery.ts'
+import { laterOf } from '../delivery.ts'
 
 /** A record that a share group has locked for this worker. The worker renews the lock until the job is settled. */
 export interface Job<Value = Buffer> extends DeliveredRecord<Value> {}
 
 /** @internal */
 export type AcquiredJob = Acquired & { readonly topic: string; readonly partition: number }
+
+/** @internal The job takes this much of the budget for fetched records. */
+export function bytesOf({ record: { key, value } }: Acquired): number {
+  return (key?.length ?? 0) + (value?.length ?? 0)
+}
 
 /** @internal */
 export function recordOf({ record: { offset, timestampMs, key, value, headers } }: AcquiredJob): LogRecord {
@@ -33,7 +38,7 @@ export class DeliveredJob implements Job<unknown> {
   readonly key: Buffer | null
   readonly value: unknown
   readonly headers: Job['headers']
-  readonly release: Job['release'] = (options) => this.#call.release(this.offset, delayMsOf(options))
+  readonly release: Job['release'] = (options) => this.#call.release(this.offset, laterOf(options))
   readonly reject: Job['reject'] = (cause) => this.#call.reject(this.offset, cause)
   readonly renew: Job['renew'] = () => this.#call.renew(this.offset)
   readonly #call: HandlerCall

@@ -1,5 +1,5 @@
-// Lets a new share group begin with the jobs that were sent since `work` was called. By itself it would begin wherever
-// the topic ends at its first fetch, which comes some hundred milliseconds later.
+// Lets a new share group begin where its worker says, by default with the jobs that were sent since `work` was called.
+// By itself it would begin wherever the topic ends at its first fetch, which comes some hundred milliseconds later.
 
 import { groupBy } from '../../../base/lib/group-by.ts'
 import { realClock } from '../../../base/lib/real-env.ts'
@@ -33,7 +33,9 @@ const SIBLINGS_POLL_MS = 100
 
 /** @internal */
 export class QueueStart {
-  readonly #calledMs = nextWallMs()
+  /** By topic, the number of jobs before the start that `prepare` has found. */
+  readonly skippedCounts = new Map<string, number>()
+  readonly #sinceMs: number
   readonly #context: ConsumerContext
   readonly #group: string
   /** The worker's other topics are those of its patterns. */
@@ -44,11 +46,13 @@ export class QueueStart {
   readonly #unstored = new Map<string, Map<number, number>>()
 
   /** It watches the log's sends until `endWatch`. */
-  constructor(context: ConsumerContext, { group, topics }: MemberSettings) {
+  constructor(context: ConsumerContext, { group, topics }: MemberSettings, from: OffsetSpec | undefined) {
+    const isByTime = typeof from === 'object' && 'timestampMs' in from
+    this.#sinceMs = isByTime ? from.timestampMs : nextWallMs()
     this.#context = context
     this.#group = group
     this.#named = topics
-    for (const { watchers } of context.accumulators) watchers.push(this.#onSent)
+    if (!isByTime) for (const { watchers } of context.accumulators) watchers.push(this.#onSent)
   }
 
   endWatch(): void {
@@ -57,7 +61,10 @@ export class QueueStart {
     }
   }
 
-  /** Returns the start offset that a fetch proposes to the leader. A topic that has come later has only later jobs. */
+  /**
+   * Returns the start offset that a fetch proposes to the leader. Without `prepare` that is the first offset, and a
+   * topic that has come later has only later jobs.
+   */
   proposalFor(topicId: string, partition: number): number | undefined {
     const unstored = this.#unstored.get(topicId)
     return unstored === undefined ? 0 : unstored.get(partition)
@@ -113,13 +120,23 @@ export class QueueStart {
     const begunNow = await begunTopics()
     const isAdded = ({ topic }: TopicLeaders) => begun.size > 0 && !begunNow.has(topic) && !this.#named.includes(topic)
     const ofAdded = await Promise.all(fresh.filter(isAdded).map((leaders) => offsetsAt(leaders, 'beginning')))
-    return [...ofAdded.flat(), ...(await this.#offsetsSinceCall(fresh.filter((leaders) => !isAdded(leaders))))]
+    const named = fresh.filter((leaders) => !isAdded(leaders))
+    const starts = await this.#offsetsSinceCall(named)
+    await Promise.all(named.map((leaders) => this.#countSkipped(leaders, starts)))
+    return [...ofAdded.flat(), ...starts]
+  }
+
+  async #countSkipped(leaders: TopicLeaders, starts: readonly StartOffset[]): Promise<void> {
+    const firsts = new Map((await offsetsAt(leaders, 'beginning')).map((each) => [nameOf(each), each.newOffset]))
+    let count = 0
+    for (const each of starts) count += Math.max(0, each.newOffset - (firsts.get(nameOf(each)) ?? each.newOffset))
+    if (count > 0) this.skippedCounts.set(leaders.topic, count)
   }
 
   async #offsetsSinceCall(topics: readonly TopicLeaders[]): Promise<StartOffset[]> {
     if (topics.length === 0) return []
     const byTime = (
-      await Promise.all(topics.map((leaders) => offsetsAt(leaders, { timestampMs: this.#calledMs })))
+      await Promise.all(topics.map((leaders) => offsetsAt(leaders, { timestampMs: this.#sinceMs })))
     ).flat()
     // A send that is in flight may have been appended before the leader looked.
     await Promise.all(this.#context.accumulators.map(untilPresentSendsEnd))

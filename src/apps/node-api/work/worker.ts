@@ -1,51 +1,46 @@
 // Runs a program's handler for the jobs of a share group.
 //
-// Invariant: only a handler uses up a job's deliveries. A job that none has tried goes back uncounted. Apache Kafka
-// counts every release, so there such a job stays locked during a pause, and is worked off at the end.
+// A job that no handler has tried goes back uncounted at a pause or a close. Apache Kafka counts every release, so
+// there such a job stays locked during a pause, and is worked off at the end.
 
 import { Queue } from '../../../base/lib/queue.ts'
 import { realClock } from '../../../base/lib/real-env.ts'
-import { clearTimeout, setTimeout } from '../../../base/lib/timers.ts'
-import { AcknowledgeType } from '../../../base/model/acknowledge-type.ts'
-import { Cooling } from '../../../client/cooling.ts'
-import { HandlerCall, type Thrown } from '../../../client/handler-call.ts'
-import { HandlerTimeoutError, RegistryUnavailableError, UndecodableError } from '../../../client/log/errors.ts'
-import type { LogRecord } from '../../../client/log/records.ts'
-import { inOrder } from '../../../client/partitions.ts'
-import { pause } from '../../../client/routing/retries.ts'
+import { clearInterval, setInterval } from '../../../base/lib/timers.ts'
+import { ConnectionError } from '../../../client/connection.ts'
+import { Cooling } from '../../../client/handling/cooling.ts'
+import { HandlerCall, type Thrown } from '../../../client/handling/handler-call.ts'
+import { TimeSlice } from '../../../client/handling/time-slice.ts'
+import { type SpareSignals, spareSignalsFor } from '../../../client/handling/watched-signal.ts'
+import { inOrder, nameOf } from '../../../client/partitions.ts'
 import type { Topics } from '../../../client/routing/topic-leaders.ts'
 import { ShareReading, type ShareTaker } from '../../../client/share/share-reading.ts'
 import type { Acquired } from '../../../client/share/share-session.ts'
-import { TimeSlice } from '../../../client/time-slice.ts'
 import type { ConsumerContext, Driver, PartitionLag } from '../consumer.ts'
-import { type Backoff, backoffOf, givesUpUndecodable, growingBackoff } from '../failure-options.ts'
-import { failureOf } from '../failure-text.ts'
-import type { Handler, MemberSettings } from '../member-options.ts'
+import type { Handler } from '../member-options.ts'
 import type { Reports } from '../reports.ts'
 import { handleChannel, traceHandler } from '../tracing.ts'
-import { type DeliveryLimit, USUAL_DELIVERY_LIMIT } from './delivery-limit.ts'
-import { EarlyJobs } from './early-jobs.ts'
-import { type AcquiredJob, DeliveredJob, type Job, recordOf } from './job.ts'
+import { earlinessOf } from './early-jobs.ts'
+import { HeldJobs } from './held-jobs.ts'
+import { type AcquiredJob, bytesOf, DeliveredJob, type Job, recordOf } from './job.ts'
+import { JobEnds, type JobRules } from './job-ends.ts'
 import type { QueueStart } from './queue-start.ts'
 
-const BACKOFF_MS = 1000
-const REGISTRY_RETRY_MS = 1000
 const CLOSING = 'the worker closes'
+/** One timer checks the time limits of all handlers this often, because a timer for each call would cost too much. */
+const WATCH_MS = 100
+const AT_LIMIT = "a delayed job has come early: a delay ends at the group's millrace.share.delay.max.ms"
+const EARLY = 'a delayed job has come early: a delay needs millrace brokers, and a millrace.share.delay.max.ms above 0'
 
-export interface WorkerSettings extends MemberSettings {
+export interface WorkerSettings extends JobRules {
   readonly prefetch: number
   /** The group's leaders keep delays up to this limit. It is 0 if they keep none, or if that is unknown. */
   readonly delayMsMax: number
   readonly queueStart: QueueStart | null
-  readonly deliveryLimit: DeliveryLimit
 }
 
-/** How an attempt has ended. The handler of one that is overdue may still be running. */
-type Outcome = 'returned' | 'not run' | (Thrown & { readonly isOverdue: boolean })
-
 export class Worker implements Driver, ShareTaker {
-  handledCount = 0
   readonly takesLate = true
+  undone: Error | null = null
   readonly #context: ConsumerContext
   readonly #settings: WorkerSettings
   readonly #topics: Topics
@@ -53,14 +48,16 @@ export class Worker implements Driver, ShareTaker {
   readonly #handler: Handler<Job<unknown>>
   readonly #reading: ShareReading
   readonly #waiting = new Queue<AcquiredJob>()
-  readonly #running = new Set<HandlerCall>()
+  readonly #running = new Map<HandlerCall, AcquiredJob>()
+  /** The handlers of these calls have ended, and their errors are being reported. They keep their places. */
+  readonly #ending = new Set<HandlerCall>()
+  readonly #spareSignals: SpareSignals
   readonly #slice: TimeSlice
   readonly #cooling: Cooling
-  readonly #stopping = new AbortController()
-  readonly #limit: DeliveryLimit
-  readonly #backoffMsAfter: Backoff
-  readonly #early: EarlyJobs
+  readonly #held: HeldJobs
+  readonly #ends: JobEnds
   #isPaused = false
+  #isStopping = false
   /** No further handler begins, whatever that costs the waiting jobs. */
   #isHalted = false
   /** The program waits for the group's start offsets, so even a paused worker fetches. It runs no job for that. */
@@ -79,24 +76,34 @@ export class Worker implements Driver, ShareTaker {
     this.#topics = topics
     this.#reports = reports
     this.#handler = handler
-    this.#limit = settings.deliveryLimit
-    const notify = (text: string) => reports.notify(text)
-    this.#backoffMsAfter = backoffOf(settings, growingBackoff(BACKOFF_MS), notify)
-    this.#early = new EarlyJobs(settings.delayMsMax, notify, (job) => {
+    this.#spareSignals = spareSignalsFor(handler)
+    this.#slice = new TimeSlice(context.router)
+    this.#cooling = new Cooling(settings.concurrency, () => this.#dispatch())
+    this.#held = new HeldJobs((job) => {
       this.#waiting.push(job)
       this.#dispatch()
     })
-    this.#slice = new TimeSlice(context.router)
-    this.#cooling = new Cooling(settings.concurrency, () => this.#dispatch())
+    this.#ends = new JobEnds(settings, reports, {
+      budget: context.budget,
+      cooling: this.#cooling,
+      held: this.#held,
+      isStopping: () => this.#isStopping,
+      fail: (error) => this.fail(error),
+    })
     this.#reading = new ShareReading(context.router, settings.group, topics, this)
   }
 
+  get handledCount(): number {
+    return this.#ends.handledCount
+  }
+
   get runningCount(): number {
-    return this.#running.size
+    return this.#running.size + this.#ending.size
   }
 
   run(): Promise<void> {
-    return this.#reading.run()
+    const timer = setInterval(() => this.#endOverdue(), WATCH_MS).unref()
+    return this.#reading.run().finally(() => clearInterval(timer))
   }
 
   /**
@@ -120,7 +127,7 @@ export class Worker implements Driver, ShareTaker {
   }
 
   overdueError(): Error | null {
-    this.onUnacknowledged(new Error('the brokers have not responded in time'))
+    if (this.#reading.holdsRecords) this.onUnacknowledged(new Error('the brokers have not responded in time'))
     return this.#reading.failure
   }
 
@@ -130,10 +137,10 @@ export class Worker implements Driver, ShareTaker {
   }
 
   stop(): void {
-    this.#stopping.abort()
+    this.#isStopping = true
     this.#reading.stop()
-    for (const job of this.#early.takeAll()) this.#giveBack(job)
-    for (const call of this.#running) call.stop(CLOSING, true)
+    for (const job of this.#held.takeAll()) this.#ends.putOff(job, 0)
+    for (const call of this.#running.keys()) call.stop(CLOSING, true)
     this.#dispatch()
   }
 
@@ -144,30 +151,36 @@ export class Worker implements Driver, ShareTaker {
   }
 
   abandon(reason: unknown): void {
-    for (const call of this.#running) call.abandon(reason)
-    this.#running.clear()
     this.#isHalted = true
+    for (const call of this.#running.keys()) {
+      call.abandon(reason)
+      this.#end(call, null)
+    }
+    this.#ending.clear()
     this.stop()
   }
 
   room(): number {
     const { concurrency, prefetch } = this.#settings
     const { usedBytes, bytesMax } = this.#context.budget
-    const heldCount = this.#running.size + this.#waiting.length
+    const heldCount = this.runningCount + this.#waiting.length + this.#held.placeCount
     if (this.#isPaused) return this.#needsStart && heldCount === 0 ? 1 : 0
     if (heldCount > 0 && usedBytes >= bytesMax) return 0
     return concurrency + prefetch - heldCount - this.#cooling.emptyPlaceCount
   }
 
   take(topic: string, partition: number, acquired: readonly Acquired[]): void {
-    for (const each of acquired) {
-      this.#context.budget.usedBytes += bytesOf(each)
-      const job = { ...each, topic, partition }
-      if (!this.#early.holds(job)) this.#waiting.push(job)
+    const wallMs = realClock.wallMs()
+    for (const { record, lock } of acquired) {
+      const job = { record, lock, topic, partition }
+      this.#context.budget.usedBytes += bytesOf(job)
+      const earliness = earlinessOf(job, this.#settings.delayMsMax, wallMs)
+      if (earliness !== 0) this.#reports.notifyOnce(earliness === 'at limit' ? AT_LIMIT : EARLY)
+      if (earliness === 0 || earliness === 'at limit') this.#waiting.push(job)
+      else this.#ends.putOff(job, earliness)
     }
     this.#slice.begin()
-    if (this.#stopping.signal.aborted) this.stop()
-    else this.#dispatch()
+    this.#dispatch()
   }
 
   startOf(topicId: string, partition: number): number | undefined {
@@ -183,165 +196,88 @@ export class Worker implements Driver, ShareTaker {
 
   onUnacknowledged({ message }: Error): void {
     this.#reports.notify(`jobs may be delivered again: ${message}`)
+    this.#leaveUndone(message)
+  }
+
+  #leaveUndone(reason: string): void {
+    if (!this.#isStopping) return
+    const what = 'the last jobs are not acknowledged, so they may be delivered again'
+    this.undone ??= new ConnectionError(`group ${this.#settings.group}: ${what}: ${reason}`)
   }
 
   #dispatch(): void {
-    const isStopping = this.#stopping.signal.aborted
+    const isStopping = this.#isStopping
     const isPaused = this.#isPaused && !isStopping
     const placeCount = this.#settings.concurrency - (isStopping ? 0 : this.#cooling.emptyPlaceCount)
     while (this.#waiting.length > 0) {
       const { isLost, mayBeUncounted } = this.#waiting.peek()!.lock
       if (isLost || this.#isHalted || (mayBeUncounted && (isStopping || isPaused)))
-        this.#giveBack(this.#waiting.shift()!)
-      else if (!isPaused && this.#running.size < placeCount) void this.#run(this.#waiting.shift()!)
+        this.#ends.putOff(this.#waiting.shift()!, 0)
+      else if (!isPaused && this.runningCount < placeCount) void this.#run(this.#waiting.shift()!)
       else break
     }
-    if (this.#running.size === 0) this.#onDrained?.()
+    if (this.runningCount === 0) this.#onDrained?.()
     this.#reading.wake()
   }
 
-  async #run(acquired: AcquiredJob): Promise<void> {
-    const call = new HandlerCall(this.#context.router.notify)
-    this.#running.add(call)
-    acquired.lock.onLost = () => call.abandon(undefined)
-    if (this.#stopping.signal.aborted) call.stop(CLOSING, true)
+  /** It always awaits before it ends the call, so `#dispatch` never runs within itself. */
+  async #run(job: AcquiredJob): Promise<void> {
+    const call = new HandlerCall(this.#context.router.notify, this.#spareSignals)
+    this.#running.set(call, job)
+    job.lock.onLost = () => call.abandon(undefined)
+    if (this.#isStopping) call.stop(CLOSING, true)
 
-    const outcome = await this.#attempt(acquired, call).catch((error): Outcome => ({ error, isOverdue: false }))
-    const isObeying = outcome === 'returned' || (outcome !== 'not run' && call.isObeying(outcome.error))
-    const isDecided = call.released !== null || call.rejected !== null
-    const hasHung = typeof outcome === 'object' && outcome.isOverdue
-    // A handler may return early when it is aborted or told to stop.
-    if (outcome === 'not run' || (call.isAbandoned && !hasHung)) this.#giveBack(acquired)
-    else if (call.isInterrupted && isObeying && !isDecided && !hasHung) this.#giveBack(acquired)
-    else await this.#onEnded(acquired, call, outcome === 'returned' ? null : outcome)
-    this.#running.delete(call)
-    this.#dispatch()
+    let thrown: Thrown | null = null
+    try {
+      await this.#attempt(job, call)
+    } catch (error) {
+      thrown = { error }
+    }
+    call.end()
+    this.#end(call, thrown)
   }
 
   /** Rejects with the handler's error, or with that of a value that cannot be decoded. */
-  async #attempt(acquired: AcquiredJob, call: HandlerCall): Promise<Outcome> {
+  async #attempt(acquired: AcquiredJob, call: HandlerCall): Promise<void> {
+    const { decode, group } = this.#settings
     const record = recordOf(acquired)
-    const decoded = this.#settings.decode === null ? record : await this.#decoded(acquired, record, call)
+    const value = decode === null ? record.value : await decode(acquired.topic, record)
     if (realClock.nowMs() > this.#slice.endMs) await this.#slice.next()
-    if (decoded === null || call.isAbandoned) return 'not run'
-    return this.#handle(new DeliveredJob(acquired, record, decoded.value, call), call)
+    if (call.isAbandoned) return
+
+    const job = new DeliveredJob(acquired, record, value, call)
+    const run = () => this.#handler(job, call.signal)
+    call.begin(job.offset, realClock.nowMs())
+    await (handleChannel.hasSubscribers
+      ? traceHandler(this.#context, call, { group, records: [job], isBatch: false, run })
+      : run())
   }
 
-  /** Waits for the registry while the job stays locked. Resolves to null if the worker stops first. */
-  async #decoded({ topic, partition }: AcquiredJob, record: LogRecord, call: HandlerCall) {
-    const stopped = this.#stopping.signal
-    do {
-      try {
-        return { value: await this.#settings.decode!(topic, record) }
-      } catch (error) {
-        if (!(error instanceof RegistryUnavailableError)) throw error
-        await this.#report(error, { topic, partition, offset: record.offset })
-      }
-      await pause(REGISTRY_RETRY_MS, stopped)
-    } while (!call.isAbandoned && !stopped.aborted)
-    return null
+  #endOverdue(): void {
+    const { handlerTimeoutMs } = this.#settings
+    const nowMs = realClock.nowMs()
+    for (const [call, job] of this.#running) {
+      if (call.isOverdue(nowMs, handlerTimeoutMs))
+        this.#end(call, call.timeOut(nameOf(job), job.record.offset, handlerTimeoutMs))
+    }
   }
 
-  /** Code that hangs cannot be ended. So this resolves at its time limit, and ignores its end. */
-  #handle(job: Job<unknown>, call: HandlerCall): Promise<Outcome> {
-    const { group, handlerTimeoutMs } = this.#settings
-    let timer: NodeJS.Timeout | undefined
-    return new Promise<Outcome>((resolve, reject) => {
-      const watch = () => {
-        const leftMs = call.renewedMs + handlerTimeoutMs - realClock.nowMs()
-        if (leftMs > 0) {
-          timer = setTimeout(watch, Math.ceil(Math.min(leftMs, handlerTimeoutMs))).unref()
-          return
-        }
-        const where = `${job.topic}-${job.partition}: the handler of offset ${job.offset}`
-        const error = new HandlerTimeoutError(`${where} has run for over ${handlerTimeoutMs} ms`)
-        resolve({ error, isOverdue: !call.isAbandoned })
-        call.abandon(error)
-      }
-      call.begin(job.offset, realClock.nowMs())
-      timer = setTimeout(watch, handlerTimeoutMs).unref()
-
-      const run = () => this.#handler(job, call.signal)
-      const running = handleChannel.hasSubscribers
-        ? traceHandler(this.#context, call, { group, records: [job], isBatch: false, run })
-        : run()
-      Promise.resolve(running).then(() => resolve('returned'), reject)
-    }).finally(() => {
-      call.end()
-      clearTimeout(timer)
+  /** Frees the call's place, whether its handler has ended or hangs. Only the first end of a call counts. */
+  #end(call: HandlerCall, thrown: Thrown | null): void {
+    const job = this.#running.get(call)
+    if (job === undefined) return
+    this.#running.delete(call)
+    call.retire()
+    if (job.lock.isLost) this.#leaveUndone('their locks are lost')
+    if (thrown === null && call.isPlain) {
+      this.#ends.accept(job)
+      this.#dispatch()
+      return
+    }
+    this.#ending.add(call)
+    void this.#ends.carryOut(job, call, thrown).then(() => {
+      this.#ending.delete(call)
+      this.#dispatch()
     })
   }
-
-  /** A handler that has released or rejected its job before it threw has the last word. */
-  async #onEnded(acquired: AcquiredJob, call: HandlerCall, thrown: Thrown | null): Promise<void> {
-    const { topic, partition, record } = acquired
-    const { offset, deliveryCount } = record
-    const rejection = call.rejected?.get(offset)
-    const error = rejection?.cause ?? thrown?.error
-    if (thrown === null) {
-      this.handledCount++
-      this.#cooling.failureStreak = 0
-    } else {
-      await this.#report(thrown.error, { topic, partition, offset })
-    }
-    if (rejection !== undefined) return this.#settle(acquired, AcknowledgeType.Reject, 0, error)
-    if (thrown === null && call.released === null) return this.#settle(acquired, AcknowledgeType.Accept, 0, undefined)
-
-    await this.#limit.refresh()
-    const isUndecodable = error instanceof UndecodableError
-    const { maxAttempts = Number.POSITIVE_INFINITY } = this.#settings
-    if (deliveryCount >= maxAttempts || (isUndecodable && givesUpUndecodable(this.#settings)))
-      return this.#settle(acquired, AcknowledgeType.Reject, 0, error, true)
-
-    // A job that is given up, or that never reaches its handler, is no sign of an outage behind the handler.
-    if (thrown !== null && !isUndecodable && !this.#limit.isReachedBy(deliveryCount)) this.#cooling.onFailure()
-    const delayMs = call.released === null ? this.#backoffMsAfter(deliveryCount, error) : (call.released.delayMs ?? 0)
-    this.#settle(acquired, AcknowledgeType.Release, delayMs, error)
-  }
-
-  async #report(
-    error: unknown,
-    { topic, partition, offset }: Pick<Job, 'topic' | 'partition' | 'offset'>,
-  ): Promise<void> {
-    try {
-      await this.#reports.onError(error, { topic, partition, offset })
-    } catch (fatal) {
-      this.fail(fatal)
-    }
-  }
-
-  #giveBack(acquired: AcquiredJob): void {
-    const { lock } = acquired
-    if (lock.type !== AcknowledgeType.Renew) return
-    lock.isUnattempted = true
-    this.#settle(acquired, AcknowledgeType.Release, 0, undefined)
-  }
-
-  /** `isExhausted` marks a rejection that the worker has decided on, and not the handler. */
-  #settle(acquired: AcquiredJob, type: number, delayMs: number, error: unknown, isExhausted = false): void {
-    const { topic, partition, record, lock } = acquired
-    this.#context.budget.usedBytes -= bytesOf(acquired)
-    lock.onLost = null
-    if (lock.mayBeUncounted && (error !== undefined || delayMs > 0))
-      lock.report(error === undefined ? '' : failureOf(error))
-    const isCounted = type === AcknowledgeType.Release && !lock.isLost && !(lock.isUnattempted && lock.mayBeUncounted)
-    const isLast = isCounted && this.#limit.isReachedBy(record.deliveryCount)
-    lock.settle(type, realClock.nowMs() + (isLast && this.#limit.isKnown ? 0 : delayMs))
-    if (lock.isLost && this.#limit.isReachedBy(record.deliveryCount)) {
-      const job = `${topic}-${partition}: offset ${record.offset}`
-      this.#reports.notify(`${job} has lost its lock in its last delivery, so the broker may have given it up`)
-    }
-    if (!isLast && type !== AcknowledgeType.Reject) return
-
-    const { deadLetterTopic } = this.#settings
-    const unless =
-      isExhausted || this.#limit.isKnown ? '' : `, unless the group allows more than ${USUAL_DELIVERY_LIMIT}`
-    const destiny = deadLetterTopic ? `goes to ${deadLetterTopic}` : 'is dropped if the group has no dead-letter topic'
-    const fate = isLast || isExhausted ? `and ${destiny}${unless}` : null
-    this.#reports.onGivenUp({ topic, partition, offset: record.offset, attempts: record.deliveryCount, error }, fate)
-  }
-}
-
-function bytesOf({ record: { key, value } }: Acquired): number {
-  return (key?.length ?? 0) + (value?.length ?? 0)
 }

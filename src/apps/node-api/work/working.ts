@@ -1,101 +1,99 @@
-// `work`: its options, and what has to be settled before its worker joins the share group.
+// `work`: what has to be settled before its worker joins the share group.
 
-import { DEAD_LETTERS_COPY, DEAD_LETTERS_TOPIC } from '../../../base/config/groups/dead-letter-topics.ts'
+import { DEAD_LETTERS_TOPIC } from '../../../base/config/groups/dead-letter-topics.ts'
 import { checkWholeNumber } from '../../../base/config/options.ts'
 import { SHARE_OFFSET_RESET } from '../../../base/model/protocol-values.ts'
 import { RefusedError } from '../../../client/client.ts'
+import { UnsupportedError } from '../../../client/log/errors.ts'
 import { isTransient } from '../../../client/routing/retries.ts'
 import type { Topics } from '../../../client/routing/topic-leaders.ts'
 import { Consumer, type ConsumerContext } from '../consumer.ts'
-import { type Handler, type MemberOptions, memberSettings } from '../member-options.ts'
-import { type GivenConfigs, namedValues, type Opening } from '../opening.ts'
+import { startOf } from '../group-member.ts'
+import { LetterTopic } from '../letter-topic.ts'
+import { type Handler, memberSettings } from '../member-options.ts'
+import type { Opening } from '../opening.ts'
 import type { Reports } from '../reports.ts'
 import { DeliveryLimit } from './delivery-limit.ts'
+import { GroupConfigs, limitIn } from './group-configs.ts'
 import type { Job } from './job.ts'
 import { QueueStart } from './queue-start.ts'
+import { WORK_OPTIONS, type WorkOptions } from './work-options.ts'
 import { Worker } from './worker.ts'
 
-/** The options of `work`. */
-export interface WorkOptions extends MemberOptions {
-  /** Jobs that are acquired before a handler is free; 0 by default. Short jobs go much faster with some hundreds. */
-  readonly prefetch?: number | undefined
-  /** Group configs that are set before the worker joins, such as `share.auto.offset.reset`. */
-  readonly config?: Readonly<Record<string, string | number | boolean>> | undefined
-}
-
-const WORK_OPTIONS = { prefetch: null, config: ['object'] } as const
-const DELIVERY_LIMIT = 'share.delivery.count.limit'
 const DELAY_LIMIT = 'millrace.share.delay.max.ms'
-/** No group takes a lower limit. A worker rejects its job itself at a lower `maxAttempts`. */
-const DELIVERY_LIMIT_MIN = 2
+
+const configsOfWorkers = new WeakMap<Consumer, GroupConfigs>()
 
 /** @internal */
 export function work(context: ConsumerContext, options: WorkOptions, handler: Handler<never>): Consumer {
   const settings = memberSettings('work', context.schemas, options, WORK_OPTIONS, handler)
   const { prefetch = 0 } = options
   checkWholeNumber('prefetch', prefetch, 0, 10_000)
-  const config = groupConfigsOf(options)
-  const { group, deadLetterTopic } = settings
-  const queueStart = new QueueStart(context, settings)
+  const from = options.from === undefined ? undefined : startOf(options.from)
+  const groupConfigs = new GroupConfigs(options)
+  const { wanted } = groupConfigs
+  for (const other of context.open) {
+    const others = configsOfWorkers.get(other)
+    if (others !== undefined && !other.isClosing) groupConfigs.checkBeside(others)
+  }
+  const { group } = settings
+  const queueStart = new QueueStart(context, settings, from)
 
-  async function beginWithCall(reset: string | null | undefined, topics: Topics, opening: Opening, reports: Reports) {
-    if (reset !== 'latest' && reset !== undefined) return null
+  /** Resolves to null if the group's config says where it begins. `reset` is undefined if that cannot be read. */
+  async function begin(reset: string | null | undefined, topics: Topics, opening: Opening, reports: Reports) {
+    if (reset !== 'latest' && reset !== undefined) {
+      if (from === undefined || (from === 'beginning' && reset === 'earliest')) return null
+      throw new UnsupportedError(`group ${group}: its ${SHARE_OFFSET_RESET} is ${reset}, which would overrule from`)
+    }
+    if (from === 'beginning') {
+      if (await opening.supports('workerExtensions')) return queueStart
+      await opening.configureGroup(group, new Map([[SHARE_OFFSET_RESET, 'earliest']]), topics)
+      return null
+    }
     // Where the config cannot be read, it may say `earliest`. A leader takes a mere proposal only if it does not.
     await opening
       .retry(`group ${group}`, () => queueStart.prepare(topics, reset === 'latest'))
       .catch((error) =>
         reports.notify(`if it is new, it may begin only with the jobs after ready(): ${refusalOf(error)}`),
       )
+    if (from !== undefined || wanted.has(SHARE_OFFSET_RESET)) return queueStart
+    const unless = reset === undefined ? `, unless its ${SHARE_OFFSET_RESET} says otherwise` : ''
+    for (const [topic, count] of queueStart.skippedCounts) {
+      const jobs = count === 1 ? '1 job that was' : `${count} jobs that were`
+      reports.notify(`it is new to ${topic}, and skips ${jobs} sent before${unless}: say from: 'beginning' or 'end'`)
+    }
     return queueStart
   }
 
-  return new Consumer(context, settings, {
+  /** Resolves to the size of the largest letter that keeps its job. */
+  async function prepareLetters(topics: Topics, opening: Opening, reports: Reports): Promise<number> {
+    if (settings.deadLetterTopic === undefined) return Number.POSITIVE_INFINITY
+    const letters = await LetterTopic.of(settings.deadLetterTopic, topics, opening)
+    await opening.prepareShareLetters(letters.name, letters.configs)
+    return letters.check(reports)
+  }
+
+  const worker = new Consumer(context, settings, {
     isShared: true,
     afterStart: () => queueStart.endWatch(),
     async deadLetterTopicOf(opening) {
-      const named = config[DEAD_LETTERS_TOPIC]
+      const named = wanted.get(DEAD_LETTERS_TOPIC)
       // Only a pattern could take the topic by mistake.
-      if (named !== undefined || settings.topics.every((each) => typeof each === 'string')) return named?.toString()
-      return (await opening.optionalGroupConfigs(group))?.get(DEAD_LETTERS_TOPIC) ?? undefined
+      if (named !== undefined || settings.topics.every((each) => typeof each === 'string')) return named
+      return (await opening.groupConfigs(group))?.values.get(DEAD_LETTERS_TOPIC) ?? undefined
     },
     async start(topics, opening, reports) {
-      if (deadLetterTopic !== undefined) await opening.prepareShareLetters(deadLetterTopic)
-      if (Object.keys(config).length > 0) await opening.configureGroup(group, config, [...topics.values()])
-      const configs = await opening.optionalGroupConfigs(group)
-      // The broker that has responded may not have the worker's own configs yet, and `latest` would then skip the
-      // backlog.
-      for (const { name, value } of namedValues(config)) configs?.set(name, value)
-      const start = await beginWithCall(configs?.get(SHARE_OFFSET_RESET), topics, opening, reports)
-      const deliveryLimit = new DeliveryLimit(limitIn(configs), async () =>
-        limitIn(await opening.optionalGroupConfigs(group)),
-      )
+      const letterBytesMax = await prepareLetters(topics, opening, reports)
+      const configs = await groupConfigs.set(opening, topics, reports)
+      const start = await begin(configs?.get(SHARE_OFFSET_RESET), topics, opening, reports)
+      const deliveryLimit = new DeliveryLimit(limitIn(configs), () => groupConfigs.readLimit(opening, reports))
       const delayMsMax = Number(configs?.get(DELAY_LIMIT)) || 0
-      const all = { ...settings, prefetch, delayMsMax, deliveryLimit, queueStart: start }
+      const all = { ...settings, prefetch, delayMsMax, deliveryLimit, letterBytesMax, queueStart: start }
       return new Worker(context, all, topics, reports, handler as Handler<Job<unknown>>)
     },
   })
-}
-
-/**
- * The brokers count a job's deliveries and write its dead letter, so that both also happen when its worker is killed.
- * So the options for failures become configs of the group.
- */
-function groupConfigsOf({ config = {}, maxAttempts, deadLetterTopic }: WorkOptions): GivenConfigs {
-  if (maxAttempts === Number.POSITIVE_INFINITY)
-    throw new RangeError("maxAttempts is Infinity, but a share group limits a job's deliveries")
-  const implied = {
-    ...(maxAttempts !== undefined && { [DELIVERY_LIMIT]: Math.max(maxAttempts, DELIVERY_LIMIT_MIN) }),
-    ...(deadLetterTopic !== undefined && { [DEAD_LETTERS_TOPIC]: deadLetterTopic, [DEAD_LETTERS_COPY]: true }),
-  }
-  for (const { name, value } of namedValues(implied)) {
-    if (name in config && `${config[name]}` !== value)
-      throw new TypeError(`config has ${name}=${config[name]}, but maxAttempts and deadLetterTopic need ${value}`)
-  }
-  return { ...config, ...implied }
-}
-
-function limitIn(configs: ReadonlyMap<string, string | null> | undefined): number | null {
-  return Number(configs?.get(DELIVERY_LIMIT)) || null
+  configsOfWorkers.set(worker, groupConfigs)
+  return worker
 }
 
 /** A missing right, or an older broker, keeps no worker from working. Any other error is passed on. */

@@ -3,9 +3,9 @@
 //
 // A failed handler's place stays empty for a time that doubles with each round of failures. One success ends that.
 
-import { backoffMsAfter } from '../base/lib/backoff.ts'
-import { setTimeout } from '../base/lib/timers.ts'
-import { BACKOFF_MS } from './routing/retries.ts'
+import { backoffMsAfter } from '../../base/lib/backoff.ts'
+import { setTimeout } from '../../base/lib/timers.ts'
+import { BACKOFF_MS } from '../routing/retries.ts'
 
 /** This bounds how long one record that keeps failing can delay the records of other partitions and keys. */
 const COOLING_MS_MAX = 1000

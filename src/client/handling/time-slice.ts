@@ -1,10 +1,10 @@
 // Handlers that never wait for I/O would keep heartbeats and lock renewals from running. So they take turns with the
 // event loop.
-import { Queue } from '../base/lib/queue.ts'
-import { realClock } from '../base/lib/real-env.ts'
-import { nextTurn } from '../base/lib/timers.ts'
-import { pause } from './routing/retries.ts'
-import type { Router } from './routing/router.ts'
+import { Queue } from '../../base/lib/queue.ts'
+import { realClock } from '../../base/lib/real-env.ts'
+import { nextTurn } from '../../base/lib/timers.ts'
+import { pause } from '../routing/retries.ts'
+import type { Router } from '../routing/router.ts'
 
 const SLICE_MS = 5
 /**

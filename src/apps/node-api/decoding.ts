@@ -1,0 +1,64 @@
+// Decodes a value for its handler, and tells whose fault a failure is. Only the record's own may give it up at once.
+
+import { isPromise } from 'node:util/types'
+import { withinTime } from '../../client/handling/time-limit.ts'
+import { DependencyError, RegistryUnavailableError, SchemaError } from '../../client/log/errors.ts'
+import { causesOf, failureOf } from './failure-text.ts'
+import type { Schemas } from './schemas.ts'
+import type { Decode } from './values.ts'
+
+/** A name that is not found is not among these, because it may be the record's. */
+const NETWORK_CODES: ReadonlySet<unknown> = new Set([
+  'ECONNREFUSED',
+  'ECONNRESET',
+  'EPIPE',
+  'ETIMEDOUT',
+  'EHOSTUNREACH',
+  'ENETUNREACH',
+  'EAI_AGAIN',
+])
+
+/** @internal */
+export function decodingBySchema(schemas: Schemas): Decode {
+  return (topic, record) =>
+    schemas.decode(topic, record).catch((error) => {
+      throw error instanceof RegistryUnavailableError ? outageOf('the schema registry', error) : error
+    })
+}
+
+/**
+ * @internal An async `json` function asks something else, so its rejection need not be a verdict. One that cannot be
+ * told is the function's own error, which uses an attempt as a handler's does.
+ */
+export function decodingJson(decodeJson: Decode, limitMs: number): Decode {
+  const onOverdue = () => Promise.reject(new DependencyError(`the json function has run for over ${limitMs} ms`))
+  return (topic, record) => {
+    try {
+      const value = decodeJson(topic, record)
+      return isPromise(value) ? withinTime(limitMs, value.catch(rethrowRejection), onOverdue) : value
+    } catch (error) {
+      throw outageBehind(error as Error) ?? error
+    }
+  }
+}
+
+function rethrowRejection(error: Error): never {
+  throw outageBehind(error) ?? (isVerdict(error.cause) ? error : error.cause)
+}
+
+/** The error's cause is what the function has thrown. */
+function outageBehind({ cause }: Error): unknown {
+  if (DependencyError.isOne(cause)) return cause
+  const isOfNetwork = causesOf(cause).some((each) => NETWORK_CODES.has(Object(each).code))
+  return isOfNetwork ? outageOf('the json function', cause) : null
+}
+
+/** zod, valibot and Standard Schema list `issues`. joi and yup name their error, and ajv marks it. */
+function isVerdict(error: unknown): boolean {
+  const { issues, name, validation } = Object(error)
+  return error instanceof SchemaError || Array.isArray(issues) || name === 'ValidationError' || validation === true
+}
+
+function outageOf(subject: string, cause: unknown): DependencyError {
+  return new DependencyError(`${subject} has failed: ${failureOf(cause)}`, { cause })
+}
