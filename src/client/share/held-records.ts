@@ -105,9 +105,10 @@ export class HeldRecords {
     lock.onLost?.()
   }
 
-  /** The session has ended. Returns whether an acknowledgement was still to be sent. */
-  loseAll(): boolean {
-    const locks = [...this.#locks.values()]
+  /** The session, or one partition's leadership, has ended. Returns whether an acknowledgement was still to be sent. */
+  loseAll(of?: SharePartitionRequest): boolean {
+    const isOf = (lock: Lock) => of === undefined || (lock.partition === of.partition && lock.topicId === of.topicId)
+    const locks = [...this.#locks.values()].filter(isOf)
     for (const lock of locks) this.lose(lock)
     return locks.some((lock) => isDecisive(lock, lock.type))
   }

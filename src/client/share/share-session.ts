@@ -12,6 +12,7 @@ import {
   type ShareFetched,
   type ShareFetchOptions,
   type SharePartitionRequest,
+  type SharePartitionResult,
   type ShareResult,
   shareAcknowledge,
   shareFetch,
@@ -86,6 +87,9 @@ export class ShareSession {
       this.#mayIgnoreDelays = !leader.supports('defaultDelays')
       this.#keepsWaits = leader.supports('jobWaits')
       if (!this.#isExtended) this.#noteIgnoredStart(partitions)
+      for (const result of response.partitions) {
+        if (this.#loseIfDeposed(result)) this.#onUnacknowledged(new RefusedError(result.errorCode, null))
+      }
       if (response.lockMs > 0) this.#learnLock(response.lockMs, leader)
       return response
     })
@@ -129,6 +133,7 @@ export class ShareSession {
     for (const result of results) {
       if (result.errorCode === ErrorCode.None) continue
       for (const { lock } of due) if (partitionKeyOf(lock) === partitionKeyOf(result)) this.held.lose(lock)
+      this.#loseIfDeposed(result)
       this.#onUnacknowledged(new RefusedError(result.errorCode, null))
     }
   }
@@ -147,6 +152,16 @@ export class ShareSession {
   /** A session also ends with its connection. */
   abandon(): void {
     this.#router.drop(this.#lane, 'the request was abandoned')
+  }
+
+  /**
+   * The locks end with their leader, and its successor delivers their records again. So their handlers must not go on,
+   * or begin. Returns whether an acknowledgement was still to be sent.
+   */
+  #loseIfDeposed(result: SharePartitionResult): boolean {
+    const isDeposed =
+      result.errorCode === ErrorCode.NotLeaderOrFollower || result.errorCode === ErrorCode.FencedLeaderEpoch
+    return isDeposed && this.held.loseAll(result)
   }
 
   #noteIgnoredStart(partitions: readonly SharePartitionRequest[]): void {
