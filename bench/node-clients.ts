@@ -35,6 +35,8 @@ const LOADS = [
   { rows: ['produce 1 KB, records/s'], recordBytes: 1000 },
   { rows: ['consume 100 B, records/s'], recordBytes: 100, count: 1_500_000 },
   { rows: ['consume 1 KB, records/s'], recordBytes: 1000, count: 600_000 },
+  // Only millrace's client has workers.
+  { rows: ['work 100 B, jobs/s'], recordBytes: 100, count: 150_000, isQueue: true },
   {
     rows: ['lone send, p50 ms', 'lone send, p99 ms', 'until consumed, p50 ms', 'until consumed, p99 ms'],
     recordBytes: 100,
@@ -80,7 +82,7 @@ try {
 
 async function compareClients(): Promise<void> {
   say(tableHead('load', ...names))
-  for (const { rows, ...load } of loads) {
+  for (const { rows, ...load } of loads.filter(({ isQueue }) => !isQueue)) {
     const backlog = load.count === undefined ? null : await newTopic(load.count, load.recordBytes)
     const samples = names.map((): number[][] => [])
     for (let round = 0; round < Number(given.samples); round++) {

@@ -1,8 +1,10 @@
 // The Node clients behind one interface, each with acks=all and its batch calls. `isLone` asks for the lowest latency.
 //
-//   open({ bootstrap, topic, isLone, require, before }) → { send(records), consume(onValue) }
+//   open({ bootstrap, topic, isLone, isQueue, require, before }) → { send(records), consume(onValue) }
 
 const group = `bench-${process.pid}`
+/** Earlier releases know no `from`. */
+const QUEUE = { concurrency: 64, prefetch: 500, config: { 'share.auto.offset.reset': 'earliest' } }
 
 export const clients = {
   millrace,
@@ -12,14 +14,17 @@ export const clients = {
   '@confluentinc/kafka-javascript': confluent,
 }
 
-async function millrace({ bootstrap, topic }, entry = 'millrace/client') {
+async function millrace({ bootstrap, topic, isQueue }, entry = 'millrace/client') {
   const log = await (await import(entry)).connect({ bootstrap })
   const opened = await log.topic(topic)
   let groupCount = 0
   return {
     send: (records) => Promise.all(records.map((record) => opened.send(record))),
-    consume: (onValue) =>
-      log.consume({ group: `${group}-${groupCount++}`, topics: [topic] }, ({ value }) => onValue(value)),
+    consume(onValue) {
+      const member = { group: `${group}-${groupCount++}`, topics: [topic] }
+      const handler = ({ value }) => onValue(value)
+      return isQueue ? log.work({ ...member, ...QUEUE }, handler) : log.consume(member, handler)
+    },
   }
 }
 

@@ -1,12 +1,14 @@
 // The Node API as services run it: under kills, with a backlog, beside other clients, and from a packed tarball
 // under bundlers and frameworks.
 //
-//   npm run verify -- node-api [--small] [--only kills,handlers,memory,peers,package,toolchains,frameworks,service]
-//     [--seed N]
+//   npm run verify -- node-api [--small] [--seed N]
+//     [--only kills,handlers,deployments,memory,peers,package,toolchains,frameworks,service]
 //
 // It needs Debian's postgresql, kcat and Java.
+
 import { runParts } from './lib/parts.ts'
 import { SEED_OPTION, verify } from './lib/verify.ts'
+import { deployments } from './node-api/deployments.ts'
 import { exampleService } from './node-api/example-service.ts'
 import { frameworks } from './node-api/frameworks.ts'
 import { handlers } from './node-api/handlers.ts'
@@ -21,6 +23,7 @@ await verify('node-api', { only: { type: 'string' }, seed: SEED_OPTION }, ({ onl
     {
       kills: (each) => kills(each, small, Number(seed)),
       handlers: (each) => handlers(each, small, Number(seed)),
+      deployments: (each) => deployments(each, small, Number(seed)),
       memory: (each) => memory(each, small),
       peers,
       package: packed,

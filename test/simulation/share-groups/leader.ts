@@ -10,7 +10,7 @@ import type { Coordinator } from './coordinator.ts'
 import type { Log } from './log.ts'
 import { newPartition, recount } from './recount.ts'
 import type { Stage } from './stage.ts'
-import { type Acknowledged, check, type Truth } from './truth.ts'
+import { type Acknowledged, check, NO_WAIT, type Truth, type Wait } from './truth.ts'
 
 export interface Surroundings {
   readonly stage: Stage
@@ -184,12 +184,12 @@ export class Leader {
   }
 }
 
-/** A run of offsets is one batch, with one type if they all have it. */
+/** A run of offsets with the same wait is one batch, with one type if they all have it. */
 function batchesOf(acknowledged: Acknowledged): AcknowledgementBatch[] {
-  const batches: { firstOffset: number; lastOffset: number; acknowledgeTypes: number[] }[] = []
-  for (const [offset, type] of acknowledged) {
-    if (batches.at(-1)?.lastOffset !== offset - 1)
-      batches.push({ firstOffset: offset, lastOffset: offset, acknowledgeTypes: [] })
+  const batches: ({ firstOffset: number; lastOffset: number; acknowledgeTypes: number[] } & Wait)[] = []
+  for (const [offset, type, wait = NO_WAIT] of acknowledged) {
+    if (batches.at(-1)?.lastOffset !== offset - 1 || batches.at(-1)!.delayMs !== wait.delayMs)
+      batches.push({ firstOffset: offset, lastOffset: offset, acknowledgeTypes: [], ...wait })
     batches.at(-1)!.lastOffset = offset
     batches.at(-1)!.acknowledgeTypes.push(type)
   }

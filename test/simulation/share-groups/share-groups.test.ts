@@ -9,6 +9,7 @@ testHistories('share groups keep their promises under faults', 100, (seed) => ne
   confirmedAccepts: 40_000,
   redeliveries: 20_000,
   renewals: 5000,
+  chosenWaits: 2000,
   deadLetters: 2000,
   loads: 3000,
   failedWrites: 3000,

@@ -17,6 +17,7 @@ export class Stage {
     redeliveries: 0,
     confirmedAccepts: 0,
     renewals: 0,
+    chosenWaits: 0,
     deadLetters: 0,
     loads: 0,
     failedWrites: 0,

@@ -7,7 +7,13 @@ import { AcknowledgeType } from '../../../src/base/model/acknowledge-type.ts'
 import { ErrorCode } from '../../../src/base/model/error-codes.ts'
 import type { CoordinatorRecord } from '../../../src/groups/coordinator/contract.ts'
 import { readRecord } from '../../../src/groups/coordinator/share/state-records.ts'
-import { DeliveryState, isSettled, type OffsetRange, REJECTED } from '../../../src/groups/share/contract.ts'
+import {
+  type AcknowledgementBatch,
+  DeliveryState,
+  isSettled,
+  type OffsetRange,
+  REJECTED,
+} from '../../../src/groups/share/contract.ts'
 import type { Log, LogRecord } from './log.ts'
 import type { Stage } from './stage.ts'
 
@@ -20,7 +26,8 @@ export function check(holds: boolean, problem: () => string): void {
 /** One leader's latest delivery of a record. */
 interface Delivery {
   readonly member: string
-  readonly count: number
+  /** A release that does not count takes one off. */
+  count: number
   lockEndMs: number
   isInWrite: boolean
   /** It is Infinity after a confirmed reject. */
@@ -42,7 +49,11 @@ class Fate {
   stored = { deliveryCount: 0, deliveryState: DeliveryState.Available as number, retryAtMs: 0 }
 }
 
-export type Acknowledged = readonly (readonly [offset: number, type: number])[]
+/** A release may say this. */
+export type Wait = Required<Pick<AcknowledgementBatch, 'delayMs' | 'isUnattempted'>>
+export const NO_WAIT: Wait = { delayMs: 0, isUnattempted: false }
+
+export type Acknowledged = readonly (readonly [offset: number, type: number, wait?: Wait])[]
 
 export class Truth {
   storedStart: number
@@ -101,8 +112,8 @@ export class Truth {
   /** The leader takes these. Returns the function that takes its response. */
   onAcknowledged(term: number, acknowledged: Acknowledged, start: number): (error: number) => void {
     const { settings, seen, nowMs: takenMs } = this.#stage
-    const taken: [Fate, Delivery, number][] = []
-    for (const [offset, type] of acknowledged.filter(([offset]) => offset >= start)) {
+    const taken: [Fate, Delivery, number, Wait][] = []
+    for (const [offset, type, wait = NO_WAIT] of acknowledged.filter(([offset]) => offset >= start)) {
       const fate = this.#fateOf(offset)
       const delivery = fate.deliveries.get(term)!
       fate.mayBeAccepted ||= type === Accept || type === Gap
@@ -111,12 +122,12 @@ export class Truth {
       if (type === Renew) {
         delivery.lockEndMs = this.#stage.nowMs + settings.lockMs
         seen.renewals++
-      } else taken.push([fate, delivery, type])
+      } else taken.push([fate, delivery, type, wait])
     }
     return (error) => {
       for (const [, delivery] of taken) delivery.isInWrite = false
       if (error !== ErrorCode.None) return
-      for (const [fate, delivery, type] of taken) this.#onConfirmed(term, fate, delivery, type, takenMs)
+      for (const [fate, delivery, type, wait] of taken) this.#onConfirmed(term, fate, delivery, type, wait, takenMs)
       for (const [offset] of acknowledged.filter(([, type]) => type === Accept)) {
         this.#fateOf(offset).acceptedTerm = Math.min(term, this.#fateOf(offset).acceptedTerm)
         seen.confirmedAccepts++
@@ -166,9 +177,12 @@ export class Truth {
     this.storedStart = startOffset
   }
 
-  #onConfirmed(term: number, fate: Fate, delivery: Delivery, type: number, takenMs: number): void {
-    const { nowMs, settings, isExtended } = this.#stage
-    const backoffMs = Math.min(settings.retryBackoffMsMax, settings.retryBackoffMs * 2 ** (delivery.count - 1))
+  #onConfirmed(term: number, fate: Fate, delivery: Delivery, type: number, wait: Wait, takenMs: number): void {
+    const { nowMs, settings, isExtended, seen } = this.#stage
+    const groupsMs = Math.min(settings.retryBackoffMsMax, settings.retryBackoffMs * 2 ** (delivery.count - 1))
+    const backoffMs = wait.delayMs + (wait.isUnattempted ? 0 : groupsMs)
+    if (wait.delayMs > 0) seen.chosenWaits++
+    if (wait.isUnattempted) delivery.count--
     delivery.lockEndMs = 0
     delivery.earliestNextMs = type === Release ? nowMs + backoffMs : Number.POSITIVE_INFINITY
     const isArchiving = type === Reject && settings.storesArchiving

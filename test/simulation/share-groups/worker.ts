@@ -47,9 +47,13 @@ export class Worker {
     const { random } = stage
     const common = random.chance(2) ? random.oneOf(TYPES) : null
     const records = acquired.flatMap((range) => log.within(range))
-    const parts: [number, number][][] = Array.from({ length: 1 + random.below(3) }, () => [])
-    for (const { offset, isGone } of records)
-      random.oneOf(parts).push([offset, isGone ? Gap : (common ?? random.oneOf(TYPES))])
+    const wait = { delayMs: 1 + random.below(400), isUnattempted: random.chance(2) }
+    const waits = random.chance(2)
+    const parts: Acknowledged[number][][] = Array.from({ length: 1 + random.below(3) }, () => [])
+    for (const { offset, isGone } of records) {
+      const type = isGone ? Gap : (common ?? random.oneOf(TYPES))
+      random.oneOf(parts).push(type === Release && waits ? [offset, type, wait] : [offset, type])
+    }
     for (const part of parts) {
       const workMs = random.below(stage.isFaulty(5) ? 2 * stage.settings.lockMs : 25)
       if (part.length > 0 && !stage.isFaulty(20)) stage.agenda.after(workMs, () => this.#acknowledge(part))
