@@ -272,6 +272,11 @@ export const EXTENSIONS: readonly Extension[] = [
     tags: ['StreamsGroupHeartbeatResponse.missingTopics'],
   },
   {
+    capability: 'tableFacts',
+    reason: 'They must be as current as the end with which they come, and need no right on the cluster.',
+    tags: ['ListOffsetsResponse.topics.partitions.facts'],
+  },
+  {
     capability: 'jobWaits',
     reason: 'A release and its time must be stored in one write.',
     tags: ['ShareAcknowledgeRequest.topics.partitions.acknowledgementBatches.delayMs'],

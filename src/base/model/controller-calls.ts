@@ -36,6 +36,21 @@ export const ENSURE_SECRET: ControllerCall<Record<string, never>> = {
   needs: Operation.ClusterAction,
 }
 
+export interface NotedLoss {
+  readonly topic: string
+  readonly partition: number
+  readonly wallMs: number
+}
+
+/** A leader has given up records of this partition. */
+export const NOTE_LOSS: ControllerCall<NotedLoss> = {
+  to: 'controller',
+  method: 'noteLoss',
+  capability: 'notedLosses',
+  example: { topic: '', partition: 0, wallMs: 0 },
+  needs: Operation.ClusterAction,
+}
+
 /** The controller responds with no member if it does not know the method. */
 export interface ControllerOutcome {
   readonly result?: true

@@ -325,6 +325,10 @@ export interface Commands {
   }
   /** A cluster that has a key keeps it. */
   'ensure-decoy-key': { command: { readonly key: string }; result: null }
+  'note-loss': {
+    command: { readonly topic: string; readonly partition: number; readonly wallMs: number }
+    result: null
+  }
   'alter-client-quotas': {
     command: AlterClientQuotasRequest
     result: readonly { readonly entity: QuotaEntity; readonly error: ApiError | null }[]

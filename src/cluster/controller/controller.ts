@@ -36,6 +36,7 @@ import { MetadataSizes } from './limits/metadata-sizes.ts'
 import { readBack } from './limits/read-back.ts'
 import { UnstorableError } from './limits/unstorable-error.ts'
 import { changeLogDirs, renewLeaderships, unfenceBroker } from './lone-broker.ts'
+import { noteLoss } from './note-loss.ts'
 import { allocateProducerIds } from './producer-ids.ts'
 import { alterReassignments } from './reassignments.ts'
 import { registerBroker, registerController, unregisterBroker, unregisterController } from './registration.ts'
@@ -92,6 +93,7 @@ const handlers: {
   'delete-acls': deleteAcls,
   'alter-scram-credentials': alterScramCredentials,
   'ensure-decoy-key': ensureDecoyKey,
+  'note-loss': noteLoss,
   'alter-client-quotas': alterClientQuotas,
   'create-token': createToken,
   'change-token-expiry': changeTokenExpiry,

@@ -4,6 +4,7 @@ import { groupBy } from '../../base/lib/group-by.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { Uuid } from '../../base/model/uuid.ts'
 import type { AnyMetadataRecord } from '../../base/wire/metadata-record.ts'
+import { ACCEPTED_LOSS } from '../metadata/accepted-losses.ts'
 import { HIDING } from '../metadata/hidden-partitions.ts'
 import type { TopicImage } from '../metadata/topics.ts'
 import type { ApiError, CommandOf, DeletedTopic, ResultOf, TopicReference } from './commands.ts'
@@ -48,7 +49,7 @@ export function deleteTopics(
 
 /** Returns the removals of the typed state that goes with these topics, by topic id. */
 function stateRemovals({ image, settings }: ControllerState, topicIds: ReadonlySet<Uuid>) {
-  const states = [HIDING, ...(settings.rules ?? []).flatMap((rules) => rules.states ?? [])]
+  const states = [HIDING, ACCEPTED_LOSS, ...(settings.rules ?? []).flatMap((rules) => rules.states ?? [])]
   return groupBy(
     states.flatMap((each) => each.removalsFor(image, topicIds)),
     ({ topicId }) => topicId,

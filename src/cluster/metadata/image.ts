@@ -19,7 +19,7 @@ import type { RegisterControllerRecord } from '../../base/wire/generated/metadat
 import type { AnyMetadataRecord, KeptRecord } from '../../base/wire/metadata-record.ts'
 import { type BrokerImage, BrokersImage } from './brokers.ts'
 import { ConfigsImage, type ConfiguredResource, RESOURCE_TOPIC } from './configs.ts'
-import { ForeignStates, type ForeignTopics } from './foreign-states.ts'
+import { ForeignStates, type ForeignTopics } from './foreign/foreign-states.ts'
 import { HIDING } from './hidden-partitions.ts'
 import { type ImageListener, Notices } from './listener.ts'
 import { MetadataError } from './metadata-error.ts'

@@ -2,7 +2,7 @@
 // both without the states of foreign partitions. Pure; owned by the control thread.
 
 import { CopyTargets } from './copy-targets.ts'
-import { ForeignFilter } from './foreign-filter.ts'
+import { ForeignFilter } from './foreign/foreign-filter.ts'
 import type { ImageCopy, MetadataBatch, MetadataImage } from './image.ts'
 import { OpenTransaction, slicesOf } from './slices.ts'
 

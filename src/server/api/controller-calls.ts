@@ -2,7 +2,7 @@
 // controller.
 import { Operation } from '../../base/model/acl.ts'
 import type { ControllerCall, ControllerOutcome } from '../../base/model/controller-calls.ts'
-import { COMMIT_BARRIER, ENSURE_SECRET, LOG_OUT } from '../../base/model/controller-calls.ts'
+import { COMMIT_BARRIER, ENSURE_SECRET, LOG_OUT, NOTE_LOSS, type NotedLoss } from '../../base/model/controller-calls.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
 import type { ApiError } from '../../cluster/controller/commands.ts'
 import { refusalOf } from '../../cluster/controller/limits/unstorable-error.ts'
@@ -32,6 +32,11 @@ export const ensureSecret: HandledByController<OwnContext, Record<string, never>
   serve: (_, { submit, newUuid }) => submit('ensure-decoy-key', { key: newUuid() }),
 }
 
+export const noteLoss: HandledByController<OwnContext, NotedLoss> = {
+  call: NOTE_LOSS,
+  serve: (loss, { submit }) => submit('note-loss', loss),
+}
+
 /** The call is `{ method, argument }`, and the response a `ControllerOutcome`. */
 export function serveControllerCall(bytes: Uint8Array, context: ControlContext): Promise<Uint8Array> {
   return serveJsonCall(bytes, controllerCallsOf(context.features), (handler, argument) =>
@@ -43,6 +48,7 @@ export function controllerCallsOf(features: ControlContext['features']): Handled
   return [
     commitBarrier,
     ensureSecret,
+    noteLoss,
     atController(LOG_OUT, serveLogOut),
     ...features.flatMap(({ controllerCalls = [] }) => controllerCalls),
   ]

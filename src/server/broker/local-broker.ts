@@ -176,6 +176,7 @@ export class LocalBroker implements EngineBroker {
       alterIsr: (changes, shard) => this.#membership.alterIsr(changes, shard),
       markDamaged: (marks) => this.#membership.markDamaged(marks),
       noteLoss: () => this.#run!.noteLoss(),
+      onLossAccepted: (acceptance) => this.#requests!.noteLoss(acceptance),
       onSlowBroker: (brokerId) => this.#membership.onSlowBroker(brokerId),
       onLateFollower: (brokerId) => this.#membership.links?.onLateFollower(brokerId),
       onFetchFailure: (...failure) => this.#membership.links?.brokers.onFetchFailure(...failure),

@@ -1,6 +1,6 @@
 // Maps each partition to its shard and its log. All shards have the same table, because they change it by the same
 // events in the same order, and a shard that begins later gets a copy. So one number, the handle, names a partition in
-// messages between shards. A foreign partition has no route: see cluster/metadata/foreign-filter.ts.
+// messages between shards. A foreign partition has no route: see cluster/metadata/foreign/foreign-filter.ts.
 //
 // Owner: the shard. Only the owning shard's route has the log.
 

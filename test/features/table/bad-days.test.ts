@@ -12,7 +12,7 @@ import { Relay } from '../../kit/relay.ts'
 import { aclOf, createAcls, deleteAcls, logIn } from '../../kit/security.ts'
 import { TestBroker } from '../../kit/test-broker.ts'
 import { until } from '../../kit/until.ts'
-import { all, raise, valuesOf } from './tables.ts'
+import { all, raise, untilState, valuesOf } from './tables.ts'
 
 const JSON_VALUES = { json: true } as const
 const LACKING = 'private: a right is lacking. A table needs Read and DescribeConfigs on the topic, Write to put'
@@ -207,6 +207,11 @@ test('a table needs Read and DescribeConfigs, and Write to put', async () => {
   await deleteAcls(admin, [aclOf('alice', Operation.Read, ResourceType.Topic, 'private')])
   await expect(table.put('a', '3', { lastOffset: 1 })).rejects.toThrow(LACKING)
   await until(() => errors.length > 0)
+  expect(table.status).toEqual({ state: 'stale', reason: expect.stringContaining(LACKING) })
+  expect(`${table.get('a')?.value}`).toBe('2')
+  await allow(Operation.Read)
+  await untilState(table, 'current')
+  await table.put('b', '1', { lastOffset: null })
   await table.close()
   expect(errors.map(({ message }) => message)).toEqual([expect.stringContaining(LACKING)])
 })
@@ -228,7 +233,7 @@ test('an opening gives up while the broker is away', async () => {
   await expect(log.table('away', { timeoutMs: 300 })).rejects.toThrow('away: gave up opening after 0.3 s')
 })
 
-test('a table fails when the broker has returned to an earlier leader epoch', async () => {
+test('a table loads anew when the broker has returned to an earlier leader epoch', async () => {
   const { broker, relay, cut, log } = await behindRelay()
   const table = await log.table<number>('restored', JSON_VALUES)
   const failed = new Promise((resolve) => table.on('error', resolve))
@@ -242,5 +247,6 @@ test('a table fails when the broker has returned to an earlier leader epoch', as
   await restore()
   relay.target = broker.port
   expect(await failed).toHaveProperty('message', expect.stringContaining('as after a restore'))
-  expect(valuesOf(await log.table<number>('restored', JSON_VALUES))).toEqual({ a: 1 })
+  await untilState(table, 'current')
+  expect(valuesOf(table)).toEqual({ a: 1 })
 })

@@ -100,3 +100,13 @@ test('a table that knows another topic, other partitions or another log is refus
     expect(await send(batchWith(['b']), new Uint8Array(bytes))).toBe(`error ${ErrorCode.InvalidRequest}`)
   expect(await put(['b'], 1, { lastEpoch: 0 })).toBe(1)
 })
+
+test("a verdict that rests on an expiry holds only within its times, by the leader's clock", async () => {
+  const { put } = await partition('timed')
+  const earlier = Date.now() - 3_600_000
+  const later = Date.now() + 3_600_000
+  const within = (notBeforeMs: number, beforeMs: number) => put(['a'], 0, { times: { notBeforeMs, beforeMs } })
+  expect(await within(later, Number.POSITIVE_INFINITY)).toBe('conflict, ends at 0')
+  expect(await within(0, earlier)).toBe('conflict, ends at 0')
+  expect(await within(earlier, later)).toBe(0)
+})

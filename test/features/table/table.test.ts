@@ -217,17 +217,25 @@ test('values have schemas, also one that is registered after the opening', async
   expect(valuesOf(old)).toEqual({ a: { id: 1 }, b: { id: 2, more: 3 } })
 })
 
-test('a reduce that throws fails the table, and skips no record', async () => {
+test('an error of reduce stays with its key, and skips no record', async () => {
   const reduce = (state: number | undefined, n: number) => (n < 0 ? expect.unreachable('negative') : sum(state, n))
-  const table = await remote.table<number, number>('thrown', { json: true, reduce })
-  const failed = new Promise((resolve) => table.on('error', resolve))
+  const open = () => remote.table<number, number>('thrown', { json: true, reduce })
+  const table = await open()
   await table.put('a', 1)
   const message = expect.stringMatching(/reduce has failed at offset 1 of the key "a".*negative/)
-  await expect(table.put('a', -1)).rejects.toMatchObject({ message, mayBeWritten: true })
-  expect(await failed).toMatchObject({ message, code: 'ERR_TABLE' })
-  expect(() => table.get('a')).toThrow('reduce has failed')
-  await expect(remote.table<number, number>('thrown', { json: true, reduce })).rejects.toMatchObject({ message })
-  await expect(remote.table('thrown', { reduce: () => undefined })).rejects.toThrow('must return the new state')
+  await expect(table.put('a', -1)).rejects.toMatchObject({ message, code: 'ERR_TABLE', mayBeWritten: true })
+  await expect(table.put('a', 2)).rejects.toMatchObject({ message, mayBeWritten: false })
+  await table.put('b', 3)
+  for (const each of [table, await open()]) {
+    expect(() => each.get('a')!.value).toThrow('reduce has failed')
+    expect([each.get('b')?.value, each.status.state]).toEqual([3, 'current'])
+  }
+  await table.delete('a')
+  await table.put('a', 4)
+  expect(valuesOf(await open())).toEqual({ a: 4, b: 3 })
+
+  const stateless = await remote.table('thrown', { reduce: () => undefined })
+  expect(() => stateless.get('b')!.value).toThrow('must return the new state')
 })
 
 test('a topic whose records may vanish takes no put, or is not reduced', async () => {
@@ -264,7 +272,7 @@ test('a key in the wrong partition stops all puts, until a tombstone removes it'
   expect(valuesOf(table)).toEqual({ [key]: 2 })
 })
 
-test('added partitions stop the puts, and a topic that is created again fails its table', async () => {
+test('added partitions stop the puts, and a put for a topic that is created again fails', async () => {
   const altered = await counters('altered')
   await remote.admin.addPartitions('altered', 3)
   await expect(altered.put('a', 1)).rejects.toThrow('its keys have not moved')
@@ -274,15 +282,6 @@ test('added partitions stop the puts, and a topic that is created again fails it
   await engine.deleteTopic('again')
   await (await counters('again', engine)).put('a', 5)
   await expect(table.put('a', 2, { lastOffset: offset })).rejects.toThrow('again was deleted')
-})
-
-test('a table whose topic is deleted fails', async () => {
-  const table = await counters('deleted')
-  const failed = new Promise((resolve) => table.on('error', resolve))
-  await table.put('a', 1, { id: 'x' })
-  await engine.deleteTopic('deleted')
-  await expect(table.refresh()).rejects.toThrow('deleted was deleted')
-  await expect(table.put('a', 1, { id: 'x' })).rejects.toBe(await failed)
 })
 
 test("a log's close rejects if its time limit has cut off a put", async () => {
@@ -301,7 +300,7 @@ test("an id's window does not begin with its writer's clock", async () => {
   expect(await (await counters('late')).put('a', 1, { id: 'x' })).toEqual({ offset: 0, isDuplicate: true })
 })
 
-test('a table fails beyond its bytesMax, and its log waits for its puts when it closes', async () => {
+test("a log waits for its tables' puts when it closes", async () => {
   const log = await connect({ bootstrap: engine.bootstrap!, onNotice })
   const table = await log.table('bounded')
   const putting = Promise.all(upTo(5000).map((i) => table.put(`${i}`, 'x'.repeat(100))))
@@ -309,5 +308,4 @@ test('a table fails beyond its bytesMax, and its log waits for its puts when it 
   expect(await putting).toHaveLength(5000)
   await expect(table.put('late', 'x')).rejects.toMatchObject({ name: 'EngineClosedError' })
   await expect(log.table('bounded')).rejects.toMatchObject({ name: 'EngineClosedError' })
-  await expect(remote.table('bounded', { bytesMax: 500_000 })).rejects.toThrow('more than its bytesMax of 500000')
 })

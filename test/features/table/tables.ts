@@ -1,5 +1,5 @@
 // The tests of tables do these things with any log.
-import type { Log, PutResult, Table } from '../../../src/index.ts'
+import type { Log, PutResult, Table, TableState } from '../../../src/index.ts'
 import { gate } from '../../apps/node-api/package.ts'
 
 /** Adds one to a counter, as the manual does. It repeats a put that may have been stored, which its id makes safe. */
@@ -17,6 +17,10 @@ export async function raise(table: Table<number, number>, key: string, id: strin
 
 export function valuesOf<State>(table: Table<never, State, unknown>): Record<string, State> {
   return Object.fromEntries(Array.from(table.entries(), ([key, { value }]) => [`${key}`, value]))
+}
+
+export async function untilState(table: Table<never, unknown, unknown>, state: TableState): Promise<void> {
+  while (table.status.state !== state) await new Promise((resolve) => table.once('state', resolve))
 }
 
 /** Resolves when the records are in the log. The function that it resolves to ends the transaction. */

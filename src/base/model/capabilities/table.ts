@@ -353,6 +353,19 @@ export const CAPABILITIES = {
     instead:
       'A job waits in its worker, with its lock. The wait ends with that worker, or with a move to such a leader',
   },
+  tableFacts: {
+    since: '0.6.0',
+    isInKafka: false,
+    holder: "the partition's leader",
+    refused: "A table's `put` with `ttlMs`",
+    instead: 'A table goes by its own clock, and hears of no accepted loss',
+  },
+  notedLosses: {
+    since: '0.6.0',
+    isInKafka: false,
+    holder: 'the active controller',
+    instead: 'No table hears of a loss that is accepted meanwhile',
+  },
   manyAttempts: {
     since: '0.6.0',
     isInKafka: false,

@@ -223,7 +223,7 @@ function readListOffsetsTopicResponse(reader: Reader, version: number): ListOffs
   into.partitions = readItems(
     reader,
     version,
-    reader.readArrayCount(flexible, 22, 152),
+    reader.readArrayCount(flexible, 22, 160),
     readListOffsetsPartitionResponse,
   )
   if (flexible) reader.skipTaggedFields()
@@ -247,6 +247,7 @@ export interface ListOffsetsPartitionResponse {
   records?: Uint8Array
   stableOffset?: number
   isExhausted?: boolean
+  facts?: Uint8Array
 }
 
 function readListOffsetsPartitionResponse(reader: Reader, version: number): ListOffsetsPartitionResponse {
@@ -276,6 +277,8 @@ function readListOffsetsPartitionResponse(reader: Reader, version: number): List
         into.stableOffset = getInt64(view, at)
       } else if (tag === 10002) {
         into.isExhausted = reader.readBool()
+      } else if (tag === 10003) {
+        into.facts = reader.readBytes(true)
       } else reader.position = tagEnd
       reader.endTag(tagEnd)
     }
@@ -311,6 +314,12 @@ function writeListOffsetsPartitionResponse(writer: Writer, version: number, valu
     if (value.isExhausted !== undefined) {
       const mark = writer.beginTag(10002)
       writer.writeBool(value.isExhausted)
+      writer.endTag(mark)
+      tags++
+    }
+    if (value.facts !== undefined) {
+      const mark = writer.beginTag(10003)
+      writer.writeBytes(value.facts, true)
       writer.endTag(mark)
       tags++
     }

@@ -2,14 +2,13 @@
 
 import { Alarm } from '../../../base/lib/alarm.ts'
 import { realClock } from '../../../base/lib/real-env.ts'
-import { EARLIEST, LATEST } from '../../../base/model/offset-marks.ts'
 import { ConnectionError } from '../../../client/connection.ts'
 import type { FetchBudget } from '../../../client/consumer/fetcher.ts'
 import type { TopicLeaders } from '../../../client/routing/topic-leaders.ts'
 import { UnreadableError } from '../../../client/unreadable.ts'
 import { CommittedRecords, copyOf } from './committed-records.ts'
 import { Feed, type KeyedRecord } from './feed.ts'
-import { partitionOffsets } from './partition-offsets.ts'
+import { type LeaderClock, partitionEnds } from './partition-ends.ts'
 
 /** A scan that waits looks this often whether it was called off. */
 const POLL_MS = 100
@@ -24,19 +23,21 @@ export interface KeyScan {
   readonly signal: AbortSignal
   /** Hears that the key's newest records are left out, because their transaction is still open. */
   readonly onHeld?: (partition: number, fromOffset: number) => void
+  readonly onClock?: (partition: number, clock: LeaderClock) => void
 }
 
 /** Yields the key's records in one partition, the oldest first, up to the end that the partition has at the start. */
 export async function* recordsOfKey(scan: KeyScan, partition: number): AsyncGenerator<KeyedRecord, void, undefined> {
   const { leaders, budget, key, timeoutMs, signal } = scan
-  const query = { partitions: [partition], partitionCount: leaders.partitionCount, timeoutMs, signal }
-  const starts = await partitionOffsets(leaders, { ...query, mark: EARLIEST })
-  const end = (await partitionOffsets(leaders, { ...query, mark: LATEST })).get(partition)!
+  const query = { partitions: [partition], partitionCount: null, timeoutMs, signal }
+  const { start, end, clock } = (await partitionEnds(leaders, query)).get(partition)!
+  const starts = new Map([[partition, start]])
+  scan.onClock?.(partition, clock)
 
   const committed = new CommittedRecords()
   const alarm = new Alarm()
   const found: KeyedRecord[] = []
-  let position = starts.get(partition)!
+  let position = start
   let progressMs = realClock.nowMs()
   let failure: { readonly error: unknown } | null = null
   let resume = (): void => undefined

@@ -1,4 +1,5 @@
 // Joins tables to the console's server. Its one endpoint is a search for the records of a key, the newest first.
+
 import type { Link } from '../../../apps/console/broker-link.ts'
 import type { ConsoleFeature } from '../../../apps/console/console-feature.ts'
 import { BadRequest, type Query } from '../../../apps/console/query.ts'
@@ -6,6 +7,8 @@ import { messagesOf } from '../../../apps/console/records/messages.ts'
 import type { Filter } from '../../../apps/console/records/partition-reader.ts'
 import type { Messages } from '../../../apps/console/records/responses.ts'
 import { describeTopic } from '../../../apps/console/topics.ts'
+import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { CURRENT_END } from '../../../base/model/offset-marks.ts'
 import { keyRuleOf } from '../../../client/admin/key-placement.ts'
 import { ignoreRefusal } from '../../../client/routing/retries.ts'
 import { placesOf } from '../admin/key-places.ts'
@@ -20,7 +23,21 @@ async function recordsOfKey(link: Link, query: Query): Promise<Messages> {
   const partitions = placesOf(key, partitionCount, rule ?? null)
     .filter((partition) => partition < partitionCount)
     .sort((one, other) => one - other)
-  return messagesOf(link, query, { filter: filterFor(key), partitions })
+  const doubts = await doubtsAbout(link, topic, partitions)
+  const found = await messagesOf(link, query, { filter: filterFor(key), partitions })
+  return { ...found, problems: [...doubts, ...found.problems] }
+}
+
+/** A leader that is cut off would show its own end, and hide what its successor has acknowledged. */
+async function doubtsAbout({ client, cluster }: Link, topic: string, partitions: readonly number[]): Promise<string[]> {
+  if (!client.supports('tableConditions')) return []
+  const ends = await cluster.offsets(
+    partitions.map((partition) => ({ topic, partition })),
+    CURRENT_END,
+  )
+  return partitions
+    .filter((_, i) => ends[i]!.errorCode === ErrorCode.LeaderNotAvailable)
+    .map((partition) => `${topic}-${partition}: no leader confirms that it leads, so the newest records may be missing`)
 }
 
 function keyOf(query: Query): Buffer {

@@ -1,11 +1,13 @@
 // The condition that a table sends with each batch, and its bytes. Pure.
 //
-//   byte 0    int32      KIND
+//   byte 0    int32      kind
 //   byte 4    int32      partitionCount
 //   byte 8    int32      lastEpoch
 //   byte 12   int64      fromOffset
 //   byte 20   16 bytes   topicId
 //   byte 36   the rest   checkedKeys
+//
+// The kind TIMED has `notBeforeMs` and `beforeMs` at byte 36, as two float64, and `checkedKeys` behind them.
 import { fromWords, highWord, lowWord } from '../../../base/lib/int64.ts'
 import { viewOf } from '../../../base/lib/view-of.ts'
 import { type Uuid, uuidFromWords, uuidToWords } from '../../../base/model/uuid.ts'
@@ -13,10 +15,14 @@ import { type Uuid, uuidFromWords, uuidToWords } from '../../../base/model/uuid.
 /** A record's id is the value of this header. If there are several, it is the last one. */
 export const ID_HEADER = 'millrace-id'
 
-/** Another kind of condition would begin with another number. */
-const KIND = 1
+/** A record's row expires this many milliseconds after its timestamp. The value is decimal digits. */
+export const TTL_HEADER = 'millrace-ttl-ms'
+
+const UNTIMED = 1
+const TIMED = 2
 const TOPIC_ID_AT = 20
-const KEYS_AT = 36
+const TIMES_AT = 36
+const TIMES_BYTES = 16
 
 export interface Condition {
   /** The table has placed the keys for this topic, with this many partitions. */
@@ -31,6 +37,14 @@ export interface Condition {
    * not, none may have the same key and id. Without any byte, the records are not checked at all.
    */
   readonly checkedKeys: Uint8Array
+  /** Only a leader with `tableFacts` takes a condition that has this. */
+  readonly times?: Times
+}
+
+/** The table has judged the batch by rows that expire, so its verdicts hold only between these times of the leader. */
+export interface Times {
+  readonly notBeforeMs: number
+  readonly beforeMs: number
 }
 
 export function bitsOf(flags: readonly boolean[]): Uint8Array {
@@ -43,26 +57,42 @@ export function hasBit(bits: Uint8Array, index: number): boolean {
   return (bits[index >> 3]! & (1 << (index & 7))) !== 0
 }
 
-export function conditionBytes({ topicId, partitionCount, fromOffset, lastEpoch, checkedKeys }: Condition): Uint8Array {
-  const bytes = new Uint8Array(KEYS_AT + checkedKeys.length)
+export function conditionBytes(condition: Condition): Uint8Array {
+  const { topicId, partitionCount, fromOffset, lastEpoch, checkedKeys, times } = condition
+  const kind = times === undefined ? UNTIMED : TIMED
+  const bytes = new Uint8Array(keysAt(kind) + checkedKeys.length)
   const view = viewOf(bytes)
-  const words = [KIND, partitionCount, lastEpoch, highWord(fromOffset), lowWord(fromOffset), ...uuidToWords(topicId)]
+  const words = [kind, partitionCount, lastEpoch, highWord(fromOffset), lowWord(fromOffset), ...uuidToWords(topicId)]
   for (const [index, word] of words.entries()) view.setInt32(4 * index, word)
-  bytes.set(checkedKeys, KEYS_AT)
+  if (times !== undefined) {
+    view.setFloat64(TIMES_AT, times.notBeforeMs)
+    view.setFloat64(TIMES_AT + 8, times.beforeMs)
+  }
+  bytes.set(checkedKeys, keysAt(kind))
   return bytes
 }
 
 /** Returns null unless the bytes are a condition for a batch of that many records. */
 export function conditionIn(bytes: Uint8Array, recordCount: number): Condition | null {
-  if (bytes.length !== KEYS_AT && bytes.length !== KEYS_AT + Math.ceil(recordCount / 8)) return null
+  if (bytes.length < TIMES_AT) return null
   const view = viewOf(bytes)
+  const kind = view.getInt32(0)
+  const keyBytes = bytes.length - keysAt(kind)
+  if ((kind !== UNTIMED && kind !== TIMED) || (keyBytes !== 0 && keyBytes !== Math.ceil(recordCount / 8))) return null
   const fromOffset = fromWords(view.getInt32(16), view.getInt32(12))
-  if (view.getInt32(0) !== KIND || !Number.isSafeInteger(fromOffset) || fromOffset < 0) return null
+  if (!Number.isSafeInteger(fromOffset) || fromOffset < 0) return null
   return {
     topicId: uuidFromWords(Int32Array.from({ length: 4 }, (_, index) => view.getInt32(TOPIC_ID_AT + 4 * index))),
     partitionCount: view.getInt32(4),
     fromOffset,
     lastEpoch: view.getInt32(8),
-    checkedKeys: bytes.subarray(KEYS_AT),
+    checkedKeys: bytes.subarray(keysAt(kind)),
+    ...(kind === TIMED && {
+      times: { notBeforeMs: view.getFloat64(TIMES_AT), beforeMs: view.getFloat64(TIMES_AT + 8) },
+    }),
   }
+}
+
+function keysAt(kind: number): number {
+  return kind === TIMED ? TIMES_AT + TIMES_BYTES : TIMES_AT
 }

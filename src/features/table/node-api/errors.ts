@@ -21,7 +21,10 @@ export class KeyConflictError<State = unknown> extends EngineError {
   }
 }
 
-/** A table cannot keep its promise: it has failed, it takes no put, or it could not catch up. The message says why. */
+/**
+ * A table cannot keep its promise: it is stale, it takes no put, `reduce` has failed, or it could not catch up. The
+ * message says why.
+ */
 export class TableError extends EngineError {
   override name = 'TableError'
   override readonly code = 'ERR_TABLE'

@@ -10,6 +10,10 @@ export type {
   TableOptions,
   TableRecord,
   TableRow,
+  TableState,
+  TableStatus,
   TableValue,
+  UpdateOptions,
+  WatchOptions,
 } from './shapes.ts'
 export type { Table } from './table.ts'

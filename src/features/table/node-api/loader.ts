@@ -3,10 +3,9 @@
 import { realClock } from '../../../base/lib/real-env.ts'
 import { clearInterval, setInterval } from '../../../base/lib/timers.ts'
 import type { KeyHash } from '../../../base/model/key-hashes.ts'
-import { EARLIEST, LATEST } from '../../../base/model/offset-marks.ts'
 import { TopicNotFoundError } from '../../../client/log/errors.ts'
 import { Failures } from '../../../client/routing/retries.ts'
-import { partitionOffsets } from '../admin/partition-offsets.ts'
+import { partitionEnds } from '../admin/partition-ends.ts'
 import { CurrentRules, type RulesSource } from './current-rules.ts'
 import { TableError } from './errors.ts'
 import { type Layout, lookUpLayout } from './layout.ts'
@@ -16,8 +15,6 @@ import { TableReader, type TableSetup } from './table-reader.ts'
 const TICK_MS = 100
 /** A broker whose metadata lags may not know a topic for a moment. */
 const MISSING_MS_MAX = 2000
-/** This is above the default broker.session.timeout.ms, after which a leader that is cut off has a successor. */
-const BEHIND_MS_MAX = 10_000
 /** After this many loads in a row that were slower than delete.retention.ms, another would not be faster. */
 const SLOW_LOADS_MAX = 2
 
@@ -25,6 +22,8 @@ export interface LoaderOptions extends TableSetup, RulesSource {
   readonly partitioner: KeyHash | undefined
   readonly timeoutMs: number
   onChange(key: string): void
+  /** This reader has loaded, and its rows are the table's from now on. */
+  onShown(reader: TableReader): void
   onTick(nowMs: number): void
   onFailure(error: unknown): void
 }
@@ -39,6 +38,9 @@ export class Loader {
   /** It is null until the first reader has loaded. It may be outdated. */
   shown: TableReader | null = null
   readonly rules: CurrentRules
+  /** The readers have been getting records for about this long. */
+  readingMs = 0
+  #outdatedBy = ''
   readonly #options: LoaderOptions
   readonly #closing = new AbortController()
   readonly #timer = setInterval(() => this.#tick(), TICK_MS)
@@ -63,6 +65,11 @@ export class Loader {
   /** It is null while the table loads, and while its topic seems to be deleted. */
   get current(): TableReader | null {
     return this.shown?.ended.aborted === false && !this.#options.leaders.isMissing ? this.shown : null
+  }
+
+  /** This says why `current` is null after the first load. */
+  get reloadReason(): string {
+    return this.#options.leaders.isMissing ? 'the brokers do not know its topic' : this.#outdatedBy
   }
 
   /** All deadlines of a table count by this clock. It stands still during a quota's pause. */
@@ -98,7 +105,7 @@ export class Loader {
     this.#beginReader().catch((error) => this.#closing.signal.aborted || this.#options.onFailure(error))
   }
 
-  /** Only the opening gives up. A table that has been open outlasts any outage. */
+  /** Only the first load gives up. Later ones outlast any outage. */
   async #beginReader(): Promise<void> {
     const { leaders, partitioner, onFailure } = this.#options
     const { signal } = this.#closing
@@ -110,16 +117,20 @@ export class Loader {
     else this.#compare(this.shown.layout, layout)
 
     const { partitionCount, copyEnds } = layout
-    const query = { partitions: Array.from({ length: partitionCount }, (_, i) => i), partitionCount, timeoutMs, signal }
-    const starts = await partitionOffsets(leaders, { ...query, mark: EARLIEST })
-    const ends = await partitionOffsets(leaders, { ...query, mark: LATEST })
-    for (const [partition, end] of ends) ends.set(partition, Math.max(end, copyEnds[partition] ?? 0))
+    const query = {
+      partitions: Array.from({ length: partitionCount }, (_, i) => i),
+      partitionCount: null,
+      timeoutMs,
+      signal,
+    }
+    const ends = await partitionEnds(leaders, query)
+    for (const [partition, each] of ends)
+      ends.set(partition, { ...each, end: Math.max(each.end, copyEnds[partition] ?? 0) })
     signal.throwIfAborted()
 
     const reader: TableReader = new TableReader({
       ...this.#options,
       layout,
-      starts,
       ends,
       isLastResort: this.#slowLoadCount >= SLOW_LOADS_MAX,
       rules: () => this.rules.last,
@@ -145,6 +156,7 @@ export class Loader {
     if (reader.ended.aborted) return
     const { leaders } = this.#options
     reader.close()
+    this.#outdatedBy = why
     if (reader.isLoaded) this.#slowLoadCount = 0
     else if (reader.mayLackDeletions) this.#slowLoadCount++
     if (reader === this.shown) leaders.router.notify(`${leaders.topic}: the table loads anew: ${why}`)
@@ -152,21 +164,14 @@ export class Loader {
   }
 
   #onProgress(reader: TableReader): void {
-    this.#progressMs = this.nowMs()
-    if (reader !== this.shown && reader.isLoaded && !reader.ended.aborted) this.#show(reader)
-    if (reader === this.shown) this.#wakeSoon()
-  }
-
-  /** The program hears of each row that differs, and not of the steps in between. */
-  #show(reader: TableReader): void {
-    const before = this.shown?.rows
-    this.shown = reader
-    if (before === undefined) return
-    for (const [key] of before.entries()) if (reader.rows.get(key) === undefined) this.#options.onChange(key)
-    for (const [key, { offset, data }] of reader.rows.entries()) {
-      const old = before.get(key)
-      if (old?.offset !== offset || old.data !== data) this.#options.onChange(key)
+    const nowMs = this.nowMs()
+    this.readingMs += Math.min(TICK_MS, nowMs - this.#progressMs)
+    this.#progressMs = nowMs
+    if (reader !== this.shown && reader.isLoaded && !reader.ended.aborted) {
+      this.shown = reader
+      this.#options.onShown(reader)
     }
+    if (reader === this.shown) this.#wakeSoon()
   }
 
   #tick(): void {
@@ -183,7 +188,7 @@ export class Loader {
       return
     }
 
-    reader?.ids.expire(realClock.wallMs())
+    reader?.expireIds()
     if (reader !== null && leaders.partitionCount > reader.layout.partitionCount)
       this.#replace(reader, 'it has more partitions')
     this.rules.readIfDue().catch(onFailure)
@@ -196,8 +201,6 @@ export class Loader {
     const { topic } = leaders
     if (reader !== null && leaders.topicId !== reader.layout.topicId) return this.#recreated()
     if (this.#tickMs - this.#foundMs > MISSING_MS_MAX) return new TopicNotFoundError(`${topic} was deleted`)
-    if (leaders.behindForMs > BEHIND_MS_MAX)
-      return new TableError(`${topic}: the brokers have an earlier state than the table has read, as after a restore`)
     if (this.shown === null && this.nowMs() - this.#progressMs > timeoutMs)
       return new TableError(`${topic}: gave up loading after ${timeoutMs / 1000} s without a record`)
     return null

@@ -1,21 +1,21 @@
 // Opens a table: checks its options, creates its topic if needed, and loads it.
+
 import type { LogHost } from '../../../apps/node-api/node-api-feature.ts'
 import { Opening } from '../../../apps/node-api/opening.ts'
 import type { JsonOptions } from '../../../apps/node-api/values.ts'
 import { checkOptions, checkWholeNumber } from '../../../base/config/options.ts'
-import { MIB } from '../../../base/lib/units.ts'
 import { ConnectionError } from '../../../client/connection.ts'
 import { TopicNotFoundError } from '../../../client/log/errors.ts'
 import { TableError, withRights } from './errors.ts'
+import { defaultBytesMax } from './memory.ts'
 import type { TableOptions } from './shapes.ts'
-import { Table } from './table.ts'
+import { checkTtl, Table } from './table.ts'
 import { configsOfNewTopic } from './topic-rules.ts'
 import { Values } from './values.ts'
 import { withinMs } from './within.ts'
 
 const ID_WINDOW_MS = 600_000
 const ID_WINDOW_MS_MAX = 365 * 86_400_000
-const BYTES_MAX = 256 * MIB
 /** `log.topic` checks the options without a kind. */
 const OPTIONS = {
   partitions: null,
@@ -26,6 +26,7 @@ const OPTIONS = {
   partitioner: null,
   reduce: ['function'],
   idWindowMs: null,
+  ttlMs: null,
   bytesMax: null,
   timeoutMs: null,
   acceptLoss: ['boolean'],
@@ -36,8 +37,9 @@ type AnyOptions = TableOptions<unknown, unknown> & Partial<JsonOptions>
 export async function openTable(host: LogHost, name: string, options: AnyOptions): Promise<Table<unknown, unknown>> {
   const { router, schemas, budget, sendTimeoutMs, attached } = host.client()
   checkOptions('log.table', options, OPTIONS)
-  const { reduce, idWindowMs = ID_WINDOW_MS, bytesMax = BYTES_MAX, acceptLoss = false, ...others } = options
-  const { timeoutMs = sendTimeoutMs, ...ofTopic } = others
+  const { reduce, idWindowMs = ID_WINDOW_MS, bytesMax = defaultBytesMax(), acceptLoss = false, ...others } = options
+  const { timeoutMs = sendTimeoutMs, ttlMs, ...ofTopic } = others
+  checkTtl(ttlMs)
   checkWholeNumber('idWindowMs', idWindowMs, 1, ID_WINDOW_MS_MAX)
   checkWholeNumber('bytesMax', bytesMax, 1, Number.MAX_SAFE_INTEGER)
   checkWholeNumber('timeoutMs', timeoutMs, 1, 2 ** 30)
@@ -46,40 +48,34 @@ export async function openTable(host: LogHost, name: string, options: AnyOptions
   const opening = new Opening(router, router.closed, timeoutMs)
   const { json = false, schema, partitioner } = options
 
-  // The leaders give up on a topic only if it stays unknown, or if they may not see it.
-  const onLost = (error: unknown) =>
-    table.fail(error instanceof ConnectionError ? new TopicNotFoundError(`${name} was deleted`) : error)
-  const find = async () => {
-    const topic = await host.topic(name, { ...ofTopic, config })
-    return { topic, leaders: await opening.leadersOf(name, 'consumer', onLost) }
-  }
-  const finding = find().catch((error) => Promise.reject(withRights(name, error)))
-  const found = await withinMs(finding, timeoutMs)
-  if (found === null) {
-    finding.then(
-      ({ leaders }) => leaders.close(),
-      () => undefined,
-    )
+  const finding = host.topic(name, { ...ofTopic, config }).catch((error) => Promise.reject(withRights(name, error)))
+  const topic = await withinMs(finding, timeoutMs)
+  if (topic === null)
     throw new TableError(`${name}: gave up opening after ${timeoutMs / 1000} s: no broker has described the topic`)
-  }
 
-  const { topic, leaders } = found
   // The log may have begun to close meanwhile, and would not know of the table.
   host.client()
   const table: Table<unknown, unknown> = new Table({
-    leaders,
+    name,
+    notify: router.notify,
     budget,
     attached,
     values: new Values({ topic: name, json, schemas: schema ? schemas : null, notify: router.notify }),
     reduce,
     idWindowMs,
+    ttlMs,
     bytesMax,
     acceptLoss,
     partitioner,
     timeoutMs,
+    // The leaders give up on a topic only if it stays unknown, or if they may not see it.
+    leadersOf: (onLost) =>
+      opening.leadersOf(name, 'consumer', (error) =>
+        onLost(error instanceof ConnectionError ? new TopicNotFoundError(`${name} was deleted`) : error),
+      ),
     configs: () => opening.topicConfigs(name),
     encode: (value) => topic.encoded({ value }).value,
   })
-  await table.loaded()
+  await table.open()
   return table
 }

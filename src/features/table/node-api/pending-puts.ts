@@ -33,6 +33,7 @@ export class KeyPuts {
 }
 
 export class PendingPuts {
+  /** The tombstones of expired rows do not count. */
   count = 0
   readonly #topic: string
   readonly #bytesMax: number
@@ -49,11 +50,7 @@ export class PendingPuts {
 
   /** Returns the key if it had no puts, and so needs a place. */
   add(put: Put): KeyPuts | null {
-    if (this.#bytes >= this.#bytesMax)
-      throw new BufferFullError(`${this.#topic}: the memory for puts without a result is used up: await earlier ones`)
-    this.count++
-    this.#bytes += PUT_OVERHEAD_BYTES + put.bytes
-
+    if (!put.wish.isExpiry) this.#count(put)
     const { key } = put.wish
     const known = this.#byKey.get(key)
     const keyPuts = known ?? new KeyPuts(key)
@@ -106,10 +103,18 @@ export class PendingPuts {
     if (this.#bytes > 0) await new Promise<void>((resolve) => (this.#onEmpty = resolve))
   }
 
+  #count({ bytes }: Put): void {
+    if (this.#bytes >= this.#bytesMax)
+      throw new BufferFullError(`${this.#topic}: the memory for puts without a result is used up: await earlier ones`)
+    this.count++
+    this.#bytes += PUT_OVERHEAD_BYTES + bytes
+  }
+
   /** Returns false if the put has a result already. */
   #settle(put: Put): boolean {
     if (put.isSettled) return false
     put.isSettled = true
+    if (put.wish.isExpiry) return true
     this.count--
     this.#bytes -= PUT_OVERHEAD_BYTES + put.bytes
     if (this.#bytes === 0) this.#onEmpty?.()

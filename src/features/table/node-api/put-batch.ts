@@ -1,6 +1,8 @@
 // The puts that go to a partition together, and the order in which a partition's keys get their turns. Pure.
+
 import { KIB } from '../../../base/lib/units.ts'
 import { BATCH_HEADER_BYTES } from '../../../base/wire/record-batch.ts'
+import type { Times } from '../model/condition.ts'
 import type { KeyPuts } from './pending-puts.ts'
 import type { Put } from './put.ts'
 
@@ -21,6 +23,8 @@ export class PutBatch {
    * retries are those of any idempotent producer.
    */
   isChecked = false
+  /** It is null unless a verdict depends on whether a row has expired. */
+  times: Times | null = null
   #count = 0
   #freeBytes: number
 
@@ -42,6 +46,14 @@ export class PutBatch {
     if (last?.keyPuts === keyPuts) last.puts.push(put)
     else this.runs.push({ keyPuts, puts: [put] })
     return true
+  }
+
+  /** The put was judged by a row that expires at this time. */
+  relyOn({ wish: { lastOffset, isExpiry } }: Put, deadlineMs: number): void {
+    if (lastOffset === undefined) return
+    const { notBeforeMs = 0, beforeMs = Number.POSITIVE_INFINITY } = this.times ?? {}
+    if (lastOffset === null || isExpiry) this.times = { notBeforeMs: Math.max(notBeforeMs, deadlineMs), beforeMs }
+    else this.times = { notBeforeMs, beforeMs: Math.min(beforeMs, deadlineMs) }
   }
 }
 

@@ -2,13 +2,14 @@
 //
 // Ids are kept in generations by their time, and a whole generation is forgotten at once. So an id stays for its
 // window at least, and for an eighth of that longer at most.
+import { LargeMap } from './large-map.ts'
 
 const GENERATIONS_PER_WINDOW = 8
 /** An id takes about this much beside its bytes and those of its key. bench/tables.ts measures it. */
 const ID_OVERHEAD_BYTES = 64
 
 interface Generation {
-  readonly offsets: Map<string, number>
+  readonly offsets: LargeMap<number>
   bytes: number
 }
 
@@ -24,6 +25,11 @@ export class RecentIds {
     this.#generationMs = Math.ceil(windowMs / GENERATIONS_PER_WINDOW)
   }
 
+  /** No id stays longer. */
+  get lifeMs(): number {
+    return this.#windowMs + this.#generationMs
+  }
+
   /** Returns the offset of the first record with the id, or null. */
   offsetOf(key: string, id: string): number | null {
     const name = nameOf(key, id)
@@ -36,11 +42,11 @@ export class RecentIds {
   add(key: string, id: string, offset: number, storedMs: number, nowMs: number): void {
     const untilMs = Math.ceil((storedMs + this.#windowMs) / this.#generationMs) * this.#generationMs
     if (untilMs < nowMs) return
-    if (!this.#generations.has(untilMs)) this.#generations.set(untilMs, { offsets: new Map(), bytes: 0 })
+    if (!this.#generations.has(untilMs)) this.#generations.set(untilMs, { offsets: new LargeMap(), bytes: 0 })
 
     const generation = this.#generations.get(untilMs)!
     const name = nameOf(key, id)
-    if (generation.offsets.has(name)) return
+    if (generation.offsets.get(name) !== undefined) return
     generation.offsets.set(name, offset)
     generation.bytes += ID_OVERHEAD_BYTES + name.length
     this.bytes += ID_OVERHEAD_BYTES + name.length

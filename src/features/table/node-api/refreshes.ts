@@ -1,15 +1,9 @@
-// Waits until a table has everything that was acknowledged before a call.
-//
-// Invariant: a call is served by a request that is sent after it. The calls that come while one is in flight share the
-// next.
-import { realClock } from '../../../base/lib/real-env.ts'
-import { CURRENT_END } from '../../../base/model/offset-marks.ts'
 import { ConnectionError } from '../../../client/connection.ts'
 import type { TopicLeaders } from '../../../client/routing/topic-leaders.ts'
-import { partitionOffsets } from '../admin/partition-offsets.ts'
+import { type PartitionEnd, partitionEnds } from '../admin/partition-ends.ts'
 import { TableError } from './errors.ts'
 import type { Loader } from './loader.ts'
-import type { TableReader } from './table-reader.ts'
+import { Moment, type TableReader } from './table-reader.ts'
 import { withinMs } from './within.ts'
 
 export const ALL_PARTITIONS = -1
@@ -53,27 +47,28 @@ export class Refreshes {
       const reader = this.#loader.current ?? (await this.#loader.until(() => true, deadlineMs))
       if (reader === null) throw this.#overdue('it is loading anew')
 
-      const askedMs = realClock.wallMs()
+      const asked = new Moment()
       const ends = await this.#endsOf(reader, partition, deadlineMs)
-      const hasReached = () => ends.every(([each, end]) => reader.partitions[each]!.position >= end)
+      for (const [each, end] of ends) reader.learn(each, end)
+      const hasReached = () => ends.every(([each, { end }]) => reader.partitions[each]!.position >= end)
       const waited = await this.#loader.until((current) => current !== reader || hasReached(), deadlineMs)
       if (waited === null) throw this.#overdue('it has not read the newest records')
       if (waited !== reader) continue
 
-      for (const [each] of ends) reader.partitions[each]!.completeAtMs = askedMs
+      for (const [each] of ends) reader.partitions[each]!.completeAt = asked
       return reader
     }
   }
 
   /** Resolves to none if the reader has ended. */
-  async #endsOf(reader: TableReader, partition: number, deadlineMs: number): Promise<[number, number][]> {
+  async #endsOf(reader: TableReader, partition: number, deadlineMs: number): Promise<[number, PartitionEnd][]> {
     const { partitionCount } = reader.layout
     const partitions = partition === ALL_PARTITIONS ? [...reader.partitions.keys()] : [partition]
     const timeoutMs = Math.max(0, Math.ceil(deadlineMs - this.#loader.nowMs()))
-    const query = { partitions, mark: CURRENT_END, partitionCount, timeoutMs, signal: reader.ended }
+    const query = { partitions, partitionCount, timeoutMs, signal: reader.ended }
     try {
       // A request to a broker that hangs would outlast a short deadline.
-      const ends = await withinMs(partitionOffsets(this.#leaders, query), timeoutMs)
+      const ends = await withinMs(partitionEnds(this.#leaders, query), timeoutMs)
       if (ends === null) throw this.#overdue('a leader does not respond, or no controller confirms that it leads')
       return [...ends]
     } catch (cause) {

@@ -10,10 +10,12 @@ export type TableValue<Value> = [Value, Uint8Array] extends [Uint8Array | string
 
 /** The present state of a key. */
 export interface TableRow<State> {
-  /** The key's last value, or what `reduce` has made of all. Reading it throws if the record cannot be decoded. */
+  /** The key's last value, or what `reduce` has made of all. Reading it throws if decoding or `reduce` has failed. */
   readonly value: State
   /** The offset of the key's last record. A put passes it as `lastOffset`. */
   readonly offset: number
+  /** If the row expires, this is the time in milliseconds since 1970, by its leader's clock. */
+  readonly expiresAt?: number
 }
 
 /** One record of a key. */
@@ -36,15 +38,40 @@ export interface TableRecord<Value> {
 export interface TableChange<State> {
   /** The key. */
   readonly key: TableKey
-  /** Its new row, or undefined if it was deleted. */
+  /** Its new row, or undefined if it was deleted or has expired. */
   readonly row: TableRow<State> | undefined
+}
+
+/**
+ * `get` works in every state but `closed`.
+ *
+ * - `current`: The table follows its topic, and takes puts.
+ * - `full`: It takes only deletions, and puts that need no more memory.
+ * - `read-only`: It follows its topic, and refuses puts.
+ * - `behind`: A leader does not respond. Puts and `refresh` wait.
+ * - `loading`: It loads its topic anew, and has the earlier rows meanwhile. Puts and `refresh` wait.
+ * - `stale`: It cannot follow its topic, and keeps trying. Puts and `refresh` reject with the reason.
+ */
+export type TableState = 'current' | 'full' | 'read-only' | 'behind' | 'loading' | 'stale' | 'closed'
+
+/** A table's state with its reason. */
+export interface TableStatus {
+  /** The state. */
+  readonly state: TableState
+  /** It is null for `current` and `closed`. */
+  readonly reason: string | null
 }
 
 /** The events of a table, with their arguments. */
 export interface TableEvents<State> {
-  /** A row has changed since the table was opened, by any writer. `get` has the new row already. */
+  /**
+   * A row has changed since the table was opened, by any writer. `get` has the new row already. An async listener gets
+   * the next change when it has ended.
+   */
   change: [change: TableChange<State>]
-  /** The table has failed, and every call throws this error. Without a listener it is a notice. */
+  /** The table has another state. */
+  state: [status: TableStatus]
+  /** The table has become `stale` by this error. Without a listener it is a notice. */
   error: [error: Error]
 }
 
@@ -52,28 +79,45 @@ export interface TableEvents<State> {
 export interface TableOptions<Value = Buffer, State = Value> extends LogTopicOptions {
   /**
    * Folds each key's records into its row. It gets undefined for a key without a row, and must return the new state at
-   * once. If it throws, the table fails. The topic then keeps all records.
+   * once. If it throws, reading that key's value does, until the key is deleted. The topic keeps all records.
    */
   readonly reduce?: ((state: State | undefined, value: Value, record: TableRecord<Value>) => State) | undefined
   /** For how long an id is stored only once; ten minutes by default. */
   readonly idWindowMs?: number | undefined
-  /** The table fails when its rows and ids take more memory than this; 256 MiB by default. */
+  /** The default for puts and updates. */
+  readonly ttlMs?: number | undefined
+  /**
+   * A put is refused if the rows would take more memory than this, and puts with ids slow down while their ids exceed
+   * it. The default is 256 MiB, or a seventh of a small heap.
+   */
   readonly bytesMax?: number | undefined
   /** A put or a `refresh` fails after this time. The default is the log's `sendTimeoutMs`. */
   readonly timeoutMs?: number | undefined
-  /** Opens a topic that should keep all records although it lacks some, as after an accepted loss. */
+  /** Opens a topic that lacks records, as after an accepted loss, without an error or a notice. */
   readonly acceptLoss?: boolean | undefined
 }
 
 /** The options of `put` and `delete`. */
-export interface PutOptions {
+export interface PutOptions extends UpdateOptions {
   /**
    * Stores the record only if the key's row has this offset, or with null if the key has no row. Otherwise the call
    * rejects with a `KeyConflictError`.
    */
   readonly lastOffset?: number | null
+}
+
+/** The options of `update`. */
+export interface UpdateOptions {
   /** Stores the record only if the key has had none with this id within `idWindowMs`. It has 256 bytes at most. */
   readonly id?: string | undefined
+  /** The row expires this long after its leader has stored it. The default is the table's, and `Infinity` is never. */
+  readonly ttlMs?: number | undefined
+}
+
+/** The options of `watch`. */
+export interface WatchOptions {
+  /** Ends the iteration when it aborts. */
+  readonly signal?: AbortSignal | undefined
 }
 
 /** The result of `put` and `delete`. */

@@ -2,6 +2,7 @@
 //
 // Invariant: between two turns of the event loop, the rows have every record before a partition's position, but for the
 // keys that are held. A reader that cannot stand by that becomes *outdated*, and the loader begins another.
+
 import { realClock } from '../../../base/lib/real-env.ts'
 import { NO_EPOCH } from '../../../base/model/ids.ts'
 import { KEY_HASHES } from '../../../base/model/key-hashes.ts'
@@ -9,9 +10,11 @@ import type { FetchBudget } from '../../../client/consumer/fetcher.ts'
 import type { TopicLeaders } from '../../../client/routing/topic-leaders.ts'
 import { CommittedRecords } from '../admin/committed-records.ts'
 import { type FedBatch, Feed, type KeyedRecord } from '../admin/feed.ts'
+import type { LeaderClock, PartitionEnd } from '../admin/partition-ends.ts'
 import { TableError } from './errors.ts'
 import { bytesOfName, idOf, shownKey } from './keys.ts'
 import { hashedKey, type Layout } from './layout.ts'
+import { readerBytesMax } from './memory.ts'
 import { RecentIds } from './recent-ids.ts'
 import { Rows } from './rows.ts'
 import type { TableOptions } from './shapes.ts'
@@ -32,8 +35,7 @@ export interface TableSetup {
 export interface ReaderOptions extends TableSetup {
   readonly layout: Layout
   /** By partition. The reader has loaded when it has come from the starts to the ends. */
-  readonly starts: ReadonlyMap<number, number>
-  readonly ends: ReadonlyMap<number, number>
+  readonly ends: ReadonlyMap<number, PartitionEnd>
   /** A reader that may have missed deletions goes on all the same, and the table takes no put. */
   readonly isLastResort: boolean
   rules(): TopicRules
@@ -45,17 +47,37 @@ export interface ReaderOptions extends TableSetup {
   onFailure(error: unknown): void
 }
 
-export class PartitionState {
-  position: number
-  lastEpoch = NO_EPOCH
-  /** Any deletion that the reader lacks has come after this wall-clock time. */
-  completeAtMs = realClock.wallMs()
-  readonly committed = new CommittedRecords()
+/** The monotonic clock misses a suspension, and the wall clock may be set back. So an age is the greater by either. */
+export class Moment {
+  readonly #nowMs = realClock.nowMs()
+  readonly #wallMs = realClock.wallMs()
 
-  constructor(start: number) {
-    this.position = start
+  get ageMs(): number {
+    return Math.max(realClock.nowMs() - this.#nowMs, realClock.wallMs() - this.#wallMs)
   }
 }
+
+export class PartitionState {
+  /** The leader has said this before the reader began. */
+  readonly first: PartitionEnd
+  clock: LeaderClock
+  position: number
+  lastEpoch = NO_EPOCH
+  /** Any deletion that the reader lacks has come after this. */
+  completeAt = new Moment()
+  readonly committed = new CommittedRecords()
+
+  constructor(first: PartitionEnd) {
+    this.first = first
+    this.clock = first.clock
+    this.position = first.start
+  }
+}
+
+/** A `reduce` that fails for every key must not fill the program's log. */
+const REDUCE_NOTICES_MAX = 10
+/** Puts slow down to the pace of the ids that a table reads. One writer that does not must not stop them for longer. */
+const ID_PAUSE_MS_MAX = 60_000
 
 export class TableReader {
   readonly layout: Layout
@@ -74,18 +96,33 @@ export class TableReader {
   readonly #unloaded: Map<number, number>
   #heldBytes = 0
   #hasToldOfMisplaced = false
+  #reduceFailureCount = 0
+  #idsPausedUntilMs = 0
+  readonly #readerBytesMax: number
 
   /** Throws if the topic has lost its first records. */
   constructor(options: ReaderOptions) {
-    const { leaders, budget, layout, starts, ends, values, reduce, idWindowMs, onFailure } = options
+    const { leaders, budget, layout, ends, values, reduce, idWindowMs, onFailure } = options
+    const starts = new Map(Array.from(ends, ([partition, { start }]) => [partition, start]))
     this.#options = options
     this.#topic = leaders.topic
     this.layout = layout
-    this.rows = new Rows(leaders.topic, values, reduce)
+    this.#readerBytesMax = readerBytesMax(options.bytesMax)
+    this.rows = new Rows({
+      topic: leaders.topic,
+      values,
+      reduce,
+      nowMsOf: (partition) => this.partitions[partition]!.clock.nowMs(),
+      onReduceFailure: ({ message }) =>
+        this.#reduceFailureCount++ < REDUCE_NOTICES_MAX && leaders.router.notify(message),
+    })
     this.ids = new RecentIds(idWindowMs)
-    this.partitions = Array.from({ length: layout.partitionCount }, (_, each) => new PartitionState(starts.get(each)!))
-    this.#unloaded = new Map([...ends].filter(([partition, end]) => end > starts.get(partition)!))
+    this.partitions = Array.from({ length: layout.partitionCount }, (_, each) => new PartitionState(ends.get(each)!))
+    this.#unloaded = new Map(
+      [...ends].flatMap(([partition, { start, end }]) => (end > start ? [[partition, end]] : [])),
+    )
     for (const [partition, start] of starts) if (start > 0) this.#requireNoLoss(partition, start)
+    this.#tellOfLoss()
     this.#feed = new Feed({ leaders, budget, starts, onBatch: this.#onBatch, onJump: options.onOutdated, onFailure })
   }
 
@@ -98,6 +135,29 @@ export class TableReader {
     if (this.mayLackDeletions) return 'loading it takes longer than delete.retention.ms, so deletions may be missed'
     const { misplaced } = this.rows
     return misplaced && this.#misplacedInWords(misplaced.key, misplaced.partition)
+  }
+
+  /**
+   * Ids may fill what the rows leave of `bytesMax` at any pace. Beyond that they come no faster than `bytesMax` of them
+   * leave their window, so they take at most twice that.
+   */
+  get takesIds(): boolean {
+    return realClock.nowMs() >= this.#idsPausedUntilMs && this.ids.bytes < 2 * this.#options.bytesMax
+  }
+
+  /** The reader becomes outdated if the log no longer has what it has read. */
+  learn(partition: number, { start, lossMs, clock }: PartitionEnd): void {
+    const state = this.partitions[partition]!
+    state.clock = clock
+    if (lossMs > state.first.lossMs) this.#options.onOutdated(`partition ${partition} has lost records`)
+    else if (start > state.first.start) this.#options.onOutdated(`partition ${partition} begins at offset ${start} now`)
+  }
+
+  expireIds(): void {
+    if (this.ids.bytes > 0)
+      this.ids.expire(
+        this.partitions.reduce((least, { clock }) => Math.min(least, clock.nowMs()), Number.POSITIVE_INFINITY),
+      )
   }
 
   close(): void {
@@ -128,19 +188,21 @@ export class TableReader {
     if (batch.hasGap) this.#onGap(partition, state, nextOffset)
     if (this.ended.aborted) return
 
-    const wallMs = realClock.wallMs()
+    const leaderMs = state.clock.nowMs()
+    const idBytes = this.ids.bytes
     this.#heldBytes -= state.committed.heldBytes
-    for (const record of state.committed.add(batch)) this.#apply(partition, record, wallMs)
+    for (const record of state.committed.add(batch)) this.#apply(partition, record, leaderMs)
     this.#heldBytes += state.committed.heldBytes
     state.position = nextOffset
     state.lastEpoch = batch.leaderEpoch
-    this.#requireRoom(wallMs)
+    if (this.ids.bytes > idBytes && this.isLoaded) this.#paceIds(this.ids.bytes - idBytes)
+    this.#requireRoom()
 
     if (nextOffset >= (this.#unloaded.get(partition) ?? Number.POSITIVE_INFINITY)) this.#onLoaded(partition)
     this.#options.onProgress()
   }
 
-  #apply(partition: number, record: KeyedRecord, wallMs: number): void {
+  #apply(partition: number, record: KeyedRecord, leaderMs: number): void {
     const { layout, isLoaded } = this
     const hashed = hashedKey(layout, record.key)
     const isProper = hashed % layout.partitionCount === partition
@@ -148,18 +210,41 @@ export class TableReader {
     if (!isProper && layout.formerCounts.some((count) => hashed % count === partition)) return
 
     const key = record.key.toString('latin1')
-    const before = isLoaded ? this.rows.get(key) : undefined
-    if (isProper) this.rows.apply(key, record)
+    const before = isLoaded ? this.rows.announced(key) : undefined
+    if (isProper) this.rows.apply(key, record, partition)
     else this.rows.applyMisplaced(key, record, partition)
 
     const id = idOf(record)
-    // A timestamp is from another clock, so it is used only where the time of the arrival is unknown.
-    const storedMs = isLoaded ? wallMs : Math.min(wallMs, record.timestamp)
-    if (id !== null) this.ids.add(key, id.toString('latin1'), record.offset, storedMs, wallMs)
+    if (id !== null)
+      this.ids.add(key, id.toString('latin1'), record.offset, this.#storedMsOf(record, partition, leaderMs), leaderMs)
 
     if (!isLoaded) return
     if (!isProper) this.#tellOfMisplaced(key, partition)
-    if (this.rows.get(key) !== before) this.#options.onChange(key)
+    if (this.rows.announced(key) !== before) this.#options.onChange(key)
+  }
+
+  /** A timestamp from another clock than the table's is used only where the time of the arrival is unknown. */
+  #storedMsOf({ timestamp }: KeyedRecord, partition: number, leaderMs: number): number {
+    if (this.partitions[partition]!.clock.isLeaders && this.#options.rules().hasLeadersTime) return timestamp
+    return this.isLoaded ? leaderMs : Math.min(leaderMs, timestamp)
+  }
+
+  #paceIds(addedBytes: number): void {
+    const { bytesMax } = this.#options
+    if (this.rows.bytes + this.ids.bytes <= bytesMax) return
+    const nowMs = realClock.nowMs()
+    const untilMs = Math.max(nowMs, this.#idsPausedUntilMs) + (addedBytes / bytesMax) * this.ids.lifeMs
+    this.#idsPausedUntilMs = Math.min(untilMs, nowMs + ID_PAUSE_MS_MAX)
+  }
+
+  /** A topic that needs all records refuses to load at its gap. In any other, only the leader knows of a loss. */
+  #tellOfLoss(): void {
+    const { acceptLoss, leaders } = this.#options
+    const partition = this.partitions.findIndex(({ first }) => first.lossMs > 0)
+    if (partition < 0 || acceptLoss || this.#needsAllRecords) return
+    const when = new Date(this.partitions[partition]!.first.lossMs).toJSON()
+    const problem = `${this.#topic}-${partition} has lost records, as was accepted at ${when}`
+    leaders.router.notify(`${problem}, so a key may have an earlier row. The option acceptLoss ends this notice`)
   }
 
   #onLoaded(partition: number): void {
@@ -174,7 +259,7 @@ export class TableReader {
     // The gap may be from a growth that this reader does not know of. If it is not, the next reader fails.
     if (this.isLoaded && this.#needsAllRecords) this.#options.onOutdated(`partition ${partition} lacks records`)
     else this.#requireNoLoss(partition, nextOffset)
-    if (!isCompacted || realClock.wallMs() - state.completeAtMs <= deleteRetentionMs || this.mayLackDeletions) return
+    if (!isCompacted || state.completeAt.ageMs <= deleteRetentionMs || this.mayLackDeletions) return
 
     this.mayLackDeletions = true
     if (this.#options.isLastResort) this.#options.leaders.router.notify(`${this.#topic}: ${this.obstacle}`)
@@ -193,13 +278,14 @@ export class TableReader {
     throw new TableError(`${problem}. The option acceptLoss opens the table all the same`)
   }
 
-  #requireRoom(wallMs: number): void {
-    const { bytesMax } = this.#options
-    if (this.rows.bytes + this.ids.bytes + this.#heldBytes <= bytesMax) return
-    this.ids.expire(wallMs)
-    if (this.rows.bytes + this.ids.bytes + this.#heldBytes <= bytesMax) return
+  #requireRoom(): void {
+    const fits = () => this.rows.bytes + this.ids.bytes + this.#heldBytes <= this.#readerBytesMax
+    if (fits()) return
+    this.expireIds()
+    if (fits()) return
     const parts = `${this.rows.bytes} for rows, ${this.ids.bytes} for the ids of idWindowMs, ${this.#heldBytes} for open transactions`
-    throw new TableError(`${this.#topic}: the table needs more than its bytesMax of ${bytesMax}: ${parts}`)
+    const remedy = "Raise Node's --max-old-space-size, and bytesMax"
+    throw new TableError(`${this.#topic}: the table needs more than ${this.#readerBytesMax} bytes: ${parts}. ${remedy}`)
   }
 
   #tellOfMisplaced(key: string, partition: number): void {

@@ -17,6 +17,8 @@ export interface TopicRules {
   readonly isCompacted: boolean
   /** Retention deletes records. */
   readonly expires: boolean
+  /** The leader stamps each record. */
+  readonly hasLeadersTime: boolean
   readonly compactionLagMs: number
   readonly deleteRetentionMs: number
   readonly messageBytesMax: number
@@ -39,6 +41,7 @@ export function rulesIn(configs: ReadonlyMap<string, string | null>): TopicRules
   return {
     isCompacted: policy.includes('compact') && number('min.compaction.lag.ms') < NEVER_MS,
     expires: policy.includes('delete') && (number('retention.ms') >= 0 || number('retention.bytes') >= 0),
+    hasLeadersTime: configs.get('message.timestamp.type') === 'LogAppendTime',
     compactionLagMs: number('min.compaction.lag.ms'),
     deleteRetentionMs: number('delete.retention.ms'),
     messageBytesMax: Math.min(number('max.message.bytes'), number('segment.bytes')),

@@ -2,11 +2,13 @@
 //
 // Invariants: A batch is filled and given its condition in one step, so the condition names the position at which its
 //             puts were judged. A partition has one batch in flight.
+
 import { setImmediate } from '../../../base/lib/timers.ts'
+import { releaseWith } from '../../../base/model/capabilities/table.ts'
 import { Codec } from '../../../base/model/codec.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { hasCode } from '../../../client/client.ts'
-import { type EngineError, OffsetConflictError } from '../../../client/log/errors.ts'
+import { type EngineError, OffsetConflictError, UnsupportedError } from '../../../client/log/errors.ts'
 import { IdempotentIdentity } from '../../../client/producer/identity.ts'
 import { accumulatorWithin, Sender } from '../../../client/producer/sender.ts'
 import type { TopicTargets } from '../../../client/producer/topic-targets.ts'
@@ -20,7 +22,7 @@ import { type KeyPuts, PendingPuts } from './pending-puts.ts'
 import { Put, type Verdict, type Wish } from './put.ts'
 import { PutBatch, type Run, Turns } from './put-batch.ts'
 import type { Refreshes } from './refreshes.ts'
-import { shownRow } from './rows.ts'
+import { type StoredRow, shownRow } from './rows.ts'
 import type { PutResult } from './shapes.ts'
 import type { TableReader } from './table-reader.ts'
 import { putObstacle } from './topic-rules.ts'
@@ -29,9 +31,11 @@ export interface WriterOptions {
   readonly leaders: TopicLeaders
   readonly loader: Loader
   readonly refreshes: Refreshes
+  readonly reduce: unknown
   readonly idWindowMs: number
   readonly timeoutMs: number
-  /** The limit for the puts that have no result yet. */
+  /** The puts that have no result yet have the first limit, and the rows the second. */
+  readonly budget: { readonly bytesMax: number }
   readonly bytesMax: number
   onFailure(error: unknown): void
 }
@@ -45,10 +49,13 @@ export class Writer {
   /** A partition is here while it is being served. */
   readonly #turns = new Map<number, Turns>()
   #turnEnd: Promise<void> | null = null
+  /** The puts in flight will add this much to the rows. */
+  #reservedBytes = 0
   #isClosed = false
 
   constructor(options: WriterOptions) {
-    const { leaders, timeoutMs, bytesMax } = options
+    const { leaders, timeoutMs } = options
+    const { bytesMax } = options.budget
     const { router } = leaders
     const sending = { router, accumulator: accumulatorWithin(bytesMax), codec: Codec.None, timeoutMs }
     this.#options = options
@@ -63,6 +70,12 @@ export class Writer {
     const keyPuts = this.pending.add(put)
     if (keyPuts !== null) this.#enqueue(keyPuts)
     return put.result
+  }
+
+  /** Returns why the table takes no put at all, or null. */
+  obstacleToAll(reader: TableReader, idWindowMs = 0): string | null {
+    const { loader } = this.#options
+    return loader.obstacle ?? reader.obstacle ?? putObstacle(loader.rules.last, idWindowMs)
   }
 
   close(reason: EngineError, failure: Error): void {
@@ -122,23 +135,35 @@ export class Writer {
       this.#enqueue(keyPuts)
       return true
     }
-    const first = this.#firstToSend(keyPuts, reader)
+    const row = reader.rows.stored(keyPuts.key)
+    const first = this.#firstToSend(keyPuts, row, reader)
     if (first === undefined) return true
     if (!batch.add(keyPuts, first)) return false
-    if (keyPuts.puts.length > 1) this.#addFollowers(keyPuts, first, reader, batch)
+    first.reservedBytes = growthBy(first, row, reader)
+    this.#reservedBytes += first.reservedBytes
+    if (row?.expiry !== undefined) batch.relyOn(first, row.expiry.deadlineMs)
+    if (keyPuts.puts.length > 1) this.#addFollowers(keyPuts, first, row, reader, batch)
     return true
   }
 
   /** Settles the key's puts that need no leader. Returns undefined if none is left, or if the key now waits. */
-  #firstToSend(keyPuts: KeyPuts, reader: TableReader): Put | undefined {
+  #firstToSend(keyPuts: KeyPuts, row: StoredRow | undefined, reader: TableReader): Put | undefined {
     const { pending } = this
     const { topic } = this.#options.leaders
     for (let put = pending.firstOf(keyPuts); put !== undefined; put = pending.firstOf(keyPuts)) {
-      const obstacle = this.#obstacleTo(put, reader)
-      const verdict = obstacle === null ? this.#verdictOn(put, keyPuts, reader) : 'refused'
+      const { clock } = reader.partitions[keyPuts.partitionIn(reader.layout)]!
+      if (!clock.isLeaders && dependsOnTime(put, row)) {
+        pending.fail(put, new UnsupportedError(`${topic}: a key that expires needs ${releaseWith('tableFacts')}`))
+        continue
+      }
+      let obstacle = this.#obstacleTo(put, reader)
+      let verdict: Verdict | 'refused' = obstacle === null ? this.#verdictOn(put, keyPuts, row, reader) : 'refused'
+      // The repeat of a stored put is a duplicate, even if the table has no room for it by now.
+      if (verdict === 'send') obstacle = this.#obstacleAt(row, put, reader)
+      if (obstacle !== null) verdict = 'refused'
       switch (verdict) {
         case 'send':
-          return put
+          return put.wish.id === null || reader.takesIds ? put : this.#awaitIds(keyPuts, put)
         case 'held':
           return this.#awaitTransaction(keyPuts, put)
         case 'unconfirmed':
@@ -161,27 +186,47 @@ export class Writer {
   }
 
   /** Later puts of a key share the batch, as long as their verdicts do not depend on the earlier ones. */
-  #addFollowers(keyPuts: KeyPuts, first: Put, reader: TableReader, batch: PutBatch): void {
+  #addFollowers(keyPuts: KeyPuts, first: Put, row: StoredRow | undefined, reader: TableReader, batch: PutBatch): void {
     const ids = new Set([first.wish.id])
     for (const put of keyPuts.puts) {
       if (put === first || put.isSettled) continue
       const { id, lastOffset } = put.wish
       if (lastOffset !== undefined || (id !== null && ids.has(id)) || this.#obstacleTo(put, reader) !== null) return
-      if (this.#verdictOn(put, keyPuts, reader) !== 'send' || !batch.add(keyPuts, put)) return
+      const mayWait = (id !== null && !reader.takesIds) || put.wish.ttlMs !== first.wish.ttlMs
+      if (mayWait || this.#verdictOn(put, keyPuts, row, reader) !== 'send') return
+      if (this.#obstacleAt(row, put, reader) !== null || !batch.add(keyPuts, put)) return
       ids.add(id)
     }
   }
 
   #obstacleTo({ wish }: Put, reader: TableReader): string | null {
     const { loader, idWindowMs } = this.#options
-    return loader.obstacle ?? reader.obstacle ?? putObstacle(loader.rules.last, wish.id === null ? 0 : idWindowMs)
+    if (wish.ttlMs !== undefined && !loader.rules.last.hasLeadersTime)
+      return "a key's life must begin by the leader's clock. Set message.timestamp.type=LogAppendTime"
+    return this.obstacleToAll(reader, wish.id === null ? 0 : idWindowMs)
   }
 
-  #verdictOn(put: Put, keyPuts: KeyPuts, reader: TableReader): Verdict {
-    const { key, id } = put.wish
+  /** Returns why the put's value must not be stored, or null. A deletion has no such obstacle. */
+  #obstacleAt(row: StoredRow | undefined, put: Put, reader: TableReader): string | null {
+    const { bytesMax } = this.#options
+    if (put.wish.value === null) return null
+    const failure = row?.failure && reader.rows.unlessExpired(row)?.failure
+    if (failure !== undefined) return failure.error.message
+    const addedBytes = growthBy(put, row, reader)
+    if (addedBytes === 0 || reader.rows.bytes + this.#reservedBytes + addedBytes <= bytesMax) return null
+    return `its rows would need more than its bytesMax of ${bytesMax}. Delete keys, or raise that`
+  }
+
+  #unreserve(put: Put): void {
+    this.#reservedBytes -= put.reservedBytes
+    put.reservedBytes = 0
+  }
+
+  #verdictOn(put: Put, keyPuts: KeyPuts, row: StoredRow | undefined, reader: TableReader): Verdict {
+    const { key, id, isExpiry } = put.wish
     const { position, committed } = reader.partitions[keyPuts.partitionIn(reader.layout)]!
     return put.verdictBy({
-      rowOffset: reader.rows.get(key)?.offset ?? null,
+      rowOffset: (isExpiry ? row : reader.rows.unlessExpired(row))?.offset ?? null,
       idOffset: id === null ? null : reader.ids.offsetOf(key, id),
       isHeld: Number.isFinite(committed.heldFrom(key)),
       position,
@@ -193,6 +238,21 @@ export class Writer {
     const isFree = ({ partitions, layout }: TableReader) =>
       !Number.isFinite(partitions[keyPuts.partitionIn(layout)]!.committed.heldFrom(keyPuts.key))
     this.#options.loader.when(isFree, deadlineMs, () => this.#enqueue(keyPuts))
+  }
+
+  #awaitIds(keyPuts: KeyPuts, { deadlineMs }: Put): undefined {
+    keyPuts.waitsFor = 'ids come faster than bytesMax has room for within idWindowMs'
+    this.#options.loader.when(
+      ({ takesIds }) => takesIds,
+      deadlineMs,
+      () => this.#enqueueIfDue(keyPuts),
+    )
+  }
+
+  /** A put whose time is up would only wait again. */
+  #enqueueIfDue(keyPuts: KeyPuts): void {
+    this.pending.failOverdueOf(keyPuts, this.#options.loader.nowMs())
+    this.#enqueue(keyPuts)
   }
 
   /** The program may just have set the config that an earlier refusal has asked for. */
@@ -219,14 +279,21 @@ export class Writer {
   }
 
   /** Resolves to false if the batch was refused, and its puts are to be judged again. */
-  async #send({ runs, isChecked }: PutBatch, reader: TableReader, partition: number): Promise<boolean> {
+  async #send({ runs, isChecked, times }: PutBatch, reader: TableReader, partition: number): Promise<boolean> {
     const { accumulator } = this.#targets
     const { topicId, partitionCount } = reader.layout
     const { position: fromOffset, lastEpoch } = reader.partitions[partition]!
     const puts = runs.flatMap((run) => run.puts)
     const records = runs.flatMap((run) => run.puts.map((put) => put.recordWith(run.keyPuts.keyBytes)))
     const checkedKeys = bitsOf(isChecked ? puts.map(({ wish }) => wish.lastOffset !== undefined) : [])
-    const bytes = conditionBytes({ topicId, partitionCount, fromOffset, lastEpoch, checkedKeys })
+    const bytes = conditionBytes({
+      topicId,
+      partitionCount,
+      fromOffset,
+      lastEpoch,
+      checkedKeys,
+      ...(times !== null && { times }),
+    })
     for (const put of puts) put.isSent = true
     for (const { keyPuts } of runs)
       keyPuts.waitsFor = 'its leader has not acknowledged it, as when a replica is away or its disk is full'
@@ -244,10 +311,13 @@ export class Writer {
       const endOffset = error instanceof OffsetConflictError ? error.endOffset : 0
       for (const put of puts) {
         put.isSent = false
+        this.#unreserve(put)
         if (error.mayBeWritten) put.doubtFrom = Math.min(put.doubtFrom, endOffset)
       }
       if (error instanceof OffsetConflictError || hasCode(error.cause, ErrorCode.InvalidPartitions)) {
         await this.#catchUp(runs, reader, partition, endOffset > fromOffset ? endOffset : null)
+        // The leader may have another time than the table has reckoned with.
+        if (times !== null) await this.#options.refreshes.of(partition).catch(() => undefined)
         return false
       }
       const failure = withRights(this.#options.leaders.topic, error)
@@ -282,13 +352,25 @@ export class Writer {
       return position > lastOffset && committed.heldFrom(keyPuts.key) > lastOffset
     }
     this.#options.loader.when(isShown, puts.at(-1)!.deadlineMs, (reader) => {
-      if (reader === null) this.pending.failOverdueOf(keyPuts, this.#options.loader.nowMs())
-      else
-        for (const [i, put] of puts.entries())
+      this.#unreserve(puts[0]!)
+      if (reader === null) return this.#enqueueIfDue(keyPuts)
+      const failure = this.#options.reduce === undefined ? undefined : reader.rows.stored(keyPuts.key)?.failure
+      for (const [i, put] of puts.entries()) {
+        if (failure === undefined || firstOffset + i < failure.offset)
           this.pending.resolve(put, { offset: firstOffset + i, isDuplicate: false })
+        else this.pending.fail(put, failure.error)
+      }
       this.#enqueue(keyPuts)
     })
   }
+}
+
+function growthBy({ wish, valueBytes }: Put, row: StoredRow | undefined, { rows }: TableReader): number {
+  return wish.value === null ? 0 : Math.max(0, rows.growthBy(wish.key, row, valueBytes, wish.ttlMs !== undefined))
+}
+
+function dependsOnTime({ wish }: Put, row: StoredRow | undefined): boolean {
+  return wish.ttlMs !== undefined || (wish.lastOffset !== undefined && row?.expiry !== undefined)
 }
 
 function conflictOf(topic: string, { wish: { key, lastOffset } }: Put, { rows }: TableReader): Error {

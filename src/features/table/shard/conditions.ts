@@ -9,7 +9,7 @@ import type { ShardCore } from '../../../server/shard/shard-core.ts'
 import type { ShardPart } from '../../../server/shard/shard-part.ts'
 import { NO_POLICIES, type OfferedBatch } from '../../../storage/log/log-policy.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
-import { conditionIn } from '../model/condition.ts'
+import { conditionIn, type Times } from '../model/condition.ts'
 import { KeyWatch, type WatchTools } from './key-watch.ts'
 import { RecordHashes } from './record-hashes.ts'
 
@@ -23,12 +23,15 @@ const KEPT_COUNT_OF_SHARD = 2 ** 19
 
 export class Conditions implements ShardPart, WatchTools {
   readonly hashes = new RecordHashes()
-  readonly #core: Pick<ShardCore, 'image' | 'nowMs'>
+  readonly #core: Pick<ShardCore, 'image' | 'nowMs' | 'time'>
+  /** Returns the timestamp that a batch gets now. */
+  readonly #stampMs: () => number
   readonly #watches = new Map<PartitionLog, KeyWatch>()
   #sweepAtMs = Number.POSITIVE_INFINITY
 
-  constructor(core: Pick<ShardCore, 'image' | 'nowMs'>) {
+  constructor(core: Pick<ShardCore, 'image' | 'nowMs' | 'time'>, stampMs: () => number) {
     this.#core = core
+    this.#stampMs = stampMs
   }
 
   get keptCount(): number {
@@ -44,6 +47,7 @@ export class Conditions implements ShardPart, WatchTools {
     const { topicId } = log.identity
     if (condition.topicId !== topicId || condition.partitionCount !== topics.partitionCountOf(topics.byId(topicId)))
       return ErrorCode.InvalidPartitions
+    if (condition.times !== undefined && !this.#isWithin(condition.times)) return CONFLICT
     if (condition.checkedKeys.length === 0) return ErrorCode.None
 
     // The table has read records that this log has lost, so it has judged by the wrong rows.
@@ -66,6 +70,14 @@ export class Conditions implements ShardPart, WatchTools {
 
   nextDeadlineMs(): number {
     return this.#sweepAtMs
+  }
+
+  /**
+   * The stamp is from the start of the tick. It must not precede an expiry either, or two leases would overlap by it.
+   */
+  #isWithin({ notBeforeMs, beforeMs }: Times): boolean {
+    const leaderMs = this.#core.time.expiryMs()
+    return Math.min(leaderMs, this.#stampMs()) >= notBeforeMs && leaderMs < beforeMs
   }
 
   #watchOf(log: PartitionLog): KeyWatch {

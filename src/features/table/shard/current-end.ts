@@ -2,13 +2,16 @@
 // hide acknowledged records from a table's `refresh`.
 //
 // Owner: the shard of the connection.
+
 import { ErrorCode } from '../../../base/model/error-codes.ts'
-import { CURRENT_END, LATEST } from '../../../base/model/offset-marks.ts'
+import { CURRENT_END, EARLIEST, LATEST } from '../../../base/model/offset-marks.ts'
+import { ACCEPTED_LOSS } from '../../../cluster/metadata/accepted-losses.ts'
 import type { RequestPolicy } from '../../../server/api/request-policy.ts'
 import type { ShardCore } from '../../../server/shard/shard-core.ts'
 import type { FeatureHost } from '../../../server/shard/shard-feature.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import { HIGH_WATERMARK } from '../../../storage/log/read/commit-limit.ts'
+import { factsBytes } from '../model/leader-facts.ts'
 
 export function currentEnds({ core, reading, options }: FeatureHost): RequestPolicy {
   const { ownerCalls } = reading
@@ -27,7 +30,16 @@ export function currentEnds({ core, reading, options }: FeatureHost): RequestPol
 
       const query = { timestamp: LATEST, currentLeaderEpoch, isolation: HIGH_WATERMARK, timeoutMs: 0 }
       const { error, offset, leaderEpoch } = await ownerCalls.call(route, 'offsetFor', query)
-      return { errorCode: error, offset, leaderEpoch, timestamp: core.image.topics.partitionCountOf(route.topic.image) }
+      const start = await ownerCalls.call(route, 'offsetFor', { ...query, timestamp: EARLIEST })
+      const { image, time } = core
+      const lossMs = ACCEPTED_LOSS.get(image, { topicId: route.topic.image.topicId, partition: route.partition }) ?? 0
+      return {
+        errorCode: error || start.error,
+        offset,
+        leaderEpoch,
+        timestamp: image.topics.partitionCountOf(route.topic.image),
+        facts: factsBytes({ leaderMs: time.expiryMs(), start: Math.min(start.offset, offset), lossMs }),
+      }
     },
   }
 }

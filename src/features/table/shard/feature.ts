@@ -10,7 +10,7 @@ export const tableOnShard: ShardFeature = {
   name: 'table',
   build(host) {
     const conditions = new Lazy(
-      () => new Conditions(host.core),
+      () => new Conditions(host.core, () => host.produces.stampMs),
       (built) => host.addParts([built]),
     )
     return {

@@ -12,6 +12,7 @@ import { LIMITS } from '../../../base/config/limits.ts'
 import type { Clock } from '../../../base/lib/env.ts'
 import { changeItem } from '../../../base/model/audited-change.ts'
 import type { Caller } from '../../../base/model/caller.ts'
+import type { LossAcceptance } from '../../../base/model/damage.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { isInternalTopic } from '../../../base/model/internal-topics.ts'
 import { COUNTER, type Counters } from '../../../base/observe/counters.ts'
@@ -28,7 +29,7 @@ import type { Authorizer } from '../../../cluster/security/authorizer.ts'
 import type { HandledByController } from '../../api/api-feature.ts'
 import { autoCreateTopics } from '../../api/auto-create-topics.ts'
 import { callIn, isTrial } from '../../api/call-summaries.ts'
-import { ensureSecret } from '../../api/controller-calls.ts'
+import { ensureSecret, noteLoss } from '../../api/controller-calls.ts'
 import type { ColdApi, ControlContext, OwnContext } from '../../api/define-api.ts'
 import { type BareRequest, type BareResponse, isForwarded } from '../../api/envelope.ts'
 import type { ApiTable } from '../../api/table.ts'
@@ -41,6 +42,10 @@ import { notControllerSubmit } from './not-controller-submit.ts'
 
 /** How long a forwarded request's response waits for this node's metadata to catch up. */
 const ARRIVAL_MS_MAX = 5000
+
+/** This outlasts the election of a controller, and ends before a command gives up. */
+const NOTE_LOSS_MS = 10_000
+const NOTE_LOSS_RETRY_MS = 200
 
 export interface ControlRequestsOptions {
   readonly clock: Clock
@@ -145,6 +150,22 @@ export class ControlRequests {
   async ensureSecret(): Promise<void> {
     await this.callController(ensureSecret, {}).catch(() => undefined)
     await this.confirmMetadata()
+  }
+
+  /** Resolves when this thread's metadata has the loss, or when no controller has taken it in time. Never rejects. */
+  async noteLoss({ topic, partition }: LossAcceptance): Promise<void> {
+    const { clock, log } = this.#options
+    for (const deadlineMs = clock.nowMs() + NOTE_LOSS_MS; ; await clock.sleep(NOTE_LOSS_RETRY_MS)) {
+      try {
+        await this.callController(noteLoss, { topic, partition, wallMs: Math.floor(clock.wallMs()) })
+        await this.confirmMetadata()
+        return
+      } catch (error) {
+        if (clock.nowMs() < deadlineMs) continue
+        const message = 'no controller has noted an accepted loss: open the tables of this topic again'
+        return log.write('warn', () => ({ topic, partition, err: error }), message)
+      }
+    }
   }
 
   /** Resolves to whether this thread is proven to have all metadata that was committed before. Never rejects. */

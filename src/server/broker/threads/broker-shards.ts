@@ -64,6 +64,8 @@ export interface BrokerShardsOptions extends ShardsHost {
   onShardBegun: (shard: ShardHandle) => void
   /** See `BrokerRun`. */
   noteLoss: () => Promise<void>
+  /** Tells the controller of a loss that has been accepted. */
+  onLossAccepted: (acceptance: LossAcceptance) => Promise<void>
 }
 
 /** The state that a run starts with. */
@@ -222,10 +224,12 @@ export class BrokerShards {
   async acceptLosses(acceptances: readonly LossAcceptance[]): Promise<LossRefusal[]> {
     if (acceptances.length > 0) await this.#options.noteLoss()
     const outcomes = await Promise.all(this.all.map((shard) => shard.call.acceptLosses(acceptances)))
-    return acceptances.map((_, i) => {
+    const refusals = acceptances.map((_, i) => {
       const ofOwner = outcomes.find((ofShard) => ofShard[i] !== undefined)
       return ofOwner === undefined ? 'this broker has no replica of it' : ofOwner[i]!
     })
+    await Promise.all(acceptances.filter((_, i) => refusals[i] === null).map(this.#options.onLossAccepted))
+    return refusals
   }
 
   /** No shard begins or ends from now on. */

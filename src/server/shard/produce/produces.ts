@@ -139,6 +139,11 @@ export class Produces implements ProduceContext {
     this.#decompressions.close()
   }
 
+  /** The timestamp of the batches that get one in this tick. */
+  get stampMs(): number {
+    return this.#appends.wallMs
+  }
+
   /** The lease goes by the machine's own clock, which shows that the process was paused. */
   beginTick(nowMs: number, wallMs: number, stampMs: number): void {
     this.#appends.wallMs = stampMs

@@ -5,15 +5,15 @@
 // node since its start. So no state in the table names this node, and a reader that finds this node in a state finds a
 // route too.
 
-import { isInternalTopic } from '../../base/model/internal-topics.ts'
-import type { Uuid } from '../../base/model/uuid.ts'
-import { isAboutPartition } from '../../base/wire/alike-records.ts'
-import type { AnyMetadataRecord } from '../../base/wire/metadata-record.ts'
+import { isInternalTopic } from '../../../base/model/internal-topics.ts'
+import type { Uuid } from '../../../base/model/uuid.ts'
+import { isAboutPartition } from '../../../base/wire/alike-records.ts'
+import type { AnyMetadataRecord } from '../../../base/wire/metadata-record.ts'
+import type { ImageCopy } from '../image.ts'
+import { partitionRecordOf } from '../image-records.ts'
+import { FOREIGN, type TopicImage, type TopicsImage } from '../topics.ts'
 import type { ForeignTopics } from './foreign-states.ts'
 import { ForeignTable } from './foreign-table.ts'
-import type { ImageCopy } from './image.ts'
-import { partitionRecordOf } from './image-records.ts'
-import { FOREIGN, type TopicImage, type TopicsImage } from './topics.ts'
 
 export interface Filtered {
   /** This is the given array if the shards get all of it. */

@@ -3,7 +3,9 @@
 //
 // Owner: the control thread.
 
-import { type Uuid, uuidToWords } from '../../base/model/uuid.ts'
+import { type Uuid, uuidToWords } from '../../../base/model/uuid.ts'
+import { MetadataError } from '../metadata-error.ts'
+import type { PartitionImage, TopicImage } from '../topics.ts'
 import {
   DIRECTORY_WORDS,
   type ForeignTopics,
@@ -12,8 +14,6 @@ import {
   STATE_LISTS,
   wordsOf,
 } from './foreign-states.ts'
-import { MetadataError } from './metadata-error.ts'
-import type { PartitionImage, TopicImage } from './topics.ts'
 
 const BYTES_MIN = 64 << 10
 /** Only addresses are reserved for this much. It has room for 20 million partitions with three replicas. */

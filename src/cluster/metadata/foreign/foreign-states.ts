@@ -11,8 +11,8 @@
 // old words only after every shard has reported a later offset, which a shard does between two reads. So a reader
 // neither waits nor retries. It may see a state that is newer than its image.
 
-import { type Uuid, uuidFromWords } from '../../base/model/uuid.ts'
-import type { ForeignTopic, PartitionImage, StateReader } from './topics.ts'
+import { type Uuid, uuidFromWords } from '../../../base/model/uuid.ts'
+import type { ForeignTopic, PartitionImage, StateReader } from '../topics.ts'
 
 export const PARTITION_EPOCH_AT = 2
 export const STATE_HEAD_WORDS = 4

@@ -1,0 +1,71 @@
+// Asks the leaders of a topic where its partitions end, and what else only they know, while they may be failing over.
+import { groupBy } from '../../../base/lib/group-by.ts'
+import { realClock } from '../../../base/lib/real-env.ts'
+import { ErrorCode } from '../../../base/model/error-codes.ts'
+import { CURRENT_END, EARLIEST, LATEST } from '../../../base/model/offset-marks.ts'
+import { type Client, RefusedError, throwIfError } from '../../../client/client.ts'
+import { offsetsAt } from '../../../client/offset-requests.ts'
+import { Failures } from '../../../client/routing/retries.ts'
+import type { TopicLeaders } from '../../../client/routing/topic-leaders.ts'
+import { factsIn, type LeaderFacts } from '../model/leader-facts.ts'
+
+export interface EndsQuery {
+  readonly partitions: readonly number[]
+  /** A leader that has another number of partitions is asked again. With null any will do. */
+  readonly partitionCount: number | null
+  readonly timeoutMs: number
+  readonly signal: AbortSignal
+}
+
+export interface PartitionEnd extends Omit<LeaderFacts, 'leaderMs'> {
+  /** Every record that was acknowledged before the question comes before this offset. */
+  readonly end: number
+  readonly clock: LeaderClock
+}
+
+/** Tells a leader's time, never ahead of it. Without `tableFacts` it is this machine's. */
+export class LeaderClock {
+  readonly isLeaders: boolean
+  readonly #distanceMs: number
+
+  constructor(leaderMs: number | undefined) {
+    this.isLeaders = leaderMs !== undefined
+    this.#distanceMs = (leaderMs ?? realClock.wallMs()) - realClock.nowMs()
+  }
+
+  nowMs(): number {
+    return realClock.nowMs() + this.#distanceMs
+  }
+}
+
+/** Resolves to the ends by partition. Each attempt asks each leader once, or twice without `tableFacts`. */
+export async function partitionEnds(leaders: TopicLeaders, query: EndsQuery): Promise<Map<number, PartitionEnd>> {
+  const { topic, router } = leaders
+  const ends = new Map<number, PartitionEnd>()
+
+  async function ask(leader: Client, partitions: readonly number[]): Promise<void> {
+    const wanted = partitions.map((partition) => {
+      return { topic, partition, currentLeaderEpoch: leaders.leadershipOf(partition).leaderEpoch }
+    })
+    const starts = leader.supports('tableFacts') ? [] : await offsetsAt(leader, wanted, EARLIEST)
+    for (const { errorCode } of starts) throwIfError(errorCode)
+    const startOf = new Map(starts.map(({ partition, offset }) => [partition, offset]))
+
+    const mark = leader.supports('tableConditions') ? CURRENT_END : LATEST
+    for (const { partition, errorCode, offset, timestamp, facts } of await offsetsAt(leader, wanted, mark)) {
+      throwIfError(errorCode)
+      if (mark === CURRENT_END && timestamp !== (query.partitionCount ?? timestamp))
+        throw new RefusedError(ErrorCode.LeaderNotAvailable, `a leader has ${timestamp} partitions of it`)
+      const { leaderMs, start = startOf.get(partition), lossMs = 0 } = factsIn(facts) ?? {}
+      if (start !== undefined) ends.set(partition, { start, end: offset, lossMs, clock: new LeaderClock(leaderMs) })
+    }
+    if (!partitions.every((partition) => ends.has(partition))) throwIfError(ErrorCode.UnknownTopicOrPartition)
+  }
+
+  await new Failures(topic, router.notify, query.timeoutMs).retry(query.signal, async () => {
+    const missing = query.partitions.filter((partition) => !ends.has(partition))
+    const byLeader = groupBy(missing, (partition) => leaders.leadershipOf(partition).leaderId)
+    await Promise.all(Array.from(byLeader, ([id, partitions]) => leaders.atLeader(id, (at) => ask(at, partitions))))
+  })
+  return ends
+}

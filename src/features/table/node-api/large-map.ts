@@ -1,0 +1,42 @@
+// A map by strings that stays responsive with millions of entries. Pure.
+//
+// V8 rehashes a whole Map when it grows, which stalls the event loop for a large one, and takes 2^24 entries at most.
+
+/** V8 rehashes this many entries in a few milliseconds. A smaller map costs nothing more than a plain one. */
+const FIRST_MAX = 1 << 16
+const PARTS = 256
+
+export class LargeMap<Value> {
+  size = 0
+  /** It takes all keys until it is full for the first time, and no new one afterwards. */
+  readonly #first = new Map<string, Value>()
+  #parts: Map<string, Value>[] | null = null
+
+  get(key: string): Value | undefined {
+    return this.#mapOf(key).get(key)
+  }
+
+  set(key: string, value: Value): void {
+    const map = this.#mapOf(key)
+    const before = map.size
+    map.set(key, value)
+    this.size += map.size - before
+    if (this.size >= FIRST_MAX) this.#parts ??= Array.from({ length: PARTS }, () => new Map())
+  }
+
+  delete(key: string): void {
+    if (this.#mapOf(key).delete(key)) this.size--
+  }
+
+  *[Symbol.iterator](): Generator<[string, Value]> {
+    yield* this.#first
+    for (const part of this.#parts ?? []) yield* part
+  }
+
+  #mapOf(key: string): Map<string, Value> {
+    if (this.#parts === null || this.#first.has(key)) return this.#first
+    let hash = 0
+    for (let i = 0; i < key.length; i++) hash = (Math.imul(hash, 31) + key.charCodeAt(i)) | 0
+    return this.#parts[(hash ^ (hash >>> 8) ^ (hash >>> 16)) & (PARTS - 1)]!
+  }
+}
