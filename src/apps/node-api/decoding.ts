@@ -16,7 +16,15 @@ const NETWORK_CODES: ReadonlySet<unknown> = new Set([
   'EHOSTUNREACH',
   'ENETUNREACH',
   'EAI_AGAIN',
+  // MySQL's drivers have these codes.
+  'PROTOCOL_CONNECTION_LOST',
+  'ER_SERVER_SHUTDOWN',
+  'ER_CON_COUNT_ERROR',
 ])
+/** These SQLSTATEs are a failed connection, and PostgreSQL's shutdown, crash, start and limit of connections. */
+const OUTAGE_STATES = /^(08\w{3}|57P0[123]|53300)$/
+/** The packages pg and ioredis give a lost connection no code. */
+const OUTAGE_MESSAGES = /^Connection (terminated|is closed)/
 
 /** @internal */
 export function decodingBySchema(schemas: Schemas): Decode {
@@ -49,8 +57,12 @@ function rethrowRejection(error: Error): never {
 /** The error's cause is what the function has thrown. */
 function outageBehind({ cause }: Error): unknown {
   if (DependencyError.isOne(cause)) return cause
-  const isOfNetwork = causesOf(cause).some((each) => NETWORK_CODES.has(Object(each).code))
-  return isOfNetwork ? outageOf('the json function', cause) : null
+  return causesOf(cause).some(isFailedConnection) ? outageOf('the json function', cause) : null
+}
+
+function isFailedConnection(error: unknown): boolean {
+  const { code, syscall, message } = Object(error)
+  return NETWORK_CODES.has(code) || syscall === 'connect' || OUTAGE_STATES.test(code) || OUTAGE_MESSAGES.test(message)
 }
 
 /** zod, valibot and Standard Schema list `issues`. joi and yup name their error, and ajv marks it. */

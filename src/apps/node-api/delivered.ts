@@ -1,5 +1,7 @@
 // The records that a consumer group delivers. Each remembers its assignment and its handler's call, so that the handler
 // can speak of it, and a transaction can commit its offset.
+
+import { TIMER_MS_MAX } from '../../base/lib/timers.ts'
 import type { AssignedPartition } from '../../client/consumer/assigned-partition.ts'
 import type { GroupReading } from '../../client/consumer/group-reading.ts'
 import type { OffsetAndEpoch } from '../../client/consumer/positions.ts'
@@ -76,7 +78,7 @@ export class Delivered implements DeliveredRecord {
   }
 
   get release(): Delivery['release'] {
-    return (options) => this.#call!.release(this.offset, laterOf(options))
+    return (options) => this.#call!.release(this.offset, laterOf(TIMER_MS_MAX, options))
   }
 
   get reject(): Delivery['reject'] {

@@ -1,7 +1,6 @@
 // The words that a handler has for a record, a batch and a job alike, and the checks of their arguments.
 
 import { checkOptions, checkWholeNumber } from '../../base/config/options.ts'
-import { TIMER_MS_MAX } from '../../base/lib/timers.ts'
 import type { Later } from '../../client/handling/handler-call.ts'
 
 /** The options of `release`. */
@@ -9,6 +8,7 @@ export interface ReleaseOptions {
   /**
    * The wait before the next attempt, during which the handler's place is free. The broker keeps a job's wait, and a
    * record's ends with its consumer. The default is the backoff, but without `backoffMs` a job comes again at once.
+   * It is at most a year for a job, and 24 days for a record.
    */
   readonly delayMs?: number | undefined
   /** With `false` it is only put off, however often. The default of `delayMs` is then a second. */
@@ -34,9 +34,9 @@ export interface Delivery {
 }
 
 /** @internal A delay with jitter may have a fraction. */
-export function laterOf(options: ReleaseOptions = {}): Later {
+export function laterOf(delayMsMax: number, options: ReleaseOptions = {}): Later {
   checkOptions('release', options, { delayMs: ['number'], usesAttempt: ['boolean'] })
   const delayMs = options.delayMs === undefined ? null : Math.ceil(options.delayMs)
-  if (delayMs !== null) checkWholeNumber('delayMs', delayMs, 0, TIMER_MS_MAX)
+  if (delayMs !== null) checkWholeNumber('delayMs', delayMs, 0, delayMsMax)
   return { word: options.usesAttempt === false ? 'postpone' : 'release', delayMs }
 }

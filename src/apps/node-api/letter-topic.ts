@@ -14,12 +14,14 @@ export class LetterTopic {
   readonly #opening: Opening
   /** It has the topics whose configs the member may read. */
   readonly #sources = new Map<string, TopicLimits>()
+  readonly #hiddenSources: string[] = []
 
   static async of(name: string, topics: Topics, opening: Opening): Promise<LetterTopic> {
     const letters = new LetterTopic(name, opening)
     const read = async (topic: string) => {
       const limits = limitsIn(await opening.optionalTopicConfigs(topic))
-      if (limits !== null) letters.#sources.set(topic, limits)
+      if (limits === null) letters.#hiddenSources.push(topic)
+      else letters.#sources.set(topic, limits)
     }
     await Promise.all([...topics.keys()].slice(0, SOURCES_MAX).map(read))
     return letters
@@ -37,6 +39,10 @@ export class LetterTopic {
 
   /** Gives a notice if the topic will not keep its letters. Resolves to its `max.message.bytes`, or to Infinity. */
   async check(reports: Reports): Promise<number> {
+    if (this.#hiddenSources.length > 0) {
+      const lack = `it lacks DescribeConfigs on ${this.#hiddenSources[0]}`
+      reports.notify(`${lack}, so the dead-letter topic ${this.name} may keep smaller records, or keep them less long`)
+    }
     const configs = await this.#opening.optionalTopicConfigs(this.name).catch(() => undefined)
     const limits = limitsIn(configs)
     if (limits === null) return Number.POSITIVE_INFINITY

@@ -164,10 +164,10 @@ export async function deleteShareOffsets(
   return { value: { group: groupId, deleted: partitions.sort(inOrder) }, errors }
 }
 
-/** Resolves to the topics that the group's members read. A group that is missing, or may not be described, has none. */
-export async function subscribedTopicsAt(coordinator: Client, groupId: string): Promise<string[]> {
+/** Resolves to the topics of each member. A group that is missing, or may not be described, has no member. */
+export async function subscriptionsAt(coordinator: Client, groupId: string): Promise<(readonly string[])[]> {
   const request = { groupIds: [groupId], includeAuthorizedOperations: false }
   const { errorCode, members } = (await coordinator.request(shareGroupDescribeApi, request)).groups[0]!
   if (mayPass(errorCode)) throwIfError(errorCode)
-  return [...new Set(members.flatMap(({ subscribedTopicNames }) => subscribedTopicNames))]
+  return members.map(({ subscribedTopicNames }) => subscribedTopicNames)
 }

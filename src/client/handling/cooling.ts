@@ -23,14 +23,17 @@ export class Cooling {
     this.#onCooled = onCooled
   }
 
-  onFailure(): void {
+  /** Returns whether the place stays empty for the longest time. */
+  onFailure(): boolean {
     const round = Math.floor(this.failureStreak++ / this.#concurrency)
-    if (round === 0) return
+    if (round === 0) return false
     this.emptyPlaceCount++
     const cooled = () => {
       this.emptyPlaceCount--
       this.#onCooled()
     }
-    setTimeout(cooled, backoffMsAfter(round - 1, BACKOFF_MS, COOLING_MS_MAX)).unref()
+    const coolingMs = backoffMsAfter(round - 1, BACKOFF_MS, COOLING_MS_MAX)
+    setTimeout(cooled, coolingMs).unref()
+    return coolingMs === COOLING_MS_MAX
   }
 }

@@ -161,7 +161,12 @@ export class DependencyError extends EngineError {
 export class RegistryUnavailableError extends SchemaError {}
 
 /** @internal Another attempt would fail too. */
-export class UndecodableError extends SchemaError {}
+export class UndecodableError extends SchemaError {
+  /** A parser's message may quote the value. A database takes no NUL in a text, and a terminal obeys an escape. */
+  constructor(message: string, options?: ConstructorParameters<typeof SchemaError>[1]) {
+    super(message.replace(/[^\P{Cc}\n]/gu, '\ufffd'), options)
+  }
+}
 
 /** @internal Returns the error with `mayBeWritten`. It makes a copy, because other records may share the error. */
 export function inDoubt(error: EngineError): EngineError {

@@ -112,7 +112,9 @@ describe.concurrent("a worker's options", () => {
     await topic.send({ value: 'last' })
     await expect.poll(() => seen).toEqual([[4], [4], upTo(5), [2, 3, 4]])
     await Promise.all(workers.map((worker) => worker.close()))
-    expect(notices.filter((text) => text.includes('begun'))).toMatchObject([/^group begun0: .* skips 4 jobs/])
+    expect(notices.filter((text) => text.includes('begun'))).toEqual(
+      [/^group begun0: .* skips up to 4 jobs/].map((pattern) => expect.stringMatching(pattern)),
+    )
     const overruled = { ...member, from: 'end', config: { 'share.auto.offset.reset': 'earliest' } } as const
     await expect(log.work(overruled, () => {}).closed).rejects.toThrow('would overrule from')
   })
@@ -149,7 +151,23 @@ describe.concurrent("a worker's options", () => {
     await expect(other.work(mails, () => {}).closed).rejects.toThrow('from 8 to 2 for its workers of refunds')
     await other.work({ ...mails, maxAttempts: 8 }, () => {}).ready()
     await other.work({ ...member, maxAttempts: 8 }, () => {}).ready()
-    await Promise.all([other.close(), refunds.close()])
+    const successor = await open()
+    await expect(successor.work(mails, () => {}).closed).rejects.toThrow('from 8 to 2 for its workers of refunds')
+    await Promise.all([other.close(), successor.close(), refunds.close()])
+  })
+
+  test('with long waits let a healthy job pass many that fail', async ({ expect }) => {
+    const { topic, member } = await fresh('webhooks', 300)
+    await topic.send({ value: 'healthy' })
+    const seen: string[] = []
+    const options = { ...member, backoffMs: () => HOUR_MS, onError() {} }
+    const worker = log.work(options, ({ value, offset, release }) => {
+      if (offset === 0) return release({ delayMs: 1000 * HOUR_MS })
+      if (`${value}` !== 'healthy') throw new Error('the webhook is gone')
+      seen.push(`${value}`)
+    })
+    await expect.poll(() => seen).toEqual(['healthy'])
+    await worker.close()
   })
 })
 
@@ -178,7 +196,9 @@ describe.concurrent('a dead letter', () => {
     await log.topic('dlq.cramped', { config })
     await topic.send({ value: Buffer.alloc(6000) })
     const worker = log.work({ ...member, deadLetterTopic: 'dlq.cramped' }, ({ reject }) => reject())
-    await expect.poll(() => noticesOf('cramped')).toMatchObject([/raise its retention.ms/, /offset 0 may be too large/])
+    await expect
+      .poll(() => noticesOf('cramped'))
+      .toEqual([/raise its retention.ms/, /offset 0 may be too large/].map((pattern) => expect.stringMatching(pattern)))
     await expect.poll(() => described('cramped')).toMatch(/has no copy of its record.*raise its retention.ms/s)
     await worker.close()
   })

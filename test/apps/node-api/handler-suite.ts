@@ -415,7 +415,9 @@ export function testHandlers(logOf: () => Log, { isKafka = false } = {}): void {
       consumer.on('givenUp', () => {})
       await expect.poll(() => seen).toEqual([250, 'a', 1, null])
       await consumer.close()
-      expect((await letters()).map(({ error }) => error)).toMatchObject([/JSON/, /utf-8/, /cents is no number/])
+      expect((await letters()).map(({ error }) => error)).toEqual(
+        [/JSON/, /utf-8/, /cents is no number/].map((pattern) => expect.stringMatching(pattern)),
+      )
     })
 
     test('refuses what it would not obey', async ({ expect }) => {

@@ -75,7 +75,11 @@ test('a dead letter that cannot be written is a notice, although onError ignores
   const consumer = log.consume({ ...member, deadLetterTopic: 'stalled.dead' }, ({ reject }) => reject())
   await expect
     .poll(() => notices.filter((notice) => notice.includes('stalled.dead')))
-    .toMatchObject([/is compacted/, /offset 0 waits, because its dead letter cannot be written/])
+    .toEqual(
+      [/is compacted/, /offset 0 waits, because its dead letter cannot be written/].map((pattern) =>
+        expect.stringMatching(pattern),
+      ),
+    )
   await consumer.close()
   expect(await committedOf('stalled')).toBe(0)
 })

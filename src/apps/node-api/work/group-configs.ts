@@ -6,7 +6,7 @@ import { DEAD_LETTERS_COPY, DEAD_LETTERS_TOPIC } from '../../../base/config/grou
 import { checkChoice, checkWholeNumber } from '../../../base/config/options.ts'
 import { ATTEMPTS_LIMIT, ATTEMPTS_MAX } from '../../../base/model/acknowledge-type.ts'
 import { SHARE_OFFSET_RESET } from '../../../base/model/protocol-values.ts'
-import { subscribedTopicsAt } from '../../../client/admin/share-groups.ts'
+import { subscriptionsAt } from '../../../client/admin/share-groups.ts'
 import { UnsupportedError } from '../../../client/log/errors.ts'
 import type { Topics } from '../../../client/routing/topic-leaders.ts'
 import { namedValues, type Opening } from '../opening.ts'
@@ -114,13 +114,14 @@ export class GroupConfigs {
   ): Promise<void> {
     const shared = changed.filter((name) => name !== SHARE_OFFSET_RESET && before.has(name))
     if (shared.length === 0) return
-    const subscribed = await opening.atCoordinator(this.#group, subscribedTopicsAt)
-    const others = subscribed.filter((topic) => !topics.has(topic))
+    const subscriptions = await opening.atCoordinator(this.#group, subscriptionsAt)
+    const others = [...new Set(subscriptions.flat())].filter((topic) => !topics.has(topic))
     if (others.length === 0) return
 
     const changeOf = (name: string) => `${name} from ${before.get(name) || 'none'} to ${this.wanted.get(name)}`
     const isSet = (name: string) => setNames.has(name) || (name === DELIVERY_LIMIT && setNames.has(ATTEMPTS_LIMIT))
-    const overruled = others.length === subscribed.length ? shared.filter(isSet) : []
+    const isStranger = (names: readonly string[]) => names.length > 0 && !names.some((topic) => topics.has(topic))
+    const overruled = subscriptions.some(isStranger) ? shared.filter(isSet) : []
     const whose = `for its workers of ${others.join(', ')} too`
     if (overruled.length > 0) {
       const changes = overruled.map(changeOf).join(', and ')

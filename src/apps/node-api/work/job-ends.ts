@@ -19,6 +19,12 @@ import type { HeldJobs } from './held-jobs.ts'
 import { type AcquiredJob, bytesOf } from './job.ts'
 
 const BACKOFF_MS = 1000
+/** A job that its leader keeps waiting this long does not use up its attempts within a usual outage. */
+const PATIENT_WAIT_MS = 60_000
+const SLOWED = 'its handlers keep failing, so each place takes one job a second until one succeeds'
+const GUESSED_LIMIT =
+  `it may not read the group's limit of attempts, so givenUp assumes ${USUAL_DELIVERY_LIMIT}. ` +
+  'Give it DescribeConfigs on the group'
 const UNKEPT_WAIT =
   `a job waits in this worker, because its leader is ${softwareWithout('jobWaits')}. ` +
   'The wait ends when the worker closes, which may use an attempt, and 2,000 waiting jobs stop their partition'
@@ -89,9 +95,10 @@ export class JobEnds {
     const hasBackoff = ending.word !== 'release' || rules.backoffMs !== undefined
     const backoffMs = () => (hasBackoff ? this.#backoffMsAfter(deliveryCount, error) : 0)
     const waitMs = waitMsOf(outcome, call.released?.delayMs ?? null, backoffMs)
-    if (outcome.usesAttempt) await rules.deliveryLimit.refresh()
+    if (outcome.usesAttempt) await this.#readLimit()
     const isLast = outcome.usesAttempt && rules.deliveryLimit.isReachedBy(deliveryCount)
-    if (hintsAtOutage(ending, outcome) && !isLast) this.#owner.cooling.onFailure()
+    const isPatient = job.lock.keepsWaits && waitMs >= PATIENT_WAIT_MS
+    if (hintsAtOutage(ending, outcome) && !isLast && !isPatient) this.#cool()
     if (outcome.usesAttempt) this.#release(job, waitMs, error, isLast)
     // A leader that counts every release must not get even one without a wait.
     else this.putOff(job, outcome.wait === 'none' ? waitMs : Math.max(waitMs, 1), error, ending.end === 'outage')
@@ -101,7 +108,7 @@ export class JobEnds {
   putOff(job: AcquiredJob, waitMs: number, error?: unknown, isOutage = false): void {
     const { lock } = job
     if (waitMs > 0 && !lock.keepsWaits && !lock.isLost && !this.#owner.isStopping()) {
-      this.#noteWaitInLock(job, error, isOutage)
+      this.#noteWaitInLock(job, error)
       this.#owner.held.add(job, waitMs, isOutage)
       return
     }
@@ -116,7 +123,7 @@ export class JobEnds {
     const { lock } = job
     const leftMs = isLast && this.#rules.deliveryLimit.isKnown ? 0 : waitMs
     const lockedMs = lock.keepsWaits ? 0 : leftMs
-    if (lockedMs > 0) this.#noteWaitInLock(job, error, false)
+    if (lockedMs > 0) this.#noteWaitInLock(job, error)
     lock.delayMs = leftMs - lockedMs
     this.#settle(job, AcknowledgeType.Release, error, lockedMs)
     if (isLast && !lock.isLost) this.#onLastRelease(job, error)
@@ -136,9 +143,19 @@ export class JobEnds {
   }
 
   /** A leader with `workerExtensions` lets later jobs pass once it hears of such a wait. */
-  #noteWaitInLock({ lock }: AcquiredJob, error: unknown, isOutage: boolean): void {
+  #noteWaitInLock({ lock }: AcquiredJob, error: unknown): void {
     if (lock.mayBeUncounted) lock.report(error === undefined ? '' : failureOf(error))
-    if (!isOutage) this.#reports.notifyOnce(UNKEPT_WAIT)
+    this.#reports.notifyOnce(UNKEPT_WAIT)
+  }
+
+  async #readLimit(): Promise<void> {
+    const { deliveryLimit } = this.#rules
+    await deliveryLimit.refresh()
+    if (!deliveryLimit.isKnown) this.#reports.notifyOnce(GUESSED_LIMIT)
+  }
+
+  #cool(): void {
+    if (this.#owner.cooling.onFailure()) this.#reports.notifyOnce(SLOWED)
   }
 
   #onHandled(): void {

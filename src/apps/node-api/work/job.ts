@@ -1,5 +1,6 @@
 // A share group's record as a worker's handler gets it.
 
+import { DELAY_MS_MAX } from '../../../base/model/acknowledge-type.ts'
 import type { HandlerCall } from '../../../client/handling/handler-call.ts'
 import type { LogRecord } from '../../../client/log/records.ts'
 import type { Acquired } from '../../../client/share/share-session.ts'
@@ -38,7 +39,7 @@ export class DeliveredJob implements Job<unknown> {
   readonly key: Buffer | null
   readonly value: unknown
   readonly headers: Job['headers']
-  readonly release: Job['release'] = (options) => this.#call.release(this.offset, laterOf(options))
+  readonly release: Job['release'] = (options) => this.#call.release(this.offset, laterOf(DELAY_MS_MAX, options))
   readonly reject: Job['reject'] = (cause) => this.#call.reject(this.offset, cause)
   readonly renew: Job['renew'] = () => this.#call.renew(this.offset)
   readonly #call: HandlerCall

@@ -28,6 +28,10 @@ import type { QueueStart } from './queue-start.ts'
 const CLOSING = 'the worker closes'
 /** One timer checks the time limits of all handlers this often, because a timer for each call would cost too much. */
 const WATCH_MS = 100
+/**
+ * A worker that starts at the same time, or an operator, may overrule this one's configs. It notices that this soon.
+ */
+const CONFIGS_MS = 10_000
 const AT_LIMIT = "a delayed job has come early: a delay ends at the group's millrace.share.delay.max.ms"
 const EARLY = 'a delayed job has come early: a delay needs millrace brokers, and a millrace.share.delay.max.ms above 0'
 
@@ -103,7 +107,12 @@ export class Worker implements Driver, ShareTaker {
 
   run(): Promise<void> {
     const timer = setInterval(() => this.#endOverdue(), WATCH_MS).unref()
-    return this.#reading.run().finally(() => clearInterval(timer))
+    const { deliveryLimit } = this.#settings
+    const configsTimer = setInterval(() => deliveryLimit.isKnown && deliveryLimit.refresh(), CONFIGS_MS).unref()
+    return this.#reading.run().finally(() => {
+      clearInterval(timer)
+      clearInterval(configsTimer)
+    })
   }
 
   /**

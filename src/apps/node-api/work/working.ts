@@ -59,8 +59,9 @@ export function work(context: ConsumerContext, options: WorkOptions, handler: Ha
     if (from !== undefined || wanted.has(SHARE_OFFSET_RESET)) return queueStart
     const unless = reset === undefined ? `, unless its ${SHARE_OFFSET_RESET} says otherwise` : ''
     for (const [topic, count] of queueStart.skippedCounts) {
-      const jobs = count === 1 ? '1 job that was' : `${count} jobs that were`
-      reports.notify(`it is new to ${topic}, and skips ${jobs} sent before${unless}: say from: 'beginning' or 'end'`)
+      const jobs = count === 1 ? '1 job that was' : `up to ${count} jobs that were`
+      const remedy = "millrace group reset-offsets delivers them, and from: 'beginning' does so for a new group"
+      reports.notify(`it is new to ${topic}, and skips ${jobs} sent before${unless}: ${remedy}`)
     }
     return queueStart
   }
