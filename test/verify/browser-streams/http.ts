@@ -15,8 +15,8 @@ export async function refusals(site: Site, report: Report) {
   const { headers, body } = await fetch(`${site.origin}/orders/7/events`)
   await body!.cancel()
   report.check(
-    headers.get('x-accel-buffering') === 'no' && headers.get('cache-control') === 'no-store',
-    'proxies are told neither to buffer nor to cache',
+    headers.get('x-accel-buffering') === 'no' && headers.get('cache-control') === 'no-store, no-transform',
+    'proxies are told not to buffer, cache or compress',
   )
 
   const viewer = await site.page()

@@ -14,17 +14,19 @@ const BACKLOG_COUNT = 4000
 const VALUE_BYTES = 10_000
 
 export async function crowd(site: Site, report: Report) {
+  site.options = { viewersMax: VIEWERS_MAX }
   await site.send('7', 'old')
   await site.topic.offsets(0)
   const before = socketCount(site.broker.pid)
   const added = () => socketCount(site.broker.pid) - before
   const viewers: IncomingMessage[] = []
   while (viewers.length < VIEWERS_MAX) viewers.push(await openUnread(site))
-  await until(() => added() >= VIEWERS_MAX)
-  report.say(`${VIEWERS_MAX} viewers have added ${added()} connections to the broker`)
+  await until(() => added() === 1)
+  report.say(`${VIEWERS_MAX} viewers that have caught up share one connection to the broker`)
 
   const { status, text } = await send(site.port, '/orders/7/events')
   report.check(status === 200 && text === 'retry: 1000\n', 'one more is told to retry')
+  report.check(/500 viewers/.test(`${site.errors.splice(0)}`), 'the service hears of that')
   const arrival = once(site.server, 'request')
   const waiting = site.source('7', '0-1-0')
   await arrival
