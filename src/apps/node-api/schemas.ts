@@ -49,7 +49,8 @@ export class Schemas {
       checkOptions('schema', choice, { subject: ['string'], version: ['number'], message: ['string'] })
     const { subject = `${topic}-value`, version = 'latest', message } = choice === true ? {} : choice
     const fail = (cause: unknown): never => {
-      throw new SchemaError(`${subject}: ${(cause as Error).message}`, { cause })
+      const Failure = cause instanceof RegistryUnavailableError ? RegistryUnavailableError : SchemaError
+      throw new Failure(`${subject}: ${(cause as Error).message}`, { cause })
     }
     const codecs = await this.#load()
     const encode = await codecs

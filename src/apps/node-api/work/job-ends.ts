@@ -88,6 +88,8 @@ export class JobEnds {
     else if (ending.end === 'returned' && ending.word !== 'none' && !call.isLost) this.#onHandled()
     if (outcome.fate === 'dead') {
       this.#settle(job, AcknowledgeType.Reject, error)
+      // This gives a notice if the letter goes to another topic than the worker has named.
+      if (rules.deadLetterTopic !== undefined) void rules.deliveryLimit.refresh()
       return this.#onGivenUp(job, error, ending.word === 'reject' ? null : '')
     }
 
