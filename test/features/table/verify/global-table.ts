@@ -1,5 +1,6 @@
 // Does a GlobalKTable of Kafka Streams end with the same rows as a table? The topic gets puts, deletes, conditions,
-// ids, and transactions that commit or abort. Both are also compared with the rows that the writes' results imply.
+// ids, keys that expire, and transactions that commit or abort. Both are also compared with the rows that the writes'
+// results imply.
 //
 //   npm run verify -- global-table [--steps 50000] [--nodes 3] [--seed N] [--small] [--keep]
 //
@@ -22,6 +23,8 @@ import { hexOf, type Rows, Writes } from './global-table/writes.ts'
 const TOPIC = 'rows'
 const PARTITIONS = 4
 const ID_WINDOW_MS = 2000
+/** A comparison proves too little of expiry if fewer keys have ended by it. */
+const LEAST_EXPIRED_COUNT = 10
 const DAY_MS = 86_400_000
 /** With a day for both, the cleaner rests, and no reader that lags can miss a tombstone. */
 const CLEANER_DELAYS = ['min.compaction.lag.ms', 'delete.retention.ms']
@@ -44,12 +47,14 @@ await verify('global-table', options, async ({ small, steps = small ? 4000 : 50_
   const following = startStreams('following')
   await following.waitForOutput(/^running$/m)
   await writes.run(Number(steps))
+  await untilExpired('following')
   await putEnds('following')
   await compare('following', following, table)
 
   await compactFully(await log.topic(TOPIC))
   // A few writes leave most rows as the cleaner has left them.
   await writes.run(200)
+  await untilExpired('loading')
   await putEnds('loading')
   await compare('loading', startStreams('loading'), await log.table(TOPIC, TABLE_OPTIONS))
   await table.refresh()
@@ -66,6 +71,17 @@ await verify('global-table', options, async ({ small, steps = small ? 4000 : 50_
     const parameters = [bootstrap, name, TOPIC, join(directory, `state-${name}`), ...keyOfEachPartition(name)]
     const command = ['java', ...QUICK_JVM, '-cp', `${jars}:${classes}`, 'GlobalRows', ...parameters]
     return new NodeProcess(command, { stderrPath: join(directory, `${name}.stderr`) })
+  }
+
+  /** Streams knows no ttl, so its rows can be the table's only when the table has written its tombstones. */
+  async function untilExpired(name: string): Promise<void> {
+    const topic = await log.topic(TOPIC)
+    const { briefKeys } = writes
+    await waitFor('each expired key has a tombstone', async () => {
+      const keys = await keysWithValues(topic)
+      return [...briefKeys].every((key) => !keys.has(key))
+    })
+    check(briefKeys.size >= LEAST_EXPIRED_COUNT, `${name}: ${briefKeys.size} keys have ended by their expiry`)
   }
 
   /** Streams prints its rows when it has these keys, so it is not asked again until its rows happen to fit. */
@@ -117,6 +133,18 @@ async function storedKeys(topic: Topic): Promise<string[]> {
   for (const partition of upTo(PARTITIONS))
     for await (const batch of topic.read(partition, { isolation: 'read_uncommitted' }))
       for (const { key } of batch) keys.push(`${key}`)
+  return keys
+}
+
+/** Resolves to the keys, in hex, whose last committed record is no tombstone. */
+async function keysWithValues(topic: Topic): Promise<Set<string>> {
+  const keys = new Set<string>()
+  for (const partition of upTo(PARTITIONS))
+    for await (const batch of topic.read(partition, { isolation: 'read_committed' }))
+      for (const { key, value } of batch) {
+        if (value === null) keys.delete(hexOf(key!))
+        else keys.add(hexOf(key!))
+      }
   return keys
 }
 

@@ -3,9 +3,12 @@
 //
 //   npm run verify -- linearizability [--only PART,…] [--seed N] [--seeds 10] [--small] [--keep]
 //
-//   SEED      four tables and a plain producer contend for eight keys, while nodes are killed, frozen and cut off
+//   SEED      four tables and a plain producer contend for eight keys, and the tables for four leases that expire,
+//             while nodes are killed, frozen and cut off
 //   directed  short histories, in each of which one check of the leader decides
 //   CANARY    a copy of the package has that bug of histories/canaries.ts, and Porcupine must find it
+//
+// Most clients have a wall clock that is an hour ahead or behind.
 //
 // `--small` runs one seed, and one canary of each check. A seed chooses the faults and the calls, but not how they
 // interleave. So a failure keeps its history, with a page that shows it.

@@ -10,16 +10,26 @@ export type Rows = Map<string, string>
 /** Each lane has its own keys, so their order is known. All lanes share the partitions. */
 const LANE_COUNT = 8
 const KEYS_PER_LANE = 60
+const KINDS = ['plain', 'plain', 'condition', 'stale condition', 'id', 'transaction', 'brief', 'lasting'] as const
 const TRANSACTION_RECORDS_MAX = 5
+/** Some rows expire before their key's next write, and others do not. */
+const BRIEF_TTL_MS_MAX = 500
+/** Such a row outlives the run, and its header must not disturb Streams. */
+const LASTING_TTL_MS = 86_400_000
 const ABORT = new Error('the transaction is to abort')
 
 export const hexOf = (bytes: Uint8Array | string) => Buffer.from(bytes).toString('hex')
 
 export class Writes {
+  /** These are the rows that stay when all brief ones have expired. */
   readonly rows: Rows = new Map()
+  /** These keys were last written with a brief ttl, so Streams loses them only by the tombstones of expiries. */
+  readonly briefKeys = new Set<string>()
   readonly counts = {
     puts: 0,
     deletes: 0,
+    'brief puts': 0,
+    'lasting puts': 0,
     'met conditions': 0,
     conflicts: 0,
     duplicates: 0,
@@ -56,15 +66,25 @@ export class Writes {
     }
     this.counts[value === null ? 'deletes' : 'puts']++
     if ('lastOffset' in options) this.counts['met conditions']++
+    if (options.ttlMs === LASTING_TTL_MS) this.counts['lasting puts']++
     this.#note(key, value)
+  }
+
+  async #putBriefly(key: Uint8Array, value: string, ttlMs: number): Promise<void> {
+    await this.#table.put(key, value, { ttlMs })
+    this.counts['brief puts']++
+    this.#note(key, null)
+    this.briefKeys.add(hexOf(key))
   }
 
   async #step(choices: Choices, lane: number): Promise<void> {
     const key = keyOf(choices, lane)
     const value = this.#valueOf(choices)
-    const kind = choices.oneOf(['plain', 'plain', 'condition', 'stale condition', 'id', 'transaction'] as const)
+    const kind = choices.oneOf(KINDS)
     if (kind === 'transaction') return this.#transact(choices, lane)
     if (kind === 'plain') return this.put(key, value)
+    if (kind === 'brief') return this.#putBriefly(key, value ?? '', 1 + choices.below(BRIEF_TTL_MS_MAX))
+    if (kind === 'lasting') return this.put(key, value ?? '', { ttlMs: LASTING_TTL_MS })
 
     const options = kind === 'id' ? { id: `${this.#serial++}` } : { lastOffset: this.#table.get(key)?.offset ?? null }
     await this.put(key, value, options)
@@ -101,6 +121,7 @@ export class Writes {
   }
 
   #note(key: Uint8Array | string, value: string | null): void {
+    this.briefKeys.delete(hexOf(key))
     if (value === null) this.rows.delete(hexOf(key))
     else this.rows.set(hexOf(key), hexOf(value))
   }

@@ -1,5 +1,6 @@
-// A planted bug for each check of src/features/table/shard. Those of the simulations patch classes in their own
-// process, so these change the text of a copy of the built package, which real nodes then run.
+// A planted bug for each check of src/features/table/shard, and for a table's clock. Those of the simulations patch
+// classes in their own process, so these change the text of a copy of the built package, which real nodes and clients
+// then run.
 //
 // No canary removes only `fromOffset > log.endOffset`. If the table has read a batch, such a position is also a
 // divergence, or its epoch is above the leader's. That leaves a table that has read nothing since a log start that lies
@@ -12,10 +13,19 @@ import type { DIRECTED } from './directed.ts'
 /** `contention` is the random workload without any fault. */
 export type HistoryName = keyof typeof DIRECTED | 'contention'
 
-export interface Canary {
-  /** The bundles have this text exactly once. */
+interface Edit {
+  /** Each of the bundles has this text exactly once. */
   readonly text: string | RegExp
   readonly bug: string
+  /** The default is those of a shard. */
+  readonly bundles?: readonly string[]
+}
+
+export interface Canary extends Edit {
+  /** The bug does its harm only together with this one. */
+  readonly along?: Edit
+  /** The check of the leases' records must notice it too. */
+  readonly breaksLeases?: true
   /** Each of these must expose it. A small run plays the first. */
   readonly exposedBy: readonly HistoryName[]
   /** It removes a further part of a check that has another canary, and a small run leaves it out. */
@@ -23,10 +33,15 @@ export interface Canary {
 }
 
 /** A node runs a shard from one of these, on a worker or on its main thread. */
-const BUNDLES = ['dist/broker/shard-worker.js', 'dist/esm/shard-thread.js']
+const SHARD_BUNDLES = ['dist/broker/shard-worker.js', 'dist/esm/shard-thread.js']
 const CHOICE_OF_HASH = 'hasBit(checkedKeys, index) ? hashes.keyHash : hashes.idHash'
 const LOOK_UP = 'this.#writes.mayBeWritten(hash, fromOffset)'
 const CONTINUITY = 'offset === this.#endOffset && partition.leaderEpoch === this.#leaderEpoch'
+const OWN_CLOCK: Edit = {
+  text: '(leaderMs ?? realClock.wallMs())',
+  bug: 'realClock.wallMs()',
+  bundles: ['dist/esm/connect.js'],
+}
 
 export const CANARIES: Readonly<Record<string, Canary>> = {
   'keys-unchecked': { text: CHOICE_OF_HASH, bug: 'hashes.idHash', exposedBy: ['same-offset', 'contention'] },
@@ -91,6 +106,21 @@ export const CANARIES: Readonly<Record<string, Canary>> = {
     bug: 'log !== null && log.partition.isLeader',
     exposedBy: ['deposed-leader'],
   },
+  'times-unchecked': {
+    text: '!this.#isWithin(condition.times)',
+    bug: 'false',
+    along: OWN_CLOCK,
+    exposedBy: ['early-take', 'contention'],
+    breaksLeases: true,
+  },
+  'late-renewal-allowed': {
+    text: 'leaderMs < beforeMs',
+    bug: 'true',
+    exposedBy: ['late-renewal'],
+    breaksLeases: true,
+    isExtra: true,
+  },
+  'own-clock-trusted': { ...OWN_CLOCK, exposedBy: ['early-read'], isExtra: true },
 }
 
 /** Returns the histories to play, by the name of their canary. */
@@ -101,14 +131,17 @@ export function chosenCanaries(isSmall: boolean): Map<string, readonly HistoryNa
 
 /** Returns the text of each bundle with the bug. Throws unless the canary's text is there exactly once. */
 export function plantedBundles(name: string): Map<string, string> {
-  const { text, bug } = CANARIES[name]!
-  return new Map(
-    BUNDLES.map((bundle) => {
-      const pieces = readFileSync(join(ROOT, bundle), 'utf8').split(text)
-      if (pieces.length === 2) return [bundle, pieces.join(bug)]
-      throw new Error(`the canary ${name} is stale: ${bundle} has ${pieces.length - 1} places with \`${text}\``)
-    }),
-  )
+  const canary = CANARIES[name]!
+  const edits = canary.along === undefined ? [canary] : [canary, canary.along]
+  const planted = new Map<string, string>()
+  for (const { text, bug, bundles = SHARD_BUNDLES } of edits)
+    for (const bundle of bundles) {
+      const pieces = (planted.get(bundle) ?? readFileSync(join(ROOT, bundle), 'utf8')).split(text)
+      if (pieces.length !== 2)
+        throw new Error(`the canary ${name} is stale: ${bundle} has ${pieces.length - 1} places with \`${text}\``)
+      planted.set(bundle, pieces.join(bug))
+    }
+  return planted
 }
 
 /** Fills the folder with a package that has the bug. */

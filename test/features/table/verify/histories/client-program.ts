@@ -2,18 +2,23 @@
 //
 // Its log compresses, which only its plain sends notice: a table's batches are never compressed.
 import { existsSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import type { KeyConflictError, Table, Topic } from '../../../../../src/index.ts'
-import { connect } from '../../../../apps/node-api/package.ts'
+import { pathToFileURL } from 'node:url'
+import type { KeyConflictError, Table, TableRow, Topic } from '../../../../../src/index.ts'
 import { retry } from '../../../../kit/until.ts'
 import type { Outcome, Result, Row, Wish } from './operations.ts'
 
 export interface Opening {
+  /** This is the folder of the package, which may have a canary. */
+  readonly release: string
   readonly bootstrap: string
   readonly topic: string
   readonly timeoutMs: number
   readonly isPlain: boolean
 }
+
+type Package = typeof import('../../../../../src/apps/node-api/index.ts')
 
 export type Command =
   | { readonly opening: Opening }
@@ -32,11 +37,14 @@ createInterface({ input: process.stdin })
   })
   .on('close', () => process.exit())
 
-async function open({ bootstrap, topic: name, timeoutMs, isPlain }: Opening): Promise<void> {
+/** Resolves to the time by this process's wall clock. */
+async function open({ release, bootstrap, topic: name, timeoutMs, isPlain }: Opening): Promise<number> {
+  const { connect }: Package = await import(pathToFileURL(join(release, 'dist/esm/client.js')).href)
   const log = await connect({ bootstrap, sendTimeoutMs: timeoutMs, compression: 'lz4' })
   // A timeout that is short enough to leave puts in doubt may be too short for an opening.
   if (isPlain) topic = await retry(() => log.topic(name))
   else table = await retry(() => log.table(name))
+  return Date.now()
 }
 
 async function timed(wish: Wish, stallPath: string | undefined): Promise<Result> {
@@ -72,8 +80,8 @@ function outcomeOf(error: KeyConflictError<Buffer>): Outcome {
   return { outcome: 'failed', error: `${error}` }
 }
 
-function rowOf(row: { value: Buffer; offset: number } | undefined): Row | null {
-  return row === undefined ? null : { value: `${row.value}`.trimEnd(), offset: row.offset }
+function rowOf(row: TableRow<Buffer> | undefined): Row | null {
+  return row === undefined ? null : { value: `${row.value}`.trimEnd(), offset: row.offset, expiresAt: row.expiresAt }
 }
 
 /** A double has whole nanoseconds for a hundred days after a boot. After that its rounding still keeps the order. */

@@ -1,5 +1,6 @@
 // Drives a client's process on a host of its own, and notes each of its operations in a history.
 import { existsSync, writeFileSync } from 'node:fs'
+import type { SettableClock } from '../../../../kit/settable-clock.ts'
 import { until } from '../../../../kit/until.ts'
 import { Running } from '../../../../verify/key-order/programs.ts'
 import { typescriptCommand } from '../../../../verify/lib/verify.ts'
@@ -14,7 +15,7 @@ const SILENCE_MS = 60_000
 interface Call {
   readonly command: Command
   readonly sentMs: number
-  resolve(result: Result): void
+  resolve(result: unknown): void
   reject(error: Error): void
 }
 
@@ -27,24 +28,28 @@ export class HistoryClient {
   #callCount = 0
 
   /** `launcher` is the command that runs a program on the host. */
-  constructor(host: number, launcher: readonly string[], history: Operation[]) {
-    const program = { command: [...launcher, ...typescriptCommand(PROGRAM)], protocols: [], isIdempotent: true }
+  constructor(host: number, launcher: readonly string[], clock: SettableClock, history: Operation[]) {
+    const [node, ...parameters] = typescriptCommand(PROGRAM)
+    const command = [...launcher, node!, ...clock.launch.nodeArguments, ...parameters]
+    const program = { command, env: clock.launch.environment, protocols: [], isIdempotent: true }
     this.host = host
     this.#history = history
     this.#process = new Running(program, [], (words) => {
-      const [number, result] = JSON.parse(words.join(' ')) as [number, Result]
+      const [number, result] = JSON.parse(words.join(' ')) as [number, unknown]
       this.#calls.get(number)?.resolve(result)
       this.#calls.delete(number)
     })
   }
 
-  async open(opening: Opening): Promise<void> {
-    await this.#call({ opening })
+  /** Resolves to about how far the process's wall clock is ahead. */
+  async open(opening: Opening): Promise<number> {
+    return (await this.#call<number>({ opening })) - Date.now()
   }
 
   async do(wish: Wish, stallPath?: string): Promise<Operation> {
-    const result = await this.#call({ wish, ...(stallPath && { stallPath }) })
-    const operation = { ...wish, ...result, client: this.host }
+    const sentMs = Date.now()
+    const result = await this.#call<Result>({ wish, ...(stallPath && { stallPath }) })
+    const operation = { ...wish, ...result, sentMs, receivedMs: Date.now(), client: this.host }
     this.#history.push(operation)
     return operation
   }
@@ -67,7 +72,7 @@ export class HistoryClient {
     this.#process.kill()
   }
 
-  #call(command: Command): Promise<Result> {
+  #call<Response>(command: Command): Promise<Response> {
     return new Promise((resolve, reject) => {
       this.#calls.set(++this.#callCount, { command, sentMs: performance.now(), resolve, reject })
       this.#process.write(JSON.stringify([this.#callCount, command]))

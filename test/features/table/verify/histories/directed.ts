@@ -13,11 +13,17 @@ import { deleteTopic } from '../../../../kit/admin.ts'
 import { retry } from '../../../../kit/until.ts'
 import { makeLeader, partitionsBy, waitFor } from '../../../../verify/lib/cluster-admin.ts'
 import type { HistoryClient } from './client.ts'
+import { LEASE_KEYS, leaseValue } from './lease-holder.ts'
 import type { Wish } from './operations.ts'
 import { NODES, type Stage } from './stage.ts'
 
 const KEY = 'contested'
 const OTHER_KEY = 'other'
+const LEASE_KEY = LEASE_KEYS[0]!
+/** A lease of this length outlasts a history, and has long expired by a clock that is an hour ahead. */
+const LONG_TTL_MS = 600_000
+/** A leader that is frozen for this long stays the leader. */
+const SHORT_TTL_MS = 1000
 /** A watch keeps 32,768 hashes at most. */
 const FLOOD_KEY_COUNT = 40_000
 /** A leader does not decompress a batch of more than 1 MiB. */
@@ -197,6 +203,34 @@ export const DIRECTED = {
     await store(await stage.openProducer(), { call: 'send', key: OTHER_KEY, value: 'in-its-place' })
     await release()
   },
+
+  /** A table whose clock is ahead tries to take a lease that another holds. */
+  async 'early-take'(stage) {
+    const [ahead, holder] = await twoTables(stage)
+    await store(holder, takeOf('holder', LONG_TTL_MS))
+    await ahead.do(takeOf('ahead', LONG_TTL_MS))
+  },
+
+  /** A table whose clock is ahead reads a lease that another holds. */
+  async 'early-read'(stage) {
+    const [ahead, holder] = await twoTables(stage)
+    await store(holder, takeOf('holder', LONG_TTL_MS))
+    await ahead.do({ call: 'read', key: LEASE_KEY })
+  },
+
+  /** A renewal is sent in time, and arrives after the expiry. A second table would write a tombstone before it. */
+  async 'late-renewal'(stage) {
+    await stage.createTopic([NODES])
+    const holder = await stage.openTable()
+    const leader = stage.cluster.processOf(1)
+    const lastOffset = await store(holder, takeOf('holder', SHORT_TTL_MS))
+    const expiredMs = Date.now() + SHORT_TTL_MS
+    await leader.suspend()
+    const renewing = holder.do({ ...takeOf('holder', LONG_TTL_MS), value: leaseValue('holder', 1), lastOffset })
+    await waitFor('the lease has expired', () => Date.now() > expiredMs)
+    leader.signal('SIGCONT')
+    await renewing
+  },
 } satisfies Record<string, (stage: Stage) => Promise<void>>
 
 /** A table stalls before its conditional put, and the key is written meanwhile. The partition has a watch by then. */
@@ -214,6 +248,10 @@ async function race(
 async function twoTables(stage: Stage, replicas = [NODES]): Promise<[HistoryClient, HistoryClient]> {
   await stage.createTopic(replicas)
   return Promise.all([stage.openTable(), stage.openTable()])
+}
+
+function takeOf(holder: string, ttlMs: number): Wish {
+  return { call: 'put', key: LEASE_KEY, value: leaseValue(holder, 0), lastOffset: null, ttlMs }
 }
 
 function stallBeforePut(stage: Stage, table: HistoryClient, lastOffset: number | null) {

@@ -3,6 +3,7 @@
 export interface Row {
   readonly value: string
   readonly offset: number
+  readonly expiresAt: number | undefined
 }
 
 export interface Wish {
@@ -13,6 +14,7 @@ export interface Wish {
   readonly value?: string | null
   readonly lastOffset?: number | null
   readonly id?: string
+  readonly ttlMs?: number
   /** A `send` pads its value with spaces to this length. */
   readonly bytes?: number
 }
@@ -26,16 +28,45 @@ export type Outcome =
 /** All processes of a machine share the monotonic clock that these times are from. */
 export type Result = Outcome & { readonly callNs: number; readonly returnNs: number }
 
-export type Operation = Wish & Result & { readonly client: number }
+/** The test and the nodes share the machine's wall clock. By that clock, a call lies between these times. */
+export interface WallTimes {
+  readonly sentMs: number
+  readonly receivedMs: number
+}
+
+export type Operation = Wish & Result & WallTimes & { readonly client: number }
 
 export interface StoredRecord {
   readonly key: string
   readonly value: string | null
   readonly id: string | undefined
   readonly offset: number
+  /** It is from the leader's clock. */
+  readonly timestamp: number
+  readonly ttlMs: number | undefined
 }
 
 /** Whether the operation could have written the record. */
 export function couldWrite(operation: Operation, record: StoredRecord): boolean {
-  return operation.key === record.key && operation.value === record.value && operation.id === record.id
+  const { key, value, id, ttlMs } = operation
+  return key === record.key && value === record.value && id === record.id && ttlMs === record.ttlMs
+}
+
+/** Returns Infinity if the record's row never expires. */
+export function expiryOf({ timestamp, ttlMs }: StoredRecord): number {
+  return timestamp + (ttlMs ?? Number.POSITIVE_INFINITY)
+}
+
+/**
+ * Returns those of one key's records that tables have written by themselves, for rows that had expired. A tombstone
+ * before its row's expiry is not among them, so a call must explain it.
+ */
+export function expiryTombstones(
+  operations: readonly Operation[],
+  records: readonly StoredRecord[],
+): Set<StoredRecord> {
+  const acknowledged = new Set(operations.map((each) => each.outcome === 'stored' && each.offset))
+  const isUnclaimed = ({ value, id, offset }: StoredRecord) =>
+    value === null && id === undefined && !acknowledged.has(offset)
+  return new Set(records.filter((each, i) => i > 0 && isUnclaimed(each) && each.timestamp >= expiryOf(records[i - 1]!)))
 }

@@ -1,6 +1,6 @@
-// Compares what the clients were told with the records of the topic, without regard to time.
+// Compares what the clients were told with the records of the topic, without regard to the times of the calls.
 import { groupBy } from '../../../../../src/base/lib/group-by.ts'
-import { couldWrite, type Operation, type StoredRecord } from './operations.ts'
+import { couldWrite, expiryOf, expiryTombstones, type Operation, type Row, type StoredRecord } from './operations.ts'
 
 /** Returns a line for each contradiction. Only the keys of the history count. */
 export function contradictions(history: readonly Operation[], records: readonly StoredRecord[]): string[] {
@@ -13,9 +13,12 @@ export function contradictions(history: readonly Operation[], records: readonly 
 
 function unfoundedResults(operations: readonly Operation[], records: readonly StoredRecord[]): string[] {
   const byOffset = new Map(records.map((record) => [record.offset, record]))
+  const isStored = ({ offset, value, expiresAt = Number.POSITIVE_INFINITY }: Row) => {
+    const record = byOffset.get(offset)
+    return record?.value === value && expiryOf(record) === expiresAt
+  }
   const isFounded = (operation: Operation) => {
-    if ('row' in operation)
-      return operation.row === null || byOffset.get(operation.row.offset)?.value === operation.row.value
+    if ('row' in operation) return operation.row === null || isStored(operation.row)
     if (!('offset' in operation)) return true
     const record = byOffset.get(operation.offset)
     if (record === undefined) return false
@@ -29,8 +32,13 @@ function unfoundedRecords(operations: readonly Operation[], records: readonly St
   const inDoubt = operations.filter(({ outcome }) => outcome === 'in-doubt')
   const ids = new Set<string>()
   const lines: string[] = []
-  let rowOffset: number | null = null
+  const tombstones = expiryTombstones(operations, records)
+  let row: StoredRecord | null = null
   for (const record of records) {
+    const rowOffset = row !== null && record.timestamp < expiryOf(row) ? row.offset : null
+    row = record.value === null ? null : record
+    if (tombstones.has(record)) continue
+
     const acknowledged = stored.get(record.offset)
     const writers = (acknowledged === undefined ? inDoubt : [acknowledged]).filter((each) => couldWrite(each, record))
     const fits = writers.some(({ lastOffset }) => lastOffset === undefined || lastOffset === rowOffset)
@@ -40,7 +48,6 @@ function unfoundedRecords(operations: readonly Operation[], records: readonly St
     if (record.id !== undefined && ids.has(record.id)) lines.push(`${text} repeats an id`)
 
     if (record.id !== undefined) ids.add(record.id)
-    rowOffset = record.value === null ? null : record.offset
   }
   return lines
 }

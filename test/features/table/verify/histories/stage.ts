@@ -1,12 +1,15 @@
 // A stage has one history's topic on three nodes, and its clients. Each node and each client has its own host.
 import { join } from 'node:path'
+import type { LogRecord } from '../../../../../src/client/log/records.ts'
 import { connect } from '../../../../apps/node-api/package.ts'
 import { type Cluster, startCluster } from '../../../../kit/cluster.ts'
+import { SettableClock } from '../../../../kit/settable-clock.ts'
 import { type NodeSettings, QUICK_SETTINGS } from '../../../../kit/settings.ts'
 import { retry } from '../../../../kit/until.ts'
 import { bootstrapOf } from '../../../../verify/exactly-once/cluster.ts'
 import { createTopic, leadersBy, untilInSync, waitFor } from '../../../../verify/lib/cluster-admin.ts'
 import type { TestNetwork } from '../../../../verify/lib/test-network.ts'
+import { ROOT } from '../../../../verify/lib/verify.ts'
 import { HistoryClient } from './client.ts'
 import type { Operation, StoredRecord } from './operations.ts'
 
@@ -15,7 +18,14 @@ export const NODES = [1, 2, 3]
 export const HOST_COUNT = 8
 const PATIENT_MS = 30_000
 /** The cleaner removes no record within a run, and so the topic has all that was stored. */
-const TABLE_CONFIGS = { 'cleanup.policy': 'compact', 'min.compaction.lag.ms': 86_400_000 }
+const TABLE_CONFIGS = {
+  'cleanup.policy': 'compact',
+  'min.compaction.lag.ms': 86_400_000,
+  'message.timestamp.type': 'LogAppendTime',
+}
+const HOUR_MS = 3_600_000
+/** No promise may depend on a client's clock. So the clients' are ahead by this much, in the order of their opening. */
+const CLOCKS_AHEAD_MS = [HOUR_MS, -HOUR_MS, 0, HOUR_MS, -HOUR_MS]
 
 /** `release` is the folder of another build than this clone's. */
 export function startNodes(directory: string, network: TestNetwork, release?: string): Promise<Cluster> {
@@ -39,11 +49,14 @@ export class Stage {
   readonly topic: string
   readonly history: Operation[] = []
   readonly #clients: HistoryClient[] = []
+  readonly #release: string
 
-  constructor(network: TestNetwork, cluster: Cluster, topic: string) {
+  /** The clients run the package in the folder `release`. */
+  constructor(network: TestNetwork, cluster: Cluster, topic: string, release = ROOT) {
     this.network = network
     this.cluster = cluster
     this.topic = topic
+    this.#release = release
   }
 
   /** Returns a path for one of this history's files. */
@@ -92,10 +105,7 @@ export class Stage {
         const topic = await log.topic(this.topic)
         for (let partition = 0; partition < topic.partitions; partition++)
           for await (const batch of topic.read(partition))
-            for (const { key, value, offset, headers } of batch) {
-              const id = headers.find((header) => header.key === 'millrace-id')?.value?.toString()
-              records.push({ key: `${key}`, value: value?.toString().trimEnd() ?? null, id, offset })
-            }
+            for (const record of batch) records.push(storedRecordOf(record))
         return records
       } finally {
         await log.close()
@@ -105,9 +115,28 @@ export class Stage {
 
   async #open(timeoutMs: number, isPlain: boolean): Promise<HistoryClient> {
     const host = NODES.length + 1 + this.#clients.length
-    const client = new HistoryClient(host, this.network.launch(host).tracer, this.history)
+    const aheadMs = CLOCKS_AHEAD_MS[this.#clients.length]!
+    const clock = new SettableClock(this.pathOf(`clock-${host}`))
+    clock.set(aheadMs)
+    const client = new HistoryClient(host, this.network.launch(host).tracer, clock, this.history)
     this.#clients.push(client)
-    await client.open({ bootstrap: bootstrapOf(this.cluster), topic: this.topic, timeoutMs, isPlain })
+    const bootstrap = bootstrapOf(this.cluster)
+    const foundMs = await client.open({ release: this.#release, bootstrap, topic: this.topic, timeoutMs, isPlain })
+    if (Math.abs(foundMs - aheadMs) > PATIENT_MS)
+      throw new Error(`the clock of client ${host} is ahead by ${foundMs} ms, and not by ${aheadMs}`)
     return client
+  }
+}
+
+function storedRecordOf({ key, value, offset, timestamp, headers }: LogRecord): StoredRecord {
+  const textOf = (name: string) => headers.find((header) => header.key === name)?.value?.toString()
+  const ttl = textOf('millrace-ttl-ms')
+  return {
+    key: `${key}`,
+    value: value?.toString().trimEnd() ?? null,
+    id: textOf('millrace-id'),
+    offset,
+    timestamp,
+    ttlMs: ttl === undefined ? undefined : Number(ttl),
   }
 }

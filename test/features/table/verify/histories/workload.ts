@@ -1,8 +1,9 @@
-// Four tables and a plain producer contend for a few keys.
+// Four tables and a plain producer contend for a few keys, and the tables for a few leases.
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Choices } from '../../../../verify/lib/choices.ts'
 import { waitFor } from '../../../../verify/lib/cluster-admin.ts'
 import type { HistoryClient } from './client.ts'
+import { isLease, LEASE_KEYS, LeaseHolder } from './lease-holder.ts'
 import type { Operation, Wish } from './operations.ts'
 import { NODES, type Stage } from './stage.ts'
 
@@ -17,6 +18,8 @@ const LANE_COUNT = 3
 const TIMEOUT_MS = 2000
 /** The pause between a lane's calls keeps a history small enough for Porcupine. */
 const PAUSE_MS_MAX = 10
+/** A key is written about this often, so some rows expire and others are replaced in time. */
+const TTL_MS_MAX = 40
 
 export class Workload {
   readonly tables: readonly HistoryClient[]
@@ -46,7 +49,12 @@ export class Workload {
     this.#choices = choices
     const lanesOf = (table: HistoryClient) =>
       Array.from({ length: LANE_COUNT }, () => this.#lane(table, () => this.#tableWish()))
-    this.#lanes = Promise.all([...tables.flatMap(lanesOf), this.#lane(producer, () => this.#plainWish())])
+    const leaseLanes = tables.map((table) => this.#leaseLane(new LeaseHolder(table, choices)))
+    this.#lanes = Promise.all([
+      ...tables.flatMap(lanesOf),
+      ...leaseLanes,
+      this.#lane(producer, () => this.#plainWish()),
+    ])
     // `stop` reports the error.
     this.#lanes.catch(() => undefined)
   }
@@ -58,12 +66,12 @@ export class Workload {
     await Promise.race([this.#lanes, waitFor(description, () => history.slice(from).filter(fits).length >= count)])
   }
 
-  /** Resolves when the tables have stored that many more puts. */
+  /** Resolves when the tables have stored that many more puts, beside those of leases. */
   untilStored(count: number): Promise<void> {
     return this.untilMore(
       count,
       `${count} puts are stored`,
-      ({ call, outcome }) => call === 'put' && outcome === 'stored',
+      ({ call, key, outcome }) => call === 'put' && !isLease(key) && outcome === 'stored',
     )
   }
 
@@ -76,7 +84,7 @@ export class Workload {
         `client ${table.host} reads ${key}`,
         async () => (await table.do({ call: 'read', key })).outcome === 'read',
       )
-    await Promise.all(this.tables.flatMap((table) => KEYS.map((key) => readBy(table, key))))
+    await Promise.all(this.tables.flatMap((table) => [...KEYS, ...LEASE_KEYS].map((key) => readBy(table, key))))
   }
 
   async #lane(client: HistoryClient, nextWish: () => Wish): Promise<void> {
@@ -85,6 +93,10 @@ export class Workload {
       this.#learn(wish, await client.do(wish))
       await sleep(this.#choices.below(PAUSE_MS_MAX))
     }
+  }
+
+  async #leaseLane(holder: LeaseHolder): Promise<void> {
+    while (!this.#isStopping) await holder.step()
   }
 
   #learn(wish: Wish, operation: Operation): void {
@@ -100,17 +112,22 @@ export class Workload {
     if (choices.chance(0.25)) return { call: 'read', key }
     if (this.#inDoubt.length > 0 && choices.chance(0.2)) return this.#inDoubt.shift()!
     // A repeat has a value of its own, so that the topic shows which of the attempts was stored.
-    if (this.#repeatable !== null && choices.chance(0.2)) return { ...this.#repeatable, value: this.#nextValue() }
+    if (this.#repeatable !== null && choices.chance(0.2)) return this.#withValue(this.#repeatable)
 
     const wish: Wish = {
       call: 'put',
       key,
-      value: this.#nextValue(),
       ...(choices.chance(0.6) && { lastOffset: this.#offsets.get(key) ?? null }),
       ...(choices.chance(0.5) && { id: `id-${this.#wishCount}` }),
     }
     if (wish.id !== undefined) this.#repeatable = wish
-    return wish
+    return this.#withValue(wish)
+  }
+
+  #withValue(wish: Wish): Wish {
+    const value = this.#nextValue()
+    const expires = value !== null && this.#choices.chance(0.15)
+    return { ...wish, value, ...(expires && { ttlMs: 1 + this.#choices.below(TTL_MS_MAX) }) }
   }
 
   #plainWish(): Wish {

@@ -1,4 +1,7 @@
 // This model says what one key of a table does if its operations come one at a time.
+//
+// A row with a ttl vanishes in the step of an operation that may have come after its expiry, and never returns. No
+// operation that was sent after the expiry finds the row, and none that has ended before the expiry misses it.
 package main
 
 import (
@@ -12,6 +15,8 @@ const (
 	none = -1
 	// A write without a condition expects this.
 	anyOffset = -2
+	// This is the expiry of a row without a ttl.
+	never = 0
 )
 
 // A place is a record of the key in the topic.
@@ -19,12 +24,18 @@ type place struct {
 	Offset int64
 	// This is the offset of the key's record before it.
 	Follows int64
+	// Both times are by the leader's clock.
+	StampMs   int64
+	ExpiresMs int64
 }
 
 type operation struct {
 	Client   int
 	CallNs   int64
 	ReturnNs int64
+	// The operation lies between these times of the leader's clock.
+	SentMs     int64
+	ReceivedMs int64
 	// It is read, stored, duplicate, conflict, in-doubt or end.
 	Outcome string
 	// It is empty for a deletion, and for a read that finds no row.
@@ -46,8 +57,11 @@ type storedId struct {
 
 type state struct {
 	// This is the offset of the last record, which may be a deletion.
-	last     int64
-	value    string
+	last      int64
+	value     string
+	expiresMs int64
+	// An operation has found that the row has expired.
+	isGone   bool
 	ids      *storedId
 	hasEnded bool
 }
@@ -57,22 +71,34 @@ var model = porcupine.Model{
 	Step: func(before, input, _ any) (bool, any) { return before.(state).step(input.(operation)) },
 	// Porcupine compares states only after the same operations, so the same last record means the same ids.
 	Equal: func(a, b any) bool {
-		return a.(state).last == b.(state).last && a.(state).value == b.(state).value
+		return a.(state).last == b.(state).last && a.(state).value == b.(state).value && a.(state).isGone == b.(state).isGone
 	},
 	DescribeOperation: func(input, _ any) string { return fmt.Sprintf("%+v", input) },
-	DescribeState:     func(each any) string { return fmt.Sprintf("%q at %d", each.(state).value, each.(state).last) },
+	DescribeState: func(each any) string {
+		s := each.(state)
+		return fmt.Sprintf("%q at %d, expires at %d, gone: %t", s.value, s.last, s.expiresMs, s.isGone)
+	},
 }
 
 func (s state) step(op operation) (bool, state) {
 	switch op.Outcome {
 	case "read":
-		return op.Offset == s.rowOffset() && op.Value == s.value, s
+		// A read is a refresh and then a get, which hides a row whose time has come since. A renewal that the refresh
+		// has preceded may be stored all the same, so the row is not gone by that.
+		if op.Offset == none && s.expiresMs != never && op.ReceivedMs >= s.expiresMs {
+			return true, s
+		}
+		return s.between(op.SentMs, op.ReceivedMs, func(row int64) bool {
+			return op.Offset == row && (row == none || op.Value == s.value)
+		})
 	case "stored":
 		return s.store(op)
 	case "duplicate":
 		return op.Offset != none && op.Offset == s.offsetOf(op.Id), s
 	case "conflict":
-		return s.offsetOf(op.Id) == none && !s.fits(op), s
+		return s.between(op.SentMs, op.ReceivedMs, func(row int64) bool {
+			return s.offsetOf(op.Id) == none && !op.fits(row)
+		})
 	case "in-doubt":
 		// Such a write returns after the end. One that was never stored takes its turn there.
 		if s.hasEnded {
@@ -88,11 +114,17 @@ func (s state) step(op operation) (bool, state) {
 
 func (s state) store(op operation) (bool, state) {
 	for _, at := range op.Places {
-		if at.Follows != s.last || at.Offset <= s.last || !s.fits(op) || s.offsetOf(op.Id) != none {
+		if at.Follows != s.last || at.Offset <= s.last || s.offsetOf(op.Id) != none {
+			continue
+		}
+		// A condition must hold at the time of its record.
+		if fits, _ := s.between(at.StampMs, at.StampMs, op.fits); !fits && op.Expects != anyOffset {
 			continue
 		}
 		s.last = at.Offset
 		s.value = op.Value
+		s.expiresMs = at.ExpiresMs
+		s.isGone = false
 		if op.Id != "" {
 			s.ids = &storedId{op.Id, at.Offset, s.ids}
 		}
@@ -101,15 +133,24 @@ func (s state) store(op operation) (bool, state) {
 	return false, s
 }
 
-func (s state) rowOffset() int64 {
+// Tells whether the row's offset can be accepted at some time between the two. The row stays if it can, since it may
+// still vanish in any later step.
+func (s state) between(fromMs, toMs int64, accepts func(row int64) bool) (bool, state) {
 	if s.value == "" {
-		return none
+		return accepts(none), s
 	}
-	return s.last
+	if s.expiresMs == never {
+		return accepts(s.last), s
+	}
+	if !s.isGone && fromMs < s.expiresMs && accepts(s.last) {
+		return true, s
+	}
+	s.isGone = true
+	return toMs >= s.expiresMs && accepts(none), s
 }
 
-func (s state) fits(op operation) bool {
-	return op.Expects == anyOffset || op.Expects == s.rowOffset()
+func (op operation) fits(row int64) bool {
+	return op.Expects == anyOffset || op.Expects == row
 }
 
 func (s state) offsetOf(id string) int64 {
