@@ -15,6 +15,7 @@ import { quorumMetrics } from '../../src/server/broker/http/quorum-metrics.ts'
 import { securityMetrics } from '../../src/server/broker/http/security-metrics.ts'
 import { brokerRecord, partitionRecord, topicRecord } from '../cluster/metadata/records.ts'
 import { late, NO_LAGS, STATE, shardWith, stage, stagedFeatures } from '../server/broker/staged-metrics.ts'
+import { anchorsOf } from '../tidy/texts.ts'
 import { ALERTS, firingAlerts, hasPromtool, rulesText } from './promtool.ts'
 
 const NOW_MS = 1_000_000
@@ -133,8 +134,11 @@ test.runIf(hasPromtool)('every rule fires, and none on a healthy node', async ()
   expect(fired.filter((alert) => /: [ -]| {2}| [.-]|-[ .]|<no value>/.test(alert))).toEqual([])
 })
 
-test('the manual lists the metrics that have rules, and no others', async () => {
-  const manual = await readFile(new URL('../../docs/operating.md', import.meta.url), 'utf8')
-  const listed = new Set(manual.match(/(?<=^\| `)(?:millrace_\w+|up)/gm))
-  expect(new Set(rulesText.match(/(?<=expr: .*?)\b(?:millrace_(?!build_info)\w+|up)\b/g))).toEqual(listed)
+test('each rule names the section of the manual that has its remedy', async () => {
+  const sections = Array.from(rulesText.matchAll(/^ +manual: (.+)\.md#(.+)$/gm))
+  expect(sections).toHaveLength(ALERTS.length)
+  for (const [, page, anchor] of sections) {
+    const text = await readFile(new URL(`../../${page}.md`, import.meta.url), 'utf8')
+    expect(anchorsOf(text), page).toContain(anchor)
+  }
 })

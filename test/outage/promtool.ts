@@ -35,7 +35,7 @@ export async function firingAlerts(before: Scrapes, after: Scrapes): Promise<str
     const file = join(directory, 'test.yml')
     await writeFile(file, JSON.stringify({ rule_files: [RULES], tests }))
     const { error, output } = await promtool('test', 'rules', file)
-    const fired = Array.from(output.matchAll(/alertname="(\w+)".*\s+Annotations:\{summary="(.*)"\}/g))
+    const fired = Array.from(output.matchAll(/alertname="(\w+)".*\s+Annotations:\{manual="[^"]*", summary="(.*)"\}/g))
     if (error !== null && fired.length === 0) throw error
     return fired.map(([, name, summary]) => `${name}: ${summary}`)
   } finally {

@@ -129,7 +129,7 @@ export function deadLinks(files: Files): string[] {
 }
 
 /** Returns the anchors that GitHub makes of the headings. */
-function anchorsOf(text: string): Set<string> {
+export function anchorsOf(text: string): Set<string> {
   const headings = [...text.matchAll(/^#+ (.*)$/gm)].map(([, heading]) => heading!.toLowerCase())
   return new Set(headings.map((heading) => heading.replace(/[^\w\- ]/g, '').replaceAll(' ', '-')))
 }
