@@ -72,12 +72,21 @@ test('without a worker, the pages have all unsettled jobs and no other', async (
   await worker.close()
   for (const partition of upTo(2)) await fill(topic, 70, partition)
 
-  const offsets = [0, 3, ...upTo(70).map((i) => 6 + i)]
-  const jobs = await jobsOf('backlog', 'waiting')
-  expect(jobs.map(({ message }) => [message.partition, message.offset])).toEqual(
-    upTo(2).flatMap((partition) => offsets.map((offset) => [partition, offset])),
+  const listed = async (kind: JobKind) =>
+    (await jobsOf('backlog', kind)).map(({ message, deliveryCount }) => [
+      message.partition,
+      message.offset,
+      deliveryCount,
+    ])
+  const inBoth = (offsets: number[], deliveryCount: number) =>
+    upTo(2).flatMap((partition) => offsets.map((offset) => [partition, offset, deliveryCount]))
+  expect(await listed('delayed')).toEqual(inBoth([0, 3], 1))
+  expect(await listed('waiting')).toEqual(
+    inBoth(
+      upTo(70).map((i) => 6 + i),
+      0,
+    ),
   )
-  expect(jobs.slice(0, 3).map(({ deliveryCount }) => deliveryCount)).toEqual([1, 1, 0])
   expect((await api('jobs?group=backlog&kind=dead')).problems).toEqual([
     expect.stringContaining('no dead-letter topic'),
   ])
