@@ -1,5 +1,5 @@
 // A table in trouble tells its state, keeps its rows, and comes back by itself.
-import { afterAll, expect, test, vi } from 'vitest'
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
 import type { Table } from '../../../src/index.ts'
 import { connect, Engine, upTo } from '../../apps/node-api/package.ts'
 import { untilState, valuesOf } from './tables.ts'
@@ -111,4 +111,56 @@ test('an async listener gets one change at a time, and its copy ends like the ta
   await Promise.all(upTo(15_000).map((i) => table.put(`${i % 100}`, i)))
   await vi.waitFor(() => expect(copy).toEqual(valuesOf(table)), WAIT)
   expect(runningMax).toBe(1)
+})
+
+test('a slow listener hears of every change, beside an async one that never ends', async () => {
+  const notices: string[] = []
+  const own = await connect({ bootstrap: engine.bootstrap!, onNotice: (notice) => notices.push(notice) })
+  onTestFinished(() => own.close())
+  const table = await own.table<number>('heard', { json: true, bytesMax: 1 << 20 })
+  const heard: number[] = []
+  table.on('change', () => new Promise(() => undefined))
+  table.on('change', ({ row }) => {
+    for (const endMs = performance.now() + 0.02; performance.now() < endMs; );
+    heard.push(row!.value)
+  })
+  await Promise.all(upTo(30_000).map((i) => table.put(`${i % 50}`, i)))
+  await vi.waitFor(() => expect(heard.length).toBe(30_000), WAIT)
+  expect(heard.sort((a, b) => a - b)).toEqual(upTo(30_000))
+  expect(notices).toEqual([expect.stringContaining('an async listener of change is too far behind')])
+})
+
+test('the repeat of a stored update is a duplicate, although its function would refuse the new value', async () => {
+  const table = await log.table<number>('withdrawn', { json: true })
+  const other = await log.table<number>('withdrawn', { json: true })
+  await table.put('a', 100)
+  const withdraw = (cents = 0) => (cents >= 80 ? cents - 80 : Promise.reject(new Error('insufficient funds')))
+  const { offset } = await table.update('a', withdraw, { id: 'w-1' })
+  for (const each of [other, table])
+    expect(await each.update('a', withdraw, { id: 'w-1' })).toEqual({ offset, isDuplicate: true })
+  await expect(table.update('a', withdraw, { id: 'w-2' })).rejects.toThrow('insufficient funds')
+})
+
+test("a function that never returns fails its update in time, and the key's next one goes on", async () => {
+  const table = await log.table<number>('hanging', { json: true, timeoutMs: 2000 })
+  const hanging = table.update('a', () => new Promise(() => undefined))
+  const next = table.update('a', () => 1)
+  await expect(hanging).rejects.toThrow('its function has not returned')
+  await next
+  expect(valuesOf(table)).toEqual({ a: 1 })
+})
+
+test('a batch of many records loads whole', async () => {
+  await (await log.table('wide')).close()
+  const topic = await log.topic('wide')
+  await topic.appendMany(
+    0,
+    upTo(30_000).map((i) => ({ key: `${i % 20_000}`, value: `${i}` })),
+  )
+  const table = await log.table<number>('wide', { json: true })
+  expect([table.size, table.get('9999'), table.get('10000')]).toMatchObject([
+    20_000,
+    { value: 29_999 },
+    { value: 10_000 },
+  ])
 })

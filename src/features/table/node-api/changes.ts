@@ -1,13 +1,14 @@
 // Tells a table's listeners and watchers of its changes, without holding up the event loop or the table.
 //
-// Invariant: the listeners get one change at a time, in order. So an async one ends before it gets the next.
+// Invariant: each listener gets one change at a time, in order. An async one ends before it gets the next, and holds up
+// no other. It cannot hold up the reader either, since it may wait for a put. A plain one can, so it misses nothing.
 
 import { stackOf } from '../../../apps/node-api/failure-text.ts'
-import { Queue } from '../../../base/lib/queue.ts'
 import { realClock } from '../../../base/lib/real-env.ts'
 import { nextTurn } from '../../../base/lib/timers.ts'
 import { KeyWatcher } from './key-watcher.ts'
 import { keyOfName } from './keys.ts'
+import { ListenerQueue } from './listener-queue.ts'
 import { isSameRow, type Rows, type StoredRow, shownRow } from './rows.ts'
 import type { TableChange } from './shapes.ts'
 
@@ -15,20 +16,17 @@ import type { TableChange } from './shapes.ts'
 const SLICE_MS = 10
 /** A clock costs more than a comparison, so it is read after this many rows. */
 const COMPARED_AT_ONCE = 256
-/** Beyond this many changes that wait, a key's later change takes the place of its earlier one. */
-const WAITING_MAX = 10_000
+/** The reader waits while a plain listener is further behind. */
+const BEHIND_MAX = 1000
 
 type Listener = (change: TableChange<unknown>) => unknown
-
-interface Waiting {
-  readonly key: string
-  row: StoredRow | undefined
-}
 
 export interface ChangesOptions {
   listeners(): readonly Listener[]
   /** A listener gets this as `this`. */
   readonly table: object
+  /** This limits the changes that wait for an async listener. */
+  readonly waitingBytesMax: number
   /** Returns the row that `get` has now. */
   rowOf(key: string): StoredRow | undefined
   notify(message: string): void
@@ -37,10 +35,9 @@ export interface ChangesOptions {
 export class Changes {
   readonly #options: ChangesOptions
   readonly #watchers = new Map<string, Set<KeyWatcher>>()
-  readonly #waiting = new Queue<Waiting>()
-  /** By key, the newest of those that have come beyond `WAITING_MAX`. */
-  readonly #replaceable = new Map<string, Waiting>()
-  #isTelling = false
+  /** A listener is here while it is being told. */
+  readonly #queues = new Map<Listener, ListenerQueue>()
+  #hasToldOfSkip = false
   /** The listeners have taken this much time since the event loop last had its turn for them. */
   #usedMs = 0
   #isClosed = false
@@ -51,21 +48,24 @@ export class Changes {
 
   onChange(key: string): void {
     const watchers = this.#watchers.size === 0 ? undefined : this.#watchers.get(key)
-    const hasListeners = this.#options.listeners().length > 0
-    if (this.#isClosed || (watchers === undefined && !hasListeners)) return
+    const listeners = this.#options.listeners()
+    if (this.#isClosed || (watchers === undefined && listeners.length === 0)) return
     const row = this.#options.rowOf(key)
     for (const watcher of watchers ?? []) watcher.add(row)
-    if (!hasListeners) return
-
-    const earlier = this.#replaceable.get(key)
-    if (earlier !== undefined) {
-      earlier.row = row
-      return
+    for (const listener of listeners) {
+      const known = this.#queues.get(listener)
+      const queue = known ?? new ListenerQueue(this.#options.waitingBytesMax)
+      queue.add(key, row)
+      if (queue.hasSkipped) this.#tellOfSkip()
+      if (known === undefined) void this.#tell(listener, queue)
     }
-    const change = { key, row }
-    if (this.#waiting.length >= WAITING_MAX) this.#replaceable.set(key, change)
-    this.#waiting.push(change)
-    if (!this.#isTelling) void this.#tell()
+  }
+
+  /** Returns null, or a promise that resolves when the plain listeners have caught up. */
+  awaitListeners(): Promise<void> | null {
+    for (const { length, isAwaited } of this.#queues.values())
+      if (length > BEHIND_MAX && !isAwaited) return nextTurn().then(() => this.awaitListeners() ?? undefined)
+    return null
   }
 
   /** The table has loaded anew. The program hears of each row that differs, and not of the steps in between. */
@@ -81,7 +81,7 @@ export class Changes {
       for (const key of rows.keys()) {
         if (rows === before || !before.has(key)) check(key)
         if (++count % COMPARED_AT_ONCE !== 0 || realClock.nowMs() < sliceEndMs) continue
-        await nextTurn()
+        await (this.awaitListeners() ?? nextTurn())
         if (this.#isClosed) return
         sliceEndMs = realClock.nowMs() + SLICE_MS
       }
@@ -106,21 +106,28 @@ export class Changes {
   }
 
   /** It awaits nothing while listeners are quick and return no promise, so those run before the put resolves. */
-  async #tell(): Promise<void> {
-    this.#isTelling = true
-    while (this.#waiting.length > 0) {
-      if (this.#usedMs > SLICE_MS) {
-        await nextTurn()
-        this.#usedMs = 0
+  async #tell(listener: Listener, queue: ListenerQueue): Promise<void> {
+    this.#queues.set(listener, queue)
+    // The listener may be removed while its changes wait.
+    for (let isListening = true; isListening && queue.length > 0; ) {
+      if (this.#usedMs > SLICE_MS) await nextTurn()
+      else {
+        const { key, row } = queue.take()!
+        const beganMs = realClock.nowMs()
+        const running = this.#call(listener, { key: keyOfName(key), row: shownRow(row) })
+        queue.isAwaited = running !== null
+        this.#use(realClock.nowMs() - beganMs)
+        if (running !== null) await running
       }
-      const waiting = this.#waiting.shift()!
-      if (this.#replaceable.get(waiting.key) === waiting) this.#replaceable.delete(waiting.key)
-      const beganMs = realClock.nowMs()
-      const running = this.#call({ key: keyOfName(waiting.key), row: shownRow(waiting.row) })
-      if (running.length > 0) await Promise.all(running)
-      this.#use(realClock.nowMs() - beganMs)
+      isListening = queue.length > 0 && this.#options.listeners().includes(listener)
     }
-    this.#isTelling = false
+    this.#queues.delete(listener)
+  }
+
+  #tellOfSkip(): void {
+    if (this.#hasToldOfSkip) return
+    this.#hasToldOfSkip = true
+    this.#options.notify("an async listener of change is too far behind, and skips to each key's newest row")
   }
 
   #use(ms: number): void {
@@ -132,19 +139,16 @@ export class Changes {
     this.#usedMs += Math.max(ms, Number.MIN_VALUE)
   }
 
-  /** Returns the promises of async listeners. A listener only watches, so its error ends nothing. */
-  #call(change: TableChange<unknown>): Promise<unknown>[] {
-    const { listeners, table, notify } = this.#options
+  /** Returns the promise of an async listener. A listener only watches, so its error ends nothing. */
+  #call(listener: Listener, change: TableChange<unknown>): Promise<unknown> | null {
+    const { table, notify } = this.#options
     const onError = (error: unknown) => notify(`a listener of change has failed: ${stackOf(error)}`)
-    const running: Promise<unknown>[] = []
-    for (const listener of listeners()) {
-      try {
-        const result = listener.call(table, change)
-        if (typeof Object(result).then === 'function') running.push(Promise.resolve(result).catch(onError))
-      } catch (error) {
-        onError(error)
-      }
+    try {
+      const result = listener.call(table, change)
+      if (typeof Object(result).then === 'function') return Promise.resolve(result).catch(onError)
+    } catch (error) {
+      onError(error)
     }
-    return running
+    return null
   }
 }

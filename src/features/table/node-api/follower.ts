@@ -18,7 +18,7 @@ const RETRY_MS_MAX = 10_000
 /** A load that keeps failing near its end takes no more than a tenth of the time. */
 const RETRY_TIMES_LOAD = 9
 
-export interface FollowerOptions extends Omit<SessionOptions, 'leaders' | 'onChange' | 'onShown'> {
+export interface FollowerOptions extends Omit<SessionOptions, 'leaders' | 'onChange' | 'awaitListeners' | 'onShown'> {
   readonly name: string
   leadersOf(onLost: (error: unknown) => void): Promise<TopicLeaders>
 }
@@ -111,6 +111,7 @@ export class Follower {
       ...this.#options,
       leaders,
       onChange: (key) => changes.onChange(key),
+      awaitListeners: () => changes.awaitListeners(),
       onShown: ({ rows }) => {
         const before = this.#rows
         this.#shown = session!

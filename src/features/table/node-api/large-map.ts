@@ -5,6 +5,11 @@
 /** V8 rehashes this many entries in a few milliseconds. A smaller map costs nothing more than a plain one. */
 const FIRST_MAX = 1 << 16
 const PARTS = 256
+const SLOTS = 1 << 12
+/** The product with it mixes all bits of a hash into the highest ones. */
+const GOLDEN_RATIO = 0x9e3779b1
+/** The first part gets half as many slots as the last. Parts of equal size would all be rehashed at the same time. */
+const PART_OF_SLOT = Uint8Array.from({ length: SLOTS }, (_, slot) => PARTS * Math.log2(1 + slot / SLOTS))
 
 export class LargeMap<Value> {
   size = 0
@@ -37,6 +42,6 @@ export class LargeMap<Value> {
     if (this.#parts === null || this.#first.has(key)) return this.#first
     let hash = 0
     for (let i = 0; i < key.length; i++) hash = (Math.imul(hash, 31) + key.charCodeAt(i)) | 0
-    return this.#parts[(hash ^ (hash >>> 8) ^ (hash >>> 16)) & (PARTS - 1)]!
+    return this.#parts[PART_OF_SLOT[Math.imul(hash, GOLDEN_RATIO) >>> 20]!]!
   }
 }

@@ -22,6 +22,7 @@ export interface LoaderOptions extends TableSetup, RulesSource {
   readonly partitioner: KeyHash | undefined
   readonly timeoutMs: number
   onChange(key: string): void
+  awaitListeners(): Promise<void> | null
   /** This reader has loaded, and its rows are the table's from now on. */
   onShown(reader: TableReader): void
   onTick(nowMs: number): void

@@ -52,6 +52,11 @@ export class RecentIds {
     this.bytes += ID_OVERHEAD_BYTES + name.length
   }
 
+  forgetAll(): void {
+    this.#generations.clear()
+    this.bytes = 0
+  }
+
   expire(nowMs: number): void {
     for (const [untilMs, { bytes }] of this.#generations) {
       if (untilMs >= nowMs) continue

@@ -4,6 +4,7 @@
 // keys that are held. A reader that cannot stand by that becomes *outdated*, and the loader begins another.
 
 import { realClock } from '../../../base/lib/real-env.ts'
+import { nextTurn } from '../../../base/lib/timers.ts'
 import { NO_EPOCH } from '../../../base/model/ids.ts'
 import { KEY_HASHES } from '../../../base/model/key-hashes.ts'
 import type { FetchBudget } from '../../../client/consumer/fetcher.ts'
@@ -43,6 +44,8 @@ export interface ReaderOptions extends TableSetup {
   onProgress(): void
   /** This is called only after the reader has loaded. */
   onChange(key: string): void
+  /** The next batch waits for the promise, if there is one. */
+  awaitListeners(): Promise<void> | null
   onOutdated(why: string): void
   onFailure(error: unknown): void
 }
@@ -78,6 +81,8 @@ export class PartitionState {
 const REDUCE_NOTICES_MAX = 10
 /** Puts slow down to the pace of the ids that a table reads. One writer that does not must not stop them for longer. */
 const ID_PAUSE_MS_MAX = 60_000
+/** A batch may have 100,000 records. This many are applied in about ten milliseconds. */
+const RECORDS_PER_TURN = 8192
 
 export class TableReader {
   readonly layout: Layout
@@ -98,6 +103,7 @@ export class TableReader {
   #hasToldOfMisplaced = false
   #reduceFailureCount = 0
   #idsPausedUntilMs = 0
+  #idsLackUntilMs = 0
   readonly #readerBytesMax: number
 
   /** Throws if the topic has lost its first records. */
@@ -137,6 +143,12 @@ export class TableReader {
     return misplaced && this.#misplacedInWords(misplaced.key, misplaced.partition)
   }
 
+  /** This is the reason why the reader cannot judge a put with an id, or null. */
+  get idObstacle(): string | null {
+    if (realClock.nowMs() >= this.#idsLackUntilMs) return null
+    return "the ids of idWindowMs do not fit this process's heap. Raise Node's --max-old-space-size"
+  }
+
   /**
    * Ids may fill what the rows leave of `bytesMax` at any pace. Beyond that they come no faster than `bytesMax` of them
    * leave their window, so they take at most twice that.
@@ -168,9 +180,19 @@ export class TableReader {
   /** The schemas come first, so that nothing is awaited between a change of the held keys and that of the rows. */
   readonly #onBatch = (batch: FedBatch): Promise<void> | undefined => {
     const preparing = this.#options.values.prepare(batch.records, this.ended)
-    if (preparing !== null) return preparing.then(() => this.#takeOrFail(batch))
-    this.#takeOrFail(batch)
-    return undefined
+    return preparing === null ? this.#takeInTurns(batch) : preparing.then(() => this.#takeInTurns(batch))
+  }
+
+  /** A load takes a large batch in parts. The leader checks a condition from any offset, also within a batch. */
+  #takeInTurns(batch: FedBatch): Promise<void> | undefined {
+    const { records } = batch
+    if (this.isLoaded || records.length <= RECORDS_PER_TURN) {
+      this.#takeOrFail(batch)
+      return this.#options.awaitListeners() ?? undefined
+    }
+    const rest = records.slice(RECORDS_PER_TURN)
+    this.#takeOrFail({ ...batch, records: records.slice(0, RECORDS_PER_TURN), nextOffset: rest[0]!.offset })
+    return nextTurn().then(() => this.#takeInTurns({ ...batch, records: rest, hasGap: false }))
   }
 
   /** The rows may have a part of the batch after an error, so the table fails before anyone sees them. */
@@ -283,7 +305,11 @@ export class TableReader {
     if (fits()) return
     this.expireIds()
     if (fits()) return
-    const parts = `${this.rows.bytes} for rows, ${this.ids.bytes} for the ids of idWindowMs, ${this.#heldBytes} for open transactions`
+    // Only puts with ids need them, and a process with a larger heap may have written these.
+    this.ids.forgetAll()
+    this.#idsLackUntilMs = realClock.nowMs() + this.ids.lifeMs
+    if (fits()) return
+    const parts = `${this.rows.bytes} for rows, ${this.#heldBytes} for open transactions`
     const remedy = "Raise Node's --max-old-space-size, and bytesMax"
     throw new TableError(`${this.#topic}: the table needs more than ${this.#readerBytesMax} bytes: ${parts}. ${remedy}`)
   }

@@ -76,6 +76,7 @@ export class Table<
     this.#changes = new Changes({
       table: this,
       listeners: () => (this.listenerCount('change') === 0 ? NO_LISTENERS : (this.rawListeners('change') as never)),
+      waitingBytesMax: parts.bytesMax / 4,
       rowOf: (key) => this.#follower.rows.get(key),
       notify,
     })
@@ -152,6 +153,7 @@ export class Table<
       key: name,
       get: () => shownRow(follower.rows.get(name)),
       refresh: () => this.#catchUp(partitionOf(follower.session.loader.shown!.layout, bytesOfName(name))),
+      storedOffset: () => follower.session.loader.shown!.ids.offsetOf(name, id),
       change: (row) => change(row?.value as State | undefined),
       put: (given, lastOffset) => {
         if (given === undefined)

@@ -203,7 +203,7 @@ export class Writer {
     const { loader, idWindowMs } = this.#options
     if (wish.ttlMs !== undefined && !loader.rules.last.hasLeadersTime)
       return "a key's life must begin by the leader's clock. Set message.timestamp.type=LogAppendTime"
-    return this.obstacleToAll(reader, wish.id === null ? 0 : idWindowMs)
+    return wish.id === null ? this.obstacleToAll(reader) : (this.obstacleToAll(reader, idWindowMs) ?? reader.idObstacle)
   }
 
   /** Returns why the put's value must not be stored, or null. A deletion has no such obstacle. */
