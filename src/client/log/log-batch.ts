@@ -73,7 +73,10 @@ const BufferView = (Buffer as unknown as Record<symbol, unknown>)[Symbol.species
   length: number,
 ) => Buffer
 
-/** @internal Decodes an uncompressed batch. Keys and values share its memory. */
+/**
+ * @internal Decodes an uncompressed batch. Keys and values share its memory. It stops after `countMax` records, and
+ * returns the cursor with which a later call goes on.
+ */
 export function forEachRecord(
   batch: Uint8Array,
   take: (
@@ -83,16 +86,18 @@ export function forEachRecord(
     value: Buffer | null,
     headers: readonly LogHeader[],
   ) => void,
-): void {
+  countMax = Number.POSITIVE_INFINITY,
+  resumed?: RecordCursor,
+): RecordCursor {
   const { buffer, byteOffset } = batch
   const part = (at: number, length: number) => (length < 0 ? null : new BufferView(buffer, byteOffset + at, length))
   const view = viewOf(batch)
-  const cursor = new RecordCursor()
+  const cursor = resumed ?? new RecordCursor()
   const baseOffset = batchBaseOffset(view, 0)
   const baseTimestamp = batchBaseTimestamp(view, 0)
   const hasAppendTime = (batchAttributes(view, 0) & LOG_APPEND_TIME) !== 0
-  cursor.reset(batch, view, 0, batch.length)
-  while (cursor.next()) {
+  if (resumed === undefined) cursor.reset(batch, view, 0, batch.length)
+  for (let count = 0; count < countMax && cursor.next(); count++) {
     const timestamp = hasAppendTime ? batchMaxTimestamp(view, 0) : baseTimestamp + cursor.timestampDelta
     const key = part(cursor.keyOffset, cursor.keyLength)
     const value = part(cursor.valueOffset, cursor.valueLength)
@@ -104,6 +109,7 @@ export function forEachRecord(
       cursor.headerCount === 0 ? NO_HEADERS : headersAt(cursor, part),
     )
   }
+  return cursor
 }
 
 /**

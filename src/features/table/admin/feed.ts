@@ -10,6 +10,7 @@ import {
   batchProducerId,
   batchRecordCount,
 } from '../../../base/wire/record-batch.ts'
+import type { RecordCursor } from '../../../base/wire/record-cursor.ts'
 import type { FetchBudget } from '../../../client/consumer/fetcher.ts'
 import { Reading } from '../../../client/consumer/reading.ts'
 import { isAbortMarker } from '../../../client/fetched-batches.ts'
@@ -21,6 +22,7 @@ export interface KeyedRecord extends LogRecord {
   readonly key: Buffer
 }
 
+/** A large batch is fed as several. */
 export interface FedBatch {
   readonly partition: number
   readonly nextOffset: number
@@ -50,16 +52,24 @@ export interface FeedOptions {
   onFailure(error: unknown): void
 }
 
-/** The reading takes a whole batch for one record. */
-interface WholeBatch {
+/**
+ * A batch may have 100,000 records. While V8 marks a large heap, it charges each allocation, and then even a few
+ * thousand records hold up the event loop for over 100 ms.
+ */
+const PART_RECORDS = 256
+
+/** The reading takes each part of a batch for one record, and gives the event loop its turns between them. */
+interface BatchPart {
   readonly offset: number
   readonly key: null
-  readonly bytes: Uint8Array
+  readonly isLast: boolean
+  /** The parts of a batch share this. */
+  readonly batch: { readonly bytes: Uint8Array; cursor?: RecordCursor }
 }
 
 export class Feed {
   readonly #options: FeedOptions
-  readonly #reading: Reading<WholeBatch>
+  readonly #reading: Reading<BatchPart>
   readonly #positions: Map<number, number>
   #isClosed = false
 
@@ -67,7 +77,7 @@ export class Feed {
     const { leaders, budget, starts, onJump } = options
     this.#options = options
     this.#positions = new Map(starts)
-    this.#reading = new Reading<WholeBatch>({
+    this.#reading = new Reading<BatchPart>({
       router: leaders.router,
       budget,
       start: 'beginning',
@@ -79,9 +89,7 @@ export class Feed {
       handlerTimeoutMs: Number.POSITIVE_INFINITY,
       isBulk: false,
       onJump,
-      decoderOf: () => (batches, bytes) => {
-        batches.push({ offset: batchLastOffset(viewOf(bytes), 0), key: null, bytes })
-      },
+      decoderOf: () => (parts, bytes) => this.#divide(bytes, parts),
       handle: ({ task, partition }) => options.onBatch(this.#decode(partition.partition, task.records[task.index]!)),
       onError: (error) => Promise.reject(error),
     })
@@ -104,34 +112,54 @@ export class Feed {
     }
   }
 
-  #decode(partition: number, { bytes }: WholeBatch): FedBatch {
+  /** The search for one key allocates little, so it takes a batch whole. */
+  #divide(bytes: Uint8Array, parts: BatchPart[]): void {
+    const view = viewOf(bytes)
+    const batch = { bytes }
+    const lastOffset = batchLastOffset(view, 0)
+    const recordCount = this.#options.key === undefined ? batchRecordCount(view, 0) : 0
+    for (let offset = lastOffset - recordCount + PART_RECORDS; offset < lastOffset; offset += PART_RECORDS)
+      parts.push({ offset, key: null, isLast: false, batch })
+    parts.push({ offset: lastOffset, key: null, isLast: true, batch })
+  }
+
+  #decode(partition: number, part: BatchPart): FedBatch {
+    const { bytes, cursor } = part.batch
     const view = viewOf(bytes)
     const position = this.#positions.get(partition)!
     const baseOffset = batchBaseOffset(view, 0)
-    const nextOffset = batchLastOffset(view, 0) + 1
+    const endOffset = batchLastOffset(view, 0) + 1
     const recordCount = batchRecordCount(view, 0)
     const isControl = batchIsControl(view, 0)
+    const records = isControl ? [] : this.#recordsOf(part, position)
+    const nextOffset = part.isLast ? endOffset : (records.at(-1)?.offset ?? position - 1) + 1
     this.#positions.set(partition, nextOffset)
     return {
       partition,
       nextOffset,
       leaderEpoch: batchLeaderEpoch(view, 0),
-      hasGap: baseOffset > position || recordCount < nextOffset - baseOffset,
-      records: isControl ? [] : this.#recordsOf(bytes, position),
+      hasGap: cursor === undefined && (baseOffset > position || recordCount < endOffset - baseOffset),
+      records,
       producerId: batchIsTransactional(view, 0) ? batchProducerId(view, 0) : -1,
       outcome: !isControl || recordCount === 0 ? null : isAbortMarker(bytes, view) ? 'aborted' : 'committed',
     }
   }
 
-  #recordsOf(batch: Uint8Array, fromOffset: number): KeyedRecord[] {
+  #recordsOf({ batch, isLast }: BatchPart, fromOffset: number): KeyedRecord[] {
+    const { bytes } = batch
     const wanted = this.#options.key
     const records: KeyedRecord[] = []
-    if (wanted !== undefined && !Buffer.from(batch.buffer, batch.byteOffset, batch.length).includes(wanted))
+    if (wanted !== undefined && !Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).includes(wanted))
       return records
-    forEachRecord(batch, (offset, timestamp, key, value, headers) => {
-      if (key !== null && offset >= fromOffset && (wanted === undefined || wanted.equals(key)))
-        records.push({ offset, timestamp, key, value, headers })
-    })
+    batch.cursor = forEachRecord(
+      bytes,
+      (offset, timestamp, key, value, headers) => {
+        if (key !== null && offset >= fromOffset && (wanted === undefined || wanted.equals(key)))
+          records.push({ offset, timestamp, key, value, headers })
+      },
+      isLast ? Number.POSITIVE_INFINITY : PART_RECORDS,
+      batch.cursor,
+    )
     return records
   }
 }

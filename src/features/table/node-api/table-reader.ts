@@ -4,7 +4,6 @@
 // keys that are held. A reader that cannot stand by that becomes *outdated*, and the loader begins another.
 
 import { realClock } from '../../../base/lib/real-env.ts'
-import { nextTurn } from '../../../base/lib/timers.ts'
 import { NO_EPOCH } from '../../../base/model/ids.ts'
 import { KEY_HASHES } from '../../../base/model/key-hashes.ts'
 import type { FetchBudget } from '../../../client/consumer/fetcher.ts'
@@ -81,8 +80,6 @@ export class PartitionState {
 const REDUCE_NOTICES_MAX = 10
 /** Puts slow down to the pace of the ids that a table reads. One writer that does not must not stop them for longer. */
 const ID_PAUSE_MS_MAX = 60_000
-/** A batch may have 100,000 records. This many are applied in about ten milliseconds. */
-const RECORDS_PER_TURN = 8192
 
 export class TableReader {
   readonly layout: Layout
@@ -180,28 +177,18 @@ export class TableReader {
   /** The schemas come first, so that nothing is awaited between a change of the held keys and that of the rows. */
   readonly #onBatch = (batch: FedBatch): Promise<void> | undefined => {
     const preparing = this.#options.values.prepare(batch.records, this.ended)
-    return preparing === null ? this.#takeInTurns(batch) : preparing.then(() => this.#takeInTurns(batch))
-  }
-
-  /** A load takes a large batch in parts. The leader checks a condition from any offset, also within a batch. */
-  #takeInTurns(batch: FedBatch): Promise<void> | undefined {
-    const { records } = batch
-    if (this.isLoaded || records.length <= RECORDS_PER_TURN) {
-      this.#takeOrFail(batch)
-      return this.#options.awaitListeners() ?? undefined
-    }
-    const rest = records.slice(RECORDS_PER_TURN)
-    this.#takeOrFail({ ...batch, records: records.slice(0, RECORDS_PER_TURN), nextOffset: rest[0]!.offset })
-    return nextTurn().then(() => this.#takeInTurns({ ...batch, records: rest, hasGap: false }))
+    if (preparing !== null) return preparing.then(() => this.#takeOrFail(batch))
+    return this.#takeOrFail(batch)
   }
 
   /** The rows may have a part of the batch after an error, so the table fails before anyone sees them. */
-  #takeOrFail(batch: FedBatch): void {
+  #takeOrFail(batch: FedBatch): Promise<void> | undefined {
     try {
       this.#take(batch)
     } catch (error) {
       this.#options.onFailure(error)
     }
+    return this.#options.awaitListeners() ?? undefined
   }
 
   #take(batch: FedBatch): void {
