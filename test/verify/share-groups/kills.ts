@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { AcknowledgeType } from '../../../src/base/model/acknowledge-type.ts'
 import { fetchRecords } from '../../../src/client/records.ts'
 import { type Cluster, startCluster } from '../../kit/cluster.ts'
+import { RESTLESS_PERIOD_MS, restless } from '../../kit/large-host.ts'
 import { seededIntegers } from '../../kit/random.ts'
 import { QUICK_SETTINGS } from '../../kit/settings.ts'
 import { leadersBy, recordsOf, rotations, untilInSync } from '../lib/cluster-admin.ts'
@@ -83,10 +84,12 @@ async function withKills(report: Report, records: number, rounds: number, option
     ...options,
   })
   for (let round = 0; round < rounds; round++) {
-    const producing = queue.produce(Math.ceil((records - queue.producedCount) / (rounds - round)), ROUND_MS)
-    await sleep(ROUND_MS / 4)
+    // A slow start may take a restless broker's first period, and its shards must come and go under the load.
+    const roundMs = restless.isOn && round === 0 ? 2 * RESTLESS_PERIOD_MS : ROUND_MS
+    const producing = queue.produce(Math.ceil((records - queue.producedCount) / (rounds - round)), roundMs)
+    await sleep(roundMs / 4)
     queue.killWorker()
-    await sleep(ROUND_MS / 4)
+    await sleep(roundMs / 4)
     const [id] = await leadersBy(cluster, 1, round % 2 === 0 ? STATE_TOPIC : TOPIC)
     await cluster.kill(id!)
     await Promise.all([cluster.start(id!), producing])
