@@ -55,7 +55,7 @@ export function surroundings(ids: ReadonlyMap<string, string>, counts: ReadonlyM
         ? EMPTY_HASH
         : createHash('sha1').update(JSON.stringify(shapes)).digest('hex').slice(0, 16)
     },
-    mayDescribe: (_, name) => !name.includes('secret'),
+    mayDescribe: ({ principal }, name) => principal === 'User:admin' || !name.includes('secret'),
   }
   return { topics, pace: new HeartbeatPace() }
 }

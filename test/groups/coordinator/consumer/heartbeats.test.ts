@@ -175,6 +175,42 @@ test("a static member's successor takes its partitions without a new epoch, but 
   expect(describeGroup(bench).groupState).toBe('Empty')
 })
 
+test('static members that restart with another assignor are assigned by it', () => {
+  const bench = benchWith()
+  bench.topicIds.set('payments', 'paymentsAAAAAAAAAAAAAA')
+  for (const topic of ['orders', 'payments']) bench.partitionCounts.set(topic, 1)
+  const join = (id: string, instanceId: string, serverAssignor: string) =>
+    new Consumer(bench, id, { instanceId, serverAssignor, subscribedTopicNames: ['orders', 'payments'] })
+  const a = join('a', 'one', 'uniform')
+  const b = join('b', 'two', 'uniform')
+  settle(a, b)
+  expect([a.partitions, b.partitions]).toEqual([[0], [0]])
+  a.beat({ memberEpoch: -2 })
+  const c = join('c', 'one', 'range')
+  b.beat({ memberEpoch: -2 })
+  const d = join('d', 'two', 'range')
+  settle(c, d)
+  expect([c.partitions, d.partitions]).toEqual([[0, 0], []])
+})
+
+test('a new topic is matched with the rights of the next member that is heard, if they are different users', () => {
+  const bench = benchWith()
+  const byRegex = { subscribedTopicNames: [], subscribedTopicRegex: 'orders.*' }
+  bench.principal = 'User:admin'
+  const a = new Consumer(bench, 'a', byRegex)
+  bench.pass(1)
+  bench.principal = 'User:guest'
+  const b = new Consumer(bench, 'b', byRegex)
+  bench.topicIds.set('orders-secret', 'secretAAAAAAAAAAAAAAAA')
+  bench.topicsGrown(ORDERS)
+  bench.pass(1)
+  bench.principal = 'User:admin'
+  a.beat()
+  bench.pass(1)
+  settle(a, b)
+  expect(a.partitions.length + b.partitions.length).toBe(12)
+})
+
 test('an older epoch may commit the partitions that the member has held since then', () => {
   const { bench, a, b } = pair()
   const commit = (partition: number, epoch: number, version = 9) =>

@@ -54,12 +54,12 @@ export class ClassicMembers {
       return { errorCode: ErrorCode.GroupMaxSizeReached }
     const isSupported =
       request.protocolType === group.protocolType && protocols.some(({ name }) => group.supportsClassic(name))
-    const subscribed =
-      isSupported && (allowsUpgrade || allowsDowngrade) ? readSubscription(protocols[0]!.metadata) : null
-    if (subscribed === null) return { errorCode: ErrorCode.InconsistentGroupProtocol }
+    if (!isSupported || !(allowsUpgrade || allowsDowngrade)) return { errorCode: ErrorCode.InconsistentGroupProtocol }
     const id = memberId || options.newMemberId(instanceId ?? caller.clientId)
     if (memberId === '' && instanceId === null && apiVersion >= MEMBER_ID_REQUIRED_FROM)
       return { errorCode: ErrorCode.MemberIdRequired, memberId: id }
+    const subscribed = readSubscription(protocols[0]!.metadata)
+    if (subscribed === null) return { errorCode: ErrorCode.InconsistentGroupProtocol }
     const known = memberId !== '' && instanceId !== null ? findMember(group, id, instanceId) : undefined
     if (known !== undefined && 'code' in known) return { errorCode: known.code }
 

@@ -22,6 +22,12 @@ export class Edit extends ModernEdit<ConsumerGroup> {
     this.#defaultAssignor = settings.consumerGroup(group.id).assignors[0]!
   }
 
+  /** The name of the assignor that computes the next targets. */
+  get assignor(): string {
+    const preferred = this.group.preferredAssignor ?? ''
+    return ASSIGNORS.has(preferred) ? preferred : this.#defaultAssignor
+  }
+
   override subscribe(id: string, subscription: Subscription): void {
     const old = this.group.members.get(id)
     super.subscribe(id, subscription)
@@ -58,8 +64,7 @@ export class Edit extends ModernEdit<ConsumerGroup> {
 
   protected targetsOf(members: readonly Member[]): readonly Partitions[] {
     const topicsOf = this.#sharedTopics()
-    const preferred = this.group.preferredAssignor ?? ''
-    const assignor = ASSIGNORS.has(preferred) ? preferred : this.#defaultAssignor
+    const { assignor } = this
     const candidates = members.map((member) => ({
       ...member,
       instanceId: member.subscription.instanceId,

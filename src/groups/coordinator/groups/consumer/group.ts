@@ -39,11 +39,13 @@ export class ConsumerGroup extends ModernGroup<Subscription> {
     return this.#classicCount > 0 && this.#classicCount === this.members.size
   }
 
-  /** The assignor that most members ask for, or null if none asks. */
+  /** The assignor that most members ask for, or null if none asks. A tie goes by the name, not by who came first. */
   get preferredAssignor(): string | null {
     let winner: string | null = null
-    for (const [name, votes] of this.#assignors)
-      if (winner === null || votes > this.#assignors.get(winner)!) winner = name
+    for (const [name, votes] of this.#assignors) {
+      const lead = winner === null ? 1 : votes - this.#assignors.get(winner)!
+      if (lead > 0 || (lead === 0 && name > winner!)) winner = name
+    }
     return winner
   }
 

@@ -51,15 +51,16 @@ export class Membership extends ModernMembership<ConsumerGroup, Edit> {
     const { group } = edit
     const old = group.members.get(id)?.subscription
     if (old !== undefined && isSameValue(old, subscription)) return
+    const oldAssignor = edit.assignor
     edit.subscribe(id, subscription)
     const regex = subscription.subscribedTopicRegex || null
     const hasNewRegex = regex !== (old?.subscribedTopicRegex || null) && (regex === null || group.resolved.has(regex))
-    if (!hasNewRegex && isSameValue(old?.subscribedTopicNames ?? [], subscription.subscribedTopicNames)) return
+    const hasNewTopics = hasNewRegex || !isSameValue(old?.subscribedTopicNames ?? [], subscription.subscribedTopicNames)
+    if (!hasNewTopics && edit.assignor === oldAssignor) return
     const member = rebalanceMember(id, subscription)
+    const reason = hasNewTopics ? 'its subscription has changed' : `the group's assignor is now ${edit.assignor}`
     edit.causes.push(
-      old === undefined
-        ? { kind: 'join', member, reason: 'it has joined' }
-        : { kind: 'subscription', member, reason: 'its subscription has changed' },
+      old === undefined ? { kind: 'join', member, reason: 'it has joined' } : { kind: 'subscription', member, reason },
     )
   }
 

@@ -1,8 +1,8 @@
 // Resolves the regular expressions that members subscribe to, in slices that do not hold up the shard.
 //
-// An expression matches only the topics that its last subscriber to send a heartbeat may describe. It is resolved again
-// when a topic is created or deleted, and after `group.consumer.regex.refresh.interval.ms`, which is when changed ACLs
-// take effect.
+// An expression matches only the topics that one subscriber may describe. It is resolved again when a topic is created
+// or deleted, and after `group.consumer.regex.refresh.interval.ms`, which is when changed ACLs take effect. If its
+// subscribers are different users, it waits for the next heartbeat and takes that member's rights, as in Apache Kafka.
 import { type LinearPattern, linearPattern } from '../../../../base/lib/linear-pattern.ts'
 import { isSameValue } from '../../../../base/lib/same-value.ts'
 import type { Caller } from '../../../../base/model/caller.ts'
@@ -22,6 +22,7 @@ const SLICE_WORK = 40_000
 
 interface Subscriber {
   caller: Caller
+  hasSeveralUsers: boolean
   /** The count of changes to topics when the last resolution began, or -1 if none has. */
   topicsVersion: number
   resolvedMs: number
@@ -31,6 +32,7 @@ interface Job {
   readonly group: ConsumerGroup
   readonly regex: string
   readonly subscriber: Subscriber
+  readonly caller: Caller
   readonly cause: Cause
   readonly matched: string[]
   /** The job has these from its first slice on. */
@@ -64,11 +66,12 @@ export class Regexes {
     const regex = subscription.subscribedTopicRegex
     if (!regex) return false
     const subscribers = this.#subscribers.get(group) ?? new Map<string, Subscriber>()
-    const subscriber = subscribers.get(regex) ?? { caller, topicsVersion: -1, resolvedMs: 0 }
+    const subscriber = subscribers.get(regex) ?? { caller, hasSeveralUsers: false, topicsVersion: -1, resolvedMs: 0 }
     if (!subscribers.has(regex)) {
       for (const known of subscribers.keys()) if (!group.regexes.has(known)) subscribers.delete(known)
       this.#subscribers.set(group, subscribers.set(regex, subscriber))
     }
+    subscriber.hasSeveralUsers ||= subscriber.caller.principal !== caller.principal
     subscriber.caller = caller
     const isResolved = group.resolved.has(regex)
     const isOld =
@@ -85,12 +88,12 @@ export class Regexes {
     this.#topicsVersion++
     for (const group of groups)
       for (const [regex, subscriber] of this.#subscribers.get(group) ?? [])
-        this.#begin(group, regex, subscriber, MATCHES_CHANGED)
+        if (!subscriber.hasSeveralUsers) this.#begin(group, regex, subscriber, MATCHES_CHANGED)
   }
 
   #begin(group: ConsumerGroup, regex: string, subscriber: Subscriber, cause: Cause): void {
     if (this.#jobs.has(subscriber)) return
-    this.#jobs.set(subscriber, { group, regex, subscriber, cause, matched: [] })
+    this.#jobs.set(subscriber, { group, regex, subscriber, caller: subscriber.caller, cause, matched: [] })
     this.#turn.schedule(this.#timer, 0)
   }
 
@@ -113,8 +116,7 @@ export class Regexes {
         if (next.done) isDone = true
         else {
           work += next.value.length * pattern!.size
-          if (pattern!.matches(next.value) && topics.mayDescribe(subscriber.caller, next.value))
-            matched.push(next.value)
+          if (pattern!.matches(next.value) && topics.mayDescribe(job.caller, next.value)) matched.push(next.value)
         }
       }
       if (!isDone) this.#jobs.set(subscriber, job)
