@@ -19,18 +19,20 @@ export class Acquisition {
   readonly #records: Records
   readonly #holder: number
   readonly #isExact: boolean
+  readonly #batchSize: number
   readonly #ranges: Range<null>[] = []
   /** The offsets before it have been offered. */
   #from = 0
   #leftCount: number
   count = 0
 
-  /** Unless `isExact`, the last batch is acquired to its end. */
-  constructor(records: Records, holder: number, recordsMax: number, isExact: boolean) {
+  /** Unless `isExact`, the last batch is acquired to its end, and a positive `batchSize` divides the ranges. */
+  constructor(records: Records, holder: number, recordsMax: number, isExact: boolean, batchSize: number) {
     const { settings, window } = records
     this.#records = records
     this.#holder = holder
     this.#isExact = isExact
+    this.#batchSize = isExact || batchSize <= 0 ? Number.POSITIVE_INFINITY : batchSize
     this.#leftCount = canWait(records)
       ? Math.min(recordsMax, settings.recordLocksMax - window.counts[State.Acquired]!)
       : recordsMax
@@ -104,7 +106,9 @@ export class Acquisition {
       window.setTime(slot, nowMs + settings.lockMs)
       window.holders[slot] = this.#holder
       if (window.deliveryCounts[slot]!++ === 0) records.deliveredCount++
-      addToRanges(this.#ranges, offset, deliveryCount + 1, null)
+      if (offset === firstOffset && offset - (this.#ranges.at(-1)?.firstOffset ?? offset) >= this.#batchSize)
+        this.#ranges.push({ firstOffset, lastOffset: offset, deliveryCount: deliveryCount + 1, kind: null })
+      else addToRanges(this.#ranges, offset, deliveryCount + 1, null)
       this.#leftCount--
       this.count++
     }

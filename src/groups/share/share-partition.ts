@@ -151,13 +151,13 @@ export class SharePartition {
     })
   }
 
-  acquire(memberId: string, recordsMax: number, isExact: boolean): Acquisition {
+  acquire(memberId: string, recordsMax: number, isExact: boolean, batchSize = 0): Acquisition {
     if (this.#holders.size > IDLE_HOLDERS_MAX && this.isIdle) {
       this.#holders.clear()
       this.#lastHolder = NOBODY
     }
     if (!this.#holders.has(memberId)) this.#holders.set(memberId, ++this.#lastHolder)
-    return new Acquisition(this.#records, this.#holders.get(memberId)!, recordsMax, isExact)
+    return new Acquisition(this.#records, this.#holders.get(memberId)!, recordsMax, isExact, batchSize)
   }
 
   /** Takes all the batches or none. `done` gets the error, which may be at once. */

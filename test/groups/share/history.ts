@@ -80,8 +80,8 @@ export class History {
     return this
   }
 
-  fetch(member: string, recordsMax = 500, isExact = false): string {
-    const acquisition = this.partition.acquire(member, recordsMax, isExact)
+  fetch(member: string, recordsMax = 500, isExact = false, batchSize = 0): string {
+    const acquisition = this.partition.acquire(member, recordsMax, isExact, batchSize)
     for (let offset = acquisition.next(); offset >= 0; offset = acquisition.next()) {
       const batch = this.log.find(({ lastOffset }) => lastOffset >= offset)
       if (batch === undefined) break

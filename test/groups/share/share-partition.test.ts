@@ -259,3 +259,9 @@ test('a log start offset beyond the start moves it, whoever holds the records', 
   history.partition.onLogStart(15)
   expect([history.acknowledge('a', 'Accept', '7-9'), history.fetch('b')]).toEqual([None, '15-19'])
 })
+
+test('a batch size divides the acquired records where a batch begins, unless the number of records is exact', () => {
+  const log = '0-2 3-5 6-8 9-20 21-21'
+  expect(new History({ log }).fetch('a', 500, false, 4)).toBe('0-5 6-20 21')
+  expect(new History({ log }).fetch('a', 500, true, 4)).toBe('0-21')
+})

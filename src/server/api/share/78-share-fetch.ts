@@ -54,14 +54,20 @@ export class ShareFetchCall extends ShareCall {
 
   constructor(context: ShareContext, gate: Gate, request: ShareFetchRequest) {
     super(context, gate, request)
-    const { maxWaitMs, minBytes, maxBytes, maxRecords } = request
+    const { maxWaitMs, minBytes, maxBytes, maxRecords, batchSize } = request
     this.#forgotten = listOf(request.forgottenTopicsData).flatMap(({ topicId, partitions }) =>
       partitions.map((partition) => ({ topicId, partition })),
     )
     this.#noteStarts(request)
     const bytesMax = Math.min(maxBytes, context.fetchBytesMax)
     // As in Kafka, a limit of 0 bytes means no records, while any other lets the first batch exceed it.
-    this.#room = { recordsMax: maxBytes === 0 ? 0 : maxRecords, bytesMax, rowsMax: RESPONSE_ROWS_MAX, isEmpty: true }
+    this.#room = {
+      recordsMax: maxBytes === 0 ? 0 : maxRecords,
+      bytesMax,
+      batchSize,
+      rowsMax: RESPONSE_ROWS_MAX,
+      isEmpty: true,
+    }
     this.#isExact = request.shareAcquireMode === RECORD_LIMIT_MODE
     this.#bytesMin = Math.min(minBytes, bytesMax)
     this.#isValid = !request.isRenewAck || (maxWaitMs | minBytes | maxBytes | maxRecords) === 0

@@ -21,6 +21,8 @@ export interface PartitionId {
 export interface Room {
   recordsMax: number
   bytesMax: number
+  /** A range of acquired records ends with the batch that brings it to this size. Unless it is positive, none does. */
+  readonly batchSize: number
   /** The limit on slices. */
   rowsMax: number
   /** The first batch of a response is sent whatever its size. */

@@ -245,7 +245,11 @@ export class PartitionDriver extends LogWatcher implements Timed, AcquireSource 
   acquire(memberId: string, room: Room, isExact: boolean): AcquiredPart | null {
     if (!this.hasRecords) return null
     const { acquirer } = this.#options
-    const part = acquirer.acquire(this.#machine!.acquire(memberId, room.recordsMax, isExact), this, room)
+    const part = acquirer.acquire(
+      this.#machine!.acquire(memberId, room.recordsMax, isExact, room.batchSize),
+      this,
+      room,
+    )
     this.#owner.mark(this)
     if (part === null) {
       if (room.isEmpty && this.hasRecords) this.#pause(BUDGET_PAUSE_MS)
