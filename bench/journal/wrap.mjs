@@ -185,7 +185,6 @@ async function append(route, batch) {
   const call = {
     block: arena.blockOf(blockOffset),
     acks: -1,
-    supportsZstd: true,
     onAppended: (_, error) => {
       if (error !== 0) failure ??= new Error(`append: error ${error}`)
       inFlight--

@@ -145,7 +145,6 @@ export class Reads {
     request.fetchOffset = offset
     request.bytesMax = bytesMax
     request.currentLeaderEpoch = request.lastFetchedEpoch = NO_EPOCH
-    request.supportsZstd = true
     const response = await this.#caller.request(route.shard, request, new FetchResponseMessage())
     if (response.error === ErrorCode.CorruptMessage) {
       throw new LogReadError(`${name}: the disk has lost the records at offset ${offset}. See engine.acceptLoss`, {

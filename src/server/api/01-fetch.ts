@@ -39,7 +39,6 @@ import type { Gate } from './gate.ts'
 import { leaderEpochError } from './leader-error.ts'
 import { LEADER, nearestReplica } from './replica-selector.ts'
 
-const ZSTD_FROM = 10
 const FOLLOWERS_SERVE_FROM = 11
 /** As the size limit of a read: return only the partition's offsets, because the response is full. */
 export const OFFSETS_ONLY = -1
@@ -126,10 +125,6 @@ export class FetchCall extends Call implements Timed, PartOwner {
     this.#pool = pool
     this.#authorizer = gate.authorizerOf(fetchApi.key)
     this.#quotas = gate.quotas
-  }
-
-  get supportsZstd(): boolean {
-    return this.apiVersion >= ZSTD_FROM
   }
 
   /** Whether topics are identified by id rather than by name. */
@@ -332,7 +327,7 @@ export class FetchCall extends Call implements Timed, PartOwner {
     // leader instead.
     if (requested === undefined && image.replicas.includes(nodeId)) return ErrorCode.InconsistentTopicId
     const error = leaderEpochError(image, nodeId, part.currentLeaderEpoch, this.mustLead)
-    if (error === ErrorCode.UnknownLeaderEpoch) this.#isAhead = true
+    if (part.currentLeaderEpoch > image.leaderEpoch) this.#isAhead = true
     if (error !== ErrorCode.None) return error
     const isSelected = this.#context.selectsByRack && !this.mustLead && image.leader === nodeId
     if (isSelected) part.nearestReplica = nearestReplica(image, part.partition, this.#context.brokers, this)

@@ -16,7 +16,6 @@ export interface PartOwner extends SessionUser, Pick<Call, 'apiVersion' | 'calle
   readonly replicaId: number
   readonly isolation: FetchIsolation
   readonly mustLead: boolean
-  readonly supportsZstd: boolean
   readonly usesTopicIds: boolean
   readonly isWaiting: boolean
   onRead(part: FetchPart): void
@@ -66,10 +65,6 @@ export class FetchPart extends PartitionWatcher implements RecordsSource {
   constructor(call: PartOwner) {
     super()
     this.call = call
-  }
-
-  get supportsZstd(): boolean {
-    return this.call.supportsZstd
   }
 
   get replicaId(): number {

@@ -29,10 +29,12 @@ export async function validateLeader(
   context: ShardContext,
   currentLeaderEpoch: number,
 ): Promise<ErrorCode> {
-  const error = () => leaderError(topic, partition, context, currentLeaderEpoch)
-  const isKnown = () => error() !== ErrorCode.UnknownLeaderEpoch
+  const isKnown = () => {
+    const found = partitionOf(context.image.topics.byName(topic), partition)
+    return found === undefined || currentLeaderEpoch <= found.leaderEpoch
+  }
   if (!isKnown()) await context.awaitMetadata(isKnown)
-  return error()
+  return leaderError(topic, partition, context, currentLeaderEpoch)
 }
 
 /**
@@ -45,9 +47,9 @@ export function leaderEpochError(
   currentLeaderEpoch: number,
   mustLead = true,
 ): ErrorCode {
+  if (leader !== nodeId && !replicas.includes(nodeId)) return ErrorCode.NotLeaderOrFollower
   if (currentLeaderEpoch > leaderEpoch) return ErrorCode.UnknownLeaderEpoch
   if (leader === nodeId) return ErrorCode.None
-  if (!replicas.includes(nodeId)) return ErrorCode.NotLeaderOrFollower
   if (currentLeaderEpoch >= 0 && currentLeaderEpoch < leaderEpoch) return ErrorCode.FencedLeaderEpoch
   return mustLead ? ErrorCode.NotLeaderOrFollower : ErrorCode.None
 }

@@ -76,7 +76,7 @@ export class Play {
     { replicaEpoch = epochOf(replicaId), lastFetchedEpoch = -1 } = {},
   ): FetchPart {
     const { fetches } = this.node.shards[0]!.reading
-    const call = { supportsZstd: true, replicaId, request: { replicaState: { replicaEpoch } }, onRead: () => undefined }
+    const call = { replicaId, request: { replicaState: { replicaEpoch } }, onRead: () => undefined }
     const part = new FetchPart(call as unknown as FetchCall)
     part.route = this.route
     part.fetchOffset = offset

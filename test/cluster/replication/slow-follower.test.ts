@@ -39,7 +39,6 @@ async function fetch(offset: number, bytesMax: number): Promise<number> {
   const part = await node.settle(
     new Promise<FetchPart>((resolve) => {
       const call = {
-        supportsZstd: true,
         replicaId: 2,
         request: { replicaState: { replicaEpoch: 12 } },
         onRead: resolve,

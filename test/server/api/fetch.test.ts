@@ -420,8 +420,8 @@ describe('a fetch with a newer leader epoch than the local metadata', () => {
     world.pass(499)
     expect([late.response(), world.held]).toEqual([null, 0])
     world.pass(1)
-    const { UnknownLeaderEpoch } = ErrorCode
-    expect(late.response()!.parts).toEqual([`t1-0 !${UnknownLeaderEpoch}`, `t2-3 !${UnknownLeaderEpoch}`])
+    const { UnknownLeaderEpoch, NotLeaderOrFollower } = ErrorCode
+    expect(late.response()!.parts).toEqual([`t1-0 !${UnknownLeaderEpoch}`, `t2-3 !${NotLeaderOrFollower}`])
     expect([world.awaitingMetadata.size, world.deadlines.size]).toEqual([0, 0])
   })
 

@@ -7,7 +7,6 @@ export interface PartitionFetch {
   readonly fetchOffset: number
   readonly currentLeaderEpoch: number
   readonly lastFetchedEpoch: number
-  readonly supportsZstd: boolean
   readonly isolation: FetchIsolation
   /** False for a consumer that may fetch from a follower (KIP-392). */
   readonly mustLead: boolean

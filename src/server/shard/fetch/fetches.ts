@@ -144,7 +144,6 @@ export class Fetches implements FetchContext, ImageListener {
     request.bytesMax = bytesMax
     request.currentLeaderEpoch = part.currentLeaderEpoch
     request.lastFetchedEpoch = part.lastFetchedEpoch
-    request.supportsZstd = part.supportsZstd
     request.isolation = part.isolation
     request.mustLead = part.mustLead
     request.isFirstRead = part.isFirstRead

@@ -4,7 +4,6 @@
 // Owner: the shard.
 
 import type { SliceTables } from '../../../base/memory/slices.ts'
-import { Codec } from '../../../base/model/codec.ts'
 import { ErrorCode } from '../../../base/model/error-codes.ts'
 import { COUNTER } from '../../../base/observe/counters.ts'
 import type { EpochEnd } from '../../../cluster/replication/leader-epochs.ts'
@@ -183,8 +182,7 @@ export class PartitionReads {
    * batches.
    */
   #validate(route: PartitionRoute, log: PartitionLog, fetch: PartitionFetch, diverging: EpochEnd | null): number {
-    const { fetchOffset, currentLeaderEpoch, lastFetchedEpoch, supportsZstd, replicaId, mustLead } = fetch
-    if (!supportsZstd && log.config.codec === Codec.Zstd) return ErrorCode.UnsupportedCompressionType
+    const { fetchOffset, currentLeaderEpoch, lastFetchedEpoch, replicaId, mustLead } = fetch
     const epochError = log.partition.checkLeaderEpoch(currentLeaderEpoch, mustLead)
     if (epochError !== ErrorCode.None) return epochError
     // A follower may lack records that its leader has. Only the leader returns OFFSET_OUT_OF_RANGE, which makes a

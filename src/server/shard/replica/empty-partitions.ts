@@ -56,8 +56,8 @@ export class EmptyPartitions implements ImageListener {
 
   /** Fills in `result`, which must be clear. Returns false if the fetch needs the partition's log. */
   read(route: PartitionRoute, fetch: PartitionFetch, result: PartitionData): boolean {
-    const { replicaId, fetchOffset, lastFetchedEpoch, supportsZstd } = fetch
-    const isFromEmptyFollower = replicaId >= 0 && fetchOffset === 0 && lastFetchedEpoch < 0 && supportsZstd
+    const { replicaId, fetchOffset, lastFetchedEpoch } = fetch
+    const isFromEmptyFollower = replicaId >= 0 && fetchOffset === 0 && lastFetchedEpoch < 0
     if (!isFromEmptyFollower || !this.#options.mayLackLog(route)) return false
 
     result.error = this.#validate(stateOf(route), fetch)

@@ -6,7 +6,6 @@ import { FETCH, FETCH_RESPONSE } from './kinds.ts'
 import type { Message, Request } from './message.ts'
 
 /** The flags of a request. */
-const SUPPORTS_ZSTD = 1
 const IS_FIRST_READ = 2
 const MUST_LEAD = 4
 
@@ -19,7 +18,6 @@ export class FetchMessage implements Request, PartitionFetch {
   bytesMax = 0
   currentLeaderEpoch = 0
   lastFetchedEpoch = 0
-  supportsZstd = false
   /** See storage/log/read/commit-limit.ts. */
   isolation = HIGH_WATERMARK
   mustLead = true
@@ -38,8 +36,7 @@ export class FetchMessage implements Request, PartitionFetch {
     words[at + 6] = this.bytesMax
     words[at + 7] = this.currentLeaderEpoch
     words[at + 8] = this.lastFetchedEpoch
-    const flags = (this.supportsZstd ? SUPPORTS_ZSTD : 0) | (this.isFirstRead ? IS_FIRST_READ : 0)
-    words[at + 9] = flags | (this.mustLead ? MUST_LEAD : 0)
+    words[at + 9] = (this.isFirstRead ? IS_FIRST_READ : 0) | (this.mustLead ? MUST_LEAD : 0)
     words[at + 10] = this.isolation
     words[at + 11] = this.replicaId
     words[at + 12] = lowWord(this.replicaEpoch)
@@ -56,7 +53,6 @@ export class FetchMessage implements Request, PartitionFetch {
     this.bytesMax = words[at + 6]!
     this.currentLeaderEpoch = words[at + 7]!
     this.lastFetchedEpoch = words[at + 8]!
-    this.supportsZstd = (words[at + 9]! & SUPPORTS_ZSTD) !== 0
     this.isFirstRead = (words[at + 9]! & IS_FIRST_READ) !== 0
     this.mustLead = (words[at + 9]! & MUST_LEAD) !== 0
     this.isolation = words[at + 10]!
