@@ -119,7 +119,7 @@ function validateName(state: ControllerState, name: string, plan: Plan): ApiErro
   if (message !== null) return { code: ErrorCode.InvalidTopicException, message }
   if (name === METADATA_TOPIC) {
     return {
-      code: ErrorCode.TopicAuthorizationFailed,
+      code: ErrorCode.InvalidRequest,
       message: `Topic '${name}' is reserved for the cluster's metadata.`,
     }
   }

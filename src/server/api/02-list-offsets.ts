@@ -22,7 +22,7 @@ import {
   REPLICA_SYNCED,
   SYNCED,
 } from '../../base/model/offset-marks.ts'
-import { CONSUMER_REPLICA_ID, READ_COMMITTED } from '../../base/model/protocol-values.ts'
+import { CONSUMER_REPLICA_ID, DEBUGGING_REPLICA_ID, READ_COMMITTED } from '../../base/model/protocol-values.ts'
 import {
   type ListOffsetsPartition,
   type ListOffsetsPartitionResponse,
@@ -35,6 +35,7 @@ import {
   HIGH_WATERMARK,
   isServedByFollowers,
   LOG_END,
+  LOG_END_OF_REPLICA,
   TXN_COMMITTED,
 } from '../../storage/log/read/commit-limit.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
@@ -72,6 +73,7 @@ export const listOffsets = defineShardApi(listOffsetsCodec, async (request, give
 
 /** Followers and Apache Kafka's debugging tools get the log end offset. */
 function isolationOf({ replicaId, isolationLevel }: ListOffsetsRequest): FetchIsolation {
+  if (replicaId === DEBUGGING_REPLICA_ID) return LOG_END_OF_REPLICA
   if (replicaId !== CONSUMER_REPLICA_ID) return LOG_END
   return isolationLevel === READ_COMMITTED ? TXN_COMMITTED : HIGH_WATERMARK
 }
@@ -105,8 +107,9 @@ async function listOffset(
   const route = context.routes.topicByName(topic)!.partitions[partitionIndex]
   if (route === undefined) return { ...none, errorCode: ErrorCode.NotLeaderOrFollower }
   const asker = { caller: context.caller, isBroker: () => isClusterAllowed(context, Operation.ClusterAction) }
+  const isFromConsumer = request.replicaId === CONSUMER_REPLICA_ID
   for (const policy of context.requestPolicies) {
-    const served = await policy.listOffset?.({ route, requested, isFromConsumer: isolation !== LOG_END }, asker)
+    const served = await policy.listOffset?.({ route, requested, isFromConsumer }, asker)
     if (served) return { ...none, errorCode: ErrorCode.None, ...served }
   }
   const { timeoutMs } = request

@@ -11,6 +11,7 @@ import {
   type WritableTxnMarkerResult,
   writeTxnMarkersCodec,
 } from '../../base/wire/generated/27-write-txn-markers.ts'
+import { partitionOf } from '../../cluster/metadata/topics.ts'
 import { defineShardApi, type ShardContext } from './define-api.ts'
 import { leaderError } from './leader-error.ts'
 import { isClusterAllowed, silently } from './permissions.ts'
@@ -66,6 +67,8 @@ async function write(
   const isAllowed =
     isClusterAllowed(silently(context), Operation.ClusterAction) || isClusterAllowed(context, Operation.Alter)
   if (!isAllowed) return ErrorCode.ClusterAuthorizationFailed
+  const isReplica = partitionOf(context.image.topics.byName(topic), partition)?.replicas.includes(context.nodeId)
+  if (!isReplica) return ErrorCode.UnknownTopicOrPartition
   const notLeader = leaderError(topic, partition, context)
   if (notLeader !== ErrorCode.None) return notLeader
   const { producerId, producerEpoch, transactionResult: isCommit, coordinatorEpoch, transactionVersion } = marker

@@ -49,7 +49,8 @@ function validate(name: string, partition: number, context: ControlContext): Api
   const invalid = validateTopicName(name)
   if (invalid !== null) return { code: ErrorCode.InvalidTopicException, message: invalid }
   if (!isTopicAllowed(context, Operation.Read, name)) return topicDenied
-  if (partitionOf(context.image.topics.byName(name), partition) !== undefined) return null
+  const found = partitionOf(context.image.topics.byName(name), partition)
+  if (found?.replicas.includes(context.nodeId)) return null
   const message = 'This server does not host this topic-partition.'
-  return { code: ErrorCode.UnknownTopicOrPartition, message }
+  return { code: found === undefined ? ErrorCode.UnknownTopicOrPartition : ErrorCode.NotLeaderOrFollower, message }
 }

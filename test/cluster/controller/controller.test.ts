@@ -183,7 +183,7 @@ test.each<[string, Partial<NewTopic>, string]>([
     "INVALID_TOPIC_EXCEPTION Topic name is invalid: 'a b' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'",
   ],
   ['250 characters', { name: 'x'.repeat(250) }, 'INVALID_TOPIC_EXCEPTION Topic name is invalid: the length of'],
-  ['the metadata topic', { name: '__cluster_metadata' }, 'TOPIC_AUTHORIZATION_FAILED'],
+  ['the metadata topic', { name: '__cluster_metadata' }, 'INVALID_REQUEST'],
   ['a name that exists', { name: 'old.topic' }, "TOPIC_ALREADY_EXISTS Topic 'old.topic' already exists."],
   [
     'a name that collides',

@@ -75,7 +75,7 @@ test('a special timestamp that the version lacks is rejected, whether or not the
   expect(topics[0]!.partitions[0]!.errorCode).toBe(ErrorCode.UnsupportedVersion)
 })
 
-test('a follower reports its log end offset to a replica, and nothing else', async () => {
+test('a follower reports its offsets to a tool, and to nobody else', async () => {
   const image = imageOf(topicRecord('a', 1), partitionRecord(1, 0, { replicas: [2, 1], leader: 2 }))
   const follower = shardContext(image, { routes: context.routes, callOwner: context.callOwner })
   const errorOf = async (replicaId: number, mark: number) => {
@@ -83,7 +83,8 @@ test('a follower reports its log end offset to a replica, and nothing else', asy
     return topics[0]!.partitions[0]!.errorCode
   }
   expect(await errorOf(-2, LOG_END_TIMESTAMP)).toBe(ErrorCode.None)
-  expect([await errorOf(-1, LOG_END_TIMESTAMP), await errorOf(-2, -1)]).toEqual(
+  expect(await errorOf(-2, -1)).toBe(ErrorCode.None)
+  expect([await errorOf(-1, LOG_END_TIMESTAMP), await errorOf(3, -1)]).toEqual(
     Array.from({ length: 2 }, () => ErrorCode.NotLeaderOrFollower),
   )
 })

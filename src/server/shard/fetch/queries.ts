@@ -31,6 +31,7 @@ import {
   isHighWatermarkStale,
   isServedByFollowers,
   LOG_END,
+  LOG_END_OF_REPLICA,
   limitOf,
 } from '../../../storage/log/read/commit-limit.ts'
 import type { TimedOffset } from '../../../storage/log/read/record-search.ts'
@@ -70,21 +71,19 @@ export class Queries {
   }
 
   async offsetFor(log: PartitionLog | null, query: OwnerArgument<'offsetFor'>): Promise<OffsetResult> {
-    const { timestamp, currentLeaderEpoch, isolation, timeoutMs } = query
-    const error = checkEpoch(log, currentLeaderEpoch)
-    const isServedAsFollower = error === ErrorCode.NotLeaderOrFollower && isServedByFollowers(timestamp, isolation)
-    if (log === null || (error !== ErrorCode.None && !isServedAsFollower)) {
-      return { error, offset: -1, timestamp: -1, leaderEpoch: -1 }
-    }
+    const { timestamp, currentLeaderEpoch, timeoutMs } = query
+    const isolation = query.isolation === LOG_END_OF_REPLICA ? LOG_END : query.isolation
+    const mustLead = !isServedByFollowers(timestamp, query.isolation)
+    const error = checkEpoch(log, currentLeaderEpoch, mustLead)
+    if (log === null || error !== ErrorCode.None) return { error, offset: -1, timestamp: -1, leaderEpoch: -1 }
     if (timestamp === REPLICA_SYNCED) return this.#syncReplica(log)
     if (offsetToVerifyOf(timestamp) >= 0) return this.#verify(log, timestamp)
-    if (isServedAsFollower)
-      return { error: ErrorCode.None, offset: log.endOffset, timestamp, leaderEpoch: log.partition.leaderEpoch }
     try {
       const found = await this.#lookUp(log, timestamp, isolation, timeoutMs)
       const isUnknown = hasNoEndYet(log, timestamp, isolation, found)
       // Another replica may lead by now.
-      const error = checkEpoch(log, currentLeaderEpoch) || (isUnknown ? ErrorCode.OffsetNotAvailable : ErrorCode.None)
+      const error =
+        checkEpoch(log, currentLeaderEpoch, mustLead) || (isUnknown ? ErrorCode.OffsetNotAvailable : ErrorCode.None)
       if (error !== ErrorCode.None) return { error, offset: -1, timestamp: -1, leaderEpoch: -1 }
       const { offset, timestamp: foundTimestamp } = found ?? { offset: -1, timestamp: -1 }
       // The next record will have the current epoch.
@@ -230,6 +229,6 @@ function hasNoEndYet(
   return found === null || timestamp === LATEST
 }
 
-function checkEpoch(log: PartitionLog | null, currentLeaderEpoch: number): ErrorCode {
-  return log === null ? ErrorCode.UnknownTopicOrPartition : log.partition.checkLeaderEpoch(currentLeaderEpoch)
+function checkEpoch(log: PartitionLog | null, currentLeaderEpoch: number, mustLead = true): ErrorCode {
+  return log === null ? ErrorCode.UnknownTopicOrPartition : log.partition.checkLeaderEpoch(currentLeaderEpoch, mustLead)
 }

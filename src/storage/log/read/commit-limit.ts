@@ -1,7 +1,12 @@
 // Finds where a fetch must stop for its isolation (Kafka's FetchIsolation), as an offset and as a position in a
 // segment's file. `LogReader` returns nothing beyond it.
 
-import { LOG_END_TIMESTAMP, offsetToVerifyOf, REPLICA_SYNCED } from '../../../base/model/offset-marks.ts'
+import {
+  EARLIEST_PENDING_UPLOAD,
+  LOG_END_TIMESTAMP,
+  offsetToVerifyOf,
+  REPLICA_SYNCED,
+} from '../../../base/model/offset-marks.ts'
 import type { LogWatchers } from '../log-watchers.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import type { AbortedTransaction } from '../producers/aborted-transactions.ts'
@@ -17,6 +22,9 @@ export const TXN_COMMITTED = 2
 
 /** As LOG_END, for a follower that serves consumers (KIP-392), and so must learn a new high watermark promptly. */
 export const LOG_END_PROMPT = 3
+
+/** As LOG_END, for a tool that asks each replica for its offsets. No fetch has it. */
+export const LOG_END_OF_REPLICA = 4
 
 export type FetchIsolation = number
 
@@ -76,10 +84,12 @@ export function positionOf({ writes }: PartitionLog, segment: Segment, offset: n
 }
 
 /**
- * Whether a follower serves this ListOffsets request too: to show an operator its lag, to fsync for a coordinator, or
+ * Whether a follower serves this ListOffsets request too: to show a tool its offsets, to fsync for a coordinator, or
  * to check bytes for a reader.
  */
 export function isServedByFollowers(timestamp: number, isolation: FetchIsolation): boolean {
   if (offsetToVerifyOf(timestamp) >= 0) return true
-  return (timestamp === LOG_END_TIMESTAMP || timestamp === REPLICA_SYNCED) && isolation === LOG_END
+  const isForReplica = timestamp === LOG_END_TIMESTAMP || timestamp === REPLICA_SYNCED
+  if (isolation === LOG_END_OF_REPLICA) return isForReplica || timestamp >= EARLIEST_PENDING_UPLOAD
+  return isForReplica && isolation === LOG_END
 }
