@@ -264,3 +264,9 @@ groups:
         annotations:
           manual: docs/security.md#open-listeners
           summary: 'Whoever reaches listener {{ $labels.listener }} of {{ $labels.instance }} may read, write and delete everything.'
+      - alert: MillraceClientTooOld
+        expr: increase(millrace_too_old_requests_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          manual: docs/clients.md#old-clients
+          summary: 'A client of {{ $labels.instance }} sends requests that are too old to be served. The log names it.'

@@ -35,6 +35,7 @@ constexpr int32_t SEND_EXPECT_TOKEN = 11;
 constexpr int32_t ADD_TRUSTED = 1;
 constexpr int32_t ADD_TLS = 2;
 constexpr int32_t ADD_OUTBOUND = 4;
+constexpr int32_t ADD_UNHURRIED = 8;
 
 constexpr int EPOLL_EVENTS_MAX = 256;
 /** How long bytes that were seen in the page cache are assumed to stay there. */
@@ -155,6 +156,7 @@ Napi::Value Reactor::add(const Napi::CallbackInfo& info) {
   getpeername(descriptor, reinterpret_cast<sockaddr*>(&peer), &peer_length);
   const int32_t number = take_in(descriptor, peer, lanes_[(flags & ADD_OUTBOUND) != 0], (flags & ADD_TRUSTED) != 0);
   if (number < 0) return fail("epoll_ctl", errno);
+  if ((flags & ADD_UNHURRIED) != 0) connections_[number]->watched.is_trusted = true;
   connections_[number]->tls = std::move(tls);
   note_held_input(number, *connections_[number]);
   return Napi::Number::New(env, number);
@@ -538,6 +540,7 @@ void register_reactor(Napi::Env env, Napi::Object exports) {
                              {"SEND_EVICT", SEND_EVICT},
                              {"SEND_EXPECT_TOKEN", SEND_EXPECT_TOKEN},
                              {"ADD_TRUSTED", ADD_TRUSTED},
+                             {"ADD_UNHURRIED", ADD_UNHURRIED},
                              {"ADD_TLS", ADD_TLS},
                              {"ADD_OUTBOUND", ADD_OUTBOUND},
                              {"WINDOW_OFFSET", WINDOW_OFFSET},

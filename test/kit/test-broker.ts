@@ -52,8 +52,6 @@ export class TestBroker {
         'millrace.journal.bytes': 16 << 20,
         // Partitions stay spread out, so that requests cross between shards.
         'millrace.shards.gather.ms': -1,
-        // A test may connect long before its first request.
-        'millrace.first.request.timeout.ms': 600_000,
         // Retention does not run, since tests use old timestamps.
         'log.initial.task.delay.ms': 86_400_000,
         ...options,

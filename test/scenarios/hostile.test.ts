@@ -141,6 +141,16 @@ describe('malformed requests', () => {
     ['a bad request for the control thread', framed(header(19, 2), int32(2 ** 30)), /count beyond the bytes/],
   ]
 
+  test('a client that is too old gets one line with the remedy, however often it tries', async () => {
+    const before = lines().length
+    for (let attempt = 0; attempt < 5; attempt++) await untilClosedFor(framed(header(8, 1), Buffer.alloc(30)))
+    await untilClosedFor(framed(header(999, 0), Buffer.alloc(30)))
+    await untilLogged(before, /API key 999/)
+    const logged = await untilLogged(before, /must send OffsetCommit in version 2 or later\. Upgrade it/)
+    // Each of the shards has its own log.
+    expect(logged.length).toBeLessThanOrEqual(2)
+  })
+
   test.each(cases)('%s', async (_name, bytes, pattern) => {
     const before = lines().length
     const { socket } = await untilClosedFor(bytes)

@@ -149,7 +149,7 @@ export const MILLRACE_DEFINITIONS = {
     type: 'INT',
     default: '30000',
     min: 1,
-    documentation: 'A new connection is closed if it sends no valid request within this time.',
+    documentation: 'The time for a new connection to log in. If you set it, it limits every first request.',
   },
   'millrace.request.progress.timeout.ms': {
     type: 'INT',

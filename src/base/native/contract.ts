@@ -113,6 +113,8 @@ export const ADD_TRUSTED = 1
 export const ADD_TLS = 2
 /** This node has opened the connection, so it receives into `openedWindow`. */
 export const ADD_OUTBOUND = 4
+/** It lifts `firstFrameMs`, and leaves `firstFrameBytesMax`. */
+export const ADD_UNHURRIED = 8
 
 /**
  * Words of `ReactorTables.window`: the two blocks that the next receives go to, with an offset of -1 for none. The

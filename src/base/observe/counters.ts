@@ -16,6 +16,8 @@ export const COUNTER_NAMES = [
   'openConnections',
   /** The connections that this shard has passed to other shards. */
   'connectionsMoved',
+  /** The requests in a version before the oldest that is served. */
+  'tooOldRequests',
   'frames',
   'receivedBytes',
   'sentBytes',

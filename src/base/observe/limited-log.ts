@@ -4,10 +4,12 @@
 // Each thread has one. Each level has its own limit, so that a flood of info lines hides no warning. The number of
 // dropped lines is logged at their level once the second is over, with the next line or by `logLeftOut`.
 
-import { SECOND_MS } from '../lib/units.ts'
+import { HOUR_MS, SECOND_MS } from '../lib/units.ts'
 import type { Log } from './log.ts'
 
 const SELDOM_MS = 60_000
+/** With keys of up to 500 characters, these take a megabyte at most. */
+const ONCE_KEYS_MAX = 1000
 
 type Level = 'debug' | 'info' | 'warn' | 'error'
 type Fields = Readonly<Record<string, unknown>>
@@ -36,6 +38,8 @@ export class LimitedLog {
     debug: { level: 'debug', lines: 0, leftOut: 0 },
   }
   readonly #repeated = new Map<string, Repeated>()
+  readonly #onceKeys = new Set<string>()
+  #onceEndsMs = Number.NEGATIVE_INFINITY
   #secondEndsMs = Number.NEGATIVE_INFINITY
   #hasLeftOut = false
 
@@ -82,6 +86,25 @@ export class LimitedLog {
     repeated.nextMs = nowMs + SELDOM_MS
     repeated.leftOut = 0
     this.write(level, () => (leftOut === 0 ? fields() : { ...fields(), leftOut }), message)
+  }
+
+  /**
+   * For what a client repeats with each connection. Logs one line for a `key` in an hour. The key may come from a
+   * client, and must be short.
+   */
+  writeOnce(key: string, level: Level, fields: () => Fields, message: string): void {
+    const nowMs = this.#nowMs()
+    if (nowMs >= this.#onceEndsMs || this.#onceKeys.size >= ONCE_KEYS_MAX) {
+      this.#onceKeys.clear()
+      this.#onceEndsMs = nowMs + HOUR_MS
+    }
+    if (this.#onceKeys.has(key)) return
+    // A line that is left out is tried again the next time.
+    const written = () => {
+      this.#onceKeys.add(key)
+      return fields()
+    }
+    this.write(level, written, message)
   }
 
   /** Logs the number of lines dropped in a second that is over. */

@@ -102,8 +102,12 @@ export class Sessions {
     return (this.#options.listeners[listenerName]?.tls ?? null) !== null
   }
 
+  hasSasl(listenerName: string): boolean {
+    return (this.#options.listeners[listenerName]?.sasl ?? null) !== null
+  }
+
   isSecured(listenerName: string): boolean {
-    return this.hasTls(listenerName) || (this.#options.listeners[listenerName]?.sasl ?? null) !== null
+    return this.hasTls(listenerName) || this.hasSasl(listenerName)
   }
 
   open(listenerName: string, address: string, known: KnownIdentity = {}): Session {

@@ -18,6 +18,11 @@ export interface ConnectionLimits {
   heldOutputBytesMax: number
   firstFrameBytesMax: number
   firstFrameMs: number
+  /**
+   * `firstFrameMs` applies also where no login is needed. By default it does not, since some clients connect long
+   * before their first request, and never again.
+   */
+  hurriesAll: boolean
   progressMs: number
   idleMs: number
 }
@@ -35,6 +40,7 @@ export function connectionLimits(settings: Settings): ConnectionLimits {
     heldOutputBytesMax: settings['millrace.shard.output.bytes.max'],
     firstFrameBytesMax: LIMITS.firstFrameBytesMax,
     firstFrameMs: settings['millrace.first.request.timeout.ms'],
+    hurriesAll: settings.given['millrace.first.request.timeout.ms'] !== undefined,
     progressMs: settings['millrace.request.progress.timeout.ms'],
     // In Kafka a negative value disables the timeout.
     idleMs: idleMs < 0 ? FOREVER_MS : Math.min(idleMs, FOREVER_MS),

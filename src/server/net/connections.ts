@@ -6,7 +6,7 @@
 import type { Clock } from '../../base/lib/env.ts'
 import { ENGINE_LISTENER, ENGINE_PRINCIPAL } from '../../base/model/caller.ts'
 import type { ConnectionUse } from '../../base/model/connection-use.ts'
-import { ADD_TLS, ADD_TRUSTED, type Native, type Reactor } from '../../base/native/contract.ts'
+import { ADD_TLS, ADD_TRUSTED, ADD_UNHURRIED, type Native, type Reactor } from '../../base/native/contract.ts'
 import { COUNTER, type Counters } from '../../base/observe/counters.ts'
 import type { LimitedLog } from '../../base/observe/limited-log.ts'
 import { incrementalAlterConfigsApi } from '../../base/wire/generated/44-incremental-alter-configs.ts'
@@ -40,6 +40,8 @@ export interface ConnectionsOptions {
   output: Output
   counters: Counters
   log: LimitedLog
+  /** See `ConnectionLimits`. */
+  hurriesAll: boolean
   /** There are other shards that connections may move to. */
   mayMove: boolean
   /** The connection has brought a share session from another shard. */
@@ -69,12 +71,14 @@ export class Connections {
     const listenerName = listenerNames[listener]!
     const hasTls = sessions?.hasTls(listenerName) === true
     const isSecured = sessions?.isSecured(listenerName) === true
+    const isHurried = this.#options.hurriesAll || sessions?.hasSasl(listenerName) === true
     // The other shard has counted it as ended, which it has not.
     if (isKnown) counters.add(COUNTER.connectionsEnded, -1)
     try {
       // A handshake leaves a note, and so does a shard that passes a connection on. No other note is this socket's.
       const note: SocketNote = hasTls || isKnown ? JSON.parse(native.takeNote(descriptor)) : {}
-      const number = reactor.add(descriptor, (isKnown ? ADD_TRUSTED : 0) | (hasTls ? ADD_TLS : 0))
+      const flags = (isKnown ? ADD_TRUSTED : 0) | (hasTls ? ADD_TLS : 0) | (isHurried ? 0 : ADD_UNHURRIED)
+      const number = reactor.add(descriptor, flags)
       const home = new ConnectionHome(shardIndex, isKnown || !mayMove)
       const id = ((++this.#acceptedCount << SHARD_BITS) | shardIndex) & ID_MASK
       const connection = new Connection(loop, number, id, listener, listenerName, addressSlot, home)

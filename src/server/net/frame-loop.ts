@@ -185,6 +185,7 @@ export class FrameLoop {
       output: this.#output,
       counters,
       log,
+      hurriesAll: limits.hurriesAll,
       mayMove: openCountOf !== undefined,
       onShareSession: (...moved) => this.#shard!.shareGroups.get().shares.sessions.adopt(...moved),
       onEnded,

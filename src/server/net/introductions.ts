@@ -1,8 +1,9 @@
-// Logs one line for each connection: which client it is, and which API versions it uses. That is the first thing to
+// Logs one line for each client: which client it is, and which API versions it uses. That is the first thing to
 // check when one client behaves differently from the rest.
 //
 // Owner: the shard's loop. The line is written at the first request other than ApiVersions and Metadata, so that it can
-// list those too. A connection that sends only those two is not logged.
+// list those too. A connection that sends only those two is not logged, and
+// neither is a further one that looks the same.
 
 import type { LimitedLog } from '../../base/observe/limited-log.ts'
 import { metadataApi } from '../../base/wire/generated/03-metadata.ts'
@@ -39,16 +40,13 @@ export class Introductions {
     if (isWork || connection.versions.length < VERSIONS_MAX) connection.versions.push(`${name} ${apiVersion}`)
     if (!isWork) return
     connection.isIntroduced = true
-    this.#log.write(
-      'info',
-      () => ({
-        clientSoftware: connection.clientSoftware.slice(0, NAME_LENGTH_MAX),
-        clientId: clientId?.slice(0, NAME_LENGTH_MAX) ?? null,
-        listener: connection.listenerName,
-        peer: connection.peer,
-        versions: connection.versions,
-      }),
-      'a client begins',
-    )
+    const client = {
+      clientSoftware: connection.clientSoftware.slice(0, NAME_LENGTH_MAX),
+      clientId: clientId?.slice(0, NAME_LENGTH_MAX) ?? null,
+      listener: connection.listenerName,
+    }
+    const key = `${connection.address} ${client.listener} ${client.clientSoftware} ${client.clientId}`
+    const fields = () => ({ ...client, peer: connection.peer, versions: connection.versions })
+    this.#log.writeOnce(key, 'info', fields, 'a client begins')
   }
 }

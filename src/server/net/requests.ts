@@ -9,6 +9,7 @@ import { LIMITS } from '../../base/config/limits.ts'
 import { Operation } from '../../base/model/acl.ts'
 import type { Caller } from '../../base/model/caller.ts'
 import { ErrorCode } from '../../base/model/error-codes.ts'
+import { COUNTER } from '../../base/observe/counters.ts'
 import type { LimitedLog } from '../../base/observe/limited-log.ts'
 import { DecodeError } from '../../base/wire/errors.ts'
 import { produceApi, readProduceRequest } from '../../base/wire/generated/00-produce.ts'
@@ -360,21 +361,29 @@ export class Requests {
 
   /** This is logged as a warning: such a client does not work, and its own log seldom says why. */
   #rejectVersion(connection: Connection): false {
-    const { requestApiKey, requestApiVersion } = this.#header
-    return this.#reject(connection, `API key ${requestApiKey} version ${requestApiVersion} is not served`)
+    const { requestApiKey: apiKey, requestApiVersion: apiVersion } = this.#header
+    const reason = `API key ${apiKey} version ${apiVersion} is not served`
+    const api = brokerApis.all.get(apiKey)
+    if (api === undefined || apiVersion >= api.minVersion) return this.#reject(connection, reason)
+
+    this.#shard.core.counters.add(COUNTER.tooOldRequests, 1)
+    const fields = this.#fieldsOf(connection)
+    const remedy =
+      `The client is too old: it must send ${api.name} in version ${api.minVersion} or later. ` +
+      'Upgrade it, or raise the Kafka version that it is configured for'
+    const key = `${apiKey} ${connection.address} ${fields.clientId}`
+    this.#log.writeOnce(key, 'warn', () => fields, `${reason}: the connection is closed. ${remedy}`)
+    return false
   }
 
   #reject(connection: Connection, reason: string): false {
-    const { requestApiKey: apiKey, requestApiVersion: apiVersion } = this.#header
-    const fields = () => ({
-      apiKey,
-      apiVersion,
-      clientId: shownClientId(this.#reader, this.#header),
-      clientSoftware: connection.clientSoftware,
-      peer: connection.peer,
-    })
-    this.#log.write('warn', fields, `${reason}: the connection is closed`)
+    this.#log.write('warn', () => this.#fieldsOf(connection), `${reason}: the connection is closed`)
     return false
+  }
+
+  #fieldsOf({ clientSoftware, peer }: Connection) {
+    const { requestApiKey: apiKey, requestApiVersion: apiVersion } = this.#header
+    return { apiKey, apiVersion, clientId: shownClientId(this.#reader, this.#header), clientSoftware, peer }
   }
 
   /** Sets the call's cost: its frame, what decoding allocated, and `moreBytes`. */

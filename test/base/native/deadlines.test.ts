@@ -3,6 +3,7 @@
 import { connect, type Socket } from 'node:net'
 import { afterEach, describe, expect, test } from 'vitest'
 import {
+  ADD_UNHURRIED,
   CLOSED_EVICTED,
   CLOSED_NO_REQUEST,
   CLOSED_OUTPUT_OVERFLOW,
@@ -49,6 +50,16 @@ describe.each([
     await shard.until(() => shard.happened('closed').length > 0)
     expect(shard.happenings).toEqual([['closed', silent.connection, CLOSED_NO_REQUEST, 0]])
     expect(shard.holders).toBe(0)
+  })
+
+  test('an unhurried connection may be silent from its start', async () => {
+    const shard = open({ firstFrameMs: 50 })
+    const add = shard.add.bind(shard)
+    shard.add = (descriptor) => add(descriptor, shard.connections.length === 0 ? ADD_UNHURRIED : 0)
+    await connected(shard)
+    const hurried = await connected(shard)
+    await shard.until(() => shard.happened('closed').length > 0)
+    expect(shard.happenings).toEqual([['closed', hurried.connection, CLOSED_NO_REQUEST, 0]])
   })
 
   test('a partial frame must make progress, however little or much of it has arrived', async () => {

@@ -10,6 +10,7 @@ import {
   ADD_OUTBOUND,
   ADD_TLS,
   ADD_TRUSTED,
+  ADD_UNHURRIED,
   CLOSED_BAD_FRAME_LENGTH,
   CLOSED_BY_ERROR,
   CLOSED_BY_PEER,
@@ -124,6 +125,7 @@ export class StandInReactor implements Reactor {
     const intake = flags & ADD_OUTBOUND ? this.#opened : this.#accepted
     const connection = this.#takeIn(socket, intake, `${plainAddress(socket.remoteAddress ?? '')}:${socket.remotePort}`)
     if (flags & ADD_TRUSTED) trust(connection)
+    if (flags & ADD_UNHURRIED) connection.watched.isTrusted = true
     // The handshake has read the socket already, so its end may have come.
     if (connection.hasEnded) this.#becomeReady(connection)
     return connection.number

@@ -61,6 +61,7 @@ export interface BrokerMetricsOptions {
 
 /** The counters that are exported, each with one sample for each shard. */
 const COUNTED: readonly (readonly [CounterName, name: string, help: string])[] = [
+  ['tooOldRequests', 'too_old_requests_total', 'Requests in a version that is too old to be served.'],
   ['receivedBytes', 'received_bytes_total', 'Bytes received from clients.'],
   ['sentBytes', 'sent_bytes_total', 'Bytes sent to clients.'],
   [
